@@ -78,6 +78,9 @@ const (
 	// Execute runs the call's Program. It is for the daemon's Redis listener, and cannot be used
 	// outside this module.
 	Execute
+	// Adjust adds to the counters or subtracts from them, as the call's Stamp says. It is for the
+	// node's ledger, and cannot be used outside this module.
+	Adjust
 )
 
 // OfHold reports whether op requires [Call.Hold].
@@ -91,7 +94,7 @@ func (op Op) asksAdmission() bool { return ops.Of(op).Asks }
 
 // mayCharge reports whether op can add to a counter, at once or when it is confirmed.
 func (op Op) mayCharge() bool {
-	return ops.Of(op).Charges || op == Hold || op == Settle
+	return ops.Of(op).Charges || op == Hold || op == Settle || op == Adjust
 }
 
 // occupies reports whether op gives concurrency slots to a lease.

@@ -43,7 +43,7 @@ func (c *Call) validate(results int) error {
 		return c.validateUpdate(results)
 	case c.Op == Execute && c.Program != nil && results == 1:
 		return nil
-	case c.Op > Pause || c.Op == Update:
+	case c.Op > Pause && !c.isAdjustment() || c.Op == Update:
 		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:
 		return &CallError{"lease", "acquiring, renewing and releasing need the lease's id, 128 random bits"}

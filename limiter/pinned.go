@@ -105,9 +105,14 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	if notifies {
 		s.armThresholds(now, call)
 	}
-	if ops.Of(call.Op).Corrects {
+	switch chains := call.SpillChains(); {
+	case call.Op == Adjust:
+		err = s.adjust(now, call, results, changes)
+	case ops.Of(call.Op).Corrects:
 		s.adjustPinned(now, call, results, changes)
-	} else {
+	case chains != nil && call.Purpose != ForReconcile: // the ledger divides what a share has admitted
+		err = s.runSpilling(now, partition, call, chains, results, attempt)
+	default:
 		err = s.runPinned(now, partition, call, results, attempt)
 	}
 	if notifies && err == nil {
@@ -153,7 +158,7 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 	}
 }
 
-// adjustPinned applies a Settle or a Refund. A full table does not stop it, because the units are spent already.
+// adjustPinned applies a Settle, a Refund or an Adjust. A full table does not stop it, because the units are spent already.
 func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
 	if call.Op == Refund {
 		// A standby that has taken over may lack the charge, and would refund another call's units.
@@ -183,6 +188,7 @@ func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes 
 			s.refundNewest(now, call.Subject, &c)
 		}
 	}
+	s.relieveChains(call, changes)
 	s.peek(now, call, results)
 	admitAll(results)
 }

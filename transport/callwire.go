@@ -88,6 +88,12 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 			return buf, err
 		}
 	}
+	if call.Op == limiter.Adjust {
+		b, err = appendAdjustment(b, call)
+		if err != nil {
+			return buf, err
+		}
+	}
 	return append(buf, b...), nil // b is already in place if buf had room
 }
 
@@ -231,7 +237,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 		s.call.Charged = int64(d.Uvarint())
 	}
 	n := int(d.Uint8())
-	if s.call.Op > limiter.Pause || s.call.Op == limiter.Update || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
+	if s.call.Op == limiter.Execute || s.call.Op == limiter.Update || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
 		return false
 	}
 	s.call.Charges = s.charges[:n]
@@ -260,7 +266,7 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 	call.Purpose = limiter.ForCheck
 	call.ID = limiter.CallID{}
 	if len(d.Rest) == 0 {
-		return d.Done()
+		return d.Done() && call.Op != limiter.Adjust
 	}
 	purpose := d.Uint8()
 	if origin := limiter.Origin(purpose & originBits >> originShift); origin != limiter.OriginPolicy {
@@ -285,6 +291,9 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 		}
 	}
 	if purpose&flagTrailer != 0 && !s.decodeTrailer(d) {
+		return false
+	}
+	if call.Op == limiter.Adjust && !decodeAdjustment(d, call) {
 		return false
 	}
 	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()

@@ -28,14 +28,12 @@ func LimitFeature(l *limiter.Limit) string {
 		return "thresholds (notify_at)"
 	case l.Calendar == limiter.Lifetime:
 		return "lifetime quotas"
-	case l.Calendar == limiter.Quarter:
-		return "quarterly periods"
 	case l.Calendar == limiter.Week && l.Anchor != 0:
 		return "weekly anchors"
 	case l.StartsAt != 0:
 		return "periods that start at a time of day (starts_at)"
 	default:
-		return ""
+		return limitFeatureOfV10(l)
 	}
 }
 
@@ -60,10 +58,24 @@ func callFeature(call *limiter.Call) string {
 
 // featureOfV10 names a feature of call that needs protocol version 10, or returns "".
 func featureOfV10(call *limiter.Call) string {
+	if call.Op == limiter.Adjust {
+		return "adjustments"
+	}
 	for i := range call.Charges {
-		if call.Charges[i].Limit.Calendar == limiter.Quarter {
-			return "quarterly periods"
+		if feature := limitFeatureOfV10(call.Charges[i].Limit); feature != "" {
+			return feature
 		}
 	}
 	return ""
+}
+
+func limitFeatureOfV10(l *limiter.Limit) string {
+	switch {
+	case l.Calendar == limiter.Quarter:
+		return "quarterly periods"
+	case l.SpillTo != "":
+		return "limits that spill into others (spill_to)"
+	default:
+		return ""
+	}
 }

@@ -19,6 +19,10 @@ const durableBit = 0x80
 // Earlier releases reject it as an unknown alignment.
 const billingBit = 0x40
 
+// spillBit is set in the alignment byte if SpillTo comes next, after any output of appendBilling.
+// It needs protocol version 10.
+const spillBit = 0x20
+
 // The first byte of appendBilling has these flags, and above them the number of thresholds.
 const (
 	billingSoft = 1 << iota
@@ -40,12 +44,18 @@ func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	if l.Soft || l.Unit == limiter.Money || l.NotifyAt[0] != 0 || l.StartsAt != 0 {
 		align |= billingBit
 	}
+	if l.SpillTo != "" {
+		align |= spillBit
+	}
 	b = append(b, byte(l.Algorithm), align)
 	b = binary.AppendUvarint(b, uint64(l.Count))
 	b = binary.AppendUvarint(b, uint64(l.Period))
 	b = binary.AppendUvarint(b, uint64(l.Burst))
 	if align&billingBit != 0 {
 		b = appendBilling(b, l)
+	}
+	if align&spillBit != 0 {
+		b = codec.AppendShort(b, l.SpillTo)
 	}
 	if l.Align != limiter.AlignCalendar {
 		return b, nil
@@ -74,12 +84,16 @@ func (r *LimitReader) Read(b []byte, l *limiter.Limit) (rest []byte, ok bool) {
 func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.Uint8())}
 	align := d.Uint8()
-	l.Align, l.Durable = limiter.Align(align&^(durableBit|billingBit)), align&durableBit != 0
+	l.Align = limiter.Align(align &^ (durableBit | billingBit | spillBit))
+	l.Durable = align&durableBit != 0
 	l.Count = int64(d.Uvarint())
 	l.Period = time.Duration(d.Uvarint())
 	l.Burst = int64(d.Uvarint())
 	if align&billingBit != 0 {
 		decodeBilling(d, l)
+	}
+	if align&spillBit != 0 {
+		l.SpillTo = unique.Make(string(d.Short())).Value() // interned, to allocate nothing
 	}
 	if l.Align == limiter.AlignCalendar {
 		l.Calendar = limiter.Calendar(d.Uint8())

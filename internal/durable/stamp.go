@@ -24,6 +24,8 @@ type Stamp struct {
 	Intent Intent
 	// Probe is set in a Refund that only asks whether the check with its ticket is charged.
 	Probe bool
+	// Adjustment is set in an Adjust, and in no other call.
+	Adjustment *Adjustment
 
 	// The other fields stay on the receiving node.
 

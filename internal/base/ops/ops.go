@@ -39,6 +39,7 @@ const (
 	refund
 	pause
 	execute
+	adjust
 )
 
 // table has a row for every byte, so that a lookup needs no bounds check.
@@ -58,6 +59,7 @@ var table = [256]Properties{
 	refund:  {Protocol: 7, Corrects: true, Writes: true},
 	pause:   {Protocol: 8},
 	execute: {Protocol: 9},
+	adjust:  {Protocol: 10, Corrects: true, Writes: true},
 }
 
 // Of returns the properties of a limiter.Op. They are read-only.

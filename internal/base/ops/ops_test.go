@@ -20,14 +20,14 @@ func TestRowsMatchTheOperations(t *testing.T) {
 			Charges:    in(limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy),
 			Confirms:   in(limiter.Confirm, limiter.Occupy),
 			Occupies:   in(limiter.Acquire, limiter.Occupy),
-			Corrects:   in(limiter.Settle, limiter.Refund),
+			Corrects:   in(limiter.Settle, limiter.Refund, limiter.Adjust),
 			Writes:     got.Charges || got.Corrects || op == limiter.Reset,
 			Repeatable: in(limiter.Peek, limiter.Hold),
 			NeedsHold:  in(limiter.Hold, limiter.Confirm, limiter.Cancel, limiter.Occupy),
 			NeedsLease: in(limiter.Acquire, limiter.Renew, limiter.Release, limiter.Occupy),
 			Protocol:   got.Protocol,
 		}
-		known := op <= limiter.Execute
+		known := op <= limiter.Adjust
 		if got != want || known != (got.Protocol > 0) {
 			t.Errorf("operation %d has %+v, want %+v", op, got, want)
 		}

@@ -23,12 +23,12 @@ func Charged(call *limiter.Call, results []limiter.Result) bool {
 	return ops.Of(call.Op).Charges && !results[0].Repeated && !slices.ContainsFunc(results, Denied)
 }
 
-// Durable reports whether call uses the counter of a durable limit.
+// Durable reports whether the ledger decides call: it uses the counter of a durable limit, or is an adjustment.
 func Durable(call *limiter.Call) bool {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.Limit.Durable && !c.CooldownOnly {
 			return true
 		}
 	}
-	return false
+	return call.Op == limiter.Adjust
 }

@@ -34,7 +34,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		markActing(acting, results)
 		return err
 	}
-	stored, err := o.ledger.Do(call, results)
+	stored, err := o.askLedger(call, results)
 	if stored == nil {
 		return nil, conclude(err)
 	}
@@ -52,6 +52,23 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		}
 		return conclude(o.confirmRest(p, own, results, deadline))
 	}, nil
+}
+
+// askLedger has the ledger decide call.
+func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored base.Kept, err error) {
+	d := o.driver
+	if d == nil || !ledger.AdjustsOrdinary(call) {
+		return o.ledger.Do(call, results)
+	}
+
+	// The ordinary counters go to the replicas before the record does. A standby that had only
+	// the record would take the next attempt for a repeat, and the adjustment would be lost.
+	err = errClosed
+	d.update(func() {
+		stored, err = o.ledger.Do(call, results)
+		d.flush(ownership.Primary)
+	})
+	return stored, err
 }
 
 // settleRest settles the limits of call that are not durable. It follows the durable ones, because it

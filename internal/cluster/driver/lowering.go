@@ -15,10 +15,13 @@ import (
 // not forget a refund, a reset or a release, so those are answered once the replicas have them.
 
 // lowers reports whether call is a reset, a release, or the refund of an ordinary limit by a
-// settlement or a denied request.
+// settlement, an adjustment or a denied request.
 func lowers(call *limiter.Call) bool {
 	if call.Op == limiter.Settle {
 		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged && !ledger.IsDurable(c) })
+	}
+	if call.Op == limiter.Adjust {
+		return ledger.AdjustsOrdinary(call) // an addition must not be lost either
 	}
 	if call.Op == limiter.Refund {
 		return call.Tentative

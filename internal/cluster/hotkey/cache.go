@@ -108,7 +108,7 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 		q.borrower, q.Call.Loan, q.Results[0].Lent = nil, limiter.Loan{}, 0
 	}
 	switch {
-	case q.Call.Op == limiter.Reset:
+	case q.Call.Op == limiter.Reset, q.Call.Op == limiter.Adjust:
 		c.lastReset.Store(now)
 		c.forget(q.Call.Subject)
 	case q.Call.Op == limiter.Pause:

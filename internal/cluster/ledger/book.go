@@ -80,6 +80,8 @@ type storedBook struct {
 	kindBits limiter.Algorithm
 	// calls counts the entries of which isCall is true.
 	calls callCounts
+	// adjustments counts the IDs of adjustments.
+	adjustments int
 	// inserted counts the entries of the map, including those that were deleted from it.
 	inserted int
 	// mayHaveSuperseded is set if the owner should look for counters that a policy's reset has left behind.
@@ -126,6 +128,10 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		b.calls.add(key.Algorithm, old, -1)
 		b.calls.add(key.Algorithm, value, 1)
 		m.calls += added
+	}
+	if key.Algorithm == kindAdjustment {
+		b.adjustments += added
+		m.adjustments += added
 	}
 	if key.Algorithm == kindTicket && b.kindBits == 0 {
 		m.indexIntent(key, old, value)

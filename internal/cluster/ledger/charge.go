@@ -18,11 +18,11 @@ type charge struct {
 }
 
 // appendCharges appends the charges of the check that the table has just decided. It makes those
-// that belong to closed periods.
-func (d *draft) appendCharges(charges []charge) []charge {
+// that belong to closed periods, with the costs in reconciled.
+func (d *draft) appendCharges(charges []charge, reconciled []limiter.Charge) []charge {
 	for i, c := range d.durableCharges {
 		if d.call.Purpose == limiter.ForReconcile && !d.inPeriodOfCheck(c) {
-			charges = append(charges, d.chargeClosed(c))
+			charges = append(charges, d.chargeClosed(&reconciled[i]))
 			continue
 		}
 		end := d.limits[i].End

@@ -37,8 +37,10 @@ func (d *draft) firstAttempt() error {
 		attempt = durable.Anonymous
 	}
 	call := d.tableCall()
+	var reconciled []limiter.Charge
 	if call.Purpose == limiter.ForReconcile {
-		call.Charges = d.chargesThatStillCount()
+		reconciled = d.divideReconciled()
+		call.Charges = d.chargesThatStillCount(reconciled)
 	}
 	if err := d.run(call, attempt); err != nil {
 		return err
@@ -49,22 +51,23 @@ func (d *draft) firstAttempt() error {
 	d.charged = ops.Of(call.Op).Charges && (tookUnits || d.admitted() && !d.results[0].Repeated)
 	if d.charged {
 		var buf [4]charge
-		charges := d.appendCharges(buf[:0])
+		charges := d.appendCharges(buf[:0], reconciled)
 		d.setTicket(ticketApplied, charges)
 		d.setCallID()
 		d.openReceipt(charges)
+		d.updateChainTerms()
 	} else if ops.Of(call.Op).Charges && d.admitted() {
 		d.setTicket(ticketRepeat, nil) // the table knew the call, and a probe must find it too
 	} else if call.Op == limiter.Peek && d.stamp.Recorded && d.admitted() {
-		d.openReceipt(d.appendCharges(nil)) // its period is not final until it is settled
+		d.openReceipt(d.appendCharges(nil, reconciled)) // its period is not final until it is settled
 	}
 	return nil
 }
 
 // chargesThatStillCount returns the charges of a reconciled call, without the costs of periods that
 // have ended or were reset since its check.
-func (d *draft) chargesThatStillCount() []limiter.Charge {
-	charges := slices.Clone(d.call.Charges)
+func (d *draft) chargesThatStillCount(reconciled []limiter.Charge) []limiter.Charge {
+	charges := slices.Clone(reconciled)
 	for i, c := range d.durableCharges {
 		if !d.inPeriodOfCheck(c) {
 			charges[i].Cost = 0
@@ -86,12 +89,13 @@ func (d *draft) retry() error {
 // denyExcess denies a confirmation that its intent has charged beyond a limit, while its node was
 // stalled and its hold had lapsed. The node then voids the request.
 func (d *draft) denyExcess() {
-	for i, c := range d.durableCharges {
-		if r := &d.results[i]; d.limits[i].Used > c.Limit.Count && !c.Limit.Soft {
+	for i := range d.durableCharges {
+		if r := &d.results[i]; d.isOverdrawn(i) {
 			r.Allowed = false
 			r.RetryAfter = r.ResetAfter
 		}
 	}
+	d.spreadDenials()
 }
 
 func (d *draft) clearRepeated() {

@@ -36,6 +36,8 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 		err = d.settle()
 	case limiter.Refund:
 		err = d.refund()
+	case limiter.Adjust:
+		return d.decideAdjustment()
 	case limiter.Reset:
 		err = d.reset()
 	default:
@@ -90,6 +92,9 @@ func (d *draft) earlierAttemptMayReturn() bool {
 func (d *draft) needsDisk() bool {
 	switch d.call.Op {
 	case limiter.Take, limiter.Acquire, limiter.Hold:
+		if d.call.SpillChains() != nil {
+			return true // a look at single limits cannot tell
+		}
 		return d.m.o.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
 	default:
 		return ops.Of(d.call.Op).Writes

@@ -61,6 +61,8 @@ type Machine struct {
 	events          eventQueue
 	// intents has the tickets that have an intent, each with the time at which it is due.
 	intents map[Key]int64
+	// adjustments counts the IDs of adjustments in all books.
+	adjustments int
 	// generations is by Scope.Policy.
 	generations map[uint64]*generation
 

@@ -60,6 +60,12 @@ func (d *draft) undo(c *Pending) {
 			d.setAndPin(e.Key, e.Value)
 		}
 	}
+
+	// The table has refunded the whole cost to each limit of a chain, even to one that took none of it.
+	for _, i := range slices.Concat(c.Call.SpillChains()...) {
+		key := c.Call.Charges[i].ID(c.Call.Subject)
+		d.m.pin(d.now, key, d.h.counter(key))
+	}
 }
 
 // forbidRollback is called when a partition's entries change without a call. Putting back earlier

@@ -38,10 +38,11 @@ func (d *draft) settle() error {
 	// receipt's entry makes the check a repeat.
 	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
 	d.stamp.Scope = cmp.Or(r.scope, d.stamp.Scope) // the policy may have been reset since the check
+	differences := d.divideSettlement(make([]int64, 0, 4), r.charges, overtakes)
 	corrections := make([]charge, 0, 4)
 	var late []lateChange
 	for i, c := range d.durableCharges {
-		difference := c.Cost - d.call.Charged
+		difference := differences[i]
 		earlier, found := findCharge(r.charges, c.Tag)
 		counts := found && d.stillCounts(i, earlier)
 		var units int64

@@ -63,16 +63,6 @@ func (d *draft) periods(c *limiter.Charge) []UsagePeriod {
 	return u.periods
 }
 
-// latestPeriod returns the latest period in which c's counter has usage.
-func (d *draft) latestPeriod(c *limiter.Charge) (latest UsagePeriod, found bool) {
-	for _, p := range slices.Backward(d.periods(c)) {
-		if p.Used > 0 {
-			return p, true
-		}
-	}
-	return latest, false
-}
-
 // recordUsage precedes the change of c's counter from old to value, and returns value with its terms.
 func (d *draft) recordUsage(c *limiter.Charge, old, value Value) Value {
 	if !d.keepsUsage() {

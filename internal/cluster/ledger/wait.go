@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
@@ -26,7 +27,8 @@ func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kep
 }
 
 func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending, error) {
-	if r.store == nil {
+	// Without a disk, the IDs of adjustments are kept in memory, like the counters that they change.
+	if r.store == nil && slices.ContainsFunc(call.Charges, IsDurable) {
 		return nil, errNoStore
 	}
 	return r.start(func(m *Machine, now limiter.Instant) (*Pending, error) { return m.Decide(now, call, results) })

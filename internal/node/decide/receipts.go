@@ -61,6 +61,10 @@ func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 		Quote: a.Quote(), Client: e.eventClient(counted),
 		Recorded: a.Plan.Durable(), // for the length; signReceipt knows the outcome
 	}
+	for i := range recorded.Limits {
+		l := &recorded.Limits[i]
+		l.SpillTo = spillingToCounter(l, p.Limits).SpillTo
+	}
 	if !recorded.Inline && recorded.Subject != counted.fingerprint {
 		recorded.Client.Fingerprint = counted.fingerprint
 	}

@@ -37,11 +37,14 @@ type Check struct {
 func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) (*Claim, error) {
 	call := c.Call
 	usages := make([]usage, len(results))
-	admitted := true
+	rooms := make([]int64, len(results))
 	for i := range results {
-		results[i], usages[i] = m.evaluate(now, &c, i)
-		admitted = admitted && results[i].Allowed
+		results[i], usages[i], rooms[i] = m.evaluate(now, &c, i)
 	}
+	for _, chain := range call.SpillChains() {
+		m.poolChain(now, call, chain, rooms, results, usages)
+	}
+	admitted := !slices.ContainsFunc(results, func(r limiter.Result) bool { return !r.Allowed })
 	first := m.firstAttempt(now, call)
 	switch {
 	case first != nil && first.matches(call):
@@ -78,13 +81,14 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	e.claims = 1
 	m.add(e)
 	for i := range results {
-		results[i].Remaining = max(results[i].Remaining-call.Charges[i].Cost, 0)
+		results[i].Remaining = max(results[i].Remaining-usages[i].units, 0)
 	}
 	return &Claim{e: e}, nil
 }
 
-// evaluate returns the result of limit i before any charge, and what the call would take from its share.
-func (m *Machine) evaluate(now limiter.Instant, c *Check, i int) (limiter.Result, usage) {
+// evaluate returns the result of limit i before any charge, what the call would take from its share,
+// and what is left of the whole limit.
+func (m *Machine) evaluate(now limiter.Instant, c *Check, i int) (limiter.Result, usage, int64) {
 	charge := &c.Call.Charges[i]
 	limit := charge.Limit
 	id := charge.ID(c.Call.Subject)
@@ -128,7 +132,7 @@ func (m *Machine) evaluate(now limiter.Instant, c *Check, i int) (limiter.Result
 	} else if !r.Allowed {
 		r.RetryAfter = min(max(rest, wait), maxRetryAfter)
 	}
-	return r, usage{units: min(charge.Cost, maxSpent-spent.units), end: spent.end}
+	return r, usage{units: min(charge.Cost, maxSpent-spent.units), end: spent.end}, room
 }
 
 // firstAttempt returns the check that has used the ID of call, or nil.

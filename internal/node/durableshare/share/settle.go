@@ -38,6 +38,7 @@ func (m *Machine) Settle(now limiter.Instant, call *limiter.Call) (repeated bool
 			e.usage[i] = m.settledUsage(now, call, &c, check)
 		}
 	}
+	m.divideSettlement(now, e, check)
 	m.submit(e)
 	return false, nil
 }

@@ -1,0 +1,165 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// kindAdjustment says that an adjustment with an ID was applied, and has the digest of its costs in
+	// Units. Unlike the ID of a check, it is never dropped to make room.
+	kindAdjustment limiter.Algorithm = 0x52
+	// adjustmentLife is a day, with a margin for the clocks of later owners.
+	adjustmentLife = int64(25 * time.Hour)
+)
+
+// AdjustsOrdinary reports whether call is an adjustment that changes a limit which is not durable.
+func AdjustsOrdinary(call *limiter.Call) bool {
+	if call.Op != limiter.Adjust || call.Stamp == nil || call.Stamp.Adjustment == nil {
+		return false
+	}
+	for i, units := range call.Stamp.Adjustment.Units {
+		if units != 0 && !IsDurable(call.Charges[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// decideAdjustment is the rest of Decide for an Adjust.
+func (d *draft) decideAdjustment() (*Pending, error) {
+	switch a := d.stamp.Adjustment; {
+	case a == nil:
+		return nil, &limiter.CallError{Field: "op", Detail: "only a node can make an adjustment: use Node.Adjust"}
+	case a.Survey:
+		return nil, d.survey()
+	}
+	if err := d.adjust(); err != nil {
+		return nil, err
+	}
+	d.recordEvents()
+	pending := d.conclude()
+
+	// A rollback could not restore the ordinary counters, so their adjustment must keep its ID and ticket.
+	pending.final = AdjustsOrdinary(d.call)
+	return pending, nil
+}
+
+// adjust applies the first attempt of an adjustment, and answers the others.
+func (d *draft) adjust() error {
+	switch state := d.ticketState(); {
+	case state.isOver():
+		return errOutdated
+	case state == ticketApplied:
+		return d.describe(false) // for the caller, this is the first answer
+	}
+	digest := int64(d.stamp.Adjustment.Digest >> 2) // Units must not be negative
+	if earlier := d.live(d.adjustmentKey()); earlier.Exists() {
+		err := d.describe(true)
+		if earlier.Units != digest {
+			d.denyForGood()
+		}
+		return err
+	}
+
+	hasID := d.call.ID != limiter.CallID{}
+	if hasID && !d.hasRoomForAdjustment() {
+		return limiter.ErrFull
+	}
+	d.m.noteUse(d.now, d.stamp.Scope)
+	if err := d.applyAdjustment(); err != nil {
+		return err
+	}
+	d.setTicket(ticketApplied, nil)
+	if hasID {
+		d.set(d.adjustmentKey(), Value{End: d.now.Wall + adjustmentLife, Units: digest})
+	}
+	return nil
+}
+
+// adjustmentKey returns the key of the call's ID. It leaves out Subject.Hi, which a reset of the policy changes.
+func (d *draft) adjustmentKey() Key {
+	id := d.call.ID
+	return Key{Subject: limiter.Subject{Hi: id.Hi, Lo: d.call.Subject.Lo}, Tag: id.Lo, Algorithm: kindAdjustment}
+}
+
+// hasRoomForAdjustment reports whether another ID fits. Additions may take only half of the room, because
+// anyone who may check can make them, and must not keep an admin from subtracting.
+func (d *draft) hasRoomForAdjustment() bool {
+	inNode := 2 * d.m.o.MaxCalls
+	inPartition := maxPartitionCalls
+	if slices.Min(d.stamp.Adjustment.Units) < 0 {
+		inNode *= 2
+		inPartition *= 2
+	}
+	return d.m.adjustments < inNode && d.h.adjustments < inPartition
+}
+
+func (d *draft) applyAdjustment() error {
+	a := d.stamp.Adjustment
+	for i, units := range a.Units {
+		d.limits[i].Units = units
+	}
+	for _, chain := range d.call.SpillChains() {
+		for place, units := range chain.Change(a.Units[chain[0]], d.room, d.used) {
+			d.limits[chain[place]].Units = units
+		}
+	}
+	before := make([]Value, len(d.call.Charges))
+	for i, c := range d.durableCharges {
+		before[i] = d.live(c.ID(d.call.Subject))
+	}
+
+	d.call = d.withBillingDays()
+	call := *d.call
+	call.Quiet = a.Guessed != 0 // the key's next check reports the thresholds of its real count
+	switch {
+	case !AdjustsOrdinary(&call):
+		call.ID = limiter.CallID{}
+	case call.ID == limiter.CallID{}:
+		call.ID = limiter.CallID{Hi: d.stamp.Ticket.Slot, Lo: d.stamp.Ticket.Number}
+	}
+	if err := d.run(call, durable.First); err != nil {
+		return err
+	}
+	for i, c := range d.durableCharges {
+		d.updateTerms(c, a.Guessed>>i&1 != 0)
+		d.keepEmptiedPeriod(c, before[i])
+	}
+	return nil
+}
+
+// describe fills the results of an adjustment without changing anything.
+func (d *draft) describe(repeated bool) error {
+	call := *d.call
+	call.ID = limiter.CallID{}
+	call.Quiet = true
+	err := d.m.o.Table.DoPinned(d.now, &call, d.results, durable.Anonymous, d.limits)
+	for i := range d.results {
+		d.results[i].Repeated = repeated
+	}
+	return err
+}
+
+// survey answers as durable.Adjustment.Survey describes.
+func (d *draft) survey() error {
+	if err := d.describe(d.live(d.adjustmentKey()).Exists()); err != nil {
+		return err
+	}
+	for i := range d.results {
+		r := &d.results[i]
+		r.Allowed = r.ResetAfter > 0
+		r.Limit = durable.UnknownCount
+	}
+	for i, c := range d.durableCharges {
+		r := &d.results[i]
+		r.Allowed = r.Allowed || slices.ContainsFunc(d.periods(c), UsagePeriod.wasCharged)
+		if p, found := d.lastTerms(c); found {
+			r.Limit = p.Count
+		}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package decide
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// adjustmentNamespace separates the IDs of adjustments from those of checks. No policy can have this name.
+const adjustmentNamespace = "\x00adjustment"
+
+var errAdjustmentIDReused = &policy.InputError{
+	Field:  "id",
+	Detail: "was used in the last day for an adjustment of this key with another cost: repeat that adjustment unchanged, or use a new id",
+}
+
+// Adjust implements murmurate.Node.Adjust.
+func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decision, error) {
+	lookups, err := e.lookups(&a.Target)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	if _, err := e.policies().AdjustmentCosts(a, nil); err != nil { // before any owner is asked
+		return policy.Decision{}, err
+	}
+	if len(lookups) == 0 { // the request is exempt
+		return e.emptyCounters(&a.Target, false).Decision, nil
+	}
+	target, err := e.findAdjusted(ctx, a, lookups)
+	if err != nil {
+		return policy.Decision{}, explainAdjustment(a, err)
+	}
+	if target.applied.Unlimited && !a.Subtracts() && !target.repeated {
+		return e.emptyCounters(&a.Target, false).Decision, nil
+	}
+	change, err := e.changeOf(a, target)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+
+	p := e.adjustmentPart(a, &target.lookup, target.limits, change)
+	err = e.send(ctx, time.Time{}, p)
+	e.publish(&p.call, p.applied.Plan.Policy(), e.eventClient(p), p.results, err)
+	if err != nil {
+		return policy.Decision{}, explainAdjustment(a, err)
+	}
+	if !p.results[0].Allowed {
+		return policy.Decision{}, errAdjustmentIDReused
+	}
+	e.tellShare(p)
+	d := p.applied.Plan.Decide(0, p.results)
+	d.Cost = change.Units[d.Closest()]
+	setAmounts(&d, p.results, func(i int) int64 { return change.Units[i] })
+	return d, nil
+}
+
+// changeOf returns what a adds to each limit of target. It unlinks the limits that a changes separately.
+// The error is a policy.ErrInput.
+func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*durable.Adjustment, error) {
+	costs, err := e.policies().AdjustmentCosts(a, target.limits)
+	if err != nil {
+		return nil, err
+	}
+	change := &durable.Adjustment{Digest: digestOf(a), Guessed: target.guessed}
+	for i, cost := range costs {
+		if target.applied.Unlimited {
+			cost.Units = min(cost.Units, 0) // such a key is not counted, but may have earlier usage
+		}
+		change.Units = append(change.Units, cost.Units)
+
+		l := &target.limits[i]
+		to := slices.IndexFunc(target.limits, func(other limiter.Limit) bool { return other.Name == l.SpillTo })
+		switch {
+		case to < 0:
+		case costs[to].Name != "" && costs[to].Name != cost.Name:
+			l.SpillTo = ""
+		case cost.Units > 0 && target.guessed>>i&1 != 0 && !target.repeated:
+			return nil, &policy.InputError{Field: "tier", Detail: fmt.Sprintf(
+				"is required: limit %q spills to %q, and no check has shown this key's allowance yet; give its tier (%q for none), or the attributes of its requests",
+				l.Name, l.SpillTo, policy.NoTier)}
+		}
+	}
+	return change, nil
+}
+
+// adjustmentPart returns the call that applies change to the given limits of l's key.
+func (e *Engine) adjustmentPart(a *policy.Adjustment, l *lookup, limits []limiter.Limit, change *durable.Adjustment) *part {
+	inForce := *l.applied.Plan.Policy()
+	inForce.Limits = limits
+	inForce.Cooldown = policy.Cooldown{} // it would hide the usage in the results
+	applied := &policy.Applied{Plan: policy.NewPlan(&inForce), Key: l.applied.Key}
+
+	p := newPart(limiter.Adjust, applied, e.counterSubject(&l.request, applied, true))
+	p.fingerprint = e.fingerprint(applied, true)
+	if _, isFingerprint := limiter.ParseSubject(applied.Key); isFingerprint {
+		applied.Key = "" // it must not be stored or reported as the key's text
+	}
+	for i := range p.call.Charges {
+		p.call.Charges[i].Cost = 0
+	}
+	if a.ID != "" {
+		p.call.ID = limiter.CallID(e.options.Identity.Subject(adjustmentNamespace, a.ID))
+	}
+	e.stampCheck(p, &l.request, nil)
+	p.stamp.Adjustment = change
+	return p
+}
+
+// digestOf returns a hash of a's costs that is the same on all nodes and in all releases.
+func digestOf(a *policy.Adjustment) uint64 {
+	b := binary.AppendVarint(nil, a.Cost)
+	for _, name := range slices.Sorted(maps.Keys(a.Costs)) {
+		b = binary.AppendUvarint(b, uint64(len(name)))
+		b = append(b, name...)
+		b = binary.AppendVarint(b, a.Costs[name])
+	}
+	return xxhash.Sum64(b)
+}
+
+// explainAdjustment adds to the error of an adjustment what the caller can do.
+func explainAdjustment(a *policy.Adjustment, err error) error {
+	switch {
+	case errors.Is(err, policy.ErrInput):
+		return err
+	case !errors.Is(err, durable.ErrMaybeApplied):
+		return fmt.Errorf("%w; this attempt changed no count", err)
+	case a.ID != "":
+		return fmt.Errorf("%w; repeat the adjustment with the same id, and it counts once", err)
+	default:
+		return fmt.Errorf("%w; look at the usage before you repeat the adjustment, or give adjustments an id", err)
+	}
+}

@@ -1,0 +1,195 @@
+package decide
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// An adjustment often says less than a check. Its key may be "acme" for "attr:customer=acme", and it may
+// lack the tier. The owners are then asked which counters the key uses, and under which counts.
+
+// adjusted is one form of an adjustment's key.
+type adjusted struct {
+	lookup
+	// tiers has the limits of each tier that the key may be in. The first are those of the lookup.
+	tiers [][]limiter.Limit
+	// counters has the owner's answers by tag; see durable.Adjustment.Survey.
+	counters map[uint64]limiter.Result
+	// repeated is set if the owner has said that it knows the adjustment's ID.
+	repeated bool
+
+	// limits are those to adjust, and guessed is as in durable.Adjustment.
+	limits  []limiter.Limit
+	guessed uint64
+}
+
+// How much speaks for a counter or a key.
+const (
+	neverUsed = iota
+	usedEarlier
+	inUse
+	alreadyAdjusted
+)
+
+// findAdjusted returns the one of lookups that a changes, with its limits.
+func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups []lookup) (*adjusted, error) {
+	own, err := e.policies().Policy(a.Target.Policy)
+	if err != nil {
+		return nil, err
+	}
+	var best *adjusted
+	for _, l := range lookups {
+		form := &adjusted{lookup: l, tiers: e.possibleTiers(&a.Target, &l)}
+
+		// Every owner must answer. Otherwise a repeat could change a second form.
+		if err := e.survey(ctx, a, form); err != nil {
+			return nil, err
+		}
+
+		// An unused key gets the form that the policy will build from requests, which comes last.
+		isBuilt := a.Target.Attributes == nil && len(own.Key) > 0
+		if best == nil || form.evidence() > best.evidence() || best.evidence() == neverUsed && isBuilt {
+			best = form
+		}
+	}
+	e.chooseLimits(&a.Target, best)
+	return best, nil
+}
+
+// possibleTiers returns the limits that l's key has in each tier that t does not rule out.
+func (e *Engine) possibleTiers(t *policy.Target, l *lookup) [][]limiter.Limit {
+	inForce := l.applied.Plan.Policy()
+	tiers := [][]limiter.Limit{inForce.Limits}
+	if t.Tier != "" || l.applied.Tier != "" || l.applied.UnknownTier {
+		return tiers
+	}
+	for _, name := range inForce.TierNames() {
+		applied, err := e.Apply(&policy.Request{Policy: t.Policy, Key: l.applied.Key, Tier: name}, true)
+		if err == nil && !applied[0].Unlimited { // an error means that a reload has removed the tier
+			tiers = append(tiers, applied[0].Plan.Policy().Limits)
+		}
+	}
+	return tiers
+}
+
+// survey asks the owner about each counter that form may have.
+func (e *Engine) survey(ctx context.Context, a *policy.Adjustment, form *adjusted) error {
+	form.counters = make(map[uint64]limiter.Result)
+	var limits []limiter.Limit
+	for _, l := range slices.Concat(form.tiers...) {
+		if _, listed := form.counters[l.Tag()]; !listed {
+			form.counters[l.Tag()] = limiter.Result{}
+			l.NotifyAt = limiter.Thresholds{} // another tier's count could re-arm them
+			limits = append(limits, l)
+		}
+	}
+	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
+		p := e.adjustmentPart(a, &form.lookup, chunk, &durable.Adjustment{Survey: true, Units: make([]int64, len(chunk))})
+		if err := e.send(ctx, time.Time{}, p); err != nil {
+			return err
+		}
+		for i, c := range p.call.Charges {
+			form.counters[c.Tag] = p.results[i]
+		}
+		form.repeated = p.results[0].Repeated
+	}
+	return nil
+}
+
+func (form *adjusted) evidence() int {
+	if form.repeated {
+		return alreadyAdjusted
+	}
+	most := neverUsed
+	for _, counter := range form.counters {
+		most = max(most, evidenceOf(counter))
+	}
+	return most
+}
+
+func evidenceOf(counter limiter.Result) int {
+	switch {
+	case !counter.Allowed:
+		return neverUsed
+	case counter.ResetAfter == 0:
+		return usedEarlier
+	default:
+		return inUse
+	}
+}
+
+// likeliestTiers returns the tiers that fit the key's counters best.
+func (form *adjusted) likeliestTiers() (likeliest [][]limiter.Limit) {
+	best := 0
+	for _, limits := range form.tiers {
+		fit := 0
+		for i := range limits {
+			counter := form.counters[limits[i].Tag()]
+			fit += 2 * evidenceOf(counter) // usage weighs more than an equal count
+			if counter.Limit == limits[i].Count {
+				fit++
+			}
+		}
+		if fit > best {
+			best = fit
+			likeliest = nil
+		}
+		if fit == best {
+			likeliest = append(likeliest, limits)
+		}
+	}
+	return likeliest
+}
+
+// chooseLimits sets form.limits. Where t does not determine a count, the one that last applied is used.
+func (e *Engine) chooseLimits(t *policy.Target, form *adjusted) {
+	tiers := form.likeliestTiers()
+	all := slices.Concat(tiers...)
+	form.limits = slices.Clone(tiers[0])
+	for i := range form.limits {
+		l := &form.limits[i]
+		byTier := slices.ContainsFunc(all, func(other limiter.Limit) bool { return other.Name == l.Name && other.Count != l.Count })
+		supplied, overridden := e.countSources(t.Policy, l)
+		uncertain := byTier || supplied || overridden || !isCounted(&form.applied)
+
+		switch last := form.counters[l.Tag()].Limit; {
+		case !l.Durable || !uncertain:
+		case last != durable.UnknownCount:
+			l.Count = last
+		case byTier || supplied && t.Attributes == nil:
+			form.guessed |= 1 << i
+		}
+	}
+}
+
+// countSources reports whether a key's requests may supply another count than that of l, and whether an
+// override for their prefix or network may. Neither is true once the key's own override or the target's
+// attributes have set the count, as after a top-up.
+func (e *Engine) countSources(policyName string, l *limiter.Limit) (supplied, overridden bool) {
+	p, err := e.policies().Policy(policyName)
+	if err != nil { // a reload has just removed it
+		return false, false
+	}
+	isSame := func(other limiter.Limit) bool { return p.LimitNamed(other.Name) == p.LimitNamed(l.Name) }
+	defaults := slices.Clone(p.Limits)
+	for _, tier := range p.Tiers.Sets {
+		defaults = append(defaults, tier.Limits...)
+	}
+	if !slices.ContainsFunc(defaults, func(other limiter.Limit) bool { return isSame(other) && other.Count == l.Count }) {
+		return false, false
+	}
+
+	supplied = slices.ContainsFunc(p.Counts, func(c policy.CountFrom) bool { return isSame(limiter.Limit{Name: c.Limit}) })
+	overridden = slices.ContainsFunc(e.options.Overrides.Limits(policyName, limiter.Subject{}), isSame)
+	for i := range p.Overrides {
+		if o := &p.Overrides[i]; o.Key == "" && slices.ContainsFunc(o.Limits, isSame) {
+			overridden = true
+		}
+	}
+	return supplied, overridden
+}

@@ -1,0 +1,212 @@
+package limiter
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+)
+
+// A chain of limits is decided as one limit: its first, with the room of the others added to its
+// count. So holds and cooldowns concern only that limit. The charge is divided afterwards, by the
+// usage alone. A hold that is canceled therefore never makes another call spend credits.
+
+// SpillChains returns the limits of c that are linked by [Limit.SpillTo], or nil if there are none.
+// It is for the node's own use.
+func (c *Call) SpillChains() []durable.Chain {
+	for i := range c.Charges {
+		if l := c.Charges[i].Limit; l != nil && l.SpillTo != "" {
+			return c.findChains()
+		}
+	}
+	return nil
+}
+
+func (c *Call) findChains() (chains []durable.Chain) {
+	next := make([]int, len(c.Charges))
+	isTarget := make([]bool, len(c.Charges))
+	for i := range c.Charges {
+		next[i] = -1
+
+		// With one way into each limit, no chain can lead into a cycle.
+		if to := slices.IndexFunc(c.Charges, c.Charges[i].spillsTo); to >= 0 && !isTarget[to] {
+			next[i] = to
+			isTarget[to] = true
+		}
+	}
+	for first := range next {
+		if isTarget[first] || next[first] < 0 {
+			continue
+		}
+		var chain durable.Chain
+		for i := first; i >= 0; i = next[i] {
+			chain = append(chain, i)
+		}
+		chains = append(chains, chain)
+	}
+	return chains
+}
+
+// spillsTo reports whether c's SpillTo is the counter of other. Names do not reach an owner, but tags cover them.
+func (c *Charge) spillsTo(other Charge) bool {
+	if c.Limit.SpillTo == "" || !c.isPinned() || !other.isPinned() {
+		return false
+	}
+	named := *other.Limit
+	named.Counter = c.Limit.SpillTo
+	return named.Tag() == other.Tag
+}
+
+// runSpilling is runPinned for a call with chains.
+func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []durable.Chain, results []Result, attempt durable.Attempt) error {
+	before := make([]state, len(call.Charges))
+	room := func(i int) int64 {
+		l := call.Charges[i].Limit
+		return durable.Room(l.Count, before[i].a, l.Soft)
+	}
+	pooled := *call
+	pooled.Charges = slices.Clone(call.Charges)
+	for _, chain := range chains {
+		for _, i := range chain {
+			if call.Op != Reset {
+				before[i] = s.openWindow(now, call.Subject, &call.Charges[i])
+			}
+		}
+		poolChain(pooled.Charges, chain, before[chain[0]].a, room)
+	}
+	if err := s.runPinned(now, partition, &pooled, results, attempt); err != nil {
+		return err
+	}
+	for _, chain := range chains {
+		first := chain[0]
+		charged := s.openWindow(now, call.Subject, &call.Charges[first]).a - before[first].a
+		if charged > room(first) {
+			s.moveOverflow(now, call, chain, chain.Spend(charged, room))
+		}
+		s.describeChain(now, call, chain, results)
+	}
+	return nil
+}
+
+// openWindow returns the state of a windowed counter, or the zero state if its window has ended.
+func (s *shard) openWindow(now Instant, subject Subject, c *Charge) state {
+	if at := s.find(subject, c); at >= 0 && now.Wall < s.slots.at(at).state.b {
+		return s.slots.at(at).state
+	}
+	return state{}
+}
+
+// poolChain gives the first limit of a chain, which has the given usage, the room of all. The others
+// then neither charge nor deny.
+func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i int) int64) {
+	first := chain[0]
+	pool := *charges[first].Limit
+	pool.Count = max(pool.Count, used)
+	for _, i := range chain[1:] {
+		c := &charges[i]
+		pool.Count = min(pool.Count+room(i), MaxCount)
+		pool.Soft = pool.Soft || c.Limit.Soft
+
+		idle := *c.Limit
+		idle.Soft = true
+		*c = Charge{Limit: &idle, Tag: c.Tag, Origin: c.Origin}
+	}
+
+	// Only a cost above its configured maximum is this high, and soft credits must not be charged with it.
+	pool.Soft = pool.Soft && charges[first].Cost <= MaxCount
+	charges[first].Limit = &pool
+}
+
+// moveOverflow moves the parts of a chain's later limits out of its first, which has been charged them all.
+func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts []int64) {
+	if !s.slots.hasRoom(len(chain)) {
+		s.rebuild(now, len(chain))
+	}
+	overflow := call.Charges[chain[0]]
+	overflow.Cost = 0
+	for place := 1; place < len(chain); place++ {
+		c := call.Charges[chain[place]]
+		c.Cost = parts[place]
+		if c.Cost == 0 {
+			continue
+		}
+		if s.find(call.Subject, &c) < 0 {
+			s.budget.add(1) // the call is admitted, so a full table does not stop it
+		}
+		s.forceCharge(now, call, &c)
+		overflow.Cost += c.Cost
+	}
+	s.refundNewest(now, call.Subject, &overflow)
+}
+
+// describeChain gives each limit of a chain its own numbers, and the verdict of the pool.
+func (s *shard) describeChain(now Instant, call *Call, chain durable.Chain, results []Result) {
+	pool := results[chain[0]]
+	for _, i := range chain {
+		c := &call.Charges[i]
+		r := &results[i]
+		s.peekSlot(s.find(call.Subject, c), &request{now: now, limit: c.Limit}, r)
+		r.Allowed = pool.Allowed
+		r.Contended = pool.Contended
+		r.Repeated = pool.Repeated
+		r.ReceiptOffset = pool.ReceiptOffset
+		r.RetryAfter = pool.RetryAfter
+	}
+	if pool.Allowed || pool.Contended || pool.Repeated {
+		return
+	}
+	wait := waitForRoom(call, chain, results)
+	cooldown := s.cooldownLeft(now, call.Subject, &call.Charges[chain[0]])
+	pause := s.pauseLeft(now, call.Subject)
+	for _, i := range chain {
+		r := &results[i]
+		r.RetryAfter = wait
+		if cooldown > 0 {
+			r.denyForCooldown(cooldown)
+		}
+		if pause > 0 {
+			r.denyFor(pause)
+		}
+	}
+}
+
+// waitForRoom returns the time until enough limits of a chain have reset to admit its cost, or Never.
+func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duration {
+	cost := max(call.Charges[chain[0]].Cost, 1)
+	if cost > MaxCount {
+		return Never
+	}
+	waits := []time.Duration{0}
+	for _, i := range chain {
+		if call.Charges[i].Limit.Calendar != Lifetime {
+			waits = append(waits, results[i].ResetAfter)
+		}
+	}
+	slices.Sort(waits)
+	for _, wait := range waits {
+		var room int64
+		for _, i := range chain {
+			l := call.Charges[i].Limit
+			used := l.Count - results[i].Remaining
+			if results[i].ResetAfter <= wait {
+				used = 0
+			}
+			room += durable.Room(l.Count, used, l.Soft)
+		}
+		if room >= cost {
+			return wait
+		}
+	}
+	return Never
+}
+
+// relieveChains lets refunded credits end the cooldown of their chain, which its first limit has.
+func (s *shard) relieveChains(call *Call, changes []durable.Change) {
+	for _, chain := range call.SpillChains() {
+		for _, i := range chain[1:] {
+			if units := changes[i].Units; units < 0 {
+				s.relieveCooldown(call.Subject, &call.Charges[chain[0]], -units)
+			}
+		}
+	}
+}

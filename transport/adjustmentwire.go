@@ -1,0 +1,46 @@
+package transport
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// flagSurvey is set in the first byte of an adjustment if durable.Adjustment.Survey is set.
+const flagSurvey = 1
+
+var errNoAdjustment = errors.New("transport: an adjustment needs a stamp with units for each limit")
+
+// appendAdjustment appends what follows the trailer of an Adjust: a byte of flags, the digest (uint64),
+// the guessed counts (uvarint), and the units of each limit (varints).
+func appendAdjustment(b []byte, call *limiter.Call) ([]byte, error) {
+	if call.Stamp == nil || call.Stamp.Adjustment == nil || len(call.Stamp.Adjustment.Units) != len(call.Charges) {
+		return b, errNoAdjustment
+	}
+	a := call.Stamp.Adjustment
+	b = append(b, codec.FlagIf(a.Survey, flagSurvey))
+	b = binary.LittleEndian.AppendUint64(b, a.Digest)
+	b = binary.AppendUvarint(b, a.Guessed)
+	return codec.AppendVarints(b, a.Units...), nil
+}
+
+// decodeAdjustment reads the output of appendAdjustment, and reports whether it is valid. It reuses no
+// memory, because copies of a call share its adjustment.
+func decodeAdjustment(d *codec.Reader, call *limiter.Call) bool {
+	if call.Stamp == nil {
+		return false
+	}
+	a := &durable.Adjustment{Survey: d.Uint8()&flagSurvey != 0, Digest: d.Uint64(), Guessed: d.Uvarint()}
+	for _, c := range call.Charges {
+		units := d.Varint()
+		if c.Cost != 0 || units < -limiter.MaxCount || units > limiter.MaxCount {
+			return false
+		}
+		a.Units = append(a.Units, units)
+	}
+	call.Stamp.Adjustment = a
+	return true
+}

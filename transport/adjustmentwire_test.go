@@ -1,0 +1,45 @@
+package transport
+
+import (
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func TestFeaturesOfVersion10(t *testing.T) {
+	t.Parallel()
+	_, old := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(protocolV10-1))
+	for name, change := range map[string]func(*limiter.Call){
+		"quarter":  func(c *limiter.Call) { c.Charges[0].Limit.Calendar = limiter.Quarter },
+		"spill_to": func(c *limiter.Call) { c.Charges[0].Limit.SpillTo = "credits" },
+		"adjustments": func(c *limiter.Call) {
+			c.Op = limiter.Adjust
+			c.Stamp = &durable.Stamp{Adjustment: &durable.Adjustment{Units: []int64{-500}, Digest: 7, Guessed: 1, Survey: true}}
+		},
+	} {
+		l := limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Month}
+		want := &limiter.Call{Charges: []limiter.Charge{{Limit: &l}}}
+		change(want)
+
+		var space callBuffer
+		body, err := encodeCall(nil, want, maxProtocol)
+		if err != nil || !space.decode(body, new(zoneCache)) || !reflect.DeepEqual(&space.call, want) {
+			t.Errorf("%s became %+v (%v)", name, space.call, err)
+		}
+		for n := range body {
+			if space.decode(body[:n], new(zoneCache)) {
+				t.Errorf("%s: accepted %d of %d bytes", name, n, len(body))
+			}
+		}
+
+		_, err = ask(old, time.Minute, want)
+		if lacks, ok := errors.AsType[*FeatureError](err); !ok || !strings.Contains(lacks.Feature, name) {
+			t.Errorf("%s at release 0.3: %v", name, err)
+		}
+	}
+}
