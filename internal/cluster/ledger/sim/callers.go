@@ -83,6 +83,8 @@ func (k *key) name() string { return "k" + strconv.FormatUint(k.subject.Hi, 10) 
 
 func (k *key) call(op limiter.Op, cost int64, stamp durable.Stamp) limiter.Call {
 	stamp.Label = k.name()
+	stamp.Scope = scope
+	stamp.Listing = durable.Listing{Key: k.name(), Keep: int64(7 * 24 * time.Hour)}
 	call := limiter.Call{Op: op, Subject: k.subject, Charges: slices.Clone(k.charges), Stamp: &stamp}
 	for i := range call.Charges {
 		call.Charges[i].Cost = cost

@@ -90,6 +90,7 @@ func (w *world) judge() {
 		for i := range results {
 			reported[k.accounts[i]] = used(&results[i])
 		}
+		w.judgeUsage(k)
 		w.count("key")
 		daily := k.accounts[0]
 		if least, most := books.Bounds(w.wall(), daily); least == most {
