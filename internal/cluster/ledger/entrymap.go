@@ -12,6 +12,8 @@ type entryMap struct {
 	slots map[Key]slot
 	// extras holds the Extra of all values. It is only appended to, so a Value stays valid.
 	extras *strings.Builder
+	// usage has the entries of kindUsage, and slots all others.
+	usage packedList
 }
 
 // slot is a Value whose Extra is a part of entryMap.extras.
@@ -23,9 +25,14 @@ type slot struct {
 // sharedExtras is how far into extras a new Extra is looked for. The counters of a policy mostly have the same.
 const sharedExtras = 128
 
-func (m *entryMap) len() int { return len(m.slots) }
+func (m *entryMap) len() int { return len(m.slots) + len(m.usage.offsets) }
 
-func (m *entryMap) get(key Key) Value { return m.valueOf(m.slots[key]) }
+func (m *entryMap) get(key Key) Value {
+	if key.Algorithm == kindUsage {
+		return m.usage.get(key)
+	}
+	return m.valueOf(m.slots[key])
+}
 
 func (m *entryMap) valueOf(s slot) Value {
 	value := Value{End: s.end, Units: s.units}
@@ -42,10 +49,15 @@ func (m *entryMap) all(yield func(Key, Value) bool) {
 			return
 		}
 	}
+	m.usage.all(yield)
 }
 
 // put sets an entry, or deletes it if value is zero.
 func (m *entryMap) put(key Key, value Value) {
+	if key.Algorithm == kindUsage {
+		m.usage.put(key, value)
+		return
+	}
 	if !value.Exists() {
 		delete(m.slots, key)
 		return
@@ -93,7 +105,7 @@ func (m *entryMap) compact(n int) {
 
 // clone returns an independent copy, which takes no more memory than it needs.
 func (m *entryMap) clone() entryMap {
-	clone := entryMap{slots: maps.Collect(maps.All(m.slots)), extras: m.extras}
+	clone := entryMap{slots: maps.Collect(maps.All(m.slots)), extras: m.extras, usage: m.usage.clone()}
 	clone.compact(0)
 	return clone
 }
