@@ -60,3 +60,23 @@ func TestQuarterEndsOnTheBillingDay(t *testing.T) {
 		}
 	})
 }
+
+func TestSpillToReachesTiersAndOverrides(t *testing.T) {
+	set := parsePolicies(t, `
+- name: plan
+  limits:
+    - {name: allowance, algorithm: quota, rate: 1/month, spill_to: credits}
+    - {name: credits, algorithm: quota, rate: 5/lifetime}
+  tiers: {by: "attr:plan", sets: [{name: pro, limits: [{name: allowance, algorithm: quota, rate: 2/month}]}]}
+  overrides: [{key: vip, limits: [{name: allowance, algorithm: quota, rate: 3/month}]}]
+`)
+	live := withLimits(testkit.Value((&policy.LimitSpec{Name: "allowance", Algorithm: "quota", Rate: "4/month"}).Limit()))
+	compiled := map[string]*policy.CompiledOverride{"live": testkit.Value(set.CompileOverride("plan", &live))}
+	options := policy.MatchOptions{Override: func(_, key string) *policy.CompiledOverride { return compiled[key] }}
+	for key, count := range map[string]int64{"ann": 2, "vip": 3, "live": 4} {
+		applied := testkit.Value(set.Apply(nil, &policy.Request{Policy: "plan", Key: key, Tier: "pro"}, options))
+		spec := applied[0].Plan.Policy().Specs()[0]
+		wantValue(t, key+", count", *spec.Count, count)
+		wantValue(t, key+", spill_to", spec.Get("spill_to"), "credits")
+	}
+}

@@ -3,6 +3,7 @@ package tokenusage
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -58,7 +59,11 @@ func Parse(text []byte) (Usage, *Error) {
 		return nil, nil
 	}
 	top := object{path: "usage"}
-	if err := json.Unmarshal(text, &top.fields); err != nil {
+	err := json.Unmarshal(text, &top.fields)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return nil, &Error{top.path, fmt.Sprintf("is not valid JSON at byte %d: %v", syntax.Offset, syntax)}
+	}
+	if err != nil {
 		return nil, &Error{top.path, `must be a JSON object, such as {"input_tokens": 700, "output_tokens": 200}`}
 	}
 	if top.fields == nil {

@@ -76,6 +76,7 @@ func TestParseErrors(t *testing.T) {
 		`{}`:                           "usage: has none of",
 		`{"inputTokens":5}`:            "usage: has none of",
 		`{"usage":{"input_tokens":5}}`: "usage: is a whole response",
+		`{"input_tokens":5,}`:          "usage: is not valid JSON at byte 19",
 		`[5]`:                          "usage: must be a JSON object",
 		`{"input_tokens":"5"}`:         "usage.input_tokens: must be a whole number",
 		`{"input_tokens":1e19}`:        "usage.input_tokens: must be a whole number",
