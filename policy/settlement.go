@@ -12,4 +12,7 @@ type Settlement struct {
 	Model string
 	// Costs has further named costs and amounts. They replace those of the same name from Usage.
 	Costs Costs
+	// SkipUnpriced makes the node log and leave out the costs that are unknown or have no price, instead
+	// of refusing the settlement. It is for callers that cannot correct them, such as middleware.
+	SkipUnpriced bool
 }

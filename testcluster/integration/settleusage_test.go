@@ -147,5 +147,9 @@ func TestSettleUsageRefusalsLeaveTheReceiptOpen(t *testing.T) {
 		time.Sleep(time.Second)
 		wantValue(t, "budget", c.modelCounts("budget", "acme"), "9")
 		wantValue(t, "tokens", c.modelCounts("volume", "acme"), "9 5 14 1")
+
+		skipping := policy.Settlement{Usage: []byte(chatUsage), SkipUnpriced: true}
+		testkit.Value(c.first().SettleUsage(t.Context(), c.modelReceipt("remote", "embed"), skipping))
+		wantValue(t, "with SkipUnpriced", c.modelCounts("budget", "remote"), "9")
 	})
 }

@@ -18,7 +18,7 @@ const maxModelBytes = 2048
 
 // ProviderUsage settles by a provider's usage object and the model that has answered.
 func ProviderUsage(s policy.Settlement) Actual {
-	return Actual{named: true, costs: s.Costs, usage: s.Usage, model: s.Model}
+	return Actual{named: true, costs: s.Costs, usage: s.Usage, model: s.Model, skipsUnpriced: s.SkipUnpriced}
 }
 
 // usageCosts works out what each limit of one receipt is charged for a usage object and a model.
