@@ -43,6 +43,9 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		if l.Shadow || l.Soft && l.Allowed { // a paused key is denied by a soft limit too
 			continue
 		}
+		if l.Details != nil && l.Details.Pooled { // the limit that spills to it includes it
+			continue
+		}
 		buf = append(buf, limitInfo{})
 		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
 		f.name, f.unit = shortName(d.Limits, i), quotaUnit(l.Unit)
@@ -55,6 +58,11 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		f.aligned = l.Aligned() && l.Window%time.Second == 0 && !f.partial && !l.Cooling && l.NextUnit == l.ResetAfter
 		if l.Details != nil && l.Details.UnitName != "" {
 			f.unit, f.money = l.UnitLabel(), l.Unit == limiter.Money
+		}
+		if l.Details != nil {
+			f.quota += l.Details.Spare
+			f.capacity += l.Details.Spare
+			f.remaining += l.Details.Spare
 		}
 		if f.lifetime = l.Lifetime; l.Lifetime && !l.Cooling {
 			f.nextUnit = limiter.Never

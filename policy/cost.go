@@ -60,6 +60,9 @@ func (p *Policy) validateCost(report reportFunc) {
 func checkCostFits(cost int64, limits []limiter.Limit, policy, field string, report reportFunc) {
 	for i := range limits {
 		l := &limits[i]
+		if isLinked(l, limits, policy) {
+			continue // a cost can be divided among such limits
+		}
 		if most := l.Capacity(); !isConcurrency(*l) && !isMoney(*l) && !l.Soft && most > 0 && cost > most && l.Validate() == nil {
 			report(field, "%d is more than limit %q can ever hold (%d)", cost, clip(cmp.Or(l.Name, policy)), most)
 		}

@@ -52,7 +52,8 @@ type LimitResult struct {
 	Lifetime bool
 	// Zone is the time zone of the limit's calendar windows. Nil means UTC.
 	Zone *time.Location
-	// Details is nil unless the unit is money or a label, or the call crossed a threshold.
+	// Details is nil unless the unit is money or a label, the call crossed a threshold, or spill_to
+	// links the limit with another.
 	Details *LimitDetails
 
 	limit *limiter.Limit // nil: not known
@@ -168,6 +169,9 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 			r.Details = newDetails(l, results[i].Crossed)
 		}
 	}
+	if p.chains != nil {
+		p.poolResults(d.Limits)
+	}
 	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed && !closest.Paused() {
 		d.DenyStatus = QuotaDenyStatus
 	}
@@ -215,6 +219,9 @@ func Held(policyName string, names []string, results []limiter.Result) Decision 
 func (d *Decision) takeClosest() (closest *LimitResult) {
 	closest = &d.Limits[d.Closest()]
 	d.Result = closest.Result
+	if closest.Details != nil {
+		d.Result, _ = closest.Combined()
+	}
 	for i := range d.Limits {
 		d.Source = max(d.Source, d.Limits[i].Source)
 	}
@@ -225,7 +232,12 @@ func (d *Decision) takeClosest() (closest *LimitResult) {
 // that admits is the closest only if all limits are soft.
 func (d *Decision) Closest() (closest int) {
 	for i := 1; i < len(d.Limits); i++ {
-		if l, other := &d.Limits[i], &d.Limits[closest]; closerOrHarder(&l.Result, &other.Result, l.Soft, other.Soft) {
+		l := &d.Limits[i]
+		other := &d.Limits[closest]
+		if l.Details != nil || other.Details != nil {
+			return d.closestCombined()
+		}
+		if closerOrHarder(&l.Result, &other.Result, l.Soft, other.Soft) {
 			closest = i
 		}
 	}
@@ -243,7 +255,7 @@ func closerOrHarder(a, b *limiter.Result, aSoft, bSoft bool) bool {
 // allSoft reports whether d has limits, and all are soft.
 func (d *Decision) allSoft() bool {
 	for i := range d.Limits {
-		if !d.Limits[i].Soft {
+		if l := &d.Limits[i]; !l.Soft && !l.details().Pooled {
 			return false
 		}
 	}

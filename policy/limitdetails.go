@@ -11,6 +11,10 @@ type LimitDetails struct {
 	Thresholds []int
 	// Charged is the amount that the call cost in a money limit.
 	Charged Amount
+	// Spare is what is left of the limits that this one spills to. Pooled is set in those.
+	// See [LimitResult.Combined].
+	Spare  int64
+	Pooled bool
 }
 
 // newDetails returns the details of a result of l. crossed is [limiter.Result.Crossed].

@@ -79,6 +79,9 @@ func (a *Applied) canPass(c *CompiledOverride, charges []limiter.Charge) bool {
 		return false
 	}
 	for i := range charges {
+		if a.Plan.chainOf(charges[i].Tag) != nil {
+			continue // the cost need not fit in one limit
+		}
 		if l := a.limitUnder(c, charges[i].Limit); l != nil && !l.Soft && charges[i].Cost > l.Capacity() {
 			return false
 		}
@@ -92,6 +95,9 @@ func (a *Applied) carriedWait(c *CompiledOverride, current time.Duration, charge
 	before, after := charge.Limit, a.limitUnder(c, charge.Limit)
 	if a.Blocked || after == nil || after.Tag() != charge.Tag {
 		return 0 // the counter was not read, or another one takes over
+	}
+	if chain := a.Plan.chainOf(charge.Tag); chain != nil {
+		return a.carriedChainWait(c, current, chain)
 	}
 	exhausted := !after.Soft && max(before.Capacity()-r.Remaining, 0)+r.Excess+charge.Cost > after.Capacity()
 	switch {

@@ -89,6 +89,8 @@ func (c *CompiledOverride) limitsOver(lower *CompiledOverride, tier int) (limits
 			l = *beneath
 		case isConcurrency(l): // unlimited, but acquiring fails without a concurrency limit
 			l.Count = limiter.MaxHolders
+		case l.SpillTo != "": // unlimited, so the credits of a top-up must stay unused
+			l.Count = limiter.MaxCount
 		default:
 			continue // unlimited
 		}

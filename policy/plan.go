@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,6 +15,7 @@ type Plan struct {
 	names   []string         // the limits' names in decisions: policy/limit
 	charge  []limiter.Charge // costs are the policy's default
 	durable bool             // some limit is durable
+	chains  []durable.Chain  // the limits that spill into each other
 }
 
 // NewPlan returns the plan for p's own limits, without validating p. It ignores
@@ -56,6 +58,7 @@ func NewPlan(p *Policy) *Plan {
 			Cooldown: own.Cooldown.For, Extend: own.Cooldown.Extend, Escalation: escalation,
 		})
 	}
+	plan.linkSpills()
 	return plan
 }
 

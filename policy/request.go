@@ -187,6 +187,9 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	if l.Durable {
 		return nil, &InputError{Field: "limit.durable", Detail: "only the limits of policies can be durable: whoever may check could fill the disk"}
 	}
+	if l.SpillTo != "" {
+		return nil, &InputError{Field: "limit.spill_to", Detail: "only the limits of policies can spill: configure both limits in one policy"}
+	}
 	if l.Counter != "" {
 		return nil, &InputError{Field: "limit.counter", Detail: "only the limits of policies can have one: use it as the name"}
 	}
@@ -201,7 +204,7 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	return plan, nil
 }
 
-// ErrMaybeApplied matches the error of a refused check, a settlement or a reset that may have changed
+// ErrMaybeApplied matches the error of a refused check, a settlement, an adjustment or a reset that may have changed
 // a durable count nevertheless. Repeat the call to remove the doubt, a check with the same ID. The node
 // takes back the charge of a check that is not repeated.
 var ErrMaybeApplied = durable.ErrMaybeApplied

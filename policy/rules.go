@@ -27,6 +27,7 @@ type rules struct {
 // is unusable if an error was reported.
 func compile(p *Policy, report reportFunc) *rules {
 	p.validateBase(report)
+	p.validateSpills(report)
 	p.validateUsageSettings(report)
 	p.validateCost(report.under("cost"))
 	r := &rules{plans: []*Plan{NewPlan(p)}}

@@ -28,8 +28,8 @@ type TierSet struct {
 	// Limits replace the policy's limits of the same name; the others remain. Only a
 	// concurrency limit can replace a concurrency limit. A replaced limit keeps its
 	// counter and usage unless the algorithm or period differs. A replacement must have the
-	// same currency. If it has no thresholds, Zone, Anchor or SpillTo, it takes those of the limit that it
-	// replaces.
+	// same currency. If it has no thresholds, Zone or Anchor, it takes those of the limit that it
+	// replaces. It always takes its SpillTo.
 	Limits []limiter.Limit
 	// Unlimited admits the tier's requests without counting them, in place of Limits. An override
 	// still blocks a key, or applies the limits that it names.
@@ -132,6 +132,7 @@ func validateReplacements(limits []limiter.Limit, p *Policy, report reportFunc) 
 			report(path+".unit", "must be %s, as in the limit that it replaces: a currency cannot be added, changed or removed", cmp.Or(own.UnitName, own.Unit.String()))
 		}
 		seen[name] = true
+		p.validateSpillReplacement(l, report.under(path))
 		validateLimit(l, report.under(path))
 	}
 }
@@ -207,7 +208,7 @@ func replacement(l limiter.Limit, own *limiter.Limit) limiter.Limit {
 	if l.Unit == limiter.Requests && own.Unit == limiter.Custom {
 		l.Unit, l.UnitName = own.Unit, own.UnitName
 	}
-	l.SpillTo = cmp.Or(l.SpillTo, own.SpillTo)
+	l.SpillTo = own.SpillTo
 	inheritThresholds(&l, own)
 	return l
 }

@@ -26,6 +26,9 @@ func (c *CompiledOverride) planOverUnlimited(r *rules) *Plan {
 		switch {
 		case c.replaces(p, &p.Limits[i]):
 			limits = append(limits, l)
+		case l.SpillTo != "": // the credits of a top-up must stay unused
+			l.Count = limiter.MaxCount
+			limits = append(limits, l)
 		case isConcurrency(l): // acquiring fails without a concurrency limit
 			l.Count = limiter.MaxHolders
 			limits = append(limits, l)

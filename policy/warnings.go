@@ -108,6 +108,9 @@ func (p *Policy) redundantLimitWarnings(limits []limiter.Limit, path string, all
 		own := slices.IndexFunc(all, func(other limiter.Limit) bool { return p.limitName(&other) == p.limitName(l) })
 		for j := range all {
 			stricter := &all[j]
+			if isLinked(l, p.Limits, p.Name) || isLinked(stricter, p.Limits, p.Name) {
+				continue // neither denies by itself
+			}
 			if j == own || !p.sameCost(l, stricter) || !neverDenies(l, stricter) || j > own && neverDenies(stricter, l) {
 				continue
 			}

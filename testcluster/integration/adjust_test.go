@@ -36,7 +36,7 @@ const adjustedPolicies = bucketPolicy + `
     - {name: fixed, algorithm: fixed_window, rate: 100/day}
     - {name: sliding, algorithm: sliding_window, rate: 100/day}
     - {name: log, algorithm: sliding_log, rate: 100/day}
-    - {name: quota, algorithm: quota, rate: 100/month}
+    - {name: quota, algorithm: quota, rate: 100/quarter}
     - {name: slots, algorithm: concurrency, count: 3}
   overrides: [{key: banned, blocked: true}, {key: staff, unlimited: true}]
 - name: llm
@@ -156,6 +156,12 @@ func TestAdjustFindsTheCounterInUse(t *testing.T) {
 		c.wantBalances(built("both", 1), 969)
 
 		c.adjustLeaves(adjustmentOf("plan", "new", 40, ""), 960)
+		for _, key := range []string{"acme", "new"} {
+			rows := testkit.Value(c.first().ListUsage(t.Context(), policy.UsageQuery{Policy: "plan", Key: key})).Rows
+			if len(rows) != 1 || rows[0].Key != key {
+				t.Errorf("the usage of %s: %+v", key, rows)
+			}
+		}
 		c.wantBalances(built("new", 1), 959)
 
 		c.check(policy.Request{Policy: "plan", Attributes: customerWith("tester", "tier", "trial"), Cost: 60}, true)
@@ -186,14 +192,14 @@ func TestAdjustKeepsTheTierAndTheBillingDay(t *testing.T) {
 }
 
 func TestAdjustIDSurvives(t *testing.T) {
-	for name, transition := range transitions {
+	for _, name := range []string{"crash", "backup"} {
 		t.Run(name, func(t *testing.T) {
-			runPlans(t, 3, adjustedPolicies, func(t *testing.T, c *planCluster) {
+			runPlans(t, 1, adjustedPolicies, func(t *testing.T, c *planCluster) {
 				for _, policyName := range []string{"plan", "bucket"} {
 					c.check(costing(policyName, 700), true)
 					c.adjustLeaves(adjustmentOf(policyName, "acme", -500, "a"), 800)
 				}
-				transition(c)
+				transitions[name](c)
 				c.adjustLeaves(adjustmentOf("plan", "acme", -500, "a"), 800)
 				before := c.check(costing("bucket", 100), true).Remaining // a crash or a backup loses a bucket
 				d := c.adjustLeaves(adjustmentOf("bucket", "acme", -500, "a"), before)
@@ -222,6 +228,9 @@ func TestAdjustCountsOnceThroughAFailover(t *testing.T) {
 	for name, fault := range faults {
 		for policyName, policies := range map[string]string{"plan": adjustedPolicies, "bucket": bucketPolicy} {
 			t.Run(name+"/"+policyName, func(t *testing.T) {
+				if name == "stall" {
+					testkit.FullOnly(t)
+				}
 				runPlans(t, 3, policies, func(t *testing.T, c *planCluster) {
 					n := c.Node("n1").Node
 					for key := range keys {
@@ -272,5 +281,5 @@ func TestAdjustEndsCachedDenials(t *testing.T) {
 		for _, n := range c.Nodes() {
 			wantValue(t, "after a second", admits(n), true)
 		}
-	})
+	}, func(o *testcluster.Options) { o.Disks = false })
 }

@@ -21,7 +21,7 @@ func lowers(call *limiter.Call) bool {
 		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged && !ledger.IsDurable(c) })
 	}
 	if call.Op == limiter.Adjust {
-		return ledger.AdjustsOrdinary(call) // an addition must not be lost either
+		return ledger.AdjustsOrdinary(call) // it may subtract
 	}
 	if call.Op == limiter.Refund {
 		return call.Tentative
@@ -56,6 +56,9 @@ func (d *Driver) noteLowering(subject limiter.Subject) {
 func survivesFailover(call *limiter.Call) bool {
 	if !lowers(call) {
 		return false
+	}
+	if call.Op == limiter.Adjust {
+		return false // the replicas have those before they confirm its record; see askLedger
 	}
 	inMemory := func(c limiter.Charge) bool { return !ledger.IsDurable(c) }
 	awaited := call.Purpose == limiter.ForCheck && !call.Unawaited

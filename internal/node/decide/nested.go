@@ -64,6 +64,11 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 			totals[i] = earlier.Units
 		}
 	}
+	for _, chain := range spillChains(a) {
+		for _, i := range chain { // a limit that was checked without the rest of its chain could deny
+			due[i] = due[chain[0]]
+		}
+	}
 	if r.Receipt {
 		// The settlement replaces the whole estimate, whichever middleware has charged it.
 		whole.applied = new(a.WithUnits(totals))

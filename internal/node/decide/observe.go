@@ -109,6 +109,9 @@ func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
 func nearLimit(d *policy.Decision) bool {
 	for i := range d.Limits {
 		if l := &d.Limits[i]; l.Remaining <= l.Capacity/10 {
+			if all, ok := l.Combined(); !ok || all.Remaining > l.Capacity/10 {
+				continue // the key has allowance or credits left
+			}
 			if used, known := l.Used(); known && used > 0 {
 				return true
 			}

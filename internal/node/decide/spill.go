@@ -1,6 +1,27 @@
 package decide
 
-import "github.com/murmurate/murmurate/limiter"
+import (
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// spillChains returns the limits of a that share a cost.
+func spillChains(a *policy.Applied) []durable.Chain {
+	if !a.Plan.Durable() {
+		return nil
+	}
+	call := limiter.Call{Charges: a.Charges(nil)}
+	linkByCounter(call.Charges, a)
+	return call.SpillChains()
+}
+
+// linkByCounter applies spillingToCounter to the charges of a.
+func linkByCounter(charges []limiter.Charge, a *policy.Applied) {
+	for i := range charges {
+		charges[i].Limit = spillingToCounter(charges[i].Limit, a.Plan.Policy().Limits)
+	}
+}
 
 // spillingToCounter returns l, or a copy whose SpillTo is the counter of the renamed limit that it names.
 // Owners and receipts know a limit only by its counter.

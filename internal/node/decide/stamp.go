@@ -26,10 +26,7 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 		p.stamp.Scope = e.options.Overrides.Scope(p.applied.Plan.Namespace())
 		p.stamp.Listing = e.listing(p.applied.Plan.Policy(), storedKey(p))
 	}
-	for i := range p.call.Charges {
-		c := &p.call.Charges[i]
-		c.Limit = spillingToCounter(c.Limit, p.applied.Plan.Policy().Limits)
-	}
+	linkByCounter(p.call.Charges, p.applied)
 	p.taken = false
 	if draft == nil {
 		p.stamp.CheckedAt = e.options.Clock.Now().Wall

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
@@ -79,8 +80,24 @@ func (r *Reply) code(c *coder) {
 	if len(c.in.Rest) > 0 || r.Charged != "" || (!c.reading && hasBilling(&r.Decision)) {
 		c.billing(&r.Decision)
 	}
-	if len(c.in.Rest) > 0 || r.Charged != "" {
+	spills := !c.reading && slices.ContainsFunc(r.Decision.Limits, isPooled)
+	if len(c.in.Rest) > 0 || r.Charged != "" || spills {
 		c.texts(&r.Charged)
+	}
+	if len(c.in.Rest) > 0 || spills {
+		c.spills(&r.Decision)
+	}
+}
+
+func isPooled(l policy.LimitResult) bool { return l.Details != nil && l.Details.Pooled }
+
+// spills codes the details of limits that spill, which release 0.3 lacks.
+func (c *coder) spills(d *policy.Decision) {
+	for i := range d.Limits {
+		if details := d.Limits[i].Details; details != nil {
+			c.int(&details.Spare)
+			c.flags(&details.Pooled)
+		}
 	}
 }
 
