@@ -34,12 +34,34 @@ func testGoClient(t *testing.T, name, config string) {
 		return
 	}
 	for _, file := range recordings(t, name+".txt") {
-		source := releasedSource(t, file)
-		program := filepath.Join(source, "compat/testdata", name)
-		testkit.Must(t, os.RemoveAll(program))
-		testkit.Must(t, os.CopyFS(program, os.DirFS("testdata/"+name)))
-		runClient(source).compareFile(t, file)
+		runClient(releasedSourceWith(t, file, name)).compareFile(t, file)
 	}
+}
+
+// A client that drops a policy because of a newer setting would admit its requests during an outage.
+func TestGoClientsKeepNewerPolicies(t *testing.T) {
+	testkit.FullOnly(t)
+	if *recordDir != "" {
+		t.Skip("there is nothing to record")
+	}
+	t.Parallel()
+	url := serve(t, "testdata/policyclient/policies.yaml", t.TempDir()).url
+	for _, file := range recordings(t, "client.txt") {
+		got := execute(t, releasedSourceWith(t, file, "policyclient"), nil, "go", "run", "./compat/testdata/policyclient", url)
+		if got != "[quarter unlimited spill priced]\n" {
+			t.Errorf("the client of %s knows only %s", filepath.Dir(file), got)
+		}
+	}
+}
+
+// releasedSourceWith is releasedSource with today's version of a program in testdata.
+func releasedSourceWith(t *testing.T, recording, name string) (dir string) {
+	t.Helper()
+	dir = releasedSource(t, recording)
+	program := filepath.Join(dir, "compat/testdata", name)
+	testkit.Must(t, os.RemoveAll(program))
+	testkit.Must(t, os.CopyFS(program, os.DirFS("testdata/"+name)))
+	return dir
 }
 
 // A release's npm package must pass its own tests of the client, the store and the middleware's

@@ -9,7 +9,6 @@ import (
 	"net/textproto"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -30,36 +29,6 @@ type Outline struct {
 	always []Lookup
 }
 
-// outlinePolicy is a policy in an encoded outline. Older clients would drop one whose failure
-// mode is Share. It is sent as Local, which a client treats in the same way, and a flag.
-type outlinePolicy struct {
-	policy.Policy
-	Share bool `json:",omitempty"`
-	// Exact is the policy itself, if the embedded one is simplified for older clients.
-	Exact *policy.Policy `json:",omitempty"`
-}
-
-// simplify replaces the units and periods for which a client of release 0.2 would drop the
-// policy, and with it the custom denial and the failure mode.
-func (p *outlinePolicy) simplify() {
-	exact := p.Policy
-	simple := func(limits []limiter.Limit) []limiter.Limit {
-		limits = slices.Clone(limits)
-		for i := range limits {
-			l := &limits[i]
-			if l.UnitName != "" || l.Calendar == limiter.Lifetime || l.Calendar == limiter.Week && l.Anchor != 0 {
-				*l = limiter.Limit{Name: l.Name, Algorithm: limiter.FixedWindow, Count: l.Count, Period: time.Hour, Durable: l.Durable}
-				p.Exact, p.Cost = &exact, policy.Cost{} // a named cost may depend on the unit
-			}
-		}
-		return limits
-	}
-	p.Limits, p.Tiers.Sets = simple(p.Limits), slices.Clone(p.Tiers.Sets)
-	for i := range p.Tiers.Sets {
-		p.Tiers.Sets[i].Limits = simple(p.Tiers.Sets[i].Limits)
-	}
-}
-
 // EncodeOutline returns the outline of policies, whose secret values must be Redacted.
 func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
 	public := make([]outlinePolicy, len(policies))
@@ -75,7 +44,7 @@ func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
 			public[i].OnUnreachable, public[i].Share = policy.Local, true
 		}
 		for _, tier := range p.Tiers.Sets {
-			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits)})
+			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits), Unlimited: tier.Unlimited})
 		}
 		public[i].simplify()
 	}
@@ -102,7 +71,8 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	}
 	policies := make([]policy.Policy, len(public))
 	for i := range public {
-		if policies[i] = *cmp.Or(public[i].Exact, &public[i].Policy); public[i].Share {
+		policies[i] = *cmp.Or(public[i].Full, public[i].Exact, &public[i].Policy)
+		if public[i].Share {
 			policies[i].OnUnreachable = policy.Share
 		}
 	}
