@@ -7,6 +7,8 @@ policies:
   - name: plan
     key: [attr:customer]
     require_key: true
+    store_keys: true
+    keep_usage: 400d
     on_unreachable: share
     limits:
       - {name: rate, algorithm: token_bucket, rate: 5/s}
@@ -18,8 +20,10 @@ policies:
           limits:
             - {name: rate, algorithm: token_bucket, rate: 100/s}
             - {name: month, algorithm: quota, rate: 20/month, soft: true}
-  - name: credits
+  - name: reports
     match: {path: /v1/report}
     key: [attr:customer]
+    store_keys: true
     limits:
-      - {algorithm: quota, rate: 0/lifetime, count_from: attr:credits_bought, max_count: 1M}
+      - {name: included, algorithm: quota, rate: 1/month, anchor_from: attr:billing_day, spill_to: credits}
+      - {name: credits, algorithm: quota, rate: 0/lifetime, count_from: attr:credits_bought, max_count: 1M}
