@@ -90,7 +90,7 @@ func (c *Client) recordTarget(call *wire.Call, missing []wire.Lookup) {
 	}
 	before := call.Snapshot.Len()
 	if o := c.outlines.current.Load(); o != nil {
-		wire.ReadTarget(o.Set, new(call.Adjustment().Target))
+		wire.ReadAttributes(o.Set, new(call.Adjustment()))
 	}
 	if call.Snapshot.Len() == before {
 		call.Snapshot.Add(missing)

@@ -10,7 +10,7 @@ import (
 
 // overrideSettings are the settings that a limit of an override can have besides its name and
 // period. They exclude durable: a limit is as durable as the one that it replaces.
-var overrideSettings = []string{"algorithm", "align", "anchor", "burst", "count", "notify_at", "soft", "starts_at", "timezone", "ttl", "unit"}
+var overrideSettings = []string{"algorithm", "align", "anchor", "burst", "count", "notify_at", "soft", "spill_to", "starts_at", "timezone", "ttl", "unit"}
 
 // overrideSpec returns l, one of o.Limits, with exactly the settings that it changes.
 func overrideSpec(o *policy.Override, l *limiter.Limit) (policy.LimitSpec, error) {
@@ -46,7 +46,7 @@ func zeroSetting(l *limiter.Limit, setting string) string {
 		return "UTC"
 	case setting == "starts_at" && onCalendar:
 		return "00:00"
-	case setting == "anchor" && (l.Calendar == limiter.Week || l.Calendar == limiter.Month):
+	case setting == "anchor" && (l.Calendar == limiter.Week || l.Calendar == limiter.Month || l.Calendar == limiter.Quarter):
 		return "1"
 	case setting == "burst" && l.Algorithm == limiter.LeakyBucket:
 		return "0"

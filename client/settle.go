@@ -58,12 +58,13 @@ func (c *Client) SettleUsage(ctx context.Context, receipt string, s policy.Settl
 // SettleUsageSoon is SettleCostsSoon with the usage object and the model of a provider's response.
 // It does not keep s.
 func (c *Client) SettleUsageSoon(receipt string, s policy.Settlement) {
+	s.SkipUnpriced = true
 	c.settleSoon(usageSettlement(receipt, s))
 }
 
 // usageSettlement returns a call with a copy of s.
 func usageSettlement(receipt string, s policy.Settlement) wire.Call {
-	call := wire.Call{Op: wire.SettleUsage, Token: receipt, Usage: string(s.Usage), Model: s.Model}
+	call := wire.Call{Op: wire.SettleUsage, Token: receipt, Usage: string(s.Usage), Model: s.Model, SkipUnpriced: s.SkipUnpriced}
 	if s.Costs != nil {
 		call.Request.Costs = new(maps.Clone(s.Costs))
 	}
@@ -91,13 +92,11 @@ func (c *Client) settleSoon(call wire.Call) {
 
 // settlePriced executes a settlement without the costs that the node refuses by name.
 func (c *Client) settlePriced(call wire.Call) error {
-	if call.Request.Costs == nil {
+	if call.Request.Costs == nil || call.SkipUnpriced {
 		return c.persist(call)
 	}
 	skipped, err := unpriced.Skip(*call.Request.Costs, func(costs policy.Costs) error {
-		attempt := call
-		attempt.Request.Costs = &costs
-		return c.persist(attempt)
+		return c.persist(settlement(call.Token, 0, &costs))
 	})
 	if err == nil && len(skipped) > 0 {
 		if _, due := c.unpricedLog.Due(struct{}{}, time.Now()); due {

@@ -25,7 +25,7 @@ func (a *API) readClientAdjustment(buf *buffers, w http.ResponseWriter, r *http.
 	adjustment := call.Adjustment()
 	adjustment.Target.AddressBits = a.addressBits()
 	if call.Snapshot != nil {
-		wire.ReadTarget(a.node.Policies(), &adjustment.Target)
+		wire.ReadAttributes(a.node.Policies(), &adjustment)
 		if missing := call.Snapshot.Missing(); len(missing) > 0 {
 			a.writeReply(w, r, &wire.Reply{Missing: missing})
 			return policy.Adjustment{}, false

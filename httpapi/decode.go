@@ -16,7 +16,7 @@ const maxBatch = 1000
 
 var (
 	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
-	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at"}
+	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
 	batchNames  = []string{"checks"}
 	settleNames = []string{"receipt", "cost", "costs", "amounts", "usage", "model", "skip_unpriced"}
 )
@@ -258,6 +258,9 @@ func (r *reader) limit(to *policy.Request) error {
 	if err != nil {
 		return prefixField("limit", err)
 	}
+	if spec.SpillTo != "" {
+		return inputError("limit.spill_to", "needs a second limit: define both in a policy, and name that instead")
+	}
 	limit, err := spec.Limit()
 	if err != nil {
 		return prefixField("limit", err)
@@ -293,6 +296,8 @@ func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 		spec.Unit, err = r.text(name)
 	case "starts_at":
 		spec.StartsAt, err = r.text(name)
+	case "spill_to":
+		spec.SpillTo, err = r.text(name)
 	case "soft":
 		spec.Soft = new(bool)
 		*spec.Soft, err = r.boolean(name)

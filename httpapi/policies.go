@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -40,8 +42,9 @@ type tiersJSON struct {
 }
 
 type tierJSON struct {
-	Name   string            `json:"name"`
-	Limits policy.LimitSpecs `json:"limits"`
+	Name      string            `json:"name"`
+	Limits    policy.LimitSpecs `json:"limits"`
+	Unlimited bool              `json:"unlimited,omitempty"`
 }
 
 type costJSON struct {
@@ -93,17 +96,13 @@ func (a *API) writePolicies(w http.ResponseWriter, r *http.Request, caller role)
 
 // newPolicyJSON converts p for a response.
 func newPolicyJSON(p *policy.Policy) policyJSON {
-	keepUsage := ""
-	if p.KeepUsage > 0 {
-		keepUsage = policy.FormatPeriod(p.KeepUsage)
-	}
 	return policyJSON{
 		Name:          p.Name,
 		Match:         p.Match,
 		Key:           p.Key,
 		RequireKey:    p.RequireKey,
 		StoreKeys:     p.StoreKeys,
-		KeepUsage:     keepUsage,
+		KeepUsage:     formatKeepUsage(p.KeepUsage),
 		Limits:        p.Specs(),
 		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),
@@ -116,6 +115,19 @@ func newPolicyJSON(p *policy.Policy) policyJSON {
 		Cooldown:      newCooldownJSON(p.Cooldown),
 		DenyStatus:    cmp.Or(p.DenyStatus, defaultDenyStatus(p)),
 		Deny:          p.Deny,
+	}
+}
+
+// formatKeepUsage returns d in days if those are whole, and "" for 0.
+func formatKeepUsage(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d == 0:
+		return ""
+	case d%day == 0:
+		return strconv.Itoa(int(d/day)) + "d"
+	default:
+		return policy.FormatPeriod(d)
 	}
 }
 
@@ -165,7 +177,7 @@ func newTiersJSON(t *policy.Tiers) *tiersJSON {
 	}
 	shown := &tiersJSON{By: t.By}
 	for i := range t.Sets {
-		shown.Sets = append(shown.Sets, tierJSON{t.Sets[i].Name, specsOf(t.Sets[i].Limits)})
+		shown.Sets = append(shown.Sets, tierJSON{t.Sets[i].Name, specsOf(t.Sets[i].Limits), t.Sets[i].Unlimited})
 	}
 	return shown
 }

@@ -35,13 +35,13 @@ func (a *API) settle(w http.ResponseWriter, r *http.Request) {
 
 // applySkipping is apply, but follows s.skipUnpriced, and returns the costs that it has left out.
 func (s *settlement) applySkipping(ctx context.Context, node Node) (d policy.Decision, skipped []string, err error) {
-	if !s.skipUnpriced || s.costs == nil {
+	// With a usage object or a model, the node itself skips and logs such costs.
+	if !s.skipUnpriced || s.costs == nil || s.fromProvider() {
 		d, err = s.apply(ctx, node)
 		return d, nil, err
 	}
 	skipped, err = unpriced.Skip(*s.costs, func(costs policy.Costs) (err error) {
-		attempt := *s
-		attempt.costs = &costs
+		attempt := settlement{receipt: s.receipt, costs: &costs}
 		d, err = attempt.apply(ctx, node)
 		return err
 	})
@@ -76,7 +76,7 @@ func (s *settlement) applyUsage(ctx context.Context, node Node) (policy.Decision
 	if !ok {
 		return policy.Decision{}, inputError("usage", "this node cannot read a usage object or a model: give cost or costs instead")
 	}
-	actual := policy.Settlement{Usage: s.usage, Model: s.model}
+	actual := policy.Settlement{Usage: s.usage, Model: s.model, SkipUnpriced: s.skipUnpriced}
 	if s.costs != nil {
 		actual.Costs = *s.costs
 	}

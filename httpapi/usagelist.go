@@ -28,6 +28,7 @@ func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 	if writeIfInputError(w, err) {
 		return
 	}
+	q.AddressBits = a.addressBits()
 	switch strings.ToLower(values.Get("format")) {
 	case "", "json":
 		a.writeUsagePage(w, r, &q)

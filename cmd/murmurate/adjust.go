@@ -64,6 +64,7 @@ admin token, unless the node listens on loopback and has no tokens.`,
 	node.flags(sh, cmd)
 	flags.add(cmd, impliedPolicyUsage)
 	body.signedFlags(cmd)
+	cmd.SetFlagErrorFunc(explainBareNumber)
 	cmd.Flags().StringVar(&body.Tier, "tier", "", "`NAME` of the key's tier, or - for none")
 	cmd.Flags().StringVar(&body.ID, "id", "", "an `ID` that makes this adjustment safe to repeat, such as a ticket number")
 	return cmd
@@ -100,9 +101,12 @@ func (a adjusted) text(w *strings.Builder) {
 	case len(a.Limits) == 0:
 		w.WriteString("nothing to adjust: no limit applies to this key")
 	case a.Repeated:
-		w.WriteString("already adjusted with this id: " + a.left())
+		w.WriteString("already adjusted with this id")
 	default:
-		w.WriteString("adjusted: " + a.left())
+		w.WriteString("adjusted")
+	}
+	if len(a.Limits) == 1 { // of several, the one closest to denying may not be the one that changed
+		w.WriteString(": " + a.left())
 	}
 	a.details(w)
 }

@@ -191,13 +191,21 @@ func (p *explainedPolicy) setCosts(a *policy.Applied) {
 }
 
 func pricesText(q *policy.Quote) string {
+	parts := []string{printable(q.Set) + ": " + itemPricesText(q.Items, q.Per)}
+	for _, step := range q.Above {
+		parts = append(parts, fmt.Sprintf("above %d input tokens: %s", step.InputTokens, itemPricesText(step.Items, step.Per)))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func itemPricesText(items []policy.QuoteItem, per int64) string {
 	prices := make(map[string]policy.Amount)
-	for _, item := range q.Items {
+	for _, item := range items {
 		if item.Price != policy.NoPrice {
 			prices[item.Name] = item.Price
 		}
 	}
-	return fmt.Sprintf("%s: %s per %d", printable(q.Set), formatPairs(prices), q.Per)
+	return fmt.Sprintf("%s per %d", formatPairs(prices), per)
 }
 
 // cooldownText lists the lengths of successive cooldowns. It returns "" if there are none.

@@ -11,7 +11,7 @@ import (
 )
 
 // limitOptions are what may follow the rate of a limit.
-var limitOptions = []string{"burst", "algorithm", "align", "timezone", "anchor", "starts_at", "unit", "soft", "notify_at"}
+var limitOptions = []string{"burst", "algorithm", "align", "timezone", "anchor", "starts_at", "unit", "soft", "notify_at", "spill_to"}
 
 // decimalComma matches an amount such as 2,50.
 var decimalComma = regexp.MustCompile(`^\d+,\d\d?$`)

@@ -67,6 +67,7 @@ Options follow after commas, as in minute=600/min,burst=50:
 
   algorithm, align, timezone, anchor,  default to those of the request's tier; write
   starts_at, unit, soft, notify_at     them as in soft=false,notify_at=80%,100%
+  spill_to=NAME                        the limit that takes what this one cannot
   burst                                is kept unless the new rate is lower, or its
                                        count exceeds a token bucket's burst
 

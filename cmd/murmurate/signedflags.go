@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,17 @@ func (c *charge) signedFlags(cmd *cobra.Command) {
 	flags.Var((*signedCostFlag)(c.Cost), "cost", "add `N` units, or subtract them if N is negative")
 	flags.Var(signedCostsFlag{&c.Costs}, "costs", "change only the limits with these names or units, `NAME=N,...`")
 	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "change money limits, `CURRENCY=AMOUNT,...`")
+}
+
+// explainBareNumber is nearestFlag for "adjust acme -500", where cobra takes the number for flags.
+func explainBareNumber(cmd *cobra.Command, err error) error {
+	if flag, ok := errors.AsType[misspelt](err); ok {
+		number := "-" + flag.GetSpecifiedShortnames()
+		if _, invalid := signedcost.ParseSize(number); invalid == nil {
+			return usagef("%s needs a flag: write --cost %[1]s", number)
+		}
+	}
+	return nearestFlag(cmd, err)
 }
 
 type signedCostFlag int64

@@ -33,10 +33,9 @@ func (call *Call) Adjustment() policy.Adjustment {
 	return a
 }
 
-// ReadTarget reads each attribute of t that its policy may need, so that a [Snapshot] records the
+// ReadAttributes reads each attribute that a node needs for a, so that a [Snapshot] records the
 // value or finds it missing. The node's method reports any error later.
-func ReadTarget(set *policy.Set, t *policy.Target) {
-	r := t.Request()
-	_, _ = set.Apply(nil, &r, policy.MatchOptions{Lookup: true})
-	_, _ = set.Apply(nil, &r, policy.MatchOptions{}) // a lookup does not read what selects the prices
+func ReadAttributes(set *policy.Set, a *policy.Adjustment) {
+	_, _ = set.TargetKeys(&a.Target)
+	_, _ = set.AdjustmentCosts(a, nil)
 }

@@ -50,8 +50,9 @@ type Call struct {
 	Request  policy.Request
 	Snapshot *Snapshot
 	Token    string
-	// Usage and Model are those of a policy.Settlement.
+	// Usage, Model and SkipUnpriced are those of a policy.Settlement.
 	Usage, Model string
+	SkipUnpriced bool
 }
 
 // Idempotent reports whether executing the call twice has the effect of executing it once.
@@ -128,6 +129,7 @@ func (call *Call) code(c *coder) error {
 	}
 	if call.Op == SettleUsage {
 		c.texts(&call.Usage, &call.Model)
+		c.flags(&call.SkipUnpriced)
 	}
 	if spec == nil || !c.reading {
 		return nil
