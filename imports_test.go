@@ -26,7 +26,7 @@ const (
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
 const layers = `
 internal/base/codec internal/base/headroom internal/base/ops internal/base/replication internal/base/sched internal/base/socket internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
-limiter ring internal/counter/countercall internal/base/listenerlabel
+limiter ring internal/counter/countercall internal/base/listenerlabel internal/base/tokenusage
 policy
 internal/base internal/backupfile internal/web internal/monitor/topkeys internal/serve/budget
 internal/cluster transport journal

@@ -238,7 +238,7 @@ func TestRestoreMergeRules(t *testing.T) {
 		spendQuota(t, n, "long", "k", 1) // opens a window that ends later than the backup's
 
 		report := restore(t, c.Node("n2"), file)
-		wantTally(t, "quotas", report.Quotas, 2, 2, 1)
+		wantTally(t, "quotas", report.Quotas, 2, 3, 0) // the short window is the previous period now
 		wantTally(t, "overrides", report.Overrides, 1, 1, 1)
 		if len(report.Warnings) != 1 || !strings.Contains(report.Warnings[0], "differ") {
 			t.Errorf("warnings: %q", report.Warnings)
@@ -254,6 +254,8 @@ func TestRestoreMergeRules(t *testing.T) {
 		if !removed.Override.Blocked || !changed.Override.Unlimited || len(n.Overrides()) != 2 {
 			t.Errorf("overrides: %+v", n.Overrides())
 		}
+		time.Sleep(70 * time.Second)
+		wantTally(t, "quotas", restore(t, n, file).Quotas, 0, 4, 1)
 	})
 }
 
