@@ -130,7 +130,7 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 			}
 			admits[j] = m.free(i) > 0
 		}
-	case limiter.Peek, limiter.Settle, limiter.Update, limiter.Execute: // these do not change slots
+	case limiter.Peek, limiter.Settle, limiter.Update, limiter.Execute, limiter.Adjust: // these do not change slots
 	case limiter.Refund, limiter.Pause: // the test generates none
 	case limiter.Reset:
 		m.slots = slices.DeleteFunc(m.slots, func(s modelSlot) bool { return slices.Contains(on, s.limit) })

@@ -49,16 +49,17 @@ func (d *draft) firstAttempt() error {
 	// A late Occupy can be charged although it gets no slot.
 	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
 	d.charged = ops.Of(call.Op).Charges && (tookUnits || d.admitted() && !d.results[0].Repeated)
-	if d.charged {
+	switch {
+	case d.charged:
 		var buf [4]charge
 		charges := d.appendCharges(buf[:0], reconciled)
 		d.setTicket(ticketApplied, charges)
 		d.setCallID()
 		d.openReceipt(charges)
 		d.updateChainTerms()
-	} else if ops.Of(call.Op).Charges && d.admitted() {
+	case ops.Of(call.Op).Charges && d.admitted():
 		d.setTicket(ticketRepeat, nil) // the table knew the call, and a probe must find it too
-	} else if call.Op == limiter.Peek && d.stamp.Recorded && d.admitted() {
+	case call.Op == limiter.Peek && d.stamp.Recorded && d.admitted():
 		d.openReceipt(d.appendCharges(nil, reconciled)) // its period is not final until it is settled
 	}
 	return nil

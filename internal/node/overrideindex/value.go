@@ -116,7 +116,6 @@ type extensions struct {
 	Soft     bool               `json:"soft,omitempty"`
 	NotifyAt limiter.Thresholds `json:"notify_at,omitzero"`
 	StartsAt time.Duration      `json:"starts_at,omitempty"` // in nanoseconds
-	SpillTo  string             `json:"spill_to,omitempty"`
 }
 
 // Encode returns the value that is stored and replicated for the override o. base is what
@@ -167,7 +166,7 @@ func valueOf(l *limiter.Limit) limitValue {
 	v := limitValue{
 		Name: l.Name, Algorithm: l.Algorithm, Count: l.Count, Period: l.Period, Burst: l.Burst,
 		Align: l.Align, Calendar: l.Calendar, Anchor: l.Anchor, Unit: l.Unit, Durable: l.Durable,
-		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt, SpillTo: l.SpillTo},
+		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt},
 	}
 	if l.Zone != nil {
 		v.Zone = l.Zone.String()
@@ -179,7 +178,7 @@ func (v *limitValue) limit() (limiter.Limit, error) {
 	l := limiter.Limit{
 		Name: v.Name, Algorithm: v.Algorithm &^ extendedFlag, Count: v.Count, Period: v.Period, Burst: v.Burst,
 		Align: v.Align, Calendar: v.Calendar, Anchor: v.Anchor, Unit: v.Unit, Durable: v.Durable,
-		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt, SpillTo: v.SpillTo,
+		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt,
 	}
 	if v.Zone != "" {
 		zone, err := time.LoadLocation(v.Zone)
