@@ -93,9 +93,12 @@ func readUsageObject(value string, stdin io.Reader) (json.RawMessage, error) {
 	if invalid != nil {
 		return nil, fmt.Errorf("--usage: %w", invalid)
 	}
+	var parsed any
+	if err := json.Unmarshal(text, &parsed); err != nil {
+		return nil, usagef("--usage is not JSON: %v", err)
+	}
 	// jq prints null for a response without usage. Settling with that would use up the receipt.
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(text, &fields) != nil || fields == nil {
+	if _, isObject := parsed.(map[string]any); !isObject {
 		return nil, usagef(`--usage must be one JSON object, such as {"input_tokens":700,"output_tokens":185}`)
 	}
 	return text, nil
