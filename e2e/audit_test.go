@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
@@ -14,14 +15,22 @@ const auditSkew = 100 * time.Millisecond
 
 // audited returns the node as package auditload uses it.
 func (n *node) audited() auditload.Node {
-	post := func(path string, body []byte) (int, []byte, error) {
-		resp, err := client.Post("http://"+n.http+path, "application/json", bytes.NewReader(body))
-		if err != nil {
-			return 0, nil, err
-		}
-		defer resp.Body.Close()
-		response, err := io.ReadAll(resp.Body)
-		return resp.StatusCode, response, err
+	return auditload.Node{
+		Name: n.name,
+		Post: func(path string, body []byte) (int, []byte, error) {
+			return statusAndBody(client.Post("http://"+n.http+path, "application/json", bytes.NewReader(body)))
+		},
+		Get: func(path string) (int, []byte, error) {
+			return statusAndBody(client.Get("http://" + n.http + path))
+		},
 	}
-	return auditload.Node{Name: n.name, Post: post}
+}
+
+func statusAndBody(resp *http.Response, err error) (int, []byte, error) {
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, body, err
 }

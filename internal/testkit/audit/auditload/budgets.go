@@ -1,7 +1,7 @@
 package auditload
 
 import (
-	"fmt"
+	"math/big"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit/audit"
@@ -52,6 +52,8 @@ type Budget struct {
 	policies []string
 	money    bool
 	period   time.Duration // 0 if it outlasts a test
+	// monthly is set for the budgets of [Billing], which have a second account: see [inNewPeriod].
+	monthly bool
 }
 
 // The budgets of [Policies].
@@ -77,6 +79,9 @@ func (b Budget) amounts(key string, units int64) audit.Amounts {
 	amounts := make(audit.Amounts)
 	for _, policy := range b.policies {
 		amounts[b.account(policy, key)] = units
+		if b.monthly {
+			amounts[inNewPeriod(b.account(policy, key))] = units
+		}
 	}
 	return amounts
 }
@@ -91,7 +96,7 @@ func (b Budget) maxCost() int64 {
 // costing returns the body of a check or settlement with only its cost.
 func (b Budget) costing(units int64) object {
 	if b.money {
-		return object{"amounts": object{"usd": fmt.Sprintf("%d.%06d", units/1e6, units%1e6)}}
+		return object{"amounts": object{"usd": big.NewRat(units, 1e6).FloatString(6)}}
 	}
 	return object{"cost": units}
 }

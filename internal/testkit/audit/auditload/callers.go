@@ -15,6 +15,8 @@ type Node struct {
 	Name string
 	// Post sends a JSON body. An error means that no response arrived.
 	Post func(path string, body []byte) (status int, response []byte, err error)
+	// Get is like Post, without a body. Only [Billing] needs it.
+	Get func(path string) (status int, response []byte, err error)
 }
 
 // Options configures [Callers].
@@ -46,6 +48,10 @@ type Callers struct {
 	books   audit.Books
 	jobs    uint64 // started so far
 
+	hasSoftLimits bool
+	// uncounted is the number of checks that a soft limit has admitted without counting them.
+	uncounted atomic.Int64
+
 	mu sync.Mutex
 	// open has the admitted checks that SettleOpen is to finish.
 	open     []*job
@@ -62,6 +68,10 @@ func New(o Options) *Callers {
 // Start begins perSecond new calls a second until stop is called, which waits for their repeats and
 // settlements. Some receipts stay open for [Callers.SettleOpen].
 func (c *Callers) Start(perSecond int) (stop func()) {
+	return c.start(perSecond, c.newJob)
+}
+
+func (c *Callers) start(perSecond int, newJob func() *job) (stop func()) {
 	// Without a bound, the repeats would keep nodes on a busy host from recovering.
 	const backlogSeconds = 4
 	var unfinished atomic.Int64
@@ -79,7 +89,7 @@ func (c *Callers) Start(perSecond int) (stop func()) {
 			if unfinished.Load() >= int64(backlogSeconds*perSecond) {
 				continue
 			}
-			j := c.newJob()
+			j := newJob()
 			unfinished.Add(1)
 			running.Go(func() {
 				defer unfinished.Add(-1)
@@ -100,7 +110,7 @@ func (c *Callers) SettleOpen() int {
 	open := c.open
 	c.open = nil
 	c.mu.Unlock()
-	inParallel(open, func(j *job) {
+	inParallel(fewWorkers, open, func(j *job) {
 		if j.id != "" {
 			j.check()
 		}
@@ -110,9 +120,8 @@ func (c *Callers) SettleOpen() int {
 }
 
 func (c *Callers) newJob() *job {
-	c.jobs++
 	o := &c.options
-	random := rand.New(rand.NewPCG(o.Seed, c.jobs)) //nolint:gosec // a seed must repeat its calls
+	random := c.nextRandom()
 	key := random.IntN(o.Keys)
 	j := &job{callers: c, random: random, budget: o.Budgets[random.IntN(len(o.Budgets))], key: fmt.Sprintf("c%d-%d", o.Seed, key)}
 
@@ -124,11 +133,14 @@ func (c *Callers) newJob() *job {
 	}
 	j.resets = mayReset && j.oneIn(10)
 	j.wantsReceipt = j.oneIn(2) && (!mayReset || o.ResetKeysSettle)
-	j.estimate = 1 + random.Int64N(j.budget.maxCost())
-	if !j.oneIn(4) {
-		j.actual = random.Int64N(2 * j.estimate)
-	}
+	j.chooseCosts()
 	return j
+}
+
+// nextRandom counts a new job, and returns the source of its choices.
+func (c *Callers) nextRandom() *rand.Rand {
+	c.jobs++
+	return rand.New(rand.NewPCG(c.options.Seed, c.jobs)) //nolint:gosec // a seed must repeat its calls
 }
 
 func (c *Callers) complain(format string, args ...any) {
@@ -137,8 +149,13 @@ func (c *Callers) complain(format string, args ...any) {
 	c.problems = append(c.problems, fmt.Sprintf(format, args...))
 }
 
-func inParallel[T any](items []T, do func(T)) {
-	const workers = 8
+const (
+	fewWorkers = 8
+	// manyWorkers is enough for many checks to share each write to disk.
+	manyWorkers = 128
+)
+
+func inParallel[T any](workers int, items []T, do func(T)) {
 	var running sync.WaitGroup
 	for first := range workers {
 		running.Go(func() {

@@ -2,6 +2,7 @@ package auditload
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit/audit"
@@ -14,15 +15,21 @@ const (
 	maxWork = 400 * time.Millisecond
 )
 
-// job is a reset, or a check with its repeats and settlements.
+// job is a reset, an adjustment, or a check with its repeats and settlements.
 type job struct {
 	callers *Callers
 	random  *rand.Rand
 	budget  Budget
 	key, id string
+	// billingDay is 0 unless the budget is monthly.
+	billingDay int
 
 	resets, wantsReceipt bool
+	adjusts, maySubtract bool
 	estimate, actual     int64
+
+	// acknowledged is set once the key's owner has confirmed a charge.
+	acknowledged bool
 
 	call *audit.Call
 	// receipts has one for each admitted attempt. Any of them settles the call.
@@ -35,7 +42,26 @@ func (j *job) pause(most time.Duration) {
 	time.Sleep(time.Duration(j.random.Int64N(int64(most))))
 }
 
+func (j *job) chooseCosts() {
+	j.estimate = 1 + j.random.Int64N(j.budget.maxCost())
+	if !j.oneIn(4) {
+		j.actual = j.random.Int64N(2 * j.estimate)
+	}
+}
+
+func (j *job) attributes() object {
+	attributes := object{"path": "/" + j.budget.policies[0], "customer": j.key}
+	if j.billingDay != 0 {
+		attributes["billing_day"] = strconv.Itoa(j.billingDay)
+	}
+	return attributes
+}
+
 func (j *job) run() {
+	if j.adjusts {
+		j.adjust()
+		return
+	}
 	if j.resets {
 		j.reset()
 		return
@@ -64,16 +90,46 @@ func (j *job) run() {
 
 func (j *job) check() {
 	body := j.budget.costing(j.estimate)
-	body["attributes"] = object{"path": "/" + j.budget.policies[0], "customer": j.key}
+	body["attributes"] = j.attributes()
 	body["receipt"] = j.wantsReceipt
 	repeatable := j.id != ""
 	if repeatable {
 		body["id"] = j.id
 	}
 	for _, r := range j.send("/v1/check", body, repeatable) {
-		j.call = j.callers.books.Check(j.id, j.budget.amounts(j.key, j.estimate), r.attempt)
+		j.enter(j.id, j.estimate, r.attempt)
 		if r.Allowed && j.wantsReceipt {
 			j.receipts = append(j.receipts, r.Receipt)
+		}
+	}
+}
+
+// enter records an attempt to charge the key.
+func (j *job) enter(id string, units int64, attempt audit.Attempt) {
+	j.call = j.callers.books.Check(id, j.budget.amounts(j.key, units), attempt)
+	if attempt.Outcome == audit.Acknowledged {
+		j.acknowledged = true
+	}
+}
+
+// adjust adds usage, and may take half of it back. The books do not know that usage stops at zero,
+// so it subtracts only what the owner is known to have.
+func (j *job) adjust() {
+	j.adjustBy(j.id, j.estimate)
+	if half := j.estimate / 2; j.maySubtract && j.acknowledged && half > 0 {
+		j.adjustBy(j.id+"-credit", -half)
+	}
+}
+
+// adjustBy sends one adjustment twice. It must count once.
+func (j *job) adjustBy(id string, units int64) {
+	body := j.budget.costing(units)
+	body["policy"] = j.budget.policies[0]
+	body["attributes"] = j.attributes()
+	body["id"] = id
+	for range 2 {
+		for _, r := range j.send("/v1/adjust", body, true) {
+			j.enter(id, units, r.attempt)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (c *Callers) auditOnce() Report {
 	now := time.Now()
 	reported := make(audit.Amounts)
 	var mu sync.Mutex
-	inParallel(c.books.Accounts(), func(account audit.Account) {
+	inParallel(fewWorkers, c.books.Accounts(), func(account audit.Account) {
 		lastDigit := int(account.Key[len(account.Key)-1])
 		r := c.post(lastDigit, "/v1/peek", selecting(account))
 		least, most := c.books.Bounds(now, account)

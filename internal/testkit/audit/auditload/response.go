@@ -58,6 +58,12 @@ func (c *Callers) post(choice int, path string, body object) response {
 		r.attempt.Outcome = audit.Acknowledged
 	case status == http.StatusOK && r.Source == "share":
 		r.attempt.Outcome = audit.Shared
+	case status == http.StatusOK && r.Source == "fail_open" && c.hasSoftLimits:
+		// A soft limit admits a check that neither the owner nor the share has stored in time.
+		// Only a repeat makes sure that it is billed.
+		c.uncounted.Add(1)
+		r.Allowed = false
+		r.failed = true
 	case denied && r.fromOwner():
 		r.attempt.Outcome = audit.Denied
 	case denied && r.Source != "":
