@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
@@ -131,7 +132,17 @@ func (s *Share) keep(ctx context.Context, claims []claim) error {
 			m.Keep(now, c.Claim, c.attempt)
 		}
 	})
-	return s.Sync(ctx)
+	err := s.Sync(ctx)
+
+	// Soft limits admit the request in any case. A write that is only late will count it, and an error would not.
+	if errors.Is(err, context.DeadlineExceeded) && !slices.ContainsFunc(claims, claim.hasHardLimit) {
+		return nil
+	}
+	return err
+}
+
+func (c claim) hasHardLimit() bool {
+	return slices.ContainsFunc(c.attempt.Charges, func(charge limiter.Charge) bool { return !charge.Limit.Soft })
 }
 
 // cancel undoes claims, and waits until a crash cannot bring them back.

@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -162,5 +163,39 @@ func TestSplitSettlement(t *testing.T) {
 	}
 	if want := (limiter.ReceiptID{Hi: 4, Lo: 7}); got.Receipt != want {
 		t.Errorf("the quota has the receipt %v, but earlier releases use %v", got.Receipt, want)
+	}
+}
+
+// slowStore finishes no write until release is closed.
+type slowStore struct {
+	Store
+	release chan struct{}
+}
+
+func (s slowStore) Put(records map[string][]byte) error {
+	<-s.release
+	return s.Store.Put(records)
+}
+
+func TestLateWriteStillCountsASoftCheck(t *testing.T) {
+	for soft, want := range map[bool]int{true: 1, false: 0} {
+		o, _ := ownerless(t)
+		store := slowStore{o.Store, make(chan struct{})}
+		o.Store = store
+		s, err := Open(o)
+		testkit.Must(t, err)
+		limit := hourlyQuota
+		limit.Soft = soft
+		call, results := clustertest.Take(limiter.Subject{Lo: 1}, limit)
+		if err := s.Do(t.Context(), nil, call, results); (err == nil) != soft {
+			t.Errorf("soft is %v, and the error %v", soft, err)
+		}
+		close(store.release)
+		testkit.Must(t, s.Sync(t.Context()))
+		restarted, err := Open(o)
+		testkit.Must(t, err)
+		if got := restarted.Pending(); got != want {
+			t.Errorf("soft is %v, and %d checks are stored", soft, got)
+		}
 	}
 }
