@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
-import { mergeReports, validateReport, validEntries } from './charge.js';
+import { mergeReports, validateReport, validEntries, type Reported } from './charge.js';
 import type { Client } from './client.js';
 import { MurmurateError } from './errors.js';
 import { keepAlive } from './lease.js';
 import { settlesWithin } from './transport.js';
-import type { Charge, ChargeInput, Decision, Settlement } from './types.js';
+import type { Decision, Report, Settlement } from './types.js';
 import type { Verdict } from './verdict.js';
 
 /** A receipt is settled once, and a handler can outlive its response. It counts as done after this long without a report. */
@@ -21,8 +21,11 @@ export interface Admission {
   readonly decision: Decision | undefined;
   /** Aborted if the request's concurrency lease is lost. */
   readonly lost: AbortSignal;
-  /** Reports the real costs so far. A later report replaces an earlier one name by name. Needs `settle: true`. */
-  report(charge: ChargeInput): void;
+  /**
+   * Reports the real costs so far, or a provider's `usage` and `model`. A later report replaces an earlier one
+   * name by name, and what is null is ignored. Needs `settle: true`.
+   */
+  report(report: Report): void;
   /** Keeps the lease and postpones the settlement until `work` ends, even if the caller aborts. */
   waitUntil<T>(work: Promise<T>): Promise<T>;
 }
@@ -54,7 +57,9 @@ export class OpenAdmission implements Admission {
   /** The admission by an earlier middleware. */
   readonly #outer: OpenAdmission | undefined;
   readonly #stop = new AbortController();
-  #reported: Charge | undefined;
+  #reported: Reported | undefined;
+  /** Apart from the costs, because a stream names its model long before its usage, and that must not use up the receipt. */
+  #model: string | undefined;
   #released: Promise<unknown> | undefined;
   #working = 0;
   #ended = false;
@@ -85,15 +90,16 @@ export class OpenAdmission implements Admission {
     this.lost = AbortSignal.any(signals);
   }
 
-  report(input: ChargeInput): void {
+  report(input: Report): void {
     if (!this.#settles) throw new MurmurateError('to report costs, give the middleware the option settle: true');
     const charge = validEntries(input);
-    if (this.#outer && this.#outer.#settles) this.#outer.report(charge);
+    if (this.#outer && this.#outer.#settles) this.#outer.report(charge as Report);
     if (this.#settlement === 'sent') {
       this.#settlement = 'missed';
       console.error('murmurate: costs were reported after the settlement; pass the work to waitUntil');
     }
     this.#reported = mergeReports(this.#reported, charge);
+    if (charge.model) this.#model = charge.model;
     this.#conclude(QUIET_MS);
     validateReport(input); // last, so that an invalid entry does not lose the valid ones
   }
@@ -162,7 +168,8 @@ export class OpenAdmission implements Admission {
       return;
     }
     this.#settlement = 'sent';
-    const settlement = { receipt, ...this.#reported } as Settlement;
+    const model = this.#reported.cost === undefined ? this.#model : undefined; // a plain cost has no price
+    const settlement = { receipt, ...this.#reported, model } as Settlement;
     void this.#client.deliver('a settlement', () => this.#client.settlePriced(settlement));
   }
 }

@@ -54,7 +54,7 @@ export class Batcher {
       body.results.every(isItem);
     const bodyOf = (checks: string[]): string => `{"checks":[${checks.join()}]}`;
     try {
-      const { results } = await this.#transport.post(
+      const { results } = await this.#transport.send(
         { path: '/v1/check/batch', idempotent: this.#withIds, isResult },
         bodyOf(batch.map(({ json }) => json)),
         this.#withIds ? () => bodyOf(batch.map(({ json }) => withoutId(json))) : undefined,

@@ -3,6 +3,9 @@ import { inspect } from 'node:util';
 import { isObject } from './transport.js';
 import type { Charge } from './types.js';
 
+/** The valid entries of one or more reports. */
+export type Reported = Charge & { usage?: Record<string, unknown> | undefined; model?: string | undefined };
+
 const DECIMAL = /^(\d{1,100})(?:\.(\d{1,100}))?(?:e([+-]?\d{1,3}))?$/i;
 /** Nodes count money in millionths. */
 const DECIMALS = 6;
@@ -46,12 +49,18 @@ function present(values: object): Record<string, unknown> {
 }
 
 /** Returns the entries of a report that can be settled. */
-export function validEntries(report: unknown): Charge {
+export function validEntries(report: unknown): Reported {
   if (!isObject(report)) return {};
-  const { cost, costs, amounts } = normalizeCharge(report);
+  const { cost, costs, amounts, usage, model } = normalizeCharge(report);
   // Neither a plain cost nor named ones can be preferred if a report has both.
-  if (isCount(cost)) return costs || amounts ? {} : { cost };
-  return { costs: only(costs, isCount), amounts: only(amounts, isAmount) };
+  if (isCount(cost)) return costs || amounts || usage ? {} : { cost };
+  return {
+    costs: only(costs, isCount),
+    amounts: only(amounts, isAmount),
+    // Anthropic's last event may have null for the counts that its first event gave.
+    usage: isUsage(usage) ? present(usage) : undefined,
+    model: typeof model === 'string' ? model : undefined,
+  };
 }
 
 function only<T>(values: unknown, isValid: (value: unknown) => value is T): Record<string, T> | undefined {
@@ -64,18 +73,24 @@ function only<T>(values: unknown, isValid: (value: unknown) => value is T): Reco
 export function validateReport(report: unknown): void {
   if (isObject(report) && isCharge(normalizeCharge(report))) return;
   throw new TypeError(
-    `expected whole costs and decimal amounts, as in { cost: 3 } or { costs: { tokens: 3 }, amounts: { usd: '0.25' } }, got ${inspect(report)}`,
+    `expected whole costs and decimal amounts, as in { cost: 3 } or { costs: { tokens: 3 }, amounts: { usd: '0.25' } }, or a provider's { usage, model }, got ${inspect(report)}`,
   );
 }
 
-function isCharge({ cost, costs, amounts, ...unknown }: Record<string, unknown>): boolean {
+function isCharge({ cost, costs, amounts, usage, model, ...unknown }: Record<string, unknown>): boolean {
   if (Object.keys(unknown).length > 0) return false;
-  if (cost !== undefined) return isCount(cost) && !costs && !amounts;
+  if (usage !== undefined && !isUsage(usage)) return false;
+  if (model !== undefined && typeof model !== 'string') return false;
+  if (cost !== undefined) return isCount(cost) && !costs && !amounts && !usage;
   return allAre(costs, isCount) && allAre(amounts, isAmount);
 }
 
 function allAre(values: unknown, isValid: (value: unknown) => boolean): boolean {
   return values === undefined || (isObject(values) && Object.values(values).every(isValid));
+}
+
+function isUsage(value: unknown): value is Record<string, unknown> {
+  return isObject(value) && !Array.isArray(value) && !(value instanceof Promise);
 }
 
 function isCount(value: unknown): value is number {
@@ -86,12 +101,13 @@ function isAmount(value: unknown): value is string {
   return typeof value === 'string' && DECIMAL.test(value) && Number(value) <= MAX_AMOUNT;
 }
 
-/** Replaces the costs of an earlier report name by name. */
-export function mergeReports(earlier: Charge | undefined, later: Charge): Charge | undefined {
+/** Replaces the costs and the usage of an earlier report name by name. */
+export function mergeReports(earlier: Reported | undefined, later: Reported): Reported | undefined {
   if (later.cost !== undefined) return { cost: later.cost };
-  if (Object.keys({ ...later.costs, ...later.amounts }).length === 0) return earlier;
+  if (Object.keys({ ...later.costs, ...later.amounts, ...later.usage }).length === 0) return earlier;
   return {
     costs: later.costs ? { ...earlier?.costs, ...later.costs } : earlier?.costs,
     amounts: later.amounts ? { ...earlier?.amounts, ...later.amounts } : earlier?.amounts,
+    usage: later.usage ? { ...earlier?.usage, ...later.usage } : earlier?.usage,
   };
 }

@@ -8,7 +8,21 @@ import { keepAlive } from './lease.js';
 import { throttledLog } from './log.js';
 import { encode, isDecision, isObject, Transport, unknownField, withoutId, type Route } from './transport.js';
 import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, isAdmitAnswer, type Needs, type Verdict } from './verdict.js';
-import type { Acquisition, Check, Decision, Pause, Peek, PolicyReset, Reset, Settlement } from './types.js';
+import type {
+  Acquisition,
+  Adjustment,
+  Check,
+  Decision,
+  Erasure,
+  Pause,
+  Peek,
+  PolicyReset,
+  Reset,
+  Settlement,
+  UsageQuery,
+  UsageRow,
+} from './types.js';
+import { usageRoute } from './usage.js';
 
 /** What a check or an acquisition returns when no node answers. */
 export type FailureMode = 'allow' | 'deny' | 'throw';
@@ -16,7 +30,7 @@ export type FailureMode = 'allow' | 'deny' | 'throw';
 export interface ClientOptions {
   /** The nodes, as URLs or HOST:PORT. Default: `127.0.0.1:7380`. */
   addresses?: string | readonly string[] | undefined;
-  /** One of `http.check_tokens` or `http.auth_tokens`. A reset needs the latter. */
+  /** One of `http.check_tokens` or `http.auth_tokens`. Resetting, erasing, listing usage and subtracting need the latter. */
   token?: string | undefined;
   /** The time allowed for a call, including attempts at other nodes. Default: 1000. */
   timeoutMs?: number | undefined;
@@ -50,6 +64,7 @@ const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResu
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
 const SETTLE: Route<Decision> = { path: '/v1/settle', idempotent: true, isResult: isDecision };
 const PAUSE: Route<Decision> = { path: '/v1/pause', idempotent: true, isResult: isDecision, recent: true };
+const ADJUST: Route<Decision> = { path: '/v1/adjust', idempotent: true, isResult: isDecision, recent: true };
 const ADMIT = { path: '/v1/admit', isResult: isAdmitAnswer, recent: true };
 const PEEK: Route<Decision> = { path: '/v1/peek', idempotent: true, isResult: isDecision };
 const RELEASE: Route<{ released: boolean }> = {
@@ -61,6 +76,12 @@ const RESET: Route<Decision | PolicyReset> = {
   path: '/v1/reset',
   idempotent: false, // a second reset would erase what was charged after the first
   isResult: (body): body is Decision | PolicyReset => isDecision(body) || (isObject(body) && body.all === true),
+};
+const ERASE: Route<{ found: boolean }> = {
+  path: '/v1/erase',
+  idempotent: false, // like a reset
+  recent: true,
+  isResult: (body): body is { found: boolean } => isObject(body) && typeof body.found === 'boolean',
 };
 
 /**
@@ -145,7 +166,34 @@ export class Client {
     return this.post(RESET, target);
   }
 
-  /** Charges the real cost of a check that was made with `receipt: true`. */
+  /**
+   * Lists the usage of a policy's durable limits, and fetches each page when it is needed. It throws if a page
+   * cannot be read, so a loop that ends has seen every row. Needs admin access.
+   */
+  async *usage(query: UsageQuery): AsyncGenerator<UsageRow, void, undefined> {
+    let cursor: string | undefined;
+    do {
+      const route = usageRoute(query, cursor);
+      const page = await this.track(() => this.transport.send(route));
+      yield* page.rows;
+      cursor = page.next_cursor;
+    } while (cursor);
+  }
+
+  /**
+   * Adds to a key's usage, or subtracts from it, which needs admin access. The client's own attempts apply once.
+   * To repeat the call yourself, give it an `id`.
+   */
+  adjust(adjustment: Adjustment): Promise<Decision> {
+    return this.post(ADJUST, withId(adjustment));
+  }
+
+  /** Deletes a key's counters, stored text and history, and returns whether it had any. Needs admin access. */
+  async erase(target: Erasure): Promise<boolean> {
+    return (await this.post(ERASE, target)).found;
+  }
+
+  /** Charges the real cost of a check that was made with `receipt: true`, which may be a provider's `usage` object. */
   settle(settlement: Settlement): Promise<Decision> {
     return this.post(SETTLE, settlement);
   }
@@ -161,7 +209,7 @@ export class Client {
       acquisition,
       this.track(() => {
         const json = encode(withId(acquisition));
-        return this.transport.post(ACQUIRE, json, () => withoutId(json));
+        return this.transport.send(ACQUIRE, json, () => withoutId(json));
       }),
     );
   }
@@ -322,7 +370,7 @@ export class Client {
   }
 
   private post<T>(route: Route<T>, body: unknown): Promise<T> {
-    return this.track(() => this.transport.post(route, encode(body)));
+    return this.track(() => this.transport.send(route, encode(body)));
   }
 
   private async track<T>(start: () => Promise<T>): Promise<T> {

@@ -5,9 +5,13 @@ import type { Decision, Problem } from './types.js';
 /** A route and the shape of its result. */
 export interface Route<T> {
   path: string;
+  /** Kept apart from the path, which errors quote, because it may hold a key. */
+  query?: URLSearchParams;
+  /** Replaces the client's timeout if that is shorter. */
+  minTimeoutMs?: number;
   /** Whether sending the call twice has the same effect as sending it once. */
   idempotent: boolean;
-  /** Whether release 0.2 lacks the route. During an upgrade, another node may have it. */
+  /** Whether an earlier release lacks the route. During an upgrade, another node may have it. */
   recent?: boolean;
   isResult: (body: unknown) => body is T;
 }
@@ -25,11 +29,15 @@ export class Transport {
   }
 
   /**
-   * Sends a call. `withoutIds` is the same body without its ids, for a node that is too old to
+   * Sends a call, as a GET if it has no body.
+   *
+   * `withoutIds` is the same body without its ids, for a node that is too old to
    * know them. It is used only while no attempt may have taken effect, and is not repeated.
    */
-  async post<T>(route: Route<T>, body: string, withoutIds?: () => string): Promise<T> {
-    const deadline = performance.now() + this.#timeoutMs;
+  async send<T>(route: Route<T>, body?: string, withoutIds?: () => string): Promise<T> {
+    const path = route.query ? `${route.path}?${route.query.toString()}` : route.path;
+    const timeoutMs = Math.max(this.#timeoutMs, route.minTimeoutMs ?? 0);
+    const deadline = performance.now() + timeoutMs;
     const endpoints = this.#inOrder();
     const failures: string[] = [];
     /** The attempts that have been sent, or may have been, and have not certainly failed. */
@@ -39,12 +47,12 @@ export class Transport {
     const attempt = async (endpoint: Endpoint, connectMs: number, totalMs: number): Promise<{ result: T } | undefined> => {
       open++;
       try {
-        let reply = await endpoint.send({ path: route.path, body, connectMs, totalMs });
+        let reply = await endpoint.send({ path, body, connectMs, totalMs });
         if (withoutIds && refusesIds(reply)) {
           if (open > 1) throw new UnavailableError(`${endpoint.origin}: too old to recognize a repeated call`, true);
           idempotent = false;
           const leftMs = deadline - performance.now();
-          reply = await endpoint.send({ path: route.path, body: withoutIds(), connectMs: leftMs, totalMs: leftMs });
+          reply = await endpoint.send({ path, body: withoutIds(), connectMs: leftMs, totalMs: leftMs });
         }
         const result = interpret(route, reply, endpoint.origin);
         endpoint.markHealthy();
@@ -60,7 +68,7 @@ export class Transport {
 
     const tryFrom = async (index: number): Promise<{ result: T } | undefined> => {
       const endpoint = endpoints[index];
-      const leftMs = index === 0 ? this.#timeoutMs : deadline - performance.now();
+      const leftMs = index === 0 ? timeoutMs : deadline - performance.now();
       if (!endpoint || leftMs <= 0 || (open > 0 && !idempotent)) return undefined;
       if (index === endpoints.length - 1) return attempt(endpoint, leftMs, leftMs);
       // An address that drops packets must leave time for the next one.

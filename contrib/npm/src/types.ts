@@ -27,7 +27,9 @@ export type Acquisition = Body<Schemas['Acquisition']>;
 export type Pause = Body<Schemas['Pause']>;
 export type Peek = Body<Schemas['Peek']>;
 export type Reset = Body<Schemas['Reset']>;
-export type Settlement = Schemas['Settlement'];
+export type Adjustment = Body<Schemas['Adjustment']>;
+export type Erasure = Body<Schemas['Erasure']>;
+export type UsageRow = Schemas['UsageRow'];
 export type Limit = Schemas['Limit'];
 export type PolicyReset = Schemas['PolicyReset'];
 export type Problem = Schemas['Problem'];
@@ -47,6 +49,41 @@ export type ChargeInput =
       costs?: Record<string, number | Nothing> | Nothing;
       amounts?: Record<string, string | number | Nothing> | Nothing;
     };
+
+/** What a provider's response says about its cost. The node reads it. */
+interface ProviderUsage {
+  /** The `usage` of OpenAI's Chat Completions or Responses, or of Anthropic's Messages, as the SDK returns it. */
+  usage?: object | Nothing;
+  /** The model that answered. It selects the prices, in place of the name that the check gave. */
+  model?: string | Nothing;
+  cost?: undefined;
+}
+
+/** The real costs of a request. Named costs replace those of the same name from `usage`. */
+export type Report = (ChargeInput & { usage?: Nothing }) | (ProviderUsage & Omit<ChargeInput, 'cost'>);
+
+/** A receipt with its real costs. The generated type of `usage` alone would reject the SDKs' interfaces. */
+export type Settlement =
+  | Schemas['Settlement']
+  | (Pick<Schemas['Settlement'], 'receipt' | 'costs' | 'amounts' | 'skip_unpriced'> &
+      ProviderUsage & { usage: object | Nothing });
+
+/** Selects the rows of a list of usage. */
+export interface UsageQuery {
+  policy: string;
+  /** Selects one key. */
+  key?: string | undefined;
+  /** Selects one of the policy's limits. */
+  name?: string | undefined;
+  /** `current`, `previous`, `all`, a month such as `2026-11`, a day or a time. Default: `all` with a key, or else `current`. */
+  period?: string | undefined;
+  /** Leaves out the rows that are within their limit. */
+  only_excess?: boolean | undefined;
+  /** Lists only the `page_size` highest rows. */
+  sort?: 'used' | 'percent' | undefined;
+  /** The most rows in one request. Default: 1,000. */
+  page_size?: number | undefined;
+}
 
 /** A node's decision, or that of the client's failure mode. */
 export type Decision = Schemas['Decision'] & {

@@ -1,11 +1,12 @@
+import asyncio
 from collections.abc import Callable, Iterator
 
 import echo
 import pytest
 from frameworks import FastAPISite, FlaskSite
-from harness import STRICT, start_node, start_proxy
+from harness import STRICT, Blocking, start_node, start_proxy
 
-from murmurate import Client
+from murmurate import AsyncClient, Client
 
 
 def hourly(count, **more):
@@ -38,6 +39,20 @@ POLICIES = [
         },
     },
     {"name": "credits", "limits": [{"algorithm": "quota", "rate": "1/lifetime"}]},
+    {"name": "plan", "store_keys": True, "limits": [{"algorithm": "quota", "rate": "100/lifetime", "soft": True}]},
+    {
+        "name": "llm",
+        "limits": [{"algorithm": "quota", "rate": "10/year", "unit": "usd"}],
+        "prices": {
+            "per": "1M",
+            "by": "attr:model",
+            "default": "small",
+            "sets": [
+                {"name": "small", "costs": {"input_tokens": 1, "output_tokens": 2}},
+                {"name": "large-*", "costs": {"input_tokens": 3, "cached_input_tokens": 0.3, "output_tokens": 15}},
+            ],
+        },
+    },
 ]
 
 
@@ -58,6 +73,26 @@ def used(echo_node: str) -> Iterator[Callable[[str, str], int]]:
     """Returns the usage of a key under a policy of echo.py."""
     with Client(echo_node, **STRICT) as client:
         yield lambda policy, key: client.peek(policy, key).limits[0].used
+
+
+@pytest.fixture(params=[Client, AsyncClient])
+def connect(request):
+    clients = []
+
+    def connect(addresses, **options):
+        client = request.param(addresses, **STRICT | options)
+        clients.append(client if request.param is Client else Blocking(client, runner.run))
+        return clients[-1]
+
+    with asyncio.Runner() as runner:
+        yield connect
+        for client in clients:
+            client.close()
+
+
+@pytest.fixture
+def client(connect, node):
+    return connect(node)
 
 
 @pytest.fixture

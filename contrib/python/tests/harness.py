@@ -21,6 +21,25 @@ STRICT = {"timeout": PATIENCE, "failure_mode": "raise"}
 _callers = itertools.count(1)
 
 
+class Blocking:
+    """Lets one test drive both clients."""
+
+    def __init__(self, client, run):
+        self.client, self.run, self._calls = client, run, client._calls
+
+    def __getattr__(self, name):
+        return lambda *args, **fields: self.run(getattr(self.client, name)(*args, **fields))
+
+    def usage(self, *args, **query):
+        rows = self.client.usage(*args, **query)
+
+        async def next_row():
+            return await anext(rows, None)
+
+        while row := self.run(next_row()):
+            yield row
+
+
 def new_address() -> str:
     """Returns an address for X-Forwarded-For that has no counters yet."""
     return str(IPv4Address("198.18.0.0") + next(_callers))

@@ -10,39 +10,9 @@ from decimal import Decimal
 from importlib.metadata import files
 
 import pytest
-from harness import PATIENCE, STRICT, dead_address, eventually, start_node
+from harness import PATIENCE, STRICT, Blocking, dead_address, eventually, start_node
 
 from murmurate import AsyncClient, Client, DeniedError, MurmurateError, RefusedError, UnavailableError
-
-
-class Blocking:
-    """Lets one test drive both clients."""
-
-    def __init__(self, client, run):
-        self.client, self.run, self._calls = client, run, client._calls
-
-    def __getattr__(self, name):
-        return lambda *args, **fields: self.run(getattr(self.client, name)(*args, **fields))
-
-
-@pytest.fixture(params=[Client, AsyncClient])
-def connect(request):
-    clients = []
-
-    def connect(addresses, **options):
-        client = request.param(addresses, **STRICT | options)
-        clients.append(client if request.param is Client else Blocking(client, runner.run))
-        return clients[-1]
-
-    with asyncio.Runner() as runner:
-        yield connect
-        for client in clients:
-            client.close()
-
-
-@pytest.fixture
-def client(connect, node):
-    return connect(node)
 
 
 def test_wheel():

@@ -44,6 +44,24 @@ limitUpgrades(fastify().server, { client, skip: (req) => req.url === '/health' }
 admissionOf({}).report({ costs: { cached: null, audio: undefined }, amounts: null });
 admissionOf({}).report({ amounts: { usd: 0.25 } });
 
+// The SDKs declare their usage as interfaces, which have no index signature.
+interface Tokens {
+  input_tokens: number | null;
+}
+declare const chunk: { model: string; usage?: Tokens | null };
+admissionOf({}).report({ usage: chunk.usage, model: chunk.model, costs: { images: 1 } });
+await client.settle({ receipt: 'r', usage: chunk.usage, model: chunk.model });
+
+export const bills: (string | number)[] = [];
+for await (const row of client.usage({ policy, period: 'previous' })) bills.push(row.money?.used ?? row.used);
+export const repeated: boolean | undefined = (await client.adjust({ policy, key, cost: -5, id: 'a' })).repeated;
+await client.adjust({ policy, attributes: { team: 'a' }, amounts: { usd: '-0.25' } });
+export const found: boolean = await client.erase({ policy, key });
+
+// @ts-expect-error a plain cost and a usage object
+admissionOf({}).report({ cost: 1, usage: {} });
+// @ts-expect-error no policy
+client.usage({ key });
 // @ts-expect-error a key alone
 await client.check({ key });
 // @ts-expect-error unknown field

@@ -12,11 +12,11 @@ test('drops and logs refunds beyond 1,024, until there is room again', async (t)
   const logged = t.mock.method(console, 'error', () => undefined);
 
   // The first answer to each check is lost. Other calls wait for `healed`, and then share one connection.
-  const post = client.transport.post.bind(client.transport);
+  const post = client.transport.send.bind(client.transport);
   const seen = new Set();
   const healed = latch();
   let queue = healed;
-  client.transport.post = async (route, body) => {
+  client.transport.send = async (route, body) => {
     if (route.path !== '/v1/admit' || seen.has(body)) return (queue = queue.then(() => post(route, body)));
     seen.add(body);
     await post(route, body);

@@ -7,6 +7,7 @@ from ._client import Client
 from ._decision import Decision, LimitResult, Money
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import Charge, Check
+from ._usage import UsageMoney, UsageRow
 from ._wsgi import WSGIMiddleware
 
 __all__ = [
@@ -23,6 +24,8 @@ __all__ = [
     "MurmurateError",
     "RefusedError",
     "UnavailableError",
+    "UsageMoney",
+    "UsageRow",
     "WSGIMiddleware",
     "admission_of",
 ]

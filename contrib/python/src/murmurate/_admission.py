@@ -9,7 +9,7 @@ from typing import Any, Unpack
 from ._calls import Calls, log
 from ._decision import Decision
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
-from ._fields import JSON, Charge, normalize, valid_entries, validate_charge
+from ._fields import JSON, Report, normalize, valid_entries, validate_charge
 from ._runtime import Sleep
 
 KEY = "murmurate.admission"
@@ -32,6 +32,9 @@ class Admission:
         # Reentrant, because the garbage collector can run a generator's finally block anywhere.
         self._lock = threading.RLock()
         self._reported: dict[str, Any] = {}
+        # Apart from the costs, because a stream names its model long before its usage, and that
+        # must not use up the receipt.
+        self._model: str | None = None
         self._ended = False
         self._lease = decision.lease  # None once it is released
         # A lifetime counts from its request, so that it never ends later here than on the node.
@@ -44,8 +47,11 @@ class Admission:
         expired = self._lease is not None and time.monotonic() >= self._expires_at
         return expired or (self._outer is not None and self._outer.lost)
 
-    def report(self, **charge: Unpack[Charge]) -> None:
-        """Reports the real costs so far, without blocking. A later report replaces an earlier one name by name."""
+    def report(self, **charge: Unpack[Report]) -> None:
+        """Reports the real costs so far, or a provider's `usage` and `model`, without blocking.
+
+        A later report replaces an earlier one name by name, and what is None is ignored.
+        """
         if not self._settles:
             raise MurmurateError("to report costs, pass settle=True to the middleware or receipt=True to lease")
         given = normalize(charge)
@@ -61,6 +67,7 @@ class Admission:
             if self._ended and self._reported:
                 log.error("costs were reported after the settlement; report running totals instead")
                 return
+            self._model = charge.get("model") or self._model
             self._reported = _merge(self._reported, charge)
             if self._ended and self._reported:  # a framework may close an abandoned generator after the response
                 self._spawn(self._deliver("a settlement", self._settle))
@@ -107,7 +114,8 @@ class Admission:
                 await self._calls.runtime.shield(self._deliver("a settlement", self._settle))
 
     async def _settle(self) -> None:
-        await self._calls.settle_priced({"receipt": self.decision.receipt, **self._reported})
+        model = None if "cost" in self._reported else self._model  # a plain cost has no price
+        await self._calls.settle_priced({"receipt": self.decision.receipt, "model": model, **self._reported})
 
     async def _deliver(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
         """Makes a call, and repeats it in the background while no node answers. It logs a failure."""
@@ -141,5 +149,5 @@ async def open_lease(calls: Calls, call: JSON) -> Admission:
 def _merge(earlier: dict[str, Any], later: JSON) -> dict[str, Any]:
     if "cost" in later:
         return dict(later)
-    merged = {kind: {**earlier.get(kind, {}), **later.get(kind, {})} for kind in ("costs", "amounts")}
+    merged = {kind: {**earlier.get(kind, {}), **later.get(kind, {})} for kind in ("costs", "amounts", "usage")}
     return {kind: values for kind, values in merged.items() if values} or earlier

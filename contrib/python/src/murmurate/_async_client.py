@@ -8,8 +8,9 @@ from ._admission import Admission, open_lease
 from ._calls import DEFAULT_ADDRESS, Calls, ClientOptions
 from ._decision import Decision
 from ._errors import RefusedError
-from ._fields import Attributes, Charge, Check, Fields, milliseconds
+from ._fields import Adjustment, Attributes, Check, Fields, Report, milliseconds
 from ._tasks import TaskRuntime
+from ._usage import UsageQuery, UsageRow
 
 
 class AsyncClient:
@@ -43,13 +44,38 @@ class AsyncClient:
         """Waits until a check is admitted. Raises DeniedError as soon as it cannot be within `timeout`."""
         return await self._calls.wait({"policy": policy, "key": key, **fields}, timeout)
 
-    async def settle(self, receipt: str, **charge: Unpack[Charge]) -> Decision:
+    async def settle(self, receipt: str, **charge: Unpack[Report]) -> Decision:
         """Charges the real costs of a check that was made with `receipt=True`. It is safe to repeat."""
         return await self._calls.post("/v1/settle", {"receipt": receipt, **charge})
 
     async def peek(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision:
         """Reads a key's usage."""
         return await self._calls.post("/v1/peek", {"policy": policy, "key": key, "attributes": attributes})
+
+    async def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> AsyncIterator[UsageRow]:
+        """Lists the usage of a policy's durable limits, and fetches each page when it is needed.
+
+        It raises if a page cannot be read, so a loop that ends has seen every row. Needs admin access.
+        """
+        cursor = None
+        while True:
+            page = await self._calls.usage_page(policy, key, query, cursor)
+            for row in page.rows:
+                yield row
+            cursor = page.next_cursor
+            if not cursor:
+                return
+
+    async def adjust(self, policy: str, key: str | None = None, **fields: Unpack[Adjustment]) -> Decision:
+        """Adds to a key's usage, or subtracts from it, which needs admin access.
+
+        The client's own attempts apply once. To repeat the call yourself, give it an `id`.
+        """
+        return await self._calls.adjust({"policy": policy, "key": key, **fields})
+
+    async def erase(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> bool:
+        """Deletes a key's counters, stored text and history, and returns whether it had any. Needs admin access."""
+        return await self._calls.erase({"policy": policy, "key": key, "attributes": attributes})
 
     async def pause(
         self, policy: str, key: str | None = None, *, seconds: float, attributes: Attributes | None = None

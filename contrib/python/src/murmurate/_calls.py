@@ -16,6 +16,7 @@ from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import JSON, encode, positive
 from ._runtime import Runtime
 from ._transport import Transport, parse_problem
+from ._usage import UsagePage, UsageQuery, encode_query, parse_page
 
 T = TypeVar("T")
 
@@ -28,6 +29,8 @@ _LOG_INTERVAL = 10.0
 _MAX_SLEEP = 5.0
 # How long a settlement or release is repeated. A failover takes about a second.
 _REPEAT_FOR = 30.0
+# A node may read every key for one page of a filtered or sorted list, which takes far longer than a check.
+_PAGE_TIMEOUT = 30.0
 # The most refunds that run in the background. Each may need a thread.
 _MAX_REFUNDS = 256
 # A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB.
@@ -40,7 +43,7 @@ _NEWER_FIELDS = ("charged", "request.app_path", "request.other_paths", "request.
 
 class ClientOptions(TypedDict, total=False):
     token: str | None
-    """One of `http.check_tokens` or `http.auth_tokens`."""
+    """One of `http.check_tokens` or `http.auth_tokens`. Erasing, listing usage and subtracting need the latter."""
     timeout: float
     """The seconds allowed for a call, including attempts at other nodes. Default: 2."""
     failure_mode: Literal["allow", "deny", "raise"]
@@ -93,6 +96,17 @@ class Calls:
 
     async def release(self, lease: str) -> bool:
         return await self.transport.post("/v1/release", encode({"lease": lease}), lambda body: bool(body["released"]))
+
+    async def usage_page(self, policy: str, key: str | None, query: UsageQuery, cursor: str | None) -> UsagePage:
+        target = "/v1/usage?" + encode_query(policy, key, query, cursor)
+        return await self.transport.get(target, parse_page, min_timeout=_PAGE_TIMEOUT)
+
+    async def adjust(self, call: JSON) -> Decision:
+        return await self.transport.post("/v1/adjust", encode(with_id(call), signed=True), parse_decision)
+
+    async def erase(self, call: JSON) -> bool:
+        # A second attempt would erase what was charged after the first.
+        return await self.transport.post("/v1/erase", encode(call), lambda body: bool(body["found"]), idempotent=False)
 
     async def settle_priced(self, call: JSON) -> None:
         """Settles the costs that the policies know and have a price for, and logs the others."""

@@ -61,6 +61,8 @@ class Decision:
     lease: str | None = None
     expires_in: float = 0
     """How long the lease lasts without a renewal."""
+    repeated: bool = False
+    """Whether the node recognized the call's id or receipt, and so did not apply it again."""
     error: Exception | None = None
     """Why no node decided, if the client's failure mode did."""
     raw: JSON = field(default_factory=dict, repr=False, compare=False)
@@ -85,6 +87,7 @@ def parse_decision(body: JSON) -> Decision:
         receipt=body.get("receipt"),
         lease=body.get("lease"),
         expires_in=_seconds(body.get("expires_in_ms", 0)),
+        repeated=body.get("repeated", False),
         raw=body,
     )
 

@@ -4,8 +4,8 @@ import json
 import math
 from collections.abc import Mapping
 from contextlib import suppress
-from decimal import ROUND_CEILING, Context, Decimal, InvalidOperation
-from typing import Any, TypedDict
+from decimal import ROUND_UP, Context, Decimal, InvalidOperation
+from typing import Any, Protocol, TypedDict
 
 JSON = Mapping[str, Any]
 Attributes = Mapping[str, str | int | float | Decimal | Mapping[str, str] | None]
@@ -13,7 +13,8 @@ Attributes = Mapping[str, str | int | float | Decimal | Mapping[str, str] | None
 _MAX_AMOUNT = 1_000_000_000
 _MILLIONTH = Decimal("0.000001")
 # The application's own context may have less precision, or trap rounding.
-_ROUND_UP = Context(prec=28, rounding=ROUND_CEILING, traps=[InvalidOperation])
+# Rounding is away from zero, so that subtracting an amount undoes adding it.
+_ROUND_UP = Context(prec=28, rounding=ROUND_UP, traps=[InvalidOperation])
 
 
 class Charge(TypedDict, total=False):
@@ -25,6 +26,27 @@ class Charge(TypedDict, total=False):
     cost: float | None
     costs: Mapping[str, float | None] | None
     amounts: Mapping[str, Decimal | str | float | None] | None
+
+
+class _PydanticModel(Protocol):
+    def model_dump(self) -> JSON: ...
+
+
+class Report(Charge, total=False):
+    """The real costs of a call. Named costs replace those of the same name from `usage`."""
+
+    usage: JSON | _PydanticModel | None
+    """The `usage` of OpenAI's Chat Completions or Responses, or of Anthropic's Messages, as the SDK returns it."""
+    model: str | None
+    """The model that answered. It selects the prices, in place of the name that the check gave."""
+
+
+class Adjustment(Charge, total=False):
+    """The fields of an adjustment besides its policy and key. A negative cost or amount subtracts."""
+
+    attributes: Attributes
+    tier: str
+    id: str
 
 
 class Fields(Charge, total=False):
@@ -50,14 +72,20 @@ def normalize(call: JSON) -> dict[str, Any]:
     for kind in ("costs", "amounts"):
         if isinstance(fields.get(kind), Mapping):
             fields[kind] = {name: _int_if_whole(value) for name, value in fields[kind].items() if value is not None}
+    usage = fields.get("usage")
+    if usage is not None and hasattr(usage, "model_dump"):
+        usage = usage.model_dump()
+    if isinstance(usage, Mapping):
+        # Anthropic's last event may have None for the counts that its first event gave.
+        fields["usage"] = {name: value for name, value in usage.items() if value is not None}
     return fields
 
 
-def encode(call: JSON) -> bytes:
-    """Encodes a call, without the values that are None."""
+def encode(call: JSON, *, signed: bool = False) -> bytes:
+    """Encodes a call, without the values that are None. Its amounts may be negative only if it is `signed`."""
     fields = normalize(call)
     if "amounts" in fields:
-        fields["amounts"] = _amounts(fields["amounts"])
+        fields["amounts"] = _amounts(fields["amounts"], signed=signed)
     return json.dumps(fields, default=_plain, allow_nan=False, separators=(",", ":")).encode()
 
 
@@ -66,8 +94,8 @@ def valid_entries(charge: JSON) -> dict[str, Any]:
     kinds = [kind for kind in ("costs", "amounts") if isinstance(charge.get(kind), Mapping)]
     if _is_valid({"cost": charge.get("cost")}):
         # Neither a plain cost nor named ones can be preferred if a charge has both.
-        return {} if kinds else {"cost": charge["cost"]}
-    valid = {}
+        return {} if kinds or "usage" in charge else {"cost": charge["cost"]}
+    valid = {name: charge[name] for name in ("usage", "model") if _is_valid({name: charge.get(name)})}
     for kind in kinds:
         valid[kind] = {name: value for name, value in charge[kind].items() if _is_valid({kind: {name: value}})}
     return valid
@@ -75,8 +103,12 @@ def valid_entries(charge: JSON) -> dict[str, Any]:
 
 def validate_charge(charge: JSON) -> None:
     """Raises for a mistake that a node would report only after the response."""
-    if not (charge.keys() <= {"cost"} or charge.keys() <= {"costs", "amounts"}):
-        raise TypeError(f"expected either cost, or costs and amounts, got {charge!r}")
+    if not (charge.keys() <= {"cost", "model"} or charge.keys() <= {"costs", "amounts", "usage", "model"}):
+        raise TypeError(f"expected either cost, or costs, amounts, usage and model, got {charge!r}")
+    if not isinstance(charge.get("usage", {}), Mapping):
+        raise TypeError(f"usage: expected the usage object of a provider's response, got {charge['usage']!r}")
+    if not isinstance(charge.get("model", ""), str):
+        raise TypeError(f"model: expected a string, got {charge['model']!r}")
     for name, count in {"cost": charge.get("cost", 0), **charge.get("costs", {})}.items():
         if type(count) is not int or count < 0:
             raise ValueError(f"{name}: expected a whole number of at least 0, got {count!r}")
@@ -98,7 +130,7 @@ def positive(name: str, seconds: float) -> float:
 def _is_valid(charge: JSON) -> bool:
     try:
         validate_charge(charge)
-    except ValueError:
+    except (TypeError, ValueError):
         return False
     return True
 
@@ -107,22 +139,24 @@ def _int_if_whole(value: object) -> object:
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
-def _amounts(amounts: JSON) -> dict[str, str]:
+def _amounts(amounts: JSON, *, signed: bool = False) -> dict[str, str]:
     if not isinstance(amounts, Mapping):
         raise TypeError(f"amounts: expected a mapping such as {{'usd': Decimal('0.25')}}, got {amounts!r}")
-    return {currency: _amount(currency, amount) for currency, amount in amounts.items()}
+    return {currency: _amount(currency, amount, signed=signed) for currency, amount in amounts.items()}
 
 
-def _amount(currency: str, amount: object) -> str:
+def _amount(currency: str, amount: object, *, signed: bool) -> str:
     """Rounds an amount up to a millionth, which nodes of every release accept."""
     # Further digits of a float are binary noise, as in 0.1 + 0.2.
     text = f"{amount:.15g}" if isinstance(amount, float) else str(amount)
+    lowest = -_MAX_AMOUNT if signed else 0
     with suppress(InvalidOperation):
         number = Decimal(text)
-        if number.is_finite() and 0 <= number <= _MAX_AMOUNT:
+        if number.is_finite() and lowest <= number <= _MAX_AMOUNT:
             rounded = number.quantize(_MILLIONTH, context=_ROUND_UP)
             return f"{rounded:zf}"
-    raise ValueError(f"amounts.{currency}: expected a number from 0 to one billion, got {amount!r}")
+    start = "minus one billion" if signed else "0"
+    raise ValueError(f"amounts.{currency}: expected a number from {start} to one billion, got {amount!r}")
 
 
 def _plain(value: object) -> object:
@@ -130,4 +164,6 @@ def _plain(value: object) -> object:
         return f"{value:f}"
     if isinstance(value, Mapping):
         return dict(value)
+    if hasattr(value, "model_dump"):  # dict(usage) leaves the details as models
+        return value.model_dump()
     raise TypeError(f"cannot send a value of type {type(value).__name__}; convert it to a string or a number")

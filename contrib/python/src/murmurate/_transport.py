@@ -20,8 +20,8 @@ _PROBE_INTERVAL = 1.0
 _MAX_CALL_BYTES = 1 << 20
 # Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing.
 _NOT_CHARGED = "nothing was charged"
-# Release 0.2 lacks these routes. During an upgrade, another node may have them.
-_RECENT = ("/v1/admit", "/v1/pause")
+# Earlier releases lack these routes. During an upgrade, another node may have them.
+_RECENT = ("/v1/admit", "/v1/pause", "/v1/usage", "/v1/adjust", "/v1/erase")
 
 
 @dataclass(slots=True)
@@ -49,7 +49,17 @@ class Transport:
         if len(body) > _MAX_CALL_BYTES:
             # A node closes the connection while such a call is being sent, which would look like an outage.
             raise RefusedError(f"the body must be at most {_MAX_CALL_BYTES} bytes", 413, None)
-        deadline = time.monotonic() + self._timeout
+        return await self._send(path, body, parse, self._timeout, idempotent=idempotent)
+
+    async def get(self, target: str, parse: Callable[[JSON], T], *, min_timeout: float) -> T:
+        """Reads a path with a query. `min_timeout` replaces the client's timeout if that is shorter."""
+        return await self._send(target, None, parse, max(self._timeout, min_timeout), idempotent=True)
+
+    async def _send(
+        self, target: str, body: bytes | None, parse: Callable[[JSON], T], seconds: float, *, idempotent: bool
+    ) -> T:
+        path = target.partition("?")[0]
+        deadline = time.monotonic() + seconds
         nodes = self._in_order()
         failures = []
         maybe_applied = False
@@ -60,7 +70,7 @@ class Transport:
             # A node that hangs must leave time for the next one.
             part = left if node is nodes[-1] else left / 2
             try:
-                status, answer = await self._runtime.send(node.url + path, body, part, part if idempotent else left)
+                status, answer = await self._runtime.send(node.url + target, body, part, part if idempotent else left)
                 result = _interpret(path, status, answer, parse)
             except UnavailableError as error:
                 node.probe_at = time.monotonic() + _PROBE_INTERVAL
