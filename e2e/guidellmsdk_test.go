@@ -91,18 +91,11 @@ type sdkDriver struct {
 }
 
 func startNodeSDKs(t *testing.T) *sdkDriver {
-	if _, err := os.Stat("testdata/express/node_modules/openai"); err != nil {
-		notInstalled(t, "the OpenAI and Anthropic SDKs (npm ci --prefix e2e/testdata/express)")
-	}
-	return startSDKDriver(t, find(t, "node"), "testdata/express/sdk.mjs")
+	return startSDKDriver(t, find(t, "node"), filepath.Join(nodeSDKs(t), "../sdk.mjs"))
 }
 
 func startPythonSDKs(t *testing.T) *sdkDriver {
-	python := filepath.Join(filepath.Dir(find(t, "uvicorn")), "python3")
-	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, openai").Run() != nil {
-		notInstalled(t, "the Python packages openai and anthropic")
-	}
-	return startSDKDriver(t, python, "testdata/llm/sdk.py")
+	return startSDKDriver(t, pythonWithSDKs(t), "testdata/llm/sdk.py")
 }
 
 func startSDKDriver(t *testing.T, interpreter, script string) *sdkDriver {

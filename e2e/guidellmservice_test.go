@@ -33,7 +33,7 @@ type llmService struct {
 
 // forEachLLMService runs test with each of the guide's services, which call the provider at address.
 func forEachLLMService(t *testing.T, address string, test func(*testing.T, *llmService)) {
-	for _, block := range guideBlocks(t, "llm-budgets") {
+	for _, block := range guideBlocks(t, "llm-proxy") {
 		if block[1] != "sh" {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 
 // guideExamples has the directory in examples/ of each guide.
 var guideExamples = map[string]string{
-	"api-plans": "plans", "llm-budgets": "llm", "login-protection": "login",
+	"api-plans": "plans", "llm-budgets": "llmsdk", "llm-proxy": "llm", "login-protection": "login",
 	"priority": "priority", "providers": "provider", "regions": "regions",
 }
 
@@ -49,8 +49,8 @@ func TestGuidesQuoteTheirExamples(t *testing.T) {
 }
 
 // TestGuides follows each guide as a reader would. A console block has commands and what they
-// print, with "..." for any text. A text block is output of a background program. The sh blocks
-// start the service in different languages, and the guide is followed once with each.
+// print, with "..." for any text. A text block is output of a background program or an sh block.
+// The sh blocks run the example in different languages, and the guide is followed once with each.
 func TestGuides(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -75,7 +75,7 @@ func followGuide(t *testing.T, blocks [][]string, service string) {
 	for _, block := range blocks {
 		switch kind, text := block[1], block[2]; {
 		case kind == "sh" && text == service:
-			sh.run(strings.TrimSpace(text))
+			fmt.Fprint(&sh.output, sh.run(strings.TrimSpace(text)))
 		case kind == "text":
 			awaitOutput(t, "..."+text+"...", sh.output.String)
 		case kind == "console":

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,10 @@ var (
 	guideProgram = regexp.MustCompile(`go run \./examples/\w+`)
 	guideFiles   = regexp.MustCompile(` (examples/\w+)`)
 	guideStarted = regexp.MustCompile(`(?m)^ready|serving on|Uvicorn running`)
+	guideReceipt = regexp.MustCompile(`"receipt":"([^"]*)"`)
+
+	// The SDKs must not find a developer's keys or proxy.
+	providerSetting = regexp.MustCompile(`(?i)^(openai_|anthropic_|\w+_proxy=)`)
 )
 
 func newGuideShell(t *testing.T) *guideShell {
@@ -59,27 +64,36 @@ func (sh *guideShell) local(text string) string {
 // only waits until the program serves.
 func (sh *guideShell) run(line string) string {
 	sh.t.Helper()
+	out, err := sh.try(line)
+	if err != nil {
+		sh.t.Fatalf("$ %s\n%s\n%v", line, out, err)
+	}
+	return out
+}
+
+// try is run for a command that may fail.
+func (sh *guideShell) try(line string) (string, error) {
+	sh.t.Helper()
 	line, background := strings.CutSuffix(line, " &")
 	line, env := sh.prepare(line)
 	command := func(ctx context.Context) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, "sh", "-c", "exec env "+line)
-		cmd.Dir, cmd.Env, cmd.WaitDelay = sh.dir, append(os.Environ(), env...), patience
+		cmd.Dir = sh.dir
+		cmd.Env = append(slices.DeleteFunc(os.Environ(), providerSetting.MatchString), env...)
+		cmd.WaitDelay = patience
 		return cmd
 	}
 	if background {
 		sh.start(command(sh.t.Context()))
-		return ""
+		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(sh.t.Context(), 2*patience)
 	defer cancel()
 	out, err := command(ctx).CombinedOutput()
-	if err != nil {
-		sh.t.Fatalf("$ %s\n%s\n%v", line, out, err)
+	if token := guideReceipt.FindSubmatch(out); token != nil {
+		sh.receipt = string(token[1])
 	}
-	if token := pageToken.FindSubmatch(out); token != nil {
-		sh.receipt = string(token[2])
-	}
-	return string(out)
+	return string(out), err
 }
 
 func (sh *guideShell) start(cmd *exec.Cmd) {
@@ -104,11 +118,20 @@ func (sh *guideShell) prepare(line string) (string, []string) {
 	}
 	vars := strings.Fields(sh.local(env))
 	line = strings.ReplaceAll(sh.local(line), "RECEIPT", sh.receipt)
+	if args, ok := strings.CutPrefix(line, "go -C examples/llmsdk run ."); ok {
+		return goSDKExample(sh.t) + args, vars
+	}
 	switch name, args, _ := strings.Cut(line, " "); name {
 	case "murmurate":
 		line = program + " " + args
 	case "node":
 		sh.installNodePackages()
+		if strings.HasPrefix(args, "examples/llmsdk") {
+			sh.linkNodeModules(nodeSDKs(sh.t), "openai", "@anthropic-ai")
+		}
+	case "python3":
+		line = pythonWithSDKs(sh.t) + " " + args
+		vars = append(vars, "PYTHONPATH="+sh.abs("../contrib/python/src"))
 	case "uvicorn":
 		find(sh.t, name)
 		vars = append(vars, "PYTHONPATH="+sh.abs("../contrib/python/src"))
@@ -147,7 +170,13 @@ func (sh *guideShell) installNodePackages() {
 	}
 	testkit.Must(sh.t, os.Mkdir(modules, 0o700))
 	testkit.Must(sh.t, os.Symlink(source, modules+"/murmurate"))
-	testkit.Must(sh.t, os.Symlink(source+"/node_modules/express", modules+"/express"))
+	sh.linkNodeModules(source+"/node_modules", "express")
+}
+
+func (sh *guideShell) linkNodeModules(from string, names ...string) {
+	for _, name := range names {
+		testkit.Must(sh.t, os.Symlink(filepath.Join(sh.abs(from), name), filepath.Join(sh.dir, "node_modules", name)))
+	}
 }
 
 func (sh *guideShell) abs(path string) string {

@@ -1,5 +1,5 @@
 // Passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each team's budget.
-// See docs/guides/llm-budgets.md.
+// See docs/guides/llm-proxy.md.
 import { Readable } from 'node:stream';
 
 import express from 'express';
@@ -8,15 +8,6 @@ import { admissionOf, Client, expressMiddleware } from 'murmurate';
 const MAX_TOKENS = 1000;
 const OPENAI_PATH = '/v1/chat/completions';
 const ANTHROPIC_PATH = '/v1/messages';
-/** The policy's name for each count that a provider reports. */
-const COST_NAMES = {
-  prompt_tokens: 'input_tokens',
-  completion_tokens: 'output_tokens',
-  input_tokens: 'input_tokens',
-  output_tokens: 'output_tokens',
-  cache_creation_input_tokens: 'cache_writes',
-  cache_read_input_tokens: 'cache_reads',
-};
 
 const client = new Client({ addresses: '127.0.0.1:7380', failureMode: 'deny' });
 const readBody = express.raw({ type: () => true, limit: '32mb', inflate: false });
@@ -35,19 +26,17 @@ for (const path of [OPENAI_PATH, ANTHROPIC_PATH]) {
 
 /** @type {(path: string, req: express.Request, res: express.Response) => Promise<void>} */
 async function chat(path, req, res) {
-  /** @type {(costs: Record<string, number>) => void} */
-  const report = (costs) => admissionOf(req).report({ costs });
-  const free = { input_tokens: 0, output_tokens: 0 };
+  const admission = admissionOf(req);
 
   let response;
   try {
     response = await complete(path, restrict(path, req.body));
   } catch (error) {
-    report(free);
+    admission.report({ cost: 0 });
     throw error;
   }
-  if (!response.ok) report(free);
-  await relay(res, response, report);
+  if (!response.ok) admission.report({ cost: 0 });
+  await relay(res, response, admission);
 }
 
 app.use(sendError);
@@ -111,15 +100,15 @@ async function complete(path, call) {
 }
 
 /**
- * Sends the provider's response to the caller, and reports the token counts in it.
- * @type {(res: express.Response, response: Response, report: (costs: Record<string, number>) => void) => Promise<void>}
+ * Sends the provider's response to the caller, and reports the usage in it.
+ * @type {(res: express.Response, response: Response, admission: import('murmurate').Admission) => Promise<void>}
  */
-async function relay(res, response, report) {
+async function relay(res, response, admission) {
   const contentType = response.headers.get('Content-Type') ?? 'application/json';
   res.status(response.status).type(contentType);
   if (!contentType.startsWith('text/event-stream') || !response.body) {
     const body = await response.text();
-    report(usage(body));
+    admission.report(usageOf(body));
     res.end(body);
     return;
   }
@@ -127,26 +116,23 @@ async function relay(res, response, report) {
   for await (const chunk of Readable.fromWeb(response.body, { encoding: 'utf8' })) {
     const lines = (unfinished + chunk).split('\n');
     unfinished = lines.pop() ?? '';
-    for (const line of lines) report(usage(line));
+    for (const line of lines) admission.report(usageOf(line));
     res.write(chunk);
   }
   res.end();
 }
 
 /**
- * Returns the token counts in a whole response or a line of a stream. It leaves out those that are null.
- * @type {(data: string) => Record<string, number>}
+ * Returns the usage and the model in a whole response or a line of a stream. Most lines have no usage.
+ * @type {(data: string) => import('murmurate').Report}
  */
-function usage(data) {
+function usageOf(data) {
   const event = parseObject(data.replace(/^data:/, ''));
-  // In Anthropic's first event, which has the message, the output has only begun.
-  const counts = { ...event?.message?.usage, output_tokens: null, ...event?.usage };
-  /** @type {Record<string, number>} */
-  const costs = {};
-  for (const [name, cost] of Object.entries(COST_NAMES)) {
-    if (Number.isInteger(counts[name])) costs[cost] = counts[name];
+  if (event?.type === 'message_start') {
+    // In Anthropic's first event the output has only begun. It keeps its estimate if the stream breaks.
+    return { usage: { ...event.message.usage, output_tokens: null }, model: event.message.model };
   }
-  return costs;
+  return { usage: event?.usage, model: event?.model };
 }
 
 /** @type {(text: string) => Record<string, any> | undefined} */

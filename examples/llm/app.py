@@ -1,8 +1,8 @@
 """Passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each
-team's budget. See docs/guides/llm-budgets.md."""
+team's budget. See docs/guides/llm-proxy.md."""
 
 import json
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import Any
@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 from fastapi import FastAPI, Request, Response
 from fastapi.responses import JSONResponse, StreamingResponse
-from murmurate import ASGIMiddleware, AsyncClient, Charge, admission_of
+from murmurate import Admission, ASGIMiddleware, AsyncClient, Charge, admission_of
 from starlette.middleware import Middleware
 from starlette.requests import ClientDisconnect
 from starlette.routing import Route
@@ -20,15 +20,6 @@ MAX_TOKENS = 1000
 MAX_BODY_BYTES = 32 << 20
 OPENAI_PATH = "/v1/chat/completions"
 ANTHROPIC_PATH = "/v1/messages"
-# The policy's name for each count that a provider reports.
-COST_NAMES = {
-    "prompt_tokens": "input_tokens",
-    "completion_tokens": "output_tokens",
-    "input_tokens": "input_tokens",
-    "output_tokens": "output_tokens",
-    "cache_creation_input_tokens": "cache_writes",
-    "cache_read_input_tokens": "cache_reads",
-}
 
 provider = httpx.AsyncClient(base_url="http://127.0.0.1:9000", timeout=300)
 
@@ -76,21 +67,18 @@ def limit(app: ASGIApp) -> ASGIApp:
 
 
 async def chat(path: str, request: Request) -> Response:
-    def report(costs: dict[str, int]) -> None:
-        admission_of(request.scope).report(costs=costs)
-
-    free = {"input_tokens": 0, "output_tokens": 0}
+    admission = admission_of(request.scope)
     try:
         response = await complete(path, restrict(path, request.scope["body"]))
     except ValueError as error:
-        report(free)
+        admission.report(cost=0)
         return fail(400, str(error))
     except httpx.HTTPError:
-        report(free)
+        admission.report(cost=0)
         return fail(502, "the provider did not answer")
     if not response.is_success:
-        report(free)
-    return await relay(response, report)
+        admission.report(cost=0)
+    return await relay(response, admission)
 
 
 @asynccontextmanager
@@ -149,14 +137,12 @@ class FullStream(StreamingResponse):
         await self.stream_response(send)  # without stopping if the caller leaves
 
 
-async def relay(
-    response: httpx.Response, report: Callable[[dict[str, int]], None]
-) -> Response:
-    """Returns the provider's response, and reports the token counts in it."""
+async def relay(response: httpx.Response, admission: Admission) -> Response:
+    """Returns the provider's response, and reports the usage in it."""
     content_type = response.headers.get("Content-Type", "application/json")
     if not content_type.startswith("text/event-stream"):
         body = await response.aread()
-        report(usage(body))
+        report_usage(admission, body)
         return Response(body, response.status_code, media_type=content_type)
 
     async def chunks() -> AsyncIterator[bytes]:
@@ -166,26 +152,22 @@ async def relay(
             lines = (unfinished + chunk).split(b"\n")
             unfinished = lines.pop()
             for line in lines:
-                report(usage(line))
+                report_usage(admission, line)
             yield chunk
 
     return FullStream(chunks(), response.status_code, media_type=content_type)
 
 
-def usage(data: bytes) -> dict[str, int]:
-    """Returns the token counts in a whole response or a line of a stream. It leaves
-    out those that are null."""
+def report_usage(admission: Admission, data: bytes) -> None:
+    """Reports the usage and the model in a whole response or a line of a stream. Most
+    lines have no usage."""
     event = parse_object(data.removeprefix(b"data:")) or {}
-    counts = event.get("usage") or {}
     if event.get("type") == "message_start":
-        counts = event["message"].get("usage") or {}
-        # In Anthropic's first event, the output has only begun.
-        counts.pop("output_tokens", None)
-    return {
-        cost: counts[name]
-        for name, cost in COST_NAMES.items()
-        if isinstance(counts.get(name), int)
-    }
+        # In Anthropic's first event the output has only begun. It keeps its estimate
+        # if the stream breaks.
+        event = event["message"]
+        event["usage"] = {**(event.get("usage") or {}), "output_tokens": None}
+    admission.report(usage=event.get("usage"), model=event.get("model"))
 
 
 def parse_object(data: bytes) -> dict[str, Any] | None:

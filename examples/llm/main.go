@@ -1,5 +1,5 @@
 // LLM passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each team's
-// budget for the tokens that the provider reports. See docs/guides/llm-budgets.md.
+// budget for the tokens that the provider reports. See docs/guides/llm-proxy.md.
 package main
 
 import (
@@ -49,26 +49,25 @@ func main() {
 func chat(path string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx := context.WithoutCancel(r.Context()) // read on if the caller leaves
-		report := func(costs policy.Costs) { _ = httpapi.ReportCosts(ctx, costs) }
-		free := policy.Costs{"input_tokens": 0, "output_tokens": 0}
+		refund := func() { _ = httpapi.ReportCost(ctx, 0) }
 
 		call, err := restrict(path, bodyOf(r))
 		if err != nil {
-			report(free)
+			refund()
 			fail(w, http.StatusBadRequest, err.Error())
 			return
 		}
 		response, err := complete(ctx, path, call)
 		if err != nil {
-			report(free)
+			refund()
 			fail(w, http.StatusBadGateway, "the provider did not answer")
 			return
 		}
 		defer func() { _ = response.Body.Close() }()
 		if response.StatusCode != http.StatusOK {
-			report(free)
+			refund()
 		}
-		relay(w, response, report)
+		relay(ctx, w, response)
 	}
 }
 

@@ -10,5 +10,5 @@ policies:
       by: body:model
       per: 1M
       sets:
-        - {name: small, costs: {input_tokens: 0.15, output_tokens: 0.60, cache_writes: 0.30, cache_reads: 0.015}}
-        - {name: large, costs: {input_tokens: 3, output_tokens: 15, cache_writes: 6, cache_reads: 0.30}}
+        - {name: small*, costs: {input_tokens: 0.15, output_tokens: 0.60, cache_write_tokens: 0.30, cached_input_tokens: 0.015}}
+        - {name: large*, costs: {input_tokens: 3, output_tokens: 15, cache_write_tokens: 6, cached_input_tokens: 0.30}}

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/examples/internal/demo"
+	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -23,16 +23,6 @@ const (
 )
 
 var provider = &http.Client{Timeout: 5 * time.Minute}
-
-// costNames has the policy's name for each count that a provider reports.
-var costNames = map[string]string{
-	"prompt_tokens":               "input_tokens",
-	"completion_tokens":           "output_tokens",
-	"input_tokens":                "input_tokens",
-	"output_tokens":               "output_tokens",
-	"cache_creation_input_tokens": "cache_writes",
-	"cache_read_input_tokens":     "cache_reads",
-}
 
 // restrict returns the call to send to the provider: it reports its usage, and has at most
 // maxTokens of output. Unknown fields are refused, because some raise the price, such as n.
@@ -80,21 +70,21 @@ func complete(ctx context.Context, path string, call []byte) (*http.Response, er
 	return provider.Do(request)
 }
 
-// relay sends the provider's response to the caller, and reports the token counts in it.
-func relay(w http.ResponseWriter, response *http.Response, report func(policy.Costs)) {
+// relay sends the provider's response to the caller, and reports the usage in it.
+func relay(ctx context.Context, w http.ResponseWriter, response *http.Response) {
 	contentType := response.Header.Get("Content-Type")
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(response.StatusCode)
 	if !strings.HasPrefix(contentType, "text/event-stream") {
 		body, _ := io.ReadAll(response.Body) // a partial body has no counts, so the estimate stays
-		report(usage(body))
+		_ = httpapi.ReportUsage(ctx, usageOf(body))
 		_, _ = w.Write(body)
 		return
 	}
 	lines := bufio.NewReader(response.Body)
 	for {
 		line, err := lines.ReadBytes('\n')
-		report(usage(line))
+		_ = httpapi.ReportUsage(ctx, usageOf(line))
 		_, _ = w.Write(line)
 		_ = http.NewResponseController(w).Flush()
 		if errors.Is(err, io.EOF) {
@@ -106,26 +96,25 @@ func relay(w http.ResponseWriter, response *http.Response, report func(policy.Co
 	}
 }
 
-// usage returns the token counts in a whole response or a line of a stream. It leaves out those
-// that are null.
-func usage(data []byte) policy.Costs {
+// usageOf returns the usage and the model in a whole response or a line of a stream. Most lines
+// have no usage.
+func usageOf(data []byte) policy.Settlement {
 	var event struct {
-		Usage   map[string]any
-		Message struct{ Usage map[string]any }
-	}
-	if json.Unmarshal(bytes.TrimPrefix(data, []byte("data:")), &event) != nil {
-		return nil
-	}
-	counts := make(map[string]any)
-	maps.Copy(counts, event.Message.Usage)
-	delete(counts, "output_tokens") // in Anthropic's first event, the output has only begun
-	maps.Copy(counts, event.Usage)
-
-	costs := make(policy.Costs)
-	for name, cost := range costNames {
-		if count, ok := counts[name].(float64); ok {
-			costs[cost] = int64(count)
+		Type, Model string
+		Usage       json.RawMessage
+		Message     struct {
+			Model string
+			Usage map[string]json.RawMessage
 		}
 	}
-	return costs
+	if json.Unmarshal(bytes.TrimPrefix(data, []byte("data:")), &event) != nil {
+		return policy.Settlement{}
+	}
+	if event.Type == "message_start" {
+		// In Anthropic's first event the output has only begun. It keeps its estimate if the stream breaks.
+		delete(event.Message.Usage, "output_tokens")
+		usage, _ := json.Marshal(event.Message.Usage) // it was valid JSON
+		return policy.Settlement{Usage: usage, Model: event.Message.Model}
+	}
+	return policy.Settlement{Usage: event.Usage, Model: event.Model}
 }

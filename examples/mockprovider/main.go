@@ -14,8 +14,9 @@ import (
 
 func main() {
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /v1/chat/completions", openAI)
-	mux.HandleFunc("POST /v1/messages", anthropic)
+	mux.Handle("POST /v1/chat/completions", new(chatAPI))
+	mux.Handle("POST /v1/responses", new(responsesAPI))
+	mux.Handle("POST /v1/messages", new(messagesAPI))
 	mux.Handle("GET /v1/items", new(items))
 	if err := demo.Serve(mux); err != nil {
 		log.Fatal(err)

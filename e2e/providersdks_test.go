@@ -1,0 +1,41 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// nodeSDKs returns the node_modules that have the OpenAI and Anthropic SDKs.
+func nodeSDKs(t *testing.T) string {
+	const modules = "testdata/express/node_modules"
+	if _, err := os.Stat(modules + "/openai"); err != nil {
+		notInstalled(t, "the OpenAI and Anthropic SDKs (npm ci --prefix e2e/testdata/express)")
+	}
+	return modules
+}
+
+// pythonWithSDKs returns an interpreter that has the SDKs, and what our package needs.
+func pythonWithSDKs(t *testing.T) string {
+	python := filepath.Join(filepath.Dir(find(t, "uvicorn")), "python3")
+	// Importing the SDKs would take seconds.
+	const probe = "import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"
+	if exec.CommandContext(t.Context(), python, "-c", probe, "openai", "anthropic", "aiohttp", "urllib3").Run() != nil {
+		notInstalled(t, "one of the Python packages openai, anthropic, aiohttp and urllib3")
+	}
+	return python
+}
+
+// goSDKExample builds examples/llmsdk, and returns the program.
+func goSDKExample(t *testing.T) string {
+	if os.Getenv("E2E_GO_SDKS") == "" {
+		t.Skip("the Go SDKs take minutes to compile; set E2E_GO_SDKS=1")
+	}
+	binary := filepath.Join(t.TempDir(), "llmsdk")
+	build := exec.CommandContext(t.Context(), "go", "-C", "../examples/llmsdk", "build", "-ldflags=-s -w", "-o", binary, ".")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return binary
+}
