@@ -3,7 +3,7 @@
 // redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. It builds the other
 // programs into .bin. From this directory:
 //
-//	go run .                          # everything, in about fifteen minutes
+//	go run .                          # everything, in about twenty minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures
 //	go run . -groups hot -rounds 4    # one start; fewer than six are printed, not written
 //	go run . -groups ''               # only write the page, after a change to page.md
@@ -49,6 +49,7 @@ var groups = []group{
 	{"scripts", comparing(expressScriptVsRedis, gcraScriptVsRedis)},
 	{"envoy", comparing(envoyVsEmpty)},
 	{"quotas", (*lab).quotas},
+	{"usage", (*lab).usageLists},
 	{"latency", (*lab).latency},
 	{"overload", (*lab).overload},
 	{"hot", (*lab).hotKeys},

@@ -29,7 +29,7 @@ func (l *lab) fill(s *system, n int) error {
 	}
 	key := int64(-1)
 	g.nextKey = func() int64 { key++; return key }
-	got, err := g.run(schedule{length: time.Minute, requests: n / batchSize})
+	got, err := g.run(schedule{length: 3 * time.Minute, requests: n / batchSize})
 	if err == nil && got.admitted != n {
 		err = fmt.Errorf("only %d of %d keys were filled", got.admitted, n)
 	}
