@@ -119,3 +119,33 @@ func TestWithoutDashboard(t *testing.T) {
 		}
 	}
 }
+
+func TestDashboardUsage(t *testing.T) {
+	t.Parallel()
+	const path = "/ui/api/usage"
+	a := New(Options{
+		Node:        adminFake{newFake(t, api())},
+		Dashboard:   http.NotFoundHandler(),
+		Tokens:      []string{"admin"},
+		CheckTokens: []string{"check"},
+	})
+	for _, c := range []struct {
+		token, body string
+		status      int
+		marked      bool
+	}{
+		{"admin", `{"policy":"api"}`, 200, false},
+		{"admin", `{"policy":"api","format":"csv"}`, 200, true},
+		{"admin", `{"policy":"none","format":"csv"}`, 404, false},
+		{"admin", `{"policy":1}`, 400, false},
+		{"check", `{"policy":"api"}`, 403, false},
+	} {
+		w := serve(a.Handler(), "POST", path, c.body, tokenHeader, c.token)
+		if w.Code != c.status || strings.HasSuffix(w.Body.String(), csvEndMark) != c.marked {
+			t.Errorf("%+v: status %d, body %q", c, w.Code, w.Body)
+		}
+		if w := serve(a.Public(), "POST", path, c.body, tokenHeader, c.token); w.Code != 403 {
+			t.Errorf("%+v: status %d beside http.admin_listen, want 403", c, w.Code)
+		}
+	}
+}

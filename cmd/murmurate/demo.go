@@ -118,6 +118,7 @@ func (d demoWelcome) text(w *strings.Builder) {
 	fmt.Fprintf(w, `%d nodes in one process. %d checks a second: half from %d clients that want too
 much, half from %d that do not. The policy %q grants each %d a second.
 More traffic comes in waves, for the policies "api", "login" and "search".
+The policy "plan" records what its customers spend.
 
 Watch it, and kill a node, in the dashboard:
   %s

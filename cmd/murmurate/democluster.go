@@ -74,7 +74,7 @@ func (c *demoCluster) add(ctx context.Context, addr string) error {
 
 // start runs m on the first of the HTTP addresses that works, and joins it to the first node.
 func (c *demoCluster) start(ctx context.Context, m *demoMember, addresses ...string) error {
-	policies, err := demoPolicies()
+	policies, err := demoPolicies(m.dataDir != "")
 	if err != nil {
 		return err
 	}

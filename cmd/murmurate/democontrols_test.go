@@ -83,7 +83,7 @@ func TestDemoKillsAndRestartsANode(t *testing.T) {
 
 func TestDemoTrafficMatchesItsPolicies(t *testing.T) {
 	t.Parallel()
-	set, err := demoPolicies()
+	set, err := demoPolicies(false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ const (
 )
 
 // demoPolicies are the policies of the sample traffic and the built-in one.
-func demoPolicies() (*policy.Set, error) {
+func demoPolicies(hasDataDir bool) (*policy.Set, error) {
 	limit := func(name string, count int64, period time.Duration, burst int64) limiter.Limit {
 		return limiter.Limit{Name: name, Algorithm: limiter.TokenBucket, Count: count, Period: period, Burst: burst}
 	}
@@ -46,6 +46,7 @@ func demoPolicies() (*policy.Set, error) {
 			Name: "search", Match: policy.Match{Path: "/search"}, Key: byAPIKey, Shadow: true,
 			Limits: []limiter.Limit{limit("second", 5, time.Second, 10)},
 		},
+		demoPlan(hasDataDir),
 	)
 }
 
@@ -71,6 +72,9 @@ func sampleRequests(at time.Duration) []policy.Request {
 	}
 	if during(30*time.Second, 130*time.Second) { // somebody guesses passwords
 		send(60, "login", demoRequest{http.MethodPost, "/login", "", 250 + pick(2)})
+	}
+	if pick(demoRate) < demoPlanRate {
+		rs = append(rs, samplePurchase())
 	}
 	return rs
 }

@@ -14,6 +14,19 @@ export type Problem = Schemas['Problem'];
 export type Top = Schemas['Top'];
 export type TopList = Top['denied'];
 export type TopKey = TopList['keys'][number];
+export type UsagePage = Schemas['UsagePage'];
+export type UsageRow = UsagePage['rows'][number];
+
+/** UsageQuery has the parameters of GET /v1/usage. `name` is that of a limit. */
+export interface UsageQuery {
+  policy: string;
+  name: string;
+  period: string;
+  key?: string;
+  sort?: string;
+  page_size?: string;
+  cursor?: string;
+}
 
 /** Explained is the answer to a check with ?explain=1. */
 export type Explained = (Decision | { error: Problem }) & { explain?: Explanation[] };

@@ -13,11 +13,13 @@ import { Cluster } from './views/cluster.js';
 import { Keys } from './views/keys.js';
 import { Overview } from './views/overview.js';
 import { Policies } from './views/policies.js';
+import { Usage } from './views/usage.js';
 
 const views = [
   { hash: '#/overview', name: 'Overview', View: Overview, windowed: true },
   { hash: '#/policies', name: 'Policies', View: Policies, windowed: true },
   { hash: '#/keys', name: 'Keys', View: Keys, windowed: true },
+  { hash: '#/usage', name: 'Usage', View: Usage, windowed: false },
   { hash: '#/cluster', name: 'Cluster', View: Cluster, windowed: false },
 ];
 

@@ -8,6 +8,10 @@ import { formatTests } from './format.js';
 import { keyTests } from './keys.js';
 import { listenerTests } from './listeners.js';
 import { planTests } from './plans.js';
+import { usageTests } from './usage.js';
+
+// Each node adds listeners that clean up at the exit, and Node warns of more than ten.
+process.setMaxListeners(20);
 
 const browser = await launchChromium();
 
@@ -19,4 +23,5 @@ describe('the dashboard', { concurrency: true }, () => {
   extremeTests(browser);
   listenerTests(browser);
   planTests(browser);
+  usageTests(browser);
 });

@@ -62,6 +62,14 @@ export const demoTests = (browser) => describe('the demo', { concurrency: 1 }, (
     await showsLive('keys', '#top tbody .number');
   });
 
+  it("shows customers' spending", async () => {
+    await tab.view('Usage');
+    // The current period may have only just begun.
+    await page.getByRole('combobox', { name: 'Period' }).selectOption('all');
+    await tab.button('acme').first().click();
+    await page.getByRole('img', { name: /^Usage in \d+ periods?, at most [\d.]+ USD of 5\.00 USD/ }).waitFor();
+  });
+
   it('shows the members', async () => {
     await tab.view('Cluster');
     await tab.sees('#events li', /demo-\d/);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { Calendar } from '../static/core/calendar.js';
 import * as format from '../static/core/format.js';
 
 export const formatTests = () => it('formats values at the edges of their units', () => {
@@ -24,6 +25,15 @@ export const formatTests = () => it('formats values at the edges of their units'
     [format.money(0, 'eur'), '0.00 EUR'],
     [format.money(100, 'usd'), '0.0001 USD'],
     [format.money(999_999_999_999_999, 'usd'), '999,999,999.999999 USD'],
+    [format.amount('9223372036854.775807', 'usd'), '9,223,372,036,854.775807 USD'],
+    [format.amount('1200', 'usd'), '1,200.00 USD'],
+    [format.price('1.5e-07', 'usd'), '0.00000015 USD'],
+    [format.price('$0.04', 'usd'), '$0.04'],
+    [format.inDays('9600h'), '400 days'],
+    [format.inDays('1h30m'), '1h30m'],
+    [new Calendar('Not/Known').zone, 'UTC'],
+    [format.bytes(1), '1 kB'],
+    [format.bytes(12_340_000), '12.3 MB'],
     [format.startText({ count: 5, period: 'week', anchor: 7 }), 'starts on Sunday'],
     [format.sentence('expires_in: needs a unit'), 'expires_in: needs a unit.'],
     [format.sentence('there is no policy'), 'There is no policy.'],

@@ -40,7 +40,10 @@ export async function startNode(config, token) {
   return { origin, api, stop };
 }
 
-/** startProxy serves a node below /limits/ only. While `broken` is set, it drops connections. */
+/**
+ * startProxy serves a node below /limits/ only. While `broken` is set, it drops connections.
+ * While `onUsage` is set, that function gets the node's usage responses, and answers in their place.
+ */
 export async function startProxy(origin) {
   const prefix = '/limits';
   const proxy = { broken: false };
@@ -49,6 +52,7 @@ export async function startProxy(origin) {
     if (!incoming.url.startsWith(`${prefix}/`)) return outgoing.writeHead(404).end();
     const { method, headers } = incoming;
     const forwarded = request(origin + incoming.url.slice(prefix.length), { method, headers, agent: false }, (answer) => {
+      if (proxy.onUsage && incoming.url.endsWith('/api/usage')) return proxy.onUsage(answer, outgoing);
       answer.pipe(outgoing.writeHead(answer.statusCode, answer.headers));
     });
     incoming.pipe(forwarded.on('error', () => incoming.socket.destroy()));

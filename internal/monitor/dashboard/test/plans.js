@@ -15,7 +15,15 @@ const config = {
         { name: 'included', ...quota, rate: '100/month', unit: 'images', soft: true, anchor_from: 'attr:day', starts_at: '09:00' },
         { name: 'credits', ...quota, rate: '5000/lifetime' },
       ],
-      prices: { by: 'attr:model', per: '1M', sets: [{ name: 'acme/small:1', costs: { input_tokens: '0.15', output_tokens: '0.60' } }] },
+      prices: {
+        by: 'attr:model',
+        per: '1M',
+        sets: [{
+          name: 'acme/small:1',
+          costs: { input_tokens: '0.15', output_tokens: '0.60' },
+          above: [{ input_tokens: '200k', costs: { input_tokens: '0.3000005', output_tokens: '1' } }],
+        }],
+      },
     },
     {
       name: 'probes',
@@ -48,7 +56,8 @@ export const planTests = (browser) => describe('plans and budgets', { concurrenc
     await tab.sees('.policy', '100 images/month, soft quota · starts on the day in attr:day at 09:00 UTC');
     await tab.sees('.policy', 'cooldown of 1m, then 10m (starts over after 24h; covers /**)');
     await page.getByText('1 set by').click();
-    await tab.sees('.policy details div', 'acme/small:1: input_tokens 0.15, output_tokens 0.60');
+    await tab.sees('.policy details div', 'acme/small:1: input_tokens 0.15 USD, output_tokens 0.60 USD');
+    await tab.sees('.policy details p', 'Above 200,000 input tokens: input_tokens 0.3000005 USD, output_tokens 1.00 USD');
     await page.getByLabel('Attributes').fill('team=red\nmodel=acme/small:1\nday=15');
     await tab.button('Try request').click();
     await tab.sees('.matches li', /acme\/small:1.*day 15.*249\.499895 USD left/);
@@ -64,6 +73,13 @@ export const planTests = (browser) => describe('plans and budgets', { concurrenc
     await tab.sees('#lookup li', /soft.*30 images over.*130 used/);
     await tab.sees('#lookup li', /4,999 left.*Never resets/);
     await tab.audit('plans-key');
+  });
+
+  it('says that usage needs a durable limit', async () => {
+    await tab.view('Usage');
+    await tab.sees('.empty', 'No policy has a durable limit');
+    assert.equal(tab.count('/api/usage'), 0);
+    await tab.view('Keys');
   });
 
   it('overrides with amounts, and shows a pause', async () => {

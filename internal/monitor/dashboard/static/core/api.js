@@ -26,27 +26,41 @@ export class ApiError extends Error {
  * @returns {Promise<any>}
  */
 export async function call(path, body, credential = token.get()) {
-  const method = body ? 'POST' : 'GET';
+  const signal = AbortSignal.timeout(body ? timeoutMillis.POST : timeoutMillis.GET);
+  return answerOf(await send(path, body, signal, credential));
+}
+
+/** @returns {never} */
+function noAnswer() {
+  throw new ApiError(0, 'The node did not answer.');
+}
+
+/**
+ * send is the first half of call. It returns when the response begins, whatever its status.
+ * @type {(path: string, body: object | undefined, signal: AbortSignal, credential?: string) => Promise<Response>}
+ */
+export function send(path, body, signal, credential = token.get()) {
   const headers = new Headers();
   // Not Authorization, which a proxy in front of the dashboard may use for its own sign-in.
   if (credential) headers.set('X-Murmurate-Token', credential);
   if (body) headers.set('Content-Type', 'application/json');
 
-  let response, text;
-  try {
-    // The origin has no user name or password, which fetch would refuse.
-    response = await fetch(new URL(path, location.origin + location.pathname), {
-      method,
-      headers,
-      body: body && JSON.stringify(body),
-      cache: 'no-store',
-      signal: AbortSignal.timeout(timeoutMillis[method]),
-    });
-    text = await response.text();
-  } catch {
-    throw new ApiError(0, 'The node did not answer.');
-  }
+  // The origin has no user name or password, which fetch would refuse.
+  return fetch(new URL(path, location.origin + location.pathname), {
+    method: body ? 'POST' : 'GET',
+    headers,
+    body: body && JSON.stringify(body),
+    cache: 'no-store',
+    signal,
+  }).catch(noAnswer);
+}
 
+/**
+ * answerOf reads a response's JSON, or throws an ApiError.
+ * @type {(response: Response) => Promise<any>}
+ */
+export async function answerOf(response) {
+  const text = await response.text().catch(noAnswer);
   let answer;
   try {
     answer = text ? JSON.parse(text) : {};

@@ -13,6 +13,16 @@ export const selected = {
   policy: '',
   /** @type {Target | undefined} */
   target: undefined,
+  /** What the Usage view shows. An empty policy or limit stands for the first. */
+  usage: {
+    policy: '',
+    limit: '',
+    period: 'current',
+    date: '',
+    sort: 'used',
+    /** @type {Target | undefined} */
+    target: undefined,
+  },
 };
 
 /** @type {Map<string, string>} The keys overridden from this page, by fingerprint. Nodes do not keep them. */
@@ -83,6 +93,12 @@ export function selectTarget(target) {
   counters.restart();
 }
 
+/** @param {Partial<typeof selected.usage>} change */
+export function selectUsage(change) {
+  Object.assign(selected.usage, change);
+  redraw();
+}
+
 /**
  * useToken signs in, or out if the token is empty. Signing out drops all that the token has shown.
  * @param {string} value
@@ -91,6 +107,7 @@ export function useToken(value) {
   token.set(value);
   if (!value) {
     selected.target = undefined;
+    selected.usage.target = undefined;
     overriddenKeys.clear();
   }
   for (const feed of [activity, demo, policies, topFew, top, overrides, counters]) {

@@ -21,6 +21,9 @@ export const count = (n) => (n < 1e6 ? exact(n) : short(n));
 /** @type {(n: number, noun: string) => string} */
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+/** @param {number} n */
+export const bytes = (n) => (n < 1e6 ? `${exact(Math.ceil(n / 1e3))} kB` : `${(n / 1e6).toFixed(1)} MB`);
+
 /** @param {number} perSecond */
 export const rate = (perSecond) => `${short(perSecond)}/s`;
 
@@ -64,6 +67,12 @@ export const clock = (time) => timeOfDay.format(time);
 /** @param {number} time Unix milliseconds, shown in the browser's time zone. */
 export const dateAndTime = (time) => dayAndMinute.format(time);
 
+/** @param {string} setting A duration from the API. Whole days, such as "9600h", become "400 days". */
+export function inDays(setting) {
+  const hours = Number(/^(\d+)h$/.exec(setting)?.[1]);
+  return hours % 24 === 0 ? plural(hours / 24, 'day') : setting;
+}
+
 /** @param {string} key */
 export const isFingerprint = (key) => /^fp:[0-9a-f]{32}$/.test(key);
 
@@ -73,16 +82,39 @@ const singlePeriods = { '1s': 's', '1m': 'min', '1h': 'h' };
 /** @param {string} decimal An amount of money, such as "1249.50". It is never rounded. */
 const grouped = (decimal) => decimal.replace(/^\d+/, (digits) => whole.format(BigInt(digits)));
 
+/**
+ * amount writes a decimal as money, with at least two decimal places and without rounding.
+ * @type {(decimal: string, currency: string) => string}
+ */
+export function amount(decimal, currency) {
+  const [units, fraction = ''] = decimal.split('.');
+  return `${grouped(units)}.${fraction.replace(/0+$/, '').padEnd(2, '0')} ${currency.toUpperCase()}`;
+}
+
 /** @type {(millionths: number, currency: string) => string} */
 export function money(millionths, currency) {
   const digits = String(millionths).padStart(7, '0');
-  return `${grouped(digits.slice(0, -6))}.${digits.slice(-6).replace(/0{1,4}$/, '')} ${currency.toUpperCase()}`;
+  return amount(`${digits.slice(0, -6)}.${digits.slice(-6)}`, currency);
+}
+
+const allDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 21, useGrouping: false });
+
+/**
+ * price writes a configured price. One that is no plain number, such as "$0.04", stays as it is.
+ * @type {(written: string, currency: string) => string}
+ */
+export function price(written, currency) {
+  const number = Number(written);
+  return Number.isNaN(number) ? written : amount(allDigits.format(number), currency);
 }
 
 const currencies = new Set(Intl.supportedValuesOf('currency'));
 
 /** @param {Limit} limit */
 export const isMoney = ({ unit = '' }) => currencies.has(unit.toUpperCase());
+
+/** @param {Limit} [limit] Returns its currency, such as "USD", or '' if it does not count money. */
+export const currencyOf = (limit) => (limit?.unit && isMoney(limit) ? limit.unit.toUpperCase() : '');
 
 /**
  * numberText writes a limit's count or burst. An amount has at most 15 digits, so a number holds it exactly.

@@ -69,7 +69,7 @@ export function Failure({ error }) {
     <div class="empty">
       <${Icon} name="lock" />
       <strong>This needs admin rights</strong>
-      <p>${needsToken ? 'Only administrators may see who is being limited.' : sentence(error.message)}</p>
+      <p>${needsToken ? 'Only administrators may see keys and what they use.' : sentence(error.message)}</p>
       ${!error.message.includes('http.admin_listen') && html`<button onClick=${askForAdminToken}>Enter an admin token</button>`}
     </div>`;
 }

@@ -4,7 +4,7 @@ import { call } from '../core/api.js';
 import { counters, overriddenKeys, overrides, policyNamed } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { duration, isMoney, limitText, rateOf } from '../core/format.js';
+import { currencyOf, duration, isMoney, limitText, rateOf } from '../core/format.js';
 import { announce, FormDialog, openDialog } from './dialog.js';
 import { Choice, Field, Key, Notice, verbatim } from './widgets.js';
 
@@ -85,9 +85,9 @@ function LimitFields({ limit }) {
       <div class="fields">
         ${algorithm === 'concurrency'
           ? html`<${Field} label="Slots"><input name="count ${name}" type="number" min="0" placeholder=${limit.count} /><//>`
-          : html`<${Field} label="Rate"><input name="rate ${name}" placeholder=${rateOf(limit)} ...${verbatim} /><//>`}
+          : html`<${Field} label="Rate" hint=${currencyOf(limit)}><input name="rate ${name}" placeholder=${rateOf(limit)} ...${verbatim} /><//>`}
         ${algorithm?.endsWith('_bucket') && html`
-          <${Field} label="Burst" hint="optional"><input name="burst ${name}" type="number" min="0" step=${isMoney(limit) ? 'any' : 1} /><//>`}
+          <${Field} label="Burst" hint=${isMoney(limit) ? `${currencyOf(limit)}, optional` : 'optional'}><input name="burst ${name}" type="number" min="0" step=${isMoney(limit) ? 'any' : 1} /><//>`}
       </div>
     </fieldset>`;
 }

@@ -3,7 +3,7 @@
 import { counters, overrides, policies, policyNamed, selected, selectTarget, top } from '../core/data.js';
 import { Component, html, submitted, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { isMoney, sentence } from '../core/format.js';
+import { currencyOf, isMoney, sentence } from '../core/format.js';
 import { Loaded } from '../parts/access.js';
 import { KeyActions, OverrideFacts, overridesOf } from '../parts/actions.js';
 import { LimitStates } from '../parts/limits.js';
@@ -87,7 +87,7 @@ function CountFields({ target }) {
       selectTarget({ ...target, counts });
     }
     return html`
-      <${Field} key=${JSON.stringify([target.policy, target.key, name])} label="Count of ${name}" hint=${source}>
+      <${Field} key=${JSON.stringify([target.policy, target.key, name])} label="Count of ${name}" hint=${isMoney(limit) ? `${source}, in ${currencyOf(limit)}` : source}>
         <input type="number" min="0" step=${isMoney(limit) ? 'any' : 1} defaultValue=${target.counts?.[name] ?? ''} onChange=${enter} />
       <//>`;
   });

@@ -1,8 +1,9 @@
-/** @import { Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
-import { describeLabel, period, policies, selectPolicy } from '../core/data.js';
+/** @import { Limit, Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
+import { describeLabel, period, policies, selectPolicy, selectUsage } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
-import { count, limitText, percent, plural, startText } from '../core/format.js';
+import { count, currencyOf, inDays, isMoney, limitText, percent, plural, price, startText } from '../core/format.js';
 import { firstStep, peak, resample, totals } from '../core/series.js';
+import { durableLimits } from '../core/usage.js';
 import { Loaded } from '../parts/access.js';
 import { Badge, Card, Empty, Paged, verbatim } from '../parts/widgets.js';
 import { TryRequest } from './try.js';
@@ -63,12 +64,20 @@ function Use({ use, first }) {
     </div>`;
 }
 
-/** @param {{prices: NonNullable<Policy['prices']>}} props */
-const Prices = ({ prices: { by, per, default: fallback, sets } }) => html`
+/**
+ * priceList prefers a price as it was written, because `costs` has it rounded up to a millionth.
+ * @type {(prices: {costs: Record<string, string>, exact?: Record<string, string>}, currency: string) => string}
+ */
+const priceList = ({ costs, exact }, currency) =>
+  Object.entries({ ...costs, ...exact }).map(([name, written]) => `${name} ${price(written, currency)}`).join(', ');
+
+/** @param {{prices: NonNullable<Policy['prices']>, currency: string}} props */
+const Prices = ({ prices: { by, per, default: fallback, sets }, currency }) => html`
   <details>
     <summary>${plural(sets.length, 'set')}${by && html` <span class="muted">by</span> <code>${by}</code>`} <span class="muted">per ${plural(per || 1, 'unit')}</span></summary>
-    ${sets.map(({ name, costs }) => html`
-      <div><b>${name}</b>${name === fallback && ' (default)'}: ${Object.entries(costs).map((cost) => cost.join(' ')).join(', ')}</div>`)}
+    ${sets.map((set) => html`
+      <div><b>${set.name}</b>${set.name === fallback && ' (default)'}: ${priceList(set, currency)}</div>
+      ${set.above?.map((step) => html`<p class="note">Above ${plural(step.input_tokens, 'input token')}: ${priceList(step, currency)}</p>`)}`)}
   </details>`;
 
 /** @param {NonNullable<Policy['cooldown']>} cooldown */
@@ -76,6 +85,36 @@ function cooldownText({ for: first, then = [], forget_after: quiet, covers }) {
   const notes = [quiet && `starts over after ${quiet}`, covers && `covers ${conditions(covers).join(' ') || 'every request'}`].filter(Boolean);
   return `cooldown of ${[first, ...then].join(', then ')}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }
+
+/** @param {{policy: Policy, limit: Limit, denied?: number}} props */
+function LimitLine({ policy, limit, denied }) {
+  const notes = [
+    limit.algorithm?.replace('_', ' '),
+    startText(limit),
+    limit.spill_to && `then uses ${limit.spill_to}`,
+    limit.notify_at && `notifies at ${limit.notify_at.join(', ')}`,
+    denied && `${count(denied)} ${policy.shadow ? 'would be denied' : 'denied'}`,
+  ];
+  return html`
+    <div>
+      ${limit.name && limit.name !== policy.name && `${limit.name}: `}<b>${limitText(limit)}</b>
+      <span class="muted"> ${notes.filter(Boolean).join(' · ')}</span>
+    </div>`;
+}
+
+/** @param {{policy: Policy, tiers: NonNullable<Policy['tiers']>}} props */
+const Tiers = ({ policy, tiers: { by, sets } }) => html`
+  <details open=${sets.length <= 5}>
+    <summary>${plural(sets.length, 'tier')} by <code>${by}</code></summary>
+    <dl class="facts tiers">
+      ${sets.map(({ name, unlimited, limits = [] }) => html`
+        <dt>${name}</dt>
+        <dd>
+          ${unlimited ? html`<b>Unlimited</b>` : limits.map((limit) => html`<${LimitLine} policy=${policy} limit=${limit} />`)}
+          ${!unlimited && limits.length < policy.limits.length && html`<small>Other limits as above</small>`}
+        </dd>`)}
+    </dl>
+  </details>`;
 
 /** @param {{policy: Policy, use?: PolicyUse}} props */
 function Rules({ policy, use }) {
@@ -86,6 +125,8 @@ function Rules({ policy, use }) {
     policy.cooldown && cooldownText(policy.cooldown),
     policy.exempt?.length && plural(policy.exempt.length, 'exemption'),
     policy.overrides && plural(policy.overrides, 'override'),
+    policy.store_keys && 'stores keys',
+    policy.keep_usage && `keeps usage for ${inDays(policy.keep_usage)}`,
   ].filter(Boolean);
   return html`
     <dl class="facts">
@@ -94,24 +135,9 @@ function Rules({ policy, use }) {
       <dt>Key</dt>
       <dd>${policy.key?.map((part) => html`<code>${part}</code> `) ?? 'Given by the caller'}</dd>
       <dt>${policy.limits.length === 1 ? 'Limit' : 'Limits'}</dt>
-      <dd>
-        ${policy.limits.map((limit) => {
-          const denied = denials(limit.name);
-          const notes = [
-            limit.algorithm?.replace('_', ' '),
-            startText(limit),
-            limit.notify_at && `notifies at ${limit.notify_at.join(', ')}`,
-            denied && `${count(denied)} ${policy.shadow ? 'would be denied' : 'denied'}`,
-          ];
-          return html`
-            <div>
-              ${limit.name !== policy.name && `${limit.name}: `}<b>${limitText(limit)}</b>
-              <span class="muted"> ${notes.filter(Boolean).join(' · ')}</span>
-            </div>`;
-        })}
-      </dd>
-      ${policy.prices && html`<dt>Prices</dt><dd><${Prices} prices=${policy.prices} /></dd>`}
-      ${policy.tiers && html`<dt>Tiers</dt><dd>${policy.tiers.sets.map((tier) => tier.name).join(', ')} <span class="muted">by</span> <code>${policy.tiers.by}</code></dd>`}
+      <dd>${policy.limits.map((limit) => html`<${LimitLine} policy=${policy} limit=${limit} denied=${denials(limit.name)} />`)}</dd>
+      ${policy.tiers && html`<dt>Tiers</dt><dd><${Tiers} policy=${policy} tiers=${policy.tiers} /></dd>`}
+      ${policy.prices && html`<dt>Prices</dt><dd><${Prices} prices=${policy.prices} currency=${currencyOf(policy.limits.find(isMoney))} /></dd>`}
       ${extras.length > 0 && html`<dt>Also</dt><dd>${extras.join(', ')}</dd>`}
     </dl>`;
 }
@@ -124,6 +150,8 @@ const PolicyEntry = ({ name, policy, use, first }) => html`
     <div class="policy-head">
       <h3>${name}</h3>
       ${policy?.shadow && html`<${Badge} tone="shadow">Shadow<//>`}
+      ${policy && durableLimits(policy).length > 0 && html`
+        <a href="#/usage" aria-label="Usage of ${name}" onClick=${() => selectUsage({ policy: name })}>Usage</a>`}
       ${(policy || describeLabel(name)) && html`
         <a href="#/keys" aria-label="Top keys of ${name}" onClick=${() => selectPolicy(name)}>Top keys</a>`}
     </div>
