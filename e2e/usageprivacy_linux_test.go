@@ -109,6 +109,16 @@ func TestOnlyStoredKeysReachDisksAndPeers(t *testing.T) {
 func TestErasedKeysLeaveEveryNodesFiles(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
+	eraseAndSearch(t, false)
+}
+
+// A node that returns with its old files takes most of the stated minute to rewrite them.
+func TestLongUsageErasedWhileANodeIsDown(t *testing.T) {
+	long(t)
+	eraseAndSearch(t, true)
+}
+
+func eraseAndSearch(t *testing.T, oneIsDown bool) {
 	kept := keysLike("kept")
 	moved := keysLike(mark + "-moved")
 	shared := keysLike(mark + "-shared")
@@ -122,10 +132,10 @@ func TestErasedKeysLeaveEveryNodesFiles(t *testing.T) {
 		c.call(first, "/v1/adjust", `{"policy":"stored","attributes":{"stored":%q},"cost":1,"id":"ticket"}`, key)
 	}
 	c.requireInFiles(first, moved)
-	absent := c.begin("n2")
+	second := c.begin("n2")
 	holder := c.begin("n3")
 	c.agree()
-	others := []*node{first, absent}
+	others := []*node{first, second}
 
 	// These keys are erased after the share has delivered their usage.
 	signalAll(others, syscall.SIGSTOP)
@@ -145,14 +155,17 @@ func TestErasedKeysLeaveEveryNodesFiles(t *testing.T) {
 	holder.signal(syscall.SIGCONT)
 	c.agree()
 
-	// One node is down during the other erasures, and returns with its old files.
-	absent.signal(syscall.SIGKILL)
-	absent.end()
-	c.nodes = without(c.nodes, absent)
+	if oneIsDown {
+		second.signal(syscall.SIGKILL)
+		second.end()
+		c.nodes = without(c.nodes, second)
+	}
 	c.erase(first, slices.Concat(moved, shared))
 	erased := time.Now()
-	c.begin(absent.name)
-	c.agree()
+	if oneIsDown {
+		c.begin(second.name)
+		c.agree()
+	}
 
 	for finds := c.marksInFiles(); len(finds) > 0; finds = c.marksInFiles() {
 		if time.Since(erased) > erasedWithin {
