@@ -157,7 +157,7 @@ policies:
 			"6: policies[0].limits[0].rate: the count must be 0 to 1000000000000000",
 			"7: policies[0].limits[1].count: must be 0 to 1000000000000000",
 			"7: policies[0].limits[1].burst: must be 0 to 1000000000000000",
-			"8: policies[0].limits[2].anchor: must be a day from 1 to 31, and only calendar months and weeks have one"}},
+			"8: policies[0].limits[2].anchor: must be a day from 1 to 31, and only calendar weeks, months and quarters have one"}},
 		{"long label", "cluster: {label: " + strings.Repeat("x", 256) + "}\n", []string{"1: cluster.label: must have 1 to 255 bytes, got 256"}},
 		{"http addresses", "http:\n  listen: 7380\n  admin_listen: localhost:99999\n", []string{
 			`2: http.listen: must be HOST:PORT such as 127.0.0.1:7380 or [::1]:7380, got "7380"`,
@@ -272,7 +272,7 @@ policies:
 			`6: policies[0].limits[1].burst: must be a whole number such as 250, 10k, 5M or 1G, got "many"`,
 			`7: policies[0].limits[2].brust: unknown setting (did you mean "burst"?)`}},
 		{"day 0", "policies: [{name: a, limits: [{algorithm: fixed_window, rate: 5/month, anchor: 0}]}]\n", []string{
-			"1: policies[0].limits[0].anchor: must be a day from 1 to 31, and only calendar months and weeks have one"}},
+			"1: policies[0].limits[0].anchor: must be a day from 1 to 31, and only calendar weeks, months and quarters have one"}},
 
 		{"everything of a policy that selects requests", `policies:
 - name: api

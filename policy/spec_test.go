@@ -112,9 +112,9 @@ func TestLimitSpecRefuses(t *testing.T) {
 	const (
 		algorithms = "token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota"
 		noRate     = "rate: is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day"
-		noCalendar = "align: a calendar window needs a calendar period (minute, hour, day, week, month, year), and only a calendar window has one"
+		noCalendar = "align: a calendar window needs a calendar period (minute, hour, day, week, month, quarter, year), and only a calendar window has one"
 		noZone     = "timezone: only a calendar window has a time zone"
-		noAnchor   = "anchor: must be a day from 1 to 31, and only calendar months and weeks have one"
+		noAnchor   = "anchor: must be a day from 1 to 31, and only calendar weeks, months and quarters have one"
 		noBurst    = "burst: only token_bucket and leaky_bucket have a burst"
 	)
 	for _, c := range []struct {
