@@ -41,6 +41,7 @@ func TestPatternsAndLongInputsInEstimates(t *testing.T) {
   {name: gpt-4o*, costs: {input_tokens: 2}},
   {name: gpt-4o-mini*, costs: {input_tokens: 3}},
   {name: gpt-4o-mini, costs: {input_tokens: 4}},
+  {name: gpt-4o-nano, costs: {input_tokens: 9}},
   {name: "*-audio", costs: {input_tokens: 5}},
   {name: "long[1m]", costs: {input_tokens: 6}, above: [
     {input_tokens: 1k, costs: {input_tokens: $7}}, {input_tokens: 1M, costs: {input_tokens: 8.0000001}}]}]}`)
@@ -54,6 +55,7 @@ func TestPatternsAndLongInputsInEstimates(t *testing.T) {
 		{"gpt-4o-audio", 1, 2}, // the first of two equally specific patterns
 		{"gpt-4o-mini-2024-07-18", 1, 3},
 		{"gpt-4o-mini", 1, 4},
+		{"gpt-4o-nano-2024-07-18", 1, 9},
 		{"a/b-audio", 1, 5},
 		{"long[1m]", 1000, 6000},
 		{"long[1m]", 1001, 7007},

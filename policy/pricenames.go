@@ -33,9 +33,15 @@ func (l *priceList) find(name string) *Quote {
 		return exact
 	}
 	for _, p := range l.patterns {
-		if matchGlob(p.pieces, name, false, nil) {
-			return p.quote
+		if !matchGlob(p.pieces, name, false, nil) {
+			continue
 		}
+		// The set gpt-4o-mini says more about gpt-4o-mini-2024-07-18 than the pattern gpt-4o* does.
+		undated := l.sets[modelDate.ReplaceAllString(name, "")]
+		if undated != nil && specificity(undated.Set) > specificity(p.quote.Set) {
+			return undated
+		}
+		return p.quote
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type usageCosts struct {
 	taken        bool     // some limit has taken the usage
 	unpriced     []string // the costs that were left out
 	ignoring     []string // the policies with a limit of tokens or money that has taken nothing
+	misnamed     []string // the prices that seem meant for cached tokens, but get none
 	withoutModel []string // the policies that have no prices for the model
 }
 
@@ -162,6 +163,9 @@ func (u *usageCosts) split(p *receipt.Part, quote *policy.Quote) policy.Costs {
 		_, given := u.costs[item.Name]
 		takesUsage = takesUsage || tokenusage.IsKind(item.Name)
 		awaitsCost = awaitsCost || !given && item.Name != limiter.Requests.String()
+		if !given && !tokenusage.IsKind(item.Name) && strings.Contains(item.Name, "cache") {
+			u.misnamed = append(u.misnamed, item.Name)
+		}
 	}
 	if !takesUsage {
 		if awaitsCost {
