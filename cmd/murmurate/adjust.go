@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -58,6 +59,9 @@ admin token, unless the node listens on loopback and has no tokens.`,
 			if err != nil {
 				return err
 			}
+			if body.subtracts() && !done.Repeated && !slices.ContainsFunc(done.Limits, hasUsage) {
+				sh.note("this key has no usage in the current period now, so less may have been subtracted than you asked for; the rest is not carried over")
+			}
 			return sh.print(done)
 		}),
 	}
@@ -69,6 +73,23 @@ admin token, unless the node listens on loopback and has no tokens.`,
 	cmd.Flags().StringVar(&body.ID, "id", "", "an `ID` that makes this adjustment safe to repeat, such as a ticket number")
 	return cmd
 }
+
+// subtracts reports whether any cost or amount of a is negative.
+func (a *adjustment) subtracts() bool {
+	for _, amount := range a.Amounts {
+		if amount < 0 {
+			return true
+		}
+	}
+	for _, units := range a.Costs {
+		if units < 0 {
+			return true
+		}
+	}
+	return a.Cost != nil && *a.Cost < 0
+}
+
+func hasUsage(l limitOutcome) bool { return l.Remaining < l.Limit || l.Excess > 0 }
 
 // adjust sends body. It always sends an ID, so that the user can repeat a call whose outcome is unknown.
 func (c *client) adjust(ctx context.Context, body *adjustment) (adjusted, error) {

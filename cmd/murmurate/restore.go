@@ -26,8 +26,8 @@ Name any one node. A node that listens beyond loopback asks for an admin token.
 With - the backup is read from standard input.
 
 Each quota gets the higher of its current count and the backup's. An override is
-added unless its key already has one. Periods that have ended and overrides that
-have expired are skipped. So a restore never lowers usage, and can be repeated.
+added unless its key already has one. Expired overrides, and periods that are no
+longer kept, are skipped. So a restore never lowers usage, and can be repeated.
 It does bring back what was reset or removed after the backup.
 
 A file that is truncated or damaged, or from a cluster with another identity key,

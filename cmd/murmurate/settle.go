@@ -30,7 +30,8 @@ func newSettle(sh *shell) *cobra.Command {
 		Long: `Settle corrects a check that was made with --receipt: it charges or refunds the
 difference between that check's cost and the real one. A cost that you omit keeps
 its estimate, and --cost 0 refunds everything. Money limits use the prices of the
-check. Only the first settlement of a receipt counts, so it is safe to repeat.
+check, unless you give --model. Only the first settlement of a receipt counts, so
+it is safe to repeat.
 
 After a call to OpenAI or Anthropic, give the response's usage object as it came,
 and with --model the model that answered.`,

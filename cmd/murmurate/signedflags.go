@@ -14,7 +14,7 @@ func (c *charge) signedFlags(cmd *cobra.Command) {
 	c.Cost = new(int64)
 	flags := cmd.Flags()
 	flags.Var((*signedCostFlag)(c.Cost), "cost", "add `N` units, or subtract them if N is negative")
-	flags.Var(signedCostsFlag{&c.Costs}, "costs", "change only the limits with these names or units, `NAME=N,...`")
+	flags.Var(signedCostsFlag{&c.Costs}, "costs", "change only the limits with these names or units, and those that they spill to, `NAME=N,...`")
 	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "change money limits, `CURRENCY=AMOUNT,...`")
 }
 

@@ -22,7 +22,7 @@ in the whole cluster. Periods follow each key's own billing day. Keys are shown
 if the policy has store_keys, and otherwise their fingerprints.
 
 Bill only rows that are final. A row is final once its period has ended and no
-receipt or pending share can change it.
+open receipt or undelivered usage can change it.
 
 A page of the list that fails is retried for 30 seconds. If the list is still
 incomplete, the exit code is not 0: discard the output.
