@@ -5,10 +5,7 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/serve/budget"
 )
 
 // transferIdle replaces the server's timeouts, which bound a whole request. A backup or a list
@@ -60,14 +57,4 @@ func (t *transfer) setDeadlines(at time.Time) {
 
 func (t *transfer) extendWriteDeadline() {
 	_ = http.NewResponseController(t.w).SetWriteDeadline(time.Now().Add(transferIdle))
-}
-
-// writeInParts gives each part of b its own deadline, so that a slow client can read megabytes.
-func (t *transfer) writeInParts(b []byte) error {
-	for part := range slices.Chunk(b, budget.ProgressBytes) {
-		if _, err := t.Write(part); err != nil {
-			return err
-		}
-	}
-	return nil
 }

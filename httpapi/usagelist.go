@@ -29,6 +29,9 @@ func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	q.AddressBits = a.addressBits()
+	ctx, release := usagelist.WithBuffer(r.Context())
+	defer release()
+	r = r.WithContext(ctx)
 	switch strings.ToLower(values.Get("format")) {
 	case "", "json":
 		a.writeUsagePage(w, r, &q)
@@ -41,15 +44,13 @@ func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 
 // writeUsagePage answers with one page as JSON.
 func (a *API) writeUsagePage(w http.ResponseWriter, r *http.Request, q *policy.UsageQuery) {
-	const usualRowBytes = 256
 	out := &transfer{w: w, contentType: jsonType[0]}
 	page, err := a.readUsage(r.Context(), out, q)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	body := make([]byte, 0, (len(page.Rows)+1)*usualRowBytes)
-	_ = out.writeInParts(usagelist.AppendPage(body, q.Policy, &page)) // fails only if the client has gone
+	_ = usagelist.WritePage(out, q.Policy, &page) // fails only if the client has gone
 }
 
 // streamUsage answers with all pages as CSV, and holds only one at a time.
@@ -69,10 +70,8 @@ func (a *API) streamUsage(w http.ResponseWriter, r *http.Request, q *policy.Usag
 	if r.Method == http.MethodHead {
 		return
 	}
-	var lines []byte
 	for err == nil {
-		lines = usagelist.AppendCSV(lines[:0], page.Rows)
-		if err = out.writeInParts(lines); err != nil {
+		if err = usagelist.WriteCSV(out, page.Rows); err != nil {
 			break
 		}
 		if page.NextCursor == "" {

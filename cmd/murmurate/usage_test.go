@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/csv"
 	"encoding/json"
@@ -53,7 +54,7 @@ func TestUsageRetriesAPageWithItsCursor(t *testing.T) {
 	for _, f := range listFormats {
 		var calls atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body := usagelist.AppendPage(nil, "plan", new(pageAt(pages, r.FormValue("cursor"))))
+			body := encodePage(new(pageAt(pages, r.FormValue("cursor"))))
 			if r.URL.Path != usagelist.Path { // a probe
 				return
 			}
@@ -141,7 +142,7 @@ func BenchmarkUsagePage(b *testing.B) {
 		page.Rows = append(page.Rows, endedRow(fmt.Sprint("customer-", i)))
 	}
 	b.Run("parse", func(b *testing.B) {
-		body := usagelist.AppendPage(nil, "plan", &page)
+		body := encodePage(&page)
 		for b.Loop() {
 			if _, err := usagelist.ParsePage(body); err != nil {
 				b.Fatal(err)
@@ -157,4 +158,10 @@ func BenchmarkUsagePage(b *testing.B) {
 			}
 		})
 	}
+}
+
+func encodePage(page *policy.UsagePage) []byte {
+	var b bytes.Buffer
+	_ = usagelist.WritePage(&b, "plan", page)
+	return b.Bytes()
 }

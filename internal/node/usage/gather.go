@@ -8,17 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
-// gather returns the encoded rows of the first partitions of q, and of at least one.
-func (s *Service) gather(ctx context.Context, q *readRequest) (partitions [][]byte, err error) {
+// gather returns the rows of the first partitions of q, and of at least one. They use the memory of a.
+func (s *Service) gather(ctx context.Context, q *readRequest, a *answers) (partitions [][]row, err error) {
 	attempt := *q
 	err = retry(ctx, func() error {
-		answers, reasons := s.askOwners(ctx, &attempt)
+		reasons := s.askOwners(ctx, &attempt, a)
 		for _, p := range attempt.Partitions {
-			rows, answered := answers[p]
+			rows, answered := a.byPartition[p]
 			if !answered {
 				break
 			}
@@ -40,9 +39,9 @@ func (s *Service) gather(ctx context.Context, q *readRequest) (partitions [][]by
 	return partitions, nil
 }
 
-// askOwners sends q to all owners, because only they know for certain which partitions they have. It returns
-// the rows by partition, and why others may be missing. A partition that has just moved can be answered twice.
-func (s *Service) askOwners(ctx context.Context, q *readRequest) (answers map[int][]byte, reasons []string) {
+// askOwners sends q to all owners, because only they know for certain which partitions they have. It fills
+// a, and returns why partitions may be missing. A partition that has just moved can be answered twice.
+func (s *Service) askOwners(ctx context.Context, q *readRequest, a *answers) (reasons []string) {
 	body, _ := json.Marshal(q) // strings and numbers cannot fail
 	owners := append(s.node.Calls.Owners(), s.node.Name)
 	replies := make(chan peercall.Reply, len(owners))
@@ -52,20 +51,15 @@ func (s *Service) askOwners(ctx context.Context, q *readRequest) (answers map[in
 			replies <- peercall.Reply{Member: name, Body: response, Err: err}
 		}()
 	}
-	answers = make(map[int][]byte, len(q.Partitions))
+	a.reset()
 	for range owners {
 		reply := <-replies
+		if reply.Err == nil {
+			reply.Err = a.add(reply.Body)
+		}
 		if reply.Err != nil {
 			reasons = append(reasons, peerError(reply.Member, reply.Err).Error())
 		}
-		for r := (codec.Reader{Rest: reply.Body}); len(r.Rest) > 0; {
-			p := int(r.Uvarint())
-			rows := r.Take(r.Uint64())
-			if r.Bad {
-				break
-			}
-			answers[p] = rows
-		}
 	}
-	return answers, reasons
+	return reasons
 }

@@ -3,8 +3,10 @@ package usage
 import (
 	"context"
 	"slices"
+	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/background"
+	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -14,6 +16,20 @@ const (
 	firstStep = 4
 	maxStep   = 512
 )
+
+// pageMemory is reused, because each garbage collection delays checks.
+type pageMemory struct {
+	answers answers
+	rows    []row
+}
+
+var pagePool = sync.Pool{New: func() any { return new(pageMemory) }}
+
+func (m *pageMemory) release() {
+	m.answers.reset()
+	clear(m.rows[:cap(m.rows)]) // the pool must not keep keys
+	pagePool.Put(m)
+}
 
 // List implements murmurate.Node.ListUsage.
 func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePage, error) {
@@ -35,20 +51,25 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	if q.Period != policy.CurrentPeriod {
 		horizon = s.horizon(ctx)
 	}
+	memory := pagePool.Get().(*pageMemory)
+	defer memory.release()
+
 	// One further row shows whether there is another page.
-	rows, err := s.readRows(ctx, &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1})
+	rows, err := s.readRows(ctx, &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1}, memory)
 	if err != nil {
 		return policy.UsagePage{}, err
 	}
 
-	page := policy.UsagePage{Rows: make([]policy.UsageRow, min(len(rows), q.PageSize)), Progress: 1}
+	page := policy.UsagePage{Rows: usagelist.NewRows(ctx, min(len(rows), q.PageSize)), Progress: 1}
 	prefix := keyPrefix(set, q.Policy)
+	var pacer background.Pacer
 	for i := range page.Rows {
+		pacer.Pace()
 		rows[i].key = shortKey(rows[i].key, prefix)
 		page.Rows[i] = rows[i].public(horizon)
 	}
 	if len(rows) > q.PageSize && q.Sort == "" {
-		at.After = rows[q.PageSize-1].place
+		at.After = rows[q.PageSize-1].place()
 		page.NextCursor = at.encode(&q)
 		page.Progress = float64(at.After.partition()) / ring.Partitions
 	}
@@ -56,41 +77,44 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 }
 
 // readRows returns the first q.Most rows of all partitions.
-func (s *Service) readRows(ctx context.Context, q *readRequest) ([]row, error) {
-	var rows []row
+func (s *Service) readRows(ctx context.Context, q *readRequest, memory *pageMemory) ([]row, error) {
+	rows := memory.rows[:0]
 	due := q.partitionsToRead()
 	step := firstStep
 	rowsRead := 0
 	for done := 0; done < len(due); {
 		q.Partitions = due[done:min(done+step, len(due))]
-		partitions, err := s.gather(ctx, q)
+		partitions, err := s.gather(ctx, q, &memory.answers)
 		if err != nil {
 			return nil, err
 		}
-		before := len(rows)
-		rows, err = appendRows(rows, partitions)
-		if err != nil {
-			return nil, err
+		var pacer background.Pacer
+		for _, partition := range partitions {
+			pacer.Pace()
+			rows = append(rows, partition...)
+			rowsRead += len(partition)
+			if len(rows) >= 2*q.Most {
+				rows = firstRows(rows, q.Sort, q.Most)
+			}
 		}
-		rowsRead += len(rows) - before
+		memory.rows = rows
 		done += len(partitions)
-		rows = firstRows(rows, q.Sort, q.Most)
 
 		wanted := q.Most - len(rows)
 		if q.Sort != "" {
 			wanted = policy.MaxUsagePage // any partition may have the highest
 		}
-		if wanted == 0 {
+		if wanted <= 0 {
 			break
 		}
 		step = min(wanted*done/(rowsRead+1)+1, maxStep)
-		rows = slices.Grow(rows, (step+1)*rowsRead/done)
 	}
-	return rows, nil
+	return firstRows(rows, q.Sort, q.Most), nil
 }
 
 // partitionsToRead returns, in order, those that can have rows after q.After.
-func (q *readRequest) partitionsToRead() (due []int) {
+func (q *readRequest) partitionsToRead() []int {
+	due := make([]int, 0, ring.Partitions)
 	var ofKeys []int
 	for _, fingerprint := range q.Fingerprints {
 		ofKeys = append(ofKeys, ring.Partition(fingerprint.Point()))
@@ -101,19 +125,4 @@ func (q *readRequest) partitionsToRead() (due []int) {
 		}
 	}
 	return due
-}
-
-func appendRows(rows []row, partitions [][]byte) ([]row, error) {
-	var next row
-	for _, encoded := range partitions {
-		r := codec.Reader{Rest: encoded}
-		for len(r.Rest) > 0 {
-			next.read(&r)
-			if r.Bad {
-				return nil, errMalformed
-			}
-			rows = append(rows, next)
-		}
-	}
-	return rows, nil
 }

@@ -2,11 +2,12 @@ package usage
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/background"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
@@ -18,12 +19,9 @@ const (
 	// An owner leaves further partitions to another request after responseBytes or responseTime.
 	responseBytes = 2 << 20
 	responseTime  = time.Second
-	// A reader sleeps after each workSlice, so that checks seldom wait for the processor.
-	workSlice = 200 * time.Microsecond
 )
 
-// readRequest asks a node for the rows of those partitions that it owns. For each of them, the
-// response has its number, the length of its rows in 8 bytes, and the rows.
+// readRequest asks a node for the rows of those partitions that it owns.
 type readRequest struct {
 	*selection
 	Partitions []int
@@ -33,15 +31,16 @@ type readRequest struct {
 }
 
 // serveRead answers a readRequest.
-func (s *Service) serveRead(ctx context.Context, _ string, body []byte) (response []byte, err error) {
-	r, err := newReader(body)
-	if err != nil {
+func (s *Service) serveRead(ctx context.Context, _ string, body []byte) ([]byte, error) {
+	r := readerPool.Get().(*reader)
+	defer readerPool.Put(r)
+	if err := r.begin(body); err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	awakeSince := began
 	var trouble error
 	for _, p := range r.Partitions {
+		r.pacer.Pace()
 		owns, err := s.node.Owner.ReadUsage(p, &r.book)
 		if err != nil {
 			trouble = err
@@ -49,21 +48,15 @@ func (s *Service) serveRead(ctx context.Context, _ string, body []byte) (respons
 		if !owns {
 			continue
 		}
-		response = r.appendPartition(response, p)
-		if len(response) >= responseBytes || time.Since(began) >= responseTime {
+		r.out.addPartition(p, r.selectRows())
+		if len(r.out.response) >= responseBytes || time.Since(began) >= responseTime || ctx.Err() != nil {
 			break
 		}
-		if time.Since(awakeSince) >= workSlice {
-			if !sleep(ctx, workSlice) {
-				return nil, ctx.Err()
-			}
-			awakeSince = time.Now()
-		}
 	}
-	if len(response) == 0 {
+	if len(r.out.response) == 0 {
 		return nil, trouble
 	}
-	return response, nil
+	return slices.Clone(r.out.response), nil
 }
 
 // reader is an owner's state for one request.
@@ -71,44 +64,53 @@ type reader struct {
 	readRequest
 	book  ledger.UsageReader
 	byTag map[uint64]*listedLimit
+	terms map[terms]*terms
 	rows  []row
+	out   encoder
+	pacer background.Pacer
 }
 
-func newReader(body []byte) (*reader, error) {
-	r := &reader{readRequest: readRequest{selection: new(selection)}, byTag: make(map[uint64]*listedLimit)}
+var readerPool = sync.Pool{New: func() any { return new(reader) }}
+
+// begin prepares r for a request. It keeps only the memory of the previous one.
+func (r *reader) begin(body []byte) error {
+	*r = reader{
+		readRequest: readRequest{selection: new(selection)},
+		book:        r.book,
+		byTag:       make(map[uint64]*listedLimit),
+		terms:       make(map[terms]*terms),
+		rows:        r.rows,
+		out:         encoder{response: r.out.response[:0], indexes: make(map[*terms]int)},
+	}
 	err := json.Unmarshal(body, &r.readRequest)
 	isUnknown := func(p int) bool { return p < 0 || p >= ring.Partitions }
 	if err != nil || len(r.Limits) == 0 || r.Most <= 0 || slices.ContainsFunc(r.Partitions, isUnknown) {
-		return nil, errMalformed
+		return errMalformed
 	}
-	r.book = ledger.UsageReader{Scope: r.Scope, Salt: r.Salt, Limits: make(map[uint64]*limiter.Limit)}
+	r.book.Scope = r.Scope
+	r.book.Salt = r.Salt
+	r.book.Limits = make(map[uint64]*limiter.Limit)
 	for _, l := range r.Limits {
 		encoded := &codec.Reader{Rest: l.Encoded}
 		r.book.Limits[l.Tag] = storedcall.ReadLimit(encoded)
 		if encoded.Bad {
-			return nil, errMalformed
+			return errMalformed
 		}
 	}
-	return r, nil
+	return nil
 }
 
-// appendPartition appends the partition that r.book has just copied.
-func (r *reader) appendPartition(b []byte, p int) []byte {
+// selectRows returns the rows of the partition that r.book has just copied.
+func (r *reader) selectRows() []row {
 	r.rows = r.rows[:0]
 	for a := range r.book.Accounts {
+		r.pacer.Pace()
 		r.addRows(a)
 		if len(r.rows) >= 2*r.Most {
 			r.rows = firstRows(r.rows, r.Sort, r.Most)
 		}
 	}
-	b = binary.AppendUvarint(b, uint64(p))
-	b = codec.AppendWords(b, 0)
-	start := len(b)
-	for _, row := range firstRows(r.rows, r.Sort, r.Most) {
-		b = row.append(b)
-	}
-	binary.LittleEndian.PutUint64(b[start-8:], uint64(len(b)-start))
-	return b
+	return firstRows(r.rows, r.Sort, r.Most)
 }
 
 func (r *reader) addRows(a *ledger.Account) {
@@ -134,9 +136,15 @@ func (r *reader) addRows(a *ledger.Account) {
 		if at.compare(r.After) <= 0 || (r.OnlyExcess && p.Used <= p.Count) {
 			continue
 		}
-		r.rows = append(r.rows, row{
-			place: at, hi: a.Fingerprint.Hi, key: a.Key, name: l.Name, unit: l.Unit, currency: a.Currency,
-			start: p.Start, used: p.Used, count: p.Count, unsettled: r.book.IsUnsettled(a, &p),
-		})
+		t := terms{
+			tag: a.Tag, name: l.Name, unit: l.Unit, currency: a.Currency,
+			start: p.Start, end: p.End, count: p.Count, unsettled: r.book.IsUnsettled(a, &p),
+		}
+		shared := r.terms[t]
+		if shared == nil {
+			shared = new(t)
+			r.terms[t] = shared
+		}
+		r.rows = append(r.rows, row{terms: shared, fingerprint: a.Fingerprint, key: a.Key, used: p.Used})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
 
@@ -14,15 +15,22 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// AppendPage appends the JSON response for one page.
-func AppendPage(b []byte, policyName string, page *policy.UsagePage) []byte {
-	b = AppendListStart(b, policyName)
-	for i := range page.Rows {
+// WritePage writes the JSON response for one page.
+func WritePage(w io.Writer, policyName string, page *policy.UsagePage) error {
+	rest, err := writeRows(w, AppendListStart(nil, policyName), len(page.Rows), func(b []byte, i int) []byte {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = AppendRow(b, &page.Rows[i])
+		return AppendRow(b, &page.Rows[i])
+	})
+	if err == nil {
+		_, err = w.Write(appendPageEnd(rest, page))
 	}
+	return err
+}
+
+// appendPageEnd appends the JSON that follows the last row of a page.
+func appendPageEnd(b []byte, page *policy.UsagePage) []byte {
 	b = append(b, ']')
 	if page.NextCursor != "" {
 		b = appendString(append(b, `,"next_cursor":`...), page.NextCursor)
@@ -113,7 +121,7 @@ type pageJSON struct {
 	Progress   float64 `json:"progress"`
 }
 
-// ParsePage reads what AppendPage has written.
+// ParsePage reads what WritePage has written.
 func ParsePage(data []byte) (policy.UsagePage, error) {
 	var page pageJSON
 	if err := json.Unmarshal(data, &page); err != nil {

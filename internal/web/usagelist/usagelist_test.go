@@ -1,6 +1,7 @@
 package usagelist
 
 import (
+	"bytes"
 	"encoding/csv"
 	"net/url"
 	"reflect"
@@ -59,14 +60,14 @@ func TestPageSurvivesJSON(t *testing.T) {
 	t.Parallel()
 	want := policy.UsagePage{Rows: exampleRows(), NextCursor: "next", Progress: 0.42}
 	want.Rows[0].Key = "=\"\\\x1b\x7f\u009b\u202eé"
-	data := AppendPage(nil, "plan", &want)
+	data := encodePage(&want)
 	if got, err := ParsePage(data); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v from %s", got, err, data)
 	}
 	if strings.ContainsAny(string(data), "\x1b\x7f\u009b\u202e") {
 		t.Errorf("a terminal would act on %q", data)
 	}
-	if _, err := ParsePage(AppendPage(nil, "plan", &policy.UsagePage{})); err != nil {
+	if _, err := ParsePage(encodePage(&policy.UsagePage{})); err != nil {
 		t.Errorf("an empty page: %v", err)
 	}
 	for _, other := range []string{`{}`, `null`, `<html>`, `{"rows":[{}]}`, string(data[:len(data)/2])} {
@@ -89,4 +90,10 @@ func TestQuerySurvivesURL(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", target, got, err)
 		}
 	}
+}
+
+func encodePage(page *policy.UsagePage) []byte {
+	var b bytes.Buffer
+	_ = WritePage(&b, "plan", page)
+	return b.Bytes()
 }
