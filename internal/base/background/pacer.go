@@ -2,10 +2,13 @@ package background
 
 import "time"
 
-// Work takes about a seventh of a processor, in slices that are no longer than a forwarded check.
 const (
-	slice = 150 * time.Microsecond
-	rest  = time.Millisecond
+	// slice is how long work goes on without a rest. That is about the time of a forwarded check.
+	slice = 100 * time.Microsecond
+	// A rest is restFactor times as long as the work before it, because a step can exceed the slice.
+	restFactor = 10
+	// maxRest applies if a step has mostly waited, as for a slow client.
+	maxRest = 3 * time.Millisecond
 )
 
 // Pacer paces one goroutine. The zero value is ready for use.
@@ -13,12 +16,12 @@ type Pacer struct{ awakeSince time.Time }
 
 // Pace is called between two small steps. It sleeps if the work has used up its slice.
 func (p *Pacer) Pace() {
-	switch {
+	switch worked := time.Since(p.awakeSince); {
 	case p.awakeSince.IsZero():
-	case time.Since(p.awakeSince) < slice:
+	case worked < slice:
 		return
 	default:
-		time.Sleep(rest)
+		time.Sleep(min(restFactor*worked, maxRest))
 	}
 	p.awakeSince = time.Now()
 }

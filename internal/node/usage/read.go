@@ -48,6 +48,7 @@ func (s *Service) serveRead(ctx context.Context, _ string, body []byte) ([]byte,
 		if !owns {
 			continue
 		}
+		r.pacer.Pace()
 		r.out.addPartition(p, r.selectRows())
 		if len(r.out.response) >= responseBytes || time.Since(began) >= responseTime || ctx.Err() != nil {
 			break
