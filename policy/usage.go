@@ -51,7 +51,7 @@ type UsageQuery struct {
 type UsagePage struct {
 	// Rows has the keys in no particular order, and each limit's periods from the oldest to the newest.
 	Rows []UsageRow
-	// NextCursor is empty on the last page.
+	// NextCursor is empty on the last page. Any page can have fewer rows than were asked for, or none.
 	NextCursor string
 	// Progress is about how much of the list has been read with this page, from 0 to 1.
 	Progress float64

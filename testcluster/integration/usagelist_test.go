@@ -257,3 +257,26 @@ func TestBadUsageQueriesSayWhatToChange(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowUsagePageEndsEarlyWithACursor(t *testing.T) {
+	t.Parallel()
+	withListedPlan(t, 2, listedPlan(time.Hour), func(t *testing.T, c *testcluster.Cluster) {
+		const customers = 40
+		n := c.Nodes()[0]
+		for i := range customers {
+			chargeCustomer(t, n, fmt.Sprint(i), 1, false)
+		}
+		c.Delay(200*time.Millisecond, 0)
+		time.Sleep(15 * time.Second) // for the sessions to adapt
+		var pages, rows int
+		for q := (policy.UsageQuery{Policy: "plan"}); pages == 0 || q.Cursor != ""; pages++ {
+			page, err := n.ListUsage(t.Context(), q)
+			testkit.Must(t, err)
+			rows += len(page.Rows)
+			q.Cursor = page.NextCursor
+		}
+		if pages < 2 || rows != customers {
+			t.Errorf("got %d rows in %d pages", rows, pages)
+		}
+	})
+}

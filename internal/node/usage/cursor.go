@@ -30,13 +30,15 @@ func (p place) compare(other place) int {
 type cursor struct {
 	// Began is the time of the list's first page.
 	Began int64
-	After place
+	// The list goes on in Partition, with the rows after After.
+	Partition uint16
+	After     place
 	// Checksum covers the other fields and the query.
 	Checksum uint32
 }
 
 func (c cursor) checksum(q *policy.UsageQuery) uint32 {
-	return uint32(xxhash.Sum64String(fmt.Sprintln(c.Began, c.After, q.Policy, q.Period, q.LimitName, q.OnlyExcess, q.Key)))
+	return uint32(xxhash.Sum64String(fmt.Sprintln(c.Began, c.Partition, c.After, q.Policy, q.Period, q.LimitName, q.OnlyExcess, q.Key)))
 }
 
 func (c cursor) encode(q *policy.UsageQuery) string {

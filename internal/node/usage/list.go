@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/background"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
@@ -16,6 +17,9 @@ const (
 	firstStep = 4
 	maxStep   = 512
 )
+
+// pageTime ends a page whose filter finds few rows among many, before its caller gives up.
+const pageTime = 5 * time.Second
 
 // pageMemory is reused, because each garbage collection delays checks.
 type pageMemory struct {
@@ -55,7 +59,8 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	defer memory.release()
 
 	// One further row shows whether there is another page.
-	rows, err := s.readRows(ctx, &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1}, memory)
+	request := &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1}
+	rows, unread, err := s.readRows(ctx, request, selected.partitionsFrom(int(at.Partition)), memory)
 	if err != nil {
 		return policy.UsagePage{}, err
 	}
@@ -68,25 +73,32 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 		rows[i].key = shortKey(rows[i].key, prefix)
 		page.Rows[i] = rows[i].public(horizon)
 	}
-	if len(rows) > q.PageSize && q.Sort == "" {
+	switch {
+	case len(rows) > q.PageSize && q.Sort == "":
 		at.After = rows[q.PageSize-1].place()
-		page.NextCursor = at.encode(&q)
-		page.Progress = float64(at.After.partition()) / ring.Partitions
+		at.Partition = uint16(at.After.partition())
+	case len(unread) > 0:
+		at.Partition = uint16(unread[0])
+	default:
+		return page, nil
 	}
+	page.NextCursor = at.encode(&q)
+	page.Progress = float64(at.Partition) / ring.Partitions
 	return page, nil
 }
 
-// readRows returns the first q.Most rows of all partitions.
-func (s *Service) readRows(ctx context.Context, q *readRequest, memory *pageMemory) ([]row, error) {
-	rows := memory.rows[:0]
-	due := q.partitionsToRead()
+// readRows returns the first q.Most rows of the partitions in due, and the partitions that it has not reached.
+func (s *Service) readRows(ctx context.Context, q *readRequest, due []int, memory *pageMemory) (rows []row, unread []int, err error) {
+	began := time.Now()
+	rows = memory.rows[:0]
 	step := firstStep
 	rowsRead := 0
-	for done := 0; done < len(due); {
+	done := 0
+	for done < len(due) {
 		q.Partitions = due[done:min(done+step, len(due))]
 		partitions, err := s.gather(ctx, q, &memory.answers)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		var pacer background.Pacer
 		for _, partition := range partitions {
@@ -103,23 +115,22 @@ func (s *Service) readRows(ctx context.Context, q *readRequest, memory *pageMemo
 		wanted := q.Most - len(rows)
 		if q.Sort != "" {
 			wanted = policy.MaxUsagePage // any partition may have the highest
-		}
-		if wanted <= 0 {
+		} else if wanted <= 0 || time.Since(began) >= pageTime {
 			break
 		}
 		step = min(wanted*done/(rowsRead+1)+1, maxStep)
 	}
-	return firstRows(rows, q.Sort, q.Most), nil
+	return firstRows(rows, q.Sort, q.Most), due[done:], nil
 }
 
-// partitionsToRead returns, in order, those that can have rows after q.After.
-func (q *readRequest) partitionsToRead() []int {
+// partitionsFrom returns, in order, those that can have selected rows.
+func (s *selection) partitionsFrom(first int) []int {
 	due := make([]int, 0, ring.Partitions)
 	var ofKeys []int
-	for _, fingerprint := range q.Fingerprints {
+	for _, fingerprint := range s.Fingerprints {
 		ofKeys = append(ofKeys, ring.Partition(fingerprint.Point()))
 	}
-	for p := q.After.partition(); p < ring.Partitions; p++ {
+	for p := first; p < ring.Partitions; p++ {
 		if len(ofKeys) == 0 || slices.Contains(ofKeys, p) {
 			due = append(due, p)
 		}
