@@ -29,7 +29,7 @@ type compaction struct {
 	running bool
 	// requested is set from CompactSoon until a compaction begins.
 	requested bool
-	begunAt time.Time
+	begunAt   time.Time
 	// previousBase is the size of the base when the last compaction began.
 	previousBase int64
 	// failedAt is the size of the segments when the last compaction failed, or 0.
