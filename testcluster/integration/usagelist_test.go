@@ -192,6 +192,7 @@ func TestErasedUsageDoesNotComeBack(t *testing.T) {
 				t.Errorf("found is %v (%v)", found, err)
 			}
 		}
+		time.Sleep(10 * time.Millisecond) // so that only the time of their checks is before the erasure
 		for _, d := range []policy.Decision{closed, open} {
 			_, err := n.Settle(t.Context(), d.Receipt, 9)
 			testkit.Must(t, err)
