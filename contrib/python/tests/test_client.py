@@ -35,6 +35,32 @@ def test_check_and_batch(client, key):
     assert client.batch([]) == []
 
 
+def test_reset(connect, tmp_path):
+    policy = {"name": "api", "key": ["attr:user"], "limits": [{"algorithm": "sliding_log", "rate": "5/h"}]}
+    with start_node(tmp_path, {"policies": [policy]}) as node:
+        client = connect(node)
+
+        def charge():
+            return [client.check("api", attributes={"user": user}).remaining for user in ("ann", "bob")]
+
+        assert charge() == [4, 4]
+        assert client.reset("api", "ann").remaining == 5
+        assert charge() == [4, 3]
+        assert client.reset("api", attributes={"user": "bob"}).remaining == 5
+        with pytest.raises(RefusedError):
+            client.reset("api")  # a missing key must not mean every key
+        assert charge() == [3, 4]
+        assert client.reset("api", all=True) is None
+        assert charge() == [4, 4]
+
+
+def test_reset_is_not_repeated(connect, proxy, key):
+    proxy.lose["/v1/reset"] = 1
+    with pytest.raises(UnavailableError):
+        connect([proxy.address] * 2, failure_mode="allow").reset("api", key)
+    assert proxy.calls["/v1/reset"] == 1
+
+
 def test_money(client, key):
     decision = client.check("budget", key, amounts={"usd": Decimal("1.000E-6")}, receipt=True)
     assert decision.limits[0].money.remaining == Decimal("2.499999")

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
-from typing import Self, Unpack
+from typing import Literal, Self, Unpack, overload
 
 from ._admission import Admission, open_lease
 from ._calls import DEFAULT_ADDRESS, Calls, ClientOptions
@@ -51,6 +51,18 @@ class AsyncClient:
     async def peek(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision:
         """Reads a key's usage."""
         return await self._calls.post("/v1/peek", {"policy": policy, "key": key, "attributes": attributes})
+
+    @overload
+    async def reset(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision: ...
+
+    @overload
+    async def reset(self, policy: str, *, all: Literal[True]) -> None: ...
+
+    async def reset(
+        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, all: bool = False
+    ) -> Decision | None:
+        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access."""
+        return await self._calls.reset({"policy": policy, "key": key, "attributes": attributes, "all": all})
 
     async def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> AsyncIterator[UsageRow]:
         """Lists the usage of a policy's durable limits, and fetches each page when it is needed.

@@ -43,7 +43,7 @@ _NEWER_FIELDS = ("charged", "request.app_path", "request.other_paths", "request.
 
 class ClientOptions(TypedDict, total=False):
     token: str | None
-    """One of `http.check_tokens` or `http.auth_tokens`. Erasing, listing usage and subtracting need the latter."""
+    """One of `http.check_tokens` or `http.auth_tokens`. Calls that need admin access need the latter."""
     timeout: float
     """The seconds allowed for a call, including attempts at other nodes. Default: 2."""
     failure_mode: Literal["allow", "deny", "raise"]
@@ -103,6 +103,13 @@ class Calls:
 
     async def adjust(self, call: JSON) -> Decision:
         return await self.transport.post("/v1/adjust", encode(with_id(call), signed=True), parse_decision)
+
+    async def reset(self, call: JSON) -> Decision | None:
+        def parse(body: JSON) -> Decision | None:
+            return None if "all" in body else parse_decision(body)
+
+        # A second attempt would clear what was charged after the first.
+        return await self.transport.post("/v1/reset", encode(call), parse, idempotent=False)
 
     async def erase(self, call: JSON) -> bool:
         # A second attempt would erase what was charged after the first.

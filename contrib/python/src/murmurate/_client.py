@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Self, Unpack
+from typing import Literal, Self, Unpack, overload
 
 from ._admission import Admission, open_lease
 from ._calls import DEFAULT_ADDRESS, Calls, ClientOptions
@@ -51,6 +51,18 @@ class Client:
     def peek(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision:
         """Reads a key's usage."""
         return run(self._calls.post("/v1/peek", {"policy": policy, "key": key, "attributes": attributes}))
+
+    @overload
+    def reset(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision: ...
+
+    @overload
+    def reset(self, policy: str, *, all: Literal[True]) -> None: ...
+
+    def reset(
+        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, all: bool = False
+    ) -> Decision | None:
+        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access."""
+        return run(self._calls.reset({"policy": policy, "key": key, "attributes": attributes, "all": all}))
 
     def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> Iterator[UsageRow]:
         """Lists the usage of a policy's durable limits, and fetches each page when it is needed.
