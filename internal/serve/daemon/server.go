@@ -92,6 +92,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.logStart()
 	go r.run()
 	go r.reportFailure()
 	go r.top.Run(r.stopping)
