@@ -26,8 +26,8 @@ func (s setting) variable() string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(s.path, ".", "_"))
 }
 
-// commandVariables stand for command-line flags, not for settings.
-var commandVariables = []string{prefix + "CONFIG", prefix + "SERVER", prefix + "TOKEN_FILE"}
+// commandVariables are read by commands and clients, and are not settings.
+var commandVariables = []string{prefix + "BINARY", prefix + "CONFIG", prefix + "SERVER", prefix + "TOKEN_FILE"}
 
 // readEnv finds the settings among environment variables. An empty variable
 // counts as not set.

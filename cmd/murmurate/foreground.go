@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/server"
 )
 
@@ -28,9 +29,10 @@ type foreground struct {
 	signals <-chan os.Signal // to stop
 	hangups <-chan os.Signal // to reload
 	log     *slog.Logger     // nil until the configuration has been loaded
+	private bool             // prints only its URL
 }
 
-// serve runs a server until a signal stops it or it fails.
+// serve runs a server until it fails, a signal arrives or ctx ends.
 func (fg *foreground) serve(ctx context.Context, o server.Options) error {
 	limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
 	o.LogOutput, o.Profiler, o.OnLoad = fg.stderr, profiler(), fg.loaded
@@ -41,21 +43,22 @@ func (fg *foreground) serve(ctx context.Context, o server.Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go fg.reloadOnHangup(ctx, srv)
-	for _, l := range listenersOf(srv) {
-		fg.announce(l)
+	if !fg.private {
+		for _, l := range listenersOf(srv) {
+			fg.announce(l)
+		}
 	}
 	poll := time.NewTicker(readyPoll)
 	defer poll.Stop()
 	for {
 		select {
 		case <-poll.C:
-			if line := newReadyLine(srv.Readiness()); line.Ready {
+			if readiness := srv.Readiness(); readiness.Ready {
 				poll.Stop()
-				if o.File == "" { // the built-in policy exists
-					line.Try = curlHint(srv.URL())
-				}
-				fg.announce(line)
+				fg.announceReady(srv.URL(), readiness, o.File)
 			}
+		case <-ctx.Done():
+			return fg.stop(srv)
 		case s := <-fg.signals:
 			fg.log.Info("draining", "signal", s.String())
 			return fg.stop(srv)
@@ -106,6 +109,19 @@ func (fg *foreground) loaded(_ *config.Config, log *slog.Logger) {
 			paceCollector()
 		}
 	}
+}
+
+// announceReady tells whoever started the process that it takes requests at url.
+func (fg *foreground) announceReady(url string, readiness httpapi.Readiness, configFile string) {
+	if fg.private {
+		fg.announce(urlLine{url})
+		return
+	}
+	line := newReadyLine(readiness)
+	if configFile == "" { // the built-in policy exists
+		line.Try = curlHint(url)
+	}
+	fg.announce(line)
 }
 
 func (fg *foreground) announce(f finding) {

@@ -36,8 +36,9 @@ const (
 
 func newServe(sh *shell) *cobra.Command {
 	var (
-		source config.Source
-		join   []string
+		source  config.Source
+		join    []string
+		private bool
 	)
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -58,7 +59,12 @@ cluster, all within node.shutdown_timeout. A second signal stops it immediately.
 
 Policies, Envoy's rule files, tokens, http.jwt, certificates, top and log.level reload
 without a restart: on SIGHUP, or a few seconds after one of their files changes. If
-the new configuration has errors, the node logs them and keeps the previous one.`,
+the new configuration has errors, the node logs them and keeps the previous one.
+
+With --private, the node belongs to the program that starts it, such as a test. It
+prints only its URL, and stops when its standard input is closed. It uses the
+policies in FILE, but not the listeners, cluster, tokens, webhook or data directory.
+It ignores MURMURATE_ variables other than those of http.jwt.`,
 		Example: `  murmurate serve
   murmurate serve --config murmurate.yaml
   murmurate serve --redis 127.0.0.1:6379
@@ -71,8 +77,9 @@ the new configuration has errors, the node logs them and keeps the previous one.
 			return arguments()(cmd, args)
 		},
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
-			if err := sh.completeSource(cmd, &source, nil); err != nil {
-				return err
+			settings := settingsFrom(cmd, join)
+			if private && len(settings) > 0 {
+				return usagef("--private can be combined only with --config and --expand-env: remove the other flags")
 			}
 			signals := make(chan os.Signal, 2) // room for the second one too
 			signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
@@ -81,8 +88,14 @@ the new configuration has errors, the node logs them and keeps the previous one.
 			signal.Notify(hangups, syscall.SIGHUP)
 			defer signal.Stop(hangups)
 			d := &foreground{shell: sh, signals: signals, hangups: hangups}
+			if private {
+				return d.servePrivately(cmd.Context(), source, cmd.InOrStdin())
+			}
+			if err := sh.completeSource(cmd, &source, nil); err != nil {
+				return err
+			}
 			return d.serve(cmd.Context(), server.Options{
-				File: source.File, Env: append([]string{}, source.Env...), Settings: settingsFrom(cmd, join), ExpandEnv: source.ExpandEnv,
+				File: source.File, Env: append([]string{}, source.Env...), Settings: settings, ExpandEnv: source.ExpandEnv,
 			})
 		}),
 	}
@@ -91,6 +104,7 @@ the new configuration has errors, the node logs them and keeps the previous one.
 		cmd.Flags().String(f.flag, "", f.usage)
 	}
 	cmd.Flags().StringSliceVar(&join, joinFlag, nil, "gossip `ADDR,...` of nodes to join, host:port")
+	cmd.Flags().BoolVar(&private, privateFlag, false, "run alone on a free port, for a test, until standard input is closed")
 	return cmd
 }
 
