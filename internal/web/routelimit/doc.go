@@ -1,0 +1,9 @@
+// Package routelimit builds the limit behind middleware that is given only a rate, such as "5/min".
+//
+// The Go middleware and POST /v1/admit both use it, so programs in any language share a counter
+// when they give the same name, period and key. The count is not part of a counter's identity:
+// changing it keeps what has been used.
+//
+// The limit is a sliding log, which never admits more than its count in any interval of one
+// period. Callers check it as an isolated inline limit, so that no name reaches a policy's counters.
+package routelimit
