@@ -10,7 +10,9 @@ from typing import Any, Unpack
 from ._async_client import AsyncClient
 from ._body.buffer import FREE_BYTES, Allowance, check_size, parse_length
 from ._gate import UNIX_PEER, Gate, Headers, Incoming, MiddlewareOptions, Pass, Refusal
+from ._limit import APPLICATION
 from ._paths import describe_paths
+from ._routing import application_details
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
@@ -22,29 +24,31 @@ _MAX_WRAPPERS = 32
 
 
 class ASGIMiddleware:
-    """Applies the nodes' policies to HTTP requests and WebSocket handshakes. It closes the client at shutdown."""
+    """Applies a `limit` or the nodes' policies to requests and WebSocket handshakes. Closes the client at shutdown."""
 
     def __init__(
         self,
         app: Callable[[Scope, Receive, Send], Awaitable[None]],
         *,
-        client: AsyncClient,
+        client: AsyncClient | None = None,
         **options: Unpack[MiddlewareOptions[Scope]],
     ) -> None:
-        if not isinstance(client, AsyncClient):
-            raise TypeError("client: expected an AsyncClient")
         self.app = app
-        self._client = client
-        self._gate: Gate[Scope] = Gate(client._calls, options)
+        self._gate: Gate[Scope] = Gate(AsyncClient, client, options)
+        # The place of a limit is known only once a request shows the enclosing application. Policies need none.
+        self._place = None if options.get("limit") else APPLICATION
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] not in ("http", "websocket"):
             return await self.app(scope, receive, self._closing(send))
+        if self._place is None:
+            application = _wrapped_application(self.app) or scope.get("app")
+            self._place = APPLICATION._replace(details=application_details(scope, application, self))
         inbox = _Inbox(scope, receive)
         try:
-            verdict = await self._gate.enter(scope, _describe(scope, self.app, inbox))
+            verdict = await self._gate.enter(scope, scope, describe(scope, self.app, inbox.peek_body), self._place)
             if isinstance(verdict, Refusal):
-                return await _refuse(scope, send, verdict)
+                return await refuse(scope, send, verdict)
             await verdict.admission._take_turn(inbox.sleep)
         except _CallerLeftError:
             return None
@@ -56,7 +60,7 @@ class ASGIMiddleware:
     def _closing(self, send: Send) -> Send:
         async def wrapped(message: Message) -> None:
             if message["type"].startswith("lifespan.shutdown."):
-                await self._client.close()
+                await self._gate.calls().runtime.close()
             await send(message)
 
         return wrapped
@@ -119,14 +123,14 @@ class _Inbox:
             self._others.append(message)
 
 
-def _describe(scope: Scope, app: object, inbox: _Inbox) -> Incoming:
+def describe(scope: Scope, app: object, peek_body: Callable[[Allowance], Awaitable[bytes]]) -> Incoming:
     return Incoming(
         method=scope.get("method", "GET"),
         paths=_paths(scope, app),
         query=scope.get("query_string", b"").decode("latin-1"),
-        peer=_peer(scope),
+        peer=peer_of(scope),
         headers=[(name.lower().decode("latin-1"), value.decode("latin-1")) for name, value in scope["headers"]],
-        peek_body=inbox.peek_body,
+        peek_body=peek_body,
     )
 
 
@@ -144,12 +148,17 @@ def _paths(scope: Scope, app: object) -> dict[str, object]:
 
 def _own_root_path(app: object) -> str:
     """Returns the root_path of a wrapped FastAPI, which puts it into the scope only after this middleware has run."""
+    root_path = getattr(_wrapped_application(app), "root_path", "")
+    return root_path if isinstance(root_path, str) else ""
+
+
+def _wrapped_application(app: object) -> object:
+    """Returns the Starlette or FastAPI application inside layers of middleware, or None."""
     for _ in range(_MAX_WRAPPERS):
         if app is None or hasattr(app, "router"):
-            root_path = getattr(app, "root_path", "")
-            return root_path if isinstance(root_path, str) else ""
+            return app
         app = getattr(app, "app", None)
-    return ""
+    return None
 
 
 def _within(prefix: str, path: str) -> str:
@@ -158,7 +167,7 @@ def _within(prefix: str, path: str) -> str:
     return path.removeprefix(prefix) if has_prefix else path
 
 
-def _peer(scope: Scope) -> str | None:
+def peer_of(scope: Scope) -> str | None:
     client = scope.get("client")
     if client and client[0]:
         return str(client[0])
@@ -173,7 +182,7 @@ def _decorating(send: Send, verdict: Pass) -> Send:
         if message["type"] in ("http.response.start", "websocket.accept", "websocket.http.response.start"):
             own = list(message.get("headers") or ())
             added = verdict.headers_beside(name.decode("latin-1") for name, _ in own)
-            message = {**message, "headers": own + _encode(added)}
+            message = {**message, "headers": own + encode_headers(added)}
         elif message["type"] == "http.response.body" and not message.get("more_body"):
             await verdict.admission._release()  # before the caller can send its next request
         await send(message)
@@ -181,15 +190,15 @@ def _decorating(send: Send, verdict: Pass) -> Send:
     return wrapped
 
 
-async def _refuse(scope: Scope, send: Send, refusal: Refusal) -> None:
+async def refuse(scope: Scope, send: Send, refusal: Refusal) -> None:
     kind = "http.response"
     if scope["type"] == "websocket":
         kind = "websocket.http.response"
         if kind not in (scope.get("extensions") or ()):
             return await send({"type": "websocket.close"})  # the server answers 403
-    await send({"type": f"{kind}.start", "status": refusal.status, "headers": _encode(refusal.headers)})
+    await send({"type": f"{kind}.start", "status": refusal.status, "headers": encode_headers(refusal.headers)})
     await send({"type": f"{kind}.body", "body": refusal.body})
 
 
-def _encode(headers: Headers) -> list[tuple[bytes, bytes]]:
+def encode_headers(headers: Headers) -> list[tuple[bytes, bytes]]:
     return [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]

@@ -2,6 +2,7 @@
 
 import io
 import math
+import os
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from http.client import responses
@@ -11,10 +12,13 @@ from wsgiref.types import InputStream, StartResponse, WSGIApplication, WSGIEnvir
 from ._body.buffer import Allowance, BrokenBodyError, UnreadableBodyError, check_size, parse_length
 from ._client import Client
 from ._gate import UNIX_PEER, Gate, Headers, Incoming, MiddlewareOptions, Pass, Refusal
+from ._limit import APPLICATION
 from ._paths import describe_paths
 from ._threads import run
 
 _CHUNK_BYTES = 64 << 10
+# How many layers of middleware are searched for the application.
+_MAX_WRAPPERS = 32
 _CONTENT_HEADERS = ("CONTENT_TYPE", "CONTENT_LENGTH")
 # The longest header names whose spellings may mix - and _. Callers choose the names, and each word doubles the work.
 _MAX_MIXED_WORDS = 5
@@ -24,23 +28,25 @@ _UNIX_ADDRESSES = ("", "<local>", "localhost")
 
 
 class WSGIMiddleware:
-    """Applies the nodes' policies to requests."""
+    """Applies a `limit` or the nodes' policies to requests."""
 
     def __init__(
-        self, app: WSGIApplication, *, client: Client, **options: Unpack[MiddlewareOptions[WSGIEnvironment]]
+        self,
+        app: WSGIApplication,
+        *,
+        client: Client | None = None,
+        **options: Unpack[MiddlewareOptions[WSGIEnvironment]],
     ) -> None:
-        if not isinstance(client, Client):
-            raise TypeError("client: expected a Client")
         self.app = app
-        self._sleep = client._calls.runtime.sleep
-        self._gate: Gate[WSGIEnvironment] = Gate(client._calls, options)
+        self._gate: Gate[WSGIEnvironment] = Gate(Client, client, options)
+        self._place = APPLICATION._replace(details=(_application_name(app),))
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        verdict = run(self._gate.enter(environ, _describe(environ)))
+        verdict = run(self._gate.enter(environ, environ, describe(environ), self._place))
         if isinstance(verdict, Refusal):
             start_response(f"{verdict.status} {responses.get(verdict.status, 'Denied')}", verdict.headers)
             return [] if environ["REQUEST_METHOD"] == "HEAD" else [verdict.body]
-        run(verdict.admission._take_turn(self._sleep))
+        run(verdict.admission._take_turn(verdict.admission._calls.runtime.sleep))
         response = _Response(verdict, start_response)
         try:
             response.body = self.app(environ, response.start)
@@ -83,7 +89,21 @@ class _Response:
             run(self._verdict.admission._end())
 
 
-def _describe(environ: WSGIEnvironment) -> Incoming:
+def _application_name(app: object) -> str:
+    """Names the application inside layers of middleware. SCRIPT_NAME cannot serve, since a header may set it."""
+    for _ in range(_MAX_WRAPPERS):
+        app = getattr(app, "__self__", app)  # Flask's wsgi_app is a method
+        if hasattr(app, "url_map") and hasattr(app, "name"):
+            return str(app.name)
+        if not hasattr(app, "app"):
+            break
+        app = app.app
+    if type(app).__module__.startswith("django."):
+        return os.environ.get("DJANGO_SETTINGS_MODULE", "")
+    return getattr(app, "__qualname__", type(app).__qualname__)
+
+
+def describe(environ: WSGIEnvironment) -> Incoming:
     # PEP 3333 gives only the decoded path, but the common servers add the original.
     sent = _bytes(environ.get("RAW_URI") or environ.get("REQUEST_URI"))
     routed = _bytes(environ.get("PATH_INFO"))
@@ -93,7 +113,7 @@ def _describe(environ: WSGIEnvironment) -> Incoming:
         query=_bytes(environ.get("QUERY_STRING")).decode("latin-1"),
         peer=_peer(environ),
         headers=_headers(environ),
-        peek_body=partial(_peek_body, environ),
+        peek_body=partial(peek_body, environ),
     )
 
 
@@ -150,7 +170,7 @@ def _declared_length(environ: WSGIEnvironment) -> int:
     return int(length)
 
 
-async def _peek_body(environ: WSGIEnvironment, allowance: Allowance) -> bytes:
+async def peek_body(environ: WSGIEnvironment, allowance: Allowance) -> bytes:
     declared = _declared_length(environ)
     # Reading past the declared length can block, unless the server ends the stream itself.
     is_terminated = environ.get("wsgi.input_terminated")

@@ -1,0 +1,62 @@
+"""A limit that the application states itself, and the name of its counter."""
+
+import hashlib
+from collections.abc import MutableMapping
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from ._rate import period_of
+
+_MAX_NAME_BYTES = 1024
+_MAX_LABEL_LENGTH = 200
+# Where a request keeps the limits that it has met, by their place and period.
+_MET_KEY = "murmurate.limits"
+
+
+class Place(NamedTuple):
+    """What a limit is attached to. It must be the same in every process, and hold nothing that a caller chooses."""
+
+    label: str
+    """The route's pattern, or the like. Callers see it in the response's headers."""
+    details: tuple[str, ...] = ()
+    """What else tells places apart, such as the application's name."""
+
+
+APPLICATION = Place("app")
+
+
+class Limit:
+    def __init__(self, rate: str, name: str | None) -> None:
+        self._period = period_of(rate)
+        if name is not None and not isinstance(name, str):
+            raise TypeError(f'name: expected a string such as "login", got {name!r}')
+        if name is not None and not 1 <= len(name.encode()) <= _MAX_NAME_BYTES:
+            raise ValueError(f"name: expected 1 to {_MAX_NAME_BYTES:,} bytes")
+        self._rate = rate
+        self._name = name
+
+    def fields(self, state: MutableMapping[str, Any], place: Place) -> dict[str, str]:
+        """Returns the fields of /v1/admit that apply this limit to the request that has this scope or environ."""
+        name = self._name or _counter_name(place, self._position(state, place))
+        return {"rate": self._rate, "name": name}
+
+    def _position(self, state: MutableMapping[str, Any], place: Place) -> int:
+        """Numbers the limits of one place and period, which a node could not tell apart otherwise.
+
+        Every request meets them in the same order, whatever the order in which they were created.
+        """
+        met = state.get(_MET_KEY, {})
+        slot = (place, self._period)
+        limits: tuple[Limit, ...] = met.get(slot, ())
+        if self in limits:
+            return limits.index(self)
+        state[_MET_KEY] = {**met, slot: (*limits, self)}
+        return len(limits)
+
+
+@lru_cache(maxsize=4096)
+def _counter_name(place: Place, position: int) -> str:
+    identity = "\n".join([place.label, *place.details, str(position)])
+    digest = hashlib.sha256(identity.encode()).hexdigest()
+    # A node shows only the first line.
+    return f"{place.label[:_MAX_LABEL_LENGTH]}\n{digest[:16]}"
