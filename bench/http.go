@@ -126,7 +126,7 @@ func (gateway) readAnswer(in *bufio.Reader) (tally, error) {
 // response is what the benchmarks need of an HTTP response.
 type response struct {
 	status   int
-	limited  bool   // it has RateLimit-Remaining
+	limited  bool   // it has RateLimit-Remaining or X-RateLimit-Remaining
 	policies int    // in RateLimit-Policy
 	degraded bool   // it has X-RateLimit-Status
 	body     []byte // valid until the next read
@@ -134,6 +134,11 @@ type response struct {
 
 // admitted reports whether a limit has counted and admitted the request.
 func (r response) admitted() bool { return r.status == http.StatusOK && r.limited && !r.degraded }
+
+// isHeader ignores case. It compares the lengths first, which keeps the generator cheap.
+func isHeader(name []byte, want string) bool {
+	return len(name) == len(want) && bytes.EqualFold(name, []byte(want))
+}
 
 // readResponse reads a response that has a Content-Length and fits in's buffer.
 // http.ReadResponse would cost more than the fastest server.
@@ -151,16 +156,17 @@ func readResponse(in *bufio.Reader) (r response, err error) {
 		if line, err = in.ReadSlice('\n'); err != nil {
 			return r, err
 		}
-		switch name, value, _ := bytes.Cut(line, []byte(":")); string(name) {
-		case "Content-Length":
+		name, value, _ := bytes.Cut(line, []byte(":"))
+		switch {
+		case isHeader(name, "Content-Length"):
 			if length, err = strconv.Atoi(string(bytes.TrimSpace(value))); err != nil {
 				return r, err
 			}
-		case "Ratelimit-Remaining":
+		case isHeader(name, "Ratelimit-Remaining"), isHeader(name, "X-Ratelimit-Remaining"):
 			r.limited = true
-		case "Ratelimit-Policy":
+		case isHeader(name, "Ratelimit-Policy"):
 			r.policies += bytes.Count(value, []byte(";q="))
-		case "X-Ratelimit-Status":
+		case isHeader(name, "X-Ratelimit-Status"):
 			r.degraded = true
 		}
 	}

@@ -66,7 +66,11 @@ func (l *lab) open(ctx context.Context) (err error) {
 		return err
 	}
 	runtime.GOMAXPROCS(1)
-	_, err = l.output("taskset", "--all-tasks", "--pid", "--cpu-list", l.cpus[1], strconv.Itoa(os.Getpid()))
+	return l.moveToLoadCPU(process(os.Getpid()))
+}
+
+func (l *lab) moveToLoadCPU(p process) error {
+	_, err := l.output("taskset", "--all-tasks", "--pid", "--cpu-list", l.cpus[1], fmt.Sprint(p))
 	return err
 }
 

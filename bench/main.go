@@ -1,9 +1,10 @@
 // Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
 // and the README's figures from page.md. It needs Linux, two processors, user namespaces, taskset,
-// redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. It builds the other
+// redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. The group frameworks
+// also needs npm ci in contrib/npm, and the uvicorn of .ci/install on PATH. It builds the other
 // programs into .bin. From this directory:
 //
-//	go run .                          # everything, in about twenty minutes
+//	go run .                          # everything, in about 25 minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures
 //	go run . -groups hot -rounds 4    # one start; fewer than six are printed, not written
 //	go run . -groups ''               # only write the page, after a change to page.md
@@ -56,6 +57,7 @@ var groups = []group{
 	{"memory", (*lab).memory},
 	{"take", (*lab).take},
 	{"middleware", (*lab).middleware},
+	{"frameworks", (*lab).frameworks},
 	{"idle", (*lab).idle},
 }
 

@@ -1,0 +1,194 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// appKeys is small enough that most requests to a slow application find an existing counter.
+const appKeys = 1000
+
+// store is a server in which an application's limiter counts.
+type store struct {
+	start   func(*lab) (*system, error)
+	address func(*system) string
+	// counted returns the number of requests that the server has counted.
+	counted func(*lab, *system) (float64, error)
+}
+
+var nodeStore = &store{
+	start:   nodes{count: 1, config: policiesConfig(1)}.start,
+	address: func(s *system) string { return s.http[0] },
+	counted: func(_ *lab, s *system) (float64, error) {
+		return s.metric("murmurate_decisions_total", `result="allowed",source="owner"`)
+	},
+}
+
+var redisStore = &store{
+	start:   (*lab).redisServer,
+	address: func(s *system) string { return s.other },
+	counted: (*lab).sumOfRedisCounters,
+}
+
+func (l *lab) sumOfRedisCounters(s *system) (float64, error) {
+	const script = `
+		local sum = 0
+		for _, key in ipairs(redis.call('KEYS', '*')) do
+			sum = sum + redis.call('GET', key)
+		end
+		return sum`
+	client := redis.NewClient(&redis.Options{Addr: s.other})
+	defer func() { _ = client.Close() }() // it has only read
+	return client.Eval(l.ctx, script, nil).Float64()
+}
+
+// expressCommand also builds the npm package, once.
+func (l *lab) expressCommand(port string) ([]string, error) {
+	const npmPackage = "../contrib/npm"
+	if !l.built[npmPackage] && !l.prebuilt {
+		began := time.Now()
+		if _, err := l.output("npm", "run", "--prefix", npmPackage, "build"); err != nil {
+			return nil, fmt.Errorf("install Node.js, and run npm ci in contrib/npm and e2e/testdata/redis: %w", err)
+		}
+		l.built[npmPackage] = true
+		l.building += time.Since(began)
+	}
+	script, err := filepath.Abs("frameworks/express.mjs")
+	return []string{"env", "NODE_ENV=production", "node", script, port}, err
+}
+
+func (l *lab) fastAPICommand(port string) ([]string, error) {
+	if _, err := exec.LookPath("uvicorn"); err != nil {
+		return nil, fmt.Errorf("install the Python packages uvicorn, fastapi, aiohttp, urllib3, limits and redis: %w", err)
+	}
+	checkout, err := filepath.Abs("..")
+	return []string{
+		"env", "PYTHONPATH=" + filepath.Join(checkout, "contrib/python/src"),
+		"uvicorn", "fastapi_app:app", "--app-dir", filepath.Join(checkout, "bench/frameworks"),
+		"--port", port, "--log-level", "warning", "--no-access-log",
+	}, err
+}
+
+// webApp is a running application of ./frameworks, with a store of its own.
+type webApp struct {
+	limiter appLimiter
+	address string
+	process process
+	store   []process
+	served  int // requests, with those of the warm-up
+}
+
+// startWebApp starts an application and its store, and warms them up.
+func (l *lab) startWebApp(f framework, limiter appLimiter) (*webApp, error) {
+	app := &webApp{limiter: limiter}
+	storeAddress, err := app.startStore(l)
+	if err != nil {
+		return nil, err
+	}
+	free, err := l.addresses(1, 1)
+	if err != nil {
+		return nil, err
+	}
+	app.address = free[0]
+	_, port, _ := net.SplitHostPort(app.address)
+	command, err := f.command(l, port)
+	if err != nil {
+		return nil, err
+	}
+	env := []string{
+		"BENCH_LIMITER=" + limiter.name,
+		fmt.Sprint("BENCH_COUNT=", limitCount),
+		"BENCH_STORE=" + storeAddress,
+		"MURMURATE_SERVER=" + storeAddress,
+	}
+	app.process, err = l.start(env, command...)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.awaitPort(app.address); err != nil {
+		return nil, err
+	}
+	g, err := app.connect(l, connections)
+	if err != nil {
+		return nil, err
+	}
+	_, err = app.serve(g, schedule{length: time.Minute, requests: f.warmUp})
+	return app, err
+}
+
+// startStore starts the limiter's store, if it has one, and returns its address.
+// The lab's audit then verifies that the store has counted each request once.
+func (a *webApp) startStore(l *lab) (string, error) {
+	kind := a.limiter.store
+	if kind == nil {
+		return "", nil
+	}
+	s, err := kind.start(l)
+	if err != nil {
+		return "", err
+	}
+	a.store = s.processes
+	l.audits = append(l.audits, func() error {
+		counted, err := kind.counted(l, s)
+		if err == nil && int(counted) != a.served {
+			err = fmt.Errorf("%s: %d requests were served, but %.0f were counted", a.limiter.name, a.served, counted)
+		}
+		return err
+	})
+	// On the application's processor, the store would interrupt it at each call and empty its caches.
+	return kind.address(s), l.moveToLoadCPU(s.processes[0])
+}
+
+func (a *webApp) connect(l *lab, conns int) (*generator, error) {
+	return l.newGenerator(webRequest{headers: a.limiter.headers}, []string{a.address}, nil, conns)
+}
+
+// serve makes one run, and returns what it cost.
+func (a *webApp) serve(g *generator, s schedule) (appCost, error) {
+	var cost appCost
+	inStore, err := during(a.store, func() error {
+		inApp, err := during([]process{a.process}, func() error {
+			got, err := g.run(s)
+			cost.requests = got.admitted
+			return err
+		})
+		cost.app = inApp.cpu
+		return err
+	})
+	cost.store = inStore.cpu
+	a.served += cost.requests
+	return cost, err
+}
+
+// webRequest is the protocol of a webApp's callers.
+type webRequest struct {
+	headers bool // each response must show that a limit has counted its request
+}
+
+func (webRequest) appendRequest(b []byte, next func() int64) []byte {
+	b = append(b, "GET /search?q=gopher HTTP/1.1\r\nHost: api.example.com\r\nUser-Agent: bench\r\n"+
+		"Accept: application/json\r\nAccept-Encoding: gzip\r\nX-Api-Key: "...)
+	b = appendKey(b, next()%appKeys)
+	return append(b, "\r\n\r\n"...)
+}
+
+func (w webRequest) readAnswer(in *bufio.Reader) (tally, error) {
+	r, err := readResponse(in)
+	switch {
+	case err != nil:
+		return tally{}, err
+	case r.status != http.StatusOK:
+		return tally{}, fmt.Errorf("status %d: %.400s", r.status, r.body)
+	case w.headers && !r.admitted():
+		return tally{}, errors.New("a request was served without being counted")
+	}
+	return tally{admitted: 1}, nil
+}
