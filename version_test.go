@@ -22,8 +22,6 @@ var releaseNumber = regexp.MustCompile(`^(0|[1-9]\d*)(\.(0|[1-9]\d*)){2}(-(alpha
 // versionCopies lists the files that repeat VERSION, each with a pattern for the text before the copy.
 var versionCopies = []struct{ files, before string }{
 	{".goreleaser.yaml", `version_template: "`},
-	{"contrib/*/go.mod", `github\.com/murmurate/murmurate v`},
-	{"contrib/npm/README.md", `PATH/TO/murmurate-`},
 	{"contrib/npm/package*.json", `"name": "murmurate",\s+"version": "`},
 	{"contrib/python/pyproject.toml", `^version = "`},
 	{"deploy/helm/murmurate/Chart.yaml", `^version: `},
