@@ -1,4 +1,5 @@
-# `goreleaser release --snapshot --clean` builds everything into dist/ and publishes nothing.
+# `goreleaser release --snapshot --clean` builds everything and publishes nothing. The npm and Python
+# packages go into bin/packages, because dist/ must be empty after the first hooks; the rest goes into dist/.
 version: 2
 project_name: murmurate
 
@@ -11,6 +12,8 @@ snapshot:
 before:
   hooks:
     - deploy/licenses bin/THIRD_PARTY_LICENSES
+    - node deploy/packages/npm.mjs client bin/packages
+    - '{{ envOrDefault "PYTHON" "python3" }} deploy/packages/wheels.py client bin/packages'
 
 builds:
   - main: ./cmd/murmurate
@@ -20,6 +23,10 @@ builds:
     mod_timestamp: "{{ .CommitTimestamp }}"
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
+    hooks:
+      post:
+        - node deploy/packages/npm.mjs daemon bin/packages {{ .Os }}/{{ .Arch }} "{{ .Path }}" bin/THIRD_PARTY_LICENSES
+        - '{{ envOrDefault "PYTHON" "python3" }} deploy/packages/wheels.py daemon bin/packages {{ .Os }}/{{ .Arch }} "{{ .Path }}" bin/THIRD_PARTY_LICENSES'
 
 archives:
   - formats: [tar.gz]
@@ -63,6 +70,8 @@ nfpms:
 
 checksum:
   name_template: checksums.txt
+  extra_files:
+    - glob: bin/packages/*
 
 changelog:
   disable: true
@@ -70,6 +79,8 @@ changelog:
 release:
   github: {owner: murmurate, name: murmurate}
   prerelease: auto
+  extra_files:
+    - glob: bin/packages/*
   header: |
     See the [changelog](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/CHANGELOG.md)
     and [how to install](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/docs/start/deployment.md).

@@ -25,6 +25,11 @@ jobs:
       - uses: actions/setup-go@v5
         # The newest patch release has the standard library's security fixes.
         with: {go-version: "1.26", check-latest: true, cache: false}
+      # GoReleaser's hooks build the npm packages and the wheels.
+      - uses: actions/setup-node@v4
+        with: {node-version: 22}
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.13"}
       - uses: goreleaser/goreleaser-action@v6
         with: {version: v2.11.2, args: release --clean}
         env:

@@ -5,17 +5,11 @@ import { constants } from 'node:os';
 import { delimiter } from 'node:path';
 import { findDaemon, launchedVariable, pathsIn } from './daemon.js';
 
-/** Stop signals that arrive within this time are copies of one request. */
-const duplicateSignalMs = 250;
 const parentPollMs = 200;
 
 function launch(program: string): void {
-  const isWindows = process.platform === 'win32';
   const daemon = spawn(program, process.argv.slice(2), {
     stdio: 'inherit',
-    // In our process group, the daemon would get Ctrl-C from both the terminal and us.
-    // It takes a second signal as the order to stop without handing over its counters.
-    detached: !isWindows,
     env: {
       ...process.env,
       MURMURATE_BINARY: undefined, // it may name this very command
@@ -25,7 +19,7 @@ function launch(program: string): void {
   daemon.on('error', fail);
   if (daemon.pid === undefined) return; // the error event follows
 
-  if (isWindows) {
+  if (process.platform === 'win32') {
     // The console sends Ctrl-C to the daemon too. Wait for it, because Windows kills it when we exit.
     process.on('SIGINT', () => undefined);
     process.on('SIGBREAK', () => undefined);
@@ -37,12 +31,10 @@ function launch(program: string): void {
 }
 
 function forwardSignals(daemon: ChildProcess): void {
-  let lastStop: number | undefined;
+  // Ctrl-C also reaches the daemon directly. The daemon counts signals that arrive together as one.
+  let stopping = false;
   const stop = (signal: NodeJS.Signals): void => {
-    // npm forwards a Ctrl-C that the terminal has already sent us.
-    const isDuplicate = lastStop !== undefined && performance.now() - lastStop < duplicateSignalMs;
-    if (isDuplicate) return;
-    lastStop = performance.now();
+    stopping = true;
     daemon.kill(signal);
   };
   process.on('SIGINT', stop);
@@ -55,7 +47,7 @@ function forwardSignals(daemon: ChildProcess): void {
     const shell = process.ppid;
     setInterval(() => {
       const shellHasDied = process.ppid !== shell;
-      if (shellHasDied && lastStop === undefined) stop('SIGTERM');
+      if (shellHasDied && !stopping) stop('SIGTERM');
     }, parentPollMs).unref();
   }
 }
@@ -70,7 +62,7 @@ function isForegroundOfNpm(): boolean {
 function stopIfKilled(daemon: ChildProcess): void {
   const watcher = spawn('/bin/sh', ['-c', 'read -r line; kill "$0"', String(daemon.pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
+    detached: true, // out of reach of Ctrl-C
   });
   watcher.on('error', () => undefined); // an image without a shell must still run the daemon
   daemon.on('exit', () => watcher.kill('SIGKILL'));
