@@ -1,8 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { Gate, type MiddlewareOptions } from './gate.js';
+import { Gate } from './gate.js';
+import { expressCounter } from './limit/express.js';
+import { limits } from './limit/expresstree.js';
+import { UnnamedLimit } from './limit/unnamed.js';
 import { admit, mergeHeaders } from './nodehttp.js';
 import type { FrameworkRequest } from './noderequest.js';
+import type { MiddlewareOptions } from './options.js';
 import { relativePaths, splitTarget, type Paths } from './paths.js';
 import { isObject } from './transport.js';
 import { warnOfUpgrades, watchExpressServers } from './upgradewarning.js';
@@ -21,18 +25,29 @@ const WEBSOCKET_SUFFIX = /\/\.websocket$/;
 /** The WebSocket close code for a refusal. */
 const TRY_AGAIN_LATER = 1013;
 
-/** Returns Express middleware that applies the nodes' policies. */
+/** Returns Express middleware that applies a `limit`, or else the nodes' policies. */
 export function expressMiddleware<R extends IncomingMessage & FrameworkRequest>(
-  options: MiddlewareOptions<[request: R]>,
+  options: MiddlewareOptions<[request: R]> = {},
 ): (request: R, response: ServerResponse, next: Next) => void {
   const gate = new Gate(options);
-  watchExpressServers();
-  return (request, response, next) => {
+  const limit = UnnamedLimit.of(options, expressMiddleware);
+  // Nobody expects the limit of a route to cover WebSockets, but a policy may be meant to.
+  const appliesPolicies = options.limit === undefined;
+  if (appliesPolicies) watchExpressServers();
+
+  const middleware = (request: R, response: ServerResponse, next: Next): void => {
     // On a route of express-ws, the arguments are the WebSocket and the request.
-    const upgraded = [request, response].find(isUpgraded);
-    if (upgraded) limitWebSocket(gate, upgraded as R, next).catch(next);
-    else limitRequest(gate, request, response, next).catch(next);
+    const upgraded = [request, response].find(isUpgraded) as R | undefined;
+    const placed = limit ? gate.named(expressCounter(limit, upgraded ?? request, next)) : gate;
+    if (upgraded) {
+      limitWebSocket(placed, upgraded, next).catch(next);
+      return;
+    }
+    if (appliesPolicies) warnOfUpgrades(request.socket);
+    limitRequest(placed, request, response, next).catch(next);
   };
+  if (limit) limits.set(middleware, limit);
+  return middleware;
 }
 
 function isUpgraded(request: object): boolean {
@@ -45,7 +60,6 @@ async function limitRequest<R extends ExpressRequest>(
   response: ServerResponse,
   next: Next,
 ): Promise<void> {
-  warnOfUpgrades(request.socket);
   const verdict = await admit(gate, request, request, response, pathsOf(request));
   if (response.headersSent) return; // by another middleware, such as a timeout
   for (const [name, value] of mergeHeaders(verdict, response)) response.setHeader(name, value);

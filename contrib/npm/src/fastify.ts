@@ -1,8 +1,11 @@
 import type { OutgoingHttpHeader } from 'node:http';
 
-import { Gate, type MiddlewareOptions } from './gate.js';
+import { Gate } from './gate.js';
+import { fastifyCounter, limits } from './limit/fastify.js';
+import { UnnamedLimit } from './limit/unnamed.js';
 import { admit, mergeHeaders, type RawResponse } from './nodehttp.js';
 import type { FrameworkRequest, RawRequest } from './noderequest.js';
+import type { MiddlewareOptions } from './options.js';
 import { relativePaths, splitTarget, type Paths } from './paths.js';
 import { warnOfUpgrades } from './upgradewarning.js';
 
@@ -23,15 +26,19 @@ interface FastifyReply {
   send(payload?: unknown): unknown;
 }
 
-/** Returns a Fastify hook that applies the nodes' policies, for `onRequest`, `preValidation` or `preHandler`. */
+/** Returns a Fastify hook that applies a `limit`, or else the nodes' policies, for `onRequest`, `preValidation` or `preHandler`. */
 export function fastifyHook<R extends FastifyRequest>(
-  options: MiddlewareOptions<[request: R]>,
+  options: MiddlewareOptions<[request: R]> = {},
 ): (request: R, reply: FastifyReply, done: (error?: Error) => void) => void {
   const gate = new Gate(options);
-  return (request, reply, done) => {
+  const limit = UnnamedLimit.of(options, fastifyHook);
+  const appliesPolicies = options.limit === undefined;
+
+  function hook(this: unknown, request: R, reply: FastifyReply, done: (error?: Error) => void): void {
     // @fastify/websocket runs the hooks for upgrades too.
-    if (!request.server?.websocketServer) warnOfUpgrades(request.raw.socket);
-    admit(gate, request, request.raw, reply.raw, pathsOf(request))
+    if (appliesPolicies && !request.server?.websocketServer) warnOfUpgrades(request.raw.socket);
+    const placed = limit ? gate.named(fastifyCounter(limit, request, this)) : gate;
+    admit(placed, request, request.raw, reply.raw, pathsOf(request))
       .then((verdict) => {
         if (reply.sent) return;
         for (const [name, value] of mergeHeaders(verdict, reply)) {
@@ -47,7 +54,9 @@ export function fastifyHook<R extends FastifyRequest>(
         reply.send(verdict.body ? Buffer.from(verdict.body) : undefined);
       })
       .catch(done);
-  };
+  }
+  if (limit) limits.set(hook, limit);
+  return hook;
 }
 
 function pathsOf({ url, originalUrl = url, routeOptions, server }: FastifyRequest): Paths {

@@ -1,7 +1,10 @@
 import type { OpenAdmission } from './admission.js';
 import { checkSize, CONSUMED, CUT_OFF, UnreadableBody, type BodyBuffer } from './body/buffer.js';
 import type { Incoming } from './description.js';
-import { Gate, type MiddlewareOptions } from './gate.js';
+import { Gate } from './gate.js';
+import { UnnamedLimit } from './limit/unnamed.js';
+import { throttledLog } from './log.js';
+import { checkIsOptions, type MiddlewareOptions } from './options.js';
 import { isList, type Verdict } from './verdict.js';
 
 export interface FetchOptions<Args extends unknown[]> extends MiddlewareOptions<Args> {
@@ -9,17 +12,31 @@ export interface FetchOptions<Args extends unknown[]> extends MiddlewareOptions<
   peer?: ((...args: Args) => string | undefined) | undefined;
 }
 
-/** Wraps a handler from Request to Response, and applies the nodes' policies. Further arguments are passed on. */
+/** The name and code of the application's handler inside each wrapper. A Request has no route pattern to go by. */
+const subjects = new WeakMap<object, string>();
+const warn = throttledLog();
+
+/** Wraps a handler from Request to Response, and applies a `limit`, or else the nodes' policies. Further arguments are passed on. */
 export function fetchHandler<R extends Request, Rest extends unknown[]>(
   handler: (request: R, ...rest: Rest) => Response | Promise<Response>,
-  { peer, ...options }: FetchOptions<[request: R, ...rest: Rest]>,
+  fetchOptions: FetchOptions<[request: R, ...rest: Rest]> = {},
 ): (request: R, ...rest: Rest) => Promise<Response> {
   if (typeof handler !== 'function') throw new TypeError('expected a handler, as in fetchHandler(handler, options)');
+  checkIsOptions(fetchOptions);
+  const { peer, ...options } = fetchOptions;
   const gate = new Gate(options);
-  return async (...args) => {
+  const subject = subjects.get(handler) ?? `${handler.name} ${handler.toString().replace(/\s+/g, '')}`;
+  const limit = UnnamedLimit.of(options, fetchHandler, subject);
+  const knowsCaller = Boolean(options.key ?? options.ip ?? peer);
+  if (options.limit !== undefined && !knowsCaller) {
+    warn('a Request has no address, so all callers of a fetchHandler share its limit; give it key, ip or peer');
+  }
+
+  const wrapper = async (...args: [R, ...Rest]): Promise<Response> => {
     const [request] = args;
     const read = (): Incoming => describe(request, peer?.(...args));
-    const { verdict, admission } = await gate.enter({ raw: request, left: request.signal, read }, args);
+    const placed = limit ? gate.named(limit.nameByOrigin('handler')) : gate;
+    const { verdict, admission } = await placed.enter({ raw: request, left: request.signal, read }, args);
     if (!admission) {
       const { status, headers, body } = verdict;
       return new Response(body && request.method !== 'HEAD' ? Buffer.from(body) : null, { status, headers });
@@ -33,6 +50,8 @@ export function fetchHandler<R extends Request, Rest extends unknown[]>(
       throw error;
     }
   };
+  subjects.set(wrapper, subject);
+  return wrapper;
 }
 
 function describe(request: Request, peer: string | undefined): Incoming {

@@ -4,7 +4,7 @@ export { MurmurateError, RefusedError, UnavailableError } from './errors.js';
 export { expressMiddleware } from './express.js';
 export { fastifyHook } from './fastify.js';
 export { fetchHandler, type FetchOptions } from './fetch.js';
-export type { MiddlewareOptions } from './gate.js';
+export type { MiddlewareOptions } from './options.js';
 export { MurmurateStore, type HitCount, type StoreOptions } from './store.js';
 export type * from './types.js';
 export { limitUpgrades } from './upgrade.js';

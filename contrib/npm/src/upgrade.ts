@@ -3,22 +3,25 @@ import { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 import type { Incoming } from './description.js';
-import { Gate, type MiddlewareOptions } from './gate.js';
+import { Gate } from './gate.js';
+import { UnnamedLimit } from './limit/unnamed.js';
 import { throttledLog } from './log.js';
 import { describe } from './noderequest.js';
+import type { MiddlewareOptions } from './options.js';
 import { splitTarget, type Paths } from './paths.js';
 import { expressOf, markUpgradesLimited } from './upgradewarning.js';
 import { refusal, type Verdict } from './verdict.js';
 
 /**
- * Applies the nodes' policies to the WebSocket upgrades of an HTTP server, before any of its `upgrade`
+ * Applies a `limit`, or else the nodes' policies, to the WebSocket upgrades of an HTTP server, before any of its `upgrade`
  * listeners runs. A concurrency slot is held until the socket closes.
  */
-export function limitUpgrades<R extends IncomingMessage>(server: Server, options: MiddlewareOptions<[request: R]>): void {
+export function limitUpgrades<R extends IncomingMessage>(server: Server, options: MiddlewareOptions<[request: R]> = {}): void {
   if (!(server instanceof Server)) {
     throw new TypeError('expected an HTTP server, as in limitUpgrades(app.listen(3000), { client })');
   }
   const gate = new Gate(options);
+  const limit = UnnamedLimit.of(options, limitUpgrades, 'upgrades');
   const log = throttledLog();
   const fail = (error: unknown): Verdict => {
     log(`an upgrade is answered with 500: ${String(error)}`);
@@ -37,7 +40,8 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
     const app = expressOf(server);
     if (app) Object.setPrototypeOf(request, app.request);
 
-    void decide(gate, request, socket)
+    const placed = limit ? gate.named(limit.nameByOrigin('upgrades')) : gate;
+    void decide(placed, request, socket)
       .catch(fail)
       .then((verdict) => {
         if (!verdict.allowed) refuse(socket, verdict);

@@ -39,6 +39,6 @@ export function expressOf(server: Server): { request: object; ws?: unknown } | u
   return listeners.find((app): app is { request: object } => 'handle' in app && 'request' in app);
 }
 
-function serverOf(socket: unknown): Server | undefined {
+export function serverOf(socket: unknown): Server | undefined {
   return isObject(socket) && socket.server instanceof Server ? socket.server : undefined;
 }

@@ -255,7 +255,7 @@ describe('middleware', { concurrency: 4 }, () => {
 
   test('explains misuse', async (t) => {
     const client = connect(t, [node]);
-    assert.throws(() => expressMiddleware(), /client: expected a Client/);
+    assert.throws(() => expressMiddleware({ client: {} }), /client: expected a Client/);
     assert.throws(() => fastifyHook({ client, polcy: 'a' }), /unknown option polcy/);
     assert.throws(() => expressMiddleware({ client, key: 'a' }), /key: expected a function/);
     assert.throws(() => admissionOf({}), /add the middleware/);

@@ -1,0 +1,42 @@
+import { readFileSync } from 'node:fs';
+
+import { Client } from './client.js';
+import { MurmurateError } from './errors.js';
+import { throttledLog } from './log.js';
+
+const HOW_TO_START = 'Start a node with "npx murmurate serve" or startNode(), or set MURMURATE_SERVER to the addresses of your nodes';
+
+let current: { server: string; client: Client } | undefined;
+
+/** Returns the client of middleware that was given none. It follows MURMURATE_SERVER, which `startNode` changes. */
+export function defaultClient(): Client {
+  const server = process.env.MURMURATE_SERVER ?? '';
+  if (current?.server === server) return current.client;
+  const client = createClient(server);
+  void current?.client.close();
+  current = { server, client };
+  return client;
+}
+
+function createClient(server: string): Client {
+  const token = readToken();
+  const log = throttledLog();
+  const onError = (error: Error): void => {
+    log(`requests are allowed without a limit: ${error.message}. ${HOW_TO_START}`);
+  };
+  try {
+    return new Client({ addresses: server || undefined, token, onError });
+  } catch (cause) {
+    throw new MurmurateError(`check MURMURATE_SERVER and MURMURATE_TOKEN_FILE: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function readToken(): string | undefined {
+  const file = process.env.MURMURATE_TOKEN_FILE;
+  if (!file) return undefined;
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (cause) {
+    throw new MurmurateError(`MURMURATE_TOKEN_FILE: cannot read the token: ${(cause as Error).message}`, { cause });
+  }
+}

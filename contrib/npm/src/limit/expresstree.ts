@@ -1,0 +1,126 @@
+// Express does not tell middleware where it is mounted, so this file reads that from the routers' stacks.
+import { METHODS } from 'node:http';
+
+import { nextOrdinal } from './origin.js';
+import type { UnnamedLimit } from './unnamed.js';
+
+/** Middleware, which has a stack if it is a router. */
+export interface Handle {
+  stack?: Layer[];
+  /** What OpenTelemetry has wrapped. */
+  __original?: Handle;
+}
+
+export interface Layer {
+  handle: Handle;
+  route?: Route;
+  /** Within a route. It is undefined for `all`. */
+  method?: string;
+  /** Express 4 keeps only the compiled pattern. */
+  regexp?: RegExp;
+  /** The pattern, which the routers of early Express 5 releases do not keep. */
+  rawPath?: Pattern;
+  /** Routers without `rawPath` return true, and leave the matched text in `path`. */
+  match(path: string): boolean | { path: string };
+  path?: string;
+}
+
+export interface Route {
+  path: Pattern;
+  stack: Layer[];
+  methods: Record<string, boolean | undefined>;
+}
+
+type Pattern = string | RegExp | Pattern[];
+
+/** A route, or a use of a limit. */
+export interface Place {
+  /** The layers that each take a prefix off the path, outermost first. */
+  mounts: Layer[];
+  /** The method in lower case, if the place has only one. */
+  method: string | undefined;
+  label: string;
+  /** Tells apart places with the same label. */
+  ordinal: number;
+}
+
+/** The limit of each middleware that needs default names. */
+export const limits = new WeakMap<object, UnnamedLimit>();
+
+const trees = new WeakMap<Handle, Tree>();
+
+/** The places under one application's router. */
+export class Tree {
+  readonly #places = new Map<UnnamedLimit | undefined, Map<Route | undefined, Place[]>>();
+  readonly #ordinals = new Map<string, number>();
+  readonly #stacks: { stack: Layer[]; length: number }[] = [];
+
+  /** Reads the router again only if something has been added to it or to a nested one. */
+  static of(router: Handle): Tree {
+    const known = trees.get(router);
+    if (known && known.#stacks.every(({ stack, length }) => stack.length === length)) return known;
+    const tree = new Tree();
+    tree.#readRouter(router, []);
+    trees.set(router, tree);
+    return tree;
+  }
+
+  /** Returns the places of a limit on a route, or without a route those where it was given to `use`. */
+  placesOfLimit(limit: UnnamedLimit, route?: Route): Place[] {
+    return this.#places.get(limit)?.get(route) ?? [];
+  }
+
+  /** A route has several places if its router is mounted several times. */
+  placesOfRoute(route: Route): Place[] {
+    return this.#places.get(undefined)?.get(route) ?? [];
+  }
+
+  #readRouter({ stack }: Handle, mounts: Layer[]): void {
+    if (!Array.isArray(stack)) return;
+    this.#stacks.push({ stack, length: stack.length });
+    for (const layer of stack) {
+      const isForeign = typeof layer.match !== 'function'; // a Connect application has a stack too
+      const isCycle = mounts.includes(layer);
+      if (isForeign || isCycle) continue;
+      if (layer.route) {
+        this.#readRoute(layer.route, mounts);
+        continue;
+      }
+      const handle = unwrap(layer.handle);
+      const limit = limits.get(handle);
+      if (limit) this.#add(limit, undefined, [...mounts, layer]);
+      else this.#readRouter(handle, [...mounts, layer]);
+    }
+  }
+
+  #readRoute(route: Route, mounts: Layer[]): void {
+    this.#add(undefined, route, mounts);
+    // app.all registers its handlers once for each method. A caller must not get a counter for each.
+    const hasEveryMethod = Object.keys(route.methods).length >= METHODS.length;
+    for (const layer of route.stack) {
+      const limit = limits.get(unwrap(layer.handle));
+      if (!limit) continue;
+      if (!hasEveryMethod) this.#add(limit, route, mounts, layer.method);
+      else if (layer.method === 'get') this.#add(limit, route, mounts);
+    }
+  }
+
+  #add(limit: UnnamedLimit | undefined, route: Route | undefined, mounts: Layer[], method?: string): void {
+    const prefix = mounts.map(patternOf).join('');
+    const label = route ? `${method?.toUpperCase() ?? 'ALL'} ${prefix}${String(route.path)}` : `app ${prefix}`;
+    const ordinal = nextOrdinal(this.#ordinals, [label, limit?.kind].join('\n'));
+    const byRoute = this.#places.get(limit) ?? new Map<Route | undefined, Place[]>();
+    const places = byRoute.get(route) ?? [];
+    places.push({ mounts, method, label, ordinal });
+    byRoute.set(route, places);
+    this.#places.set(limit, byRoute);
+  }
+}
+
+function unwrap(handle: Handle): Handle {
+  return handle.__original ?? handle;
+}
+
+function patternOf({ rawPath, regexp }: Layer): string {
+  return String(rawPath ?? regexp?.source ?? '').replace(/\/$/, '');
+}
