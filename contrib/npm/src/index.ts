@@ -5,6 +5,7 @@ export { expressMiddleware } from './express.js';
 export { fastifyHook } from './fastify.js';
 export { fetchHandler, type FetchOptions } from './fetch.js';
 export type { MiddlewareOptions } from './options.js';
+export { startNode, type NodeOptions, type PrivateNode } from './privatenode.js';
 export { MurmurateStore, type HitCount, type StoreOptions } from './store.js';
 export type * from './types.js';
 export { limitUpgrades } from './upgrade.js';

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 const source = join(import.meta.dirname, '..');
 const project = mkdtempSync(join(tmpdir(), 'murmurate-npm-'));
 const env = { E2E_PROGRAM: join(project, 'murmurate'), ...process.env };
+env.MURMURATE_BINARY = env.E2E_PROGRAM;
 const run = (cwd, command, ...args) => execFileSync(command, args, { cwd, env, stdio: 'inherit' });
 
 try {
@@ -21,6 +22,7 @@ try {
   cpSync(join(source, 'package-lock.json'), join(project, 'package-lock.json'));
   cpSync(join(source, 'test/consumer'), project, { recursive: true });
   cpSync(join(source, '../../httpapi/testdata/middleware.json'), join(project, 'middleware.json'));
+  cpSync(join(source, '../../internal/web/routelimit/testdata/rates.json'), join(project, 'rates.json'));
   run(
     project,
     'npm',
