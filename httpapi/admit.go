@@ -1,30 +1,27 @@
 package httpapi
 
 import (
-	"encoding/json"
-	"errors"
-	"maps"
+	"context"
 	"net/http"
-	"slices"
-	"strings"
-	"time"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// admission is the response of POST /v1/admit: what a middleware does with a request.
-type admission struct {
-	Allowed     bool            `json:"allowed"`
-	Status      int             `json:"status"`
-	Headers     [][2]string     `json:"headers"`
-	Body        string          `json:"body"`
-	DelayMS     int64           `json:"delay_ms"`
-	Lease       string          `json:"lease,omitempty"`
-	ExpiresInMS int64           `json:"expires_in_ms,omitempty"`
-	Receipt     string          `json:"receipt,omitempty"`
-	Charged     string          `json:"charged,omitempty"`
-	Decision    json.RawMessage `json:"decision,omitempty"`
+// admitCall is the body of POST /v1/admit or an item of a batch, and then its outcome.
+type admitCall struct {
+	checkRequest
+	described describedRequest // the check's Attributes
+	// rate and name describe a limit that applies instead of the policies, if hasRate is set.
+	rate, name string
+	hasRate    bool
+
+	// invalid is the error of a call that gets a problem instead of an answer.
+	invalid error
+	// needsLease is set if a concurrency limit applies.
+	needsLease bool
+	// grant and checkErr are what the node has returned.
+	grant    policy.Grant
+	checkErr error
 }
 
 // admit serves POST /v1/admit, for middleware in other languages. If a policy reads a part of
@@ -36,100 +33,78 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if c.free {
-		writeAdmission(w, newRecorder().admission(true), c.described)
+	if a.prepareAdmit(c) {
+		a.decideAdmit(r.Context(), c)
+	}
+	if c.invalid != nil {
+		writeProblem(w, problemOf(c.invalid))
 		return
 	}
-	described := c.described
+	buf.response = a.appendAnswer(buf.response, c, &buf.recorder)
+	buf.response = append(buf.response, '\n')
+	writeEncoded(w, buf.response)
+}
+
+// prepareAdmit completes the check of c, and reports whether the node must decide it. If not, the
+// call is invalid, is free, or lacks a part of the request.
+func (a *API) prepareAdmit(c *admitCall) bool {
+	if c.invalid == nil && c.hasRate {
+		c.invalid = a.setRouteLimit(c)
+	}
+	if c.invalid != nil || c.free {
+		return false
+	}
+
+	described := &c.described
 	described.configure(a.client, a.jwt, a.cors)
 	if c.DefaultKey == "" {
 		c.DefaultKey = policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: described.IPKey()})
 	}
-	set := a.node.Policies()
-	applied := matchAhead(nil, set, &c.Request)
-	if described.needs != nil {
-		if described.needs.Body > 0 {
-			described.needs.Fields = set.BodyFields()
-		}
-		writeJSON(w, map[string]*needs{"needs": described.needs})
-		return
-	}
-	if peer, _ := parseNode(described.request.RemoteAddr); !described.ip.IsValid() && a.client.mayBeProxy(described.request, peer) {
-		a.reportIgnoredAddress(described.request, peer)
-	}
-	var grant policy.Grant
-	var err error
-	if takesSlots(applied) {
-		grant, err = a.grant(r.Context(), &c.Request)
+	if c.hasRate {
+		c.Key = c.DefaultKey // an inline limit builds no key of its own
 	} else {
-		grant.Decision, err = a.node.Check(r.Context(), c.Request)
+		c.matchPolicies(a.node.Policies())
 	}
-	writeAdmission(w, a.admissionOf(described, &grant, err), described)
-}
-
-// writeAdmission responds with out, and tells the next middleware what the request has been charged.
-func writeAdmission(w http.ResponseWriter, out *admission, request *describedRequest) {
-	if out.Allowed {
-		out.Charged = charged.Encode(request.charged.All())
+	if described.needs != nil {
+		return false
 	}
-	writeJSON(w, out)
-}
 
-// admissionOf records what a [Middleware] sends for a request after the given result of its check.
-func (a *API) admissionOf(described *describedRequest, grant *policy.Grant, err error) *admission {
-	r := described.request
-	w, d := newRecorder(), &grant.Decision
-	if errors.Is(err, policy.ErrInput) {
-		a.middleware.refuseInput(w, r, err)
-		return w.admission(false)
-	}
-	limits := mergeLimits(nil, unreported(d, described.charged))
-	a.headers.writeLimits(w.header, limits)
-	if !d.Allowed {
-		a.middleware.deny(w, r, d, limits)
-	} else if len(limits) > 0 {
-		a.cors.admit(w.header, r.Header)
-	}
-	out := w.admission(d.Allowed)
-	out.DelayMS, out.Receipt = ceil(d.Delay, time.Millisecond), d.Receipt
-	out.Lease, out.ExpiresInMS = grant.Token, grant.TTL.Milliseconds()
-	out.Decision = addFields(appendDecision(nil, d), failureField(d, err))
-	return out
-}
-
-// unreported returns an admitting decision without the limits that enclosing middleware has
-// already put into the response's headers.
-func unreported(d *policy.Decision, record *charged.Record) *policy.Decision {
-	if !d.Allowed || !record.IsNested() {
-		return d
-	}
-	rest := *d
-	rest.Limits = slices.DeleteFunc(slices.Clone(d.Limits), func(l policy.LimitResult) bool {
-		policyName, _, _ := strings.Cut(l.Name, "/")
-		return record.Repeats(policyName)
-	})
-	return &rest
-}
-
-// recorder is a ResponseWriter that keeps the response.
-type recorder struct {
-	strings.Builder // the body
-	header          http.Header
-	status          int
-}
-
-func newRecorder() *recorder { return &recorder{header: make(http.Header), status: http.StatusOK} }
-
-func (w *recorder) Header() http.Header    { return w.header }
-func (w *recorder) WriteHeader(status int) { w.status = status }
-
-// admission returns the recorded response.
-func (w *recorder) admission(allowed bool) *admission {
-	out := &admission{Allowed: allowed, Status: w.status, Headers: make([][2]string, 0, len(w.header)), Body: w.String()}
-	for _, name := range slices.Sorted(maps.Keys(w.header)) {
-		for _, value := range w.header[name] {
-			out.Headers = append(out.Headers, [2]string{name, value})
+	if !described.ip.IsValid() {
+		peer, _ := parseNode(described.request.RemoteAddr)
+		if a.client.mayBeProxy(described.request, peer) {
+			a.reportIgnoredAddress(described.request, peer)
 		}
 	}
-	return out
+	return true
+}
+
+var errRatesOff = inputError("rate", "needs inline limits, which are disabled: set http.inline_limits to true, or use a policy")
+
+// setRouteLimit makes the rate and name of c the limit of its check.
+func (a *API) setRouteLimit(c *admitCall) (err error) {
+	if !a.inlineLimits.Load() {
+		return errRatesOff
+	}
+	c.Isolated = true
+	c.Limit, err = a.routeLimits.Get(c.rate, c.name)
+	return err
+}
+
+// matchPolicies finds out whether the policies need a lease, or a withheld part of the request.
+func (c *admitCall) matchPolicies(set *policy.Set) {
+	var room [usualLimits]policy.Applied
+	c.needsLease = takesSlots(matchAhead(room[:0], set, &c.Request))
+	missing := c.described.needs
+	if missing != nil && missing.Body > 0 {
+		missing.Fields = set.BodyFields()
+	}
+}
+
+// decideAdmit has the node decide a prepared call.
+func (a *API) decideAdmit(ctx context.Context, c *admitCall) {
+	if c.needsLease {
+		c.grant, c.checkErr = a.grant(ctx, &c.Request)
+	} else {
+		c.grant.Decision, c.checkErr = a.node.Check(ctx, c.Request)
+	}
 }

@@ -17,53 +17,90 @@ import (
 )
 
 var (
-	admitNames     = []string{"request", "policy", "key", "attributes", "cost", "costs", "amounts", "receipt", "on_unreachable", "id", "charged"}
+	admitNames     = []string{"request", "policy", "key", "attributes", "cost", "costs", "amounts", "receipt", "on_unreachable", "id", "charged", "rate", "name"}
 	describedNames = []string{"method", "path", "host", "peer", "ip", "headers", "query", "body", "body_error", "app_path", "other_paths"}
 )
 
 const exampleAdmit = `{"request":{"method":"GET","path":"/orders","peer":"203.0.113.9"}}`
 
-// admitCall is the body of POST /v1/admit.
-type admitCall struct {
-	checkRequest
-	described *describedRequest // the check's Attributes
-}
-
 // decodeAdmit decodes the body of POST /v1/admit.
-func decodeAdmit(data []byte) (c admitCall, err error) {
+func decodeAdmit(data []byte) (*admitCall, error) {
 	r, err := newReader(data, exampleAdmit)
 	if err != nil {
-		return c, err
+		return nil, err
 	}
-	d := &describedRequest{custom: make(map[string]string), withheld: make(map[string]bool)}
-	d.charged = new(charged.Record)
-	c.described, c.Attributes = d, d
-	err = r.object(admitNames, func(name string) (err error) {
-		switch name {
-		case "request":
-			return prefixField(name, r.described(d))
-		case "attributes":
-			return prefixField(name, r.members(func(name string) (err error) {
-				d.custom[name], err = r.scalar()
-				return err
-			}))
-		case "charged":
-			d.charged.Enclosing, err = r.enclosingCharges(name)
+	c := r.admitCall()
+	return c, c.invalid
+}
+
+// admitCall reads one call. It stores any error in the call's invalid field.
+func (r *reader) admitCall() *admitCall {
+	c := new(admitCall)
+	c.Attributes = &c.described
+	c.described.charged = new(charged.Record)
+	c.invalid = r.object(admitNames, func(name string) error { return r.admitField(c, name) })
+	if c.invalid == nil {
+		c.invalid = cmp.Or(c.checkCombination(), c.finish(), c.Validate())
+	}
+	return c
+}
+
+// admitField reads the value of the named field into c.
+func (r *reader) admitField(c *admitCall, name string) (err error) {
+	d := &c.described
+	switch name {
+	case "request":
+		err = prefixField(name, r.described(d))
+	case "rate":
+		c.hasRate = true
+		c.rate, err = r.text(name)
+	case "name":
+		c.name, err = r.text(name)
+	case "key":
+		c.DefaultKey, err = r.applicationKey(name)
+	case "attributes":
+		d.custom = make(map[string]string)
+		err = prefixField(name, r.members(func(name string) (err error) {
+			d.custom[name], err = r.scalar()
 			return err
-		case "on_unreachable":
-			c.OnUnreachable, err = r.failureMode(name)
-			return err
-		}
-		return r.checkField(&c.checkRequest, name)
-	})
-	if err == nil && d.request == nil {
-		err = inputError("request", "is required, as in "+exampleAdmit)
+		}))
+	case "charged":
+		d.charged.Enclosing, err = r.enclosingCharges(name)
+	case "on_unreachable":
+		c.OnUnreachable, err = r.failureMode(name)
+	default:
+		err = r.checkField(&c.checkRequest, name)
 	}
-	if c.Key != "" {
-		c.Key, c.DefaultKey = "", policy.PlainKey(c.Key)
+	return err
+}
+
+// checkCombination returns an error if c lacks a field, or has two that exclude each other.
+func (c *admitCall) checkCombination() error {
+	switch {
+	case c.described.request == nil:
+		return inputError("request", "is required, as in "+exampleAdmit)
+	case c.hasRate && c.Policy != "":
+		return inputError("rate", "applies instead of a policy: give either rate or policy")
+	case c.hasRate && c.name == "":
+		return inputError("name", `is required with rate: it identifies the counter, as in "POST /login"`)
+	case !c.hasRate && c.name != "":
+		return inputError("name", `needs a rate such as "5/min"; to apply a policy, write policy instead`)
 	}
-	err = cmp.Or(err, c.finish(), c.Validate())
-	return c, err
+	return nil
+}
+
+// applicationKey reads the result of the application's key function, and returns a valid key or "".
+// The limited client often chooses that text, so it is counted even if it is too long or is not
+// valid Unicode, as in a [Middleware].
+func (r *reader) applicationKey(field string) (string, error) {
+	if r.next() != '"' {
+		return "", r.wrongType(field, "a string")
+	}
+	text, _ := unquote(r.quoted()) // invalid Unicode is returned as it was written
+	if text == "" {
+		return "", nil
+	}
+	return policy.PlainKey(text), nil
 }
 
 // enclosingCharges reads what an earlier admission has charged the same request.
@@ -170,7 +207,7 @@ func (r *reader) headerLine(d *describedRequest) error {
 	switch {
 	case err != nil:
 	case len(line) == 1:
-		d.withheld[http.CanonicalHeaderKey(line[0])] = true
+		d.withheld = append(d.withheld, line[0])
 	case len(line) == 2:
 		d.request.Header.Add(line[0], line[1])
 	default:

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
@@ -18,7 +19,7 @@ type describedRequest struct {
 	ip     netip.Addr // the client's address, if the caller has found it
 	custom map[string]string
 
-	withheld          map[string]bool // headers without their values, by canonical name
+	withheld          []string // the names of headers without their values, in any letter case
 	hasQuery, hasBody bool
 	needs             *needs // nil: nothing is missing
 }
@@ -53,13 +54,20 @@ func (d *describedRequest) configure(client *ClientAddress, jwt *tokenSource, c 
 // What policies read after a missing part may be a fallback that they do not need.
 func (d *describedRequest) require(n needs, headers ...string) {
 	for _, name := range headers {
-		if d.withheld[name] {
+		if d.withholds(name) {
 			n.Headers = append(n.Headers, strings.ToLower(name))
 		}
 	}
 	if d.needs == nil && (n.Headers != nil || n.Query || n.Body > 0) {
 		d.needs = new(n)
 	}
+}
+
+// withholds reports whether the request has the named header, but the caller has left out its value.
+func (d *describedRequest) withholds(header string) bool {
+	return slices.ContainsFunc(d.withheld, func(name string) bool {
+		return len(name) == len(header) && strings.EqualFold(name, header)
+	})
 }
 
 func (d *describedRequest) Path() string             { return d.path }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -127,6 +128,8 @@ type API struct {
 	log       *slog.Logger
 	// middleware writes the refusals of /v1/admit.
 	middleware *middleware
+	// routeLimits holds the limits for the rates that /v1/admit is given.
+	routeLimits routelimit.Cache
 
 	tokens       atomic.Pointer[tokenSet]
 	inlineLimits atomic.Bool

@@ -2,16 +2,14 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
-	"strconv"
-	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
+
+var checksBatch = batchFormat{field: "checks", maxItems: maxBatch, example: `{"checks":[` + exampleCheck + `]}`}
 
 // checkBatch serves POST /v1/check/batch. An invalid item gets an error as its result, and the
 // other items are still decided.
@@ -22,10 +20,7 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	}
 	buf := getBuffers()
 	defer buf.release()
-	body, err := buf.read(w, r)
-	if errors.Is(err, errBodySize) {
-		err = errBatchSize
-	}
+	body, err := checksBatch.read(buf, w, r)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
@@ -48,7 +43,25 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	if len(buf.checks) > 0 {
 		buf.outcomes = a.checkAll(r.Context(), buf.outcomes, buf.checks)
 	}
-	writeResults(w, items, buf.outcomes)
+	writeDecisions(w, items, buf.outcomes)
+}
+
+// writeDecisions responds to a batch of checks. outcomes has one entry for each valid item.
+func writeDecisions(w http.ResponseWriter, items []batchItem, outcomes []policy.Outcome) {
+	writeResults(w, len(items), func(b []byte, i int) []byte {
+		item := &items[i]
+		if item.err != nil {
+			return checksBatch.appendError(b, i, item.err)
+		}
+		outcome := &outcomes[0]
+		outcomes = outcomes[1:]
+		if errors.Is(outcome.Err, policy.ErrInput) {
+			return checksBatch.appendError(b, i, outcome.Err)
+		}
+		item.restoreZeroCost(&outcome.Decision)
+		b = appendDecision(b, &outcome.Decision)
+		return addFields(b, failureField(&outcome.Decision, outcome.Err))
+	})
 }
 
 // checkAll decides rs. It reuses the memory of old if the node supports that.
@@ -60,56 +73,3 @@ func (a *API) checkAll(ctx context.Context, old []policy.Outcome, rs []policy.Re
 	}
 	return a.node.CheckAll(ctx, rs)
 }
-
-// batchResponses pools the response buffers of batches. It is separate from bufferPool: many
-// batches may be waiting for other nodes but few are being encoded, so these buffers stay in
-// the CPU cache.
-var batchResponses = sync.Pool{New: func() any { return new([]byte) }}
-
-// writeResults writes the response to a batch.
-func writeResults(w http.ResponseWriter, items []batchItem, outcomes []policy.Outcome) {
-	response := batchResponses.Get().(*[]byte)
-	*response = appendResults((*response)[:0], items, outcomes)
-	h := w.Header()
-	h["Content-Type"] = jsonType
-	h["Cache-Control"] = noStore
-	h.Set("Content-Length", strconv.Itoa(len(*response)))
-	_, _ = w.Write(*response) // fails only if the client has gone
-	if cap(*response) <= maxPooled {
-		batchResponses.Put(response)
-	}
-}
-
-// appendResults appends the response to a batch. outcomes has one entry for each valid item.
-func appendResults(b []byte, items []batchItem, outcomes []policy.Outcome) []byte {
-	b = append(b, `{"results":[`...)
-	for i := range items {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		item := &items[i]
-		if item.err != nil {
-			b = appendItemError(b, i, item.err)
-			continue
-		}
-		outcome := &outcomes[0]
-		if outcomes = outcomes[1:]; errors.Is(outcome.Err, policy.ErrInput) {
-			b = appendItemError(b, i, outcome.Err)
-			continue
-		}
-		item.restoreZeroCost(&outcome.Decision)
-		b = addFields(appendDecision(b, &outcome.Decision), failureField(&outcome.Decision, outcome.Err))
-	}
-	return append(b, "]}\n"...)
-}
-
-// appendItemError appends {"error":...} with the problem that the item would get as a single
-// check.
-func appendItemError(b []byte, i int, err error) []byte {
-	encoded, _ := json.Marshal(problemOf(prefixField(fmt.Sprintf("checks[%d]", i), err))) // strings cannot fail
-	b = append(b, `{"error":`...)
-	b = append(b, encoded...)
-	return append(b, '}')
-}
-
-var errBatchSize = newProblem(http.StatusRequestEntityTooLarge, errBodySize.Detail+"; send fewer checks at once")

@@ -32,6 +32,7 @@ type buffers struct {
 	checks   []policy.Request
 	outcomes []policy.Outcome // one for each check
 	replies  []wire.Reply     // one for each call of a client's batch
+	recorder recorder         // for the answers of /v1/admit
 }
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}

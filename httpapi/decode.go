@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"strconv"
@@ -17,7 +16,6 @@ const maxBatch = 1000
 var (
 	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
 	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
-	batchNames  = []string{"checks"}
 	settleNames = []string{"receipt", "cost", "costs", "amounts", "usage", "model", "skip_unpriced"}
 )
 
@@ -344,30 +342,12 @@ type batchItem struct {
 // decodeBatch decodes the body of a batch, reusing the memory of items. It returns only errors
 // in the batch itself, and stores an item's error in the item.
 func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
-	r, err := newReader(data, `{"checks":[`+exampleCheck+`]}`)
-	if err != nil {
-		return nil, err
-	}
 	items = items[:0]
-	err = r.object(batchNames, func(name string) error {
-		return r.array(name, func(i int) error {
-			if i == maxBatch {
-				return errTooMany
-			}
-			start := r.pos
-			items = append(items, batchItem{})
-			item := &items[i]
-			if item.err = r.checkInto(&item.checkRequest, checkNames); item.err != nil { // r's position is undefined after an error
-				r.pos = start
-				r.value()
-			}
-			return nil
-		})
+	err := checksBatch.decode(data, func(r *reader) error {
+		items = append(items, batchItem{})
+		item := &items[len(items)-1]
+		item.err = r.checkInto(&item.checkRequest, checkNames)
+		return item.err
 	})
-	if err == nil && len(items) == 0 {
-		err = inputError("checks", fmt.Sprintf("must hold 1 to %d checks", maxBatch))
-	}
 	return items, err
 }
-
-var errTooMany = inputError("checks", fmt.Sprintf("must hold at most %d checks; send the others in another batch", maxBatch))

@@ -172,10 +172,20 @@ func TestSecretsInCoversAreRedacted(t *testing.T) {
 // planCalls are those of apiCalls for money, pauses and /v1/admit.
 func planCalls(t *testing.T, failing http.Handler) []apiCall {
 	api, large := plansAPI(t), strings.Repeat(" ", maxBody)
+	const (
+		byRate   = `{"request":{"method":"GET"},"rate":"1/h","name":"GET /"}`
+		withheld = `{"request":{"method":"GET","headers":[["content-type"]]}}`
+		batch    = `{"admissions":[` + exampleAdmit + "," + byRate + "," + withheld + `]}`
+	)
 	calls := []apiCall{
 		{api: api, method: "POST", path: "/v1/check", body: `{"policy":"llm","key":"crossing","amounts":{"usd":"2"}}`, status: 200},
 		{api: api, method: "POST", path: "/v1/admit", body: exampleAdmit + large, status: 413},
 		{api: api, method: "POST", path: "/v1/pause", body: examplePause + large, status: 413},
+		{api: api, method: "POST", path: "/v1/admit", body: byRate, status: 200},
+		{api: api, method: "POST", path: "/v1/admit/batch", body: batch, status: 200},
+		{api: api, method: "POST", path: "/v1/admit/batch", body: batch + large, status: 413},
+		{api: api, method: "POST", path: "/v1/admit/batch", body: `{"admissions":[{}]}`, status: 200, refused: true},
+		{api: api, method: "POST", path: "/v1/admit/batch", body: `{"admissions":[]}`, status: 400, refused: true},
 		{api: api, method: "POST", path: "/v1/admit", body: `{}`, status: 400, refused: true},
 		{api: api, method: "POST", path: "/v1/admit", body: `{"request":{"method":"GET","headers":[[]]}}`, status: 400, refused: true},
 		{api: api, method: "POST", path: "/v1/pause", body: `{"policy":"queue","key":"a"}`, status: 400, refused: true},

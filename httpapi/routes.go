@@ -42,6 +42,7 @@ func (a *API) routes() []route {
 		{http.MethodPost, "/v1/release", `free a slot: {"lease":"..."}`, false, a.release, nil},
 		{http.MethodPost, "/v1/settle", `charge the real cost in place of the estimate: {"receipt":"...","cost":812}`, false, a.settle, nil},
 		{http.MethodPost, "/v1/admit", "decide for a middleware, and say what it should respond: " + exampleAdmit, false, a.admit, nil},
+		{http.MethodPost, "/v1/admit/batch", `decide up to 128 for a middleware: {"admissions":[...]}`, false, a.admitBatch, nil},
 		{http.MethodPost, "/v1/pause", "deny a key for a while, because a provider asks for that: " + examplePause, false, a.pause, nil},
 		{http.MethodGet, keyPath, "the counters of a key, without charging; ?tier= for those of a tier", false, a.peekKey, nil},
 		{http.MethodDelete, keyPath, "reset the counters of a key (administration)", true, a.resetKey, nil},

@@ -67,7 +67,7 @@ func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 // are called for each request of an application.
 func isHot(path string, bodyPending bool) bool {
 	switch path {
-	case "/v1/check", "/v1/admit", "/v1/pause", "/v1/check/batch", "/v1/acquire", "/v1/renew", "/v1/release", "/v1/settle", "/v1/peek":
+	case "/v1/check", "/v1/admit", "/v1/admit/batch", "/v1/pause", "/v1/check/batch", "/v1/acquire", "/v1/renew", "/v1/release", "/v1/settle", "/v1/peek":
 		return true
 	}
 	// A gateway gets its answer without waiting for the body.
