@@ -124,7 +124,7 @@ class AsyncClient:
 
     async def close(self) -> None:
         """Waits for pending settlements and closes this loop's connections. A later call opens new ones."""
-        await self._calls.runtime.close()
+        await self._calls.transport.close()
 
     async def __aenter__(self) -> Self:
         return self

@@ -10,12 +10,15 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 from typing import Literal, TypedDict, TypeVar
 
+from ._batcher import Batcher
 from ._body.buffer import OverBudgetError
 from ._decision import Decision, parse_decision
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import JSON, encode, positive
+from ._health import Health
 from ._runtime import Runtime
-from ._transport import Transport, parse_problem
+from ._tasks import TaskRuntime
+from ._transport import SMALL_CALL_BYTES, Transport, parse_problem
 from ._usage import UsagePage, UsageQuery, encode_query, parse_page
 
 T = TypeVar("T")
@@ -33,8 +36,6 @@ _REPEAT_FOR = 30.0
 _PAGE_TIMEOUT = 30.0
 # The most refunds that run in the background. Each may need a thread.
 _MAX_REFUNDS = 256
-# A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB.
-_SMALL_CALL_BYTES = 3 << 10
 # Part of the detail of a node that has no room for a call.
 _NO_MEMORY = "no memory left for requests"
 # The fields of /v1/admit that release 0.3 refuses.
@@ -84,7 +85,9 @@ class Calls:
             raise TypeError("tls: expected an ssl.SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
         timeout = positive("timeout", options.get("timeout", 2))
         self.runtime = runtime(headers, tls)
-        self.transport = Transport(self.runtime, addresses, timeout, secure=tls is not None)
+        new_health = partial(Health, headers=headers, tls=tls, timeout=timeout)
+        self.transport = Transport(self.runtime, addresses, timeout, new_health, secure=tls is not None)
+        self._batcher = Batcher(self.runtime, self.transport) if isinstance(self.runtime, TaskRuntime) else None
         self._retry_checks = options.get("retry_checks", False)
         self._on_error = options.get("on_error") or self._warn
         self._log_at: dict[str, float] = {}
@@ -151,7 +154,12 @@ class Calls:
     async def admit(self, call: JSON, parse: Callable[[JSON], T], *, refundable: bool) -> T:
         """Decides a request for the middleware. Raises OverBudgetError if a node has no room for the call."""
         try:
-            return await self._post_admit(call, parse)
+            body = encode(call)
+            if self._batcher is not None:
+                answer = await self._batcher.admit(body, parse, idempotent=_repeatable(call))
+                if answer is not None:
+                    return answer
+            return await self._post_admit(call, body, parse, skip_hung=True)
         except UnavailableError as error:
             # A caller must not get free requests by filling the node's memory with large ones.
             fails_open = self._failure_mode == "allow"
@@ -163,11 +171,11 @@ class Calls:
                 raise OverBudgetError(str(error)) from error
             raise
 
-    async def _post_admit(self, call: JSON, parse: Callable[[JSON], T]) -> T:
+    async def _post_admit(self, call: JSON, body: bytes, parse: Callable[[JSON], T], *, skip_hung: bool) -> T:
         """Sends a call to /v1/admit, and again without the newer fields if the node has yet to be upgraded."""
         idempotent = _repeatable(call)
         try:
-            return await self.transport.post("/v1/admit", encode(call), parse, idempotent=idempotent)
+            return await self.transport.post("/v1/admit", body, parse, idempotent=idempotent, skip_hung=skip_hung)
         except RefusedError as error:
             is_old_node = error.field in _NEWER_FIELDS and "unknown field" in str(error)
             if not is_old_node:
@@ -178,7 +186,7 @@ class Calls:
                 )
         request = {name: value for name, value in call["request"].items() if f"request.{name}" not in _NEWER_FIELDS}
         older = {**call, "request": request, "charged": None}
-        return await self.transport.post("/v1/admit", encode(older), parse, idempotent=idempotent)
+        return await self.transport.post("/v1/admit", encode(older), parse, idempotent=idempotent, skip_hung=skip_hung)
 
     def _refund_soon(self, call: JSON) -> None:
         """Refunds an unanswered call to /v1/admit in the background."""
@@ -192,7 +200,7 @@ class Calls:
         """Repeats the call to get its receipt and lease, and gives both back."""
 
         async def attempt() -> None:
-            answer = await self._post_admit(call, lambda body: {**body})
+            answer = await self._post_admit(call, encode(call), lambda body: {**body}, skip_hung=False)
             if answer.get("decision", {}).get("source") == "fail_closed":
                 raise UnavailableError("the key's owner is unreachable", True)
             if lease := answer.get("lease"):
@@ -223,8 +231,9 @@ class Calls:
             return [parse_problem(item["error"]) if "error" in item else parse_decision(item) for item, _ in items]
 
         body = b'{"checks":[%b]}' % b",".join(map(encode, calls))
+        idempotent = all(map(_repeatable, calls))
         try:
-            return await self.transport.post("/v1/check/batch", body, parse, idempotent=all(map(_repeatable, calls)))
+            return await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
         except UnavailableError as error:
             return [self.fail(call, error) for call in calls]
 
@@ -260,7 +269,9 @@ class Calls:
 
     async def _decide(self, path: str, call: JSON) -> Decision:
         try:
-            return await self.transport.post(path, encode(call), parse_decision, idempotent=_repeatable(call))
+            return await self.transport.post(
+                path, encode(call), parse_decision, idempotent=_repeatable(call), skip_hung=True
+            )
         except UnavailableError as error:
             return self.fail(call, error)
 
@@ -296,7 +307,7 @@ def _may_have_waited_for_memory(call: JSON, error: UnavailableError) -> bool:
     That is not taken for an outage, because a body is sent only when a node has just asked for it.
     """
     has_body = bool(call["request"].get("body"))
-    return has_body and error.maybe_applied and len(encode(call)) > _SMALL_CALL_BYTES
+    return has_body and error.maybe_applied and len(encode(call)) > SMALL_CALL_BYTES
 
 
 def _require_time(decision: Decision, seconds: float, deadline: float) -> None:

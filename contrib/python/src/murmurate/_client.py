@@ -123,7 +123,7 @@ class Client:
 
     def close(self) -> None:
         """Waits for pending settlements and closes the connections. A later call opens new ones."""
-        run(self._calls.runtime.close())
+        run(self._calls.transport.close())
 
     def __enter__(self) -> Self:
         return self

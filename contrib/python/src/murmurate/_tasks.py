@@ -2,12 +2,15 @@
 
 import asyncio
 import ssl
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Coroutine
+from typing import Any, TypeVar
 
 import aiohttp
 
 from ._errors import UnavailableError
 from ._runtime import Sleep, Work
+
+T = TypeVar("T")
 
 
 class TaskRuntime:
@@ -16,7 +19,7 @@ class TaskRuntime:
         self._tls = tls
         # Connections belong to an event loop, and each thread or forked child has its own.
         self._sessions: dict[asyncio.AbstractEventLoop, AsyncGenerator[aiohttp.ClientSession, None]] = {}
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._tasks: set[asyncio.Task[Any]] = set()
 
     async def send(self, url: str, body: bytes | None, connect: float, total: float) -> tuple[int, bytes]:
         loop = asyncio.get_running_loop()
@@ -47,13 +50,14 @@ class TaskRuntime:
         await asyncio.sleep(seconds)
 
     async def shield(self, work: Work) -> None:
-        await asyncio.shield(self._spawn(work))
+        await asyncio.shield(self.spawn(work))
 
     def spawner(self) -> Callable[[Work], object]:
         loop = asyncio.get_running_loop()
-        return lambda work: loop.call_soon_threadsafe(self._spawn, work)
+        return lambda work: loop.call_soon_threadsafe(self.spawn, work)
 
-    def _spawn(self, work: Work) -> asyncio.Task[None]:
+    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Starts a task on the running loop. `close` waits for it."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)

@@ -2,21 +2,25 @@
 
 import itertools
 import json
+import os
 import random
 import time
+import weakref
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import RefusedError, UnavailableError
 from ._fields import JSON
+from ._health import Health
 from ._runtime import Runtime
 
 T = TypeVar("T")
 
-_PROBE_INTERVAL = 1.0
+ADMIT_BATCH = "/v1/admit/batch"
+# A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB.
+SMALL_CALL_BYTES = 3 << 10
 _MAX_CALL_BYTES = 1 << 20
 # Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing.
 _NOT_CHARGED = "nothing was charged"
@@ -24,44 +28,69 @@ _NOT_CHARGED = "nothing was charged"
 _RECENT = ("/v1/admit", "/v1/pause", "/v1/usage", "/v1/adjust", "/v1/erase")
 
 
-@dataclass(slots=True)
-class _Node:
-    url: str
-    probe_at: float = 0
-    """When to ask a failed node whether it is ready again. 0 while it is healthy."""
-
-
 class Transport:
-    """It has no lock that a fork could inherit. A race between threads costs at most an extra probe."""
-
-    def __init__(self, runtime: Runtime, addresses: str | Sequence[str], timeout: float, *, secure: bool) -> None:
+    def __init__(
+        self,
+        runtime: Runtime,
+        addresses: str | Sequence[str],
+        timeout: float,
+        new_health: Callable[[str], Health],
+        *,
+        secure: bool,
+    ) -> None:
         if not addresses:
             raise ValueError("addresses: expected at least one address")
         listed = addresses.split(",") if isinstance(addresses, str) else addresses
-        self._nodes = [_Node(_parse_address(address.strip(), secure)) for address in listed]
-        self.urls = frozenset(node.url for node in self._nodes)
+        self._listed = [_parse_address(address.strip(), secure) for address in listed]
+        self.urls = frozenset(self._listed)
+        self._new_health = new_health
+        # By process ID, because a forked child lacks its parent's probes and must not use its locks.
+        self._nodes: dict[int, list[Health]] = {}
+        weakref.finalize(self, _end_probes, self._nodes)  # for a client that nobody closes
         self._runtime = runtime
         self._timeout = timeout
         self._turns = itertools.count(random.randrange(len(listed)))
 
-    async def post(self, path: str, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool = True) -> T:
-        """Sends a call. Unless it is idempotent, it is not repeated once it may have taken effect."""
+    async def post(
+        self, path: str, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool = True, skip_hung: bool = False
+    ) -> T:
+        """Sends a call. Unless it is idempotent, it is not repeated once it may have taken effect.
+
+        `skip_hung` is for calls that have a failure mode. Others try a hung node too, after the rest.
+        """
         if len(body) > _MAX_CALL_BYTES:
             # A node closes the connection while such a call is being sent, which would look like an outage.
             raise RefusedError(f"the body must be at most {_MAX_CALL_BYTES} bytes", 413, None)
-        return await self._send(path, body, parse, self._timeout, idempotent=idempotent)
+        return await self._send(path, body, parse, self._timeout, idempotent=idempotent, skip_hung=skip_hung)
 
     async def get(self, target: str, parse: Callable[[JSON], T], *, min_timeout: float) -> T:
         """Reads a path with a query. `min_timeout` replaces the client's timeout if that is shorter."""
-        return await self._send(target, None, parse, max(self._timeout, min_timeout), idempotent=True)
+        return await self._send(target, None, parse, max(self._timeout, min_timeout), idempotent=True, skip_hung=False)
+
+    async def close(self) -> None:
+        """Waits for background work, closes the connections and ends the probes."""
+        await self._runtime.close()
+        _end_probes(self._nodes)
 
     async def _send(
-        self, target: str, body: bytes | None, parse: Callable[[JSON], T], seconds: float, *, idempotent: bool
+        self,
+        target: str,
+        body: bytes | None,
+        parse: Callable[[JSON], T],
+        seconds: float,
+        *,
+        idempotent: bool,
+        skip_hung: bool,
     ) -> T:
         path = target.partition("?")[0]
         deadline = time.monotonic() + seconds
-        nodes = self._in_order()
+        nodes = []
         failures = []
+        for node in self._in_order():
+            if skip_hung and node.hung:
+                failures.append(f"{node.url}: skipped until it answers again")
+            else:
+                nodes.append(node)
         maybe_applied = False
         for node in nodes:
             left = deadline - time.monotonic()
@@ -70,35 +99,48 @@ class Transport:
             # A node that hangs must leave time for the next one.
             part = left if node is nodes[-1] else left / 2
             try:
-                status, answer = await self._runtime.send(node.url + target, body, part, part if idempotent else left)
+                status, answer = await self._exchange(node, target, body, part, part if idempotent else left)
                 result = _interpret(path, status, answer, parse)
             except UnavailableError as error:
-                node.probe_at = time.monotonic() + _PROBE_INTERVAL
+                node.note_failure()
                 failures.append(f"{node.url}: {error}")
                 maybe_applied |= error.maybe_applied
             else:
-                node.probe_at = 0
+                node.note_success()
                 return result
         raise UnavailableError(f"no answer from Murmurate: {'; '.join(failures) or 'timed out'}", maybe_applied)
 
-    def _in_order(self) -> list[_Node]:
+    async def _exchange(
+        self, node: Health, target: str, body: bytes | None, connect: float, total: float
+    ) -> tuple[int, bytes]:
+        try:
+            response = await self._runtime.send(node.url + target, body, connect, total)
+        except UnavailableError:
+            node.note_silence()
+            raise
+        node.note_response()
+        return response
+
+    def _in_order(self) -> list[Health]:
         """Returns the healthy nodes in rotation, followed by the failed ones."""
-        now = time.monotonic()
-        healthy: list[_Node] = []
-        failed: list[_Node] = []
-        for node in self._nodes:
-            (failed if node.probe_at else healthy).append(node)
-            if 0 < node.probe_at < now:
-                node.probe_at = now + _PROBE_INTERVAL
-                self._runtime.spawner()(self._probe(node))
+        pid = os.getpid()
+        nodes = self._nodes.get(pid)
+        if nodes is None:
+            nodes = self._nodes.setdefault(pid, [self._new_health(url) for url in self._listed])
+        if len(nodes) == 1:
+            return nodes
+        healthy: list[Health] = []
+        failed: list[Health] = []
+        for node in nodes:
+            (failed if node.failed else healthy).append(node)
         turn = next(self._turns)
         return [group[(turn + i) % len(group)] for group in (healthy, failed) for i in range(len(group))]
 
-    async def _probe(self, node: _Node) -> None:
-        with suppress(UnavailableError):
-            status, _ = await self._runtime.send(node.url + "/readyz", None, _PROBE_INTERVAL, _PROBE_INTERVAL)
-            if status == 200:
-                node.probe_at = 0
+
+def _end_probes(nodes: dict[int, list[Health]]) -> None:
+    """Also forgets the nodes' health, which nothing would keep up to date."""
+    for node in nodes.pop(os.getpid(), []):
+        node.close()
 
 
 def parse_problem(body: JSON) -> RefusedError:
@@ -107,6 +149,9 @@ def parse_problem(body: JSON) -> RefusedError:
 
 def _interpret(path: str, status: int, answer: bytes, parse: Callable[[JSON], T]) -> T:
     """Goes by the body, not the status, because a policy can deny with any status."""
+    if path == ADMIT_BATCH and 300 <= status < 500:
+        # Not an outage: an older node lacks this route, and a proxy may pass on only the routes that it knows.
+        raise RefusedError("the batch was refused", status, None)
     try:
         body = json.loads(answer)
         if "title" not in body:

@@ -1,0 +1,132 @@
+"""Whether a node answers, and the probe that finds out."""
+
+import logging
+import ssl
+import threading
+import time
+from contextlib import suppress
+
+import urllib3
+
+log = logging.getLogger("murmurate")
+
+# How many requests in a row must get no response before a node is down.
+_DOWN_AFTER = 3
+_PROBE_INTERVAL = 0.25
+# How long a failed node is tried last, even if it says that it is ready.
+_MIN_REST = 1.0
+
+
+class Health:
+    """What one process knows about one node. Any thread can use it.
+
+    After a failed call the node is probed until it is ready. It is down once several requests in a row have had no
+    response, and one of them was a probe. Calls alone prove nothing: a caller could make them fail, and so switch
+    off everybody's limits.
+
+    The probe has its own thread and connection, also for AsyncClient, because an event loop may be blocked by
+    a handler or end with its request.
+    """
+
+    def __init__(self, url: str, headers: dict[str, str], tls: ssl.SSLContext | None, timeout: float) -> None:
+        self.url = url
+        self._headers = headers
+        self._tls = tls
+        self._timeout = timeout
+        self._closed = threading.Event()
+        # Reentrant, because a log handler or a finalizer may use the client.
+        self._lock = threading.RLock()
+        self._failed_at: float | None = None
+        self._probing = False
+        self._answered_at = 0.0
+        # These three cover the time since the last response.
+        self._unanswered = 0
+        self._probe_error: str | None = None
+        self._probe_waited = False
+
+    @property
+    def failed(self) -> bool:
+        """Whether other nodes should be tried first."""
+        return self._failed_at is not None
+
+    @property
+    def hung(self) -> bool:
+        """Whether a call would wait in vain.
+
+        A closed port costs no wait, so calls keep trying it, and limits apply from the first request after a restart.
+        """
+        return self._probe_waited and self._down
+
+    @property
+    def _down(self) -> bool:
+        return self._probe_error is not None and self._unanswered >= _DOWN_AFTER
+
+    def note_response(self) -> None:
+        """Records a response with any status."""
+        with self._lock:
+            was_down = self._down
+            self._answered_at = time.monotonic()
+            self._unanswered = 0
+            self._probe_error = None
+            self._probe_waited = False
+            if was_down:
+                # A warning too, so that a log that shows the start of an outage shows its end.
+                log.warning("%s is answering again", self.url)
+
+    def note_silence(self, probe_error: str | None = None) -> None:
+        """Records a request that got no response."""
+        with self._lock:
+            was_down = self._down
+            self._unanswered += 1
+            self._probe_error = probe_error or self._probe_error
+            if self._down and not was_down:
+                log.warning("%s is not answering (%s); probing it in the background", self.url, self._probe_error)
+
+    def note_success(self) -> None:
+        self._failed_at = None
+
+    def note_failure(self) -> None:
+        """Records a call without a usable answer, and starts the probe."""
+        with self._lock:
+            self._failed_at = time.monotonic()
+            if self._probing:
+                return
+            with suppress(RuntimeError):  # the process is exiting or has too many threads; the next failure retries
+                threading.Thread(target=self._keep_probing, name="murmurate-probe", daemon=True).start()
+                self._probing = True
+
+    def close(self) -> None:
+        """Ends the probe, without waiting for it."""
+        self._closed.set()
+
+    def _keep_probing(self) -> None:
+        with urllib3.PoolManager(headers=self._headers, ssl_context=self._tls) as pool:
+            while self._continues_probing():
+                self._probe(pool)
+                self._closed.wait(_PROBE_INTERVAL)
+
+    def _continues_probing(self) -> bool:
+        with self._lock:
+            in_doubt = self.failed or self._probe_error is not None
+            self._probing = in_doubt and not self._closed.is_set()
+            return self._probing
+
+    def _probe(self, pool: urllib3.PoolManager) -> None:
+        # No total: these two count only the wait for the node, and not a stall of this process.
+        timeout = urllib3.Timeout(connect=self._timeout, read=self._timeout)
+        sent_at = time.monotonic()
+        try:
+            response = pool.request("GET", self.url + "/readyz", timeout=timeout, retries=False, redirect=False)
+        except urllib3.exceptions.HTTPError as error:
+            with self._lock:
+                is_outdated = self._answered_at > sent_at or self._closed.is_set()
+                if not is_outdated:
+                    # By the clock, because an unreachable host or name server also takes long to fail.
+                    self._probe_waited |= time.monotonic() - sent_at >= min(self._timeout / 2, _PROBE_INTERVAL)
+                    self.note_silence(repr(error.__cause__ or error))
+            return
+        with self._lock:
+            self.note_response()
+            has_rested = self._failed_at is not None and time.monotonic() >= self._failed_at + _MIN_REST
+            if response.status == 200 and has_rested:
+                self.note_success()
