@@ -3,11 +3,11 @@
 import threading
 import time
 from collections.abc import Awaitable, Callable
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Unpack
 
 from ._calls import Calls, log
-from ._decision import Decision
+from ._decision import Decision, Grant
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import JSON, Report, normalize, valid_entries, validate_charge
 from ._runtime import Sleep
@@ -18,13 +18,10 @@ KEY = "murmurate.admission"
 class Admission:
     """Admitted work, from `admission_of` or a client's `lease`. Any thread can use it."""
 
-    decision: Decision
-    """The source is "none" if no limit applied."""
-
     def __init__(
-        self, calls: Calls, decision: Decision, sent_at: float, settles: bool, outer: "Admission | None" = None
+        self, calls: Calls, decision: Decision | Grant, sent_at: float, settles: bool, outer: "Admission | None" = None
     ) -> None:
-        self.decision = decision
+        self._grant = decision
         self._calls = calls
         self._outer = outer  # the admission by an earlier middleware
         self._settles: bool = settles or (outer is not None and outer._settles)
@@ -40,6 +37,11 @@ class Admission:
         # A lifetime counts from its request, so that it never ends later here than on the node.
         self._expires_at = sent_at + decision.expires_in
         self._stop_renewing = calls.runtime.start(self._renew) if self._lease else lambda: None
+
+    @cached_property
+    def decision(self) -> Decision:
+        """The source is "none" if no limit applied."""
+        return self._grant.decision() if isinstance(self._grant, Grant) else self._grant
 
     @property
     def lost(self) -> bool:
@@ -61,7 +63,7 @@ class Admission:
     def _record(self, charge: JSON) -> None:
         if self._outer and self._outer._settles:
             self._outer._record(charge)
-        if not self.decision.receipt:
+        if not self._grant.receipt:
             return
         with self._lock:
             if self._ended and self._reported:
@@ -73,8 +75,8 @@ class Admission:
                 self._spawn(self._deliver("a settlement", self._settle))
 
     async def _renew(self, sleep: Sleep) -> None:
-        call = {"lease": self.decision.lease}
-        ttl = self.decision.expires_in
+        call = {"lease": self._grant.lease}
+        ttl = self._grant.expires_in
         await sleep(ttl / 3)
         while (sent_at := time.monotonic()) < self._expires_at:
             try:
@@ -90,8 +92,8 @@ class Admission:
     async def _take_turn(self, wait: Callable[[float], Awaitable[None]]) -> None:
         """Waits out a leaky bucket's delay. If that is interrupted, the work will not run and is refunded."""
         try:
-            if self.decision.delay:
-                await wait(self.decision.delay)
+            if self._grant.delay:
+                await wait(self._grant.delay)
         except BaseException:
             self._reported = {"cost": 0}
             await self._end()
@@ -105,7 +107,7 @@ class Admission:
 
     async def _end(self) -> None:
         with self._lock:
-            due = not self._ended and self._reported and self.decision.receipt
+            due = not self._ended and self._reported and self._grant.receipt
             self._ended = True
         try:
             await self._release()
@@ -115,7 +117,7 @@ class Admission:
 
     async def _settle(self) -> None:
         model = None if "cost" in self._reported else self._model  # a plain cost has no price
-        await self._calls.settle_priced({"receipt": self.decision.receipt, "model": model, **self._reported})
+        await self._calls.settle_priced({"receipt": self._grant.receipt, "model": model, **self._reported})
 
     async def _deliver(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
         """Makes a call, and repeats it in the background while no node answers. It logs a failure."""

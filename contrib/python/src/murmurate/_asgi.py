@@ -60,7 +60,7 @@ class ASGIMiddleware:
     def _closing(self, send: Send) -> Send:
         async def wrapped(message: Message) -> None:
             if message["type"].startswith("lifespan.shutdown."):
-                await self._gate.calls().runtime.close()
+                await self._gate.calls().transport.close()
             await send(message)
 
         return wrapped

@@ -1,7 +1,7 @@
 """The results of calls. Times are in seconds, and math.inf means never."""
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 
 from ._fields import JSON
@@ -70,6 +70,28 @@ class Decision:
 
     def __bool__(self) -> bool:
         return self.allowed
+
+
+UNLIMITED = Decision(allowed=True, source="none")
+
+
+class Grant:
+    """The fields of a Decision that the middleware needs, from an admitting answer of /v1/admit.
+
+    The rest is parsed on demand, since that is slow and few handlers read it.
+    """
+
+    def __init__(self, answer: JSON) -> None:
+        self._raw: JSON | None = answer.get("decision")
+        self.source: str = self._raw["source"] if self._raw else UNLIMITED.source
+        self.delay: float = answer.get("delay_ms", 0) / 1000
+        self.receipt: str | None = answer.get("receipt")
+        self.lease: str | None = answer.get("lease")
+        self.expires_in: float = answer.get("expires_in_ms", 0) / 1000
+
+    def decision(self) -> Decision:
+        parsed = parse_decision(self._raw) if self._raw else UNLIMITED
+        return replace(parsed, delay=self.delay, receipt=self.receipt, lease=self.lease, expires_in=self.expires_in)
 
 
 def parse_decision(body: JSON) -> Decision:

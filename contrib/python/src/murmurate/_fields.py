@@ -70,10 +70,12 @@ def normalize(call: JSON) -> dict[str, Any]:
     """Returns a call without the fields, costs and amounts that are None, and with whole floats as ints."""
     fields: dict[str, Any] = {name: _int_if_whole(value) for name, value in call.items() if value is not None}
     for kind in ("costs", "amounts"):
-        if isinstance(fields.get(kind), Mapping):
+        if kind in fields and isinstance(fields[kind], Mapping):
             fields[kind] = {name: _int_if_whole(value) for name, value in fields[kind].items() if value is not None}
     usage = fields.get("usage")
-    if usage is not None and hasattr(usage, "model_dump"):
+    if usage is None:
+        return fields
+    if hasattr(usage, "model_dump"):
         usage = usage.model_dump()
     if isinstance(usage, Mapping):
         # Anthropic's last event may have None for the counts that its first event gave.
@@ -86,7 +88,7 @@ def encode(call: JSON, *, signed: bool = False) -> bytes:
     fields = normalize(call)
     if "amounts" in fields:
         fields["amounts"] = _amounts(fields["amounts"], signed=signed)
-    return json.dumps(fields, default=_plain, allow_nan=False, separators=(",", ":")).encode()
+    return _ENCODER.encode(fields).encode()
 
 
 def valid_entries(charge: JSON) -> dict[str, Any]:
@@ -167,3 +169,6 @@ def _plain(value: object) -> object:
     if hasattr(value, "model_dump"):  # dict(usage) leaves the details as models
         return value.model_dump()
     raise TypeError(f"cannot send a value of type {type(value).__name__}; convert it to a string or a number")
+
+
+_ENCODER = json.JSONEncoder(default=_plain, allow_nan=False, separators=(",", ":"))

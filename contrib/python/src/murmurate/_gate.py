@@ -3,8 +3,7 @@
 import inspect
 import json
 import time
-from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
-from contextlib import closing
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Any, Generic, TypedDict, TypeVar, cast
@@ -16,7 +15,7 @@ from ._body.excerpt import excerpt
 from ._body.search import Search
 from ._calls import Calls, log
 from ._client import Client
-from ._decision import Decision, parse_decision
+from ._decision import UNLIMITED, Decision, Grant
 from ._default import AnyClient, default_client
 from ._errors import RefusedError, UnavailableError
 from ._fields import JSON, Attributes, Charge
@@ -40,7 +39,6 @@ _REDUCED_CAPACITY = {
     "type": "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",
     "title": "Temporary Reduced Capacity",
 }
-_UNLIMITED = Decision(allowed=True, source="none")
 
 
 class LimitOptions(TypedDict, Generic[R], total=False):
@@ -69,7 +67,8 @@ class MiddlewareOptions(LimitOptions[R], total=False):
     """Lets handlers report the real costs."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+# These classes are not frozen, which would double the cost of creating them for each request.
+@dataclass(slots=True, kw_only=True)
 class Incoming:
     """A request. The strings have one character for each byte, and header names are in lower case."""
 
@@ -83,7 +82,7 @@ class Incoming:
     """Reads the whole body. Even if it raises UnreadableBodyError, it leaves the body for the handler."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Refusal:
     """The response to a request that does not reach the handler."""
 
@@ -92,7 +91,7 @@ class Refusal:
     body: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Pass:
     """A request that may reach the handler after its delay. The middleware must end the admission."""
 
@@ -105,8 +104,10 @@ class Pass:
         return [(name, value) for name, value in self.headers if name.lower() not in taken]
 
 
-def stacked_headers(passes: Iterable[Pass], names: Iterable[str]) -> Headers:
+def stacked_headers(passes: Sequence[Pass], names: Iterable[str]) -> Headers:
     """Is `headers_beside` for several limits. A header with one value describes the limit that has the least left."""
+    if len(passes) == 1:  # its decision need not be parsed
+        return passes[0].headers_beside(names)
     present = list(names)
     headers: Headers = []
     for verdict in sorted(passes, key=lambda verdict: verdict.admission.decision.remaining or 0):
@@ -116,16 +117,16 @@ def stacked_headers(passes: Iterable[Pass], names: Iterable[str]) -> Headers:
     return headers
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Admitted:
     """A node's answer for a request that it admits."""
 
-    decision: Decision
+    grant: Grant
     headers: Headers
     charged: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Charged:
     """A cluster's record of what it has charged a request, and the gates that have asked it."""
 
@@ -158,7 +159,7 @@ class Gate(Generic[R]):
         # This comes before skip, so that a skipped limit does not pass its counter on to the next one.
         limit = self._limit.fields(state, place) if self._limit else {}
         if await self._option("skip", request):
-            return self._admit(calls, state, _UNLIMITED, [])
+            return self._admit(calls, state, UNLIMITED, [])
         charge = await self._option("charge", request)
         if charge is not None and not isinstance(charge, Mapping):
             raise TypeError("charge: expected it to return a mapping such as {'cost': 3}")
@@ -173,9 +174,9 @@ class Gate(Generic[R]):
             "charged": self._charged(calls, state).record,
         }
         ip = await self._option("ip", request)
+        allowance = Allowance()
         try:
-            with closing(Allowance()) as allowance:
-                return await self._decide(calls, state, incoming, ip, call, allowance)
+            return await self._decide(calls, state, incoming, ip, call, allowance)
         except BrokenBodyError:
             return _problem(400, "the body did not arrive whole, or its chunks are malformed")
         except OverBudgetError as error:
@@ -194,10 +195,14 @@ class Gate(Generic[R]):
             if calls.log_due("misuse"):
                 log.error("the middleware answers with 500: %s", detail)
             return _problem(500, detail)
+        finally:
+            allowance.close()
 
     async def _option(self, name: str, request: R) -> Any:
         function = self._options.get(name)
-        value = function(request) if function else None
+        if function is None:
+            return None
+        value = function(request)
         return await value if inspect.isawaitable(value) else value
 
     async def _decide(
@@ -214,7 +219,7 @@ class Gate(Generic[R]):
                 return answer
             if isinstance(answer, _Admitted):
                 self._note_charged(calls, state, answer.charged)
-                return self._admit(calls, state, answer.decision, answer.headers, sent_at)
+                return self._admit(calls, state, answer.grant, answer.headers, sent_at)
             self._needed_headers.update(answer.get("headers", ()))
             if answer.get("query"):
                 self._needs_query = True
@@ -261,7 +266,9 @@ class Gate(Generic[R]):
         charged = _Charged(record or earlier.record, (*earlier.gates, self))
         state[_CHARGED_KEY] = {**state.get(_CHARGED_KEY, {}), calls.transport.urls: charged}
 
-    def _admit(self, calls: Calls, state: State, decision: Decision, headers: Headers, sent_at: float = 0) -> Pass:
+    def _admit(
+        self, calls: Calls, state: State, decision: Decision | Grant, headers: Headers, sent_at: float = 0
+    ) -> Pass:
         outer = state.get(KEY)
         if outer and decision.source == "none":  # show the handler the limits that did apply
             decision = replace(outer.decision, delay=0, receipt=None, lease=None, expires_in=0)
@@ -312,14 +319,7 @@ def _parse_answer(body: JSON) -> Refusal | _Admitted | dict[str, Any]:
     headers = [(name, value.encode().decode("latin-1")) for name, value in body["headers"]]
     if not body["allowed"]:
         return Refusal(body["status"], headers, body.get("body", "").encode())
-    decision = replace(
-        parse_decision(body["decision"]) if "decision" in body else _UNLIMITED,
-        delay=body.get("delay_ms", 0) / 1000,
-        receipt=body.get("receipt"),
-        lease=body.get("lease"),
-        expires_in=body.get("expires_in_ms", 0) / 1000,
-    )
-    return _Admitted(decision, headers, body.get("charged"))
+    return _Admitted(Grant(body), headers, body.get("charged"))
 
 
 def _problem(status: int, detail: str) -> Refusal:

@@ -1,8 +1,10 @@
 """The paths by which policies can name a request."""
 
+import re
 from urllib.parse import quote, unquote_to_bytes
 
 _MAX_OTHER_PATHS = 8
+_SPECIAL = re.compile(rb"[%?#]")
 
 
 def describe_paths(*, sent: bytes | None, prefix: bytes, routed: bytes, mounted: bytes) -> dict[str, object]:
@@ -12,6 +14,10 @@ def describe_paths(*, sent: bytes | None, prefix: bytes, routed: bytes, mounted:
     by `routed`. `mounted` is the end of that which is left for the innermost mounted application.
     """
     routed = _rooted(routed)
+    has_one_name = not prefix and sent == routed == mounted
+    if has_one_name and not _SPECIAL.search(routed):  # the common case, at a fraction of the cost
+        return {"path": routed.decode("latin-1")}
+
     whole = prefix.rstrip(b"/") + routed
     original = (sent or b"").partition(b"?")[0]
     path = escape_hash(original.decode("latin-1")) or _encode(whole)

@@ -53,7 +53,7 @@ class WSGIMiddleware:
         except BaseException:
             response.close()
             raise
-        decision = verdict.admission.decision
+        decision = verdict.admission._grant
         # A server can use sendfile only for a body that is not wrapped.
         return response if decision.lease or decision.receipt else response.body
 
