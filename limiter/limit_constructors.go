@@ -4,20 +4,27 @@ import "time"
 
 // Per returns a token bucket that holds count units and refills them evenly over each
 // period. The limit is validated when it is used.
+//
+// A bucket bounds the average rate. It starts full, so it can admit almost twice count within one
+// period. To never admit more than count in any period, add WithAlgorithm(SlidingLog).
 func Per(count int64, period time.Duration) Limit {
 	return Limit{Algorithm: TokenBucket, Count: count, Period: period}
 }
 
-// PerSecond returns a token bucket of count units per second. See [Per].
+// PerSecond returns a token bucket of count units per second. It can admit almost twice
+// that in one second; see [Per].
 func PerSecond(count int64) Limit { return Per(count, time.Second) }
 
-// PerMinute returns a token bucket of count units per minute. See [Per].
+// PerMinute returns a token bucket of count units per minute. It can admit almost twice
+// that in one minute: PerMinute(5) admits 9 in 59 s, 5 at once and then one every 12 s. See [Per].
 func PerMinute(count int64) Limit { return Per(count, time.Minute) }
 
-// PerHour returns a token bucket of count units per hour. See [Per].
+// PerHour returns a token bucket of count units per hour. It can admit almost twice
+// that in one hour; see [Per].
 func PerHour(count int64) Limit { return Per(count, time.Hour) }
 
-// PerDay returns a token bucket of count units per 24 hours. See [Per].
+// PerDay returns a token bucket of count units per 24 hours. It can admit almost twice
+// that in one day; see [Per].
 func PerDay(count int64) Limit { return Per(count, 24*time.Hour) }
 
 // WithBurst returns a copy of l with Burst set to units.

@@ -37,3 +37,26 @@ func TestWithMethodsDoNotModifyTheLimit(t *testing.T) {
 		t.Errorf("the base became %+v", base)
 	}
 }
+
+// These are the figures in the comments of Per and PerMinute.
+func TestPerMinuteAdmitsNineInItsFirstMinute(t *testing.T) {
+	t.Parallel()
+	for want, limit := range map[int]Limit{9: PerMinute(5), 5: PerMinute(5).WithAlgorithm(SlidingLog)} {
+		table := NewTable(TableOptions{})
+		results := make([]Result, 1)
+		admitted := 0
+		for elapsed := time.Duration(0); elapsed <= 59*time.Second; elapsed += 100 * time.Millisecond {
+			call := Call{Op: Take, Subject: Subject{Hi: 1, Lo: 2}, Charges: []Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1}}}
+			err := table.Do(At(int64(time.Hour+elapsed)), &call, results)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if results[0].Allowed {
+				admitted++
+			}
+		}
+		if admitted != want {
+			t.Errorf("%v admitted %d in 59 s, want %d", limit.Algorithm, admitted, want)
+		}
+	}
+}
