@@ -3,6 +3,7 @@
 //
 // # Which package to start with
 //
+//   - [Limit] limits an HTTP route in one line, and [Node.Limit] does so across a cluster.
 //   - [Start] runs a node in your process, configured in code. It links the fewest modules.
 //   - server.Start runs a node in your process from a configuration file, with reloads, the HTTP
 //     API, metrics and the dashboard. It is what "murmurate serve" runs.
@@ -20,7 +21,7 @@
 //   - [Node.Wait] blocks until a request is admitted.
 //   - [Node.Acquire] takes a slot of a concurrency limit.
 //   - [Node.Settle] replaces an estimated cost with the actual one.
-//   - httpapi.Middleware limits an http.Handler.
+//   - httpapi.Middleware limits an http.Handler by policies.
 //
 // # How a check is decided
 //
@@ -33,6 +34,5 @@
 // and nothing was decided. With any other error, such as [cluster.ErrUnreachable] or
 // [limiter.ErrFull], the decision is the failure mode's and can be used.
 //
-// The package has no global state, so one process can run several nodes. Only [Node.Serve]
-// handles signals.
+// One process can run several nodes. Only [Node.Serve] handles signals.
 package murmurate

@@ -20,8 +20,13 @@ func (n *Node) impl() *node.Node { return (*node.Node)(n) }
 // The error names every invalid option, an address that could not be listened on, or another
 // node with the same name ([cluster.ErrDuplicate]).
 func Start(ctx context.Context, o Options) (*Node, error) {
-	n, err := node.Start(ctx, o.internal())
-	return (*Node)(n), err
+	started, err := node.Start(ctx, o.internal())
+	if err != nil {
+		return nil, err
+	}
+	n := (*Node)(started)
+	n.prepareLimits(&o)
+	return n, nil
 }
 
 // Close hands the node's keys to the other members, finishes the calls in progress and leaves

@@ -122,8 +122,8 @@ type Options struct {
 	Policies *policy.Set
 	// Version is the version that the node reports to the others. Empty: [Version].
 	Version string
-	// Logger receives the node's log. Nil: nothing is logged. Keys never
-	// appear in it.
+	// Logger receives the node's log. Keys never appear in it. Nil: nothing is logged,
+	// except that the warnings of [Node.Limit] go to slog.Default.
 	Logger *slog.Logger
 	// Observer receives every decision, and may be a DetailObserver. Nil: there is none.
 	Observer Observer

@@ -1,6 +1,6 @@
 // Package httpapi connects a rate limiter to HTTP. It has three parts:
 //
-//   - [Middleware] limits the requests to a Go program's handlers.
+//   - [Limit] and [Middleware] limit the requests to a Go program's handlers, by a rate or by policies.
 //   - [Transport] paces a Go program's outgoing requests, and shares the server's pauses.
 //   - [API] serves a node's JSON API to other programs and to gateways.
 //

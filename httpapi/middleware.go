@@ -75,14 +75,15 @@ type admitter interface {
 // A misconfigured middleware, such as one for a policy that does not exist, responds to every
 // request with 500 and a message that says what to change.
 func Middleware(node Checker, key Key, opts ...Option) func(http.Handler) http.Handler {
-	m := newMiddleware(node, key, opts)
+	s := newSettings(opts)
+	m := newMiddleware(node, key, &s)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if next == nil {
 				m.reportMisuse(w, r, "the middleware goes around a handler, and this one is nil")
 				return
 			}
-			m.serve(w, r, next)
+			m.serve(w, r, next, nil)
 		})
 	}
 }
@@ -109,9 +110,9 @@ type middleware struct {
 
 const nilNodeMessage = "the node is nil; was the error of murmurate.Start looked at?"
 
-// newMiddleware applies and validates the options. It stores any error in the misuse field.
-func newMiddleware(node Checker, key Key, opts []Option) *middleware {
-	m := &middleware{settings: newSettings(opts), node: node, key: key}
+// newMiddleware validates the settings. It stores any error in the misuse field.
+func newMiddleware(node Checker, key Key, s *settings) *middleware {
+	m := &middleware{settings: *s, node: node, key: key}
 	m.acquirer, _ = node.(Acquirer)
 	m.admitter, _ = node.(admitter)
 	switch misuse := m.settings.misuse(); {
@@ -138,13 +139,19 @@ func newMiddleware(node Checker, key Key, opts []Option) *middleware {
 	return m
 }
 
-// policies returns the node's current policies, never nil.
+// policies returns the node's current policies, never nil. A [Limit] has none, so that it does not
+// get the denial of a policy with the same name.
 func (m *middleware) policies() *policy.Set {
+	if m.limit.accepted {
+		return emptyPolicySet
+	}
 	if set := m.node.Policies(); set != nil {
 		return set
 	}
-	return new(policy.Set)
+	return emptyPolicySet
 }
+
+var emptyPolicySet = new(policy.Set)
 
 // isNil reports whether v is nil or holds a nil pointer, as when a constructor's error was
 // ignored.
@@ -181,8 +188,9 @@ func (m *middleware) newRequestState(r *http.Request) *requestState {
 	return state
 }
 
-// serve decides r, and then calls next or writes a refusal.
-func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
+// serve decides r, and then calls next or writes a refusal. If inline is not nil, it applies
+// instead of the policies.
+func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Handler, inline *limiter.Limit) {
 	if m.skip != nil && m.skip(r) {
 		next.ServeHTTP(w, r)
 		return
@@ -200,6 +208,11 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		Peek:          m.noEstimate,
 	}
 	check.DefaultKey, check.FormerKey = m.key.spellings(&state.attributes)
+	if inline != nil {
+		check.Limit = inline
+		check.Isolated = true
+		check.Key = check.DefaultKey
+	}
 	if m.cost != nil {
 		check.Cost = m.cost(r)
 		switch {

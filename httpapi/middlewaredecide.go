@@ -15,6 +15,10 @@ import (
 // the queue. An admitted request gets a lease if a concurrency limit applies. After a
 // policy.ErrInput nothing was decided. After any other error the failure mode has decided.
 func (m *middleware) decide(ctx context.Context, check *policy.Request, d *policy.Decision) (lease policy.Lease, err error) {
+	if check.Limit != nil { // a sliding log, which neither delays a request nor takes a slot
+		*d, err = m.node.Check(m.chargeContext(ctx), *check)
+		return nil, err
+	}
 	set := m.policies()
 	if !m.hasPolicy && len(set.Policies()) == 0 {
 		return nil, &policy.InputError{Field: "policy", Detail: "the node has none, so nothing would be limited"}

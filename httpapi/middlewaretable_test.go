@@ -65,7 +65,7 @@ func TestMiddlewareTable(t *testing.T) {
 	var table middlewareTable
 	testkit.Must(t, json.Unmarshal(text, &table))
 	for _, kind := range []string{"embedded", "client"} {
-		embedded := httpapi.Configured(t, string(table.Config))
+		embedded := configured(t, string(table.Config))
 		var node httpapi.Checker = embedded
 		if kind == "client" {
 			node = settlingClient{clientOf(t, apiOf(embedded), client.FailByPolicy), t}

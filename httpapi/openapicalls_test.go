@@ -19,8 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -355,10 +353,8 @@ func servedBy(t *testing.T, openAdmin bool, tokens ...string) http.Handler {
 			Limits: []limiter.Limit{limit("", limiter.SlidingWindow, 0, time.Hour)},
 		})
 	}
-	set, err := policy.NewSet(append(policies, slotPolicies()...)...)
-	testkit.Must(t, err)
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-	testkit.Must(t, err)
+	node := withPolicies(t, append(policies, slotPolicies()...)...)
+	set := node.Policies()
 	t.Cleanup(func() {
 		if err := node.Close(t.Context()); err != nil {
 			t.Error(err)

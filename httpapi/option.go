@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Option configures a [Middleware].
+// Option configures a [Middleware] or a [Limit].
 type Option func(*settings)
 
 // settings are the options of one middleware.
@@ -17,6 +17,7 @@ type settings struct {
 	policy     string
 	hasAddress bool // WithClientAddress was given
 	address    *ClientAddress
+	proxiesErr error
 	attr       func(r *http.Request, name string) string
 	cost       func(*http.Request) int64
 	after      CostAfter
@@ -31,6 +32,7 @@ type settings struct {
 	log        *slog.Logger
 	readers    requestReaders
 	costs      namedCosts
+	limit      limitSettings
 }
 
 // newSettings applies opts to the defaults.
@@ -50,6 +52,12 @@ func newSettings(opts []Option) settings {
 // misuse describes the first invalid setting, or returns "".
 func (s *settings) misuse() string {
 	switch {
+	case s.limit.misplaced():
+		return "WithKey, WithName and WithRoute are options of Limit only"
+	case s.limit.accepted && s.hasPolicy:
+		return "WithPolicy cannot be combined with a rate; use httpapi.Middleware for policies"
+	case s.proxiesErr != nil:
+		return "invalid WithTrustedProxies: " + s.proxiesErr.Error()
 	case s.hasPolicy && s.policy == "":
 		return "WithPolicy must name a policy; without it every policy applies that matches"
 	case s.noEstimate && s.after == nil && !s.costs.reported:
@@ -82,8 +90,20 @@ func WithPolicy(name string) Option {
 
 // WithClientAddress uses a to find the client's address for policies. Without it, requests
 // have no address: no CIDR matches them, and policies keyed by ip count them all together.
+// A [Limit] then uses the address of the connection.
 func WithClientAddress(a *ClientAddress) Option {
 	return func(s *settings) { s.hasAddress, s.address = true, a }
+}
+
+// WithTrustedProxies takes the client's address from X-Forwarded-For if the request comes from one
+// of the given addresses or CIDRs, such as 10.0.0.0/8. It is shorthand for [WithClientAddress].
+func WithTrustedProxies(proxies ...string) Option {
+	address, err := NewClientAddress(ClientAddressOptions{TrustedProxies: proxies})
+	return func(s *settings) {
+		s.hasAddress = true
+		s.address = address
+		s.proxiesErr = err
+	}
 }
 
 // WithAttributes supplies the values of attr:NAME in policies, such as the plan of the
@@ -205,7 +225,7 @@ func WithJitter(fraction float64) Option {
 
 // WithLogger logs the first occurrence of a misconfiguration to log, and why an attribute is
 // invalid at most every ten seconds. Keys and denials are never logged, and the node logs outages
-// itself. Nil: nothing is logged.
+// itself. Nil: a [Middleware] logs nothing, and a [Limit] uses its default logger.
 func WithLogger(log *slog.Logger) Option {
 	return func(s *settings) {
 		if log != nil {

@@ -2,30 +2,11 @@ package httpapi
 
 import (
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/testkit/testnode"
 )
-
-// configured starts a node with the policies of a configuration file.
-func configured(t *testing.T, text string) *murmurate.Node {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "config.yaml")
-	testkit.Must(t, os.WriteFile(file, []byte(text), 0o600))
-	cfg, err := config.Load(config.Source{File: file, Flags: map[string]any{"node.data_dir": t.TempDir()}})
-	testkit.Must(t, err)
-	set, err := cfg.PolicySet()
-	testkit.Must(t, err)
-	return testnode.Start(t, murmurate.Options{Policies: set, DataDir: cfg.Node.DataDir})
-}
 
 const plansConfig = `
 policies:
@@ -205,7 +186,7 @@ func FuzzAdmit(f *testing.F) {
 			f.Add(s.body)
 		}
 	}
-	h := New(Options{Node: testnode.WithPolicies(f, api())}).Handler()
+	h := New(Options{Node: withPolicies(f, api())}).Handler()
 	f.Fuzz(func(t *testing.T, body string) {
 		if w := serve(h, "POST", "/v1/admit", body); w.Code >= http.StatusInternalServerError {
 			t.Errorf("status %d: %s", w.Code, w.Body)

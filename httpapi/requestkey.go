@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"slices"
@@ -30,6 +31,8 @@ type Key struct {
 
 	keys    []Key
 	firstOf bool // keys are alternatives
+
+	orAddress bool // a request that lacks every part is counted by its address
 
 	misuse string // why the Key is invalid, or ""
 }
@@ -61,13 +64,20 @@ func (k *Key) appendParts(parts []policy.KeyPart, a *requestAttributes) []policy
 // spellings returns the key of a request, and the spelling that the first release gave it if that differs.
 func (k *Key) spellings(a *requestAttributes) (key, former string) {
 	if k.kind == policy.KeyFunc {
-		return policy.PlainKey(k.value(a.request)), ""
+		value := k.value(a.request)
+		if value == "" && k.orAddress {
+			return string(a.addressKey()), ""
+		}
+		return policy.PlainKey(value), ""
 	}
 	if k.address != nil && k.address == a.address {
 		return string(a.addressKey()), ""
 	}
 	var room [4]policy.KeyPart
 	parts := k.appendParts(room[:0], a)
+	if k.orAddress && !anyPresent(parts) {
+		return string(a.addressKey()), ""
+	}
 	for i := range parts {
 		if normal := normalValue(&parts[i]); normal != parts[i].Value {
 			if former == "" {
@@ -250,6 +260,11 @@ func allPresent(parts []policy.KeyPart) bool {
 	return true
 }
 
+// anyPresent reports whether some part has a value.
+func anyPresent(parts []policy.KeyPart) bool {
+	return slices.ContainsFunc(parts, func(p policy.KeyPart) bool { return p.Value != "" })
+}
+
 // invalidKey returns a Key that makes a middleware report misuse.
 func invalidKey(misuse string) Key { return Key{misuse: misuse} }
 
@@ -273,4 +288,23 @@ func (k *Key) validate() string {
 		return "the key is the zero Key, which says nothing of requests; make one with ByHeader, ByClientAddress, ByFunc and their like"
 	}
 	return k.misuse
+}
+
+// describe returns a text that tells keys with different parts apart. It is part of the names of
+// counters, so it must not change.
+func (k *Key) describe() string {
+	parts := make([]string, len(k.keys))
+	for i := range k.keys {
+		parts[i] = k.keys[i].describe()
+	}
+	return string(k.kind) + ":" + k.name + "(" + strings.Join(parts, ",") + ")"
+}
+
+// clientAddress returns the argument of the first [ByClientAddress] in k, or nil.
+func (k *Key) clientAddress() *ClientAddress {
+	address := k.address
+	for i := range k.keys {
+		address = cmp.Or(address, k.keys[i].clientAddress())
+	}
+	return address
 }

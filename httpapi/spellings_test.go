@@ -72,3 +72,17 @@ func TestEverySpellingIsChargedAsTheHandlerReadsIt(t *testing.T) {
 		}
 	})
 }
+
+func TestEverySpellingIsChargedToOneCounterOfALimit(t *testing.T) {
+	t.Parallel()
+	embeddedAndRemote(t, func(t *testing.T, reach checkerFunc) {
+		for pattern, prefix := range map[string]string{"POST /chat": "/api", "POST /api/chat": "", "/api/{name}": ""} {
+			spellings.RunLimits(t, func(node *murmurate.Node, ran func(spellings.Seen)) http.Handler {
+				limit := httpapi.Limit(reach(node), spellings.Rate)
+				api := http.NewServeMux()
+				api.Handle(pattern, limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { ran(spellings.Seen{}) })))
+				return limit(http.StripPrefix(prefix, api))
+			})
+		}
+	})
+}

@@ -83,6 +83,11 @@ func (s *Server) Middleware(opts ...httpapi.Option) func(http.Handler) http.Hand
 	return s.impl().Middleware(opts...)
 }
 
+// Limit is [murmurate.Node.Limit] with [Server.MiddlewareOptions], which are applied before opts.
+func (s *Server) Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
+	return s.Node().Limit(rate, append(s.MiddlewareOptions(), opts...)...)
+}
+
 // MiddlewareOptions returns the configured trusted proxies, rate limit headers, CORS
 // origins and JWT verification, as options for [httpapi.Middleware] and its adapters.
 func (s *Server) MiddlewareOptions() []httpapi.Option { return s.impl().MiddlewareOptions() }

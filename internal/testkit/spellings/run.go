@@ -48,6 +48,18 @@ var (
 func Run(t *testing.T, app Application) {
 	t.Helper()
 	node := startNode(t)
+	sendAll(t, node, app, func(seen *Seen, header http.Header) error {
+		if seen == nil {
+			return nil
+		}
+		return checkCharge(t.Context(), node, *seen, header)
+	})
+}
+
+// sendAll sends the spellings, and calls check with each response's header. seen is nil if the
+// request did not reach the handler.
+func sendAll(t *testing.T, node *murmurate.Node, app Application, check func(seen *Seen, header http.Header) error) {
+	t.Helper()
 	handled := make(chan Seen, 1)
 	server := httptest.NewServer(app(node, func(s Seen) { handled <- s }))
 	defer server.Close()
@@ -57,12 +69,12 @@ func Run(t *testing.T, app Application) {
 	for i := range *count {
 		request := g.request(fmt.Sprint("user", i))
 		header := send(t, server.Listener.Addr().String(), request)
-		if len(handled) == 0 {
-			continue
+		var seen *Seen
+		if len(handled) > 0 {
+			reached++
+			seen = new(<-handled)
 		}
-		reached++
-		seen := <-handled
-		if err := checkCharge(t.Context(), node, seen, header); err != nil {
+		if err := check(seen, header); err != nil {
 			t.Fatalf("seed %d, request %d: the handler saw %+v, but %v\n%.800q", *seed, i, seen, err, request)
 		}
 	}

@@ -1,0 +1,119 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Limit returns middleware that admits each client at a rate such as "5/min", "100/15min" or
+// "10 per 2 hours", and never more than the count in any interval of that length. The count is
+// 1 to 10,000. node is a *murmurate.Node or a *client.Client, whose policies do not apply.
+//
+//	mux.Handle("POST /login", httpapi.Limit(node, "5/min")(login))
+//
+// Clients are counted by their address unless [WithKey] is given. Behind a proxy, use
+// [WithTrustedProxies]. Responses and the other options are those of [Middleware].
+//
+// Each wrapped handler has its own counters, so a limit around a router counts all its routes
+// together. Instances of a program find the same counter by the route's pattern and the handler's
+// name. If the router gives no complete pattern, they also rely on the order in which the limits
+// were created. [WithName] replaces all of that.
+//
+// Limit logs a warning if clients seem to share the address of a proxy, or if the node counts
+// without its cluster. It uses the logger of [WithLogger], or the node's, or [slog.Default].
+//
+// Like [http.Handle], Limit panics if an argument is invalid.
+func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Handler {
+	l, misuse := newRateLimit(node, rate, opts)
+	if misuse != "" {
+		panic(fmt.Sprintf("murmurate: Limit(%q): %s", rate, misuse))
+	}
+	l.warnIfAlone()
+	if l.limit.hasName {
+		return l.wrapNamed
+	}
+	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.key.describe())
+	return l.wrapRoute
+}
+
+// rateLimit is the state that the handlers of one Limit share.
+type rateLimit struct {
+	*middleware
+	scope      *routescope.Scope
+	keyAddress *ClientAddress // nil if the key does not use the address
+	inline     limiter.Limit  // without WithName, each route has a copy with its own name
+
+	// These fields are unused with WithName.
+	rate   routelimit.Rate
+	mounts *routescope.Limit
+	routes sync.Map // from a mountedRoute to its *limiter.Limit
+}
+
+// newRateLimit returns the limit, or describes the first invalid argument.
+func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misuse string) {
+	if isNil(node) {
+		return nil, nilNodeMessage
+	}
+	l = &rateLimit{scope: routescope.Of(node)}
+	defaults := []Option{WithLogger(cmp.Or(l.scope.Logger, slog.Default())), WithTrustedProxies(NoProxies)}
+	s := newSettings(slices.Concat(defaults, opts))
+	s.limit.accepted = true
+	misuse = s.misuse()
+	if misuse != "" {
+		return nil, misuse
+	}
+
+	var err error
+	l.rate, err = routelimit.ParseRate(rate)
+	if err != nil {
+		return nil, err.Error()
+	}
+	l.inline = l.rate.Limit("limit")
+	if s.limit.hasName {
+		l.inline, err = routelimit.New(rate, s.limit.name)
+		if err != nil {
+			return nil, err.Error()
+		}
+	}
+
+	key := ByClientAddress(s.address)
+	if s.limit.key != nil {
+		key = *s.limit.key
+		key.orAddress = true
+	}
+	l.keyAddress = key.clientAddress()
+	l.middleware = newMiddleware(node, key, &s)
+	return l, l.misuse
+}
+
+// wrapNamed limits next with the counters that WithName has chosen.
+func (l *rateLimit) wrapNamed(next http.Handler) http.Handler {
+	requireHandler(next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l.serveUnder(w, r, next, &l.inline)
+	})
+}
+
+// serveUnder decides r under limit, and then calls next or writes a refusal.
+func (l *rateLimit) serveUnder(w http.ResponseWriter, r *http.Request, next http.Handler, limit *limiter.Limit) {
+	if l.scope.Warnings.LookDue() {
+		l.warnIfAlone()
+	}
+	l.warnOfProxy(r)
+	l.serve(w, r, next, limit)
+}
+
+func requireHandler(h http.Handler) {
+	f, isFunc := h.(http.HandlerFunc)
+	if h == nil || (isFunc && f == nil) {
+		panic("murmurate: Limit goes around a handler, and this one is nil")
+	}
+}

@@ -1,0 +1,104 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// limitedRoute is a handler inside a [Limit] without a name.
+type limitedRoute struct {
+	limit     *rateLimit
+	mount     *routescope.Mount
+	next      http.Handler
+	innermost http.Handler // next, without the limits directly around it
+}
+
+// wrapRoute limits next with counters of its own.
+func (l *rateLimit) wrapRoute(next http.Handler) http.Handler {
+	requireHandler(next)
+	h := &limitedRoute{limit: l, next: next, innermost: next}
+	if inner, stacked := next.(*limitedRoute); stacked {
+		h.innermost = inner.innermost
+	}
+	h.mount = l.mounts.Mount(h.innermost)
+	return h
+}
+
+// passedMount is an element of the list of mounts that a request has passed, innermost first. It
+// includes those that skipped the request, or a client could choose between two counters.
+type passedMount struct {
+	mount   *routescope.Mount
+	pattern string
+	outer   *passedMount
+}
+
+// passedKey is the context key of the innermost *passedMount.
+type passedKey struct{}
+
+func (h *limitedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	route := routescope.Route{Pattern: h.limit.patternOf(r), Stripped: lostPrefix(r)}
+	outer, _ := r.Context().Value(passedKey{}).(*passedMount)
+	for p := outer; p != nil; p = p.outer {
+		if p.pattern == route.Pattern && p.mount.Resembles(h.mount) {
+			route.Depth++
+		}
+	}
+	passed := &passedMount{mount: h.mount, pattern: route.Pattern, outer: outer}
+	r = r.WithContext(context.WithValue(r.Context(), passedKey{}, passed))
+	if r.MultipartForm == nil {
+		defer removeUploads(r) // the handler gets this copy if the request is skipped
+	}
+	h.limit.serveUnder(w, r, h.next, h.limit.limitOf(h.mount, route))
+}
+
+func (l *rateLimit) patternOf(r *http.Request) string {
+	if l.limit.route != nil {
+		return l.limit.route(r)
+	}
+	return r.Pattern
+}
+
+// mountedRoute identifies the counters of a [Limit] without a name.
+type mountedRoute struct {
+	mount *routescope.Mount
+	route routescope.Route
+}
+
+// limitOf returns the limit of a route, which it names at the first request.
+func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *limiter.Limit {
+	key := mountedRoute{mount, route}
+	if limit, known := l.routes.Load(key); known {
+		return limit.(*limiter.Limit)
+	}
+	name, warning := mount.Name(route)
+	if warning != "" {
+		l.warn(warning, "pattern", route.Pattern)
+	}
+	limit := l.rate.Limit(name)
+	l.routes.Store(key, &limit)
+	return &limit
+}
+
+// lostPrefix reports whether a handler such as http.StripPrefix has removed segments from r's path.
+// Middleware that only cleans the path does not count, or //login would get a counter of its own.
+func lostPrefix(r *http.Request) bool {
+	sent, _, _ := strings.Cut(r.RequestURI, "?")
+	if sent == r.URL.Path {
+		return false
+	}
+	if !strings.HasPrefix(sent, "/") {
+		_, sent, _ = splitTarget(sent)
+	}
+	return countSegments(httpsyntax.Unescape(sent)) > countSegments(r.URL.Path)
+}
+
+func countSegments(p string) int {
+	clean := strings.TrimSuffix(path.Clean("/"+p), "/")
+	return strings.Count(clean, "/")
+}

@@ -1,0 +1,47 @@
+package httpapi
+
+import "net/http"
+
+// warn logs a message, unless a limit of the same node has done so recently.
+func (l *rateLimit) warn(message string, attrs ...any) {
+	if l.scope.Warnings.Due(message) {
+		l.log.Warn("murmurate: "+message, attrs...)
+	}
+}
+
+// warnIfAlone warns if the node counts alone although the user may expect a cluster.
+func (l *rateLimit) warnIfAlone() {
+	if l.scope.WhyAlone == nil {
+		return
+	}
+	reason := l.scope.WhyAlone(l.node)
+	if reason != "" {
+		l.warn(reason)
+	}
+}
+
+// warnOfProxy warns if r seems to come through a proxy whose clients all get the same key.
+func (l *rateLimit) warnOfProxy(r *http.Request) {
+	a := l.keyAddress
+	if a == nil {
+		return
+	}
+	peer, _ := parseNode(r.RemoteAddr)
+	if !peer.IsValid() {
+		if onUnixSocket(r) && !a.behind(peer, r).IsValid() {
+			l.warn(`requests on a Unix socket have no address, so all clients share one limit: have the proxy send X-Forwarded-For, and use httpapi.WithTrustedProxies("127.0.0.1")`)
+		}
+		return
+	}
+	realIP := r.Header.Get("X-Real-Ip")
+	onlyRealIP := realIP != "" && len(r.Header[a.header.name]) == 0 && realIP != peer.String()
+	ignored := onlyRealIP || a.whyIgnored(r, peer) != ""
+	if !ignored || !a.mayBeProxy(r, peer) {
+		return
+	}
+	if a.trusts(peer) {
+		l.warn("the proxy sends client addresses in another header, so all its clients share one limit: choose the header with httpapi.WithClientAddress", "proxy", peer, "expected", a.header.name)
+		return
+	}
+	l.warn("requests come through a proxy that is not trusted, so all its clients share one limit: list it in httpapi.WithTrustedProxies", "proxy", peer)
+}

@@ -1,0 +1,62 @@
+package routescope
+
+import (
+	"hash/maphash"
+	"reflect"
+	"regexp"
+	"runtime"
+	"strings"
+)
+
+// caller describes the code that creates a limit, or wraps a handler in one.
+type caller struct {
+	function  string // the innermost one, apart from the Limit functions themselves
+	stack     uint64 // a hash of the call stack, which means nothing to another process
+	inRequest bool   // it serves a request, so it runs again for the next one
+	byChi     bool   // the chi router is among the callers
+}
+
+var stackSeed = maphash.MakeSeed()
+
+// findCaller describes the caller of this package.
+func findCaller() caller {
+	const ownFrames = 3 // runtime.Callers, this function and the exported one
+	var counters [64]uintptr
+	depth := runtime.Callers(ownFrames, counters[:])
+	c := caller{stack: maphash.Comparable(stackSeed, counters)}
+	frames := runtime.CallersFrames(counters[:depth])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		name := frame.Function
+		isLimit := strings.HasSuffix(name, ".Limit") || strings.HasSuffix(name, ".LimitOn")
+		if c.function == "" && !isLimit {
+			c.function = name
+		}
+		switch {
+		case strings.HasPrefix(name, "sync.(*Once)"):
+			return c // a router that the first request builds is still built only once
+		case strings.HasSuffix(name, ".ServeHTTP"):
+			c.inRequest = true
+			return c
+		case strings.HasPrefix(name, "github.com/go-chi/chi"):
+			c.byChi = true
+		}
+	}
+	return c
+}
+
+// closureNumbers matches the numbers that the compiler gives to function literals and the bodies of
+// loops. They change when lines move.
+var closureNumbers = regexp.MustCompile(`(\.func|\.|-range)\d+`)
+
+func withoutNumbers(function string) string { return closureNumbers.ReplaceAllString(function, "") }
+
+// nameOf returns the qualified name of a function, or that of the type of any other value but nil.
+func nameOf(v any) string {
+	value := reflect.ValueOf(v)
+	if value.Kind() != reflect.Func {
+		return value.Type().String()
+	}
+	return withoutNumbers(runtime.FuncForPC(value.Pointer()).Name())
+}

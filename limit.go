@@ -1,0 +1,90 @@
+package murmurate
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/web/routescope"
+)
+
+// Limit returns middleware that admits each client address at a rate such as "5/min", and never
+// more than the count in any interval of that length:
+//
+//	http.Handle("POST /login", murmurate.Limit("5/min")(login))
+//
+// It counts in this process only. To share the limit among instances, use [Node.Limit].
+// [httpapi.Limit] describes the rate and the options. Limit panics if one of them is invalid.
+//
+// Each call has new counters unless it uses [httpapi.WithName], so tests that build their own
+// routers do not affect each other. The first call starts a node without listeners, which runs until
+// the process ends. In a testing/synctest bubble, use a node of your own.
+func Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
+	return processNode().Limit(rate, opts...)
+}
+
+// Limit is like the function [Limit], but counts across the node's cluster. It logs a warning if the
+// node reaches no other member, even without Options.Logger, unless Options.Alone is set.
+func (n *Node) Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
+	return httpapi.Limit(n, rate, opts...)
+}
+
+// processNode returns the node of the function Limit.
+var processNode = sync.OnceValue(func() *Node {
+	n, err := Start(context.Background(), Options{Alone: true})
+	if err != nil { // it opens no port and no file
+		panic("murmurate: " + err.Error())
+	}
+	scope := routescope.Of(n)
+	scope.Private = true
+	scope.WhyAlone = whyProcessIsAlone
+	return n
+})
+
+// joinsCluster is set once this process has started a node that can have peers.
+var joinsCluster atomic.Bool
+
+// prepareLimits tells the limits of a new node where to log, and when to warn.
+func (n *Node) prepareLimits(o *Options) {
+	scope := routescope.Of(n)
+	scope.Logger = o.Logger
+	if !o.Alone {
+		scope.WhyAlone = whyNodeIsAlone
+		joinsCluster.Store(true)
+	}
+}
+
+// whyProcessIsAlone returns a warning if the user seems to expect the function Limit to use a cluster.
+func whyProcessIsAlone(any) string {
+	const fact = "the function Limit counts in this process only"
+	switch {
+	case os.Getenv("MURMURATE_CLUSTER_JOIN") != "":
+		return fact + ", and ignores MURMURATE_CLUSTER_JOIN: to share a limit, call murmurate.Start with Join and Secret, and use node.Limit"
+	case os.Getenv("MURMURATE_SERVER") != "":
+		return fact + ", and ignores MURMURATE_SERVER: to share a limit, pass the result of client.New to httpapi.Limit"
+	case joinsCluster.Load():
+		return fact + ", and not on the node that you started: to share a limit, use node.Limit, or LimitOn in gin and Echo"
+	}
+	return ""
+}
+
+// whyNodeIsAlone returns a warning if a *Node reaches no other member.
+func whyNodeIsAlone(node any) string {
+	n := node.(*Node)
+	others := 0
+	for _, member := range n.Members() {
+		present := member.Reachable || member.State == cluster.StateActive
+		if present && member.ID != n.Name() {
+			others++
+		}
+	}
+	// A node that has just joined is still connecting. Status counts only lasting outages.
+	if others > n.Status().UnreachableMembers {
+		return ""
+	}
+	return "this instance counts alone until it reaches another: if others are running, check Options.Join, Options.Secret and the cluster's ports; Options.Logger receives the reason"
+}

@@ -1,0 +1,192 @@
+package murmurate_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+func TestLimitNeverAdmitsMoreThanItsCountInAPeriod(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		app := testnode.Start(t, murmurate.Options{}).Limit("5/min")(welcome)
+		time.Sleep(57 * time.Second) // a fixed window would end during the first five
+		for second := range 180 {
+			if second%60 < 5 {
+				wantStatuses(t, app, "GET / 200")
+			} else {
+				wantStatuses(t, app, "GET / 429")
+			}
+			time.Sleep(time.Second + time.Millisecond)
+		}
+	})
+}
+
+func TestLimitShowsOnlyThePatternInHeaders(t *testing.T) {
+	t.Parallel()
+	mux := http.NewServeMux()
+	mux.Handle("POST /login", murmurate.Limit("5/min")(welcome))
+	w := httptest.NewRecorder()
+	mux.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/login", nil))
+	got := w.Header().Get("RateLimit-Policy")
+	if !regexp.MustCompile(`^"POST-login-[0-9a-f]+";q=5;w=60$`).MatchString(got) {
+		t.Errorf("RateLimit-Policy is %s", got)
+	}
+}
+
+func TestLimitCanCountOnlyFailures(t *testing.T) {
+	t.Parallel()
+	failures := httpapi.WithCostAfter(func(status int, _ http.Header, _ int64, _ time.Duration) int64 {
+		if status == http.StatusOK {
+			return 0
+		}
+		return 1
+	})
+	app := murmurate.Limit("1/h", failures)(plainRouter{"/right": welcome, "/wrong": http.NotFoundHandler()})
+	wantStatuses(t, app, "GET /right 200", "GET /right 200", "GET /wrong 404", "GET /right 429")
+}
+
+func TestLimitSharesANamedCounterWithOtherLanguages(t *testing.T) {
+	t.Parallel()
+	node := testnode.Start(t, murmurate.Options{})
+	api := httpapi.New(httpapi.Options{Node: node}).Handler()
+	user := httpapi.WithKey(httpapi.ByFunc(func(*http.Request) string { return "ana" }))
+	for field, key := range map[string]httpapi.Option{"": nil, `"key":"ana",`: user} {
+		body := `{` + field + `"rate":"1/h","name":"sign in","request":{"method":"GET","path":"/","peer":"10.0.0.1"}}`
+		w := httptest.NewRecorder()
+		api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/admit", strings.NewReader(body)))
+		if w.Code != http.StatusOK {
+			t.Fatal(w.Body)
+		}
+		wantStatuses(t, node.Limit("1/h", httpapi.WithName("sign in"), key)(welcome), "GET / 429")
+	}
+}
+
+func TestLimitPanicsOnMisuse(t *testing.T) {
+	t.Parallel()
+	for want, misuse := range map[string]func(){
+		`Limit("5/mni"): rate: `: func() { murmurate.Limit("5/mni") },
+		"use a shorter period":   func() { murmurate.Limit("20k/day") },
+		"the node is nil":        func() { (*murmurate.Node)(nil).Limit("5/min") },
+		"this one is nil":        func() { murmurate.Limit("5/min")(nil) },
+		"name: must be":          func() { murmurate.Limit("5/min", httpapi.WithName("")) },
+		"ByHeader needs":         func() { murmurate.Limit("5/min", httpapi.WithKey(httpapi.ByHeader(""))) },
+		"WithPolicy cannot":      func() { murmurate.Limit("5/min", httpapi.WithPolicy("api")) },
+		"WithTrustedProxies":     func() { murmurate.Limit("5/min", httpapi.WithTrustedProxies("nginx")) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			defer func() {
+				got := fmt.Sprint(recover())
+				if !strings.Contains(got, want) {
+					t.Errorf("the panic is %s", got)
+				}
+			}()
+			misuse()
+		})
+	}
+}
+
+func TestMiddlewareRefusesTheOptionsOfLimit(t *testing.T) {
+	t.Parallel()
+	limit := httpapi.Middleware(testnode.Start(t, murmurate.Options{}), httpapi.ByHost(), httpapi.WithName("login"))
+	wantStatuses(t, limit(welcome), "GET / 500")
+}
+
+// wantWarning checks that log has one warning with the given text, or none if that is empty.
+func wantWarning(t *testing.T, log *testkit.Log, text string) {
+	t.Helper()
+	want := 1
+	if text == "" {
+		want = 0
+	}
+	if len(log.Lines("WARN")) != want || !log.Contains(text) {
+		t.Errorf("want %d warnings with %q, got:\n%s", want, text, log)
+	}
+}
+
+func TestLimitBehindAProxy(t *testing.T) {
+	t.Parallel()
+	trusted := httpapi.WithTrustedProxies("10.0.0.0/8")
+	for _, tt := range []struct {
+		option                        httpapi.Option
+		header, secondClient, warning string
+	}{
+		{nil, "X-Forwarded-For", "429", "WithTrustedProxies"},
+		{nil, "X-Real-Ip", "429", "WithTrustedProxies"},
+		{nil, "Unrelated", "429", ""},
+		{trusted, "X-Forwarded-For", "200", ""},
+		{trusted, "X-Real-Ip", "429", "another header"},
+		{httpapi.WithKey(httpapi.ByHost()), "X-Forwarded-For", "429", ""},
+	} {
+		var log testkit.Log
+		app := testnode.Start(t, murmurate.Options{Logger: log.Logger()}).Limit("1/h", tt.option)(welcome)
+		wantStatuses(t, app, "GET / 200 "+tt.header+":192.0.2.1", "GET / "+tt.secondClient+" "+tt.header+":192.0.2.2")
+		wantWarning(t, &log, tt.warning)
+	}
+}
+
+func TestLimitIsApartFromAPolicyOfTheSameName(t *testing.T) {
+	t.Parallel()
+	p := policy.Policy{Name: "login", Limits: []limiter.Limit{limiter.PerHour(1).WithAlgorithm(limiter.SlidingLog)}}
+	p.Deny.Body = `{"from":"the policy"}`
+	node := testnode.WithPolicies(t, p)
+	app := node.Limit("1/h", httpapi.WithName("login"), httpapi.WithKey(httpapi.ByHost()))(welcome)
+	wantStatuses(t, httpapi.Middleware(node, httpapi.ByHost())(welcome), "GET / 200")
+	wantStatuses(t, app, "GET / 200")
+	w := httptest.NewRecorder()
+	app.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+	if !strings.Contains(w.Body.String(), "limit exceeded: login") {
+		t.Errorf("the denial is %s", w.Body)
+	}
+}
+
+func TestLimitCountsRequestsWithoutTheKeyByAddress(t *testing.T) {
+	t.Parallel()
+	for _, key := range []httpapi.Key{httpapi.ByHeader("User"), httpapi.ByFunc(func(*http.Request) string { return "" })} {
+		app := murmurate.Limit("1/h", httpapi.WithKey(key), httpapi.WithTrustedProxies("10.0.0.1"))(welcome)
+		wantStatuses(t, app, "GET / 200 X-Forwarded-For:192.0.2.1", "GET / 429 X-Forwarded-For:192.0.2.1", "GET / 200 X-Forwarded-For:192.0.2.2")
+	}
+}
+
+func TestLimitWarnsIfTheProcessHasStartedAClusterNode(t *testing.T) {
+	node, err := murmurate.Start(t.Context(), murmurate.Options{Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+	testkit.Must(t, err)
+	defer node.Close(t.Context())
+
+	// Another test may have logged the warning already. None runs now, since this one is not parallel.
+	routescope.Of(murmurate.ProcessNode()).Warnings = routescope.Warnings{}
+	var log testkit.Log
+	murmurate.Limit("5/min", httpapi.WithLogger(log.Logger()))
+	wantWarning(t, &log, "use node.Limit")
+}
+
+func TestLimitWarnsOfCountersThatItCannotIdentify(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ pattern, secondRouter, warning string }{
+		{"/x", "429", "share a counter"},
+		{"/", "200", "only by the order"},
+	} {
+		var log testkit.Log
+		node := testnode.Start(t, murmurate.Options{Logger: log.Logger()})
+		for _, status := range []string{"200", tt.secondRouter} {
+			mux := http.NewServeMux()
+			mux.Handle(tt.pattern, node.Limit("1/h")(welcome))
+			wantStatuses(t, mux, "GET /x "+status)
+		}
+		wantWarning(t, &log, tt.warning)
+	}
+}
