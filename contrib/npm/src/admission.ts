@@ -50,13 +50,14 @@ interface Terms {
 /** @internal Holds a request's lease and receipt until its response and its work have ended. */
 export class OpenAdmission implements Admission {
   readonly decision: Decision | undefined;
-  readonly lost: AbortSignal;
   readonly #client: Client;
   readonly #verdict: Verdict;
   readonly #settles: boolean;
   /** The admission by an earlier middleware. */
   readonly #outer: OpenAdmission | undefined;
-  readonly #stop = new AbortController();
+  /** Present if the request holds a lease. */
+  readonly #renewal: { stop: AbortController; lost: AbortSignal } | undefined;
+  #lost: AbortSignal | undefined;
   #reported: Reported | undefined;
   /** Apart from the costs, because a stream names its model long before its usage, and that must not use up the receipt. */
   #model: string | undefined;
@@ -85,9 +86,17 @@ export class OpenAdmission implements Admission {
     this.#settles = settles || (this.#outer !== undefined && this.#outer.#settles);
     this.decision = verdict.decision ?? this.#outer?.decision;
     const { lease, expires_in_ms: ttlMs } = verdict;
-    const signals = this.#outer ? [this.#outer.lost] : [];
-    if (lease && ttlMs) signals.push(keepAlive(() => client.renew(lease), ttlMs, sentAt, this.#stop.signal));
-    this.lost = AbortSignal.any(signals);
+    if (lease && ttlMs) {
+      const stop = new AbortController();
+      const lost = keepAlive(() => client.renew(lease), ttlMs, sentAt, stop.signal);
+      this.#renewal = { stop, lost };
+    }
+  }
+
+  /** Created on first use, because signals are expensive and few handlers read this one. */
+  get lost(): AbortSignal {
+    this.#lost ??= AbortSignal.any([this.#outer?.lost, this.#renewal?.lost].filter((signal) => signal !== undefined));
+    return this.#lost;
   }
 
   report(input: Report): void {
@@ -145,7 +154,7 @@ export class OpenAdmission implements Admission {
   #release(): void {
     const { lease } = this.#verdict;
     if (!lease || this.#released) return;
-    this.#stop.abort();
+    this.#renewal?.stop.abort();
     this.#released = this.#client.deliver('a release', () => this.#client.release(lease));
   }
 

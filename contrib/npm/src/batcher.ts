@@ -1,36 +1,34 @@
-import { RefusedError } from './errors.js';
-import { isDecision, isObject, isProblem, withoutId, type Transport } from './transport.js';
-import type { Decision, Problem } from './types.js';
+import * as timers from 'node:timers';
 
-/** A node decides this many checks within one `cluster.deadline`. */
-const MAX_CHECKS = 128;
-/** A node reads 1 MiB. The rest is for the commas and the enclosing object. */
-const MAX_BYTES = (1 << 20) - 1024;
+/** Read once, so that calls are still sent while an application's test has fake timers. */
+const { setImmediate } = timers;
 
-interface Pending {
+/** A node decides this many calls within one `cluster.deadline`. */
+const MAX_CALLS = 128;
+
+/** An encoded call and its waiting caller. */
+export interface Pending<T> {
   json: string;
-  resolve: (decision: Decision) => void;
+  resolve: (result: T) => void;
   reject: (error: unknown) => void;
 }
 
-type Result = Decision | { error: Problem };
-
-/** Sends the checks of one turn of the event loop in one request. It adds no timer. */
-export class Batcher {
-  readonly #transport: Transport;
-  readonly #withIds: boolean;
-  #pending: Pending[] = [];
+/** Collects the calls of one turn of the event loop, so that they can share a request. It adds no timer. */
+export class Batcher<T> {
+  readonly #maxBytes: number;
+  readonly #send: (batch: Pending<T>[]) => Promise<void>;
+  #pending: Pending<T>[] = [];
   #bytes = 0;
 
-  /** `withIds` says that every check has an id, so that a batch is safe to repeat. */
-  constructor(transport: Transport, withIds: boolean) {
-    this.#withIds = withIds;
-    this.#transport = transport;
+  /** `send` resolves or rejects each call of a batch. A call above `maxBytes` is a batch by itself. */
+  constructor(maxBytes: number, send: (batch: Pending<T>[]) => Promise<void>) {
+    this.#maxBytes = maxBytes;
+    this.#send = send;
   }
 
-  check(json: string): Promise<Decision> {
+  add(json: string): Promise<T> {
     const bytes = Buffer.byteLength(json);
-    if (this.#pending.length === MAX_CHECKS || this.#bytes + bytes > MAX_BYTES) this.#flush();
+    if (this.#pending.length === MAX_CALLS || this.#bytes + bytes > this.#maxBytes) this.#flush();
     if (this.#pending.length === 0) {
       setImmediate(() => {
         this.#flush();
@@ -45,42 +43,4 @@ export class Batcher {
     this.#pending = [];
     this.#bytes = 0;
   }
-
-  async #send(batch: Pending[]): Promise<void> {
-    const isResult = (body: unknown): body is { results: Result[] } =>
-      isObject(body) &&
-      Array.isArray(body.results) &&
-      body.results.length === batch.length &&
-      body.results.every(isItem);
-    const bodyOf = (checks: string[]): string => `{"checks":[${checks.join()}]}`;
-    try {
-      const { results } = await this.#transport.send(
-        { path: '/v1/check/batch', idempotent: this.#withIds, isResult },
-        bodyOf(batch.map(({ json }) => json)),
-        this.#withIds ? () => bodyOf(batch.map(({ json }) => withoutId(json))) : undefined,
-      );
-      results.forEach((result, i) => {
-        if (isDecision(result)) batch[i]?.resolve(result);
-        else batch[i]?.reject(new RefusedError(withoutIndex(result.error)));
-      });
-    } catch (error) {
-      if (batch.length > 1 && error instanceof RefusedError && [400, 413].includes(error.status)) {
-        // Nothing was charged. One caller's malformed check must not fail the others.
-        const half = batch.length >> 1;
-        await Promise.all([this.#send(batch.slice(0, half)), this.#send(batch.slice(half))]);
-        return;
-      }
-      for (const { reject } of batch) reject(error);
-    }
-  }
-}
-
-function isItem(value: unknown): value is Result {
-  return isDecision(value) || (isObject(value) && isProblem(value.error));
-}
-
-/** Removes the check's position in a batch that its caller never saw. */
-function withoutIndex(problem: Problem): Problem {
-  const index = /^checks\[\d+\](\.|: )?/;
-  return { ...problem, detail: problem.detail.replace(index, ''), field: problem.field?.replace(index, '') };
 }

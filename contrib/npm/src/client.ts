@@ -1,13 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { Batcher } from './batcher.js';
+import type { Batcher } from './batcher.js';
+import { ADMIT, admitBatcher, checkBatcher, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
 import { Endpoint } from './endpoint.js';
 import { MurmurateError, RefusedError, UnavailableError } from './errors.js';
 import { keepAlive } from './lease.js';
 import { throttledLog } from './log.js';
 import { encode, isDecision, isObject, Transport, unknownField, withoutId, type Route } from './transport.js';
-import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, isAdmitAnswer, type Needs, type Verdict } from './verdict.js';
+import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, type AdmitAnswer } from './verdict.js';
 import type {
   Acquisition,
   Adjustment,
@@ -51,21 +52,16 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 const REPEAT_FOR_MS = 30_000;
 /** The most refunds that run in the background. */
 const MAX_REFUNDS = 1024;
-/** The largest call that a node reads. */
-const MAX_CALL_BYTES = 1 << 20;
-/** A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB. */
-const SMALL_CALL_BYTES = 3 << 10;
 /** Part of the detail of a node that has no room for a call. */
 const NO_MEMORY = 'no memory left for requests';
 /** The fields of /v1/admit that release 0.3 refuses. */
 const NEWER_FIELDS = ['charged', 'request.app_path', 'request.other_paths', 'request.body_error'];
 
-const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResult: isDecision };
+const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, skipsHung: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
 const SETTLE: Route<Decision> = { path: '/v1/settle', idempotent: true, isResult: isDecision };
 const PAUSE: Route<Decision> = { path: '/v1/pause', idempotent: true, isResult: isDecision, recent: true };
 const ADJUST: Route<Decision> = { path: '/v1/adjust', idempotent: true, isResult: isDecision, recent: true };
-const ADMIT = { path: '/v1/admit', isResult: isAdmitAnswer, recent: true };
 const PEEK: Route<Decision> = { path: '/v1/peek', idempotent: true, isResult: isDecision };
 const RELEASE: Route<{ released: boolean }> = {
   path: '/v1/release',
@@ -94,8 +90,11 @@ export class Client {
   /** @internal Equal for clients with the same addresses. */
   readonly cluster: string;
   private readonly transport: Transport;
-  private readonly batcher: Batcher;
-  private readonly retrier: Batcher;
+  // Calls with ids have their own batches, which are safe to repeat.
+  private readonly checks: Batcher<Decision>;
+  private readonly checksWithIds: Batcher<Decision>;
+  private readonly admissions: Batcher<AdmitAnswer>;
+  private readonly admissionsWithIds: Batcher<AdmitAnswer>;
   private readonly retryChecks: boolean;
   private readonly failureMode: FailureMode;
   private readonly onError: ClientOptions['onError'];
@@ -127,12 +126,14 @@ export class Client {
       'content-type': 'application/json',
       ...(token ? { authorization: `Bearer ${token.trim()}` } : {}),
     };
-    const endpoints = list.map((address) => new Endpoint(address.trim(), headers, options.tls));
+    const endpoints = list.map((address) => new Endpoint(address.trim(), headers, options.tls, timeoutMs));
     const bases = endpoints.map((endpoint) => endpoint.base);
     this.cluster = bases.sort().join(' ');
     this.transport = new Transport(endpoints, timeoutMs);
-    this.batcher = new Batcher(this.transport, false);
-    this.retrier = new Batcher(this.transport, true);
+    this.checks = checkBatcher(this.transport, false);
+    this.checksWithIds = checkBatcher(this.transport, true);
+    this.admissions = admitBatcher(this.transport, false);
+    this.admissionsWithIds = admitBatcher(this.transport, true);
     this.retryChecks = options.retryChecks ?? false;
     this.failureMode = failureMode;
     this.onError = options.onError;
@@ -144,7 +145,8 @@ export class Client {
       check,
       this.track(() => {
         const json = encode(this.retryChecks ? withId(check) : check);
-        return (this.retryChecks || typeof check.id === 'string' ? this.retrier : this.batcher).check(json);
+        const hasId = this.retryChecks || typeof check.id === 'string';
+        return (hasId ? this.checksWithIds : this.checks).add(json);
       }),
     );
   }
@@ -264,14 +266,16 @@ export class Client {
   }
 
   /** @internal Decides a request for the middleware. */
-  async admit(call: Record<string, unknown>): Promise<Verdict | { needs: Needs }> {
+  async admit(call: Record<string, unknown>): Promise<AdmitAnswer> {
     const idempotent = this.retryChecks || call.receipt === true;
     const body = idempotent ? withId(call) : call;
-    const size = Buffer.byteLength(encode(body));
+    const batcher = idempotent ? this.admissionsWithIds : this.admissions;
+    const json = encode(body);
+    const size = Buffer.byteLength(json);
     // The node would close the connection during the upload, which looks like an outage.
     if (size > MAX_CALL_BYTES) return TOO_LARGE;
     try {
-      return await this.postAdmit(body, idempotent);
+      return await this.postAdmit(json, (text) => batcher.add(text));
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       // A caller must not get free requests by filling the node's memory with large ones. A full node can also hold a
@@ -283,7 +287,7 @@ export class Client {
       const isRefused = isFull || !failsOpen;
       const maybeCharged = call.receipt === true && error.maybeApplied;
       // A caller that chose the id may repeat the call.
-      if (maybeCharged && isRefused && !call.id) void this.refund(body);
+      if (maybeCharged && isRefused && !call.id) void this.refund(json);
       if (isFull) {
         this.logFullNode(`large requests get 503: ${error.message}`);
         return NO_ROOM;
@@ -336,14 +340,14 @@ export class Client {
   }
 
   /** Repeats the unanswered call of a refused request to get its receipt and lease, and gives both back. */
-  private async refund(call: Record<string, unknown>): Promise<void> {
+  private async refund(json: string): Promise<void> {
     if (this.refunds >= MAX_REFUNDS) {
       this.logDroppedRefund(`${MAX_REFUNDS} refunds are waiting for a node; further estimates may stay charged`);
       return;
     }
     this.refunds++;
     await this.deliver('a refund', async () => {
-      const answer = await this.postAdmit(call, true);
+      const answer = await this.postAdmit(json, (text) => this.transport.send(ADMIT, text));
       if ('needs' in answer) return;
       const { decision, lease, receipt } = answer;
       if (decision?.source === 'fail_closed') throw new UnavailableError("the key's owner is unreachable", true);
@@ -356,16 +360,16 @@ export class Client {
   }
 
   /** Sends a call to /v1/admit, and again without the newer fields if the node has yet to be upgraded. */
-  private async postAdmit(call: Record<string, unknown>, idempotent: boolean): Promise<Verdict | { needs: Needs }> {
-    const route = { ...ADMIT, idempotent };
+  private async postAdmit(json: string, send: (json: string) => Promise<AdmitAnswer>): Promise<AdmitAnswer> {
     try {
-      return await this.post(route, call);
+      return await this.track(() => send(json));
     } catch (error) {
       const field = unknownField(error) ?? '';
       if (!NEWER_FIELDS.includes(field)) throw error;
       this.logOldNode(`a node does not know ${field}, so a policy may be missed or charged twice; upgrade the node`);
-      const request = { ...(call.request as object), app_path: undefined, other_paths: undefined, body_error: undefined };
-      return this.post(route, { ...call, request, charged: undefined });
+      const call = JSON.parse(json) as { request: object };
+      const request = { ...call.request, app_path: undefined, other_paths: undefined, body_error: undefined };
+      return this.track(() => send(encode({ ...call, request, charged: undefined })));
     }
   }
 

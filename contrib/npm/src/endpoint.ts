@@ -1,11 +1,13 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { urlToHttpOptions } from 'node:url';
 
 import { UnavailableError } from './errors.js';
+import { Health } from './health.js';
+import { startTimeout } from './timeout.js';
 
 /** Shorter than the idle timeouts of nodes and common proxies, so that the client closes first. */
 const IDLE_MS = 30_000;
-const PROBE_INTERVAL_MS = 1000;
 const MAX_RESPONSE_BYTES = 16 << 20;
 
 export interface Reply {
@@ -19,83 +21,72 @@ interface Exchange {
   body?: string;
   connectMs: number;
   totalMs: number;
+  /** A probe does not keep the process alive. */
+  isProbe?: boolean;
 }
 
 /** One node's address, connections and health. */
 export class Endpoint {
   readonly origin: string;
   readonly base: string;
+  readonly health: Health;
+  readonly #target: http.RequestOptions;
+  readonly #pathPrefix: string;
   readonly #secure: boolean;
   readonly #agent: http.Agent;
   readonly #headers: http.OutgoingHttpHeaders;
-  /** When to ask a failed node whether it is ready again. Undefined while it is healthy. */
-  #probeAt: number | undefined;
 
-  constructor(address: string, headers: http.OutgoingHttpHeaders, tls: https.AgentOptions | undefined) {
+  constructor(address: string, headers: http.OutgoingHttpHeaders, tls: https.AgentOptions | undefined, timeoutMs: number) {
     const url = parseAddress(address, Boolean(tls));
     this.origin = url.origin;
-    this.base = url.origin + url.pathname.replace(/\/$/, '');
+    this.#target = urlToHttpOptions(url);
+    this.#pathPrefix = url.pathname.replace(/\/$/, '');
+    this.base = url.origin + this.#pathPrefix;
+    this.health = new Health(url.origin, () => this.#isReady(timeoutMs));
     this.#secure = url.protocol === 'https:';
     this.#headers = headers;
     const pool = { keepAlive: true, timeout: IDLE_MS };
     this.#agent = this.#secure ? new https.Agent({ ...tls, ...pool }) : new http.Agent(pool);
   }
 
-  get healthy(): boolean {
-    return this.#probeAt === undefined;
-  }
-
-  markHealthy(): void {
-    this.#probeAt = undefined;
-  }
-
-  markFailed(): void {
-    this.#probeAt = performance.now() + PROBE_INTERVAL_MS;
-  }
-
-  /** Asks a failed node in the background whether it is ready, so that no check is risked to find out. */
-  probeIfDue(timeoutMs: number): void {
-    if (this.#probeAt === undefined || performance.now() < this.#probeAt) return;
-    this.#probeAt = Infinity;
-    this.send({ path: '/readyz', connectMs: timeoutMs, totalMs: timeoutMs }).then(
-      ({ status }) => {
-        if (status === 200) this.markHealthy();
-        else this.markFailed();
-      },
-      () => {
-        this.markFailed();
-      },
-    );
-  }
-
   /** Sends one request. It rejects with an UnavailableError that says whether a connection carried it. */
-  send({ path, body, connectMs, totalMs }: Exchange): Promise<Reply> {
+  send({ path, body, connectMs, totalMs, isProbe = false }: Exchange): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const request = (this.#secure ? https : http).request(this.base + path, {
+      const request = (this.#secure ? https : http).request({
+        hostname: this.#target.hostname,
+        port: this.#target.port,
+        path: this.#pathPrefix + path,
         method: body === undefined ? 'GET' : 'POST',
         agent: this.#agent,
         headers: this.#headers,
       });
+      const timers: NodeJS.Timeout[] = [];
       let sent = false;
       let done = false;
       const finish = (): void => {
         done = true;
-        timers.forEach(clearTimeout);
+        timers.forEach(clearInterval);
       };
-      const fail = (reason: string): void => {
+      const fail = (reason: string, isTimeout = false): void => {
         if (done) return;
         finish();
         request.destroy();
+        this.health.missed(reason, { isTimeout, isProbe });
         reject(new UnavailableError(`${this.origin}: ${reason}`, sent));
       };
-      const timers = [
-        afterPendingIO(connectMs, () => {
-          if (!sent) fail('timed out connecting');
-        }),
-        afterPendingIO(totalMs, () => {
-          fail('timed out');
-        }),
-      ];
+      const after = (ms: number, expire: () => void): void => {
+        const timer = startTimeout(ms, expire);
+        if (isProbe) timer.unref();
+        timers.push(timer);
+      };
+      if (!request.reusedSocket) {
+        after(connectMs, () => {
+          if (!sent) fail('timed out connecting', true);
+        });
+      }
+      after(totalMs, () => {
+        fail('timed out', true);
+      });
       // Nothing is written before the connection is up, so an earlier failure is safe to retry.
       const write = (): void => {
         if (done) return;
@@ -103,6 +94,7 @@ export class Endpoint {
         request.end(body);
       };
       request.on('socket', (socket) => {
+        if (isProbe) socket.unref();
         if (request.reusedSocket) write();
         else socket.once(this.#secure ? 'secureConnect' : 'connect', write);
       });
@@ -122,6 +114,7 @@ export class Endpoint {
         });
         response.on('end', () => {
           finish();
+          this.health.responded();
           resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
         });
       });
@@ -129,16 +122,20 @@ export class Endpoint {
   }
 
   close(): void {
+    this.health.close();
     this.#agent.destroy();
   }
-}
 
-/**
- * Like setTimeout, but lets the event loop read its sockets first. After this process was
- * throttled or busy, a response that has already arrived must not count as a timeout.
- */
-function afterPendingIO(ms: number, action: () => void): NodeJS.Timeout {
-  return setTimeout(() => setImmediate(action), ms);
+  async #isReady(timeoutMs: number): Promise<boolean> {
+    try {
+      const { status } = await this.send({ path: '/readyz', connectMs: timeoutMs, totalMs: timeoutMs, isProbe: true });
+      return status === 200;
+    } catch {
+      // If the node's host has vanished, each idle connection would cost another timeout after its replacement is up.
+      for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+      return false;
+    }
+  }
 }
 
 function parseAddress(address: string, hasTLS: boolean): URL {

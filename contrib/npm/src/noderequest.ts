@@ -40,10 +40,12 @@ export function describe(request: FrameworkRequest, raw: RawRequest, paths: Path
 
 function headersOf({ headers }: FrameworkRequest): [string, string][] {
   // If the application has added X-Plan beside the caller's x-plan, it comes later and wins.
-  const byName = new Map<string, unknown>(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
+  const byName = new Map<string, unknown>();
+  for (const name of Object.keys(headers)) byName.set(name.toLowerCase(), headers[name]);
   const lines: [string, string][] = [];
-  for (const [name, values] of byName) {
-    for (const value of [values].flat()) {
+  for (const [name, entry] of byName) {
+    const values: unknown[] = Array.isArray(entry) ? entry : [entry];
+    for (const value of values) {
       // An application may store any value, such as a database's ID object.
       const hasText = isScalar(value) || value instanceof Object;
       if (hasText) lines.push([name, (value as { toString(): string }).toString()]);
@@ -54,10 +56,13 @@ function headersOf({ headers }: FrameworkRequest): [string, string][] {
 
 /** Encodes the query as the framework has parsed it, because parsers disagree about semicolons and bad escapes. */
 function queryOf({ query }: FrameworkRequest, raw: RawRequest): string {
-  const parameters = encodeForm(isObject(query) ? query : {});
+  const parsed = isObject(query) ? query : {};
+  const sent = splitTarget(raw.url ?? '').query;
+  if (sent === '' && Object.keys(parsed).length === 0) return '';
+  const parameters = encodeForm(parsed);
   const parsedNames = new Set(parameters.keys());
   // The framework may have renamed a parameter such as ids[], or parse no query at all.
-  const pairs = splitTarget(raw.url ?? '').query.split('&', isObject(query) ? MAX_PAIRS : undefined);
+  const pairs = sent.split('&', isObject(query) ? MAX_PAIRS : undefined);
   // The first ampersand keeps URLSearchParams from dropping a question mark that begins a name.
   for (const [name, value] of new URLSearchParams(`&${pairs.join('&')}`)) {
     if (!parsedNames.has(name)) parameters.append(name, value);

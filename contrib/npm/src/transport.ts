@@ -13,6 +13,10 @@ export interface Route<T> {
   idempotent: boolean;
   /** Whether an earlier release lacks the route. During an upgrade, another node may have it. */
   recent?: boolean;
+  /** Whether the caller can do without the route. A proxy that does not pass it then gives a refusal, not an outage. */
+  optional?: boolean;
+  /** Whether the call has a failure mode, which is better than waiting for a hung node. */
+  skipsHung?: boolean;
   isResult: (body: unknown) => body is T;
 }
 
@@ -38,7 +42,8 @@ export class Transport {
     const path = route.query ? `${route.path}?${route.query.toString()}` : route.path;
     const timeoutMs = Math.max(this.#timeoutMs, route.minTimeoutMs ?? 0);
     const deadline = performance.now() + timeoutMs;
-    const endpoints = this.#inOrder();
+    const endpoints = this.#inOrder(route);
+    if (endpoints.length === 0) throw this.#allHung();
     const failures: string[] = [];
     /** The attempts that have been sent, or may have been, and have not certainly failed. */
     let open = 0;
@@ -55,11 +60,11 @@ export class Transport {
           reply = await endpoint.send({ path, body: withoutIds(), connectMs: leftMs, totalMs: leftMs });
         }
         const result = interpret(route, reply, endpoint.origin);
-        endpoint.markHealthy();
+        endpoint.health.trust();
         return { result };
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
-        endpoint.markFailed();
+        endpoint.health.suspect();
         failures.push(error.message);
         if (!error.maybeApplied) open--;
         return undefined;
@@ -75,7 +80,7 @@ export class Transport {
       const first = attempt(endpoint, leftMs / 2, leftMs);
       if (!idempotent || (await settlesWithin(first, leftMs / 2))) return (await first) ?? tryFrom(index + 1);
       // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
-      endpoint.markFailed();
+      endpoint.health.suspect();
       const rest = tryFrom(index + 1);
       return Promise.race([first.then((answer) => answer ?? rest), rest.then((answer) => answer ?? first)]);
     };
@@ -89,13 +94,18 @@ export class Transport {
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 
-  /** Returns the healthy endpoints in rotation, followed by the failed ones. */
-  #inOrder(): Endpoint[] {
-    const healthy = this.#endpoints.filter((endpoint) => endpoint.healthy);
-    const failed = this.#endpoints.filter((endpoint) => !endpoint.healthy);
-    for (const endpoint of failed) endpoint.probeIfDue(this.#timeoutMs);
+  /** Returns the healthy endpoints in rotation, followed by the suspect ones. */
+  #inOrder({ skipsHung }: Route<unknown>): Endpoint[] {
+    const usable = skipsHung ? this.#endpoints.filter(({ health }) => !health.isHung) : this.#endpoints;
+    const healthy = usable.filter(({ health }) => !health.isSuspect);
+    const suspect = usable.filter(({ health }) => health.isSuspect);
     const turn = this.#turn++;
-    return [...rotate(healthy, turn), ...rotate(failed, turn)];
+    return [...rotate(healthy, turn), ...rotate(suspect, turn)];
+  }
+
+  #allHung(): UnavailableError {
+    const origins = this.#endpoints.map(({ origin }) => origin).join(', ');
+    return new UnavailableError(`no answer from Murmurate: ${origins}: timed out, and skipped until a probe is answered`, false);
   }
 }
 
@@ -130,11 +140,20 @@ function interpret<T>(route: Route<T>, { status, text }: Reply, origin: string):
     const detail = `${origin}: the call is too large`;
     throw new RefusedError({ type: 'about:blank', title: 'Content Too Large', status, detail });
   }
+  const isClientError = status >= 400 && status < 500;
+  if (route.optional && isClientError) {
+    throw new RefusedError({ type: 'about:blank', title: 'Refused', status, detail: `${origin}: refused ${route.path}` });
+  }
   if (!isProblem(body)) throw new UnavailableError(`${origin}: unexpected response with status ${status}`, true);
   if (route.recent && status === 404 && body.field === undefined)
     throw new UnavailableError(`${origin}: has no ${route.path}; upgrade the node`, false);
-  if (status < 500) throw new RefusedError(body);
-  throw new UnavailableError(`${origin}: ${body.detail}`, !body.detail.endsWith(NOT_CHARGED));
+  throw errorOf(body, origin, status);
+}
+
+/** Returns the error for a problem that a node has reported. */
+export function errorOf(problem: Problem, origin: string, status = problem.status): RefusedError | UnavailableError {
+  if (status < 500) return new RefusedError(problem);
+  return new UnavailableError(`${origin}: ${problem.detail}`, !problem.detail.endsWith(NOT_CHARGED));
 }
 
 /** Whether a node has refused a call, or every check of a batch, because it does not know the field `id`. */
@@ -178,6 +197,9 @@ export function isProblem(value: unknown): value is Problem {
 /** Encodes a body. JSON would turn NaN into null, which a node reads as a field that was left out. */
 export function encode(body: unknown): string {
   if (!isObject(body)) throw new TypeError(`expected an object such as { policy, key }, got ${typeof body}`);
+  const json = JSON.stringify(body);
+  // A replacer makes encoding several times slower, so it runs only if it can find something.
+  if (!json.includes('null')) return json;
   return JSON.stringify(body, (name, value: unknown) => {
     if (typeof value === 'number' && !Number.isFinite(value))
       throw new TypeError(`${name}: expected a finite number, got ${value}`);

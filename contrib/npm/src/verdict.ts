@@ -27,7 +27,9 @@ export interface Needs {
   fields?: string[];
 }
 
-export function isAdmitAnswer(body: unknown): body is Verdict | { needs: Needs } {
+export type AdmitAnswer = Verdict | { needs: Needs };
+
+export function isAdmitAnswer(body: unknown): body is AdmitAnswer {
   return isObject(body) && (isObject(body.needs) || (typeof body.allowed === 'boolean' && Array.isArray(body.headers)));
 }
 
@@ -57,6 +59,8 @@ export const TOO_LARGE = refusal(413, 'the parts of the request that rate limits
 
 /** Encodes header values as UTF-8, because Node.js sends one byte for each character. */
 export function withByteHeaders(verdict: Verdict): Verdict {
+  const isASCII = verdict.headers.every(([, value]) => !/[\u0080-\uffff]/.test(value));
+  if (isASCII) return verdict;
   return { ...verdict, headers: verdict.headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]) };
 }
 

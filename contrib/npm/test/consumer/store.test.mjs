@@ -202,7 +202,7 @@ testEachLibrary('an app outlives failures that the library does not handle', asy
   const [node] = await startCluster(t, 1);
   let answersLeft = 0;
   const flaky = await proxy(t, node, (response, status, text) =>
-    answersLeft-- > 0 ? response.writeHead(status).end(text) : response.destroy(),
+    response.req.method === 'POST' && answersLeft-- > 0 ? response.writeHead(status).end(text) : response.destroy(),
   );
   const app = await startProcess(t, process.execPath, ['app.mjs', library, flaky.address]);
   const status = async (path) => (await fetch(`http://127.0.0.1:${app.stdout.match(/\d+/)[0]}${path}`)).status;
