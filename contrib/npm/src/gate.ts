@@ -5,6 +5,7 @@ import { BodyBuffer, OverBudget } from './body/buffer.js';
 import { normalizeCharge } from './charge.js';
 import type { Client } from './client.js';
 import { defaultClient } from './defaultclient.js';
+import { Departure } from './departure.js';
 import { Description, type Disclosed, type Incoming } from './description.js';
 import { RefusedError } from './errors.js';
 import { throttledLog } from './log.js';
@@ -21,7 +22,7 @@ interface Arrival {
   /** Called after the functions of the options, which may authenticate the request and change it. */
   read: () => Incoming;
   /** Aborted when the caller has left. */
-  left: AbortSignal;
+  left: AbortSignal | Departure;
 }
 
 /** @internal The part of the middleware that does not depend on a framework. */
@@ -49,10 +50,14 @@ export class Gate<Args extends [object, ...unknown[]]> {
   /** Decides a request and waits for its turn. If there is an admission, run the handler and end it. */
   async enter(arrival: Arrival, args: Args): Promise<{ verdict: Verdict; admission?: OpenAdmission }> {
     const { client = defaultClient(), skip, settle = false } = this.#options;
-    const [verdict, sentAt] = (await skip?.(...args)) ? [UNLIMITED, 0] : await this.#decide(client, arrival, args);
+    const isSkipped = skip && (await skip(...args));
+    const [verdict, sentAt] = isSkipped ? [UNLIMITED, 0] : await this.#decide(client, arrival, args);
     if (!verdict.allowed) return { verdict };
     const admission = new OpenAdmission(args[0], arrival.raw, { client, verdict, sentAt, settles: settle });
-    if (verdict.delay_ms) await sleep(verdict.delay_ms, undefined, { signal: arrival.left }).catch(() => undefined);
+    if (verdict.delay_ms) {
+      const signal = arrival.left instanceof Departure ? arrival.left.signal : arrival.left;
+      await sleep(verdict.delay_ms, undefined, { signal }).catch(() => undefined);
+    }
     if (!arrival.left.aborted) return { verdict, admission };
     admission.refund();
     return { verdict: UNDECIDED };
@@ -60,19 +65,20 @@ export class Gate<Args extends [object, ...unknown[]]> {
 
   async #decide(client: Client, arrival: Arrival, args: Args): Promise<[Verdict, sentAt: number]> {
     const options = this.#options;
-    const charge = (await options.charge?.(...args)) ?? {};
+    // Each await has a cost, so absent functions are not awaited.
+    const charge = (options.charge && (await options.charge(...args))) ?? {};
     if (typeof charge !== 'object') throw new TypeError('charge: expected it to return an object such as { cost: 3 }');
-    const call = {
+    const call: Record<string, unknown> = {
       ...normalizeCharge(charge),
       rate: options.limit,
       name: options.name,
       policy: options.policy,
-      key: await options.key?.(...args),
-      attributes: await options.attributes?.(...args),
+      key: options.key && (await options.key(...args)),
+      attributes: options.attributes && (await options.attributes(...args)),
       receipt: options.settle,
       charged: OpenAdmission.charged(arrival.raw, client),
     };
-    const ip = await options.ip?.(...args);
+    const ip = options.ip && (await options.ip(...args));
     const incoming = arrival.read();
     const buffer = new BodyBuffer();
     const description = new Description(incoming, this.#disclosed, buffer);
@@ -80,7 +86,8 @@ export class Gate<Args extends [object, ...unknown[]]> {
       // Each round adds a header, the query or the body.
       for (let rounds = incoming.headers.length + 3; rounds > 0; rounds--) {
         const sentAt = performance.now();
-        const answer = await client.admit({ ...call, request: description.encode(ip) });
+        call.request = description.encode(ip);
+        const answer = await client.admit(call);
         if (!('needs' in answer)) return [withByteHeaders(answer), sentAt];
         await description.add(answer.needs);
       }

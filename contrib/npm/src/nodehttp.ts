@@ -3,6 +3,7 @@ import type { Http2ServerResponse } from 'node:http2';
 import { Socket } from 'node:net';
 
 import type { OpenAdmission } from './admission.js';
+import { Departure } from './departure.js';
 import type { Incoming } from './description.js';
 import type { Gate } from './gate.js';
 import { describe, type FrameworkRequest, type RawRequest } from './noderequest.js';
@@ -23,9 +24,11 @@ export async function admit<R extends FrameworkRequest>(
   const read = (): Incoming => describe(request, raw, paths, left);
   const { verdict, admission } = await gate.enter({ raw, left, read }, [request]);
   if (!admission) return verdict;
-  left.addEventListener('abort', () => {
-    admission.end(response.writableEnded);
-  });
+  if (verdict.lease || verdict.receipt) {
+    left.signal.addEventListener('abort', () => {
+      admission.end(response.writableEnded);
+    });
+  }
   const isServerless = 'requestContext' in raw && !(raw.socket instanceof Socket);
   if (isServerless) holdFinish(response as ServerResponse, admission);
   else if (verdict.lease && raw.httpVersionMajor === 1) holdEnd(response as ServerResponse, () => admission.beforeEnd());
@@ -63,14 +66,17 @@ function holdEnd(response: ServerResponse, ready: () => Promise<void>): void {
   };
 }
 
-/** Returns a signal that is aborted when the response has been sent or the caller has left. */
-function whenClosed(socket: Socket | undefined, response: RawResponse): AbortSignal {
-  if (response.destroyed || socket?.destroyed) return AbortSignal.abort();
-  const closed = new AbortController();
+/** Watches for the response to be sent or the caller to leave. */
+function whenClosed(socket: Socket | undefined, response: RawResponse): Departure {
+  const closed = new Departure();
+  if (response.destroyed || socket?.destroyed) {
+    closed.abort();
+    return closed;
+  }
   const close = (): void => {
-    closed.abort('closed');
+    closed.abort();
   };
-  response.once('close', close);
+  response.on('close', close);
   // The response of a serverless adapter finishes, but never closes.
   if (!(response.socket instanceof Socket)) response.once('finish', close);
   if (socket && response.socket === null) {
@@ -78,7 +84,7 @@ function whenClosed(socket: Socket | undefined, response: RawResponse): AbortSig
     socket.once('close', close);
     response.once('close', () => socket.off('close', close));
   }
-  return closed.signal;
+  return closed;
 }
 
 /** Groups a verdict's headers by name. Lists keep the values that the response already has. */

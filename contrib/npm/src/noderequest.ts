@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { checkSize, type BodyBuffer } from './body/buffer.js';
 import { isConsumed, peek } from './body/stream.js';
 import { encodeForm, isScalar, MAX_PAIRS } from './body/urlencoded.js';
+import type { Departure } from './departure.js';
 import type { Incoming } from './description.js';
 import { splitTarget, type Paths } from './paths.js';
 import { isObject } from './transport.js';
@@ -24,7 +25,7 @@ export interface FrameworkRequest {
 }
 
 /** Describes a request of a Node.js server, with the changes that the application has made so far. */
-export function describe(request: FrameworkRequest, raw: RawRequest, paths: Paths, left: AbortSignal): Incoming {
+export function describe(request: FrameworkRequest, raw: RawRequest, paths: Paths, left: Departure): Incoming {
   const isParsed = isConsumed(raw);
   return {
     method: raw.method ?? 'GET',
@@ -34,7 +35,7 @@ export function describe(request: FrameworkRequest, raw: RawRequest, paths: Path
     peer: request.ip ?? peerOf(raw.socket),
     headers: headersOf(request),
     isParsed,
-    readBody: (buffer) => (isParsed ? parsedBody(request, raw) : unparsedBody(request, raw, buffer, left)),
+    readBody: (buffer) => (isParsed ? parsedBody(request, raw) : unparsedBody(request, raw, buffer, left.signal)),
   };
 }
 

@@ -2,6 +2,7 @@ import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 
+import { Departure } from './departure.js';
 import type { Incoming } from './description.js';
 import { Gate } from './gate.js';
 import { UnnamedLimit } from './limit/unnamed.js';
@@ -53,15 +54,14 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
 }
 
 async function decide<R extends IncomingMessage>(gate: Gate<[R]>, request: R, socket: Duplex): Promise<Verdict> {
-  const closed = new AbortController();
+  const left = new Departure();
   socket.once('close', () => {
-    closed.abort();
+    left.abort();
   });
-  const left = closed.signal;
   const read = (): Incoming => describe(request, request, pathsOf(request), left);
   const { verdict, admission } = await gate.enter({ raw: request, left, read }, [request]);
   // The application's own close handler may still report costs.
-  left.addEventListener('abort', () => admission?.end(false));
+  left.signal.addEventListener('abort', () => admission?.end(false));
   return verdict;
 }
 

@@ -71,7 +71,9 @@ test('a node that does not answer', { concurrency: true }, async (t) => {
     }),
 
     t.test('is waited for if it is only slow', async (t) => {
-      const slow = await proxy(t, healthy, (response, _, text) => setTimeout(() => response.end(text), 500));
+      // The answer is fetched beforehand, so that a busy machine does not add to the delay.
+      const answer = JSON.stringify({ results: [await connect(t, [healthy]).check(check)] });
+      const slow = await listen(t, (_, response) => setTimeout(() => response.end(answer), 500));
       const client = connect(t, [slow], defaults);
       for (let i = 0; i < 4; i++) assert.equal((await client.check(check)).source, 'owner');
     }),
