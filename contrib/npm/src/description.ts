@@ -59,6 +59,7 @@ export class Description {
   /** Returns the description so far. `ip` is the caller's address, if the application has found it. */
   encode(ip: string | null | undefined): object {
     const { method, host, peer, paths, query } = this.incoming;
+    const hasIP = Boolean(ip);
     const known = ['', '/', paths.sent, paths.routed];
     const others = [...new Set(paths.others)].filter((path) => !known.includes(path)).slice(0, MAX_OTHER_PATHS);
     return {
@@ -68,8 +69,9 @@ export class Description {
       app_path: paths.routed === paths.sent ? undefined : asBytes(paths.routed),
       other_paths: others.length === 0 ? undefined : others.map(asBytes),
       query: this.disclosed.query || query === '' ? query : undefined,
-      headers: this.#headers.map(([name, value]) => (this.#discloses(name) ? [name, value] : [name]).map(asBytes)),
-      ...(ip ? { ip } : { peer }),
+      headers: this.#headers.map(([name, value]) => (this.#discloses(name) ? [asBytes(name), asBytes(value)] : [asBytes(name)])),
+      ip: hasIP ? ip : undefined,
+      peer: hasIP ? undefined : peer,
       ...this.#body,
     };
   }

@@ -22,6 +22,8 @@ interface Upgraded {
 
 /** What express-ws appends to a path. */
 const WEBSOCKET_SUFFIX = /\/\.websocket$/;
+/** A target whose path Express takes as it is, so that the slow getter `req.path` is not needed. */
+const PLAIN_TARGET = /^\/[^\s#]*$/;
 /** The WebSocket close code for a refusal. */
 const TRY_AGAIN_LATER = 1013;
 
@@ -84,9 +86,11 @@ async function limitWebSocket<R extends ExpressRequest>(gate: Gate<[R]>, request
   else ws.close(TRY_AGAIN_LATER, String(verdict.status));
 }
 
-function pathsOf({ url = '/', originalUrl = url, baseUrl = '', path }: ExpressRequest): Paths {
+function pathsOf(request: ExpressRequest): Paths {
+  const { url = '/', originalUrl = url, baseUrl = '' } = request;
   const sent = splitTarget(originalUrl).path;
-  const relative = path ?? splitTarget(url).path;
+  const { path } = splitTarget(url);
+  const relative = PLAIN_TARGET.test(url) ? path : (request.path ?? path);
   // Express gives the mount point itself the relative path "/".
   const isMountPoint = relative === '/' && sent === baseUrl;
   const routed = isMountPoint ? sent : baseUrl + relative;

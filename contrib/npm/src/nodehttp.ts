@@ -77,9 +77,10 @@ function whenClosed(socket: Socket | undefined, response: RawResponse): Departur
     closed.abort();
   };
   response.on('close', close);
+  const assigned = response.socket;
   // The response of a serverless adapter finishes, but never closes.
-  if (!(response.socket instanceof Socket)) response.once('finish', close);
-  if (socket && response.socket === null) {
+  if (!(assigned instanceof Socket)) response.once('finish', close);
+  if (socket && assigned === null) {
     // A pipelined response gets no close event if the connection ends before its turn.
     socket.once('close', close);
     response.once('close', () => socket.off('close', close));

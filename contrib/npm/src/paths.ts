@@ -12,9 +12,14 @@ export interface Paths {
 
 /** Splits a request's target. A full URL stays in `path`, because a node reads its host from there. */
 export function splitTarget(target: string): { path: string; query: string } {
-  const [withoutFragment = ''] = target.split('#', 1);
-  const [path = ''] = withoutFragment.split('?', 1);
+  const withoutFragment = before(target, '#');
+  const path = before(withoutFragment, '?');
   return { path, query: withoutFragment.slice(path.length + 1) };
+}
+
+function before(text: string, separator: string): string {
+  const end = text.indexOf(separator);
+  return end < 0 ? text : text.slice(0, end);
 }
 
 /**
@@ -22,6 +27,7 @@ export function splitTarget(target: string): { path: string; query: string } {
  * Frameworks join the prefixes of nested mounts, so each segment may have been one.
  */
 export function relativePaths(path: string, prefix: string): string[] {
+  if (prefix === '') return [];
   const segments = path.split('/').slice(1);
   const deepest = prefix.replace(/\/$/, '').split('/').length - 1;
   const shallowest = Math.max(deepest - MAX_OTHER_PATHS, 0);

@@ -45,7 +45,7 @@ test('concurrent admissions', async (t) => {
 
   await t.test('get the same answers as alone, beside a bad one', async (t) => {
     const client = connect(t, [node]);
-    const badCalls = [['k', { policy: 'absent' }], ['\ud800'], [{ not: 'text' }], ['k'.repeat(2 << 20)]];
+    const badCalls = [['k', { policy: 'absent' }], ['k', { charge: () => ({ cost: -1 }) }], [{ not: 'text' }], ['k'.repeat(2 << 20)]];
     for (const [i, bad] of badCalls.entries()) {
       const alone = await visit(client, ...bad);
       const answers = await Promise.all([visit(client, `a${i}`), visit(client, ...bad), visit(client, `b${i}`)]);
