@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Batcher } from './batcher.js';
-import { ADMIT, admitBatcher, checkBatcher, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
+import { ADMIT, admitBatcher, checkBatcher, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES, type AdmitBatcher } from './batches.js';
 import { Endpoint } from './endpoint.js';
 import { MurmurateError, RefusedError, UnavailableError } from './errors.js';
 import { keepAlive } from './lease.js';
@@ -52,8 +52,6 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 const REPEAT_FOR_MS = 30_000;
 /** The most refunds that run in the background. */
 const MAX_REFUNDS = 1024;
-/** Part of the detail of a node that has no room for a call. */
-const NO_MEMORY = 'no memory left for requests';
 /** The fields of /v1/admit that release 0.3 refuses. */
 const NEWER_FIELDS = ['charged', 'request.app_path', 'request.other_paths', 'request.body_error'];
 
@@ -93,8 +91,8 @@ export class Client {
   // Calls with ids have their own batches, which are safe to repeat.
   private readonly checks: Batcher<Decision>;
   private readonly checksWithIds: Batcher<Decision>;
-  private readonly admissions: Batcher<AdmitAnswer>;
-  private readonly admissionsWithIds: Batcher<AdmitAnswer>;
+  private readonly admissions: AdmitBatcher;
+  private readonly admissionsWithIds: AdmitBatcher;
   private readonly retryChecks: boolean;
   private readonly failureMode: FailureMode;
   private readonly onError: ClientOptions['onError'];
@@ -283,7 +281,7 @@ export class Client {
       const failsOpen = this.failureMode === 'allow';
       const hasBody = isObject(call.request) && Boolean(call.request.body);
       const mayHaveWaited = hasBody && error.maybeApplied && size > SMALL_CALL_BYTES;
-      const isFull = error.message.includes(NO_MEMORY) || (failsOpen && mayHaveWaited);
+      const isFull = isOutOfMemory(error) || (failsOpen && mayHaveWaited);
       const isRefused = isFull || !failsOpen;
       const maybeCharged = call.receipt === true && error.maybeApplied;
       // A caller that chose the id may repeat the call.

@@ -20,7 +20,7 @@ interface Arrival {
   /** The server's own request, by which nested middleware recognizes it. */
   raw: object;
   /** Called after the functions of the options, which may authenticate the request and change it. */
-  read: () => Incoming;
+  read: (forPolicies: boolean) => Incoming;
   /** Aborted when the caller has left. */
   left: AbortSignal | Departure;
 }
@@ -79,7 +79,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
       charged: OpenAdmission.charged(arrival.raw, client),
     };
     const ip = options.ip && (await options.ip(...args));
-    const incoming = arrival.read();
+    const incoming = arrival.read(options.limit === undefined);
     const buffer = new BodyBuffer();
     const description = new Description(incoming, this.#disclosed, buffer);
     try {

@@ -21,7 +21,7 @@ export async function admit<R extends FrameworkRequest>(
   paths: Paths,
 ): Promise<Verdict> {
   const left = whenClosed(raw.socket, response);
-  const read = (): Incoming => describe(request, raw, paths, left);
+  const read = (forPolicies: boolean): Incoming => describe(request, raw, paths, left, forPolicies);
   const { verdict, admission } = await gate.enter({ raw, left, read }, [request]);
   if (!admission) return verdict;
   if (verdict.lease || verdict.receipt) {

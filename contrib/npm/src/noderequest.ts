@@ -25,13 +25,14 @@ export interface FrameworkRequest {
 }
 
 /** Describes a request of a Node.js server, with the changes that the application has made so far. */
-export function describe(request: FrameworkRequest, raw: RawRequest, paths: Paths, left: Departure): Incoming {
-  const isParsed = isConsumed(raw);
+export function describe(request: FrameworkRequest, raw: RawRequest, paths: Paths, left: Departure, forPolicies = true): Incoming {
+  // A plain `limit` reads no body, query or host, and the frameworks' getters for them are slow.
+  const isParsed = forPolicies && isConsumed(raw);
   return {
     method: raw.method ?? 'GET',
     paths: { ...paths, others: [...gatewayPaths(raw), ...paths.others] },
-    query: queryOf(request, raw),
-    host: request.hostname ?? request.headers.host,
+    query: forPolicies ? queryOf(request, raw) : '',
+    host: forPolicies ? (request.hostname ?? request.headers.host) : undefined,
     peer: request.ip ?? peerOf(raw.socket),
     headers: headersOf(request),
     isParsed,

@@ -55,13 +55,20 @@ test('concurrent admissions', async (t) => {
 
   await t.test('are limited exactly by a node that has no memory for large calls', async (t) => {
     const problem = { status: 503, detail: 'the node has no memory left for requests: nothing was charged' };
+    let refusals = 0;
     const full = await gateway(t, (_, body, response) => {
-      if (body.length > 3500) response.writeHead(503).end(JSON.stringify(problem));
+      if (body.length <= 3500) return;
+      refusals++;
+      response.writeHead(503).end(JSON.stringify(problem));
     });
     const client = connect(t, [full]);
     const answers = await times(151, (i) => visit(client, i === 70 ? 'k'.repeat(5000) : 'crowd'));
     const count = (status) => answers.filter((answer) => answer.startsWith(status)).length;
     assert.deepEqual(['200', '429', '503'].map(count), [100, 50, 1]);
+
+    refusals = 0;
+    await times(100, () => visit(client, 'later'));
+    assert.equal(refusals, 0);
   });
 
   for (const [key, status, refusal] of [
