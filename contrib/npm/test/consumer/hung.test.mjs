@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import express from 'express';
@@ -14,6 +15,13 @@ const defaults = { timeoutMs: undefined, failureMode: undefined };
 
 /** Returns a call's result if it needs no more than the next turn of the event loop. */
 const atOnce = (call) => Promise.race([call, nextTurn().then(() => assert.fail('the call waits'))]);
+
+/** Stops a node, and lets two checks time out. The node may still answer while the signal is on its way. */
+async function hang(node, client) {
+  node.child.kill('SIGSTOP');
+  await eventually('a timeout', async () => (await client.check(check)).error);
+  await client.check(check);
+}
 
 // The cases mostly wait for timeouts, so they run side by side.
 test('a node that does not answer', { concurrency: true }, async (t) => {
@@ -40,8 +48,7 @@ test('a node that does not answer', { concurrency: true }, async (t) => {
       assert.deepEqual(await visit(), [200, '99', '4']);
       const { receipt } = await client.check({ policy: 'api', key: 'settled', receipt: true });
 
-      node.child.kill('SIGSTOP');
-      await Promise.all([client.check(check), client.acquire(check)]);
+      await hang(node, client);
       await eventually('the node to be down', () => changes(node).length === 1);
       for (const method of ['check', 'acquire']) {
         const { source, error } = await atOnce(client[method](check));
@@ -60,9 +67,7 @@ test('a node that does not answer', { concurrency: true }, async (t) => {
     t.test('gets the failure mode deny, and comes back without traffic', async (t) => {
       const [node] = await startCluster(t, 1);
       const client = connect(t, [node], { ...defaults, failureMode: 'deny' });
-      node.child.kill('SIGSTOP');
-      await client.check(check);
-      await client.check(check);
+      await hang(node, client);
       await eventually('the node to be down', () => changes(node).length === 1);
       assert.equal((await atOnce(client.check(check))).source, 'fail_closed');
       node.child.kill('SIGCONT');
