@@ -12,6 +12,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // releaseBuild is the output of goreleaser.
@@ -28,12 +30,17 @@ func releaseSnapshot(t *testing.T) releaseBuild {
 	if r.dir == "" {
 		r.dir = filepath.Join(filepath.Dir(program), "dist")
 		if _, err := os.Stat(filepath.Join(r.dir, "checksums.txt")); err != nil {
+			// goreleaser finds extra files only inside the checkout, and bin/packages may be in use.
+			packages := fmt.Sprintf("bin/packages-%d", os.Getpid())
+			defer os.RemoveAll("../" + packages)
 			config := strings.NewReplacer(
 				"[linux, darwin, windows]", "[linux]", "[amd64, arm64]", "["+runtime.GOARCH+"]", "-pgo=deploy/release.pgo", "-pgo=off",
+				"bin/packages", packages,
 			).Replace(fileText(t, "../.goreleaser.yaml"))
 			cmd := exec.Command(find(t, "goreleaser"), "release", "--snapshot", "--clean", "--config", written(t, config+"dist: "+r.dir))
 			cmd.Dir = ".."
 			stdoutOf(t, cmd)
+			testkit.Must(t, os.CopyFS(r.packages(), os.DirFS("../"+packages)))
 		}
 	}
 	if err := json.Unmarshal([]byte(fileText(t, filepath.Join(r.dir, "metadata.json"))), &r); err != nil {
@@ -45,6 +52,11 @@ func releaseSnapshot(t *testing.T) releaseBuild {
 func (r releaseBuild) binary(t *testing.T) string {
 	t.Helper()
 	return onlyMatch(t, filepath.Join(r.dir, "murmurate_linux_"+runtime.GOARCH+"_*", "murmurate"))
+}
+
+// packages returns the directory of the npm and Python packages.
+func (r releaseBuild) packages() string {
+	return filepath.Join(r.dir, "../bin/packages")
 }
 
 func (r releaseBuild) deb() string {
@@ -64,7 +76,7 @@ func TestDeployReleaseFilesLint(t *testing.T) {
 	workflows, _ := filepath.Glob("../.github/workflows/*.yml")
 	run(t, "", "actionlint", workflows...)
 	run(t, "", "goreleaser", "check", "../.goreleaser.yaml")
-	run(t, "", "shellcheck", "../deploy/licenses", "../deploy/image/build", "../deploy/image/manifest",
+	run(t, "", "shellcheck", "../deploy/licenses", "../deploy/image/build", "../deploy/image/manifest", "../deploy/packages/build", "../contrib/pin",
 		"../deploy/deb/postinst", "../deploy/deb/prerm", "../deploy/deb/postrm", "long/release")
 }
 
@@ -83,6 +95,9 @@ func TestDeployArchives(t *testing.T) {
 		}
 	}
 	wantChecksum(r.deb())
+	for _, file := range testkit.Value(os.ReadDir(r.packages())) {
+		wantChecksum(filepath.Join(r.packages(), file.Name()))
+	}
 	for _, platform := range platforms {
 		goos, goarch, _ := strings.Cut(platform, "_")
 		archive, dir := onlyMatch(t, filepath.Join(r.dir, "murmurate_"+r.Version+"_"+platform+".*")), t.TempDir()
@@ -134,23 +149,12 @@ func wantStatic(t *testing.T, binary string) {
 // TestDeployGoInstall installs the committed source, tagged in a temporary repository.
 func TestDeployGoInstall(t *testing.T) {
 	deployment(t)
-	const module, version = "github.com/murmurate/murmurate", "v0.999.0"
+	const version = "v0.999.0"
+	origin := newGitOrigin(t)
+	origin.tag(t, version)
 	dir := t.TempDir()
-	repository, gitConfig := filepath.Join(dir, "repository"), filepath.Join(dir, "gitconfig")
-	run(t, "", "git", "init", "--bare", repository)
-	run(t, "", "git", "-C", repository, "fetch", "--depth", "1", stdoutOf(t, exec.Command("git", "rev-parse", "--show-toplevel")),
-		"HEAD:refs/tags/"+version)
-	putText(t, gitConfig, fmt.Sprintf("[url %q]\ninsteadOf = https://%s\n", "file://"+repository, module))
-
-	// The invented version goes into a module cache of its own. The shared
-	// cache serves as the proxy for the dependencies.
-	run(t, "", "go", "mod", "download")
-	install := exec.Command("go", "install", module+"/cmd/murmurate@"+version)
-	install.Dir = dir
-	install.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+gitConfig, "GIT_ALLOW_PROTOCOL=file",
-		"GOBIN="+dir, "GOMODCACHE="+filepath.Join(dir, "modules"), "GONOPROXY="+module, "GOSUMDB=off",
-		"GOPROXY=file://"+stdoutOf(t, exec.Command("go", "env", "GOMODCACHE"))+"/cache/download",
-		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0") // as in a release, to share its compiled packages
+	install := origin.goCommand(dir, "install", rootModule+"/cmd/murmurate@"+version)
+	install.Env = append(install.Env, "GOBIN="+dir)
 	stdoutOf(t, install)
 
 	installed := filepath.Join(dir, "murmurate")
