@@ -24,12 +24,7 @@ SOURCE = Path(__file__).resolve().parents[2] / "contrib" / "python"
 PROJECT = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))["project"]
 
 # Python spells 1.2.0-rc.1 as 1.2.0rc1.
-VERSION = (
-    PROJECT["version"]
-    .replace("-alpha.", "a")
-    .replace("-beta.", "b")
-    .replace("-rc.", "rc")
-)
+VERSION = PROJECT["version"].replace("-alpha.", "a").replace("-beta.", "b").replace("-rc.", "rc")
 RELEASE = f"murmurate-{VERSION}"
 
 # The Linux binaries are static, so one wheel serves both glibc and musl.
