@@ -1,4 +1,5 @@
 import asyncio
+import os
 from collections.abc import Callable, Iterator
 
 import echo
@@ -6,6 +7,7 @@ import pytest
 from frameworks import FastAPISite, FlaskSite
 from harness import STRICT, Blocking, start_node, start_proxy
 
+import murmurate
 from murmurate import AsyncClient, Client
 
 
@@ -66,6 +68,18 @@ def node(tmp_path_factory):
 def echo_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with start_node(tmp_path_factory.mktemp("echo"), echo.CONFIG) as address:
         yield address
+
+
+@pytest.fixture
+def daemon(monkeypatch):
+    """Has start_node run the program under test."""
+    monkeypatch.setenv("MURMURATE_BINARY", os.environ["E2E_PROGRAM"])
+
+
+@pytest.fixture
+def private(daemon):
+    with murmurate.start_node() as node:
+        yield node
 
 
 @pytest.fixture

@@ -5,7 +5,8 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 import fastapi
-from echo import fastapi_app, flask_app, one_token
+from django_project import MIDDLEWARE, on_django
+from echo import django_patterns, fastapi_app, flask_app, one_token
 from harness import STRICT
 from servers import on_gunicorn, on_uvicorn, on_werkzeug
 from werkzeug.exceptions import NotFound
@@ -24,6 +25,8 @@ PREFIXES = {
     "flask-dispatcher": ["/api"],
     "flask-twice": [""],
     "gunicorn-script-name": ["/api"],
+    "django-wsgi": [""],
+    "django-asgi": ["", "/api"],
 }
 
 
@@ -52,6 +55,10 @@ def deploy(name: str, node: str) -> AbstractContextManager[socket.socket]:
         case "gunicorn-script-name":
             # With this header map, X_User and X-User are one header, as under wsgiref.
             return on_gunicorn(f"echo:flask_app({node!r})", "--env=SCRIPT_NAME=/api", "--header-map=dangerous")
+        case "django-wsgi" | "django-asgi":
+            options = {"client": Client(node, **STRICT), "charge": lambda request: one_token(request.META)}
+            settings = {"MIDDLEWARE": [MIDDLEWARE], "MURMURATE": options, "FORCE_SCRIPT_NAME": "/api"}
+            return on_django(name.removeprefix("django-"), django_patterns(), **settings)
     raise ValueError(name)
 
 

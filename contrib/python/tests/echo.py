@@ -1,9 +1,12 @@
 """Applications whose handlers answer with the value that they read, and policies that count by that value."""
 
+import json
 from typing import Any
 
 import fastapi
 import flask
+from django import urls
+from django.http import JsonResponse
 from harness import STRICT
 
 from murmurate import ASGIMiddleware, AsyncClient, Client, WSGIMiddleware
@@ -128,3 +131,26 @@ def flask_app(node: str) -> flask.Flask:
     for policy, (path, _) in ROUTES.items():
         app.post(path.replace("{user}", "<user>"), endpoint=policy)(handler)
     return app
+
+
+def django_patterns() -> list[Any]:
+    def view(request: Any, policy: str, user: str = "") -> JsonResponse:
+        readers = {
+            "login": lambda: None,
+            "path": lambda: user,
+            "header": lambda: request.headers.get("X-User"),
+            "underscore": lambda: request.headers.get("X_User"),
+            "query": lambda: request.GET.get("user"),
+            "cookie": lambda: request.COOKIES.get("user"),
+            "json": lambda: member(json.loads(request.body), "user"),
+            "nested": lambda: member(json.loads(request.body), "account", "user"),
+            "chat": lambda: member(json.loads(request.body), "model"),
+            "form": lambda: request.POST.get("user"),
+        }
+        try:
+            return JsonResponse({"policy": policy, "value": readers[policy]()})
+        except ValueError:
+            return JsonResponse({}, status=400)
+
+    paths = {"chat": "/chat"} | {policy: path for policy, (path, _) in ROUTES.items()}
+    return [urls.path(path[1:].format(user="<user>"), view, {"policy": policy}) for policy, path in paths.items()]

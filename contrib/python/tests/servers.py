@@ -90,8 +90,19 @@ def connect(listener: socket.socket) -> socket.socket:
 
 
 def exchange(listener: socket.socket, request: bytes) -> SimpleNamespace:
-    with connect(listener) as connection, HTTPResponse(connection) as response:
+    method = request.partition(b" ")[0].decode()
+    with connect(listener) as connection, HTTPResponse(connection, method=method) as response:
         with suppress(ConnectionError):  # a server may refuse a request before it has all of it
             connection.sendall(request)
         response.begin()
         return SimpleNamespace(status=response.status, headers=response.headers, body=response.read().decode())
+
+
+def call(listener: socket.socket, line: str, **headers: str) -> SimpleNamespace:
+    """Sends a request such as "GET /login"."""
+    method, target = line.split()
+    return exchange(listener, raw_request(target, headers.items(), method=method))
+
+
+def statuses(listener: socket.socket, *lines: str, **headers: str) -> list[int]:
+    return [call(listener, line, **headers).status for line in lines]

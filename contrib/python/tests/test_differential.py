@@ -9,6 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Callable
 
+import limited
 import pytest
 from deployments import PREFIXES, deploy
 from echo import PRICES, ROUTES
@@ -60,3 +61,24 @@ def test_every_spelling_is_charged(echo_node: str, used: Callable[[str, str], in
     assert not faults, "\n".join(faults)
     assert handled.keys() == set(POLICIES)
     assert handled.total() >= len(POLICIES) * SPELLINGS / 3
+
+
+@pytest.mark.parametrize("deployment", limited.PREFIXES)
+def test_every_spelling_is_charged_to_its_route(echo_node: str, deployment: str) -> None:
+    speller = Speller(f"{SEED} {deployment}", limited.PREFIXES[deployment])
+    address = new_address()
+    handled: Counter[str] = Counter()
+    with limited.deploy(deployment, echo_node) as server:
+        for number, route in enumerate([*limited.PATHS] * SPELLINGS):
+            method = speller.usually(b"POST", b"GET", b"HEAD", b"post", b"INVENTED")
+            request = method + speller.request(route, f"u{number}", address).removeprefix(b"POST")
+            response = exchange(server, request)
+            if response.status != 200:
+                assert response.status < 500 or "gunicorn" in deployment, request
+                continue
+            reached = response.headers["Route"]
+            handled[reached] += 1
+            assert limited.COUNT - int(response.headers["RateLimit-Remaining"]) == handled[reached], request
+
+    assert handled.keys() == limited.PATHS.keys()
+    assert handled.total() >= len(limited.PATHS) * SPELLINGS / 3

@@ -7,6 +7,7 @@ from ._client import Client
 from ._decision import Decision, LimitResult, Money
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import Charge, Check
+from ._private import PrivateNode, start_node
 from ._usage import UsageMoney, UsageRow
 from ._wsgi import WSGIMiddleware
 
@@ -22,10 +23,12 @@ __all__ = [
     "LimitResult",
     "Money",
     "MurmurateError",
+    "PrivateNode",
     "RefusedError",
     "UnavailableError",
     "UsageMoney",
     "UsageRow",
     "WSGIMiddleware",
     "admission_of",
+    "start_node",
 ]

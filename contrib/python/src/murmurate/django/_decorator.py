@@ -1,0 +1,112 @@
+"""A rate limit as a decorator for Django views."""
+
+# Django has no type hints.
+# mypy: disable-error-code="import-untyped"
+
+import asyncio
+from collections.abc import Callable
+from functools import lru_cache, wraps
+from typing import Any, TypeVar, Unpack, cast
+
+from asgiref.sync import iscoroutinefunction, sync_to_async
+from django.conf import settings
+from django.http import HttpRequest
+from django.urls import LocalePrefixPattern, ResolverMatch
+from django.utils import translation
+
+from .._client import Client
+from .._gate import Gate, LimitOptions, Refusal, route_gate
+from .._limit import Place
+from ._http import PASSES_KEY, add_headers, blocking, denial, enter
+
+_View = TypeVar("_View", bound=Callable[..., Any])
+
+
+def limit(rate: str, *, client: Client | None = None, **options: Unpack[LimitOptions[Any]]) -> Callable[[_View], _View]:
+    """Returns a decorator that limits each caller of a view function, a view class or one of its methods.
+
+        @limit("5/min")
+        def login(request): ...
+
+    The options' functions get the request that the decorated view gets, and may be async.
+    """
+    gate: Gate[HttpRequest] = route_gate(Client, client, rate, blocking(options))
+
+    def decorate(view: _View) -> _View:
+        if isinstance(view, type) and hasattr(view, "dispatch"):
+            view.dispatch = _limited(gate, view.dispatch)
+            return cast(_View, view)
+        if not callable(view):
+            raise TypeError(f"limit: expected a view function, class or method, got {view!r}")
+        return cast(_View, _limited(gate, view))
+
+    return decorate
+
+
+def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[..., Any]:
+    name = getattr(getattr(view, "view_class", view), "__qualname__", "")
+
+    def limited(*args: Any, **kwargs: Any) -> Any:
+        # The dispatch method of an async view class is a plain function that returns a coroutine.
+        if name.endswith(".dispatch") and _is_in_event_loop():
+            return limited_async(*args, **kwargs)
+        request = _find_request(args, kwargs)
+        is_outermost = PASSES_KEY not in request.META
+        verdict = enter(gate, request, _place(request, name))
+        response = denial(verdict) if isinstance(verdict, Refusal) else view(*args, **kwargs)
+        if is_outermost:
+            add_headers(request, response)
+        return response
+
+    async def limited_async(*args: Any, **kwargs: Any) -> Any:
+        request = _find_request(args, kwargs)
+        is_outermost = PASSES_KEY not in request.META
+        verdict = await sync_to_async(enter)(gate, request, _place(request, name))
+        response = denial(verdict) if isinstance(verdict, Refusal) else await view(*args, **kwargs)
+        if is_outermost:
+            add_headers(request, response)
+        return response
+
+    return wraps(view)(limited_async if iscoroutinefunction(view) else limited)
+
+
+def _is_in_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
+def _find_request(args: tuple[Any, ...], kwargs: dict[str, Any]) -> HttpRequest:
+    """A method has the request after self. REST framework's Request is not an HttpRequest, but has its attributes."""
+    for candidate in (*args[:2], kwargs.get("request")):
+        if hasattr(candidate, "META"):
+            return candidate
+    raise TypeError("limit: expected to decorate a view, or a method that takes the request, such as post")
+
+
+def _place(request: HttpRequest, view_name: str) -> Place:
+    project = str(getattr(settings, "ROOT_URLCONF", ""))
+    match = request.resolver_match
+    if match is None or not match.tried:  # an error handler, or a test that calls the view itself
+        return Place("unrouted", (project, view_name))
+    return Place(_route(_matched_patterns(match)), (project, view_name))
+
+
+def _matched_patterns(match: ResolverMatch) -> tuple[Any, ...]:
+    """Returns the includes that lead to the view, followed by its own pattern."""
+    if "format" in match.kwargs and len(match.tried) > 1:
+        # REST framework follows each pattern with a copy for /login.json, which must not be a fresh counter.
+        original = match.tried[-2]
+        if original[-1].callback is match.func:
+            return tuple(original)
+    return tuple(match.tried[-1])
+
+
+@lru_cache(maxsize=4096)
+def _route(patterns: tuple[Any, ...]) -> str:
+    """Joins patterns. Unlike ResolverMatch.route, the result does not depend on the caller's language."""
+    with translation.override(None):
+        parts = [str(entry.pattern) for entry in patterns if not isinstance(entry.pattern, LocalePrefixPattern)]
+    return "/" + "".join(part.removeprefix("^") for part in parts).rstrip("/$")

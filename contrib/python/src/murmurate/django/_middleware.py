@@ -1,0 +1,104 @@
+"""Middleware for Django projects."""
+
+# Django has no type hints.
+# mypy: disable-error-code="import-untyped"
+
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
+
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.core.signals import request_finished
+from django.http import HttpRequest, HttpResponse, HttpResponseBase
+from django.utils.deprecation import MiddlewareMixin
+from django.utils.module_loading import import_string
+
+from .._admission import Admission
+from .._client import Client
+from .._gate import FUNCTION_OPTIONS, Gate, Refusal
+from .._limit import APPLICATION
+from .._threads import run
+from ._http import add_headers, blocking, denial, enter
+
+_ADMISSION_KEY = "murmurate.middleware_admission"
+
+
+class RateLimitMiddleware(MiddlewareMixin):  # type: ignore[misc]
+    """Applies the nodes' policies to requests, or the limit in the setting `MURMURATE = {"limit": "100/min"}`.
+
+    That setting takes the options of WSGIMiddleware. Its functions get the HttpRequest, and may be dotted paths.
+    """
+
+    def __init__(self, get_response: Callable[[HttpRequest], Any]) -> None:
+        super().__init__(get_response)
+        try:
+            self._gate = _gate_from(getattr(settings, "MURMURATE", {}))
+        except (ImportError, TypeError, ValueError) as error:
+            raise ImproperlyConfigured(f"settings.MURMURATE: {error}") from error
+        self._place = APPLICATION._replace(details=(str(settings.ROOT_URLCONF),))
+        request_finished.connect(_end_admissions)
+
+    def process_request(self, request: HttpRequest) -> HttpResponse | None:
+        verdict = enter(self._gate, request, self._place)
+        if isinstance(verdict, Refusal):
+            return denial(verdict)
+        admission = verdict.admission
+        if admission.decision.lease or admission.decision.receipt:
+            request.META[_ADMISSION_KEY] = admission
+            _unfinished.admissions.append(admission)
+        run(admission._take_turn(self._gate.calls().runtime.sleep))
+        return None
+
+    def process_response(self, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase:
+        add_headers(request, response)
+        admission = request.META.get(_ADMISSION_KEY)
+        if admission is None:
+            return response
+        # The slot must be free before the caller can send its next request.
+        if not response.streaming:
+            run(admission._end())
+        elif response.is_async:
+            response.streaming_content = _ending_async(response.streaming_content, admission)
+        else:
+            response.streaming_content = _ending(response.streaming_content, admission)
+        return response
+
+
+def _gate_from(setting: object) -> Gate[HttpRequest]:
+    if not isinstance(setting, dict):
+        raise TypeError('expected a dict, such as {"limit": "100/min"}')
+    options = dict(setting)
+    for name in ("client", *FUNCTION_OPTIONS):
+        if isinstance(options.get(name), str):
+            options[name] = import_string(options[name])
+    client = options.pop("client", None)
+    return Gate(Client, client, blocking(options))
+
+
+def _ending(chunks: Iterator[bytes], admission: Admission) -> Iterator[bytes]:
+    yield from chunks
+    run(admission._end())
+
+
+async def _ending_async(chunks: AsyncIterator[bytes], admission: Admission) -> AsyncIterator[bytes]:
+    async for chunk in chunks:
+        yield chunk
+    await sync_to_async(lambda: run(admission._end()))()
+
+
+class _Unfinished(threading.local):
+    """The admissions of this thread's request. Under ASGI too, a request's blocking code has a thread to itself."""
+
+    def __init__(self) -> None:
+        self.admissions: list[Admission] = []
+
+
+_unfinished = _Unfinished()
+
+
+def _end_admissions(**_: object) -> None:
+    """Covers a caller that left, and a stream that other middleware replaced. Only request_finished tells of both."""
+    while _unfinished.admissions:
+        run(_unfinished.admissions.pop()._end())

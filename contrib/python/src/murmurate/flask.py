@@ -1,0 +1,125 @@
+"""A rate limit as a decorator for Flask views."""
+
+import inspect
+import sys
+from collections.abc import Callable, Iterable
+from functools import partial, wraps
+from types import FrameType
+from typing import Any, TypeVar, Unpack, cast
+
+from flask import Blueprint, Flask, Request, Response, after_this_request, current_app, request
+from flask.views import View
+
+from ._client import Client
+from ._gate import Gate, LimitOptions, Pass, Refusal, route_gate, stacked_headers
+from ._limit import APPLICATION, Place
+from ._threads import run
+from ._wsgi import describe
+
+__all__ = ["limit"]
+
+_Target = TypeVar("_Target", bound=Callable[..., Any] | Blueprint)
+
+
+def limit(
+    rate: str, *, client: Client | None = None, **options: Unpack[LimitOptions[Request]]
+) -> Callable[[_Target], _Target]:
+    """Returns a decorator that limits each caller of a view function, a view class or one of its methods.
+
+        @app.post("/login")
+        @limit("5/min")
+        def login(): ...
+
+    `limit("100/min")(blueprint)` gives all views of a blueprint or an application one counter.
+    """
+    gate = route_gate(Client, client, rate, options)
+
+    def decorate(target: _Target) -> _Target:
+        if isinstance(target, Flask | Blueprint):
+            target.before_request(lambda: run(_enter(gate, _group_place(target))))
+        elif isinstance(target, type) and issubclass(target, View):
+            target.decorators = [*target.decorators, partial(_limited, gate)]
+        elif callable(target):
+            _check_order(target, sys._getframe(1))
+            return cast(_Target, _limited(gate, target))
+        else:
+            raise TypeError(f"limit: expected a view, a blueprint or an application, got {target!r}")
+        return target
+
+    return decorate
+
+
+def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any]:
+    name = getattr(view, "__qualname__", "")
+
+    def limited(*args: Any, **kwargs: Any) -> Any:
+        denial = run(_enter(gate, _view_place(name)))
+        return view(*args, **kwargs) if denial is None else denial
+
+    async def limited_async(*args: Any, **kwargs: Any) -> Any:
+        # The client may block, because Flask gives each request an event loop of its own.
+        denial = await _enter(gate, _view_place(name))
+        return await view(*args, **kwargs) if denial is None else denial
+
+    return wraps(view)(limited_async if inspect.iscoroutinefunction(view) else limited)
+
+
+async def _enter(gate: Gate[Request], place: Place) -> Response | None:
+    """Decides the current request, and returns its denial if it has one."""
+    environ = request.environ
+    verdict = await gate.enter(request, environ, describe(environ), place)
+    if isinstance(verdict, Refusal):
+        return current_app.response_class(verdict.body, verdict.status, verdict.headers)
+
+    passes: list[Pass] = vars(request).setdefault("_murmurate_passes", [])
+    if not passes:
+        after_this_request(partial(_add_headers, passes))
+    passes.append(verdict)
+    return None
+
+
+def _add_headers(passes: list[Pass], response: Response) -> Response:
+    response.headers.extend(stacked_headers(passes, response.headers.keys()))
+    return response
+
+
+def _view_place(view_name: str) -> Place:
+    rule = request.url_rule
+    if rule is None:  # the view is an error handler
+        return Place("unrouted", (current_app.name, view_name))
+    # A view that is registered both with and without a final slash has one route.
+    return Place(rule.rule.rstrip("/") or "/", (current_app.name, rule.endpoint, view_name))
+
+
+def _group_place(group: Flask | Blueprint) -> Place:
+    if isinstance(group, Flask):
+        return APPLICATION._replace(details=(group.name,))
+    # A blueprint has another name each time it is registered.
+    name = next(name for name in request.blueprints if current_app.blueprints.get(name) is group)
+    return Place(name, (current_app.name, "blueprint"))
+
+
+def _check_order(view: Callable[..., Any], caller: FrameType) -> None:
+    """Raises for @limit above @app.route, where Flask has already registered the view without its limit."""
+    definition = getattr(inspect.unwrap(view), "__code__", None)
+    is_defined_by_caller = definition is not None and definition in caller.f_code.co_consts
+    if not is_defined_by_caller:
+        return
+    variables = [*caller.f_locals.values(), *caller.f_globals.values()]
+    if any(value is view for value in variables):
+        return  # the def statement has ended, so this is a plain call, which may register the view again
+
+    registered = {id(function) for value in variables for function in _registered_views(value)}
+    outermost_registered = inspect.unwrap(view, stop=lambda layer: id(layer) in registered)
+    if id(outermost_registered) in registered:
+        raise TypeError(f"limit: {view.__name__} is already routed without its limit; put @limit below @app.route")
+
+
+def _registered_views(value: Any) -> Iterable[object]:
+    kind = type(value)  # isinstance would evaluate lazy proxies, such as current_app
+    if issubclass(kind, Flask):
+        return list(value.view_functions.values())
+    if issubclass(kind, Blueprint):
+        steps = [step for step in value.deferred_functions if getattr(step, "__module__", "").startswith("flask.")]
+        return [cell.cell_contents for step in steps for cell in step.__closure__ or ()]
+    return ()
