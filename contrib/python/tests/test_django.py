@@ -209,5 +209,6 @@ def test_middleware_reads_what_django_reads(serve, echo_node, used, key):
     options = {"client": Client(echo_node, **STRICT)}
     with serve(django_patterns(), MIDDLEWARE=[MIDDLEWARE], MURMURATE=options) as server:
         for policy, request in requests.items():
-            assert json.loads(exchange(server, request).body)["value"] == f"a{key}"
-            assert used(policy, f"a{key}") == 1
+            value = json.loads(exchange(server, request).body)["value"]
+            assert value.endswith(key)  # the charset applies to the query only under WSGI
+            assert used(policy, value) == 1

@@ -3,7 +3,6 @@
 # Django has no type hints.
 # mypy: disable-error-code="import-untyped"
 
-import asyncio
 from collections.abc import Callable
 from functools import lru_cache, wraps
 from typing import Any, TypeVar, Unpack, cast
@@ -47,10 +46,10 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
     name = getattr(getattr(view, "view_class", view), "__qualname__", "")
 
     def limited(*args: Any, **kwargs: Any) -> Any:
-        # The dispatch method of an async view class is a plain function that returns a coroutine.
-        if name.endswith(".dispatch") and _is_in_event_loop():
-            return limited_async(*args, **kwargs)
         request = _find_request(args, kwargs)
+        # The dispatch method of an async view class is a plain function that returns a coroutine.
+        if name.endswith(".dispatch") and _is_async_class(request, args):
+            return limited_async(*args, **kwargs)
         is_outermost = PASSES_KEY not in request.META
         verdict = enter(gate, request, _place(request, name))
         response = denial(verdict) if isinstance(verdict, Refusal) else view(*args, **kwargs)
@@ -70,12 +69,12 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
     return wraps(view)(limited_async if iscoroutinefunction(view) else limited)
 
 
-def _is_in_event_loop() -> bool:
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
+def _is_async_class(request: HttpRequest, args: tuple[Any, ...]) -> bool:
+    if args and hasattr(args[0], "view_is_async"):
+        return bool(args[0].view_is_async)
+    # method_decorator does not pass self.
+    match = request.resolver_match
+    return match is not None and iscoroutinefunction(match.func)
 
 
 def _find_request(args: tuple[Any, ...], kwargs: dict[str, Any]) -> HttpRequest:

@@ -83,7 +83,7 @@ def _describe(request: HttpRequest) -> Incoming:
         environ["QUERY_STRING"] = _undecoded(environ["QUERY_STRING"])
         environ.setdefault("REMOTE_ADDR", _asgi.peer_of(scope))
     if request.encoding:
-        # Django decodes even the query with the charset in the caller's Content-Type.
+        # Under WSGI, Django decodes even the query with the charset in the caller's Content-Type.
         environ["QUERY_STRING"] = urlencode(list(request.GET.lists()), doseq=True, errors="replace")
     return replace(_wsgi.describe(environ), peek_body=partial(_peek_body, request))
 

@@ -45,7 +45,7 @@ class RateLimitMiddleware(MiddlewareMixin):  # type: ignore[misc]
         if isinstance(verdict, Refusal):
             return denial(verdict)
         admission = verdict.admission
-        if admission.decision.lease or admission.decision.receipt:
+        if admission._grant.lease or admission._grant.receipt:
             request.META[_ADMISSION_KEY] = admission
             _unfinished.admissions.append(admission)
         run(admission._take_turn(self._gate.calls().runtime.sleep))

@@ -1,0 +1,91 @@
+"""Runs the README's snippets, and the pytest fixture in a project of its own."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from django.urls import path
+from django_project import on_django
+from servers import call, on_uvicorn, on_werkzeug, statuses
+
+import murmurate
+
+README = (Path(__file__).parents[1] / "README.md").read_text()
+CONFIG = "policies: [{name: login, limits: [{algorithm: sliding_log, rate: 1/h}]}]"
+FRAMEWORKS = [("fastapi", on_uvicorn, "ASGIMiddleware"), ("flask", on_werkzeug, "WSGIMiddleware")]
+MORE_TESTS = """
+import os
+import pytest
+
+def test_counters_are_fresh(murmurate_node):
+    test_login_is_limited(murmurate_node)
+
+def test_the_option_gives_the_config(murmurate_node):
+    assert murmurate_node.client.check("login", "a").limit == 1
+
+@pytest.mark.parametrize("murmurate_config", [None])
+def test_a_fixture_gives_the_config(murmurate_node):
+    assert murmurate_node.client.check("default", "a").limit == 100
+
+def test_other_tests_are_left_alone():
+    assert os.environ["MURMURATE_SERVER"] == "earlier"
+"""
+
+
+def snippet(text):
+    (found,) = [code for code in re.findall(r"```python\n(.*?)```", README, re.DOTALL) if text in code]
+    return found
+
+
+def run(*texts, **variables):
+    variables["__name__"] = "main"
+    exec("\n".join(map(snippet, texts)), variables)
+    return variables
+
+
+@pytest.fixture
+def project(daemon, tmp_path, monkeypatch):
+    (tmp_path / "murmurate.yaml").write_text(CONFIG)
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+@pytest.mark.parametrize(("framework", "serve", "middleware"), FRAMEWORKS)
+def test_route_and_middleware(project, framework, serve, middleware):
+    route = f"from murmurate.{framework} import"
+    with murmurate.start_node("murmurate.yaml"):
+        with serve(run(route)["app"]) as server:
+            assert statuses(server, *["POST /login"] * 6) == [200] * 5 + [429]
+        with serve(run(route, middleware)["app"]) as server:
+            assert statuses(server, "GET /", "GET /") == [404, 429]
+
+
+def test_django(private):
+    names = run("from murmurate.django import", "MIDDLEWARE", MIDDLEWARE=[])
+    settings = {name: value for name, value in names.items() if name.isupper()}
+    with on_django("wsgi", [path("login", names["login"])], **settings) as server:
+        assert statuses(server, *["POST /login"] * 6) == [200] * 5 + [429]
+        assert call(server, "GET /").headers["RateLimit-Remaining"] == "93"
+
+
+def test_stacked_limits(private):
+    caller = run("from murmurate.flask import", "reset_password")["app"].test_client()
+    assert [caller.post("/reset", data={"email": email}).status_code for email in "aaaAb"] == [200, 200, 200, 429, 200]
+
+
+def test_start_node(project):
+    assert run("start_node")["node"].address.startswith("http://127.0.0.1:")
+
+
+def test_the_fixture(project):
+    (project / "main.py").write_text(snippet("from murmurate.fastapi import"))
+    (project / "test_main.py").write_text(snippet("murmurate_node") + MORE_TESTS)
+    (project / "pytest.ini").write_text("[pytest]\nmurmurate_config = murmurate.yaml\n")
+    # The plugin is named, so that this test also runs where the package is not installed.
+    command = [sys.executable, "-B", "-m", "pytest", "--disable-plugin-autoload", "-p", "murmurate.pytest_plugin"]
+    environment = os.environ | {"MURMURATE_SERVER": "earlier"}
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert "5 passed" in result.stdout, result.stdout + result.stderr
