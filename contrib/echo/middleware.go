@@ -24,7 +24,12 @@ import (
 // error. Echo then calls the error handler again, with a committed response.
 func Middleware(node httpapi.Checker, key httpapi.Key, opts ...httpapi.Option) echo.MiddlewareFunc {
 	opts = append([]httpapi.Option{httpapi.WithAttributes(Value)}, opts...)
-	limited := httpapi.Middleware(node, key, opts...)(http.HandlerFunc(serveAdmitted))
+	return adapt(httpapi.Middleware(node, key, opts...))
+}
+
+// adapt converts middleware of package httpapi.
+func adapt(middleware func(http.Handler) http.Handler) echo.MiddlewareFunc {
+	limited := middleware(http.HandlerFunc(serveAdmitted))
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
 			x := &exchange{ResponseWriter: c.Response(), echo: c, next: next}

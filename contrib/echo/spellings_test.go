@@ -29,4 +29,13 @@ func TestEverySpellingIsChargedAsTheHandlerReadsIt(t *testing.T) {
 		}, murmurateecho.Middleware(node, byKey))
 		return e
 	})
+	spellings.RunLimits(t, func(node *murmurate.Node, ran func(spellings.Seen)) http.Handler {
+		e := echo.New()
+		e.Use(murmurateecho.LimitOn(node, spellings.Rate))
+		e.Group("/api").POST("/chat", func(*echo.Context) error {
+			ran(spellings.Seen{})
+			return nil
+		}, murmurateecho.LimitOn(node, spellings.Rate))
+		return e
+	})
 }

@@ -21,7 +21,12 @@ import (
 // returns. Register middleware that turns c.Errors into a response after this one.
 func Middleware(node httpapi.Checker, key httpapi.Key, opts ...httpapi.Option) gin.HandlerFunc {
 	opts = append([]httpapi.Option{httpapi.WithAttributes(Value)}, opts...)
-	limited := httpapi.Middleware(node, key, opts...)(http.HandlerFunc(serveAdmitted))
+	return adapt(httpapi.Middleware(node, key, opts...))
+}
+
+// adapt converts middleware of package httpapi.
+func adapt(middleware func(http.Handler) http.Handler) gin.HandlerFunc {
+	limited := middleware(http.HandlerFunc(serveAdmitted))
 	return func(c *gin.Context) {
 		x := &exchange{ResponseWriter: c.Writer, gin: c}
 		original := c.Request

@@ -32,5 +32,12 @@ func TestEverySpellingIsChargedAsTheHandlerReadsIt(t *testing.T) {
 			})
 			return engine
 		})
+		spellings.RunLimits(t, func(node *murmurate.Node, ran func(spellings.Seen)) http.Handler {
+			engine := gin.New()
+			configure(engine)
+			engine.Use(murmurategin.LimitOn(node, spellings.Rate))
+			engine.Group("/api").POST("/chat", murmurategin.LimitOn(node, spellings.Rate), func(*gin.Context) { ran(spellings.Seen{}) })
+			return engine
+		})
 	}
 }

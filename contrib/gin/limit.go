@@ -1,0 +1,34 @@
+package murmurategin
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/httpapi"
+)
+
+// Limit admits each client address at a rate such as "5/min", counted in this process. The
+// arguments are those of [murmurate.Limit], and it panics if one is invalid.
+//
+//	router.POST("/login", murmurategin.Limit("5/min"), login)
+//
+// Gin does not tell middleware whether it belongs to a route or a group. So each call of Limit has
+// one counter per client, for all the routes that use its result.
+func Limit(rate string, opts ...httpapi.Option) gin.HandlerFunc {
+	return adapt(murmurate.Limit(rate, forAllRoutes(opts)...))
+}
+
+// LimitOn is like [Limit], but counts in the cluster of a *murmurate.Node or a *client.Client.
+// Instances match their limits by the function that creates them and their order in it. Use
+// [httpapi.WithName] if that order can differ.
+func LimitOn(node httpapi.Checker, rate string, opts ...httpapi.Option) gin.HandlerFunc {
+	return adapt(httpapi.Limit(node, rate, forAllRoutes(opts)...))
+}
+
+// forAllRoutes adds the option that makes a limit ignore the request's route.
+func forAllRoutes(opts []httpapi.Option) []httpapi.Option {
+	noRoute := httpapi.WithRoute(func(*http.Request) string { return "" })
+	return append([]httpapi.Option{noRoute}, opts...)
+}
