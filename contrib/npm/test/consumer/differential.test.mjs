@@ -1,4 +1,5 @@
 // Whenever a handler runs, its policies have been charged once, with the values that the handler saw.
+// With the option limit, the one counter of its route and that of the application have been charged once.
 // SPELLINGS sets the number of requests for each application, and SPELLING_SEED chooses others.
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -35,27 +36,35 @@ const rewrite = (url) => url.replace(/^\/old\//, '/api/');
 const accountOf = (request) => `of-${request.headers['x-api-key']}`;
 
 /** `places` says where the middleware is: on the application before the parsers, on the route after them, or both. */
-function expressApp(express, places, client, record) {
-  const at = (place) => (places.includes(place) ? [expressMiddleware({ client })] : []);
+function expressApp(express, places, options, record) {
+  const at = (place) => (places.includes(place) ? [expressMiddleware(options)] : []);
   const prepare = (req, res, next) => {
     req.url = rewrite(req.url);
     req.headers['x-account'] = accountOf(req);
     next();
   };
-  const router = express.Router().post(['/token', '/t/:tenant/token'], at('route'), (req, res) => res.send(record(req)));
+  const handler = (req, res) => res.send(record(req, res));
+  const router = express.Router();
+  if (options.limit) {
+    // One route on two mounts is the case in which the choice of the counter depends on the path.
+    const tokens = express.Router({ mergeParams: true }).post('/token', at('route'), handler);
+    router.use(tokens).use('/t/:tenant', tokens);
+  } else {
+    router.post(['/token', '/t/:tenant/token'], at('route'), handler);
+  }
   return express()
     .set('env', 'test')
     .use(prepare, at('application'), express.json(), express.urlencoded({ extended: true }), multer().any())
     .use('/api', router);
 }
 
-async function fastifyApp(routerOptions, places, client, record) {
+async function fastifyApp(routerOptions, places, options, record) {
   const app = fastify({ routerOptions, rewriteUrl: (request) => rewrite(request.url) }).register(formbody);
   app.addHook('onRequest', async (request) => {
     request.headers = { 'x-account': accountOf(request) };
   });
-  if (places.includes('application')) app.addHook('onRequest', fastifyHook({ client }));
-  const preHandler = places.includes('route') ? [fastifyHook({ client })] : [];
+  if (places.includes('application')) app.addHook('onRequest', fastifyHook(options));
+  const preHandler = places.includes('route') ? [fastifyHook(options)] : [];
   const routes = async (api) => {
     for (const path of ['/token', '/t/:tenant/token']) api.post(path, { preHandler }, record);
   };
@@ -93,7 +102,7 @@ async function compare(t, build, places) {
     seen = { key: headers['x-api-key'], account: headers['x-account'], team: query.team, user: body?.user, ...params };
     return 'ok';
   };
-  const { server } = await listen(t, await build(places, client, record));
+  const { server } = await listen(t, await build(places, { client }, record));
   const spellings = new Spellings(`${SEED}/${t.name}`);
   const faults = [];
   let handled = 0;
@@ -123,7 +132,35 @@ async function compare(t, build, places) {
   assert.ok(handled >= COUNT / 6, `only ${handled} of ${COUNT} requests reached the handler`);
 }
 
+async function compareLimits(t, build) {
+  const { client } = await startCounting(t, []);
+  const count = 10_000;
+  let seen;
+  const record = ({ params }, response) => {
+    const remaining = [...String(response.getHeader('ratelimit')).matchAll(/;\s*r=(\d+)/g)];
+    seen = { route: 'tenant' in params ? 'tenant' : 'plain', used: remaining.map(([, left]) => count - left) };
+    return 'ok';
+  };
+  // The application's limit also counts requests that reach no handler.
+  const arrived = new Set();
+  const skip = (request) => void arrived.add(request);
+  const { server } = await listen(t, await build(['application', 'route'], { client, limit: `${count}/h`, skip }, record));
+  const spellings = new Spellings(`${SEED}/${t.name}`);
+  const handled = { plain: 0, tenant: 0 };
+  for (let id = 0; id < COUNT; id++) {
+    const request = spellings.request(id);
+    seen = undefined;
+    await exchange(server.address().port, request);
+    if (!seen) continue;
+    handled[seen.route]++;
+    assert.deepEqual(seen.used, [arrived.size, handled[seen.route]], `seed ${SEED}: ${show(request)}`);
+  }
+  t.diagnostic(`${JSON.stringify(handled)} of ${COUNT} requests reached the handlers`);
+  assert.ok(Math.min(handled.plain, handled.tenant) >= COUNT / 20, `too few were handled: ${JSON.stringify(handled)}`);
+}
+
 for (const [name, build] of Object.entries(applications)) {
+  test(`${name}, with the option limit`, (t) => compareLimits(t, build));
   for (const places of [['application'], ['route'], ['application', 'route']]) {
     test(`${name}, with middleware on the ${places.join(' and the ')}`, (t) => compare(t, build, places));
   }

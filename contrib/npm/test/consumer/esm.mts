@@ -1,7 +1,7 @@
 import express, { type Request as ExpressRequest } from 'express';
 import { rateLimit, type Store } from 'express-rate-limit';
 import fastify, { type FastifyRequest } from 'fastify';
-import { admissionOf, expressMiddleware, fastifyHook, fetchHandler, limitUpgrades } from 'murmurate';
+import { admissionOf, expressMiddleware, fastifyHook, fetchHandler, limitUpgrades, startNode } from 'murmurate';
 import { Client, MurmurateStore, type Decision, type PolicyReset } from 'murmurate';
 
 const client = new Client({ addresses: ['127.0.0.1:7380'], token: process.env.TOKEN });
@@ -43,6 +43,15 @@ limitUpgrades(express().listen(0), { client, key: (req: ExpressRequest) => req.g
 limitUpgrades(fastify().server, { client, skip: (req) => req.url === '/health' });
 admissionOf({}).report({ costs: { cached: null, audio: undefined }, amounts: null });
 admissionOf({}).report({ amounts: { usd: 0.25 } });
+
+const limit = '5/min';
+express().use(expressMiddleware());
+express().post('/:id', expressMiddleware({ limit, name: 'a' }), (req, res) => res.send(req.params.id));
+fastify().post('/', { onRequest: fastifyHook({ limit }) }, (request) => request.id);
+export const POST = fetchHandler(() => new Response(), { limit, ip: (req) => req.headers.get('x-real-ip') });
+export const nodeClient: Client = (await startNode({ config: 'murmurate.yaml' })).client;
+// @ts-expect-error a count without a period
+expressMiddleware({ limit: 100 });
 
 // The SDKs declare their usage as interfaces, which have no index signature.
 interface Tokens {

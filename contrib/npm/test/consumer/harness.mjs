@@ -1,10 +1,11 @@
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 import { Client } from 'murmurate';
 
@@ -102,4 +103,24 @@ export async function proxy(t, node, reply = (response, status, text) => respons
     reply(response, answer.status, await answer.text());
   });
   return Object.assign(seen, server);
+}
+
+/** Writes files to a new directory, from which they can import the project's packages. */
+export function writeFiles(files) {
+  const directory = resolve(mkdtempSync('files-'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  return directory;
+}
+
+/** Runs Node.js until it exits by itself, and returns its output. It rejects unless the status is 0. */
+export function runNode(args, variables = {}) {
+  // With NODE_TEST_CONTEXT, a child that uses node:test would report in the runner's binary format.
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...variables };
+  return promisify(execFile)(process.execPath, args, { env, timeout: PATIENCE_MS });
+}
+
+/** Returns the first JavaScript example in the package's README that contains `text`. */
+export function readmeExample(text) {
+  const blocks = readFileSync('node_modules/murmurate/README.md', 'utf8').matchAll(/```js\n(.*?)```/gs);
+  return [...blocks].find(([, code]) => code.includes(text))[1];
 }

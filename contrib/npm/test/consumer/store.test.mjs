@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -7,7 +7,7 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import { MurmurateStore } from 'murmurate';
 
-import { connect, eventually, listen, proxy, refusing, startCluster, startProcess, times } from './harness.mjs';
+import { connect, eventually, listen, proxy, readmeExample, refusing, startCluster, startProcess, times } from './harness.mjs';
 
 const HOUR = 3_600_000;
 
@@ -233,8 +233,7 @@ test("a store reports a failed decrement to the limiter's logger", async (t) => 
 
 test("the README's app works against a node with default settings", async (t) => {
   const [node] = await startCluster(t, 1, { cluster: undefined, policies: undefined });
-  const code = readFileSync('node_modules/murmurate/README.md', 'utf8')
-    .match(/```js\n(.*?)```/s)[1]
+  const code = readmeExample('MurmurateStore')
     .replace('127.0.0.1:7380', node.address)
     .replace(
       'app.listen(3000)',
