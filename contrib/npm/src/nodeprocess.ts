@@ -1,5 +1,5 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { clearTimeout, setTimeout } from 'node:timers';
 
@@ -80,7 +80,7 @@ export class NodeProcess {
 
   #pipes(): Socket[] {
     const { stdin, stdout, stderr } = this.#child;
-    return [stdin as Socket, stdout as Socket, stderr as Socket];
+    return [stdin, stdout, stderr].filter((pipe) => pipe instanceof Socket);
   }
 
   #explainExit(): string {
