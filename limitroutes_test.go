@@ -232,3 +232,18 @@ func TestLimitKeepsTheNameOfARoute(t *testing.T) {
 	mux.Handle("GET /b/x", node.Limit("1/h", httpapi.WithName(name))(welcome))
 	wantStatuses(t, mux, "GET /a/x 404", "GET /b/x 429")
 }
+
+func TestDotsInAWildcardGetNoSecondCounter(t *testing.T) {
+	t.Parallel()
+	mux := http.NewServeMux()
+	mux.Handle("/users/{id}", testnode.Start(t, murmurate.Options{}).Limit("1/h")(welcome))
+	wantStatuses(t, http.StripPrefix("/api", mux), "GET /api/users/1 200", "GET /api/users/..%2F..%2F1 429")
+}
+
+func TestStackedLimitsWithOneNameEnforceTheLowerCount(t *testing.T) {
+	t.Parallel()
+	node := testnode.Start(t, murmurate.Options{})
+	name := httpapi.WithName("sign in")
+	app := node.Limit("9/h", name)(node.Limit("2/h", name)(welcome))
+	wantStatuses(t, app, "GET / 200", "GET / 200", "GET / 429")
+}

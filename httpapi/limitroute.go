@@ -95,7 +95,12 @@ func lostPrefix(r *http.Request) bool {
 	if !strings.HasPrefix(sent, "/") {
 		_, sent, _ = splitTarget(sent)
 	}
-	return countSegments(httpsyntax.Unescape(sent)) > countSegments(r.URL.Path)
+	sent = httpsyntax.Unescape(sent)
+	if prefix, unchanged := strings.CutSuffix(sent, r.URL.Path); unchanged {
+		// Look at the prefix alone, because "..%2F" in a wildcard would cancel it in the whole path.
+		return countSegments(prefix) > 0
+	}
+	return countSegments(sent) > countSegments(r.URL.Path)
 }
 
 func countSegments(p string) int {
