@@ -15,20 +15,20 @@ export interface Pending<T> {
 
 /** Collects the calls of one turn of the event loop, so that they can share a request. It adds no timer. */
 export class Batcher<T> {
-  readonly #maxBytes: () => number;
+  readonly #maxBytes: number;
   readonly #send: (batch: Pending<T>[]) => Promise<void>;
   #pending: Pending<T>[] = [];
   #bytes = 0;
 
   /** `send` resolves or rejects each call of a batch. A call above `maxBytes` is a batch by itself. */
-  constructor(maxBytes: () => number, send: (batch: Pending<T>[]) => Promise<void>) {
+  constructor(maxBytes: number, send: (batch: Pending<T>[]) => Promise<void>) {
     this.#maxBytes = maxBytes;
     this.#send = send;
   }
 
   add(json: string): Promise<T> {
     const bytes = Buffer.byteLength(json);
-    if (this.#pending.length === MAX_CALLS || this.#bytes + bytes > this.#maxBytes()) this.#flush();
+    if (this.#pending.length === MAX_CALLS || this.#bytes + bytes > this.#maxBytes) this.#flush();
     if (this.#pending.length === 0) {
       setImmediate(() => {
         this.#flush();

@@ -1,5 +1,5 @@
 import { Batcher, type Pending } from './batcher.js';
-import { RefusedError, UnavailableError } from './errors.js';
+import { RefusedError, type UnavailableError } from './errors.js';
 import { errorOf, isDecision, isObject, isProblem, withoutId, type Route, type Transport } from './transport.js';
 import type { Decision, Problem } from './types.js';
 import { isAdmitAnswer, type AdmitAnswer } from './verdict.js';
@@ -10,16 +10,14 @@ export const MAX_CALL_BYTES = 1 << 20;
 export const SMALL_CALL_BYTES = 3 << 10;
 /** For the commas and the enclosing object of a batch. */
 const ENVELOPE_BYTES = 1024;
-/** Enough for the admissions of a busy turn, and small enough to pass large calls in a node's queue. */
-const ADMIT_BATCH_BYTES = 16 << 10;
-/** How long admissions avoid a kind of batch that has failed. */
+/** How long admissions go alone after an older node or a proxy has refused a batch. */
 const AVOID_MS = 60_000;
 /** Part of the detail of a node that has no room for a call. */
 const NO_MEMORY = 'no memory left for requests';
 
 export const ADMIT: Route<AdmitAnswer> = { path: '/v1/admit', idempotent: true, isResult: isAdmitAnswer, recent: true };
 
-export type AdmitBatcher = Pick<Batcher<AdmitAnswer>, 'add'>;
+export type AdmitBatcher = Batcher<AdmitAnswer>;
 
 interface Results<T> {
   results: (T | { error: Problem })[];
@@ -47,14 +45,13 @@ export function checkBatcher(transport: Transport, idempotent: boolean): Batcher
     }
   }
 
-  return new Batcher(() => MAX_CALL_BYTES - ENVELOPE_BYTES, send);
+  return new Batcher(MAX_CALL_BYTES - ENVELOPE_BYTES, send);
 }
 
 /** Returns a batcher of the middleware's calls. A large call goes alone, so that it cannot delay or fail the others. */
 export function admitBatcher(transport: Transport, idempotent: boolean): AdmitBatcher {
   const singleRoute = { ...ADMIT, idempotent, skipsHung: true };
   let singlyUntil = 0;
-  let smallUntil = 0;
 
   function sendSingly(batch: Pending<AdmitAnswer>[]): void {
     for (const { json, resolve, reject } of batch) transport.send(singleRoute, json).then(resolve, reject);
@@ -78,20 +75,12 @@ export function admitBatcher(transport: Transport, idempotent: boolean): AdmitBa
         sendSingly(batch);
         return;
       }
-      // Large requests may have filled the node's memory. It then refuses or delays all but small calls.
-      smallUntil = performance.now() + AVOID_MS;
-      if (error instanceof UnavailableError && isOutOfMemory(error) && !error.maybeApplied) {
-        sendSingly(batch);
-        return;
-      }
       for (const { reject } of batch) reject(error);
     }
   }
 
-  const batcher = new Batcher(() => (performance.now() < smallUntil ? SMALL_CALL_BYTES : ADMIT_BATCH_BYTES), send);
-  return {
-    add: (json) => (Buffer.byteLength(json) > SMALL_CALL_BYTES ? transport.send(singleRoute, json) : batcher.add(json)),
-  };
+  // A larger batch could wait behind large requests until it times out, and its callers would then pass without a limit.
+  return new Batcher(SMALL_CALL_BYTES, send);
 }
 
 export function isOutOfMemory(error: UnavailableError): boolean {

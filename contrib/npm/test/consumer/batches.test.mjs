@@ -65,10 +65,7 @@ test('concurrent admissions', async (t) => {
     const answers = await times(151, (i) => visit(client, i === 70 ? 'k'.repeat(5000) : 'crowd'));
     const count = (status) => answers.filter((answer) => answer.startsWith(status)).length;
     assert.deepEqual(['200', '429', '503'].map(count), [100, 50, 1]);
-
-    refusals = 0;
-    await times(100, () => visit(client, 'later'));
-    assert.equal(refusals, 0);
+    assert.equal(refusals, 1, 'only the large call depends on free memory');
   });
 
   for (const [key, status, refusal] of [
