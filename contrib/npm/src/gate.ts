@@ -68,12 +68,13 @@ export class Gate<Args extends [object, ...unknown[]]> {
     // Each await has a cost, so absent functions are not awaited.
     const charge = (options.charge && (await options.charge(...args))) ?? {};
     if (typeof charge !== 'object') throw new TypeError('charge: expected it to return an object such as { cost: 3 }');
+    const key = options.key && (await options.key(...args));
     const call: Record<string, unknown> = {
       ...normalizeCharge(charge),
       rate: options.limit,
       name: options.name,
       policy: options.policy,
-      key: options.key && (await options.key(...args)),
+      key: Number.isFinite(key) ? String(key) : key,
       attributes: options.attributes && (await options.attributes(...args)),
       receipt: options.settle,
       charged: OpenAdmission.charged(arrival.raw, client),

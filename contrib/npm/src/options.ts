@@ -8,7 +8,7 @@ type Callback<Args extends unknown[], T> = ((...args: Args) => T | undefined | P
 /** The options of every middleware. The functions get the framework's request, and may be async. */
 export interface MiddlewareOptions<Args extends unknown[]> {
   /** A rate such as `'5/min'` or `'100/15min'`, which applies instead of the nodes' policies. The count is at most 10,000. */
-  limit?: string | undefined;
+  limit?: string;
   /** Limits with the same name and period share a counter. Default: a counter for each route or mount. */
   name?: string | undefined;
   /** Default: a client of the nodes in MURMURATE_SERVER, or else of 127.0.0.1:7380. */
@@ -16,7 +16,7 @@ export interface MiddlewareOptions<Args extends unknown[]> {
   /** The only policy to apply. Default: every policy that matches. */
   policy?: string | undefined;
   /** The key for `limit`, and for policies that define none. Default: the caller's address. */
-  key?: Callback<Args, string | null>;
+  key?: Callback<Args, string | number | null>;
   /** The values of `attr:NAME`. */
   attributes?: Callback<Args, Record<string, string | number | boolean | null | undefined>>;
   /** The caller's address, if the application finds it itself. Forwarding headers are then ignored. */
@@ -42,13 +42,14 @@ const OPTION_TYPES: Record<string, string> = {
   skip: 'function',
 };
 
-/** What to write instead of the options of express-rate-limit and @fastify/rate-limit. */
+/** What to write instead of the options of a client, express-rate-limit and @fastify/rate-limit. */
 const PERIOD_IN_LIMIT = "give the count and the period together, as in { limit: '100/15min' }";
 const REPLACEMENTS: Record<string, string> = {
   max: PERIOD_IN_LIMIT,
   windowMs: PERIOD_IN_LIMIT,
   timeWindow: PERIOD_IN_LIMIT,
   keyGenerator: 'use key',
+  failureMode: "give it to a client, as in { client: new Client({ failureMode: 'deny' }) }",
 };
 
 /** The longest name that a node accepts. */
@@ -66,7 +67,8 @@ export function checkOptions(options: object): void {
   if (client !== undefined && !(client instanceof Client)) {
     throw new TypeError('client: expected a Client, as in { client: new Client() }');
   }
-  if (limit !== undefined) parseRate(limit);
+  // An undefined limit usually comes from an unset variable, and must not select the policies instead.
+  if ('limit' in options) parseRate(limit);
 
   for (const [option, value] of Object.entries(options)) {
     const type = OPTION_TYPES[option];

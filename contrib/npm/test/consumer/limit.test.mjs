@@ -346,3 +346,14 @@ test('a node of release 0.3 gives 500 and says to upgrade', async (t) => {
   assert.equal((await send(app)).status, 500);
   assert.match(log.mock.calls.at(-1).arguments[0], /too old for the option limit: upgrade it/);
 });
+
+test('a limit from an unset variable fails at start', () => {
+  assert.throws(() => expressMiddleware({ limit: undefined }), /limit: undefined is not a rate/);
+});
+
+test('a number is the same key as its text', async () => {
+  const handler = fetchHandler(() => new Response(), { limit: '1/h', name: 'numbers', key: (_, id) => id });
+  const statuses = [];
+  for (const id of [0, 42, '42']) statuses.push((await handler(new Request('http://127.0.0.1/'), id)).status);
+  assert.deepEqual(statuses, [200, 200, 429]);
+});
