@@ -23,7 +23,8 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var calls []*admitCall
-	err = admissionBatch.decode(body, func(item *reader) error {
+	var item reader
+	err = admissionBatch.decode(&item, body, func() error {
 		c := item.admitCall()
 		calls = append(calls, c)
 		return c.invalid

@@ -26,10 +26,11 @@ func (f *batchFormat) read(buf *buffers, w http.ResponseWriter, r *http.Request)
 	return body, err
 }
 
-// decode calls readItem with a reader at each item of body. If that fails, it continues with the
-// next item. It returns only errors in the batch itself.
-func (f *batchFormat) decode(body []byte, readItem func(*reader) error) error {
-	r, err := newReader(body, f.example)
+// decode moves r to each item of body, and calls readItem. If that fails, it continues with the
+// next item. It returns only errors in the batch itself. The caller provides r, because an argument
+// of readItem would escape to the heap.
+func (f *batchFormat) decode(r *reader, body []byte, readItem func() error) (err error) {
+	*r, err = newReader(body, f.example)
 	if err != nil {
 		return err
 	}
@@ -41,7 +42,7 @@ func (f *batchFormat) decode(body []byte, readItem func(*reader) error) error {
 			}
 			empty = false
 			start := r.pos
-			if readItem(&r) != nil { // r's position is undefined after an error
+			if readItem() != nil { // r's position is undefined after an error
 				r.pos = start
 				r.value()
 			}

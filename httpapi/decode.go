@@ -343,7 +343,8 @@ type batchItem struct {
 // in the batch itself, and stores an item's error in the item.
 func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 	items = items[:0]
-	err := checksBatch.decode(data, func(r *reader) error {
+	var r reader
+	err := checksBatch.decode(&r, data, func() error {
 		items = append(items, batchItem{})
 		item := &items[len(items)-1]
 		item.err = r.checkInto(&item.checkRequest, checkNames)
