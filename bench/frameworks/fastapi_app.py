@@ -20,7 +20,9 @@ def api_key(request: Request) -> str:
 
 def redis_counter() -> Callable[[str], bool]:
     """Returns a function that counts a request of a key. It blocks the event loop, which takes the least CPU."""
-    strategy = limits.strategies.FixedWindowRateLimiter(limits.storage.RedisStorage(f"redis://{STORE}"))
+    strategy = limits.strategies.FixedWindowRateLimiter(
+        limits.storage.RedisStorage(f"redis://{STORE}")
+    )
     return partial(strategy.hit, limits.parse(RATE))
 
 
@@ -56,7 +58,9 @@ match os.environ["BENCH_LIMITER"]:
     case "limits in a dependency":
         dependencies.append(Depends(limits_dependency()))
     case "policy middleware":
-        app.add_middleware(murmurate.ASGIMiddleware, client=murmurate.AsyncClient([STORE]))
+        app.add_middleware(
+            murmurate.ASGIMiddleware, client=murmurate.AsyncClient([STORE])
+        )
     case "one-line limit":
         import murmurate.fastapi
 

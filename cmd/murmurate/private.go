@@ -42,7 +42,7 @@ func (fg *foreground) servePrivately(ctx context.Context, source config.Source, 
 		if err != nil {
 			return fmt.Errorf("cannot create a temporary data directory: %w", err)
 		}
-		defer os.RemoveAll(dir)
+		defer func() { _ = os.RemoveAll(dir) }() // nobody is left to read an error
 		settings["node.data_dir"] = dir
 	}
 

@@ -42,7 +42,7 @@ def snippet(text):
 
 def run(*texts, **variables):
     variables["__name__"] = "main"
-    exec("\n".join(map(snippet, texts)), variables)
+    exec("\n".join(map(snippet, texts)), variables)  # noqa: S102 - the README's code is under test
     return variables
 
 

@@ -67,7 +67,7 @@ def _observe_routers() -> None:
         shared = [*router.dependencies, *(options.get("dependencies") or ())]
         _mark_routes(self.routes[earlier:], shared, self.prefix + options.get("prefix", ""))
 
-    APIRouter.include_router = wrapped  # type: ignore[method-assign, assignment]
+    APIRouter.include_router = wrapped  # type: ignore[method-assign]
 
 
 def _mark_routes(routes: list[Any], shared: list[Any], prefix: str) -> None:
