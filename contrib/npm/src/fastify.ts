@@ -26,10 +26,13 @@ interface FastifyReply {
   send(payload?: unknown): unknown;
 }
 
+/** On a route, TypeScript infers `never` unless one of the options names the request's type. */
+type Inferred<R> = [R] extends [never] ? FastifyRequest : R;
+
 /** Returns a Fastify hook that applies a `limit`, or else the nodes' policies, for `onRequest`, `preValidation` or `preHandler`. */
 export function fastifyHook<R extends FastifyRequest>(
   options: MiddlewareOptions<[request: R]> = {},
-): (request: R, reply: FastifyReply, done: (error?: Error) => void) => void {
+): (request: Inferred<R>, reply: FastifyReply, done: (error?: Error) => void) => void {
   const gate = new Gate(options);
   const limit = UnnamedLimit.of(options, fastifyHook);
   const appliesPolicies = options.limit === undefined;
@@ -56,7 +59,7 @@ export function fastifyHook<R extends FastifyRequest>(
       .catch(done);
   }
   if (limit) limits.set(hook, limit);
-  return hook;
+  return hook as ReturnType<typeof fastifyHook<R>>;
 }
 
 function pathsOf({ url, originalUrl = url, routeOptions, server }: FastifyRequest): Paths {
