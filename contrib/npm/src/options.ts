@@ -55,9 +55,12 @@ const REPLACEMENTS: Record<string, string> = {
 /** The longest name that a node accepts. */
 const MAX_NAME_BYTES = 1024;
 
-/** @internal Catches a rate that is passed in place of the options. */
+/** @internal Catches a rate or a request that is passed in place of the options. */
 export function checkIsOptions(options: unknown): void {
   if (!isObject(options)) throw new TypeError("expected options, as in { limit: '5/min' }");
+  if ('method' in options && 'headers' in options) {
+    throw new TypeError("expected options, got a request: call the function, as in expressMiddleware({ limit: '5/min' })");
+  }
 }
 
 /** @internal Throws a TypeError that says what to change. It needs no node. */

@@ -136,7 +136,9 @@ def test_websockets():
 
 
 def test_misuse_fails_at_start():
-    with pytest.raises(TypeError, match="use_inside_depends"):
+    with pytest.raises(TypeError, match=r"not a decorator.*Depends"):
         limit("1/min")(ok)
+    with pytest.raises(TypeError, match="must be inside Depends"):
+        FastAPI().get("/", dependencies=[limit("1/min")])(ok)
     with pytest.raises(Exception, match="Invalid args"):
         FastAPI().get("/", dependencies=[Depends(limit)])(ok)

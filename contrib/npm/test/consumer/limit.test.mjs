@@ -357,3 +357,8 @@ test('a number is the same key as its text', async () => {
   for (const id of [0, 42, '42']) statuses.push((await handler(new Request('http://127.0.0.1/'), id)).status);
   assert.deepEqual(statuses, [200, 200, 429]);
 });
+
+test('middleware that is mounted without being called says so', () => {
+  const request = { method: 'GET', headers: {}, client: {} };
+  assert.throws(() => expressMiddleware(request), /got a request: call the function/);
+});

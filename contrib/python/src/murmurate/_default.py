@@ -25,9 +25,9 @@ def _connect(is_async: bool, addresses: str) -> AnyClient:
     def warn(error: UnavailableError) -> None:
         if client._calls.log_due("failure"):
             log.warning(
-                "%s; requests are not limited. Start a node with `murmurate serve`, or set %s to the address of one",
-                error,
+                "requests are not limited: start a node with `murmurate serve`, or set %s to the address of one (%s)",
                 SERVER_VARIABLE,
+                error,
             )
 
     kind = AsyncClient if is_async else Client

@@ -1,7 +1,8 @@
 """A rate limit as a FastAPI dependency."""
 
 from collections.abc import Awaitable, Callable
-from typing import Any, Unpack
+from functools import partial
+from typing import Any, NoReturn, Unpack
 
 from fastapi import HTTPException, WebSocketException, status
 from fastapi.requests import HTTPConnection
@@ -14,6 +15,22 @@ from ._places import place_of, track
 from ._responses import VERDICTS_KEY, Verdicts, intercept_responses
 
 __all__ = ["limit"]
+
+_USAGE = 'write @app.post("/login", dependencies=[Depends(limit("5/min"))])'
+
+
+class _Dependency(partial[Awaitable[None]]):
+    """An async function that explains its misuse at start. FastAPI looks through a partial, and so still awaits it."""
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Awaitable[None]:
+        if args:
+            raise TypeError(f"limit is not a decorator in FastAPI: {_USAGE}")
+        return super().__call__(**kwargs)
+
+    @property
+    def dependency(self) -> NoReturn:
+        """What FastAPI reads from each item of `dependencies`."""
+        raise TypeError(f"limit must be inside Depends: {_USAGE}")
 
 
 def limit(
@@ -28,10 +45,9 @@ def limit(
     gate = route_gate(AsyncClient, client, rate, options)
     intercept_responses()
 
-    # Used as a decorator, this would limit nothing. It takes no positional argument, so that Python raises instead.
-    async def use_inside_depends(*, connection: HTTPConnection) -> None:
+    async def enforce(*, connection: HTTPConnection) -> None:
         scope = connection.scope
-        place = place_of(scope, use_inside_depends)
+        place = place_of(scope, dependency)
         verdict = await gate.enter(connection, scope, describe(scope, None, _no_body), place)
         verdicts = scope.get(VERDICTS_KEY) or Verdicts()  # a route class may have its own handle method
         if isinstance(verdict, Pass):
@@ -45,8 +61,9 @@ def limit(
         headers = {name: value for name, value in verdict.headers if not name.lower().startswith("content-")}
         raise HTTPException(verdict.status, headers=headers)
 
-    track(use_inside_depends)
-    return use_inside_depends
+    dependency = _Dependency(enforce)
+    track(dependency)
+    return dependency
 
 
 async def _no_body(_: Allowance) -> bytes:
