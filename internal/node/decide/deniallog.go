@@ -22,7 +22,8 @@ type denial struct {
 }
 
 // add logs one denial, or counts it for the next line. It calls fingerprint only if it logs.
-func (d *denialLog) add(kind denial, retryAfter time.Duration, fingerprint func() limiter.Subject) {
+// inline is the limit that the request has brought, or nil.
+func (d *denialLog) add(kind denial, inline *limiter.Limit, retryAfter time.Duration, fingerprint func() limiter.Subject) {
 	skipped, due := d.lines.Due(kind, time.Now())
 	if !due {
 		return
@@ -32,6 +33,9 @@ func (d *denialLog) add(kind denial, retryAfter time.Duration, fingerprint func(
 		message = "would be denied: the policy is in shadow"
 	}
 	attributes := []any{"policy", kind.policy, "limit", kind.limit, "key", fingerprint().String(), "more_since_last_line", skipped}
+	if inline != nil && inline.Name != "" {
+		attributes = append(attributes, "inline_name", inline.Name)
+	}
 	if retryAfter != limiter.Never {
 		attributes = append(attributes, "retry_after", retryAfter)
 	}

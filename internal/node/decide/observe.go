@@ -75,10 +75,11 @@ func (e *Engine) observeDenial(r *policy.Request, a *policy.Applied, d *policy.D
 		if o := e.options.Observer; o != nil {
 			o.Denied(label, limit)
 		}
+		kind := denial{policy: label, limit: limit, shadow: d.Shadow}
 		if r.Limit != nil {
-			limit = policy.InlineName // callers can make up any number of names
+			kind.limit = policy.InlineName // callers can make up any number of names
 		}
-		e.denials.add(denial{label, limit, d.Shadow}, l.RetryAfter, func() limiter.Subject { return e.fingerprint(a, false) })
+		e.denials.add(kind, r.Limit, l.RetryAfter, func() limiter.Subject { return e.fingerprint(a, false) })
 	}
 }
 
