@@ -35,9 +35,11 @@ func (n *Node) AllowN(ctx context.Context, policyName, key string, units int64) 
 	if units != 0 {
 		return n.Check(ctx, r)
 	}
-	r.Peek, r.Cost = true, 1
+	r.Peek = true
+	r.Cost = 1
 	d, err := n.Check(ctx, r)
-	d.Cost, d.Delay = 0, 0
+	d.Cost = 0
+	d.Delay = 0
 	return d, err
 }
 

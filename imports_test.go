@@ -85,7 +85,8 @@ var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/c
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()
-	forbidden, modules := parseRules(separate), parseRules(thirdPartyRules)
+	forbidden := parseRules(separate)
+	modules := parseRules(thirdPartyRules)
 	imports := packageImports(t)
 	for _, name := range slices.Concat(strings.Fields(layers), slices.Collect(maps.Keys(forbidden)), slices.Collect(maps.Keys(modules))) {
 		if _, err := os.Stat(name); err != nil {
@@ -118,11 +119,13 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 
 // layerOf returns the line of layers that has the longest name covering dir, or -1.
 func layerOf(dir string) int {
-	layer, longest := -1, ""
+	layer := -1
+	longest := ""
 	for i, line := range strings.Split(layers, "\n") {
 		for name := range strings.FieldsSeq(line) {
 			if within(dir, name) && len(name) > len(longest) {
-				layer, longest = i, name
+				layer = i
+				longest = name
 			}
 		}
 	}

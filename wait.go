@@ -39,7 +39,8 @@ func (n *Node) Wait(ctx context.Context, policyName, key string) (policy.Decisio
 func (n *Node) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
 	r := policy.Request{Policy: policyName, Key: key, Cost: units}
 	if units == 0 {
-		r.Peek, r.Cost = true, 1
+		r.Peek = true
+		r.Cost = 1
 	}
 	return n.impl().Waits().Wait(ctx, r)
 }

@@ -49,12 +49,14 @@ func main() {
 
 func check(arch string, report func(error)) {
 	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", "./...")
-	list.Env, list.Stderr = append(os.Environ(), "GOARCH="+arch, "CGO_ENABLED=0"), os.Stderr
+	list.Env = append(os.Environ(), "GOARCH="+arch, "CGO_ENABLED=0")
+	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		log.Fatal(err)
 	}
-	files, checked := token.NewFileSet(), map[string]*types.Package{"unsafe": types.Unsafe}
+	files := token.NewFileSet()
+	checked := map[string]*types.Package{"unsafe": types.Unsafe}
 	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); { // dependencies come first
 		var p listed
 		if err := packages.Decode(&p); err != nil {

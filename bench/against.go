@@ -17,7 +17,8 @@ func (l *lab) programAt(commit, dir string) (string, error) {
 		return "", fmt.Errorf("commit %s is needed; in a shallow clone, run git fetch --unshallow: %w", commit, err)
 	}
 	name := filepath.Base(dir) + "-" + strings.TrimSpace(hash) + "-" + runtime.Version()
-	program, source := filepath.Join(l.bin, name), filepath.Join(l.dir, name)
+	program := filepath.Join(l.bin, name)
+	source := filepath.Join(l.dir, name)
 	if _, err := os.Stat(program); err == nil {
 		return program, nil
 	}

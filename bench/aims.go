@@ -64,7 +64,7 @@ var aims = []aim{
 
 // verdict says on which side of the bound the whole confidence interval of s lies.
 func (a aim) verdict(s series) string {
-	if len(s) == 0 || len(s) < minStarts && !a.total {
+	if len(s) == 0 || (len(s) < minStarts && !a.total) {
 		return "unknown"
 	}
 	switch low, high := s.interval(); {

@@ -94,10 +94,12 @@ func comparing(all ...comparison) func(*lab) error {
 		}
 		for round := range l.rounds {
 			for _, c := range chosen {
-				pair, got := [2]*session{sessions[c.ours.name], sessions[c.baseline.name]}, [2]sample{}
+				pair := [2]*session{sessions[c.ours.name], sessions[c.baseline.name]}
+				got := [2]sample{}
 				for _, i := range []int{round % 2, 1 - round%2} { // so that neither always goes first
 					var err error
-					if got[i], err = l.measure(pair[i], l.length); err != nil {
+					got[i], err = l.measure(pair[i], l.length)
+					if err != nil {
 						return err
 					}
 					l.figures.addRun(pair[i].name, got[i])
@@ -166,7 +168,8 @@ func (l *lab) measure(s *session, length time.Duration) (got sample, err error) 
 		got.loadCPU = own.cpu
 		return err
 	})
-	got.serverCPU, got.written = server.cpu, server.written
+	got.serverCPU = server.cpu
+	got.written = server.written
 	if err != nil {
 		return got, fmt.Errorf("%s: %w", s.name, err)
 	}

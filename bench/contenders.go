@@ -23,14 +23,17 @@ func (l *lab) gubernator(nodes int) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, seed := new(system), ""
+	s := new(system)
+	seed := ""
 	for i := range nodes {
 		at, err := l.addresses(i+1, 3)
 		if err != nil {
 			return nil, err
 		}
-		if s.http = append(s.http, at[0]); i == 0 {
-			s.other, seed = at[1], at[2]
+		s.http = append(s.http, at[0])
+		if i == 0 {
+			s.other = at[1]
+			seed = at[2]
 		}
 		env := []string{
 			"GUBER_HTTP_ADDRESS=" + at[0], "GUBER_GRPC_ADDRESS=" + at[1], "GUBER_INSTANCE_ID=" + at[1],
@@ -88,7 +91,8 @@ func (l *lab) front(s *system, pkg string, arguments ...string) (*system, error)
 	if err != nil {
 		return nil, err
 	}
-	if s.http, err = l.addresses(1, 1); err != nil {
+	s.http, err = l.addresses(1, 1)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.add(l, nil, append([]string{program, "-listen", s.http[0]}, arguments...)...); err != nil {

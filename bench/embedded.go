@@ -92,7 +92,8 @@ func (l *lab) redisApps(policies int) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.apps, err = l.addresses(1, instances); err != nil {
+	s.apps, err = l.addresses(1, instances)
+	if err != nil {
 		return nil, err
 	}
 	headers := strings.Join(keyHeaders[:policies], ",")

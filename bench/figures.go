@@ -66,7 +66,8 @@ func (s series) sum() (sum float64) {
 // minStarts values. The number of values below the true median is binomial, whatever their
 // distribution, so the bounds are order statistics.
 func (s series) interval() (low, high float64) {
-	below, skip := distuv.Binomial{N: float64(len(s)), P: 0.5}, 0
+	below := distuv.Binomial{N: float64(len(s)), P: 0.5}
+	skip := 0
 	for below.CDF(float64(skip+1)) <= 0.025 {
 		skip++
 	}

@@ -62,7 +62,8 @@ func (l *lab) newGenerator(p protocol, addrs []string, config *tls.Config, n int
 		if err != nil {
 			return nil, err
 		}
-		g.sockets, g.conns = append(g.sockets, s), append(g.conns, s)
+		g.sockets = append(g.sockets, s)
+		g.conns = append(g.conns, s)
 		if config != nil {
 			conn := tls.Client(s, config)
 			if err := conn.Handshake(); err != nil { //nolint:noctx // the socket has a timeout
@@ -105,7 +106,8 @@ func (g *generator) run(s schedule) (total tally, err error) {
 		free <- i
 	}
 	for began, sent := time.Now(), 0; ; {
-		now, due := time.Since(began), time.Duration(0)
+		now := time.Since(began)
+		due := time.Duration(0)
 		if s.rate > 0 {
 			due = time.Duration(float64(sent) / s.rate * float64(time.Second))
 		}
@@ -113,7 +115,8 @@ func (g *generator) run(s schedule) (total tally, err error) {
 		switch canSend := more && len(free) > 0; {
 		case canSend && due <= now:
 			i := <-free
-			out, arrived[i] = g.protocol.appendRequest(out[:0], g.nextKey), due
+			out = g.protocol.appendRequest(out[:0], g.nextKey)
+			arrived[i] = due
 			sent++
 			_, err = g.conns[i].Write(out)
 		case len(ready) > 0:
@@ -121,7 +124,8 @@ func (g *generator) run(s schedule) (total tally, err error) {
 			ready = ready[1:]
 			in.Reset(g.conns[i])
 			var got tally
-			if got, err = g.protocol.readAnswer(in); err != nil {
+			got, err = g.protocol.readAnswer(in)
+			if err != nil {
 				break
 			}
 			if s.observe != nil {

@@ -148,18 +148,21 @@ func readResponse(in *bufio.Reader) (r response, err error) {
 		return r, err
 	}
 	_, status, _ := bytes.Cut(line, []byte(" "))
-	if r.status, err = strconv.Atoi(string(status[:min(3, len(status))])); err != nil {
+	r.status, err = strconv.Atoi(string(status[:min(3, len(status))]))
+	if err != nil {
 		return r, fmt.Errorf("invalid status line %.100q", line)
 	}
 	length := -1
 	for len(line) > len("\r\n") {
-		if line, err = in.ReadSlice('\n'); err != nil {
+		line, err = in.ReadSlice('\n')
+		if err != nil {
 			return r, err
 		}
 		name, value, _ := bytes.Cut(line, []byte(":"))
 		switch {
 		case isHeader(name, "Content-Length"):
-			if length, err = strconv.Atoi(string(bytes.TrimSpace(value))); err != nil {
+			length, err = strconv.Atoi(string(bytes.TrimSpace(value)))
+			if err != nil {
 				return r, err
 			}
 		case isHeader(name, "Ratelimit-Remaining"), isHeader(name, "X-Ratelimit-Remaining"):
@@ -173,7 +176,8 @@ func readResponse(in *bufio.Reader) (r response, err error) {
 	if length < 0 {
 		return r, errors.New("the response has no Content-Length")
 	}
-	if r.body, err = in.Peek(length); err == nil {
+	r.body, err = in.Peek(length)
+	if err == nil {
 		_, err = in.Discard(length)
 	}
 	return r, err

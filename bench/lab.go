@@ -46,11 +46,14 @@ type lab struct {
 }
 
 func (l *lab) open(ctx context.Context) (err error) {
-	l.ctx, l.built, l.systems = ctx, make(map[string]bool), make(map[*contender]*system)
+	l.ctx = ctx
+	l.built = make(map[string]bool)
+	l.systems = make(map[*contender]*system)
 	if _, err := exec.LookPath("taskset"); err != nil {
 		return fmt.Errorf("install util-linux: %w", err)
 	}
-	if l.bin, err = filepath.Abs(".bin"); err != nil {
+	l.bin, err = filepath.Abs(".bin")
+	if err != nil {
 		return err
 	}
 	var allowed unix.CPUSet
@@ -62,7 +65,8 @@ func (l *lab) open(ctx context.Context) (err error) {
 			l.cpus = append(l.cpus, strconv.Itoa(cpu))
 		}
 	}
-	if l.dir, err = os.MkdirTemp("", "bench"); err != nil {
+	l.dir, err = os.MkdirTemp("", "bench")
+	if err != nil {
 		return err
 	}
 	runtime.GOMAXPROCS(1)
@@ -126,7 +130,10 @@ func (l *lab) start(env []string, command ...string) (process, error) {
 	}
 	defer func() { _ = said.Close() }() // the server has its own
 	cmd := l.pinned(l.cpus[0], command)
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = append(slices.DeleteFunc(os.Environ(), isSetting), env...), l.dir, said, said
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), isSetting), env...)
+	cmd.Dir = l.dir
+	cmd.Stdout = said
+	cmd.Stderr = said
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}

@@ -76,7 +76,8 @@ func main() {
 	flag.BoolVar(&l.pgo, "pgo", false, "instead of measuring, write "+releaseProfile+", the profile for release builds")
 	flag.BoolVar(&l.prebuilt, "prebuilt", false, "use the programs that are in .bin, instead of building them")
 	flag.Parse()
-	if l.starts = max(1, *rounds/roundsPerStart); l.profiles != "" {
+	l.starts = max(1, *rounds/roundsPerStart)
+	if l.profiles != "" {
 		l.starts = 1
 	}
 	l.rounds = *rounds / l.starts

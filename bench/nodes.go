@@ -53,7 +53,8 @@ func (n nodes) start(l *lab) (*system, error) {
 	}
 	if n.tls {
 		var cert, key string
-		if cert, key, s.tls, err = l.certificate(); err != nil {
+		cert, key, s.tls, err = l.certificate()
+		if err != nil {
 			return nil, err
 		}
 		// With a secret, the nodes derive certificates and use TLS between them.
@@ -74,12 +75,14 @@ func (n nodes) start(l *lab) (*system, error) {
 			}
 			at[1] = onRelayHost(at[1]) // gossip needs no relay
 		}
-		own, env := slices.Clone(command), slices.Concat(n.env, []string{
+		own := slices.Clone(command)
+		env := slices.Concat(n.env, []string{
 			fmt.Sprint("MURMURATE_NODE_NAME=n", i), "MURMURATE_HTTP_LISTEN=" + at[0],
 			"MURMURATE_CLUSTER_GOSSIP=" + at[1], "MURMURATE_CLUSTER_PEER=" + at[2], "MURMURATE_CLUSTER_JOIN=" + strings.Join(seeds, ","),
 		})
 		if n.embedded {
-			own, s.apps = append(own, "--listen", at[3]), append(s.apps, at[3])
+			own = append(own, "--listen", at[3])
+			s.apps = append(s.apps, at[3])
 		}
 		if n.disks {
 			dir, err := os.MkdirTemp(l.dir, "")
@@ -89,12 +92,14 @@ func (n nodes) start(l *lab) (*system, error) {
 			own = append(own, "--data-dir", dir)
 		}
 		if i == 0 && n.listener != "" {
-			own, s.other = append(own, n.listener, at[3]), at[3]
+			own = append(own, n.listener, at[3])
+			s.other = at[3]
 		}
 		if err := s.add(l, env, own...); err != nil {
 			return nil, err
 		}
-		s.http, seeds = append(s.http, at[0]), append(seeds, at[1])
+		s.http = append(s.http, at[0])
+		seeds = append(seeds, at[1])
 		if err := s.awaitPage(l, "/readyz", ""); err != nil {
 			return nil, err
 		}

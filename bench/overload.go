@@ -94,7 +94,8 @@ func (l *lab) overload() error {
 // rate. Checks from a share do not count: a load that causes them is not sustainable.
 func (l *lab) findPeak(s *system) (*session, float64, error) {
 	counts := []int{32, 128, 512}
-	sessions, rates := make([]*session, len(counts)), make([]series, len(counts))
+	sessions := make([]*session, len(counts))
+	rates := make([]series, len(counts))
 	for i, n := range counts {
 		g, err := l.newGenerator(single, s.http, nil, n)
 		if err != nil {
@@ -135,7 +136,9 @@ func (l *lab) sustain(flood *session, g *generator, seconds int) error {
 				return
 			}
 			now := g.admitted.Load()
-			memory, rates, last = append(memory, float64(used.resident)/(1<<20)), append(rates, float64(now-last)), now
+			memory = append(memory, float64(used.resident)/(1<<20))
+			rates = append(rates, float64(now-last))
+			last = now
 		}
 		sampled <- nil
 	}()
@@ -144,7 +147,8 @@ func (l *lab) sustain(flood *session, g *generator, seconds int) error {
 		return err
 	}
 	l.figures.addRun(sustainedRun, got)
-	l.figures[overloadMemory], l.figures[overloadRates] = memory, rates
+	l.figures[overloadMemory] = memory
+	l.figures[overloadRates] = rates
 	l.figures.add(overloadGrowth, memory[seconds-seconds/3:].sum()/memory[:seconds/3].sum())
 	return nil
 }

@@ -50,12 +50,14 @@ func mergeForCompiler(encoded [][]byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.Mapping, p.TimeNanos = nil, 0
+		p.Mapping = nil
+		p.TimeNanos = 0
 		for _, s := range p.Sample {
 			*s = profile.Sample{Location: s.Location[:min(2, len(s.Location))], Value: s.Value}
 		}
 		for _, location := range p.Location {
-			location.Mapping, location.Address = nil, 0
+			location.Mapping = nil
+			location.Address = 0
 		}
 		for _, function := range p.Function {
 			function.Filename = ""

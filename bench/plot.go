@@ -38,11 +38,15 @@ func (f figures) plotSeconds(file, figure, title string) error {
 	if err != nil {
 		return err
 	}
-	line.Color, line.Width = blue, vg.Points(1.5)
+	line.Color = blue
+	line.Width = vg.Points(1.5)
 	p := plot.New()
 	p.Add(line)
-	p.Title.Text, p.X.Label.Text = title, "Seconds"
-	p.X.Min, p.Y.Min, p.Y.Max = 0, 0, 1.2*p.Y.Max
+	p.Title.Text = title
+	p.X.Label.Text = "Seconds"
+	p.X.Min = 0
+	p.Y.Min = 0
+	p.Y.Max = 1.2 * p.Y.Max
 	return p.Save(vg.Points(480), vg.Points(160), dataDir+file)
 }
 
@@ -60,7 +64,10 @@ func (f figures) plotRates(file, title string, runs ...run) error {
 		if err != nil {
 			return err
 		}
-		bar.Horizontal, bar.XMin, bar.LineStyle.Width, bar.Color = true, float64(labels.Len()), 0, color.Gray{Y: 0xb0}
+		bar.Horizontal = true
+		bar.XMin = float64(labels.Len())
+		bar.LineStyle.Width = 0
+		bar.Color = color.Gray{Y: 0xb0}
 		if strings.HasPrefix(r.name, "Murmurate") {
 			bar.Color = blue
 		}

@@ -39,7 +39,8 @@ func (l *lab) profile(s *session) error {
 
 // takeProfiles puts s under its load, and returns a CPU profile of each node.
 func (l *lab) takeProfiles(s *session, seconds int) ([][]byte, error) {
-	byNode, errs := make([][]byte, len(s.system.http)), make([]error, len(s.system.http))
+	byNode := make([][]byte, len(s.system.http))
+	errs := make([]error, len(s.system.http))
 	var fetches sync.WaitGroup
 	for i, addr := range s.system.http {
 		fetches.Go(func() { byNode[i], errs[i] = s.system.get(addr, fmt.Sprint("/debug/pprof/profile?seconds=", seconds)) })

@@ -73,7 +73,7 @@ func TestOnlyAdmissionsCount(t *testing.T) {
 		{script, "-NOSCRIPT No matching script\r\n", tally{}},
 	} {
 		got, err := c.protocol.readAnswer(bufio.NewReader(iotest.OneByteReader(strings.NewReader(c.answer))))
-		if (err != nil) != (c.want == tally{}) || err == nil && got != c.want {
+		if (err != nil) != (c.want == tally{}) || (err == nil && got != c.want) {
 			t.Errorf("%q: got %+v, %v; want %+v", c.answer, got, err, c.want)
 		}
 	}
@@ -118,7 +118,7 @@ func TestOnlyAdmittedShouldRateLimitCounts(t *testing.T) {
 		go server.Serve(listener)
 		calls, err := shouldRateLimit(listener.Addr().String(), time.Now().Add(50*time.Millisecond))
 		server.Stop()
-		if (err == nil) != (name == "admitted") || err == nil && int64(calls) != service.calls.Load() {
+		if (err == nil) != (name == "admitted") || (err == nil && int64(calls) != service.calls.Load()) {
 			t.Errorf("%s: counted %d of %d calls: %v", name, calls, service.calls.Load(), err)
 		}
 	}

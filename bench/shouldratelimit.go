@@ -50,7 +50,8 @@ func shouldRateLimit(addr string, until time.Time) (calls int, err error) {
 	if err := conn.SetDeadline(until.Add(patience)); err != nil {
 		return 0, err
 	}
-	in, out := bufio.NewReaderSize(conn, 1<<16), bufio.NewWriterSize(conn, 1<<16)
+	in := bufio.NewReaderSize(conn, 1<<16)
+	out := bufio.NewWriterSize(conn, 1<<16)
 	c := newEnvoyClient(in, out)
 
 	// Errors of buffered writes are reported by Flush.
@@ -109,7 +110,8 @@ func (c *envoyClient) send() (err error) {
 		}
 	}
 	c.request.Descriptors[0].Entries[0].Value = string(appendKey(nil, randomKey()))
-	if c.message, err = (proto.MarshalOptions{}).MarshalAppend(c.message[:grpcPrefix], &c.request); err != nil {
+	c.message, err = (proto.MarshalOptions{}).MarshalAppend(c.message[:grpcPrefix], &c.request)
+	if err != nil {
 		return err
 	}
 	binary.BigEndian.PutUint32(c.message[1:], uint32(len(c.message)-grpcPrefix))
@@ -153,7 +155,8 @@ func (c *envoyClient) answer(message []byte) error {
 		return fmt.Errorf("not admitted by a limit: %v", &got)
 	}
 	c.admitted++
-	if c.consumed += uint32(len(message)); c.consumed < 1<<14 {
+	c.consumed += uint32(len(message))
+	if c.consumed < 1<<14 {
 		return nil
 	}
 	defer func() { c.consumed = 0 }()

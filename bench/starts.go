@@ -14,7 +14,8 @@ const roundsPerStart = 4
 func (l *lab) overStarts(g group) (figures, error) {
 	all := make(figures)
 	for start := range l.starts {
-		l.figures, l.lastStart = make(figures), start == l.starts-1
+		l.figures = make(figures)
+		l.lastStart = start == l.starts-1
 		err := errors.Join(g.measure(l), l.ctx.Err())
 		l.stopAll()
 		if err != nil || l.starts == 1 {

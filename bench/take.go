@@ -30,8 +30,10 @@ func (l *lab) take() error {
 	}
 	// No bucket refills, and so none expires, in the time that the takes simulate.
 	limit := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: 1000, Period: 24 * time.Hour}
-	table, now := limiter.NewTable(limiter.TableOptions{}), time.Now().UnixNano()
-	call, results := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1}}}, make([]limiter.Result, 1)
+	table := limiter.NewTable(limiter.TableOptions{})
+	now := time.Now().UnixNano()
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1}}}
+	results := make([]limiter.Result, 1)
 	var failed error
 	takeEach := func(order []limiter.Subject) {
 		for _, call.Subject = range order {
@@ -44,11 +46,14 @@ func (l *lab) take() error {
 	takeEach(keys)
 
 	// Each cache line names the next, so that a read has to wait for the one before.
-	lines, cycle, at := make([][8]int, manyKeys), random.Perm(manyKeys), 0
+	lines := make([][8]int, manyKeys)
+	cycle := random.Perm(manyKeys)
+	at := 0
 	for i, line := range cycle {
 		lines[line][0] = cycle[(i+1)%manyKeys]
 	}
-	hot, uniform := make([]limiter.Subject, takesPerRun), make([]limiter.Subject, takesPerRun)
+	hot := make([]limiter.Subject, takesPerRun)
+	uniform := make([]limiter.Subject, takesPerRun)
 	for range 3 * l.rounds {
 		for i := range uniform {
 			hot[i], uniform[i] = keys[0], keys[random.IntN(manyKeys)]

@@ -131,7 +131,7 @@ func (c *Client) sendTarget(ctx context.Context, path string, call *wire.Call) (
 // acceptFromNode takes a node's refusal as its answer, so that a missing admin token does not make
 // checks avoid that node.
 func acceptFromNode(r *remote.Response) (unread bool, err error) {
-	if r.Status == http.StatusOK || isProblem(r.Header) && r.Status < http.StatusInternalServerError {
+	if r.Status == http.StatusOK || (isProblem(r.Header) && r.Status < http.StatusInternalServerError) {
 		return false, nil
 	}
 	// Unlike for a batch, a node's 503 can mean that a change is not confirmed.

@@ -104,7 +104,8 @@ func (c *Client) Overrides(ctx context.Context) ([]policy.RuntimeOverride, error
 	all := make([]policy.RuntimeOverride, len(list.Overrides))
 	for i := range all {
 		var err error
-		if all[i], err = list.Overrides[i].override(); err != nil {
+		all[i], err = list.Overrides[i].override()
+		if err != nil {
 			return nil, err
 		}
 	}

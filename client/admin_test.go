@@ -12,7 +12,8 @@ import (
 func TestLayersAndNotes(t *testing.T) {
 	t.Parallel()
 	_, api := startAPI(t)
-	ctx, c := t.Context(), connect(t, client.Options{Token: adminToken}, serve(t, api))
+	ctx := t.Context()
+	c := connect(t, client.Options{Token: adminToken}, serve(t, api))
 	base, err := c.SetOverride(ctx, "api", "k", policy.Override{Limits: hourly(5), Note: "contract"}, 0)
 	if err != nil || base.Override.Note != "contract" || base.Created.IsZero() {
 		t.Fatalf("SetOverride: %+v, %v", base, err)

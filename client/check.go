@@ -33,7 +33,8 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 // decide runs one check or acquisition.
 func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exchange {
 	x := exchanges.Get().(*exchange)
-	if *x = c.newCheck(op, r); x.err == nil {
+	*x = c.newCheck(op, r)
+	if x.err == nil {
 		c.run(ctx, x)
 	}
 	return x
@@ -71,7 +72,8 @@ func (c *Client) AllowN(ctx context.Context, policyName, key string, units int64
 		return c.Check(ctx, policy.Request{Policy: policyName, Key: key, Cost: units})
 	}
 	d, err := c.Check(ctx, policy.Request{Policy: policyName, Key: key, Cost: 1, Peek: true})
-	d.Cost, d.Delay = 0, 0
+	d.Cost = 0
+	d.Delay = 0
 	return d, err
 }
 
@@ -89,9 +91,11 @@ func (c *Client) Take(ctx context.Context, key string, limit limiter.Limit) (pol
 // CheckAll decides rs, in no particular order, and returns the outcomes in the order of rs. An
 // invalid request does not affect the others.
 func (c *Client) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
-	all, valid := make([]exchange, len(rs)), make([]*exchange, 0, len(rs))
+	all := make([]exchange, len(rs))
+	valid := make([]*exchange, 0, len(rs))
 	for i := range rs {
-		if all[i] = c.newCheck(wire.Check, &rs[i]); all[i].err == nil {
+		all[i] = c.newCheck(wire.Check, &rs[i])
+		if all[i].err == nil {
 			valid = append(valid, &all[i])
 		}
 	}

@@ -155,7 +155,8 @@ func TestLeases(t *testing.T) {
 		t.Fatal(err)
 	}
 	down.Store(true)
-	if <-lost.Done(); !errors.Is(lost.Err(), policy.ErrLapsed) {
+	<-lost.Done()
+	if !errors.Is(lost.Err(), policy.ErrLapsed) {
 		t.Errorf("without renewals: %v", lost.Err())
 	}
 	empty, d, err := c.Acquire(t.Context(), job)
@@ -228,7 +229,8 @@ func TestCloseFinishesSettlements(t *testing.T) {
 func TestAdministration(t *testing.T) {
 	t.Parallel()
 	node, api := startAPI(t)
-	ctx, address := t.Context(), serve(t, api)
+	ctx := t.Context()
+	address := serve(t, api)
 	c := connect(t, client.Options{Token: adminToken}, address)
 	const key = "a/b?c"
 	set, err := c.SetOverride(ctx, "api", key, policy.Override{Limits: hourly(5)}, 90*time.Minute)

@@ -45,7 +45,8 @@ func (c *Client) doWithin(ctx context.Context, timeout time.Duration, method, ta
 	r := &remote.Request{Method: method, Target: target, Header: c.header(""), Idempotent: method == http.MethodGet, Redirects: true, Timeout: timeout}
 	if body != nil {
 		var err error
-		if r.Body, err = json.Marshal(body); err != nil {
+		r.Body, err = json.Marshal(body)
+		if err != nil {
 			return nil, fmt.Errorf("client: encoding the body: %w", err)
 		}
 		r.Header.Set("Content-Type", "application/json")
@@ -53,14 +54,15 @@ func (c *Client) doWithin(ctx context.Context, timeout time.Duration, method, ta
 	r.Accept = func(response *remote.Response) (bool, error) {
 		// A node's 503 to another method is its answer: a denial, or a change that is not confirmed.
 		fromNode := isProblem(response.Header) || response.Header.Get("Content-Type") == "application/json"
-		if response.Status < http.StatusBadGateway || response.Status > http.StatusGatewayTimeout || fromNode && !r.Idempotent {
+		if response.Status < http.StatusBadGateway || response.Status > http.StatusGatewayTimeout || (fromNode && !r.Idempotent) {
 			return false, nil
 		}
 		return false, &StatusError{Status: response.Status}
 	}
 	response, err := c.pool.Do(ctx, r)
 	if failure, ok := errors.AsType[*remote.Error](err); ok {
-		if response = failure.Response; response == nil {
+		response = failure.Response
+		if response == nil {
 			return nil, unavailable(err)
 		}
 	}

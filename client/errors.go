@@ -49,7 +49,7 @@ func statusError(status int, h http.Header, body []byte) *StatusError {
 
 // orInput returns the policy.InputError that e stands for, or e.
 func (e *StatusError) orInput() error {
-	if e.field == "" || e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound {
+	if e.field == "" || (e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound) {
 		return e
 	}
 	return &policy.InputError{Field: e.field, Detail: strings.TrimPrefix(e.Detail, e.field+": "), Unknown: e.Status == http.StatusNotFound}

@@ -55,7 +55,8 @@ func (c *Client) batcherOf(x *exchange) *remote.Batcher {
 // do executes a call that is not a check. The error is the exchange's or the reply's.
 func (c *Client) do(ctx context.Context, call wire.Call) (*wire.Reply, error) {
 	x := &exchange{call: call}
-	if c.run(ctx, x); x.err != nil {
+	c.run(ctx, x)
+	if x.err != nil {
 		return &x.reply, x.err
 	}
 	return &x.reply, x.reply.Err
@@ -102,11 +103,14 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 
 // submit queues the calls that can be sent, and returns them.
 func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
-	sendable, messages := xs[:0], make([]*remote.Pending, 0, len(xs))
+	sendable := xs[:0]
+	messages := make([]*remote.Pending, 0, len(xs))
 	var retried []*remote.Pending
 	now := time.Now()
 	for _, x := range xs {
-		x.pending, x.reply, x.err = &remote.Pending{Message: x.call.Encode()}, wire.Reply{}, nil
+		x.pending = &remote.Pending{Message: x.call.Encode()}
+		x.reply = wire.Reply{}
+		x.err = nil
 		x.sent = now
 		if (x.call.Op == wire.Acquire || x.call.Op == wire.Admit) && !x.named {
 			x.pending.Orphan = c.releaseOrphan
@@ -117,9 +121,11 @@ func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 		case ctx.Err() != nil:
 			x.err = interrupted(ctx, false)
 		case x.call.Request.ID != "":
-			sendable, retried = append(sendable, x), append(retried, x.pending)
+			sendable = append(sendable, x)
+			retried = append(retried, x.pending)
 		default:
-			sendable, messages = append(sendable, x), append(messages, x.pending)
+			sendable = append(sendable, x)
+			messages = append(messages, x.pending)
 		}
 	}
 	c.batcher.Submit(messages...)
@@ -139,14 +145,16 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 			return
 		}
 	}
-	if x.err = x.pending.Err; x.err != nil {
+	x.err = x.pending.Err
+	if x.err != nil {
 		if x.mayHaveChanged() && !errors.Is(x.err, ErrUncertain) {
 			x.err = &unavailableError{x.err, true}
 		}
 		return
 	}
 	if err := x.reply.Decode(x.pending.Reply); err != nil {
-		x.reply, x.err = wire.Reply{}, &unavailableError{err, true}
+		x.reply = wire.Reply{}
+		x.err = &unavailableError{err, true}
 	}
 	if x.mayHaveChanged() && !errors.Is(x.reply.Err, policy.ErrInput) {
 		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt
@@ -159,7 +167,8 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 func (c *Client) addMissing(x *exchange) {
 	s := x.call.Snapshot
 	before := s.Len()
-	if c.record(x); s.Len() == before {
+	c.record(x)
+	if s.Len() == before {
 		s.Add(x.reply.Missing)
 	}
 }
@@ -223,7 +232,7 @@ func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answe
 // unexpected describes a response that is not an answer. An older node expects and sends JSON.
 func unexpected(r *remote.Response) error {
 	err := statusError(r.Status, r.Header, r.Body)
-	if r.Status == http.StatusOK || r.Status == http.StatusBadRequest && isProblem(r.Header) {
+	if r.Status == http.StatusOK || (r.Status == http.StatusBadRequest && isProblem(r.Header)) {
 		err.Detail = "the server is not a Murmurate node, or is older than this client"
 	}
 	return err
@@ -235,7 +244,8 @@ func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
 	if !x.named && c.needsID(op, r) {
 		x.call.Request.ID = rand.Text()
 	}
-	if x.err = r.Validate(); x.err == nil && r.Limit != nil {
+	x.err = r.Validate()
+	if x.err == nil && r.Limit != nil {
 		_, x.err = new(policy.Set).Apply(nil, r, policy.MatchOptions{})
 	}
 	if x.err == nil && r.Attributes != nil {

@@ -179,15 +179,20 @@ func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
 			t.Parallel()
 			_, api := startAPI(t)
 			bad := &flaky{api: api}
-			fault, addresses, wantFailed := &bad.hung, []string{serve(t, bad), serve(t, api)}, 1
+			fault := &bad.hung
+			addresses := []string{serve(t, bad), serve(t, api)}
+			wantFailed := 1
 			switch name {
 			case "draining":
-				fault, wantFailed = &bad.draining, 0
+				fault = &bad.draining
+				wantFailed = 0
 			case "hung and alone":
-				addresses, wantFailed = addresses[:1], 20
+				addresses = addresses[:1]
+				wantFailed = 20
 			}
 			fault.Store(true)
-			c, failed := connect(t, client.Options{Timeout: client.DefaultTimeout}, addresses...), 0
+			c := connect(t, client.Options{Timeout: client.DefaultTimeout}, addresses...)
+			failed := 0
 			for range 20 {
 				d, err := c.Allow(t.Context(), "api", "k")
 				if err != nil {

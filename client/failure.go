@@ -80,7 +80,7 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Un
 		mode = plan.OnUnreachable()
 	}
 	// A client has no share, and no disk on which to record a durable limit's usage.
-	if mode == policy.Deny || mode != policy.Allow && plan != nil && slices.ContainsFunc(plan.Policy().Limits, isHardQuota) {
+	if mode == policy.Deny || (mode != policy.Allow && plan != nil && slices.ContainsFunc(plan.Policy().Limits, isHardQuota)) {
 		return policy.Deny
 	}
 	return policy.Allow

@@ -110,7 +110,8 @@ func (l *lease) renew(ttl time.Duration, renewed time.Time) error {
 		case errors.Is(err, policy.ErrLapsed):
 			return err
 		default:
-			next, failure = time.Now().Add(min(ttl/20, time.Second)), fmt.Errorf("renewal failed: %w", err)
+			next = time.Now().Add(min(ttl/20, time.Second))
+			failure = fmt.Errorf("renewal failed: %w", err)
 		}
 	}
 }
@@ -120,7 +121,8 @@ func (l *lease) Release(ctx context.Context) error {
 	if l.held.Err() != nil {
 		return nil //nolint:nilerr // it has ended already
 	}
-	if l.end(policy.ErrReleased); l.token == "" {
+	l.end(policy.ErrReleased)
+	if l.token == "" {
 		return nil
 	}
 	_, err := l.client.do(context.WithoutCancel(ctx), wire.Call{Op: wire.Release, Token: l.token})

@@ -94,7 +94,8 @@ func randomRequest(rng *rand.Rand, tokens []string) func() *http.Request {
 	}
 	return func() *http.Request {
 		r := httptest.NewRequest(method, target, strings.NewReader(body))
-		r.Header, r.RemoteAddr = header.Clone(), remote
+		r.Header = header.Clone()
+		r.RemoteAddr = remote
 		return r
 	}
 }
@@ -161,15 +162,19 @@ func TestMiddlewareAnswersAsWithAnEmbeddedNode(t *testing.T) {
 			c := connect(t, client.Options{}, serve(t, api))
 			c.StopWatching()
 			key := httpapi.ByHeader("X-User")
-			want, got := httpapi.Middleware(embedded, key, options...)(echo), httpapi.Middleware(c, key, options...)(echo)
-			rng, statuses := rand.New(rand.NewPCG(1, 2)), make(map[int]int)
+			want := httpapi.Middleware(embedded, key, options...)(echo)
+			got := httpapi.Middleware(c, key, options...)(echo)
+			rng := rand.New(rand.NewPCG(1, 2))
+			statuses := make(map[int]int)
 			for i := range 400 {
 				if i == 250 {
 					reloaded := manyPolicies()
-					reloaded[1].Key, reloaded[1].Deny.Body = []string{"cookie:session | header:X-Plan"}, "reloaded"
+					reloaded[1].Key = []string{"cookie:session | header:X-Plan"}
+					reloaded[1].Deny.Body = "reloaded"
 					reloaded[0].Limits = slots(2, time.Minute)
 					reloaded[0].Cooldown = policy.Cooldown{}
-					_, _ = embedded.SetPolicies(newSet(t, reloaded...)), remote.SetPolicies(newSet(t, reloaded...))
+					_ = embedded.SetPolicies(newSet(t, reloaded...))
+					_ = remote.SetPolicies(newSet(t, reloaded...))
 				}
 				request := randomRequest(rng, tokens)
 				wantStatus, wantText := respond(want, request())
@@ -296,14 +301,16 @@ func TestMiddlewareWhileTheClusterIsDown(t *testing.T) {
 			var all []string
 			for _, path := range []string{"/strict", "/lax", "/none"} {
 				status, text := respond(h, httptest.NewRequest(http.MethodGet, path, nil))
-				if all = append(all, fmt.Sprint(status)); status == 503 && !strings.Contains(text, "Retry-After") {
+				all = append(all, fmt.Sprint(status))
+				if status == 503 && !strings.Contains(text, "Retry-After") {
 					t.Errorf("%s: no Retry-After in %s", name, text)
 				}
 			}
 			return strings.Join(all, " ")
 		}
 		for i, want := range []string{test.before, "200 200 200", test.after} {
-			if up.Store(i == 1); statuses() != want {
+			up.Store(i == 1)
+			if statuses() != want {
 				t.Errorf("%s, phase %d: got %s, want %s", name, i, statuses(), want)
 			}
 		}

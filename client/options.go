@@ -68,7 +68,8 @@ func (o *Options) validate() ([]*url.URL, error) {
 	}
 	urls := make([]*url.URL, len(o.Addresses))
 	for i, address := range o.Addresses {
-		switch urls[i] = parseAddress(strings.TrimSpace(address), o.TLS != nil); {
+		urls[i] = parseAddress(strings.TrimSpace(address), o.TLS != nil)
+		switch {
 		case urls[i] == nil: // not quoted, because it may contain a password
 			return nil, fmt.Errorf("client: Addresses[%d] must be one URL such as http://127.0.0.1:7380, or HOST:PORT", i)
 		case o.TLS != nil && urls[i].Scheme == "http":
@@ -91,7 +92,7 @@ func parseAddress(address string, secure bool) *url.URL {
 		}
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Contains(u.Host, ",") || strings.ContainsAny(address, "?#") {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || strings.Contains(u.Host, ",") || strings.ContainsAny(address, "?#") {
 		return nil
 	}
 	return u

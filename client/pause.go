@@ -16,7 +16,8 @@ import (
 // paused, and repeating the call is safe.
 func (c *Client) Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error) {
 	x := c.newCheck(wire.Pause, &r)
-	if x.call.Request.TTL = d; x.err == nil {
+	x.call.Request.TTL = d
+	if x.err == nil {
 		c.run(ctx, &x)
 	}
 	if x.err != nil {

@@ -54,7 +54,8 @@ func (c *Client) refund(message []byte) error {
 	err := c.retry(func() error {
 		p := &remote.Pending{Message: message}
 		c.retrier.Submit(p)
-		if <-p.Done; p.Err != nil {
+		<-p.Done
+		if p.Err != nil {
 			return p.Err
 		}
 		reply = wire.Reply{}

@@ -33,7 +33,8 @@ func TestUnansweredCheckIsRefunded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			limits := append(hourly(100), slots(5, time.Hour)...)
-			limits[0].Name, limits[1].Name = "units", "slots"
+			limits[0].Name = "units"
+			limits[1].Name = "slots"
 			node, api := startAPI(t, policy.Policy{Name: "api", Limits: limits})
 			var healed atomic.Bool
 			c := connect(t, client.Options{FailureMode: test.mode}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

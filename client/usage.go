@@ -44,7 +44,8 @@ func (c *Client) usage(ctx context.Context, policyName, key string) (policy.Deci
 		if errors.Is(o.Err, policy.ErrInput) {
 			return policy.Decision{}, o.Err
 		}
-		decisions, failed = append(decisions, o.Decision), cmp.Or(failed, o.Err)
+		decisions = append(decisions, o.Decision)
+		failed = cmp.Or(failed, o.Err)
 	}
 	return policy.MostUsed(decisions[0], decisions[1:]...), failed
 }

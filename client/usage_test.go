@@ -46,7 +46,8 @@ func through(l usageReader, key httpapi.Key, r *http.Request) *httptest.Response
 func TestUsageReadsTheCountersOfRequests(t *testing.T) {
 	t.Parallel()
 	nodeAndClient(t, func(t *testing.T, l usageReader) {
-		key, pro := httpapi.ByHeader("X-User"), []string{"X-Api-Key", "k1", "X-Plan", "pro", "X-User", "ana"}
+		key := httpapi.ByHeader("X-User")
+		pro := []string{"X-Api-Key", "k1", "X-Plan", "pro", "X-User", "ana"}
 		for range 3 {
 			through(l, key, requestWith("/api", pro...))
 		}

@@ -26,7 +26,8 @@ func (c *Client) Wait(ctx context.Context, policyName, key string) (policy.Decis
 func (c *Client) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
 	r := policy.Request{Policy: policyName, Key: key, Cost: units}
 	if units == 0 {
-		r.Peek, r.Cost = true, 1
+		r.Peek = true
+		r.Cost = 1
 	}
 	return c.WaitCheck(ctx, r)
 }
@@ -74,9 +75,11 @@ func (b waitBackend) CheckWaiting(ctx context.Context, r *policy.Request) (polic
 
 func (b waitBackend) Preview(ctx context.Context, r policy.Request) policy.Decision {
 	if r.Peek && r.Receipt { // nothing is charged yet, so one unit is enough
-		r.Cost, r.Costs = 1, nil
+		r.Cost = 1
+		r.Costs = nil
 	}
-	r.Peek, r.Receipt = true, false
+	r.Peek = true
+	r.Receipt = false
 	d, _ := b.check(ctx, &r)
 	return d
 }

@@ -33,8 +33,10 @@ func TestSubjectsDifferAsTheirInputsDo(t *testing.T) {
 	t.Parallel()
 	id := identity(t, "0123456789abcdef")
 	rapid.Check(t, func(t *rapid.T) {
-		n1, k1 := rapid.String().Draw(t, "n1"), rapid.String().Draw(t, "k1")
-		n2, k2 := rapid.String().Draw(t, "n2"), rapid.String().Draw(t, "k2")
+		n1 := rapid.String().Draw(t, "n1")
+		k1 := rapid.String().Draw(t, "k1")
+		n2 := rapid.String().Draw(t, "n2")
+		k2 := rapid.String().Draw(t, "k2")
 		same := n1 == n2 && k1 == k2
 		if (id.Subject(n1, k1) == id.Subject(n2, k2)) != same {
 			t.Fatalf("(%q, %q) and (%q, %q)", n1, k1, n2, k2)
@@ -44,7 +46,8 @@ func TestSubjectsDifferAsTheirInputsDo(t *testing.T) {
 
 func TestIdentityDependsOnItsKey(t *testing.T) {
 	t.Parallel()
-	a, b := identity(t, "0123456789abcdef"), identity(t, "0123456789abcdeF")
+	a := identity(t, "0123456789abcdef")
+	b := identity(t, "0123456789abcdeF")
 	if a.Subject("n", "k") == b.Subject("n", "k") || a.Check() == b.Check() {
 		t.Error("two identity keys give the same fingerprints")
 	}
@@ -54,7 +57,8 @@ func TestIdentityDependsOnItsKey(t *testing.T) {
 func TestSubjectForm(t *testing.T) {
 	t.Parallel()
 	const key = "0123456789abcdef"
-	k0, k1 := binary.LittleEndian.Uint64([]byte(key)), binary.LittleEndian.Uint64([]byte(key[8:]))
+	k0 := binary.LittleEndian.Uint64([]byte(key))
+	k1 := binary.LittleEndian.Uint64([]byte(key[8:]))
 	for _, long := range []string{"user:42", strings.Repeat("k", 1024)} {
 		hi, lo := siphash.Hash128(k0, k1, []byte("\x03\x00api"+long))
 		if got := identity(t, key).Subject("api", long); got != (limiter.Subject{Hi: hi, Lo: lo}) {

@@ -79,7 +79,7 @@ func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes [
 		defer full.EndGroup()
 	}
 	for id, value := range entries {
-		if known := id.Algorithm.Windowed() || isFull && id.IsCallRecord(); !known {
+		if known := id.Algorithm.Windowed() || (isFull && id.IsCallRecord()); !known {
 			continue
 		}
 		if isFull && value.Units == 0 {

@@ -151,7 +151,8 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 		options.Connect = func(to base.Member) base.Peer { return o.Connect(exportMember(to)) }
 	}
 	var err error
-	if m.impl, err = membership.Start(ctx, options); err != nil {
+	m.impl, err = membership.Start(ctx, options)
+	if err != nil {
 		return nil, err
 	}
 	return m, nil

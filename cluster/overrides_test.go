@@ -25,7 +25,8 @@ func TestOverridesReplicate(t *testing.T) {
 		}
 	}
 
-	one, two := limiter.Subject{Lo: 1}, limiter.Subject{Lo: 2}
+	one := limiter.Subject{Lo: 1}
+	two := limiter.Subject{Lo: 2}
 	first, err := a.Set(one, []byte("first"), time.Hour)
 	testkit.Must(t, err, a.SetAll([]cluster.Override{{Subject: one, Value: []byte("second")}, {Subject: two, Value: []byte("other")}}))
 	if left := first.Left(); left <= 0 || left > time.Hour {

@@ -85,7 +85,8 @@ type Owner struct {
 //
 // Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 func NewOwner(o OwnerOptions) *Owner {
-	clock, hot := o.Clock.impl(), o.HotKeys.cache()
+	clock := o.Clock.impl()
+	hot := o.HotKeys.cache()
 	options := driver.OwnerOptions{Table: o.Table, Clock: clock, Driver: o.Custody.impl(), Share: o.Share.impl(), Hot: hot}
 	if o.Custody == nil {
 		options.Ledger = startLedger(ledger.Options{Table: o.Table, Alone: true}, o.Journal, o.Clock)

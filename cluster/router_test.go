@@ -27,7 +27,8 @@ func wireByHand(t *testing.T) *handWired {
 		t.Fatal(err)
 	}
 	n := &handWired{view: &cluster.View{Self: "a", Role: cluster.RoleOwner, Ring: r, Epoch: 1}}
-	clock, view := cluster.NewClock(), func() *cluster.View { return n.view }
+	clock := cluster.NewClock()
+	view := func() *cluster.View { return n.view }
 	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	custody := cluster.NewCustody(cluster.CustodyOptions{Table: table, Clock: clock})
 	t.Cleanup(custody.Close)
@@ -92,10 +93,12 @@ func TestEditedViewTakesEffect(t *testing.T) {
 	t.Parallel()
 	n := wireByHand(t)
 	var err error
-	if n.view, err = cluster.AloneView("a"); err != nil {
+	n.view, err = cluster.AloneView("a")
+	if err != nil {
 		t.Fatal(err)
 	}
-	n.view.Role, n.view.Clients = cluster.RoleClient, 3
+	n.view.Role = cluster.RoleClient
+	n.view.Clients = 3
 	call, results := takeOne()
 	if err := n.share.Do(call, results, false); err != nil || results[0].Remaining != 2 {
 		t.Errorf("got %+v, %v; want 2 left of a quarter of 12", results[0], err)

@@ -74,7 +74,9 @@ func (v *View) impl() *base.View {
 		*edited = *v.source
 	}
 	edited.Self, edited.Role, edited.Ring = v.Self, base.Role(v.Role), v.Ring
-	edited.Digest, edited.Epoch, edited.Clients = v.Digest, v.Epoch, v.Clients
+	edited.Digest = v.Digest
+	edited.Epoch = v.Epoch
+	edited.Clients = v.Clients
 	return edited
 }
 

@@ -314,7 +314,8 @@ func (c *wiredCluster) awaitAgreement() {
 	c.t.Helper()
 	c.await(func() error {
 		for _, n := range c.nodes {
-			v, r := n.members.View(), n.members.Readiness()
+			v := n.members.View()
+			r := n.members.Readiness()
 			failing := slices.ContainsFunc(r.Conditions, func(c cluster.Condition) bool { return !c.OK })
 			if !r.Ready || failing || !n.custody.Settled() || len(v.Ring.Members()) != len(c.nodes) || v.Digest != c.nodes[0].members.View().Digest {
 				return fmt.Errorf("%s has the ring %v, digest %x and readiness %+v", n.name, v.Ring.Members(), v.Digest, r)

@@ -130,7 +130,8 @@ func TestPythonClients(t *testing.T) {
 // releasedSource extracts from the git history the release that made a recording.
 func releasedSource(t *testing.T, recording string) (dir string) {
 	t.Helper()
-	commit, dir := filepath.Base(filepath.Dir(recording)), t.TempDir()
+	commit := filepath.Base(filepath.Dir(recording))
+	dir = t.TempDir()
 	need(t, "git and commit "+commit+"; in a shallow clone, run `git fetch --unshallow`",
 		exec.CommandContext(t.Context(), "git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).Run())
 	execute(t, dir, nil, "tar", "-xf", "source.tar")
@@ -152,7 +153,8 @@ func execute(t *testing.T, dir string, env []string, line ...string) string {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
-	cmd.Dir, cmd.Stderr = dir, &stderr
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {

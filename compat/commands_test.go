@@ -24,7 +24,10 @@ func addCommand(t *testing.T, f facts, command ...string) {
 	name := strings.Join(append([]string{"murmurate"}, command...), " ")
 	help, _ := run(t, nil, append(slices.Clone(command), "--help")...)
 	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
-		short, long, argument, preset := m[1], m[2], m[3], m[4]
+		short := m[1]
+		long := m[2]
+		argument := m[3]
+		preset := m[4]
 		if argument != "" {
 			argument = " VALUE"
 		}

@@ -126,7 +126,8 @@ func (f facts) compareFile(t *testing.T, file string) {
 	text, err := os.ReadFile(file)
 	testkit.Must(t, err)
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); !f[line] && !f[changedFacts[line]] {
+		line = strings.TrimSpace(line)
+		if !f[line] && !f[changedFacts[line]] {
 			t.Errorf("%s: no longer true: %s", file, line)
 		}
 	}

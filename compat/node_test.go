@@ -77,7 +77,8 @@ var commands = []string{
 
 func TestRunningNode(t *testing.T) {
 	t.Parallel()
-	f, url := facts{}, serve(t, "testdata/serve.yaml", t.TempDir()).url
+	f := facts{}
+	url := serve(t, "testdata/serve.yaml", t.TempDir()).url
 	tokens := map[string]string{}
 	for _, r := range requests {
 		body := strings.NewReplacer("RECEIPT", tokens[".receipt"], "LEASE", tokens[".lease"], "BACKUP", tokens["backup"]).Replace(r.body)

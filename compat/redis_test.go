@@ -67,7 +67,8 @@ func TestRedisCommands(t *testing.T) {
 		for _, command := range commands {
 			command, varies := strings.CutPrefix(strings.TrimSpace(command), "~")
 			uses[command]++
-			name, reply := fmt.Sprintf("RESP%s %s #%d", protocol, command, uses[command]), send(command)
+			name := fmt.Sprintf("RESP%s %s #%d", protocol, command, uses[command])
+			reply := send(command)
 			if !varies {
 				f.addf("%s: %s", name, reply)
 				continue

@@ -27,7 +27,7 @@ var hostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9.])?$`)
 // empty for every address. Port 0 picks a free port.
 func parseEndpoint(written string) (endpoint, error) {
 	host, portText, err := net.SplitHostPort(written)
-	if err != nil || host != "" && !isIP(host) && !hostName.MatchString(host) {
+	if err != nil || (host != "" && !isIP(host) && !hostName.MatchString(host)) {
 		return endpoint{}, fmt.Errorf("must be HOST:PORT such as 127.0.0.1:7380 or [::1]:7380, got %q", printable(written))
 	}
 	port, err := strconv.ParseUint(portText, 10, 16)
@@ -79,13 +79,13 @@ func parseSeed(written string, defaultPort uint16) (string, error) {
 // loopback reports whether only this machine can reach e.
 func (e endpoint) loopback() bool {
 	ip, err := netip.ParseAddr(e.host)
-	return e.host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+	return e.host == "localhost" || (err == nil && ip.Unmap().IsLoopback())
 }
 
 // wildcard reports whether e is every address of the machine.
 func (e endpoint) wildcard() bool {
 	ip, err := netip.ParseAddr(e.host)
-	return e.host == "" || err == nil && ip.Unmap().IsUnspecified()
+	return e.host == "" || (err == nil && ip.Unmap().IsUnspecified())
 }
 
 // clashes reports whether one machine cannot listen on both.

@@ -105,7 +105,8 @@ func anyLimit(r *rapid.T, name string) map[string]any {
 	count := rapid.SampledFrom([]any{2, 100, "3k"}).Draw(r, "count")
 	period := rapid.SampledFrom([]string{"s", "min", "h", "day", "month", "year", "250ms", "1h30m", "7d", "1d12h"}).Draw(r, "period")
 	if rapid.Bool().Draw(r, "apart") {
-		limit["count"], limit["period"] = count, period
+		limit["count"] = count
+		limit["period"] = period
 	} else {
 		limit["rate"] = fmt.Sprintf("%v/%s", count, period)
 	}
@@ -116,7 +117,8 @@ func anyLimit(r *rapid.T, name string) map[string]any {
 		limit["durable"], limit["unit"] = false, rapid.SampledFrom(limiter.UnitNames()).Draw(r, "unit")
 	case "fixed_window":
 		if period == "month" {
-			limit["anchor"], limit["timezone"] = 31, "America/Sao_Paulo"
+			limit["anchor"] = 31
+			limit["timezone"] = "America/Sao_Paulo"
 		} else {
 			limit["align"] = rapid.SampledFrom([]string{"epoch", "first"}).Draw(r, "align")
 		}

@@ -18,7 +18,7 @@ func (d *document) decode(n *configfile.Node, s *schema, path string, dst reflec
 	switch {
 	case n.Kind == configfile.Null:
 		return false
-	case s.short != "" && (n.Scalar() || n.Kind == configfile.List && s.fields[s.short].doc.steps):
+	case s.short != "" && (n.Scalar() || (n.Kind == configfile.List && s.fields[s.short].doc.steps)):
 		return d.decodeSetting(n, s.fields[s.short], join(path, s.short), dst)
 	case dst.Kind() == reflect.Pointer:
 		value := reflect.New(dst.Type().Elem())
@@ -85,7 +85,8 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 	top := path == "" || d.roots[path] != nil
 	for i := range n.Children {
 		entry := &n.Children[i]
-		field, first := s.fields[entry.Key], d.child(n, entry.Key)
+		field := s.fields[entry.Key]
+		first := d.child(n, entry.Key)
 		switch {
 		case field == nil && i > 0 && splitAtComma(&n.Children[i-1], entry):
 			d.fault(int(entry.Line), join(path, printable(n.Children[i-1].Key)), "has a number with a comma: write it like 1500, or like 1.50 for money, or put it in quotes")
@@ -94,7 +95,8 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		case first != entry:
 			d.faultBeside(int(entry.Line), join(path, entry.Key), "is already set on line %d", first.Line)
 		default:
-			at, value := join(path, entry.Key), dst.FieldByIndex(field.field)
+			at := join(path, entry.Key)
+			value := dst.FieldByIndex(field.field)
 			if d.decodeSetting(entry, field, at, dst) && isProtection(at) {
 				d.explicit[at] = true
 			}
@@ -120,7 +122,8 @@ func (d *document) unknown(entry *configfile.Node, s *schema, path string, top b
 		return
 	}
 	name := printable(entry.Key)
-	line, at := int(entry.Line), join(path, name)
+	line := int(entry.Line)
+	at := join(path, name)
 	d.markUnsound(join(path, "?")) // the group may lack what this entry was to set
 	if strings.Contains(name, ".") {
 		d.meant = append(d.meant, at)

@@ -40,7 +40,8 @@ func (d *document) decodeSteps(n *configfile.Node, s *schema, path string, c *po
 	if !d.decodeList(n, &schema{kind: list, elem: s}, path, reflect.ValueOf(&steps).Elem()) {
 		return false
 	}
-	if c.For = steps[0]; len(steps) > 1 {
+	c.For = steps[0]
+	if len(steps) > 1 {
 		c.Then = new(steps[1:])
 	}
 	return true

@@ -138,7 +138,8 @@ func TestExamplesOfTheSecurityPage(t *testing.T) {
 			continue
 		}
 		for _, warning := range c.Warnings() {
-			if warned++; !strings.HasSuffix(warning.Path, ".key") || !strings.Contains(warning.Detail, "address alone") {
+			warned++
+			if !strings.HasSuffix(warning.Path, ".key") || !strings.Contains(warning.Detail, "address alone") {
 				t.Errorf("%v in\n%s", warning, block[1])
 			}
 		}
@@ -163,7 +164,8 @@ func notePaths(n *configfile.Node, path string, paths map[string]bool) {
 func policyPaths(s *schema, path string) []string {
 	var paths []string
 	for _, name := range s.names {
-		field, at := s.fields[name], path+"."+name
+		field := s.fields[name]
+		at := path + "." + name
 		paths = append(paths, at)
 		if field.kind == list {
 			field = field.elem

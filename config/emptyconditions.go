@@ -32,7 +32,7 @@ func isCondition(s *schema, path string) bool {
 
 // checkEmpty warns if n, which has been decoded into dst, is an empty condition.
 func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst reflect.Value) {
-	empty := s.kind == group && len(n.Children) == 0 || (dst.Kind() == reflect.String || dst.Kind() == reflect.Slice) && dst.Len() == 0
+	empty := (s.kind == group && len(n.Children) == 0) || ((dst.Kind() == reflect.String || dst.Kind() == reflect.Slice) && dst.Len() == 0)
 	if !empty || !isCondition(s, path) {
 		return
 	}
@@ -95,7 +95,8 @@ func (d *document) dropIgnored(c *Config) {
 		return
 	}
 	for i := range c.Policies {
-		p, path := &c.Policies[i], indexed("policies", i)
+		p := &c.Policies[i]
+		path := indexed("policies", i)
 		p.Exempt = without(p.Exempt, path+".exempt", d.ignored)
 		p.Overrides = without(p.Overrides, path+".overrides", d.ignored)
 	}

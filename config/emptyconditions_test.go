@@ -31,7 +31,8 @@ var emptyConditions = func() map[string]string {
 		add(name+": [{name: A, value: %s}]", name+"[0].value", "''")
 		add(name+": {name: A, value: %s}", name+"[0].value")
 		for _, list := range []string{name, name + "_regex"} {
-			all[list+": "], all[list+": []"] = list, list
+			all[list+": "] = list
+			all[list+": []"] = list
 		}
 	}
 	all["header: [{name: A, regex: '^${EMPTY}'}]"] = "header_regex[0].regex"

@@ -110,7 +110,8 @@ func emptyTokens(env *expander, c *Config) []Fault {
 func unknownVariables(given map[string]string, used map[string]bool) []Fault {
 	known := slices.Clone(commandVariables)
 	for _, s := range settings() {
-		if known = append(known, s.variable()); s.secret {
+		known = append(known, s.variable())
+		if s.secret {
 			known = append(known, s.variable()+"_FILE")
 		}
 	}
@@ -148,5 +149,5 @@ var (
 func fromKubernetes(name, value string) bool {
 	name = "_" + strings.TrimPrefix(name, prefix)
 	return serviceAddress.MatchString(name) || linkPart.MatchString(name) ||
-		serviceLink.MatchString(name) && linkURL.MatchString(value)
+		(serviceLink.MatchString(name) && linkURL.MatchString(value))
 }

@@ -36,7 +36,9 @@ func TestClientsFromTheEnvironment(t *testing.T) {
 
 func TestBadEnvironment(t *testing.T) {
 	t.Parallel()
-	empty, short, good := write(t, "empty", "\n"), write(t, "short", "abc"), write(t, "good", "a secret of a good length")
+	empty := write(t, "empty", "\n")
+	short := write(t, "short", "abc")
+	good := write(t, "good", "a secret of a good length")
 	for _, c := range []struct {
 		name string
 		env  []string

@@ -50,7 +50,8 @@ func (d *document) expand(n *configfile.Node, s *schema, path string) (value str
 	if !strings.Contains(n.Value, "${") {
 		return n.Value, true
 	}
-	line, x := int(n.Line), expansion{of: s}
+	line := int(n.Line)
+	x := expansion{of: s}
 	if !d.env.enabled {
 		d.env.values[path] = x
 		d.warnings = append(d.warnings, d.at(line, path, notExpanded))
@@ -95,7 +96,8 @@ func (e *expander) resolve(ref string, x *expansion) (string, error) {
 	name, fallback, optional := strings.Cut(ref[2:len(ref)-1], ":-")
 	value, set := e.vars[name]
 	if set && !e.used[name] {
-		e.used[name], e.hider = true, nil
+		e.used[name] = true
+		e.hider = nil
 	}
 	switch {
 	case optional && value == "":

@@ -421,7 +421,8 @@ func TestUnreadableFile(t *testing.T) {
 		dir:                             "is a directory",
 	} {
 		got := faultText(t, Source{File: file})
-		if want = "FILE: cannot be read: " + want; got != want {
+		want = "FILE: cannot be read: " + want
+		if got != want {
 			t.Errorf("%s: got %s, want %s", file, got, want)
 		}
 	}

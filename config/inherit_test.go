@@ -28,7 +28,9 @@ func TestTiersAndOverridesKeepOmittedSettings(t *testing.T) {
 		{month, "soft", "true"}, {month, "anchor", "15"}, {month, "timezone", "Asia/Tokyo"}, {month, "starts_at", "09:00"},
 		{month, "unit", "bytes"}, {hour, "durable", "true"}, {slots, "ttl", "5m"},
 	} {
-		plain, setting, want := c[0], c[1], c[2]
+		plain := c[0]
+		setting := c[1]
+		want := c[2]
 		full := fmt.Sprintf("%s, %s: %s", plain, setting, want)
 		for _, file := range []string{fmt.Sprintf(tieredFile, full, plain, plain), fmt.Sprintf(tieredFile, plain, full, plain)} {
 			wantProSetting(t, file, "other", setting, want)

@@ -106,12 +106,14 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 	case list:
 		several := &jsonSchema{Type: []string{"array", "null"}}
 		if doc.nonempty {
-			several.Type, several.MinItems = "array", 1
+			several.Type = "array"
+			several.MinItems = 1
 		}
 		one := w.element(s.elem, &doc)
 		j = &jsonSchema{Items: one, AnyOf: []*jsonSchema{several, one}}
 	default:
-		if j = scalar(s.kind, &doc); !doc.required {
+		j = scalar(s.kind, &doc)
+		if !doc.required {
 			j.AnyOf = append(j.AnyOf, &jsonSchema{Type: "null"})
 		}
 	}
@@ -121,7 +123,8 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 		j = &jsonSchema{AnyOf: []*jsonSchema{scalar(short.kind, &alone), j}}
 	}
 	j.Description = doc.text
-	if j.Default = w.defaults[path]; doc.absent != nil {
+	j.Default = w.defaults[path]
+	if doc.absent != nil {
 		j.Default = doc.absent
 	}
 	return j

@@ -42,7 +42,8 @@ func (i *JWTIssuer) hasKeys() bool {
 // takeIssuers lets a []JWTIssuer in flags replace the file's issuers, and returns the other flags.
 func (d *document) takeIssuers(flags map[string]any) map[string]any {
 	if issuers, ok := flags[issuersPath].([]JWTIssuer); ok {
-		d.config.HTTP.JWT.Issuers, flags = issuers, maps.Clone(flags)
+		d.config.HTTP.JWT.Issuers = issuers
+		flags = maps.Clone(flags)
 		delete(flags, issuersPath)
 	}
 	return flags
@@ -101,7 +102,8 @@ func (v *validator) jwtIssuers() {
 	j := &v.HTTP.JWT
 	seen := map[string]bool{j.Issuer: true}
 	for i := range j.Issuers {
-		issuer, path := &j.Issuers[i], indexed(issuersPath, i)
+		issuer := &j.Issuers[i]
+		path := indexed(issuersPath, i)
 		v.jwtFiles.Issuers = append(v.jwtFiles.Issuers, v.jwtIssuer(path, issuer))
 		switch err := jwtauth.CheckIssuer(issuer.Issuer); {
 		case err != nil:

@@ -127,7 +127,8 @@ func TestJWTKeyFilesAreReadAndWatched(t *testing.T) {
 	if err := os.WriteFile(keySet, []byte(hmacKeySet+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if w.Changed(); !w.Changed() {
+	w.Changed()
+	if !w.Changed() {
 		t.Error("the new key set was not noticed")
 	}
 	if names := Default().NeedRestart(c); names != nil {

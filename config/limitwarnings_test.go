@@ -31,7 +31,7 @@ func TestWarningsAboutLimits(t *testing.T) {
 		{tokens, "", ""},
 	} {
 		w := mustLoad(t, Source{File: write(t, "c.yaml", "policies: [{name: p, "+c.settings+"}]")}).Warnings()
-		if len(w) != min(len(c.path), 1) || len(w) == 1 && (w[0].Path != "policies[0]."+c.path || !strings.Contains(w[0].Detail, c.detail)) {
+		if len(w) != min(len(c.path), 1) || (len(w) == 1 && (w[0].Path != "policies[0]."+c.path || !strings.Contains(w[0].Detail, c.detail))) {
 			t.Errorf("%s: got %v, want %q at %q", c.settings, w, c.detail, c.path)
 		}
 	}

@@ -88,7 +88,11 @@ func TestDefaultPolicyIsTheBuiltInOne(t *testing.T) {
 func TestEverySetting(t *testing.T) {
 	t.Parallel()
 	got := mustLoad(t, Source{File: "testdata/every.yaml"})
-	burst, count, proCount, cost, anchor := int64(40), int64(3000), int64(5000), int64(2), int64(5)
+	burst := int64(40)
+	count := int64(3000)
+	proCount := int64(5000)
+	cost := int64(2)
+	anchor := int64(5)
 	status := 403
 	want := &Config{
 		Node: Node{Name: "n1", ShutdownTimeout: 40 * time.Second},
@@ -396,7 +400,8 @@ func TestPolicySetOfAnInvalidConfig(t *testing.T) {
 // Two loads share nothing.
 func TestLoadsShareNothing(t *testing.T) {
 	t.Parallel()
-	a, b := mustLoad(t, Source{}), mustLoad(t, Source{})
+	a := mustLoad(t, Source{})
+	b := mustLoad(t, Source{})
 	a.HTTP.Headers[0] = "changed"
 	a.Policies[0].Name = "changed"
 	if !reflect.DeepEqual(b, Default()) {

@@ -96,7 +96,8 @@ func (o *origin) rank(path string) (layer, order int) {
 // fault converts p to a Fault, located at the nearest setting that the user wrote.
 func (o *origin) fault(p problem) Fault {
 	f := o.locate(p.path)
-	if f.Detail = p.detail; f.Var == "" {
+	f.Detail = p.detail
+	if f.Var == "" {
 		f.Detail = o.doc.env.explain(p.path, p.detail)
 	}
 	if p.other != "" {

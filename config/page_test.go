@@ -34,7 +34,8 @@ var furtherReading = map[string]string{
 func TestGeneratedSettingsPage(t *testing.T) {
 	t.Parallel()
 	var tables strings.Builder
-	values, group := defaults(), ""
+	values := defaults()
+	group := ""
 	secured := Config{HTTP: HTTP{TLS: ServerTLS{Cert: "there"}}, Cluster: Cluster{TLS: PeerTLS{Cert: "there"}}}
 	// A nested group must not split the table of its parent.
 	all := settings()
@@ -50,7 +51,8 @@ func TestGeneratedSettingsPage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		changes, told := "restart", fields[s.about]
+		changes := "restart"
+		told := fields[s.about]
 		if secured.reloadable(&secured, s.path) {
 			changes = "live"
 		}

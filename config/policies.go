@@ -118,13 +118,15 @@ func (b *builder) build(written *Policy) policy.Policy {
 	}
 	if mode := written.OnUnreachable; mode != "" {
 		var ok bool
-		if p.OnUnreachable, ok = policy.ParseUnreachable(mode); !ok {
+		p.OnUnreachable, ok = policy.ParseUnreachable(mode)
+		if !ok {
 			b.fault("on_unreachable", "%v", choose(mode, failureModes...))
 		}
 	}
 	if mode := written.OnCut; mode != "" {
 		var ok bool
-		if p.OnCut, ok = policy.ParseCut(mode); !ok {
+		p.OnCut, ok = policy.ParseCut(mode)
+		if !ok {
 			b.fault("on_cut", "%v", choose(mode, cutModes...))
 		}
 	}
@@ -222,7 +224,8 @@ func inheritAlignment(l *limiter.Limit, p *policy.Policy) {
 func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, replaced *policy.Policy) []limiter.Limit {
 	limits := make([]limiter.Limit, len(specs))
 	for i := range specs {
-		spec, at := &specs[i], indexed(path, i)
+		spec := &specs[i]
+		at := indexed(path, i)
 		like := inherited(replaced, spec.Name)
 		limit, err := b.limit(spec, &like)
 		// If the burst could not be decoded, the capacity would be too low and cause more errors.

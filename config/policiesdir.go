@@ -52,7 +52,8 @@ func (d *document) readPolicy(file string, data []byte, err error) {
 		d.warnings = append(d.warnings, Fault{File: file, Detail: "ignored: the file has no policy settings, such as name and limits"})
 		return
 	}
-	path, line := indexed("policies", len(d.config.Policies)), int(tree.Line)
+	path := indexed("policies", len(d.config.Policies))
+	line := int(tree.Line)
 	d.roots[path] = &sourceFile{file: file, data: data, tree: tree}
 	var p Policy
 	switch {

@@ -183,7 +183,8 @@ func TestFaultOfAPolicyFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := faults.List[0]
-	if f.Detail = ""; f != (Fault{File: filepath.Join(dir, "p/a.yaml"), Line: 3, Path: "limits[0].rate"}) {
+	f.Detail = ""
+	if f != (Fault{File: filepath.Join(dir, "p/a.yaml"), Line: 3, Path: "limits[0].rate"}) {
 		t.Errorf("%+v", f)
 	}
 }
@@ -218,7 +219,9 @@ func TestPrintHoldsThePoliciesOfTheDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := mustLoad(t, Source{File: write(t, "printed.yaml", printed.String())})
-	if got.PoliciesDir, want.PoliciesDir = want.PoliciesDir, "p"; !reflect.DeepEqual(got, want) {
+	got.PoliciesDir = want.PoliciesDir
+	want.PoliciesDir = "p"
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
 	}
 }

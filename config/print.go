@@ -116,7 +116,8 @@ func (v *validator) hiddenValues() {
 		}
 	}
 	for i := range v.Policies {
-		p, path := &v.Policies[i], indexed("policies", i)
+		p := &v.Policies[i]
+		path := indexed("policies", i)
 		check(path+".match", &p.Match)
 		if p.Cooldown.Covers != nil {
 			check(path+".cooldown.covers", p.Cooldown.Covers)

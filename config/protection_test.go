@@ -7,7 +7,9 @@ import (
 
 func TestReloadNeedsAnExplicitValue(t *testing.T) {
 	t.Parallel()
-	tokens, clientCA, noInline := Default(), Default(), Default()
+	tokens := Default()
+	clientCA := Default()
+	noInline := Default()
 	tokens.HTTP.CheckTokens = []string{"check-0123456789"}
 	clientCA.HTTP.TLS.ClientCA = "ca.pem"
 	noInline.HTTP.InlineLimits = false
@@ -25,7 +27,7 @@ func TestReloadNeedsAnExplicitValue(t *testing.T) {
 		{clientCA, `http: {tls: {client_ca: ""}}`, "", ""},
 	} {
 		_, err := NewWatch(Source{File: write(t, "c", c.text), Env: []string{c.env}, ExpandEnv: true}).Reload(c.current)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%q %s: error = %v, want %q", c.text, c.env, err, c.want)
 		}
 	}

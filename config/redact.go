@@ -41,7 +41,8 @@ func (e *expander) hide(message string) string {
 		names := make(map[string]string) // by value
 		for _, name := range slices.Sorted(maps.Keys(e.used)) {
 			if value := e.vars[name]; len(value) >= minHidden {
-				names[value], names[printable(value)] = name, name
+				names[value] = name
+				names[printable(value)] = name
 			}
 		}
 		var pairs []string
@@ -61,7 +62,8 @@ func (e *expander) hide(message string) string {
 // quotesPart reports whether message contains a part of value, as it does when
 // a parser has split or shortened the value or changed its case.
 func quotesPart(message, value string) bool {
-	message, value = strings.ToLower(message), strings.ToLower(value)
+	message = strings.ToLower(message)
+	value = strings.ToLower(value)
 	for i := 0; i+minHidden <= len(value); i++ {
 		if strings.Contains(message, value[i:i+minHidden]) {
 			return true

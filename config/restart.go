@@ -35,7 +35,8 @@ func (c *Config) reloadable(next *Config, path string) bool {
 // answers, and the certificates. Turning TLS on or off needs a restart.
 func (c *Config) NeedRestart(next *Config) []string {
 	var names []string
-	old, changed := reflect.ValueOf(c).Elem(), reflect.ValueOf(next).Elem()
+	old := reflect.ValueOf(c).Elem()
+	changed := reflect.ValueOf(next).Elem()
 	for _, s := range settings() {
 		if c.reloadable(next, s.path) {
 			continue

@@ -27,7 +27,9 @@ func TestNeedRestart(t *testing.T) {
 		}
 	}
 	next := Default()
-	next.Policies, next.PoliciesDir, next.Log.Level = nil, "policies", "debug"
+	next.Policies = nil
+	next.PoliciesDir = "policies"
+	next.Log.Level = "debug"
 	if got := Default().NeedRestart(next); got != nil {
 		t.Errorf("policies and level: %q, want none", got)
 	}
@@ -59,8 +61,10 @@ func change(t *testing.T, v reflect.Value) {
 // With TLS before and after, which files it is made of can change.
 func TestCertificatesNeedNoRestart(t *testing.T) {
 	t.Parallel()
-	server, peer := ServerTLS{Cert: "c", Key: "k"}, PeerTLS{Cert: "c", Key: "k", CA: "a"}
-	otherServer, otherPeer := ServerTLS{Cert: "d", Key: "l", ClientCA: "b"}, PeerTLS{Cert: "d", Key: "l", CA: "b"}
+	server := ServerTLS{Cert: "c", Key: "k"}
+	peer := PeerTLS{Cert: "c", Key: "k", CA: "a"}
+	otherServer := ServerTLS{Cert: "d", Key: "l", ClientCA: "b"}
+	otherPeer := PeerTLS{Cert: "d", Key: "l", CA: "b"}
 	for _, c := range []struct {
 		name               string
 		server, nextServer ServerTLS
@@ -71,8 +75,12 @@ func TestCertificatesNeedNoRestart(t *testing.T) {
 		{"on", ServerTLS{}, server, PeerTLS{}, peer, []string{"http.tls.cert", "http.tls.key", "cluster.tls.cert", "cluster.tls.key", "cluster.tls.ca"}},
 		{"off", server, ServerTLS{}, peer, PeerTLS{}, []string{"http.tls.cert", "http.tls.key", "cluster.tls.cert", "cluster.tls.key", "cluster.tls.ca"}},
 	} {
-		was, next := Default(), Default()
-		was.HTTP.TLS, was.Cluster.TLS, next.HTTP.TLS, next.Cluster.TLS = c.server, c.peer, c.nextServer, c.nextPeer
+		was := Default()
+		next := Default()
+		was.HTTP.TLS = c.server
+		was.Cluster.TLS = c.peer
+		next.HTTP.TLS = c.nextServer
+		next.Cluster.TLS = c.nextPeer
 		if got := was.NeedRestart(next); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}

@@ -86,9 +86,12 @@ func schemaOf(t reflect.Type) *schema {
 		of.about = t.Name() + "." + name
 		of.short = field.Tag.Get("short")
 		of.secret = field.Tag.Get("secret") == "true"
-		of.doc, of.field = fields[of.about], field.Index
+		of.doc = fields[of.about]
+		of.field = field.Index
 		if of.elem != nil {
-			of.elem.about, of.elem.doc, of.elem.secret = of.about, of.doc, of.secret
+			of.elem.about = of.about
+			of.elem.doc = of.doc
+			of.elem.secret = of.secret
 		}
 		s.names = append(s.names, name)
 		s.fields[name] = of

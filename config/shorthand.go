@@ -34,7 +34,8 @@ func expandShorthand(n *configfile.Node, s *schema) {
 				regexes := configfile.Node{Kind: configfile.List, Key: name, Line: entry.Line}
 				regexes.Children = slices.DeleteFunc(slices.Clone(fields), func(f configfile.Node) bool { return !hasRegex(f) })
 				entries = append(entries, regexes)
-				entry.Kind, entry.Children = configfile.List, slices.DeleteFunc(slices.Clone(fields), hasRegex)
+				entry.Kind = configfile.List
+				entry.Children = slices.DeleteFunc(slices.Clone(fields), hasRegex)
 				if len(entry.Children) == 0 {
 					continue
 				}
@@ -56,7 +57,8 @@ func allowShorthand(j *jsonSchema) {
 			j.Properties[name] = j.Properties[plural]
 		} else {
 			list := j.Properties[plural]
-			one.Items, one.AnyOf = list.Items, append(one.AnyOf, list.AnyOf[0])
+			one.Items = list.Items
+			one.AnyOf = append(one.AnyOf, list.AnyOf[0])
 		}
 	}
 	for name, regexes := range regexLists {

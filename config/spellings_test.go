@@ -32,7 +32,8 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 
 func TestSpellingsLoadLikeTheCleanFile(t *testing.T) {
 	t.Parallel()
-	want, schema := mustLoad(t, Source{File: write(t, "c.yaml", cleanFile)}), compiled(t)
+	want := mustLoad(t, Source{File: write(t, "c.yaml", cleanFile)})
+	schema := compiled(t)
 	for name, text := range map[string]string{
 		"dashes.yaml": "---\n" + cleanFile + "---\n",
 		"loose.yaml": `x-base: &base {algorithm: Token_Bucket, rate: 5/15m, burst: 1}

@@ -61,7 +61,9 @@ func (c *Config) WithCertificates() (renewed *Config, ok bool) {
 		next.validities = nil
 		v := &validator{Config: &next, origin: origins(&document{}, nil), files: f}
 		v.certificates()
-		if renewed, ok = &next, len(v.problems) == 0; !ok {
+		renewed = &next
+		ok = len(v.problems) == 0
+		if !ok {
 			return
 		}
 		for i := range next.validities {
@@ -73,7 +75,8 @@ func (c *Config) WithCertificates() (renewed *Config, ok bool) {
 
 // certificates reads and validates the files of every tls group.
 func (v *validator) certificates() {
-	server, peer := v.HTTP.TLS, v.Cluster.TLS
+	server := v.HTTP.TLS
+	peer := v.Cluster.TLS
 	v.serverPEM = v.pem("http.tls", server.Cert, server.Key)
 	v.serverPEM.CA = v.authorities("http.tls.client_ca", server.ClientCA)
 	v.grpcClientCA = v.authorities(grpcClientCAPath, v.GRPC.ClientCA)

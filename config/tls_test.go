@@ -54,9 +54,16 @@ func TestTLSFiles(t *testing.T) {
 
 func TestCertificateWarnings(t *testing.T) {
 	t.Parallel()
-	from, to := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2026, 4, 1, 0, 0, 0, 0, time.UTC)
-	cert, key := certificate(t, func(c *x509.Certificate) { c.NotBefore, c.NotAfter = from, to })
-	later, _ := certificate(t, func(c *x509.Certificate) { c.NotBefore, c.NotAfter = to, to.AddDate(0, 3, 0) })
+	from := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	to := time.Date(2026, 4, 1, 0, 0, 0, 0, time.UTC)
+	cert, key := certificate(t, func(c *x509.Certificate) {
+		c.NotBefore = from
+		c.NotAfter = to
+	})
+	later, _ := certificate(t, func(c *x509.Certificate) {
+		c.NotBefore = to
+		c.NotAfter = to.AddDate(0, 3, 0)
+	})
 	var bundle []byte
 	for _, file := range []string{cert, later} {
 		text, err := os.ReadFile(file)

@@ -98,7 +98,8 @@ const maxNodeName = 128
 const maxZone = 128
 
 func (v *validator) headers() {
-	list, seen := v.HTTP.Headers, make(map[string]bool)
+	list := v.HTTP.Headers
+	seen := make(map[string]bool)
 	for i, dialect := range list {
 		path := fmt.Sprintf("http.headers[%d]", i)
 		v.oneOf(path, dialect, dialects...)

@@ -60,7 +60,7 @@ func (v *validator) listeners() {
 		{"grpc.listen", v.GRPC.Listen, parseEndpoint, func(string, endpoint) {}},
 	} {
 		optional := l.path == "http.admin_listen" || l.path == "redis.listen" || l.path == "grpc.listen"
-		if optional && l.written == "" || !v.sound(l.path) {
+		if (optional && l.written == "") || !v.sound(l.path) {
 			continue
 		}
 		e, err := l.parse(l.written)
@@ -76,7 +76,8 @@ func (v *validator) listeners() {
 			if !e.clashes(other.endpoint) {
 				continue
 			}
-			second, first := this, other
+			second := this
+			first := other
 			if v.later(first.path, second.path) {
 				second, first = first, second
 			}

@@ -124,7 +124,7 @@ const (
 // operator asked for that text in order to keep existing data.
 func (v *validator) placeholderSecret(path, value string) {
 	fromFile := v.locate(path).Var == ""
-	deliberate := fromFile && v.doc.env.values[path].escaped || !fromFile && path == identityKeyPath
+	deliberate := (fromFile && v.doc.env.values[path].escaped) || (!fromFile && path == identityKeyPath)
 	bare := barePlaceholder.MatchString(value)
 	if bare && (path == "cluster.secret" || path == secondarySecretPath) { // $VAR has no escape, so pinning it shows the intent
 		deliberate = value == v.Cluster.IdentityKey
@@ -133,9 +133,11 @@ func (v *validator) placeholderSecret(path, value string) {
 		v.warn(path, "is the literal text of a placeholder and easy to guess: keep it only while the cluster depends on it")
 		return
 	}
-	shown, pin := "${...}", "MURMURATE_CLUSTER_IDENTITY_KEY to the exact text of the placeholder"
+	shown := "${...}"
+	pin := "MURMURATE_CLUSTER_IDENTITY_KEY to the exact text of the placeholder"
 	if plainPlaceholder.MatchString(value) {
-		shown, pin = value, "MURMURATE_CLUSTER_IDENTITY_KEY='"+value+"'"
+		shown = value
+		pin = "MURMURATE_CLUSTER_IDENTITY_KEY='" + value + "'"
 	}
 	remedy := "set the secret itself"
 	if bare {

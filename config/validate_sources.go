@@ -10,7 +10,8 @@ import (
 // reads the policies as written, because a policy.Set does not say where a source is.
 func (v *validator) claims() {
 	for i := range v.Policies {
-		p, path := &v.Policies[i], indexed("policies", i)
+		p := &v.Policies[i]
+		path := indexed("policies", i)
 		for j, sources := range p.Key {
 			v.requireJWT(indexed(path+".key", j), sources)
 		}

@@ -46,7 +46,8 @@ func (s *schema) parseAll(written string) (any, error) {
 	}
 	elements := []any{}
 	for _, w := range strings.FieldsFunc(written, func(r rune) bool { return r == ',' || r == '\n' }) {
-		if w = strings.TrimSpace(w); w == "" {
+		w = strings.TrimSpace(w)
+		if w == "" {
 			continue
 		}
 		e, err := s.elem.parse(w)
@@ -114,7 +115,8 @@ func parseRatio(written string) (float64, error) {
 
 // parseDuration accepts Go's durations, and those of a rate, such as 15min or 7d.
 func parseDuration(written string) (time.Duration, error) {
-	if written = strings.TrimSpace(written); written == "0" {
+	written = strings.TrimSpace(written)
+	if written == "0" {
 		return 0, errors.New("needs a unit: write 0s")
 	}
 	switch d, err := time.ParseDuration(written); {

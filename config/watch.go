@@ -52,7 +52,8 @@ func loadConsistently(load func(f *files)) (loaded, now *files) {
 	for range maxLoadAttempts {
 		loaded = newFiles()
 		load(loaded)
-		if now = loaded.rescan(); now.equal(loaded) {
+		now = loaded.rescan()
+		if now.equal(loaded) {
 			break
 		}
 	}

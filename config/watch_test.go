@@ -153,7 +153,7 @@ func TestWatchSeesEveryChangeOnce(t *testing.T) {
 func rateIs(t *testing.T, w *Watch, s watchStep) {
 	t.Helper()
 	c, err := w.Load()
-	if (err != nil) != (s.rate == "") || err == nil && c.Policies[0].Limits[0].Rate != s.rate {
+	if (err != nil) != (s.rate == "") || (err == nil && c.Policies[0].Limits[0].Rate != s.rate) {
 		t.Errorf("%s: %v, %+v, want rate %q", s.does, err, c, s.rate)
 	}
 }

@@ -35,7 +35,9 @@ func skewedProgram(t *testing.T, offset time.Duration) string {
 	}
 	source = bytes.Replace(source, []byte(reading), fmt.Appendf(nil, "%ssec += %d\n", reading, int64(offset.Seconds())), 1)
 	dir := t.TempDir()
-	patched, overlay, built := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "murmurate")
+	patched := filepath.Join(dir, "time.go")
+	overlay := filepath.Join(dir, "overlay.json")
+	built := filepath.Join(dir, "murmurate")
 	replace, _ := json.Marshal(map[string]any{"Replace": map[string]string{original: patched}})
 	for file, content := range map[string][]byte{patched: source, overlay: replace} {
 		if err := os.WriteFile(file, content, 0o600); err != nil {
@@ -56,7 +58,8 @@ func TestAcceptanceWrongClockJoinsAndLeaves(t *testing.T) {
 		time.Sleep(left) // the window must not end during the test
 	}
 	runTrial(t, trialOptions{size: 3}, func(c *trial) {
-		whileThere, afterwards := c.spend("hourly", 300, trialLimit), c.spend("hourly", 300, trialLimit)
+		whileThere := c.spend("hourly", 300, trialLimit)
+		afterwards := c.spend("hourly", 300, trialLimit)
 		_, charge := c.nodes[0].post("/v1/check", `{"policy":"daily","key":"receipt","receipt":true}`)
 		s := c.each("skewed")
 		s.by = []string{"sh", "-c", `shift; exec "$0" "$@"`, skewed} // in place of the usual program
@@ -84,7 +87,8 @@ func TestAcceptanceWrongClockJoinsAndLeaves(t *testing.T) {
 // another until it expires.
 func (c *trial) requireOverrideLasts(on, other *node) {
 	c.t.Helper()
-	key, set := c.freshKeys(1)[0], time.Now()
+	key := c.freshKeys(1)[0]
+	set := time.Now()
 	on.putIn("daily", key, `{"blocked":true,"expires_in":"3s"}`)
 	blocked := func() bool { return !c.take(other, "daily", key, 0).Allowed }
 	testkit.Eventually(c.t, "the block to arrive", blocked)

@@ -33,7 +33,8 @@ func (c *trial) cpuTime() (total time.Duration) {
 // cores returns how many cores the running nodes use together during wait.
 func (c *trial) cores(wait func()) float64 {
 	c.t.Helper()
-	before, began := c.cpuTime(), time.Now()
+	before := c.cpuTime()
+	began := time.Now()
 	wait()
 	return float64(c.cpuTime()-before) / float64(time.Since(began))
 }
@@ -69,7 +70,8 @@ func TestAcceptance20NodesStartTogether(t *testing.T) {
 			}
 			return count
 		}
-		before, unstable := warnings(), 0
+		before := warnings()
+		unstable := 0
 		const looks = 10
 		used := c.cores(func() {
 			for range looks {

@@ -53,9 +53,11 @@ func runTrial(t *testing.T, o trialOptions, test func(c *trial)) {
 
 func newTrial(t *testing.T, o trialOptions) *trial {
 	t.Helper()
-	c, policies := &trial{}, trialPolicies
+	c := &trial{}
+	policies := trialPolicies
 	if o.disks {
-		c.disks, policies = make(map[string]string), policies+trialQuota
+		c.disks = make(map[string]string)
+		policies = policies + trialQuota
 	}
 	args := configured(t, cmp.Or(o.config, policies)).args
 	c.fleet = &fleet{t: t, each: func(name string) setup {
@@ -210,12 +212,14 @@ func (c *trial) requireWhole(when string) {
 		for i, denials := 0, 0; denials < len(c.nodes) && count < 4*trialLimit; i++ {
 			denials++
 			if c.take(c.nodes[i%len(c.nodes)], "daily", key, 1).Allowed {
-				count, denials = count+1, 0
+				count = count + 1
+				denials = 0
 			}
 		}
 		admitted = append(admitted, count)
 	}
-	least, most := slices.Min(admitted), slices.Max(admitted)
+	least := slices.Min(admitted)
+	most := slices.Max(admitted)
 	c.require(least == trialLimit && most == trialLimit, "%s, fresh keys get %d to %d of %d, want all", when, least, most, trialLimit)
 }
 

@@ -39,7 +39,9 @@ type storingCluster struct {
 }
 
 func newStoringCluster(t *testing.T, size int) *storingCluster {
-	c, config, seed := &storingCluster{t: t}, configured(t, planned), testkit.FreeAddr(t)
+	c := &storingCluster{t: t}
+	config := configured(t, planned)
+	seed := testkit.FreeAddr(t)
 	for i, gossip := 0, seed; i < size; i, gossip = i+1, testkit.FreeAddr(t) {
 		c.setups = append(c.setups, setup{
 			name: fmt.Sprint("n", i+1),

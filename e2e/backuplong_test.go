@@ -62,7 +62,8 @@ func peakMemory(nodes []*node) (peaks []string) {
 // It prints how long that takes, and what quota checks see meanwhile.
 func TestLongBackup(t *testing.T) {
 	long(t)
-	keys, file := numbered(given(t, "E2E_COUNTERS")), filepath.Join(t.TempDir(), "quotas.backup")
+	keys := numbered(given(t, "E2E_COUNTERS"))
+	file := filepath.Join(t.TempDir(), "quotas.backup")
 	c := newStoringCluster(t, 3)
 	testkit.Eventually(t, "a quota to be decided", func() bool {
 		_, err := check(c.nodes[0].http, fmt.Sprintf(`{"policy":"plan","key":%q,"cost":777}`, keys[0]))

@@ -20,7 +20,8 @@ func TestLongBackupDuringAnUpgrade(t *testing.T) {
 	u.agree()
 
 	for _, pair := range [][2]string{{"n3", "n1"}, {"n1", "n3"}} {
-		from, to := u.nodes[pair[0]], u.nodes[pair[1]]
+		from := u.nodes[pair[0]]
+		to := u.nodes[pair[1]]
 		file := filepath.Join(t.TempDir(), "quotas.backup")
 		administer(from, new(any), "backup", file)
 		for _, key := range u.keys {

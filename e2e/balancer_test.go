@@ -58,7 +58,8 @@ policies: [{name: api, limits: [{algorithm: fixed_window, rate: 1000000/24h}]}]`
 func sendAtRate(t *testing.T, rate int, send func(i int) error) (stop func() int64) {
 	var next, sent, failed atomic.Int64
 	var senders sync.WaitGroup
-	began, done := time.Now(), make(chan struct{})
+	began := time.Now()
+	done := make(chan struct{})
 	for range 32 {
 		senders.Go(func() {
 			for {

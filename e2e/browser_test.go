@@ -76,13 +76,15 @@ func (s *site) run(t *testing.T, calls []browserFetch) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	chromium, dir := find(t, "chromium"), t.TempDir()
+	chromium := find(t, "chromium")
+	dir := t.TempDir()
 	cmd := exec.Command(chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--no-proxy-server",
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--enable-logging=stderr", "--user-data-dir="+dir, s.origin)
 	var log bytes.Buffer
 	cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CONFIG_HOME="+dir, "XDG_CACHE_HOME="+dir)
-	cmd.Stderr, cmd.WaitDelay = &log, patience
+	cmd.Stderr = &log
+	cmd.WaitDelay = patience
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	s.calls <- calls
 	if err := cmd.Start(); err != nil {

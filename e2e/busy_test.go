@@ -137,7 +137,8 @@ func (c *trial) keysOwnedBy(owner *node, policy string, n int) (keys []string) {
 // makes fewer calls if they are slow.
 func (g *callers) run(c *trial, over time.Duration) {
 	var running sync.WaitGroup
-	began, interval := time.Now(), over/time.Duration(g.callsPerKey)
+	began := time.Now()
+	interval := over / time.Duration(g.callsPerKey)
 	for k, key := range g.keys {
 		running.Go(func() {
 			rng := rand.New(rand.NewPCG(uint64(k), 0))
@@ -174,7 +175,8 @@ func (g *callers) record(key string, a answer) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.byKey == nil {
-		g.byKey, g.sources = make(map[string]verdicts), make(map[string]int)
+		g.byKey = make(map[string]verdicts)
+		g.sources = make(map[string]int)
 	}
 	v := g.byKey[key]
 	v.count(a)

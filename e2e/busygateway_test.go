@@ -21,7 +21,8 @@ func TestBusyBehindGateways(t *testing.T) {
 	for _, proxy := range gateways[:2] {
 		for name, throttled := range map[string]int{"one node": 1, "all nodes": 3} {
 			t.Run(proxy.name+"/"+name, func(t *testing.T) {
-				program, app := find(t, proxy.name), application(t, new(atomic.Int64), "")
+				program := find(t, proxy.name)
+				app := application(t, new(atomic.Int64), "")
 				c := newTrial(t, trialOptions{size: 3, disks: true, config: config})
 				var addrs []string
 				for _, n := range c.nodes {
@@ -58,7 +59,8 @@ func (c *trial) gatewayCallers(name, policy string, limit, keysPerOwner, callsPe
 		key = apiKeyPrefix + key
 		if owner := c.nodes[0].statusOf("?policy=" + policy + "&key=" + key).Owner; owned[owner] < keysPerOwner {
 			owned[owner]++
-			if g.keys = append(g.keys, key); len(g.keys) == keysPerOwner*len(c.nodes) {
+			g.keys = append(g.keys, key)
+			if len(g.keys) == keysPerOwner*len(c.nodes) {
 				return g
 			}
 		}
@@ -74,7 +76,8 @@ func callThrough(t *testing.T, addrs []string, groups []*callers) {
 		calls := len(g.keys) * g.callsPerKey
 		rng := rand.New(rand.NewPCG(uint64(calls), 0))
 		for i := range calls {
-			key, addr := g.keys[i%len(g.keys)], addrs[rng.IntN(len(addrs))]
+			key := g.keys[i%len(g.keys)]
+			addr := addrs[rng.IntN(len(addrs))]
 			running.Go(func() {
 				time.Sleep(throttledFor * time.Duration(i) / time.Duration(calls))
 				a, err := requestWithKey("http://"+addr+"/"+g.policy, key)

@@ -27,7 +27,8 @@ func TestBusyScaleDown(t *testing.T) {
 			}
 			stop := burnCPU(t, 15)
 			time.Sleep(2 * time.Second) // the lease adapts to the load
-			leaving, began := c.nodes[:5], time.Now()
+			leaving := c.nodes[:5]
+			began := time.Now()
 			c.nodes = c.nodes[5:]
 			for _, n := range leaving {
 				n.signal(syscall.SIGTERM)

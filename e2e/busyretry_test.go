@@ -30,7 +30,8 @@ func TestBusyRetriesWithID(t *testing.T) {
 
 func retryAtAnotherNode(t *testing.T, afterPause bool) {
 	c := newTrial(t, trialOptions{size: 3, disks: true, config: retryPolicies})
-	paused, other := c.nodes[0], c.nodes[1]
+	paused := c.nodes[0]
+	other := c.nodes[1]
 	type caller struct{ policy, key, path, body, lease string }
 	var all []*caller
 	for policy, path := range map[string]string{"api": "/v1/check", "quota": "/v1/check", "slot": "/v1/acquire"} {
@@ -61,7 +62,8 @@ func retryAtAnotherNode(t *testing.T, afterPause bool) {
 	for _, u := range all {
 		running.Go(func() {
 			a, err := send(other.http, u.path, u.body)
-			if u.lease = a.Lease; !a.Allowed {
+			u.lease = a.Lease
+			if !a.Allowed {
 				t.Errorf("the retry of %s was not admitted: %+v, %v", u.body, a, err)
 			}
 		})

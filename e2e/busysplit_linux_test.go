@@ -12,7 +12,8 @@ func newSplitTrial(t *testing.T, config string) (c *trial, isolate, heal func())
 	t.Helper()
 	b := newBridged(t, 3, configured(t, config))
 	time.Sleep(2 * time.Second) // as in newTrial
-	majority, minority := b.nodes[:2], b.nodes[2:]
+	majority := b.nodes[:2]
+	minority := b.nodes[2:]
 	isolate = func() { b.drop(t, slices.Concat(between(majority, minority), between(minority, majority))...) }
 	heal = func() { b.drop(t); b.agree() }
 	return &trial{fleet: b.fleet}, isolate, heal
@@ -24,7 +25,8 @@ func TestBusyDebtOutlivesSplit(t *testing.T) {
 	busy(t)
 	t.Parallel()
 	c, isolate, heal := newSplitTrial(t, "policies: [{name: tokens, limits: [{algorithm: token_bucket, rate: 900/h}]}]\n")
-	owner, cutOff := c.nodes[0], c.nodes[2]
+	owner := c.nodes[0]
+	cutOff := c.nodes[2]
 	keys := c.keysOwnedBy(owner, "tokens", 2)
 	settle := func(n *node, key, source string) {
 		t.Helper()
@@ -50,7 +52,8 @@ func TestBusyDebtOutlivesSplit(t *testing.T) {
 	}
 	time.Sleep(time.Second) // a second charge would show
 	// The second debt began to drain later than the first.
-	want, got := wait(keys[0]), wait(keys[1])
+	want := wait(keys[0])
+	got := wait(keys[1])
 	c.require(want > 8*time.Hour && (got-want).Abs() <= time.Since(began), "the wait is %v, and %v without the split", got, want)
 }
 

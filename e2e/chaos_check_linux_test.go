@@ -176,7 +176,8 @@ func (r *chaosRecord) check() string {
 }
 
 func (r *chaosRecord) summarizeFaults(b *strings.Builder) {
-	counts, slowest := make(map[string]int), make(map[string]time.Duration)
+	counts := make(map[string]int)
+	slowest := make(map[string]time.Duration)
 	for _, f := range r.faults {
 		counts[f.kind]++
 		slowest[f.kind] = max(slowest[f.kind], f.healed.Sub(f.ended))
@@ -247,7 +248,8 @@ func (r *chaosRecord) checkKeys(b *strings.Builder, policy string) {
 			byException[exception] = &figures{}
 		}
 		f := byException[exception]
-		f.keys, f.most = f.keys+1, max(f.most, admitted)
+		f.keys = f.keys + 1
+		f.most = max(f.most, admitted)
 		switch {
 		case admitted == chaosLimit:
 			f.full++
@@ -271,11 +273,13 @@ func (r *chaosRecord) checkKey(calls []chaosCall) (count int, exception string) 
 	admitted := slices.DeleteFunc(slices.Clone(calls), func(c chaosCall) bool { return !c.allowed })
 	began := slices.MinFunc(calls, func(a, b chaosCall) int { return a.sent.Compare(b.sent) }).sent
 	for i, last := range admitted {
-		sofar, faults := admitted[:i+1], r.faultsDuring(began, last.done)
+		sofar := admitted[:i+1]
+		faults := r.faultsDuring(began, last.done)
 		if exception := exceptionFor(sofar, faults); exception != "" {
 			return len(admitted), exception
 		}
-		bound, counterBound := chaosLimit, chaosLimit
+		bound := chaosLimit
+		counterBound := chaosLimit
 		switch {
 		case last.policy == "available":
 			bound, counterBound = availableBounds(sofar, faults)
@@ -334,11 +338,13 @@ func faultFactor(last chaosCall, faults []*chaosFault) float64 {
 func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter int) {
 	factor := faultFactor(admitted[len(admitted)-1], faults)
 	split := slices.ContainsFunc(faults, func(f *chaosFault) bool { return f.sides > 0 })
-	unnoticed, sharers := 0, make(map[string]bool)
+	unnoticed := 0
+	sharers := make(map[string]bool)
 	for _, c := range admitted {
-		inFault, atOnset := false, false
+		inFault := false
+		atOnset := false
 		for _, f := range faults {
-			inFault = inFault || f.factor > exactFactor && f.during(c.sent, c.done)
+			inFault = inFault || (f.factor > exactFactor && f.during(c.sent, c.done))
 			for _, onset := range f.onsets {
 				atOnset = atOnset || c.overlaps(onset.Add(-replicationLag), onset.Add(noticedWithin))
 			}
@@ -371,7 +377,9 @@ func TestChaosCheck(t *testing.T) {
 	fault := func(factor float64, killed int) []*chaosFault {
 		return []*chaosFault{{began: at(10), onsets: []time.Time{at(10)}, healed: at(20), factor: factor, killed: killed}}
 	}
-	split, kill, killTwo := fault(twoWayFactor, 0), fault(sharesFactor, 1), fault(sharesFactor, 2)
+	split := fault(twoWayFactor, 0)
+	kill := fault(sharesFactor, 1)
+	killTwo := fault(sharesFactor, 2)
 	split[0].sides = 2
 	longSplit := fault(twoWayFactor, 0)
 	longSplit[0].sides = 2

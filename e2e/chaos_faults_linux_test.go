@@ -80,13 +80,15 @@ func (c *chaos) stall(d time.Duration) {
 	time.Sleep(d)
 	p.signal(syscall.SIGCONT)
 	c.mu.Lock()
-	p.stalled, p.resumed = false, time.Now()
+	p.stalled = false
+	p.resumed = time.Now()
 	c.mu.Unlock()
 }
 
 // throttle slows count processes down for a while. All stay alive, so limits stay exact.
 func (c *chaos) throttle(count int) {
-	c.fault.factor, c.fault.slow = exactFactor, true
+	c.fault.factor = exactFactor
+	c.fault.slow = true
 	var nodes []*node
 	d := c.between(3*time.Second, 10*time.Second)
 	for _, p := range shuffled(c.rng, c.running)[:count] {
@@ -132,9 +134,11 @@ func (c *chaos) split(factor float64, shapes ...int) {
 	c.fault.sides = shapes[len(shapes)-1]
 	for _, count := range shapes {
 		nodes := shuffled(c.rng, c.running)
-		side, sides := make([]int, len(nodes)), make([][]string, count)
+		side := make([]int, len(nodes))
+		sides := make([][]string, count)
 		for i, p := range nodes {
-			if side[i] = i; i >= count {
+			side[i] = i
+			if i >= count {
 				side[i] = c.rng.IntN(count)
 			}
 			sides[side[i]] = append(sides[side[i]], p.id)

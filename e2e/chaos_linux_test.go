@@ -137,7 +137,8 @@ func (c *chaos) between(least, most time.Duration) time.Duration {
 // prepare makes the run's directory and the settings that all nodes share.
 func (c *chaos) prepare() {
 	var err error
-	if c.dir, err = os.MkdirTemp("", "murmurate-chaos-"); err != nil {
+	c.dir, err = os.MkdirTemp("", "murmurate-chaos-")
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
@@ -166,7 +167,9 @@ func (c *chaos) launch(name, disk string) *chaosProcess {
 	}
 	c.t.Cleanup(func() { _ = log.Close() })
 	s := c.bridge.on(p.host, c.config)
-	s.name, s.log, s.args = cmp.Or(name, p.id), log, append(s.args, "--data-dir", p.disk)
+	s.name = cmp.Or(name, p.id)
+	s.log = log
+	s.args = append(s.args, "--data-dir", p.disk)
 	c.note("start %s as %s at %s on %s", p.id, s.name, address(p.host), filepath.Base(p.disk))
 	p.node = start(c.t, s)
 	c.mu.Lock()
@@ -229,7 +232,8 @@ func (c *chaos) healthy() error {
 		if err != nil {
 			return fmt.Errorf("%s: /v1/cluster: status %d: %w", p.id, resp.StatusCode, err)
 		}
-		if digest = cmp.Or(digest, s.Digest); s.Digest != digest {
+		digest = cmp.Or(digest, s.Digest)
+		if s.Digest != digest {
 			return fmt.Errorf("%s and %s have different rings", c.running[0].id, p.id)
 		}
 		active := make(map[string]bool)
@@ -261,7 +265,8 @@ func (c *chaos) checkFreshKeys() {
 	for _, policy := range chaosLimited {
 		var counts []int
 		for range 30 {
-			key, admitted := c.freshKey(), 0
+			key := c.freshKey()
+			admitted := 0
 			for i := range 2 * chaosLimit {
 				if c.call(c.running[i%len(c.running)], chaosCall{policy: policy, key: key}).allowed {
 					admitted++

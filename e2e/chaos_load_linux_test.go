@@ -24,15 +24,18 @@ type chaosKeys struct {
 
 func (k *chaosKeys) next(rng *rand.Rand, fresh func() string) string {
 	for len(k.old) > 0 && time.Since(k.born[0]) > k.life {
-		k.old, k.born = k.old[1:], k.born[1:]
+		k.old = k.old[1:]
+		k.born = k.born[1:]
 	}
 	if len(k.old) > 0 && rng.IntN(5) == 0 {
 		return k.old[rng.IntN(len(k.old))]
 	}
 	a := &k.active[rng.IntN(len(k.active))]
 	if a.left == 0 || !slices.Contains(k.old, a.key) {
-		a.key, a.left = fresh(), 3*chaosLimit+rng.IntN(3*chaosLimit)
-		k.old, k.born = append(k.old, a.key), append(k.born, time.Now())
+		a.key = fresh()
+		a.left = 3*chaosLimit + rng.IntN(3*chaosLimit)
+		k.old = append(k.old, a.key)
+		k.born = append(k.born, time.Now())
 	}
 	a.left--
 	return a.key
@@ -95,10 +98,15 @@ func (c *chaos) pick(rng *rand.Rand) *chaosProcess {
 
 // call makes one check and records it.
 func (c *chaos) call(p *chaosProcess, call chaosCall) chaosCall {
-	call.process, call.sent = p.id, time.Now()
+	call.process = p.id
+	call.sent = time.Now()
 	a, err := check(p.http, fmt.Sprintf(`{"policy":%q,"key":%q}`, call.policy, call.key))
-	call.done, call.err = time.Now(), err
-	call.status, call.allowed, call.remaining, call.source = a.Status, a.Allowed, a.Remaining, a.Source
+	call.done = time.Now()
+	call.err = err
+	call.status = a.Status
+	call.allowed = a.Allowed
+	call.remaining = a.Remaining
+	call.source = a.Source
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A process that resumes closes the connections that have timed out meanwhile.

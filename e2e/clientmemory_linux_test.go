@@ -72,7 +72,8 @@ func unfinishedStreams(path string, streams, size int) func(net.Conn) {
 			id := uint32(2*i + 1)
 			frames.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: head.Bytes(), EndHeaders: true})
 			frames.WriteData(id, false, binary.BigEndian.AppendUint32([]byte{0}, uint32(size+1)))
-			windows[0], windows[id] = windows[0]-5, 65535-5
+			windows[0] = windows[0] - 5
+			windows[id] = 65535 - 5
 			for range size / len(piece) {
 				for min(windows[0], windows[id]) < len(piece) {
 					switch f, _ := frames.ReadFrame(); f := f.(type) {
@@ -102,7 +103,8 @@ func crowds() []crowd {
 	emptyValues := wire.EncodeBatch([][]byte{append(call, make([]byte, 1_000_000)...)})
 
 	var backup bytes.Buffer
-	w, counts := backupfile.NewWriter(&backup, new(backupfile.Manifest)), make([]limiter.WindowCount, 200_000)
+	w := backupfile.NewWriter(&backup, new(backupfile.Manifest))
+	counts := make([]limiter.WindowCount, 200_000)
 	for i := range counts {
 		counts[i] = limiter.WindowCount{ID: limiter.CounterID{Algorithm: limiter.Quota}, Window: limiter.Window{Used: 1, End: 1}}
 	}
@@ -143,7 +145,8 @@ func TestLongClientMemory(t *testing.T) {
 // measure sends a crowd to a node with a memory limit of 128 MiB, while an ordinary caller uses it.
 func (c crowd) measure(t *testing.T, scale int) {
 	s := envoyArgs(t)
-	s.args, s.env = append(s.args, "--redis", "127.0.0.1:0"), append(s.env, "GOMEMLIMIT=128MiB")
+	s.args = append(s.args, "--redis", "127.0.0.1:0")
+	s.env = append(s.env, "GOMEMLIMIT=128MiB")
 	if c.tls {
 		cert, key := testkit.SelfSigned(t)
 		for name, content := range map[string][]byte{"CERT": cert, "KEY": key} {
@@ -161,7 +164,8 @@ func (c crowd) measure(t *testing.T, scale int) {
 		address = n.address(c.listener)
 	}
 
-	began, sent := time.Now(), make(chan struct{})
+	began := time.Now()
+	sent := make(chan struct{})
 	var callers sync.WaitGroup
 	for range c.conns * scale {
 		callers.Go(func() {
@@ -171,7 +175,8 @@ func (c crowd) measure(t *testing.T, scale int) {
 				return
 			}
 			t.Cleanup(func() { conn.Close() })
-			if conn.SetDeadline(time.Now().Add(patience)); c.tls {
+			conn.SetDeadline(time.Now().Add(patience))
+			if c.tls {
 				c.call(tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}))
 			} else {
 				c.call(conn)
@@ -185,7 +190,8 @@ func (c crowd) measure(t *testing.T, scale int) {
 		took = time.Since(began)
 	}()
 	// The caller goes on until the node has had time to read what the kernel holds for it.
-	rounds, slowest := 0, time.Duration(0)
+	rounds := 0
+	slowest := time.Duration(0)
 	for after := 0; after < 5; rounds++ {
 		began := time.Now()
 		if err := callOrdinarily(n, c.tls); err != nil {
@@ -212,7 +218,8 @@ func (c crowd) measure(t *testing.T, scale int) {
 // callOrdinarily sends a check and a full batch and, without TLS, a call to each other listener.
 // It uses new connections.
 func callOrdinarily(n *node, secure bool) error {
-	transport, url := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}, "http://"+n.http
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}
+	url := "http://" + n.http
 	defer transport.CloseIdleConnections()
 	if secure {
 		url = "https://" + n.http
@@ -226,7 +233,8 @@ func callOrdinarily(n *node, secure bool) error {
 			return err
 		}
 		text, err := io.ReadAll(response.Body)
-		if response.Body.Close(); err != nil || response.StatusCode != http.StatusOK {
+		response.Body.Close()
+		if err != nil || response.StatusCode != http.StatusOK {
 			return errors.Join(err, fmt.Errorf("%s: %s %.200s", path, response.Status, text))
 		}
 	}

@@ -66,9 +66,11 @@ func TestDeployCompose(t *testing.T) {
 			flags = append(flags, "--volume", project.Secrets[secret.Source].File+":"+secret.Target+":ro")
 		}
 		for _, v := range service.Volumes {
-			source, mode := v.Source, "ro"
+			source := v.Source
+			mode := "ro"
 			if v.Type == "volume" { // Docker gives a new volume the owner of the image's directory
-				source, mode = filepath.Join(dir, v.Source), "rw"
+				source = filepath.Join(dir, v.Source)
+				mode = "rw"
 				run(t, "", "install", "-d", "-o", "65532", "-g", "65532", source)
 			}
 			flags = append(flags, "--volume", source+":"+v.Target+":"+mode)

@@ -70,7 +70,8 @@ func applicationCORS(next http.Handler) http.Handler {
 
 // namedOriginCalls are the calls of a named origin to an application under corsPolicies.
 func namedOriginCalls(api string) []browserFetch {
-	key, grpcWeb := map[string]string{"X-Api-Key": api}, map[string]string{"Content-Type": "application/grpc-web+proto"}
+	key := map[string]string{"X-Api-Key": api}
+	grpcWeb := map[string]string{"Content-Type": "application/grpc-web+proto"}
 	calls := []browserFetch{
 		{URL: "/anonymous/a", want: seesLimits},
 		{URL: "/anonymous/a", want: seesDenial},
@@ -86,7 +87,8 @@ func namedOriginCalls(api string) []browserFetch {
 		{URL: "/plan/a", want: `403 \[ratelimit retry-after link\] {"limit": 1}$`},
 	}
 	for i := range calls {
-		calls[i].URL, calls[i].Credentials = api+calls[i].URL, "include"
+		calls[i].URL = api + calls[i].URL
+		calls[i].Credentials = "include"
 	}
 	return calls
 }
@@ -138,7 +140,8 @@ func corsMiddleware(t *testing.T, origins ...string) func(http.Handler) http.Han
 func TestBrowserReadsMiddlewareDenials(t *testing.T) {
 	testkit.FullOnly(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
-	named, other := newSite(t), newSite(t)
+	named := newSite(t)
+	other := newSite(t)
 	serve := func(h http.Handler) string {
 		server := httptest.NewServer(h)
 		t.Cleanup(server.Close)

@@ -13,7 +13,8 @@ func TestBrowserReadsDenialsThroughGateways(t *testing.T) {
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {
-			named, other := newSite(t), newSite(t)
+			named := newSite(t)
+			other := newSite(t)
 			app := httptest.NewServer(applicationCORS(served))
 			defer app.Close()
 			addr, _ := g.before(t, "http: {trusted_proxies: [127.0.0.1], cors_origins: ["+named.origin+"]}"+corsPolicies, app.Listener.Addr().String())

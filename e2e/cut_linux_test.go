@@ -167,7 +167,8 @@ func (o *outcome) check(t *testing.T, within time.Duration) {
 func (o *outcome) excessive() string {
 	var list []string
 	for _, key := range o.keys {
-		sum, by := 0, make([]string, len(o.sides))
+		sum := 0
+		by := make([]string, len(o.sides))
 		for i, side := range o.sides {
 			sum += side.keys[key].admitted
 			by[i] = strconv.Itoa(side.keys[key].admitted)

@@ -45,7 +45,8 @@ exec sleep 3600`
 // newOverlayRoot returns a root that holds the package as /first.deb, and with a higher version as /second.deb.
 func newOverlayRoot(t *testing.T, deb string) *overlayRoot {
 	t.Helper()
-	host, dir := newPackagedHosts(t, 1)[0], t.TempDir()
+	host := newPackagedHosts(t, 1)[0]
+	dir := t.TempDir()
 	holder := startPackaged(t, "overlay", exec.Command(find(t, "unshare"), "--mount", "--propagation", "private", "sh", "-c", mountOverlay, dir))
 	holder.eventually("be mounted", func() bool { return strings.HasSuffix(holder.said(), "mounted\n") })
 	o := &overlayRoot{packagedHost: host, dir: filepath.Join(dir, "root"), pid: strconv.Itoa(holder.cmd.Process.Pid)}

@@ -18,7 +18,8 @@ import (
 func TestQuotaSurvivesABadDisk(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	dir, config := t.TempDir(), filepath.Join(t.TempDir(), "config.yaml")
+	dir := t.TempDir()
+	config := filepath.Join(t.TempDir(), "config.yaml")
 	text := "node: {data_dir: " + dir + "}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -163,7 +163,8 @@ func TestLongKilledClusterKeepsItsQuotas(t *testing.T) {
 func TestCopiedDataDirectoryIsReported(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	original, copied := t.TempDir(), t.TempDir()
+	original := t.TempDir()
+	copied := t.TempDir()
 	f := newFleet(t, 1, alike(setup{args: []string{"--data-dir", original}}))
 	f.end(f.nodes[0])
 	if err := os.CopyFS(copied, os.DirFS(original)); err != nil {

@@ -87,7 +87,8 @@ func TestBuiltInPolicy(t *testing.T) {
 	admitted := 0
 	a := lone.check(body)
 	for ; a.Allowed; a = lone.check(body) {
-		if admitted++; a.Header.Get("RateLimit") == "" || a.Header.Get("RateLimit-Policy") != `"default";q=100;w=60` {
+		admitted++
+		if a.Header.Get("RateLimit") == "" || a.Header.Get("RateLimit-Policy") != `"default";q=100;w=60` {
 			t.Fatalf("call %d: headers %v", admitted, a.Header)
 		}
 	}

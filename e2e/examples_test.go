@@ -159,7 +159,8 @@ func TestExampleWorkerClosesOnSIGTERM(t *testing.T) {
 func TestExampleEmbeddedKeepsCountersOverARestart(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	binary, api := example(t, "embedded"), lastingAddr(t)
+	binary := example(t, "embedded")
+	api := lastingAddr(t)
 	args := configured(t, fmt.Sprintf(`node: {name: app, data_dir: %q}
 http: {listen: %q}
 cluster: {gossip: "127.0.0.1:0", peer: "127.0.0.1:0"}

@@ -40,7 +40,8 @@ func TestLongFailover(t *testing.T) {
 	for _, row := range slices.Sorted(maps.Keys(results)) {
 		var waits, decided []int64
 		for _, f := range results[row] {
-			waits, decided = append(waits, f.longestWait.Milliseconds()), append(decided, f.decidedIn.Milliseconds())
+			waits = append(waits, f.longestWait.Milliseconds())
+			decided = append(decided, f.decidedIn.Milliseconds())
 		}
 		slices.Sort(waits)
 		slices.Sort(decided)
@@ -53,8 +54,10 @@ func TestLongFailover(t *testing.T) {
 func measureFailover(t *testing.T, signal syscall.Signal) map[string]failover {
 	const interval, calls = 10 * time.Millisecond, 300
 	c := newTrial(t, trialOptions{size: 3, disks: true, config: busyPolicies})
-	victim, s := c.nodes[2], c.each("client")
-	s.name, s.env = "client", []string{"MURMURATE_CLUSTER_ROLE=client"}
+	victim := c.nodes[2]
+	s := c.each("client")
+	s.name = "client"
+	s.env = []string{"MURMURATE_CLUSTER_ROLE=client"}
 	s.args = append(s.args, "--join", c.nodes[0].gossip)
 	askers := map[string]*node{"owner": c.nodes[0], "client": start(t, s)}
 	askers["client"].await(askers["client"].ready, "become ready")

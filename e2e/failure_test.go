@@ -168,12 +168,14 @@ func TestNoiseOnThePorts(t *testing.T) {
 	noise := make([]byte, 4096)
 	for i := range 200 {
 		_, _ = rand.Read(noise)
-		network, addr := "tcp", nodes[0].peer
+		network := "tcp"
+		addr := nodes[0].peer
 		switch i % 3 {
 		case 1:
 			addr = nodes[0].gossip
 		case 2:
-			network, addr = "udp", nodes[0].gossip
+			network = "udp"
+			addr = nodes[0].gossip
 		}
 		conn, err := net.DialTimeout(network, addr, patience)
 		if err != nil {

@@ -45,7 +45,8 @@ func TestNginxChargesInternalRedirectsOnce(t *testing.T) {
 		location @app        { proxy_pass http://127.0.0.1:8080; }`)
 	for i, path := range paths {
 		resp := through(t, addr, "GET", path)
-		limit, want := resp.Header.Values("RateLimit"), fmt.Sprintf(";r=%d;", len(paths)-1-i)
+		limit := resp.Header.Values("RateLimit")
+		want := fmt.Sprintf(";r=%d;", len(paths)-1-i)
 		if resp.StatusCode != http.StatusOK || len(limit) != 1 || strings.Count(limit[0], "r=") != 1 || !strings.Contains(limit[0], want) {
 			t.Errorf("%s: status %d, RateLimit %q, want 200 with %s", path, resp.StatusCode, limit, want)
 		}

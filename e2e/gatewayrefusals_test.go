@@ -166,9 +166,11 @@ func TestGatewaysPassRefusalsOn(t *testing.T) {
 			send("GET", "/unavailable").want(t, unavailable, cors...)
 			send("GET", "/users", "Authorization", "Bearer a.b.c").want(t, 401, append(cors, "WWW-Authenticate", "invalid_token")...)
 
-			preflightStatus, grpcStatus := 204, 200
+			preflightStatus := 204
+			grpcStatus := 200
 			if g.verbatim {
-				preflightStatus, grpcStatus = 429, 429
+				preflightStatus = 429
+				grpcStatus = 429
 			}
 			send("OPTIONS", "/plain/a.html", "Access-Control-Request-Method", "PUT", "Access-Control-Request-Headers", "x-api-key").
 				want(t, preflightStatus, append(cors, "Access-Control-Allow-Methods", "PUT", "Access-Control-Allow-Headers", "x-api-key", "Access-Control-Max-Age", "0")...)

@@ -120,7 +120,8 @@ func notInstalled(t *testing.T, what string) {
 // start runs the gateway before app and limiter, and returns its address.
 func (g *gateway) start(t *testing.T, program, app, limiter string, change *strings.Replacer) string {
 	t.Helper()
-	dir, addr := t.TempDir(), testkit.FreeAddr(t)
+	dir := t.TempDir()
+	addr := testkit.FreeAddr(t)
 	ours := strings.NewReplacer("127.0.0.1:8000", addr, ":8000", addr[strings.LastIndexByte(addr, ':'):],
 		"127.0.0.1:8001", testkit.FreeAddr(t), "127.0.0.1:8080", app, "127.0.0.1:7380", limiter, "abns@murmurate", "abns@"+addr)
 	for _, name := range g.files {
@@ -140,7 +141,8 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 		}
 	}
 	cmd := exec.Command(program, g.args(t, dir)...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
 	if g.token != "" {
 		cmd.Env = append(cmd.Env, "CHECK_TOKEN="+g.token)
 	}
@@ -250,7 +252,8 @@ func TestGateways(t *testing.T) {
 				if kind := resp.Header.Get("Content-Type"); step.status == 429 && kind != "application/problem+json" {
 					t.Errorf("request %d: a denial of type %q", i+1, kind)
 				}
-				limit, retry := resp.Header.Get("RateLimit"), resp.Header.Get("Retry-After")
+				limit := resp.Header.Get("RateLimit")
+				retry := resp.Header.Get("Retry-After")
 				if resp.StatusCode != step.status || !strings.Contains(limit, step.left) || (limit == "") != (step.left == "") ||
 					(resp.Header.Get("RateLimit-Policy") == "") != (step.left == "") || (retry != "") != (step.status == 429) {
 					t.Errorf("request %d: status %d, RateLimit %q, Retry-After %q, want %d with %q", i+1, resp.StatusCode, limit, retry, step.status, step.left)

@@ -50,9 +50,11 @@ func application(t *testing.T, passed *atomic.Int64, body string) (addr string) 
 			serving.Go(func() {
 				defer conn.Close()
 				_ = conn.SetDeadline(time.Now().Add(patience))
-				request, length := bufio.NewReader(conn), int64(0)
+				request := bufio.NewReader(conn)
+				length := int64(0)
 				for line := ""; line != "\r\n"; {
-					if line, err = request.ReadString('\n'); err != nil {
+					line, err = request.ReadString('\n')
+					if err != nil {
 						return
 					}
 					if value, ok := strings.CutPrefix(strings.ToLower(line), "content-length:"); ok {
@@ -159,7 +161,7 @@ func TestGatewaysAreNotEvaded(t *testing.T) {
 			} {
 				before := passed.Load()
 				got := raw(t, addr, c.target, c.host, c.lines...)
-				fits := got == http.StatusTooManyRequests || c.refused && (got == 400 || got == 414 || got == 431)
+				fits := got == http.StatusTooManyRequests || (c.refused && (got == 400 || got == 414 || got == 431))
 				if !fits || passed.Load() != before {
 					t.Errorf("%s: status %d, passed on %d times", c.why, got, passed.Load()-before)
 				}
@@ -204,7 +206,7 @@ func TestGatewaysPassTheLargestAnswerOn(t *testing.T) {
 					t.Fatal(err)
 				}
 				resp := roundTrip(t, req)
-				if size := len(resp.Header.Get("RateLimit") + resp.Header.Get("RateLimit-Policy")); resp.StatusCode != want || size < 5_500 && (want != 200 || !g.verbatim) {
+				if size := len(resp.Header.Get("RateLimit") + resp.Header.Get("RateLimit-Policy")); resp.StatusCode != want || (size < 5_500 && (want != 200 || !g.verbatim)) {
 					t.Errorf("request %d: status %d, want %d, %d bytes of fields", i+1, resp.StatusCode, want, size)
 				}
 				if want == 200 && resp.ContentLength != int64(len(body)) {

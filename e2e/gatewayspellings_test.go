@@ -196,7 +196,8 @@ func TestGatewaysCountEverySpelling(t *testing.T) {
 					plain := spelling{method: route.method, path: route.path, proto: "HTTP/1.1", host: spelledHost}
 					served := 0
 					for i := range *spellingCount {
-						s, apiKey := respell(r, plain, i), fmt.Sprint(route.name, i)
+						s := respell(r, plain, i)
+						apiKey := fmt.Sprint(route.name, i)
 						handler, id := sendSpelling(t, addr, s, apiKey)
 						if handler == "" {
 							continue

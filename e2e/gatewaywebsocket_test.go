@@ -32,7 +32,8 @@ func TestGatewaysPassWebSockets(t *testing.T) {
 					t.Fatal(err)
 				}
 				for j := range 5 {
-					sent, echoed := fmt.Sprint("message ", j), ""
+					sent := fmt.Sprint("message ", j)
+					echoed := ""
 					if err := websocket.Message.Send(ws, sent); err != nil {
 						t.Fatal(err)
 					}

@@ -25,7 +25,8 @@ import (
 // and one is killed.
 func TestLLMGuideChargesExactly(t *testing.T) {
 	testkit.FullOnly(t)
-	dir, addresses := t.TempDir(), make(map[string]string)
+	dir := t.TempDir()
+	addresses := make(map[string]string)
 	f := newFleet(t, 3, func(name string) setup {
 		if addresses[name] == "" {
 			addresses[name] = testkit.FreeAddr(t)
@@ -129,7 +130,8 @@ func (l *chatLoad) call() {
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("X-Team", c.team)
 	if response, err := client.Do(request); err == nil {
-		if c.status = response.StatusCode; n%5 != 1 {
+		c.status = response.StatusCode
+		if n%5 != 1 {
 			_, _ = io.Copy(io.Discard, response.Body)
 		}
 		response.Body.Close()
@@ -145,7 +147,8 @@ func (l *chatLoad) provide(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&request)
 	n, _ := strconv.Atoi(request.Messages[0].Content)
 	random := rand.New(rand.NewPCG(1, uint64(n)))
-	input, output := 1+random.Int64N(3000), 1+random.Int64N(1000)
+	input := 1 + random.Int64N(3000)
+	output := 1 + random.Int64N(1000)
 	w.Header().Set("Content-Type", "text/event-stream")
 	for range 1 + random.IntN(8) {
 		fmt.Fprint(w, `data: {"choices":[{"delta":{"content":"word "}}],"usage":null}`+"\n\n")
@@ -157,7 +160,8 @@ func (l *chatLoad) provide(w http.ResponseWriter, r *http.Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.calls[n]
-	c.billed, c.ended = c.billed+c.price(input, output), time.Now()
+	c.billed = c.billed + c.price(input, output)
+	c.ended = time.Now()
 }
 
 // compare waits until each team is charged its bill.

@@ -161,7 +161,8 @@ var buildNPMPackage = sync.OnceValues(func() ([]byte, error) {
 
 func (sh *guideShell) installNodePackages() {
 	find(sh.t, "npm")
-	source, modules := sh.abs("../contrib/npm"), filepath.Join(sh.dir, "node_modules")
+	source := sh.abs("../contrib/npm")
+	modules := filepath.Join(sh.dir, "node_modules")
 	if _, err := os.Stat(source + "/node_modules"); err != nil {
 		notInstalled(sh.t, "contrib/npm/node_modules (npm ci --prefix contrib/npm)")
 	}

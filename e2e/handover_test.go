@@ -194,7 +194,8 @@ func TestQuotasOutliveRestarts(t *testing.T) {
 		}
 		return setup{args: append(slices.Clone(s.args), "--data-dir", dirs[name])}
 	})
-	used, reset := numbered(40)[:20], numbered(40)[20:]
+	used := numbered(40)[:20]
+	reset := numbered(40)[20:]
 	for i, key := range append(slices.Clone(used), reset...) {
 		if a := f.nodes[i%3].check(fmt.Sprintf(`{"policy":"plan","key":%q,"cost":40}`, key)); !a.Allowed || a.Remaining != 60 {
 			t.Fatalf("%s: %+v", key, a)

@@ -46,7 +46,8 @@ func given(t *testing.T, name string) int {
 func TestLongMillion(t *testing.T) {
 	long(t)
 	const batch = 1000
-	counters, perSecond := given(t, "E2E_COUNTERS")/batch*batch, given(t, "E2E_FILL")
+	counters := given(t, "E2E_COUNTERS") / batch * batch
+	perSecond := given(t, "E2E_FILL")
 	s := configured(t, thrice)
 	f := newFleet(t, 1, alike(s))
 	first := f.nodes[0]
@@ -166,7 +167,8 @@ func TestLongStop(t *testing.T) {
 	const limit = 1000 // more than is asked for
 	s := configured(t, fmt.Sprintf("policies: [{name: stop, limits: [{algorithm: fixed_window, rate: %d/24h, align: first}]}]\n", limit))
 	f := newFleet(t, 3, alike(s))
-	stopped, others := f.nodes[2], f.nodes[:2]
+	stopped := f.nodes[2]
+	others := f.nodes[:2]
 	load := &traffic{perSecond: 500, keys: numbered(200), body: `{"policy":"stop","key":%q}`}
 	load.start(t, others...)
 	time.Sleep(3 * time.Second) // before, during and after

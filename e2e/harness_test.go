@@ -45,7 +45,8 @@ func build(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	if program = os.Getenv("E2E_PROGRAM"); program != "" {
+	program = os.Getenv("E2E_PROGRAM")
+	if program != "" {
 		return m.Run()
 	}
 	program = filepath.Join(dir, "murmurate")

@@ -114,11 +114,11 @@ func TestDeployHelmDurableLimits(t *testing.T) {
 	} {
 		config := "{policies: [{name: a, " + policy + "}]}"
 		_, err := printConfig(t, config)
-		if refused := err != nil; refused != needsDisk || refused && !strings.Contains(err.Error(), "needs node.data_dir") {
+		if refused := err != nil; refused != needsDisk || (refused && !strings.Contains(err.Error(), "needs node.data_dir")) {
 			t.Errorf("%s: the node says %v", policy, err)
 		}
 		_, err = helm.try("config: "+config, "template", chartDir)
-		if refused := err != nil; refused != needsDisk || refused && !strings.Contains(err.Error(), "set persistence.enabled=true") {
+		if refused := err != nil; refused != needsDisk || (refused && !strings.Contains(err.Error(), "set persistence.enabled=true")) {
 			t.Errorf("%s: the chart says %v", policy, err)
 		}
 	}
@@ -218,7 +218,8 @@ func TestDeployHelmRestartsOnlyWhenNeeded(t *testing.T) {
 func TestDeployHelmNames(t *testing.T) {
 	deployment(t)
 	helm := newHelm(t)
-	valid, long := regexp.MustCompile(`^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$`), strings.Repeat("x", 52)
+	valid := regexp.MustCompile(`^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$`)
+	long := strings.Repeat("x", 52)
 	seen := map[string]bool{}
 	for _, release := range []string{long + "a", long + "b", "a.b", "a-b", "123", "true"} {
 		objects := parseKubeObjects(t, helm.run("", "template", release, chartDir))

@@ -32,7 +32,8 @@ func serveKube(t *testing.T, name string, args ...string) {
 	t.Helper()
 	var log bytes.Buffer
 	cmd := exec.Command(find(t, name), args...)
-	cmd.Stdout, cmd.Stderr = &log, &log
+	cmd.Stdout = &log
+	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,8 @@ func startKubeAPI(t *testing.T, helm *helmCLI) *kubeAPI {
 		return file
 	}
 
-	etcd, etcdPeer := "http://"+testkit.FreeAddr(t), "http://"+testkit.FreeAddr(t)
+	etcd := "http://" + testkit.FreeAddr(t)
+	etcdPeer := "http://" + testkit.FreeAddr(t)
 	serveKube(t, "etcd", "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", etcdPeer, "--initial-advertise-peer-urls", etcdPeer, "--initial-cluster", "default="+etcdPeer)
 
@@ -69,7 +71,8 @@ func startKubeAPI(t *testing.T, helm *helmCLI) *kubeAPI {
 	api := &kubeAPI{t: t, url: "https://" + addr, token: rand.Text(), client: &http.Client{
 		Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
 	}}
-	certFile, keyFile := write(filepath.Join(dir, "tls.crt"), cert), write(filepath.Join(dir, "tls.key"), key)
+	certFile := write(filepath.Join(dir, "tls.crt"), cert)
+	keyFile := write(filepath.Join(dir, "tls.key"), key)
 	serveKube(t, "kube-apiserver", "--etcd-servers", etcd, "--bind-address", host, "--secure-port", port,
 		"--advertise-address", host, "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.96.0.0/24",
 		"--tls-cert-file", certFile, "--tls-private-key-file", keyFile,
@@ -158,7 +161,8 @@ func firstPod(workload kubeValue) kubeValue {
 	json.Unmarshal(text, &pod.v)
 	name := workload.at("metadata", "name").String()
 	pod.fields()["apiVersion"], pod.fields()["kind"] = "v1", "Pod"
-	metadata, spec := pod.at("metadata").fields(), pod.at("spec").fields()
+	metadata := pod.at("metadata").fields()
+	spec := pod.at("spec").fields()
 	metadata["name"], metadata["namespace"] = name+"-0", workload.at("metadata", "namespace").v
 	for _, claim := range workload.at("spec", "volumeClaimTemplates").list() {
 		volume := claim.at("metadata", "name").String()
@@ -184,8 +188,10 @@ func TestDeployHelmAPIServer(t *testing.T) {
 		{"everything", "limits", helmValues(t, "everything")},
 	} {
 		t.Run(c.namespace, func(t *testing.T) {
-			helm, api := *helm, *api
-			helm.t, api.t = t, t
+			helm := *helm
+			api := *api
+			helm.t = t
+			api.t = t
 			api.createNamespace(c.namespace)
 			target := []string{c.release, chartDir, "--namespace", c.namespace}
 			command := func(name string, flags ...string) []string {

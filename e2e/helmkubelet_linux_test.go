@@ -182,7 +182,8 @@ func (k *kubelet) start(name string) *kubePod {
 
 	p.node = &node{t: t, name: name, http: p.endpoint("http"), cmd: exec.Command(line[0], line[1:]...), done: make(chan struct{})}
 	ways.Store(p.http, inside(k.bridge.hub))
-	p.cmd.Stdout, p.cmd.Stderr = p.node, p.node
+	p.cmd.Stdout = p.node
+	p.cmd.Stderr = p.node
 	testkit.Must(k.t, p.cmd.Start())
 	go func() { p.cmd.Wait(); close(p.done) }()
 	t.Cleanup(func() {
@@ -211,7 +212,8 @@ func (p *kubePod) mountVolumes(root string) {
 	k.t.Helper()
 	p.volumes = map[string]*volume{}
 	for _, mount := range p.container.at("volumeMounts").list() {
-		name, dir := mount.at("name").String(), filepath.Join(root, mount.at("mountPath").String())
+		name := mount.at("name").String()
+		dir := filepath.Join(root, mount.at("mountPath").String())
 		if mount.at("subPath").v != nil {
 			k.t.Fatalf("Kubernetes does not update the volume %s, because it is mounted with subPath", name)
 		}

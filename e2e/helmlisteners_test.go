@@ -15,7 +15,8 @@ func TestDeployHelmListeners(t *testing.T) {
 	const rules = "domain: edge # {{ é }}\ndescriptors:\n  - {key: k, value: 007, rate_limit: {unit: day, requests_per_unit: 10000000}}\n"
 	values := fmt.Sprintf("{redis: {enabled: true, port: 6380}, grpc: {enabled: true, domains: {edge.yaml: %q}}, metrics: {scrapeAnnotations: true}}", rules)
 	objects := helm.render(values)
-	ports, pod := objects["Service/murmurate"].at("spec", "ports"), objects.podTemplate().at("spec")
+	ports := objects["Service/murmurate"].at("spec", "ports")
+	pod := objects.podTemplate().at("spec")
 	container := pod.at("containers").named("murmurate")
 	ingress := objects["NetworkPolicy/murmurate"].at("spec", "ingress").list()
 	for _, c := range []struct {

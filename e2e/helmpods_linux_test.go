@@ -211,7 +211,8 @@ func TestDeployHelmOwnSecrets(t *testing.T) {
 			t.Fatal(err)
 		}
 		body, _ := io.ReadAll(response.Body)
-		if response.Body.Close(); response.StatusCode != c.want || !strings.Contains(string(body), c.text) {
+		response.Body.Close()
+		if response.StatusCode != c.want || !strings.Contains(string(body), c.text) {
 			t.Errorf("%s with token %q: got %s, want %d and %s in\n%s", c.path, c.token, response.Status, c.want, c.text, body)
 		}
 	}

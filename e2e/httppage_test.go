@@ -58,7 +58,8 @@ func TestHTTPPage(t *testing.T) {
 		for _, given := range pageToken.FindAllSubmatch(answer, -1) {
 			last[string(given[1])] = string(given[2])
 		}
-		got, want := settled(string(answer)), settled(string(parts[3]))
+		got := settled(string(answer))
+		want := settled(string(parts[3]))
 		if got == want {
 			return block
 		}
@@ -96,7 +97,8 @@ var volatile = []struct {
 func settled(answer string) string {
 	head, body, found := strings.Cut(answer, "\n\n")
 	if !found {
-		head, body = "", answer
+		head = ""
+		body = answer
 	}
 	var compact bytes.Buffer
 	if json.Compact(&compact, []byte(body)) == nil {

@@ -81,7 +81,8 @@ func (c *testContainer) root(t *testing.T) string {
 
 func TestDeployImage(t *testing.T) {
 	deployment(t)
-	image, version := buildTestImage(t), "v"+releaseSnapshot(t).Version
+	image := buildTestImage(t)
+	version := "v" + releaseSnapshot(t).Version
 	if got := image.Labels["org.opencontainers.image.version"]; got != version || image.User != "65532:65532" {
 		t.Errorf("the image has version %q and user %q", got, image.User)
 	}
@@ -168,7 +169,8 @@ func TestLongImageManifest(t *testing.T) {
 		t.Skip("e2e/long/release runs this test")
 	}
 	useImageStore(t)
-	r, dir := releaseSnapshot(t), t.TempDir()
+	r := releaseSnapshot(t)
+	dir := t.TempDir()
 	run(t, "", "../deploy/image/manifest", "localhost/murmurate", "v"+r.Version, r.dir)
 	run(t, "", "buildah", "manifest", "push", "--all", "--format", "v2s2", "localhost/murmurate", "dir:"+dir)
 	var list struct {

@@ -45,7 +45,8 @@ func TestLongQuotas(t *testing.T) {
 		c.require(last <= 2*time.Second, "the last check failed %v after the kill, want at most 2s", last)
 	})
 	t.Run("kill_all", func(*testing.T) {
-		took, most := c.killAll(), 10*time.Second*time.Duration(max(len(c.used)/1e6, 1))
+		took := c.killAll()
+		most := 10 * time.Second * time.Duration(max(len(c.used)/1e6, 1))
 		c.require(took <= most, "all checks succeed %v after the start, want at most %v", took, most)
 	})
 	t.Run("stop_two", func(*testing.T) { c.stopTwo() })
@@ -104,7 +105,8 @@ type quotaCluster struct {
 func newQuotaCluster(t *testing.T, size, quotas int) *quotaCluster {
 	c := &quotaCluster{trial: newTrial(t, trialOptions{disks: true, config: manyQuotasConfig}), used: make([]atomic.Int32, quotas)}
 	c.scale = max((quotas+chartQuotas-1)/chartQuotas, 1)
-	gossip, each := make(map[string]string), c.each
+	gossip := make(map[string]string)
+	each := c.each
 	c.each = func(name string) setup {
 		if gossip[name] == "" {
 			gossip[name] = testkit.FreeAddr(t)
@@ -209,11 +211,13 @@ func (c *quotaCluster) during(via []*node, change func()) (q quotaTraffic) {
 	via = slices.Clone(via)
 	stop := every(2*time.Millisecond, func() {
 		calls.Go(func() {
-			key, began := rand.IntN(len(c.used)), time.Now()
+			key := rand.IntN(len(c.used))
+			began := time.Now()
 			a, _ := check(via[key%len(via)].http, quotaCheck(key))
 			mu.Lock()
 			defer mu.Unlock()
-			q.checks, q.slowest = q.checks+1, max(q.slowest, time.Since(began))
+			q.checks = q.checks + 1
+			q.slowest = max(q.slowest, time.Since(began))
 			if a.Allowed {
 				c.used[key].Add(1)
 			} else if q.failed++; began.After(q.lastFailure) {
@@ -230,7 +234,8 @@ func (c *quotaCluster) during(via []*node, change func()) (q quotaTraffic) {
 // stop sends SIGTERM to nodes at once, and waits until they have ended.
 func (c *quotaCluster) stop(nodes ...*node) {
 	c.t.Helper()
-	nodes, began := slices.Clone(nodes), time.Now()
+	nodes = slices.Clone(nodes)
+	began := time.Now()
 	for _, n := range nodes {
 		n.signal(syscall.SIGTERM)
 	}
@@ -289,7 +294,8 @@ func (c *quotaCluster) restartKilled(nodes []*node) (began time.Time) {
 	began = time.Now()
 	for _, n := range nodes {
 		s := c.each(n.name)
-		s.name, s.args = n.name, append(s.args, "--join", nodes[0].gossip)
+		s.name = n.name
+		s.args = append(s.args, "--join", nodes[0].gossip)
 		c.nodes = append(c.nodes, spawn(c.t, s))
 	}
 	for _, n := range c.nodes {

@@ -42,7 +42,8 @@ func TestDeployReplicasBesideTheLastRelease(t *testing.T) {
 				}
 				return s
 			})
-			victim, via := f.nodes[seed], f.nodes[1-seed]
+			victim := f.nodes[seed]
+			via := f.nodes[1-seed]
 			sets := newRedisClient(t, &redis.Options{Addr: via.address("redis"), MaxRetries: -1})
 			var keys []*listedKey
 			for _, name := range numbered(12) {

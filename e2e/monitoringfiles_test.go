@@ -61,7 +61,8 @@ func alertTestFiles(t *testing.T) []string {
 
 func TestEveryAlertHasRuleTests(t *testing.T) {
 	t.Parallel()
-	firing, silent := map[string]bool{}, map[string]bool{}
+	firing := map[string]bool{}
+	silent := map[string]bool{}
 	for _, path := range alertTestFiles(t) {
 		var file struct {
 			Tests []struct {
@@ -143,7 +144,8 @@ func loadDashboard(t *testing.T) grafanaDashboard {
 
 func TestDashboardPanelsAreCompleteAndDoNotOverlap(t *testing.T) {
 	t.Parallel()
-	ids, cells := map[int]bool{}, map[[2]int]string{}
+	ids := map[int]bool{}
+	cells := map[[2]int]string{}
 	for _, p := range loadDashboard(t).Panels {
 		if ids[p.ID] {
 			t.Errorf("%q repeats the id %d", p.Title, p.ID)

@@ -46,7 +46,8 @@ func newBridge(t *testing.T, size int) *bridged {
 	if os.Geteuid() != 0 {
 		unable(t, "network namespaces need root")
 	}
-	ip, _ := find(t, "ip"), find(t, "nft")
+	ip := find(t, "ip")
+	_ = find(t, "nft")
 	number := bridges.Add(1)
 	space := func(name string) string { return fmt.Sprintf("murmurate-%d-%d-%s", os.Getpid(), number, name) }
 	b := &bridged{hub: space("hub"), space: space}

@@ -58,7 +58,9 @@ func onlyMatch(t *testing.T, pattern string) string {
 func startPackaged(t *testing.T, name string, cmd *exec.Cmd) *node {
 	t.Helper()
 	n := &node{t: t, name: name, cmd: cmd, done: make(chan struct{})}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = n, n, patience
+	cmd.Stdout = n
+	cmd.Stderr = n
+	cmd.WaitDelay = patience
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -206,7 +206,8 @@ func (u *planUpgrade) checkReceiptsRefused(old *node) {
 
 // call uses c's feature once.
 func (c *planCounter) call(n *node) planReply {
-	path, extra := "/v1/check", ""
+	path := "/v1/check"
+	extra := ""
 	switch {
 	case c.receipt != "":
 		return postPlan(n, "/v1/settle", fmt.Sprintf(`{"receipt":%q,"costs":{"input_tokens":1400}}`, c.receipt))
@@ -215,9 +216,11 @@ func (c *planCounter) call(n *node) planReply {
 	case c.kind == "money":
 		extra = `,"attributes":{"model":"small"},"costs":{"input_tokens":700},"receipt":true`
 	case c.kind == "pause" && c.calls == 0:
-		path, extra = "/v1/pause", `,"for_ms":3600000`
+		path = "/v1/pause"
+		extra = `,"for_ms":3600000`
 	case c.kind == "pause": // too short to hide the loss of the first
-		path, extra = "/v1/pause", `,"for_ms":1000`
+		path = "/v1/pause"
+		extra = `,"for_ms":1000`
 	}
 	return postPlan(n, path, fmt.Sprintf(`{"policy":%q,"key":%q%s}`, c.kind, c.key, extra))
 }
@@ -243,13 +246,14 @@ func (c *planCounter) record(r planReply) error {
 	}
 	c.calls++
 	c.receipt = r.Receipt
-	if c.kind == "pause" || c.kind == "ban" && c.calls > 1 {
+	if c.kind == "pause" || (c.kind == "ban" && c.calls > 1) {
 		if wait := time.Duration(r.RetryAfterMS) * time.Millisecond; r.Allowed || wait < 45*time.Minute || wait > time.Hour {
 			return fmt.Errorf("the wait is %v, want the rest of an hour", wait)
 		}
 		return nil
 	}
-	l, want := r.Limits[0], c.calls
+	l := r.Limits[0]
+	want := c.calls
 	if c.kind == "money" {
 		want *= 105 // millionths, since a check and a settlement each add 700 tokens at 0.15 a million
 	}

@@ -41,7 +41,8 @@ func startPrometheus(t *testing.T, speedup time.Duration, targets []string) *pro
 	var log bytes.Buffer
 	cmd := exec.Command(find(t, "prometheus"), "--config.file", filepath.Join(dir, filepath.Base(scrapeFile)),
 		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.addr)
-	cmd.Stdout, cmd.Stderr = &log, &log
+	cmd.Stdout = &log
+	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,8 @@ func TestDeployPythonPackage(t *testing.T) {
 	if exec.CommandContext(t.Context(), python, "-c", "import aiohttp, anthropic, fastapi, flask, flit_core, gunicorn, openai, pip, python_multipart, urllib3, uvicorn, wsproto").Run() != nil {
 		notInstalled(t, "one of the Python packages in .ci/install")
 	}
-	wheels, site := t.TempDir(), t.TempDir()
+	wheels := t.TempDir()
+	site := t.TempDir()
 	for _, args := range [][]string{
 		{"-m", "pip", "wheel", "--no-index", "--no-deps", "--no-build-isolation", "--wheel-dir", wheels, "."},
 		{"-m", "pip", "install", "--no-index", "--no-deps", "--find-links", wheels, "--target", site, "murmurate"},

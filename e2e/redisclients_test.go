@@ -88,7 +88,8 @@ func classic(ctx context.Context, client *redis.Client, key string) (int64, erro
 }
 
 func goRedis(t *testing.T, addr, prefix, password string) string {
-	ctx, client := t.Context(), newRedisClient(t, &redis.Options{Addr: addr, Password: password})
+	ctx := t.Context()
+	client := newRedisClient(t, &redis.Options{Addr: addr, Password: password})
 	var replies []any
 	add := func(reply any, err error) {
 		t.Helper()
@@ -101,8 +102,11 @@ func goRedis(t *testing.T, addr, prefix, password string) string {
 		add(classic(ctx, client, prefix+"classic"))
 	}
 
-	a, b, tx := prefix+"a", prefix+"b", prefix+"tx"
-	pipeline, transaction := client.Pipeline(), client.TxPipeline()
+	a := prefix + "a"
+	b := prefix + "b"
+	tx := prefix + "tx"
+	pipeline := client.Pipeline()
+	transaction := client.TxPipeline()
 	commands := []*redis.Cmd{
 		pipeline.Do(ctx, "incrby", a, 5), pipeline.Do(ctx, "incr", b), pipeline.Do(ctx, "decr", a), pipeline.Do(ctx, "get", a),
 		transaction.Do(ctx, "incrby", tx, 2), transaction.Do(ctx, "expire", tx, 3600), transaction.Do(ctx, "incr", tx),
@@ -186,7 +190,8 @@ func runClient(t *testing.T, env []string, input, program string, args ...string
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env, cmd.Stdin = append(os.Environ(), env...), strings.NewReader(input)
+	cmd.Env = append(os.Environ(), env...)
+	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)

@@ -50,9 +50,11 @@ func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	const calls, limit = 1000, 100
-	ctx, f := t.Context(), redisFleet(t)
+	ctx := t.Context()
+	f := redisFleet(t)
 
-	clients, began := f.redisClients(), time.Now()
+	clients := f.redisClients()
+	began := time.Now()
 	var admitted atomic.Int64
 	inParallel(calls, 48, func(i int) {
 		if count, err := classic(ctx, clients[i%3], "login"); err != nil {
@@ -114,8 +116,11 @@ func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 func TestRedisCountsSurviveKilledOwner(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	ctx, f := t.Context(), redisFleet(t)
-	clients, keys, began := f.redisClients(), numbered(60), time.Now()
+	ctx := t.Context()
+	f := redisFleet(t)
+	clients := f.redisClients()
+	keys := numbered(60)
+	began := time.Now()
 	for i, key := range keys {
 		if err := clients[i%3].Do(ctx, "INCREX", key, "BYINT", i+1, "EX", 3600).Err(); err != nil {
 			t.Fatal(err)

@@ -63,8 +63,10 @@ func newClusterClient(t *testing.T, addr string) *redis.ClusterClient {
 }
 
 func goRedisCluster(t *testing.T, addr, prefix, _ string) string {
-	ctx, client := t.Context(), newClusterClient(t, addr)
-	a, b := prefix+"a", prefix+"b"
+	ctx := t.Context()
+	client := newClusterClient(t, addr)
+	a := prefix + "a"
+	b := prefix + "b"
 	testkit.Must(t, client.ClusterShards(ctx).Err(), client.ClusterSlots(ctx).Err()) //nolint:staticcheck // clients still send it
 	script := redis.NewScript("return server.call('INCR', KEYS[1])")
 	replies := fmt.Sprintln(client.Incr(ctx, a).Val(), client.IncrBy(ctx, b, 5).Val(), script.Run(ctx, client, []string{a}).Val())

@@ -63,7 +63,9 @@ func TestDeployLargeRedisValuesBesideRelease03(t *testing.T) {
 	upgraded := f.begin("new")
 	f.agree()
 
-	c, tag, tries := f.redisClients()[1], "", 0
+	c := f.redisClients()[1]
+	tag := ""
+	tries := 0
 	testkit.Eventually(t, "a key that the new node owns", func() bool {
 		tries++
 		tag = fmt.Sprintf("{%d}", tries)

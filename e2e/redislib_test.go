@@ -32,7 +32,8 @@ func TestRedisLibraries(t *testing.T) {
 	t.Run("Redis", func(t *testing.T) { onAnyServer(t, startApps(t, commands, redistest.Start(t))) })
 	t.Run("Murmurate", func(t *testing.T) {
 		f, b := balancedRedisFleet(t)
-		apps, first := startApps(t, commands, b.addr), slices.Clone(f.nodes)
+		apps := startApps(t, commands, b.addr)
+		first := slices.Clone(f.nodes)
 		onAnyServer(t, apps)
 		t.Run("long logs", func(t *testing.T) { librariesKeepLongLogs(t, apps, f) })
 		librariesAreExactInARollingRestart(t, apps, f, b)
@@ -55,7 +56,8 @@ var redisWarning = regexp.MustCompile(`.*a Redis (client|command|script) .*`)
 func librariesAdmitTheFirstCalls(t *testing.T, apps map[string][]appInstance) {
 	newLibraryKeys(t, apps, tenADay, "turns").each(func(k *libraryKey) {
 		for i := 1; i <= 25; i++ {
-			if k.call(1); k.admitted != min(i, 10) || k.broken > 0 {
+			k.call(1)
+			if k.admitted != min(i, 10) || k.broken > 0 {
 				t.Errorf("%s admitted %d of the first %d calls, and lost %d", k.name, k.admitted, i, k.broken)
 				return
 			}
@@ -68,7 +70,8 @@ func librariesAreExactInParallel(t *testing.T, apps map[string][]appInstance) {
 		if k.library.racy {
 			return
 		}
-		if k.call(1000); k.admitted != 100 || k.broken > 0 {
+		k.call(1000)
+		if k.admitted != 100 || k.broken > 0 {
 			t.Errorf("%s admitted %d of %d calls, and lost %d", k.name, k.admitted, k.decided, k.broken)
 		}
 	})
@@ -109,7 +112,8 @@ func librariesAdmitAgain(t *testing.T, apps map[string][]appInstance) {
 	}
 	keys.each(func(k *libraryKey) {
 		before := k.admitted
-		if k.call(1); k.admitted == before {
+		k.call(1)
+		if k.admitted == before {
 			t.Errorf("%s still denies", k.name)
 		}
 	})
@@ -122,7 +126,8 @@ func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInsta
 		if k.library.racy {
 			calls = 110 // they are made in turn
 		}
-		if k.call(calls - k.decided); k.admitted != 100 {
+		k.call(calls - k.decided)
+		if k.admitted != 100 {
 			t.Errorf("%s admitted %d of %d calls, and repeated %d", k.name, k.admitted, k.decided, k.broken)
 		}
 	}
@@ -149,7 +154,8 @@ func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInsta
 // counted locally until the failover. Only a call in flight may count twice, when its client repeats it.
 func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *fleet) {
 	f.agree()
-	keys, victim := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b"), f.nodes[2]
+	keys := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b")
+	victim := f.nodes[2]
 	owned := victim.keys()
 	keys.each(func(k *libraryKey) { k.call(40) })
 	if victim.keys() <= owned {
@@ -214,10 +220,12 @@ func (n *node) localAnswers() (total int) {
 func balancedRedisFleet(t *testing.T) (*fleet, balancer) {
 	_, config, _ := strings.Cut(string(testkit.Value(os.ReadFile("../docs/guides/migrate-redis.md"))), "```haproxy\n")
 	config, _, _ = strings.Cut(config, "```")
-	b, setups := balancer{lastingAddr(t), lastingAddr(t)}, map[string]setup{}
+	b := balancer{lastingAddr(t), lastingAddr(t)}
+	setups := map[string]setup{}
 	changes := map[string]string{"127.0.0.1:6379": b.addr}
 	for i := 1; i <= 3; i++ {
-		redisAddr, httpAddr := lastingAddr(t), lastingAddr(t)
+		redisAddr := lastingAddr(t)
+		httpAddr := lastingAddr(t)
 		_, port, _ := net.SplitHostPort(httpAddr)
 		changes[fmt.Sprintf("10.0.0.%d:6379 port 7380", i)] = redisAddr + " port " + port
 		s := configured(t, "redis: {single_owner_databases: [1]}")

@@ -73,9 +73,10 @@ func (k *libraryKey) send(instance, calls int) {
 func (k *libraryKey) call(n int) {
 	const batch = 50
 	for goal := k.decided + n; k.decided < goal && !k.failed; {
-		left, next := goal-k.decided, len(k.batches)
+		left := goal - k.decided
+		next := len(k.batches)
 		width := min(left, len(k.instances))
-		if k.library.racy || k.library.firstAlone && k.decided == 0 {
+		if k.library.racy || (k.library.firstAlone && k.decided == 0) {
 			k.send(next, 1)
 		} else {
 			inParallel(width, width, func(i int) { k.send(next+i, min((left+i)/width, batch)) })

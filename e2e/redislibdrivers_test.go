@@ -110,7 +110,8 @@ func startApps(t *testing.T, commands map[string][]string, addr string) map[stri
 // line of JSON, such as [true, false, "connection reset"].
 func startDriver(t *testing.T, command []string) appInstance {
 	cmd := exec.Command(command[0], command[1:]...)
-	in, out := testkit.Value(cmd.StdinPipe()), bufio.NewReader(testkit.Value(cmd.StdoutPipe()))
+	in := testkit.Value(cmd.StdinPipe())
+	out := bufio.NewReader(testkit.Value(cmd.StdoutPipe()))
 	runUntilCleanup(t, cmd)
 	return func(k *libraryKey, calls int) (results []any, err error) {
 		timeout := time.AfterFunc(patience, func() { cmd.Process.Kill() })

@@ -33,7 +33,8 @@ type redisUpgrade struct {
 }
 
 func newRedisUpgrade(t *testing.T, old string, size int, disks bool) *redisUpgrade {
-	u, dirs := &redisUpgrade{binary: old}, t.TempDir()
+	u := &redisUpgrade{binary: old}
+	dirs := t.TempDir()
 	u.fleet = newFleet(t, size, func(name string) setup {
 		s := setup{
 			program: u.binary, args: []string{"--redis", "127.0.0.1:0"},
@@ -55,7 +56,9 @@ func newRedisUpgrade(t *testing.T, old string, size int, disks bool) *redisUpgra
 // as a script sees them, and their expiries.
 func (u *redisUpgrade) leaveIdle() (check func()) {
 	const pairs = 30
-	ctx, clients, began := u.t.Context(), u.redisClients(), time.Now()
+	ctx := u.t.Context()
+	clients := u.redisClients()
+	began := time.Now()
 	keys := func(i int) []string { return []string{fmt.Sprintf("{%d}:hour", i), fmt.Sprintf("total:{%d}", i)} }
 	for i := range pairs {
 		c := clients[i%len(clients)]
@@ -78,14 +81,16 @@ func (u *redisUpgrade) leaveIdle() (check func()) {
 // Busy counters are used through old and new nodes. Idle ones are first used after a second round
 // of restarts, when no node that has met the old release is left.
 func testTaggedCountersRoll(u *redisUpgrade) {
-	ctx, checkIdle := u.t.Context(), u.leaveIdle()
+	ctx := u.t.Context()
+	checkIdle := u.leaveIdle()
 	var busy [31]struct {
 		sync.Mutex
 		count int
 	}
 	key := func(i int) string { return fmt.Sprintf("busy:{%d}", i%len(busy)) }
 	for range 2 * len(u.nodes) {
-		leaving, staying := u.nodes[0], u.redisClients()[1:]
+		leaving := u.nodes[0]
+		staying := u.redisClients()[1:]
 		stop := sendAtRate(u.t, 300, func(i int) error {
 			b := &busy[i%len(busy)]
 			b.Lock()
@@ -131,7 +136,8 @@ func testScriptsBesideOldNodes(u *redisUpgrade) {
 	refused := func(err error) bool { return err != nil && strings.Contains(err.Error(), "finish the upgrade") }
 	upgraded := u.begin("new")
 	u.agree()
-	ctx, clients := u.t.Context(), u.redisClients()
+	ctx := u.t.Context()
+	clients := u.redisClients()
 	if err := clients[2].Eval(ctx, script, []string{"{tag}key"}).Err(); !refused(err) {
 		u.t.Errorf("a script on a tagged key: %v", err)
 	}

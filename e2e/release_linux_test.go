@@ -100,7 +100,8 @@ func TestDeployArchives(t *testing.T) {
 	}
 	for _, platform := range platforms {
 		goos, goarch, _ := strings.Cut(platform, "_")
-		archive, dir := onlyMatch(t, filepath.Join(r.dir, "murmurate_"+r.Version+"_"+platform+".*")), t.TempDir()
+		archive := onlyMatch(t, filepath.Join(r.dir, "murmurate_"+r.Version+"_"+platform+".*"))
+		dir := t.TempDir()
 		wantChecksum(archive)
 		binary := filepath.Join(dir, "murmurate")
 		if goos == "windows" {

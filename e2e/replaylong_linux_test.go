@@ -49,7 +49,8 @@ func (g dayOfTraffic) write(t *testing.T, path string) (denied int) {
 	defer file.Close()
 	w := bufio.NewWriterSize(file, 1<<20)
 	rng := rand.New(rand.NewPCG(20, 3))
-	busy, requests := rand.NewZipf(rng, 1.1, 10, uint64(g.addresses-1)), make([]uint8, g.addresses)
+	busy := rand.NewZipf(rng, 1.1, 10, uint64(g.addresses-1))
+	requests := make([]uint8, g.addresses)
 	day := time.Date(2025, 3, 3, 0, 0, 0, 0, time.UTC)
 	r := accesslog.Record{Method: "GET", Host: "example.com", Status: 200, Duration: 12 * time.Millisecond, Headers: []accesslog.Field{
 		{Name: "User-Agent", Value: "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/120.0.0.0 Safari/537.36"},
@@ -130,7 +131,8 @@ func measureReplay(t *testing.T, dir string, flags ...string) (totals replayTota
 	t.Helper()
 	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), program, append([]string{"replay", "access.log", "-o", "json"}, flags...)...)
-	cmd.Dir, cmd.Stderr = dir, &stderr
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
 	began := time.Now()
 	out, err := cmd.Output()
 	took := time.Since(began)

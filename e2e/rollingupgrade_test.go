@@ -211,7 +211,8 @@ func (r *rollout) roll(binary string, replace func(*node)) {
 	r.binary = binary
 	var next atomic.Int64
 	for range len(r.nodes) {
-		leaving, staying := r.nodes[0], slices.Clone(r.nodes[1:])
+		leaving := r.nodes[0]
+		staying := slices.Clone(r.nodes[1:])
 		stop := sendAtRate(r.t, 300, func(int) error {
 			i := int(next.Add(1))
 			return r.charge(staying[i%2], r.counters[i/2%len(r.counters)])
@@ -314,7 +315,7 @@ func postToOwner(n *node, path, body string) (token string, err error) {
 	if err := json.NewDecoder(resp.Body).Decode(&reply); err != nil {
 		return "", err
 	}
-	if resp.StatusCode != http.StatusOK || !reply.exact() && !reply.Released {
+	if resp.StatusCode != http.StatusOK || (!reply.exact() && !reply.Released) {
 		return "", fmt.Errorf("%s has status %d and source %q %s", path, resp.StatusCode, reply.Source, reply.Detail)
 	}
 	return reply.Receipt + reply.Lease, nil

@@ -27,7 +27,9 @@ func TestSecretRotation(t *testing.T) {
   - {name: reloaded, limits: {algorithm: token_bucket, rate: 1000/s}}
 `
 	)
-	base, dir, env := configured(t, config), t.TempDir(), []string{secret + oldSecret}
+	base := configured(t, config)
+	dir := t.TempDir()
+	env := []string{secret + oldSecret}
 	f := newFleet(t, 3, func(name string) setup {
 		return setup{env: env, args: append(slices.Clone(base.args), "--data-dir", filepath.Join(dir, name))}
 	})
@@ -55,7 +57,8 @@ func TestSecretRotation(t *testing.T) {
 	load.turns(1)
 
 	export := exec.CommandContext(t.Context(), program, append([]string{"config", "identity-key"}, base.args...)...)
-	export.Env, export.Stderr = append(os.Environ(), secret+oldSecret, "MURMURATE_NODE_DATA_DIR="+dir), t.Output()
+	export.Env = append(os.Environ(), secret+oldSecret, "MURMURATE_NODE_DATA_DIR="+dir)
+	export.Stderr = t.Output()
 	key, err := export.Output()
 	if err != nil {
 		t.Fatal(err)

@@ -112,7 +112,10 @@ var respellings = []func(r *rand.Rand, s *spelling){
 		s.origin = pick(r, "http://", "HTTP://", "https://", "ftp://", "http://user@", "http://other@", "//") + s.host
 	},
 	func(r *rand.Rand, s *spelling) { s.origin = pick(r, "http://other.example", "http://", "http:") },
-	func(_ *rand.Rand, s *spelling) { s.origin, s.host = "http://"+s.host, "other.example" },
+	func(_ *rand.Rand, s *spelling) {
+		s.origin = "http://" + s.host
+		s.host = "other.example"
+	},
 	func(r *rand.Rand, s *spelling) { s.host = replaceOne(r, s.host, lowerCase, upper) },
 	func(r *rand.Rand, s *spelling) {
 		s.host += pick(r, ":80", ":8000", ":", ":080", ":x", ".", ".:80", ":80:80")

@@ -32,7 +32,8 @@ func TestLongSuggest(t *testing.T) {
 func measureSuggestion(t *testing.T, dir, flag string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, "suggest", "access.log", "--headroom", "0", "-o", "json", flag)
-	cmd.Dir, cmd.Stderr = dir, t.Output()
+	cmd.Dir = dir
+	cmd.Stderr = t.Output()
 	began := time.Now()
 	out, err := cmd.Output()
 	took := time.Since(began)

@@ -48,11 +48,13 @@ func throttleWithSeed(t *testing.T, seed uint64, nodes ...*node) (stop func()) {
 					return
 				case <-time.After(runs):
 				}
-				pause, began := least+upTo(most-least), time.Now()
+				pause := least + upTo(most-least)
+				began := time.Now()
 				_ = n.cmd.Process.Signal(syscall.SIGSTOP) // fails only if the node has ended
 				time.Sleep(pause)
 				_ = n.cmd.Process.Signal(syscall.SIGCONT)
-				runs, longest[i] = period-pause, max(longest[i], time.Since(began))
+				runs = period - pause
+				longest[i] = max(longest[i], time.Since(began))
 			}
 		})
 	}

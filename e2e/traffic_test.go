@@ -86,7 +86,8 @@ func numbered(n int) []string {
 // start begins to ask the nodes, until end.
 func (l *traffic) start(t *testing.T, nodes ...*node) {
 	t.Helper()
-	l.t, l.ending = t, make(chan struct{})
+	l.t = t
+	l.ending = make(chan struct{})
 	l.client = &http.Client{Timeout: cmp.Or(l.probeTimeout, time.Second), Transport: client.Transport}
 	l.tally = tally{keys: make(map[string]perKey), sources: make(map[string]int)}
 	for _, n := range nodes {
@@ -230,10 +231,11 @@ var errNoNode = errors.New("no node runs")
 // ask has one check decided by any node, and counts what came of it.
 func (l *traffic) ask(key string) {
 	began := time.Now()
-	a, err := answer{}, errNoNode
+	a := answer{}
+	err := errNoNode
 	for n := l.next(); n != nil; n = l.next() {
 		a, err = check(n.http, fmt.Sprintf(l.body, key))
-		if !l.diesOf(n, err) && !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > patience {
+		if (!l.diesOf(n, err) && !errors.Is(err, syscall.ECONNREFUSED)) || time.Since(began) > patience {
 			break
 		}
 		l.mark(n, false)

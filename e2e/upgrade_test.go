@@ -49,7 +49,8 @@ func buildCommit(t *testing.T, commit string) string {
 		}
 		return nil
 	}
-	archive, binary := filepath.Join(dir, "source.tar"), filepath.Join(dir, "murmurate-"+commit)
+	archive := filepath.Join(dir, "source.tar")
+	binary := filepath.Join(dir, "murmurate-"+commit)
 	if err := run("..", "git", "archive", "-o", archive, commit); err != nil {
 		if os.Getenv("CI") == "true" {
 			t.Fatalf("CI needs the full git history: %v", err)
@@ -143,7 +144,8 @@ func testLateDirectory(u *upgrade) {
 	}
 	u.unprobed = true
 	u.start(program, "n1", "n2")
-	n, key := u.nodes["n1"], u.keys[0]
+	n := u.nodes["n1"]
+	key := u.keys[0]
 	if left := u.remaining(n, "plan", key); left != upgradeLimit {
 		u.t.Errorf("after the eviction, %s has %d left, want %d", key, left, upgradeLimit)
 	}
@@ -181,7 +183,8 @@ func testRollingOntoEmptyDirectory(u *upgrade) {
 	u.stop("n3")
 	s := u.setups["n3"]
 	s.args = append(slices.Clone(s.args[:len(s.args)-1]), u.t.TempDir())
-	u.setups["n3"], u.unprobed = s, true
+	u.setups["n3"] = s
+	u.unprobed = true
 	u.start(program, "n3")
 	if u.nodes["n3"].denies("thief") {
 		u.t.Error("the new node knows an override of the old cluster")
@@ -196,7 +199,8 @@ func testRollingWithoutDirectories(u *upgrade) {
 	u.stop("n3")
 	u.start(program, "n3")
 	u.stop("n2")
-	old, fresh := u.nodes["n1"], u.nodes["n3"]
+	old := u.nodes["n1"]
+	fresh := u.nodes["n3"]
 	old.awaitLog(oldRefusesNew)
 	old.awaitReadiness("runs a version too far from this node's")
 	fresh.awaitLog(newRefusesOld)

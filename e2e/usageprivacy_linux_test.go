@@ -181,7 +181,8 @@ func eraseAndSearch(t *testing.T, oneIsDown bool) {
 		listed = append(listed, row.Key)
 	}
 	slices.Sort(listed)
-	if listed = slices.Compact(listed); !slices.Equal(listed, kept) {
+	listed = slices.Compact(listed)
+	if !slices.Equal(listed, kept) {
 		t.Errorf("the list has the keys %q, want %q", listed, kept)
 	}
 	var seen watcher

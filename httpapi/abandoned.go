@@ -30,7 +30,7 @@ func abandoned(r *http.Request) bool {
 	hungUp, known := socket.HungUp(ctx)
 
 	// HTTP/2 cancels a request without closing its connection.
-	certain := hungUp || known && r.ProtoMajor == 1
+	certain := hungUp || (known && r.ProtoMajor == 1)
 	fromNetwork := ctx.Value(http.ServerContextKey) != nil
 	if fromNetwork && !certain {
 		select {

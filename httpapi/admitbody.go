@@ -176,7 +176,9 @@ func (r *reader) described(d *describedRequest) error {
 		target += "?" + query
 	}
 	host, path, query := splitTarget(target)
-	d.path, d.hasQuery, request.Host = path, d.hasQuery || query != "", cmp.Or(request.Host, host)
+	d.path = path
+	d.hasQuery = d.hasQuery || query != ""
+	request.Host = cmp.Or(request.Host, host)
 	// Go keeps the bytes of a parameter, but Node.js and Python read %FE and %FF as the same text.
 	query = httpsyntax.MarkUndecodable(query)
 	request.URL = &url.URL{Path: httpsyntax.Unescape(path), RawPath: path, RawQuery: query}

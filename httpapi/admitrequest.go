@@ -37,7 +37,8 @@ type needs struct {
 // configure applies the node's settings, and requires the headers that are read whatever the
 // policies are.
 func (d *describedRequest) configure(client *ClientAddress, jwt *tokenSource, c *cors) {
-	d.address, d.readers.jwt = client, jwt
+	d.address = client
+	d.readers.jwt = jwt
 	always := []string{"Content-Type"} // identifies a gRPC call
 	if d.ip.IsValid() {
 		d.address, d.request.RemoteAddr = &ClientAddress{prefixes: client.prefixes}, d.ip.String()

@@ -167,12 +167,14 @@ func New(o Options) *API {
 		a.log = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if a.cors, err = newCORS(o.CORSOrigins); err != nil {
+	a.cors, err = newCORS(o.CORSOrigins)
+	if err != nil {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
 	a.denier = newDenier(a.headers, a.cors, o.Node.Policies)
 	a.middleware = &middleware{settings: settings{cors: a.cors, log: a.log}, denier: a.denier}
-	a.rejections.Interval, a.ignoredAddresses.Interval = warningInterval, warningInterval
+	a.rejections.Interval = warningInterval
+	a.ignoredAddresses.Interval = warningInterval
 	a.SetTokens(o.Tokens, o.CheckTokens)
 	a.SetInlineLimits(!o.NoInlineLimits)
 	return a

@@ -79,7 +79,7 @@ func (r *reader) attributes() (*checkAttributes, error) {
 // scalar reads a string, or returns the text of a number or boolean.
 func (r *reader) scalar() (string, error) {
 	switch c := r.next(); {
-	case c == '-' || c >= '0' && c <= '9' || c == 't' || c == 'f':
+	case c == '-' || (c >= '0' && c <= '9') || c == 't' || c == 'f':
 		return string(r.literal()), nil
 	default:
 		return r.text("")

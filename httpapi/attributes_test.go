@@ -175,8 +175,10 @@ func TestAttributesRefused(t *testing.T) {
 // A denial has the status of the enforced policy that denied, not that of a shadow policy.
 func TestDenyStatus(t *testing.T) {
 	t.Parallel()
-	forbidding, shadow := keyed("quota", policy.Match{}), keyed("shadow", policy.Match{})
-	forbidding.DenyStatus, shadow.Shadow = http.StatusForbidden, true
+	forbidding := keyed("quota", policy.Match{})
+	shadow := keyed("shadow", policy.Match{})
+	forbidding.DenyStatus = http.StatusForbidden
+	shadow.Shadow = true
 	node := newFake(t, shadow, forbidding)
 	node.results = []limiter.Result{{Limit: 10, RetryAfter: 2 * time.Second, NextUnit: 2 * time.Second}}
 	h := New(Options{Node: node}).Handler()

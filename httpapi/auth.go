@@ -49,9 +49,11 @@ func (a *API) requireCaller(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if tokens := a.tokens.Load(); len(tokens.check) > 0 && !a.needsNoToken(r.URL.Path) {
 			if token, role := tokens.identify(r); role == roleNone {
-				missing, settings := errNeedsCheckToken, "http.check_tokens or http.auth_tokens"
+				missing := errNeedsCheckToken
+				settings := "http.check_tokens or http.auth_tokens"
 				if _, pattern := adminRoutes.Handler(r); pattern != "" {
-					missing, settings = errNeedsAdminToken, "http.auth_tokens"
+					missing = errNeedsAdminToken
+					settings = "http.auth_tokens"
 				}
 				a.reject(w, r, challenge(w, token, missing, settings))
 				return
@@ -73,7 +75,7 @@ func (a *API) requireCaller(next http.Handler) http.Handler {
 // needsNoToken reports whether path is a health probe or one of the dashboard's files. A
 // browser cannot send a token before it has loaded those.
 func (a *API) needsNoToken(path string) bool {
-	return path == livePath || path == readyPath || a.dashboard != nil && isDashboardFile(path)
+	return path == livePath || path == readyPath || (a.dashboard != nil && isDashboardFile(path))
 }
 
 // fromBrowser reports whether a request has a header that could mark it as cross-origin. It is

@@ -64,7 +64,8 @@ func TestBackupRoutes(t *testing.T) {
 		timeout = 200 * time.Millisecond
 		size    = 3 * maxBody
 	)
-	down, restored := errors.New("node n2 is unreachable"), fmt.Sprintf(`"restored":%d`, size)
+	down := errors.New("node n2 is unreachable")
+	restored := fmt.Sprintf(`"restored":%d`, size)
 	for name, test := range map[string]struct {
 		node         scriptedBackups
 		path, accept string
@@ -86,7 +87,9 @@ func TestBackupRoutes(t *testing.T) {
 			var log strings.Builder
 			api := New(Options{Node: test.node, OpenAdmin: true, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			server := httptest.NewUnstartedServer(api.Handler())
-			server.Config.ReadHeaderTimeout, server.Config.ReadTimeout, server.Config.WriteTimeout = time.Minute, timeout, timeout
+			server.Config.ReadHeaderTimeout = time.Minute
+			server.Config.ReadTimeout = timeout
+			server.Config.WriteTimeout = timeout
 			server.Start()
 			defer server.Close()
 			request, _ := http.NewRequest(http.MethodGet, server.URL+"/v1/backup", nil)
@@ -112,7 +115,8 @@ func TestStalledRestoreIsABadRequest(t *testing.T) {
 	t.Parallel()
 	for _, major := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
-			host, protocols := memnet.New(1).Host(netip.MustParseAddr("10.0.0.1")), new(http.Protocols)
+			host := memnet.New(1).Host(netip.MustParseAddr("10.0.0.1"))
+			protocols := new(http.Protocols)
 			protocols.SetHTTP1(major == 1)
 			protocols.SetUnencryptedHTTP2(major == 2)
 			listener, err := host.Listen(80)

@@ -30,7 +30,8 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	items, set := buf.items, a.node.Policies()
+	items := buf.items
+	set := a.node.Policies()
 	for i := range items {
 		item := &items[i]
 		if item.err == nil {

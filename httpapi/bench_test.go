@@ -97,7 +97,8 @@ func BenchmarkDecodeCheck(b *testing.B) {
 }
 
 func BenchmarkAppendDecision(b *testing.B) {
-	n, buf := newQuick(b, benchBody), make([]byte, 0, 4096)
+	n := newQuick(b, benchBody)
+	buf := make([]byte, 0, 4096)
 	b.ReportAllocs()
 	for b.Loop() {
 		buf = appendDecision(buf[:0], &n.decision)
@@ -106,7 +107,9 @@ func BenchmarkAppendDecision(b *testing.B) {
 
 func BenchmarkFields(b *testing.B) {
 	n := newQuick(b, benchBody)
-	f, h, limits := newHeaderWriter(bothDialects), make(http.Header), appendLimitInfos(nil, &n.decision)
+	f := newHeaderWriter(bothDialects)
+	h := make(http.Header)
+	limits := appendLimitInfos(nil, &n.decision)
 	b.ReportAllocs()
 	for b.Loop() {
 		f.writeLimits(h, limits)

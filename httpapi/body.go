@@ -48,7 +48,10 @@ func (buf *buffers) release() {
 	clear(buf.items)
 	clear(buf.checks)
 	clear(buf.replies)
-	buf.response, buf.items, buf.checks, buf.replies = buf.response[:0], buf.items[:0], buf.checks[:0], buf.replies[:0]
+	buf.response = buf.response[:0]
+	buf.items = buf.items[:0]
+	buf.checks = buf.checks[:0]
+	buf.replies = buf.replies[:0]
 	bufferPool.Put(buf)
 }
 

@@ -30,7 +30,7 @@ func compressed(h http.Header, body []byte) bool {
 			}
 		}
 	}
-	return bytes.HasPrefix(body, []byte("\x1f\x8b")) || unknown && !json.Valid(body)
+	return bytes.HasPrefix(body, []byte("\x1f\x8b")) || (unknown && !json.Valid(body))
 }
 
 // toUTF8 decodes a body that starts with a byte order mark, and returns any
@@ -55,10 +55,12 @@ func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 	for ; len(data) > 0; data = data[2:] {
 		c := rune(order.Uint16(data))
 		if utf16.IsSurrogate(c) {
-			if data = data[2:]; len(data) == 0 {
+			data = data[2:]
+			if len(data) == 0 {
 				return nil, errUTF16
 			}
-			if c = utf16.DecodeRune(c, rune(order.Uint16(data))); c == utf8.RuneError {
+			c = utf16.DecodeRune(c, rune(order.Uint16(data)))
+			if c == utf8.RuneError {
 				return nil, errUTF16
 			}
 		}

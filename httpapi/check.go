@@ -26,7 +26,8 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 	var explained []byte
 	if explain {
 		var err error
-		if explained, err = a.explanation(&c.Request); err != nil {
+		explained, err = a.explanation(&c.Request)
+		if err != nil {
 			writeProblem(w, problemOf(err))
 			return
 		}
@@ -60,7 +61,8 @@ func failureField(d *policy.Decision, err error) []byte {
 // cost 1.
 func (c *checkRequest) restoreZeroCost(d *policy.Decision) {
 	if c.free {
-		d.Cost, d.Delay = 0, 0
+		d.Cost = 0
+		d.Delay = 0
 	}
 }
 

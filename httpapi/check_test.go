@@ -75,7 +75,8 @@ func TestCheckStatus(t *testing.T) {
 				tt.change(&p)
 			}
 			node := newFake(t, p)
-			node.results, node.err = []limiter.Result{tt.result}, tt.err
+			node.results = []limiter.Result{tt.result}
+			node.err = tt.err
 			w := serve(New(Options{Node: node}).Handler(), "POST", "/v1/check", `{"policy":"api","key":"k"}`)
 			if w.Code != tt.status || w.Header().Get("Retry-After") != tt.retry || w.Header().Get("Cache-Control") != "no-store" {
 				t.Errorf("status %d, headers %v, want status %d, Retry-After %q", w.Code, w.Header(), tt.status, tt.retry)

@@ -130,14 +130,16 @@ func (c *ClientAddress) forwardedClient(lines []string, peer netip.Addr) netip.A
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest, more := lines[i], true; more; {
 			var entry string
-			if rest, entry, more = c.header.cutLast(rest); entry == "" {
+			rest, entry, more = c.header.cutLast(rest)
+			if entry == "" {
 				continue // empty list elements are ignored
 			}
 			addr, ok := c.header.address(entry)
 			if !ok {
 				return client
 			}
-			if client = addr; !c.trusts(addr) {
+			client = addr
+			if !c.trusts(addr) {
 				return client
 			}
 		}

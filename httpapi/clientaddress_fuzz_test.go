@@ -34,8 +34,8 @@ func FuzzClientAddress(f *testing.F) {
 			r := &http.Request{RemoteAddr: remote, Header: http.Header{name: lines}}
 			addr, ok := c.Of(r)
 			key := c.Key(r)
-			if prefix, err := netip.ParsePrefix(key); !ok && key != "unknown" ||
-				ok && (err != nil || prefix != prefix.Masked() || !prefix.Contains(addr) || addr.Is4In6() || addr.Zone() != "") {
+			if prefix, err := netip.ParsePrefix(key); (!ok && key != "unknown") ||
+				(ok && (err != nil || prefix != prefix.Masked() || !prefix.Contains(addr) || addr.Is4In6() || addr.Zone() != "")) {
 				t.Fatalf("%s %q from %q: client %v %t, key %s (%v)", name, lines, remote, addr, ok, key, err)
 			}
 			bare := &http.Request{RemoteAddr: remote}
@@ -89,7 +89,8 @@ func TestForwardedAgreesWithXForwardedFor(t *testing.T) {
 		nodes := rapid.SliceOfN(rapid.SampledFrom([]string{
 			"10.1.1.1", "10.1.1.2:80", "[::ffff:10.1.1.3]:1", "198.51.100.7", "[2001:db8::1]", "[2001:db8::2]:9", "unknown", "_hidden", "-",
 		}), 0, 8).Draw(t, "nodes")
-		x, forwarded := http.Header{}, http.Header{}
+		x := http.Header{}
+		forwarded := http.Header{}
 		for i := 0; i < len(nodes); {
 			var xs, fs []string // of one line
 			for range min(rapid.IntRange(1, 3).Draw(t, "entries"), len(nodes)-i) {
@@ -98,12 +99,13 @@ func TestForwardedAgreesWithXForwardedFor(t *testing.T) {
 				if rapid.Bool().Draw(t, "escaped") {
 					written = `="\` + node[:1] + `\` + node[1:] + `"`
 				}
-				if len(node) == 1 || strings.Trim(node, ".0123456789") == "" && rapid.Bool().Draw(t, "token") {
+				if len(node) == 1 || (strings.Trim(node, ".0123456789") == "" && rapid.Bool().Draw(t, "token")) {
 					written = "=" + node
 				}
 				name := rapid.SampledFrom([]string{"for", "For", "FOR"}).Draw(t, "name")
 				before := strings.TrimPrefix(other.Draw(t, "before")+";", ";")
-				xs, fs = append(xs, node), append(fs, before+name+written+other.Draw(t, "after"))
+				xs = append(xs, node)
+				fs = append(fs, before+name+written+other.Draw(t, "after"))
 				i++
 			}
 			between := rapid.SampledFrom([]string{",", ", ", " ,\t", ", ,"}).Draw(t, "between")

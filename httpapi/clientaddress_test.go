@@ -66,9 +66,11 @@ func TestClientAddressTestdata(t *testing.T) {
 			t.Parallel()
 			c := newAddress(t, ClientAddressOptions{TrustedProxies: tt.TrustedProxies, Header: tt.Header})
 			r := tt.request()
-			client, unknown := "unknown", uint64(1)
+			client := "unknown"
+			unknown := uint64(1)
 			if addr, ok := c.Of(r); ok {
-				client, unknown = addr.String(), 0
+				client = addr.String()
+				unknown = 0
 			}
 			if key := c.Key(r); client != tt.Client || key != tt.Key || c.Unknown() != unknown {
 				t.Errorf("client %s, key %s, %d unknown, want %s, %s, %d", client, key, c.Unknown(), tt.Client, tt.Key, unknown)
@@ -106,7 +108,8 @@ func TestMappedAddressHasItsOwnKey(t *testing.T) {
 // scenario 42: a client that rotates the addresses of its /64 escaped.
 func TestAddressesOfOneNetworkShareAKey(t *testing.T) {
 	t.Parallel()
-	direct, proxied := newAddress(t, ClientAddressOptions{}), newAddress(t, behindProxies)
+	direct := newAddress(t, ClientAddressOptions{})
+	proxied := newAddress(t, behindProxies)
 	narrow := newAddress(t, ClientAddressOptions{TrustedProxies: []string{NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
 	for i := range 1000 {
 		addr := fmt.Sprintf("2001:db8:1:2:%x:%x::%x", i, 7*i, 31*i)
@@ -156,10 +159,12 @@ func TestForgedHeaderDoesNotChooseTheKey(t *testing.T) {
 // connection.
 func TestPortDoesNotMakeAKey(t *testing.T) {
 	t.Parallel()
-	direct, c := newAddress(t, ClientAddressOptions{}), newAddress(t, behindProxies)
+	direct := newAddress(t, ClientAddressOptions{})
+	c := newAddress(t, behindProxies)
 	quoted := newAddress(t, ClientAddressOptions{TrustedProxies: behindProxies.TrustedProxies, Header: "Forwarded"})
 	for port := range 1 << 16 {
-		v4, v6 := fmt.Sprintf("198.51.100.7:%d", port), fmt.Sprintf("[2001:db8:1:2::9]:%d", port)
+		v4 := fmt.Sprintf("198.51.100.7:%d", port)
+		v6 := fmt.Sprintf("[2001:db8:1:2::9]:%d", port)
 		for addr, want := range map[string]string{v4: "198.51.100.7/32", v6: "2001:db8:1:2::/64"} {
 			forwarded := addressCase{RemoteAddr: "10.1.2.3:80", Forwarded: []string{`for="` + addr + `"`}}
 			for _, got := range []string{direct.Key(&http.Request{RemoteAddr: addr}), keyOf(c, addr), quoted.Key(forwarded.request())} {

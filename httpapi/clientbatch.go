@@ -60,7 +60,8 @@ func readClientCalls(buf *buffers, w http.ResponseWriter, r *http.Request) (_ []
 // own goroutine. So does the check of nested middleware, which may have to wait for a refund.
 func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.Reply {
 	buf.replies = append(buf.replies, make([]wire.Reply, len(calls))...)
-	set, replies := a.node.Policies(), buf.replies
+	set := a.node.Policies()
+	replies := buf.replies
 	checks := make([]int, 0, len(calls))
 	var others sync.WaitGroup
 	for i, data := range calls {
@@ -68,7 +69,8 @@ func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.
 		switch {
 		case !a.prepareCall(&call, data, set, &replies[i]):
 		case call.Op == wire.Check && !charged.RecordOf(call.Request.Attributes).IsNested():
-			buf.checks, checks = append(buf.checks, call.Request), append(checks, i)
+			buf.checks = append(buf.checks, call.Request)
+			checks = append(checks, i)
 		default:
 			other := new(call) // only these are allocated
 			others.Go(func() { replies[i] = a.executeOther(ctx, other) })
@@ -78,7 +80,8 @@ func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.
 		buf.outcomes = a.checkAll(ctx, buf.outcomes, buf.checks)
 	}
 	for k, i := range checks {
-		replies[i].Decision, replies[i].Err = buf.outcomes[k].Decision, buf.outcomes[k].Err
+		replies[i].Decision = buf.outcomes[k].Decision
+		replies[i].Err = buf.outcomes[k].Err
 		replies[i].SetCharged(buf.checks[k].Attributes)
 	}
 	others.Wait()
@@ -87,7 +90,8 @@ func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.
 
 // prepareCall decodes a call and reports whether to execute it. If not, reply says why.
 func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *wire.Reply) bool {
-	if reply.Err = call.Decode(data); reply.Err != nil {
+	reply.Err = call.Decode(data)
+	if reply.Err != nil {
 		return false
 	}
 	if call.Request.Limit != nil && !a.inlineLimits.Load() {
@@ -126,7 +130,8 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 		reply.Grant, reply.Err = a.node.Renew(ctx, call.Token, 0)
 	case wire.Release:
 		var released bool
-		if released, reply.Err = a.node.Release(ctx, call.Token); reply.Err == nil && !released {
+		released, reply.Err = a.node.Release(ctx, call.Token)
+		if reply.Err == nil && !released {
 			reply.Err = errNotReleased
 		}
 	case wire.Pause:
@@ -182,7 +187,8 @@ func (a *API) currentOutline() *encodedOutline {
 		}
 		redact(shown)
 		for i := range policies {
-			policies[i].Match, policies[i].Exempt = shown[i].Match, shown[i].Exempt
+			policies[i].Match = shown[i].Match
+			policies[i].Exempt = shown[i].Exempt
 			policies[i].Cooldown.Covers = shown[i].Cooldown.Covers
 		}
 		o.version, o.data = wire.EncodeOutline(policies)

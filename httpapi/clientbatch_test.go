@@ -15,7 +15,8 @@ func TestMalformedClientCallFailsAlone(t *testing.T) {
 	t.Parallel()
 	h := full(t).Handler()
 	post := func(body []byte) *httptest.ResponseRecorder {
-		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/v1/check/batch", bytes.NewReader(body))
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodPost, "/v1/check/batch", bytes.NewReader(body))
 		r.Header.Set("Content-Type", wire.MediaType)
 		h.ServeHTTP(w, r)
 		return w

@@ -53,7 +53,8 @@ func (a *API) clusterStatus(w http.ResponseWriter, r *http.Request) {
 // clusterQuery validates the query of r and returns the status that it asks for.
 func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 	query := r.URL.Query()
-	name, key := query.Get("policy"), query.Get("key")
+	name := query.Get("policy")
+	key := query.Get("key")
 	switch {
 	case query.Has("policy") && !query.Has("key"):
 		return ClusterStatus{}, inputError("key", "must be given beside policy: the owner depends on both")

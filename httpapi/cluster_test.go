@@ -17,7 +17,8 @@ func TestCluster(t *testing.T) {
 		{ID: "n2", Address: "127.0.0.2:7382", State: "active", Version: "1.0.0", Owned: 0.5},
 	}}
 	byHeader := api()
-	byHeader.Name, byHeader.Key = "made", []string{"header:X-Api-Key | ip"}
+	byHeader.Name = "made"
+	byHeader.Key = []string{"header:X-Api-Key | ip"}
 	h := New(Options{Node: newFake(t, api(), byHeader), Cluster: func(policyName, key string) (ClusterStatus, error) {
 		s := status
 		switch policyName {

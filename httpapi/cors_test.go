@@ -43,7 +43,8 @@ func TestCORSOnRefusals(t *testing.T) {
 		{[]string{"*", appOrigin}, "https://other.test", "*", ""},
 		{nil, appOrigin, "", ""},
 	} {
-		vary, exposed := "", ""
+		vary := ""
+		exposed := ""
 		if c.origins != nil {
 			vary = "Origin"
 		}
@@ -106,7 +107,8 @@ func TestDeniedPreflight(t *testing.T) {
 		for _, door := range frontDoors {
 			w := door.send(denying(t, 0, policy.Denial{}), c.origins, "OPTIONS", "/a",
 				"Origin", appOrigin, requestMethod, c.method, "Access-Control-Request-Headers", c.names)
-			what, status := door.name+", "+c.name, http.StatusTooManyRequests
+			what := door.name + ", " + c.name
+			status := http.StatusTooManyRequests
 			if !c.approved {
 				wantResponse(t, what, w, status, allowMethods, "")
 				continue
@@ -191,7 +193,7 @@ func TestCORSOpensNoOtherRoute(t *testing.T) {
 		}
 		for _, method := range []string{r.method, http.MethodOptions} {
 			w := serve(a.Handler(), method, r.path, `{"key":"a"}`, "Origin", appOrigin, "Sec-Fetch-Site", "cross-site", requestMethod, r.method)
-			if w.Header().Get(allowOrigin) != "" || method != http.MethodGet && w.Code != 403 && w.Code != 405 {
+			if w.Header().Get(allowOrigin) != "" || (method != http.MethodGet && w.Code != 403 && w.Code != 405) {
 				t.Errorf("%s %s: status %d, headers %v", method, r.path, w.Code, w.Header())
 			}
 		}

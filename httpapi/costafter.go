@@ -28,7 +28,8 @@ func (m *middleware) serveAndSettle(w http.ResponseWriter, r *http.Request, next
 		return
 	}
 	metered := &meter{ResponseWriter: w}
-	returned, began := false, time.Now()
+	returned := false
+	began := time.Now()
 	defer func() {
 		if m.settleReported(ctx, receipt) {
 			return

@@ -31,7 +31,7 @@ func TestCustomDenial(t *testing.T) {
 			wantResponse(t, door.name, w, 402, "Content-Type", "application/json", "Content-Length", strconv.Itoa(len(body)),
 				"X-Content-Type-Options", "nosniff", "Cache-Control", "no-store", "Retry-After", "7", "X-Wait", "7", "Link", "</a> | </b>",
 				"X-Left", "0 of "+h.Get("RateLimit-Limit")+" for "+h.Get("RateLimit-Reset"), gatewayBodyHeader, "")
-			if got := w.Body.String(); sent && got != body || !sent && got != "" {
+			if got := w.Body.String(); (sent && got != body) || (!sent && got != "") {
 				t.Errorf("%s, %s: body %q", door.name, method, got)
 			}
 		}

@@ -13,10 +13,14 @@ func TestCustomDenialOfSeveralPolicies(t *testing.T) {
 	t.Parallel()
 	with := func(name string, count int64, period time.Duration) policy.Policy {
 		p := bucket(name, count)
-		p.Limits[0].Period, p.Deny.Body = period, name+" allows {{limit}}"
+		p.Limits[0].Period = period
+		p.Deny.Body = name + " allows {{limit}}"
 		return p
 	}
-	roomy, hourly, daily, shadow := with("roomy", 9, time.Hour), with("hourly", 1, time.Hour), with("daily", 1, 24*time.Hour), with("shadow", 1, 48*time.Hour)
+	roomy := with("roomy", 9, time.Hour)
+	hourly := with("hourly", 1, time.Hour)
+	daily := with("daily", 1, 24*time.Hour)
+	shadow := with("shadow", 1, 48*time.Hour)
 	shadow.Shadow = true
 	for _, c := range []struct {
 		policies []policy.Policy

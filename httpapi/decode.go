@@ -30,7 +30,8 @@ type checkRequest struct {
 // readCheck reads, decodes and prepares a check. On an error it writes the response and
 // returns false.
 func (a *API) readCheck(buf *buffers, w http.ResponseWriter, r *http.Request, decode func([]byte) (checkRequest, error)) (c checkRequest, ok bool) {
-	if c, ok = decodeBody(buf, w, r, decode); !ok {
+	c, ok = decodeBody(buf, w, r, decode)
+	if !ok {
 		return c, false
 	}
 	if err := a.prepare(&c, a.node.Policies()); err != nil {
@@ -68,7 +69,8 @@ func (c *checkRequest) completeAttributes(by prefixBits, set *policy.Set) error 
 	var first, write string
 	for name := range attrs.custom {
 		if meant := set.MisspeltAttribute(name); meant != "" && (first == "" || name < first) {
-			first, write = name, meant
+			first = name
+			write = meant
 		}
 	}
 	if first == "" {
@@ -149,8 +151,10 @@ func (r *reader) policyName(field string) (name string, err error) {
 		r.pos += len(r.quotedPolicy)
 		return r.policy, nil
 	}
-	if name, err = r.text(field); err == nil {
-		r.policy, r.quotedPolicy = name, r.data[start:r.pos]
+	name, err = r.text(field)
+	if err == nil {
+		r.policy = name
+		r.quotedPolicy = r.data[start:r.pos]
 	}
 	return name, err
 }
@@ -162,10 +166,11 @@ func (c *checkRequest) finish() error {
 		return inputError("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
 	case c.Attributes != nil && c.Limit != nil:
 		return inputError("attributes", "must be empty when the check brings its own limit")
-	case c.Costs != nil && (c.free || c.Cost != 0 && !onlyAmounts(*c.Costs)):
+	case c.Costs != nil && (c.free || (c.Cost != 0 && !onlyAmounts(*c.Costs))):
 		return errBothCosts
 	case c.free:
-		c.Peek, c.Cost = true, 1
+		c.Peek = true
+		c.Cost = 1
 	}
 	return nil
 }
@@ -243,7 +248,7 @@ func decodeSettlement(data []byte) (settlement, error) {
 		err = errBothCosts
 	case costGiven && s.fromProvider():
 		err = inputError("cost", "cannot be combined with usage or model: leave it out, or give it a name in costs")
-	case !receiptGiven || !costGiven && s.costs == nil && !s.fromProvider():
+	case !receiptGiven || (!costGiven && s.costs == nil && !s.fromProvider()):
 		err = inputError("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
 	}
 	return s, err

@@ -41,5 +41,5 @@ func pastDeadline(ctx context.Context, delay time.Duration) time.Duration {
 // the deadline can return before ctx has an error.
 func hasEnded(ctx context.Context) bool {
 	deadline, limited := ctx.Deadline()
-	return ctx.Err() != nil || limited && !time.Now().Before(deadline)
+	return ctx.Err() != nil || (limited && !time.Now().Before(deadline))
 }

@@ -158,23 +158,29 @@ func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem {
 	reason := "limit exceeded: "
 	switch {
 	case quotaUsedUp(limits):
-		p.Title, p.Policy = "Plan Quota Used Up", d.Policy
+		p.Title = "Plan Quota Used Up"
+		p.Policy = d.Policy
 		reason = "the plan's quota is used up: "
 	case slices.ContainsFunc(limits, func(l limitInfo) bool { return l.cooling && !l.allowed }):
-		p.Type, p.Title = abnormalUsage, "Abnormal Usage Detected"
+		p.Type = abnormalUsage
+		p.Title = "Abnormal Usage Detected"
 		reason = "limit exceeded, and cooling down: "
 		if n.paused(d) {
-			p.Type, p.Title = reducedCapacity, "Temporarily Paused"
+			p.Type = reducedCapacity
+			p.Title = "Temporarily Paused"
 			reason = "requests are paused: "
 		}
 	}
 	if d.Source >= limiter.SourceShare {
-		p.Type, p.Title = reducedCapacity, "Temporary Reduced Capacity"
+		p.Type = reducedCapacity
+		p.Title = "Temporary Reduced Capacity"
 		reason = "the capacity to count is reduced for now, so less is admitted: "
 	}
-	advice, wait := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked", ""
+	advice := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked"
+	wait := ""
 	if seconds := retryAfter(limits); seconds != noRetry {
-		advice, wait = "; try again in ", formatWait(seconds)
+		advice = "; try again in "
+		wait = formatWait(seconds)
 	} else if l := closest(limits); l != nil && l.lifetime {
 		advice = "; waiting does not help: that limit never resets"
 	}

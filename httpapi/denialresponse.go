@@ -99,7 +99,8 @@ func (n *denier) templateValues(h http.Header, request requestLine, d *policy.De
 	}
 	if l := closest(limits); l != nil && l.money {
 		quota, _ := l.advertised()
-		v.Limit, v.Remaining = policy.Amount(clamp(quota)).String(), policy.Amount(l.pace.units).String()
+		v.Limit = policy.Amount(clamp(quota)).String()
+		v.Remaining = policy.Amount(l.pace.units).String()
 	}
 	if seconds := retryAfter(limits); seconds != noRetry {
 		v.RetryAfter = h.Get("Retry-After") // with its jitter

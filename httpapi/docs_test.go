@@ -19,7 +19,8 @@ func TestHTTPPageHasEverything(t *testing.T) {
 	testkit.Must(t, err)
 	headers, err := os.ReadFile("../docs/reference/headers.md")
 	testkit.Must(t, err)
-	page, document := string(text)+string(headers), described(t, false)
+	page := string(text) + string(headers)
+	document := described(t, false)
 	need := func(what string) { // alone, or with a method or query beside it
 		if !strings.Contains(page, "`"+what+"`") && !strings.Contains(page, "`"+what+" ") && !strings.Contains(page, " "+what+"`") {
 			t.Errorf("docs/reference/http.md does not say `%s`", what)

@@ -80,14 +80,23 @@ func (a *API) explanation(r *policy.Request) ([]byte, error) {
 			list[i].Because = e.Err.Error()
 		}
 		if e.Applied.CooldownOnly {
-			list[i].Covered, list[i].Key = true, e.Applied.Key
+			list[i].Covered = true
+			list[i].Key = e.Applied.Key
 		}
 		if !list[i].Applies {
 			continue
 		}
-		l, applied := &list[i], &e.Applied
-		l.Key, l.KeyFrom, l.Cost, l.Rule, l.Tier = applied.Key, e.KeyFrom, applied.Cost, e.Rule, applied.Tier
-		l.Exempt, l.Unlimited, l.Blocked, l.UnknownTier = applied.Exempt, applied.Unlimited, applied.Blocked, applied.UnknownTier
+		l := &list[i]
+		applied := &e.Applied
+		l.Key = applied.Key
+		l.KeyFrom = e.KeyFrom
+		l.Cost = applied.Cost
+		l.Rule = e.Rule
+		l.Tier = applied.Tier
+		l.Exempt = applied.Exempt
+		l.Unlimited = applied.Unlimited
+		l.Blocked = applied.Blocked
+		l.UnknownTier = applied.UnknownTier
 		if quote := applied.Quote(); quote != nil {
 			l.PriceSet = quote.Set
 		}
@@ -102,9 +111,12 @@ func (e *explanationJSON) addLimits(applied *policy.Applied) {
 		return
 	}
 	limits := applied.Plan.Policy().Limits
-	e.Costs, e.Amounts, e.Anchors = make(map[string]int64), make(map[string]policy.Amount), make(map[string]int)
+	e.Costs = make(map[string]int64)
+	e.Amounts = make(map[string]policy.Amount)
+	e.Anchors = make(map[string]int)
 	for i, c := range applied.LimitCosts() {
-		e.Cost, e.Costs[limits[i].Name] = 0, c.Units
+		e.Cost = 0
+		e.Costs[limits[i].Name] = c.Units
 		if limits[i].Unit == limiter.Money {
 			e.Amounts[limits[i].Name] = policy.Amount(c.Units)
 		}

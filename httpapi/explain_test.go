@@ -9,9 +9,14 @@ import (
 
 func TestExplainedCheck(t *testing.T) {
 	t.Parallel()
-	search, orders := api(), api()
-	search.Name, search.Match, search.Key = "search", policy.Match{Path: "/search"}, []string{"header:X-Api-Key | ip"}
-	orders.Name, orders.Match, orders.Key = "orders", policy.Match{Path: "/orders"}, []string{"global"}
+	search := api()
+	orders := api()
+	search.Name = "search"
+	search.Match = policy.Match{Path: "/search"}
+	search.Key = []string{"header:X-Api-Key | ip"}
+	orders.Name = "orders"
+	orders.Match = policy.Match{Path: "/orders"}
+	orders.Key = []string{"global"}
 	node := newFake(t, search, orders)
 	explain := func(r policy.Request) []policy.Explanation {
 		return node.set.Explain(r.Attributes, policy.MatchOptions{Key: r.Key, Cost: r.Cost})
@@ -55,8 +60,11 @@ func TestExplainedCheck(t *testing.T) {
 // others are too.
 func TestExplainedCheckThatCannotBeDecided(t *testing.T) {
 	t.Parallel()
-	keyless, site := api(), api()
-	keyless.Name, site.Name, site.Key = "keyless", "site", []string{"global"}
+	keyless := api()
+	site := api()
+	keyless.Name = "keyless"
+	site.Name = "site"
+	site.Key = []string{"global"}
 	node := newFake(t, keyless, site)
 	h := New(Options{Node: node, OpenAdmin: true, Explain: func(r policy.Request) []policy.Explanation {
 		return node.set.Explain(r.Attributes, policy.MatchOptions{Key: r.Key, Cost: r.Cost})

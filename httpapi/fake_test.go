@@ -98,7 +98,8 @@ func (n *fakeNode) Grant(ctx context.Context, r policy.Request) (policy.Grant, e
 	d, err := n.Check(ctx, r)
 	g := policy.Grant{Decision: d}
 	if d.Allowed && !errors.Is(err, policy.ErrInput) {
-		g.Token, g.TTL = "a-token", cmp.Or(r.TTL, limiter.DefaultTTL)
+		g.Token = "a-token"
+		g.TTL = cmp.Or(r.TTL, limiter.DefaultTTL)
 	}
 	return g, err
 }

@@ -43,7 +43,8 @@ func trailingBackslashes(s string) int {
 // forAddress returns the address in the for parameter of an element. ok is false if there is
 // none, the element is malformed, or it has the parameter twice.
 func forAddress(element string) (addr netip.Addr, ok bool) {
-	node, found := "", false
+	node := ""
+	found := false
 	for element != "" {
 		if element[0] == ';' { // parameters may be empty
 			element = trimSpace(element[1:])
@@ -59,7 +60,8 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 			if found {
 				return addr, false
 			}
-			node, found = value, true
+			node = value
+			found = true
 		}
 	}
 	return parseNode(unescape(node))
@@ -73,7 +75,8 @@ func cutValue(s string) (value, rest string, ok bool) {
 		if end < 0 {
 			end = len(s)
 		}
-		value, rest = strings.TrimRight(s[:end], " \t"), s[end:]
+		value = strings.TrimRight(s[:end], " \t")
+		rest = s[end:]
 		return value, rest, value != "" && !strings.ContainsAny(value, " \t\",\\")
 	}
 	for i := 1; i < len(s); i++ {
@@ -81,7 +84,8 @@ func cutValue(s string) (value, rest string, ok bool) {
 		case '\\':
 			i++ // skip the escaped byte
 		case '"':
-			value, rest = s[1:i], strings.TrimLeft(s[i+1:], " \t")
+			value = s[1:i]
+			rest = strings.TrimLeft(s[i+1:], " \t")
 			return value, rest, rest == "" || rest[0] == ';'
 		}
 	}

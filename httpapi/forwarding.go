@@ -23,7 +23,8 @@ var xForwardedFor = forwardingHeader{"X-Forwarded-For", cutLastAddress, parseNod
 // such as X-Real-IP is read like X-Forwarded-For: if a proxy appends its address
 // instead of replacing what the client sent, the proxy's still counts.
 func forwardingHeaderNamed(name string) forwardingHeader {
-	switch name = http.CanonicalHeaderKey(name); name {
+	name = http.CanonicalHeaderKey(name)
+	switch name {
 	case "":
 		return xForwardedFor
 	case forwarded.name:
@@ -38,7 +39,8 @@ func forwardingHeaderNamed(name string) forwardingHeader {
 // address without brackets.
 func parseViewerAddress(s string) (addr netip.Addr, ok bool) {
 	if colon := strings.LastIndexByte(s, ':'); colon >= 0 && isPort(s[colon:]) {
-		if addr, ok = parseNode(s[:colon]); ok {
+		addr, ok = parseNode(s[:colon])
+		if ok {
 			return addr, true
 		}
 	}
@@ -53,7 +55,7 @@ func cutLastAddress(list string) (rest, entry string, more bool) {
 
 // trimSpace trims optional whitespace (RFC 9110, section 5.6.3).
 func trimSpace(s string) string {
-	if s == "" || s[0] > ' ' && s[len(s)-1] > ' ' { // Trim builds a set on every call
+	if s == "" || (s[0] > ' ' && s[len(s)-1] > ' ') { // Trim builds a set on every call
 		return s
 	}
 	return strings.Trim(s, " \t")
@@ -62,22 +64,24 @@ func trimSpace(s string) string {
 // parseNode parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
 // an optional port, or bare IPv6. The result has no zone and is not IPv4-mapped.
 func parseNode(s string) (addr netip.Addr, ok bool) {
-	host, bracketed := s, false
+	host := s
+	bracketed := false
 	switch colon := strings.IndexByte(s, ':'); {
 	case strings.HasPrefix(s, "["):
 		var port string
 		host, port, bracketed = strings.Cut(s[1:], "]")
-		if !bracketed || port != "" && !isPort(port) {
+		if !bracketed || (port != "" && !isPort(port)) {
 			return addr, false
 		}
 	case colon >= 0 && colon == strings.LastIndexByte(s, ':'): // IPv6 has two or more
-		if host = s[:colon]; !isPort(s[colon:]) {
+		host = s[:colon]
+		if !isPort(s[colon:]) {
 			return addr, false
 		}
 	}
 	host, zone, zoned := strings.Cut(host, "%") // parsing it would keep a copy of the zone
 	addr, err := netip.ParseAddr(host)
-	if err != nil || (bracketed || zoned) && !addr.Is6() || zoned && zone == "" {
+	if err != nil || ((bracketed || zoned) && !addr.Is6()) || (zoned && zone == "") {
 		return netip.Addr{}, false
 	}
 	return addr.Unmap(), true

@@ -108,7 +108,9 @@ func FuzzDecodeCheck(f *testing.F) {
 			Policy: orZero(loose.Policy), Key: orZero(loose.Key), Cost: int64(orZero(loose.Cost)), Peek: orZero(loose.Peek),
 		}}
 		if loose.Cost != nil && *loose.Cost == 0 {
-			want.free, want.Peek, want.Cost = true, true, 1
+			want.free = true
+			want.Peek = true
+			want.Cost = 1
 		}
 		if loose.Limit != nil {
 			limit, err := loose.Limit.spec().Limit()
@@ -131,7 +133,9 @@ func FuzzDecodeCheck(f *testing.F) {
 		if !maps.Equal(orZero(c.Costs), costs) {
 			t.Fatalf("%q: costs %v, want %v", body, c.Costs, costs)
 		}
-		c.Limit, c.Attributes, c.Costs = nil, nil, nil
+		c.Limit = nil
+		c.Attributes = nil
+		c.Costs = nil
 		if c != want {
 			t.Fatalf("%q: got %+v, want %+v", body, c, want)
 		}
@@ -201,8 +205,9 @@ func FuzzDecodeBatch(f *testing.F) {
 		}
 		alone, aloneErr := decodeCheck(item)
 		alone.Limit, items[1].Limit = nil, nil // compared by pointer otherwise
-		alone.Attributes, items[1].Attributes = nil, nil
-		if (aloneErr == nil) != (items[1].err == nil) || aloneErr == nil && alone != items[1].checkRequest {
+		alone.Attributes = nil
+		items[1].Attributes = nil
+		if (aloneErr == nil) != (items[1].err == nil) || (aloneErr == nil && alone != items[1].checkRequest) {
 			t.Fatalf("%q: alone %+v %v, in a batch %+v", item, alone, aloneErr, items[1])
 		}
 	})

@@ -68,7 +68,8 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	a.reportIgnoredAddress(r, original.peer)
 	// Leave most of the time for the counters, even if a token's key must be fetched.
-	original.jwt, original.keyWait = a.jwt, min(u.wait/3, maxKeyWait)
+	original.jwt = a.jwt
+	original.keyWait = min(u.wait/3, maxKeyWait)
 	ctx := withLazyTimeout(r.Context(), u.wait)
 	defer ctx.stop()
 	if u.wait == defaultGatewayWait {
@@ -122,7 +123,8 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 // admit the request. For approved preflights and gRPC calls, the gateway has to change the
 // status.
 func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitInfo, mapping statusMapping) {
-	h, r := w.Header(), original.gateway
+	h := w.Header()
+	r := original.gateway
 	a.cors.refuse(h, original.method, r.Header)
 	response := a.denier.prepare(h, r, requestLine{original.method, original.path}, d, limits)
 	if status, ok := mapping.replacement(response.problem.Status, undecided(d)); ok {

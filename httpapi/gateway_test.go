@@ -26,7 +26,8 @@ func denied(t *testing.T, p policy.Policy) *fakeNode {
 // byMode is a node whose failure mode answers.
 func byMode(t *testing.T, mode policy.Unreachable, result limiter.Result) *fakeNode {
 	n := newFake(t, policy.Policy{Name: "api", Limits: bucket("", 5), OnUnreachable: mode})
-	n.results, n.err = []limiter.Result{result}, errors.New("out of reach")
+	n.results = []limiter.Result{result}
+	n.err = errors.New("out of reach")
 	return n
 }
 

@@ -27,7 +27,8 @@ func TestGatewayAndASlowOwner(t *testing.T) {
 	} {
 		t.Run(c.mode.String()+" after "+c.delay.String(), func(t *testing.T) {
 			p := bucket("api", 10)
-			p.Key, p.OnUnreachable = []string{"header:X-Api-Key"}, c.mode
+			p.Key = []string{"header:X-Api-Key"}
+			p.OnUnreachable = c.mode
 			twoNodes(t, func(t *testing.T, cluster *testcluster.Cluster, _ http.Handler, key string) {
 				cluster.Delay(c.delay, 0)
 				h := httpapi.New(httpapi.Options{Node: cluster.Node("n1")}).Handler()

@@ -28,14 +28,16 @@ type statusMapping struct {
 // statusMappingOf reads the mapping from the header and query of a gateway's
 // request. clientQuery is the query of the request that the gateway asks about.
 func statusMappingOf(h http.Header, query, clientQuery string) (m statusMapping, err error) {
-	if m.forbidden, err = wantsForbidden(query, clientQuery); err != nil {
+	m.forbidden, err = wantsForbidden(query, clientQuery)
+	if err != nil {
 		return m, err
 	}
 	value := lastHeaderValue(h, deny5xxHeader)
 	if value == "" {
 		return m, nil
 	}
-	if m.for5xx, err = strconv.Atoi(value); err != nil || m.for5xx < 400 || m.for5xx > 499 {
+	m.for5xx, err = strconv.Atoi(value)
+	if err != nil || m.for5xx < 400 || m.for5xx > 499 {
 		return m, &policy.InputError{Field: deny5xxHeader, Detail: "must be an HTTP status from 400 to 499, such as 429"}
 	}
 	return m, nil

@@ -49,7 +49,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 	}
 	target := lastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
 	value, _, appended := strings.Cut(rest, "/")
-	if target == "" || appended && hasPath(target, r.URL.Path[len(gatewayPath):]) {
+	if target == "" || (appended && hasPath(target, r.URL.Path[len(gatewayPath):])) {
 		return u, nil
 	}
 	timeout, err := time.ParseDuration(value)

@@ -21,7 +21,8 @@ type boundNode struct {
 
 func (n *boundNode) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	deadline, _ := ctx.Deadline()
-	n.path, n.bound = r.Attributes.Path(), time.Until(deadline)
+	n.path = r.Attributes.Path()
+	n.bound = time.Until(deadline)
 	return n.fakeNode.Check(ctx, r)
 }
 

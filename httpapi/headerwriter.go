@@ -97,7 +97,8 @@ type headerValues struct {
 // add records that the bytes appended to text since the last add are the value of the named
 // header. It returns text.
 func (v *headerValues) add(name string, text []byte) []byte {
-	v.names[v.count], v.ends[v.count] = name, len(text)
+	v.names[v.count] = name
+	v.ends[v.count] = len(text)
 	v.count++
 	return text
 }
@@ -118,9 +119,11 @@ func (v *headerValues) setIn(h http.Header, text string) {
 	if text == "" {
 		return
 	}
-	values, start := make([]string, v.count), 0
+	values := make([]string, v.count)
+	start := 0
 	for i, end := range v.ends[:v.count] {
-		if values[i] = text[start:end]; end > start {
+		values[i] = text[start:end]
+		if end > start {
 			h[v.names[i]] = values[i : i+1 : i+1]
 		}
 		start = end

@@ -123,9 +123,16 @@ func TestHeadersOfDecisions(t *testing.T) {
 			`"api.burst";q=20;w=60, "site.burst";q=20;w=60, "minute";q=20;w=60`, `"api.burst";r=7;t=2, "site.burst";r=7;t=2, "minute";r=7;t=2`, "2", ""},
 		{"a name that is another's policy", []policy.LimitResult{named("burst", counted), named("api/burst", counted)},
 			`"burst";q=20;w=60, "api.burst";q=20;w=60`, `"burst";r=7;t=2, "api.burst";r=7;t=2`, "2", ""},
-		{"nothing remains: a header with 0", []policy.LimitResult{named("api", result(func(r *limiter.Result) { r.Remaining, r.NextUnit = 0, 0 }))},
+		{"nothing remains: a header with 0", []policy.LimitResult{named("api", result(func(r *limiter.Result) {
+			r.Remaining = 0
+			r.NextUnit = 0
+		}))},
 			`"api";q=20;w=60`, `"api";r=0;t=0`, "0", ""},
-		{"a share says what the share has", []policy.LimitResult{named("api", result(func(r *limiter.Result) { r.Limit, r.Remaining, r.Source = 6, 2, limiter.SourceShare }))},
+		{"a share says what the share has", []policy.LimitResult{named("api", result(func(r *limiter.Result) {
+			r.Limit = 6
+			r.Remaining = 2
+			r.Source = limiter.SourceShare
+		}))},
 			`"api";q=6;w=60`, `"api";r=2;t=2`, "2", ""},
 		{"failed open: nobody knows what remains", []policy.LimitResult{named("api", open)},
 			`"api";q=20;w=60`, "", "", ""},
@@ -134,18 +141,37 @@ func TestHeadersOfDecisions(t *testing.T) {
 		{"what was counted is shown beside what was not", []policy.LimitResult{named("api/burst", open), named("api/minute", counted)},
 			`"burst";q=20;w=60, "minute";q=20;w=60`, `"minute";r=7;t=2`, "2", ""},
 		{"a violated limit's t is not later than Retry-After", []policy.LimitResult{named("api", result(func(r *limiter.Result) {
-			r.Allowed, r.Remaining, r.RetryAfter, r.NextUnit = false, 0, 2*time.Second, time.Minute
+			r.Allowed = false
+			r.Remaining = 0
+			r.RetryAfter = 2 * time.Second
+			r.NextUnit = time.Minute
 		}))}, `"api";q=20;w=60`, `"api";r=0;t=2`, "2", "2"},
 		{"one limit that never passes: no Retry-After", []policy.LimitResult{
-			named("api/burst", result(func(r *limiter.Result) { r.Allowed, r.RetryAfter = false, limiter.Never })),
-			named("api/minute", result(func(r *limiter.Result) { r.Allowed, r.RetryAfter = false, time.Hour }))},
+			named("api/burst", result(func(r *limiter.Result) {
+				r.Allowed = false
+				r.RetryAfter = limiter.Never
+			})),
+			named("api/minute", result(func(r *limiter.Result) {
+				r.Allowed = false
+				r.RetryAfter = time.Hour
+			}))},
 			`"burst";q=20;w=60, "minute";q=20;w=60`, `"burst";r=7;t=2, "minute";r=7;t=3600`, "2", ""},
-		{"a denial at once passable still says 1", []policy.LimitResult{named("api", result(func(r *limiter.Result) { r.Allowed, r.NextUnit = false, 0 }))},
+		{"a denial at once passable still says 1", []policy.LimitResult{named("api", result(func(r *limiter.Result) {
+			r.Allowed = false
+			r.NextUnit = 0
+		}))},
 			`"api";q=20;w=60`, `"api";r=7;t=1`, "1", "1"},
-		{"the longest times saturate", []policy.LimitResult{named("api", result(func(r *limiter.Result) { r.Allowed, r.NextUnit, r.RetryAfter = false, 1<<63-1, 1<<63-1 }))},
+		{"the longest times saturate", []policy.LimitResult{named("api", result(func(r *limiter.Result) {
+			r.Allowed = false
+			r.NextUnit = 1<<63 - 1
+			r.RetryAfter = 1<<63 - 1
+		}))},
 			`"api";q=20;w=60`, `"api";r=7;t=9223372037`, "9223372037", "9223372037"},
 		{"limits in shadow are told to nobody, and take no name", []policy.LimitResult{
-			{Name: "tried/burst", Shadow: true, Window: time.Minute, Result: result(func(r *limiter.Result) { r.Allowed, r.RetryAfter = false, time.Hour })},
+			{Name: "tried/burst", Shadow: true, Window: time.Minute, Result: result(func(r *limiter.Result) {
+				r.Allowed = false
+				r.RetryAfter = time.Hour
+			})},
 			named("api/burst", counted)},
 			`"burst";q=20;w=60`, `"burst";r=7;t=2`, "2", ""},
 		{"nothing but shadow", []policy.LimitResult{{Name: "api", Shadow: true, Window: time.Minute, Result: counted}}, "", "", "", ""},
@@ -185,8 +211,14 @@ func TestPolicyHeader(t *testing.T) {
 		{"as configured", func(*limitInfo) {}, `"burst";q=20;w=1, "minute";q=600;w=60`},
 		{"a share", func(l *limitInfo) { l.quota = 6 }, `"burst";q=6;w=1, "minute";q=600;w=60`},
 		{"unknown", func(l *limitInfo) { *l = limitInfo{uncounted: true} }, `"minute";q=600;w=60`},
-		{"escapes", func(l *limitInfo) { l.name, l.unit = `a"b`, `c\` }, `"a\"b";q=20;qu="c\\";w=1, "minute";q=600;w=60`},
-		{"invalid name", func(l *limitInfo) { l.name, l.unit = "a\r\nb", "c" }, ""},
+		{"escapes", func(l *limitInfo) {
+			l.name = `a"b`
+			l.unit = `c\`
+		}, `"a\"b";q=20;qu="c\\";w=1, "minute";q=600;w=60`},
+		{"invalid name", func(l *limitInfo) {
+			l.name = "a\r\nb"
+			l.unit = "c"
+		}, ""},
 		{"invalid unit", func(l *limitInfo) { l.unit = "\u20ac" }, ""},
 	} {
 		limits := appendLimitInfos(nil, &d)

@@ -148,7 +148,8 @@ func BenchmarkIdentity(b *testing.B) {
 			h := httpapi.Middleware(alone(b, keyedBy(limiter.MaxCount, source)), byKey, httpapi.WithJWT(j))(ok)
 			r := httptest.NewRequest(http.MethodPost, "/", nil)
 			r.Header = http.Header{"X-Api-Key": {"ana"}, "Authorization": {token}, "Content-Type": {"application/json"}}
-			w, body := httpapi.NewSink(), new(strings.Reader)
+			w := httpapi.NewSink()
+			body := new(strings.Reader)
 			closer := io.NopCloser(body)
 			b.ReportAllocs()
 			for b.Loop() {

@@ -8,7 +8,8 @@ import "github.com/dunglas/httpsfv"
 // appendPolicyHeader appends the value of RateLimit-Policy, which lists every limit that applied.
 // It appends nothing if a header cannot hold a name or unit, which no policy accepts.
 func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
-	start, separator := len(b), ""
+	start := len(b)
+	separator := ""
 	for i := range limits {
 		l := &limits[i]
 		if l.uncounted && l.algorithm == 0 && l.quota == 0 { // a client that has reached no node knows no limits
@@ -17,7 +18,8 @@ func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
 		var ok bool
 		b, ok = appendHeaderString(b, separator, l.name)
 		units, seconds := l.advertised()
-		if b = appendInt(b, ";q=", clamp(units)); ok && l.unit != "" {
+		b = appendInt(b, ";q=", clamp(units))
+		if ok && l.unit != "" {
 			b, ok = appendHeaderString(b, ";qu=", l.unit)
 		}
 		if !ok {
@@ -34,17 +36,20 @@ func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
 // appendStateHeader is like appendPolicyHeader for RateLimit, which lists every limit that was
 // counted. With ietf12, it repeats r and t as a and w.
 func appendStateHeader(b []byte, limits []limitInfo, ietf12 bool) []byte {
-	start, separator := len(b), ""
+	start := len(b)
+	separator := ""
 	for i := range limits {
 		l := &limits[i]
 		if l.uncounted {
 			continue
 		}
 		var ok bool
-		if b, ok = appendHeaderString(b, separator, l.name); !ok {
+		b, ok = appendHeaderString(b, separator, l.name)
+		if !ok {
 			return b[:start]
 		}
-		if b = appendPace(b, l.pace, ";r=", ";t="); ietf12 {
+		b = appendPace(b, l.pace, ";r=", ";t=")
+		if ietf12 {
 			b = appendPace(b, l.pace, ";a=", ";w=")
 		}
 		separator = ", "

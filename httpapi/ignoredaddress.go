@@ -32,7 +32,8 @@ func (c *ClientAddress) whyIgnored(r *http.Request, peer netip.Addr) string {
 	if c.header.name == other || len(r.Header[other]) == 0 {
 		other = forwarded.name
 	}
-	named, elsewhere := len(r.Header[c.header.name]) > 0, len(r.Header[other]) > 0
+	named := len(r.Header[c.header.name]) > 0
+	elsewhere := len(r.Header[other]) > 0
 	if !named && !elsewhere {
 		return ""
 	}

@@ -39,7 +39,8 @@ func TestIgnoredForwardedAddresses(t *testing.T) {
 		var said bytes.Buffer
 		h := New(Options{Node: newFake(t), Client: client, Logger: slog.New(slog.NewTextHandler(&said, nil))}).Handler()
 		r := httptest.NewRequest(http.MethodGet, "/gateway", nil)
-		r.RemoteAddr, r.Header = c.peer, c.header
+		r.RemoteAddr = c.peer
+		r.Header = c.header
 		h.ServeHTTP(httptest.NewRecorder(), r)
 		if got, want := client.Unheeded(), c.logged != ""; got > 0 != want || said.Len() > 0 != want || !strings.Contains(said.String(), c.logged) {
 			t.Errorf("%s: %d unheeded, log %q", c.why, got, &said)

@@ -31,6 +31,6 @@ func mayQuoteKey(set *policy.Set, name string) bool {
 	mentions := func(entry string) bool { return strings.Contains(entry, name) }
 	return slices.ContainsFunc(set.Policies(), func(p policy.Policy) bool {
 		// An error names the first source of Prices.By, but quotes the one that had a value.
-		return slices.ContainsFunc(p.Key, mentions) || mentions(p.Prices.By) && strings.Contains(p.Prices.By, "|")
+		return slices.ContainsFunc(p.Key, mentions) || (mentions(p.Prices.By) && strings.Contains(p.Prices.By, "|"))
 	})
 }

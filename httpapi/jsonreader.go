@@ -255,7 +255,8 @@ func (r *reader) more(end byte) bool {
 
 // quoted steps over a string and returns it with its quotes.
 func (r *reader) quoted() []byte {
-	rest, end := r.data[r.pos:], 1
+	rest := r.data[r.pos:]
+	end := 1
 	for ; rest[end] != '"'; end++ {
 		if rest[end] == '\\' {
 			end++

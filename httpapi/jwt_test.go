@@ -55,7 +55,8 @@ func bearerHeader(token string) http.Header { return http.Header{"Authorization"
 func TestWhereTheTokenIs(t *testing.T) {
 	t.Parallel()
 	errSeveralTokens := errors.New("the request has several different credentials: send one token")
-	ana, bob := tokenFor(t, "ana"), tokenFor(t, "bob")
+	ana := tokenFor(t, "ana")
+	bob := tokenFor(t, "bob")
 	for _, tt := range []struct {
 		why, header, cookie string
 		sent                http.Header
@@ -142,7 +143,8 @@ func TestRemoteKeys(t *testing.T) {
 		key := ed25519.NewKeyFromSeed(jwtSecret[:32])
 		h := bearerHeader(signed(t, jwt.SigningMethodEdDSA, key, jwt.MapClaims{"sub": "ana"}))
 		s := &keyServer{delay: time.Second, keys: `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"` + base64.RawURLEncoding.EncodeToString(key[32:]) + `"}]}`}
-		o, start := jwtclaims.Options{JWKSURL: "https://localhost/keys", Transport: s}, time.Now()
+		o := jwtclaims.Options{JWKSURL: "https://localhost/keys", Transport: s}
+		start := time.Now()
 		j := newTestJWT(t, o)
 		_, _, err := (&originalRequest{gateway: &http.Request{Header: h}, jwt: newTokenSource(j)}).Claim("sub")
 		if !errors.Is(err, policy.ErrCannotVerify) || time.Since(start) >= defaultGatewayWait {

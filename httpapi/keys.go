@@ -51,7 +51,8 @@ func (a *API) peekKey(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	t := a.keyTarget(name, key)
-	if t.Tier, err = tierOf(r); err != nil {
+	t.Tier, err = tierOf(r)
+	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
 	}

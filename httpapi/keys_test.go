@@ -126,7 +126,8 @@ func TestKeysOfTiers(t *testing.T) {
 func TestKeyWithNothingLeft(t *testing.T) {
 	t.Parallel()
 	p := api()
-	p.Limits, p.OnUnreachable = p.Limits[:1], policy.Deny
+	p.Limits = p.Limits[:1]
+	p.OnUnreachable = policy.Deny
 	node := newFake(t, p)
 	h := New(Options{Node: node}).Handler()
 
@@ -160,9 +161,11 @@ func TestAppendCounter(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	west := time.FixedZone("UTC-3", -3*3600)
 	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 10, Period: month, Align: limiter.AlignCalendar, Calendar: limiter.Month}
-	there, first := quota, quota
+	there := quota
+	first := quota
 	there.Zone = west
-	first.Align, first.Calendar = limiter.AlignFirst, 0
+	first.Align = limiter.AlignFirst
+	first.Calendar = 0
 	hour := limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
 	bucket := limiter.Limit{Algorithm: limiter.TokenBucket, Count: 10, Period: time.Second, Burst: 40}
 	now := time.Date(2026, time.November, 30, 23, 59, 57, 20_000_000, west)

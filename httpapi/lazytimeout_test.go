@@ -12,7 +12,8 @@ func TestLazyTimeoutCountsFromItsCreation(t *testing.T) {
 	t.Parallel()
 	for _, firstUse := range []time.Duration{0, time.Second, 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			began, ctx := time.Now(), withLazyTimeout(t.Context(), 2*time.Second)
+			began := time.Now()
+			ctx := withLazyTimeout(t.Context(), 2*time.Second)
 			defer ctx.stop()
 			time.Sleep(firstUse)
 			if expired := ctx.Err() != nil; expired != (firstUse > 2*time.Second) {

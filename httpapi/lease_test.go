@@ -18,7 +18,8 @@ func uploads() policy.Policy {
 
 func TestLeaseCalls(t *testing.T) {
 	t.Parallel()
-	lost, away := policy.ErrLapsed, errors.New("owner n2 is out of reach")
+	lost := policy.ErrLapsed
+	away := errors.New("owner n2 is out of reach")
 	denied := []limiter.Result{{Limit: 10, RetryAfter: 7 * time.Second, NextUnit: 7 * time.Second}}
 	for _, row := range []struct {
 		path, body string
@@ -55,7 +56,8 @@ func TestLeaseCalls(t *testing.T) {
 		{"release", strings.Repeat(" ", maxBody+1), nil, nil, 413, `at most`},
 	} {
 		node := newFake(t, uploads())
-		node.results, node.leaseErr = row.results, row.err
+		node.results = row.results
+		node.leaseErr = row.err
 		w := serve(New(Options{Node: node, Fields: bothDialects}).Handler(), "POST", "/v1/"+row.path, row.body)
 		if w.Code != row.status || !strings.Contains(w.Body.String(), row.says) {
 			t.Errorf("%s %.80s: %d %s\nwant %d with %s", row.path, row.body, w.Code, w.Body, row.status, row.says)

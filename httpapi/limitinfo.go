@@ -40,7 +40,7 @@ type limitInfo struct {
 func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 	for i := range d.Limits {
 		l := &d.Limits[i]
-		if l.Shadow || l.Soft && l.Allowed { // a paused key is denied by a soft limit too
+		if l.Shadow || (l.Soft && l.Allowed) { // a paused key is denied by a soft limit too
 			continue
 		}
 		if l.Details != nil && l.Details.Pooled { // the limit that spills to it includes it
@@ -48,23 +48,32 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		}
 		buf = append(buf, limitInfo{})
 		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
-		f.name, f.unit = shortName(d.Limits, i), quotaUnit(l.Unit)
+		f.name = shortName(d.Limits, i)
+		f.unit = quotaUnit(l.Unit)
 		f.algorithm, f.isQuota = l.Algorithm, l.Algorithm == limiter.Quota && !l.Paused()
-		f.quota, f.window = l.Limit, l.Window
-		f.burst, f.capacity = burstOf(l.Algorithm, l.Limit, l.Capacity), l.Capacity
-		f.remaining, f.nextUnit, f.retryAfter = l.Remaining, l.NextUnit, l.RetryAfter
-		f.allowed, f.cooling = l.Allowed, l.Cooling
-		f.uncounted, f.partial = uncounted(l.Source), !l.Source.Whole()
+		f.quota = l.Limit
+		f.window = l.Window
+		f.burst = burstOf(l.Algorithm, l.Limit, l.Capacity)
+		f.capacity = l.Capacity
+		f.remaining = l.Remaining
+		f.nextUnit = l.NextUnit
+		f.retryAfter = l.RetryAfter
+		f.allowed = l.Allowed
+		f.cooling = l.Cooling
+		f.uncounted = uncounted(l.Source)
+		f.partial = !l.Source.Whole()
 		f.aligned = l.Aligned() && l.Window%time.Second == 0 && !f.partial && !l.Cooling && l.NextUnit == l.ResetAfter
 		if l.Details != nil && l.Details.UnitName != "" {
-			f.unit, f.money = l.UnitLabel(), l.Unit == limiter.Money
+			f.unit = l.UnitLabel()
+			f.money = l.Unit == limiter.Money
 		}
 		if l.Details != nil {
 			f.quota += l.Details.Spare
 			f.capacity += l.Details.Spare
 			f.remaining += l.Details.Spare
 		}
-		if f.lifetime = l.Lifetime; l.Lifetime && !l.Cooling {
+		f.lifetime = l.Lifetime
+		if l.Lifetime && !l.Cooling {
 			f.nextUnit = limiter.Never
 		}
 	}
@@ -76,7 +85,7 @@ func burstOf(a limiter.Algorithm, count, capacity int64) int64 {
 	if a == limiter.LeakyBucket {
 		capacity-- // one unit is in service
 	}
-	if capacity <= count || a != limiter.TokenBucket && a != limiter.LeakyBucket {
+	if capacity <= count || (a != limiter.TokenBucket && a != limiter.LeakyBucket) {
 		return 0
 	}
 	return capacity

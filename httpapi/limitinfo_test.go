@@ -24,8 +24,14 @@ func TestHeadersAreBounded(t *testing.T) {
 		})
 	}
 	for i, change := range map[int]func(l *limitInfo){
-		7:  func(l *limitInfo) { l.allowed, l.retryAfter = false, time.Second },
-		90: func(l *limitInfo) { l.allowed, l.retryAfter = false, limiter.Never },
+		7: func(l *limitInfo) {
+			l.allowed = false
+			l.retryAfter = time.Second
+		},
+		90: func(l *limitInfo) {
+			l.allowed = false
+			l.retryAfter = limiter.Never
+		},
 		20: func(l *limitInfo) { l.remaining = 3 },
 	} {
 		change(&limits[i])

@@ -21,7 +21,8 @@ func overridesHandler(tb testing.TB) http.Handler {
 
 func TestListsOfErrorsAreBounded(t *testing.T) {
 	t.Parallel()
-	h, unknown := overridesHandler(t), strings.Repeat(`"x":1,`, 3000)+`"x":1`
+	h := overridesHandler(t)
+	unknown := strings.Repeat(`"x":1,`, 3000) + `"x":1`
 	for body, want := range map[string]string{
 		overrideWithBadLimits(32):        "limits[31].rate",
 		overrideWithBadLimits(3000):      "limits: must hold at most 32 limits",
@@ -42,7 +43,8 @@ func TestListsOfErrorsAreBounded(t *testing.T) {
 func BenchmarkOverrideWithBadLimits(b *testing.B) {
 	for _, n := range []int{3000, 30_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			h, body := overridesHandler(b), overrideWithBadLimits(n)
+			h := overridesHandler(b)
+			body := overrideWithBadLimits(n)
 			for b.Loop() {
 				serve(h, http.MethodPut, "/v1/overrides/api/k", body)
 			}

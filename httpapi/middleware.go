@@ -127,7 +127,8 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware {
 	}
 	if m.after != nil {
 		var settles bool
-		if m.settler, settles = node.(Settler); !settles && m.misuse == "" {
+		m.settler, settles = node.(Settler)
+		if !settles && m.misuse == "" {
 			m.misuse = "WithCostAfter needs a node with SettleSoon, such as a *murmurate.Node"
 		}
 	}
@@ -157,7 +158,7 @@ var emptyPolicySet = new(policy.Set)
 // ignored.
 func isNil(v any) bool {
 	pointer := reflect.ValueOf(v)
-	return v == nil || pointer.Kind() == reflect.Pointer && pointer.IsNil()
+	return v == nil || (pointer.Kind() == reflect.Pointer && pointer.IsNil())
 }
 
 // requestState holds the memory of one request in one allocation. The handler may retain it,

@@ -26,9 +26,10 @@ func (m *middleware) decide(ctx context.Context, check *policy.Request, d *polic
 	peekFirst, needsLease := m.chooseCalls(ctx, set, check)
 	if peekFirst {
 		peek := *check
-		peek.Peek, peek.Receipt = true, false
+		peek.Peek = true
+		peek.Receipt = false
 		*d, err = m.node.Check(ctx, peek)
-		if errors.Is(err, policy.ErrInput) || d.Allowed && pastDeadline(ctx, d.Delay) > 0 {
+		if errors.Is(err, policy.ErrInput) || (d.Allowed && pastDeadline(ctx, d.Delay) > 0) {
 			return nil, err
 		}
 	}

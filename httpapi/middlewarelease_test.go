@@ -129,7 +129,8 @@ func TestSlotIsFreedHoweverTheHandlerEnds(t *testing.T) {
 		cancel()
 		gone, leave := context.WithCancel(t.Context())
 		leave()
-		if status(gone, httpapi.Middleware(node, byKey, httpapi.WithConcurrency(time.Minute))(ok), "k"); node.Keys() != 0 {
+		status(gone, httpapi.Middleware(node, byKey, httpapi.WithConcurrency(time.Minute))(ok), "k")
+		if node.Keys() != 0 {
 			t.Errorf("a client that had left: %d slots are occupied", node.Keys())
 		}
 	})

@@ -129,7 +129,8 @@ func (a *tableApp) run(steps []tableStep, compared []string) {
 			close(a.release)
 			<-done
 		}
-		r, w := step.request(), httptest.NewRecorder()
+		r := step.request()
+		w := httptest.NewRecorder()
 		limited := a.middleware(r)(a)
 		go func() {
 			limited.ServeHTTP(w, r)

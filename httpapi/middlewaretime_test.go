@@ -148,7 +148,8 @@ func TestLeakyBucketDelays(t *testing.T) {
 				before := reached
 				ctx, cancel := tt.bound(t.Context())
 				defer cancel()
-				begin, w := time.Now(), httptest.NewRecorder()
+				begin := time.Now()
+				w := httptest.NewRecorder()
 				h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 				if got := time.Since(begin); w.Code != tt.status || got != tt.after {
 					t.Errorf("got %d after %v, want %d after %v: %s", w.Code, got, tt.status, tt.after, w.Body)

@@ -107,7 +107,8 @@ func TestFailureModes(t *testing.T) {
 			p := policy.Default()
 			p.OnUnreachable = tt.mode
 			node := newFake(t, p)
-			node.results, node.err = []limiter.Result{tt.result}, errors.New("out of reach")
+			node.results = []limiter.Result{tt.result}
+			node.err = errors.New("out of reach")
 			reached := false
 			h := Middleware(node, ByMethod())(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true }))
 			w := serve(h, http.MethodGet, "/", "")

@@ -18,7 +18,8 @@ import (
 // Generated types reject what the schema rejects, so neither may be stricter than the node.
 func TestOpenAPIAllowsTheBodiesThatANodeAccepts(t *testing.T) {
 	t.Parallel()
-	document, api := described(t, false), servedBy(t, true)
+	document := described(t, false)
+	api := servedBy(t, true)
 	granted := decoded[struct{ Lease, Receipt string }](t, serve(api, "POST", "/v1/acquire", `{"policy":"slots","key":"held","receipt":true}`))
 	const (
 		key        = `"key":"k"`

@@ -119,7 +119,8 @@ func judgeAnswer(t *testing.T, name string, input *openapi3filter.RequestValidat
 			t.Errorf("%s: the field %s is not described", name, field)
 		}
 	}
-	if status = strconv.Itoa(answer.Code); responses.Value(status) == nil {
+	status = strconv.Itoa(answer.Code)
+	if responses.Value(status) == nil {
 		status = status[:1] + "XX"
 	}
 	return status
@@ -130,9 +131,12 @@ func operationOf(t *testing.T, document *openapi3.T, c *apiCall) *openapi3filter
 	t.Helper()
 	r := httptest.NewRequest(c.method, c.path, strings.NewReader(c.body))
 	r.Header.Set("Content-Type", "application/json") // which callers may leave out
-	path, method, params := r.URL.Path, c.method, make(map[string]string)
+	path := r.URL.Path
+	method := c.method
+	params := make(map[string]string)
 	if rest, ok := strings.CutPrefix(path, "/gateway/"); ok {
-		path, params["path"] = "/gateway/{path}", rest
+		path = "/gateway/{path}"
+		params["path"] = rest
 	}
 	for _, prefix := range []string{"/v1/keys/", "/v1/overrides/"} {
 		if rest, ok := strings.CutPrefix(path, prefix); ok && method != http.MethodPost {
@@ -141,13 +145,16 @@ func operationOf(t *testing.T, document *openapi3.T, c *apiCall) *openapi3filter
 		}
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/counters/"); ok {
-		path, params["origin"] = purgePath, rest
+		path = purgePath
+		params["origin"] = rest
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/members/"); ok {
-		path, params["id"] = "/v1/members/{id}", rest
+		path = "/v1/members/{id}"
+		params["id"] = rest
 	}
 	if rest, ok := strings.CutPrefix(path, "/debug/pprof/"); ok {
-		path, params["profile"] = "/debug/pprof/{profile}", rest
+		path = "/debug/pprof/{profile}"
+		params["profile"] = rest
 	}
 	item := document.Paths.Value(path)
 	if item == nil {
@@ -395,7 +402,8 @@ var nowhere = policy.Match{Attribute: []policy.Field{{Name: "nobody-says-this"}}
 func undecidedAPI(t *testing.T, source limiter.Source) http.Handler {
 	t.Helper()
 	p := api()
-	p.Key, p.OnUnreachable = []string{"global"}, policy.Deny
+	p.Key = []string{"global"}
+	p.OnUnreachable = policy.Deny
 	node := newFake(t, p)
 	for range p.Limits {
 		node.results = append(node.results, limiter.Result{Allowed: source != limiter.SourceFailClosed, Source: source, Limit: 5, Remaining: 1, RetryAfter: time.Second})

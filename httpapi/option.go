@@ -85,14 +85,20 @@ func (s *settings) misuse() string {
 // WithPolicy applies only the named policy, whether or not it matches the request. Its
 // exemptions still hold. By default, every matching policy applies.
 func WithPolicy(name string) Option {
-	return func(s *settings) { s.hasPolicy, s.policy = true, name }
+	return func(s *settings) {
+		s.hasPolicy = true
+		s.policy = name
+	}
 }
 
 // WithClientAddress uses a to find the client's address for policies. Without it, requests
 // have no address: no CIDR matches them, and policies keyed by ip count them all together.
 // A [Limit] then uses the address of the connection.
 func WithClientAddress(a *ClientAddress) Option {
-	return func(s *settings) { s.hasAddress, s.address = true, a }
+	return func(s *settings) {
+		s.hasAddress = true
+		s.address = a
+	}
 }
 
 // WithTrustedProxies takes the client's address from X-Forwarded-For if the request comes from one
@@ -185,7 +191,10 @@ func WithDenied(h http.Handler) Option {
 // [WithCostAfter]. Each of several nested middlewares needs the option.
 func WithCORS(origins ...string) Option {
 	c, err := newCORS(origins)
-	return func(s *settings) { s.cors, s.corsErr = c, err }
+	return func(s *settings) {
+		s.cors = c
+		s.corsErr = err
+	}
 }
 
 // WithFailureMode overrides the policies' failure mode, which decides while a key's owner is

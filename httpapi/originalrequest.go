@@ -98,7 +98,8 @@ func newOriginalRequest(r *http.Request, client *ClientAddress) *originalRequest
 	} else if originalURL != "" {
 		_, o.path, o.rawQuery = splitTarget(originalURL)
 	} else if path := strings.TrimPrefix(r.URL.EscapedPath(), gatewayPath); path != "" {
-		o.path, o.rawQuery = path, r.URL.RawQuery
+		o.path = path
+		o.rawQuery = r.URL.RawQuery
 	}
 	if list := lastHeaderValue(r.Header, "X-Forwarded-Host"); list != "" {
 		o.host = strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) // written by the nearest proxy

@@ -108,7 +108,8 @@ func withLimits(p *policy.Policy, limits []limiter.Limit) *policy.Policy {
 	other.Limits = slices.Clone(p.Limits)
 	for _, l := range limits {
 		if own := other.LimitNamed(l.Name); own != nil {
-			l.Name, l.Durable = own.Name, own.Durable
+			l.Name = own.Name
+			l.Durable = own.Durable
 			*own = l
 		}
 	}
@@ -158,7 +159,8 @@ func (r *reader) limitsFor(p *policy.Policy, o *overrideRequest) error {
 		if len(own) > 0 {
 			limit = limiter.Limit{Name: spec.Name, Algorithm: limiter.SlidingWindow, Period: time.Second}
 			if replaced.Unit == limiter.Money {
-				limit.Unit, limit.UnitName = replaced.Unit, replaced.UnitName
+				limit.Unit = replaced.Unit
+				limit.UnitName = replaced.UnitName
 			}
 		}
 		for _, f := range own {

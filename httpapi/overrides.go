@@ -153,13 +153,15 @@ func inForce(o *RuntimeOverride, set *policy.Set) bool {
 	}
 	return o.Override.Unlimited || o.Override.Blocked || slices.ContainsFunc(o.Override.Limits, func(l limiter.Limit) bool {
 		own := p.LimitNamed(l.Name)
-		return own != nil && (own.Unit != limiter.Money && l.Unit != limiter.Money || own.UnitLabel() == l.UnitLabel())
+		return own != nil && ((own.Unit != limiter.Money && l.Unit != limiter.Money) || own.UnitLabel() == l.UnitLabel())
 	})
 }
 
 // listOverrides serves GET /v1/overrides.
 func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
-	name, all, set := r.URL.Query().Get("policy"), a.overrides.Overrides(), a.node.Policies()
+	name := r.URL.Query().Get("policy")
+	all := a.overrides.Overrides()
+	set := a.node.Policies()
 	response := struct {
 		Overrides []overrideJSON `json:"overrides"`
 	}{[]overrideJSON{}}
@@ -230,7 +232,8 @@ func (a *API) postOverride(w http.ResponseWriter, r *http.Request) {
 	defer buf.release()
 	var t targetRequest
 	wanted, ok := decodeBody(buf, w, r, func(body []byte) (_ overrideRequest, err error) {
-		if t, err = a.decodeTarget(body, setOverrideNames); err != nil {
+		t, err = a.decodeTarget(body, setOverrideNames)
+		if err != nil {
 			return overrideRequest{}, err
 		}
 		return a.decodeOverride(body, setOverrideNames, &t.Target)
@@ -321,7 +324,8 @@ func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
 	defer buf.release()
 	var onlyLayer bool
 	t, ok := decodeBody(buf, w, r, func(body []byte) (t targetRequest, err error) {
-		if t, err = a.decodeTarget(body, removeOverrideNames); err == nil {
+		t, err = a.decodeTarget(body, removeOverrideNames)
+		if err == nil {
 			onlyLayer, err = decodeLayer(body, removeOverrideNames)
 		}
 		return t, err

@@ -16,13 +16,14 @@ import (
 // limit has no period.
 func (l *limitInfo) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
-	if l.window == 0 || l.quota == 0 || size == l.quota && l.window%time.Second == 0 {
+	if l.window == 0 || l.quota == 0 || (size == l.quota && l.window%time.Second == 0) {
 		return l.quota, ceil(l.window, time.Second)
 	}
 	// q is rounded down. Lengthen w until that costs at most 2%, which takes at most 50 steps.
 	for seconds = ceil(l.timeFor(size), time.Second); seconds < math.MaxInt64/int64(time.Second); seconds++ {
 		span := time.Duration(seconds) * time.Second
-		if units = l.unitsIn(span); units >= 50 || l.timeFor(units) >= span-span/50 {
+		units = l.unitsIn(span)
+		if units >= 50 || l.timeFor(units) >= span-span/50 {
 			return units, seconds
 		}
 	}
@@ -128,7 +129,7 @@ func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
 		return pace{}
 	}
 	fill := l.timeFor(l.capacity)
-	if fill >= shortPeriod || l.capacity > 1 && (l.remaining == 0 || fill >= time.Second) {
+	if fill >= shortPeriod || (l.capacity > 1 && (l.remaining == 0 || fill >= time.Second)) {
 		return pace{}
 	}
 	span := clock.within(l.evenSpan(w), fill)
@@ -141,17 +142,23 @@ func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 	if l.window >= shortPeriod || l.nextUnit >= time.Second {
 		return pace{}
 	}
-	count, period, available, span := l.quota, l.window, l.remaining+1, time.Second
+	count := l.quota
+	period := l.window
+	available := l.remaining + 1
+	span := time.Second
 	if l.algorithm == limiter.SlidingWindow { // it rounds its estimate up, which takes one unit
-		if count--; count == 0 {
-			count, period = 1, 2*period
+		count--
+		if count == 0 {
+			count = 1
+			period = 2 * period
 		}
 	}
 	switch {
 	case l.window >= time.Second:
 		// r=0 must mean that nothing is left, and it stops the client for a second.
 		// So keep one unit in reserve.
-		count, available = count-1, available-1
+		count = count - 1
+		available = available - 1
 	case l.remaining == 0 && l.nextUnit > 2*period/time.Duration(count): // the client is not pacing
 		return pace{}
 	default:
@@ -244,13 +251,14 @@ func tightest(limits []limitInfo, clock ticks) (quota int64, p pace, ok bool) {
 		switch {
 		case chosen == nil:
 		case l.allowed && chosen.allowed:
-			if own.units > p.units || own.units == p.units && own.span <= p.span {
+			if own.units > p.units || (own.units == p.units && own.span <= p.span) {
 				continue
 			}
 		case !l.closer(chosen):
 			continue
 		}
-		chosen, p = l, own
+		chosen = l
+		p = own
 	}
 	if chosen == nil {
 		return 0, pace{}, false

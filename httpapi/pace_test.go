@@ -93,18 +93,21 @@ func (s *pacedServer) read(h http.Header) []reading {
 		}
 		return values
 	}
-	r, t := "r", "t"
+	r := "r"
+	t := "t"
 	switch s.dialect {
 	case Legacy:
 		return []reading{{number("RateLimit-Limit"), number("RateLimit-Remaining"), time.Duration(number("RateLimit-Reset")) * time.Second}}
 	case X:
 		return []reading{{number("X-RateLimit-Limit"), number("X-RateLimit-Remaining"), time.Unix(number("X-RateLimit-Reset"), 0).Sub(s.now)}}
 	case IETF12:
-		r, t = "a", "w"
+		r = "a"
+		t = "w"
 	default:
 	}
 	var all []reading
-	remaining, seconds := column("RateLimit", r), column("RateLimit", t)
+	remaining := column("RateLimit", r)
+	seconds := column("RateLimit", t)
 	for i, quota := range column("RateLimit-Policy", "q") {
 		all = append(all, reading{quota, remaining[i], time.Duration(seconds[i]) * time.Second})
 	}
@@ -132,12 +135,14 @@ func (c pacedClient) run(s *pacedServer, duration time.Duration) (sent int64) {
 			s.t.Fatal(err)
 		}
 		s.now = s.now.Add(time.Duration(seconds) * time.Second)
-		if h, allowed = s.request(); !allowed {
+		h, allowed = s.request()
+		if !allowed {
 			s.t.Fatalf("%v: denied after Retry-After", s)
 		}
 	}
 	for end := s.now.Add(duration); s.now.Before(end); {
-		gap, n := time.Duration(0), int64(maxInteger)
+		gap := time.Duration(0)
+		n := int64(maxInteger)
 		for _, r := range s.read(h) {
 			if r.remaining > r.limit {
 				s.t.Fatalf("%v: Remaining exceeds Limit: %v", s, h)
@@ -146,17 +151,20 @@ func (c pacedClient) run(s *pacedServer, duration time.Duration) (sent int64) {
 			if c.inside {
 				parts = time.Duration(r.remaining + 1)
 			}
-			gap, n = max(gap, (r.span+parts-1)/parts), min(n, max(r.remaining, 1))
+			gap = max(gap, (r.span+parts-1)/parts)
+			n = min(n, max(r.remaining, 1))
 		}
 		if !c.batch {
 			n = 1
 		}
 		promise := h
 		for i := range n {
-			if s.now = s.now.Add(gap); s.now.After(end) {
+			s.now = s.now.Add(gap)
+			if s.now.After(end) {
 				break
 			}
-			if h, allowed = s.request(); !allowed {
+			h, allowed = s.request()
+			if !allowed {
 				s.t.Fatalf("%v, client %+v: request %d after %v was denied", s, c, i+1, promise)
 			}
 			sent++
@@ -186,7 +194,9 @@ func randomLimit(rng *rand.Rand, least int64) limiter.Limit {
 	case l.Algorithm.Windowed():
 		l.Align = pick(rng, limiter.AlignEpoch, limiter.AlignFirst)
 		if l.Period == 24*time.Hour {
-			l.Align, l.Calendar, l.Period = limiter.AlignCalendar, limiter.Month, 30*24*time.Hour
+			l.Align = limiter.AlignCalendar
+			l.Calendar = limiter.Month
+			l.Period = 30 * 24 * time.Hour
 		}
 	}
 	return l
@@ -224,7 +234,8 @@ func TestPacedClientGetsCloseToTheRate(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(pacedRuns) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		s, c := randomServer(t, rng, 20), pick(rng, pacedClients...)
+		s := randomServer(t, rng, 20)
+		c := pick(rng, pacedClients...)
 		want := 0.6 // rounding to seconds weighs most on a few requests in a few seconds
 		switch long := s.slowest().Period >= time.Minute; {
 		case long && c.inside:
@@ -371,7 +382,8 @@ func TestPacedClientIsNeverDenied(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(pacedRuns) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		s, c := randomServer(t, rng, 1), pick(rng, pacedClients...)
+		s := randomServer(t, rng, 1)
+		c := pick(rng, pacedClients...)
 		l := s.slowest()
 		// The result of a short sliding limit does not say how its units are spread, so after
 		// uneven use the client must read every response.

@@ -122,7 +122,9 @@ func (s *planStep) method() string {
 func TestPlansThroughTheAPI(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		api, receipt, receipts := plansAPI(t), "", regexp.MustCompile(`"receipt":"([^"]+)"`)
+		api := plansAPI(t)
+		receipt := ""
+		receipts := regexp.MustCompile(`"receipt":"([^"]+)"`)
 		for _, s := range planSteps {
 			w := serve(api, s.method(), s.path, strings.Replace(s.body, "RECEIPT", receipt, 1), withToken...)
 			if found := receipts.FindStringSubmatch(w.Body.String()); found != nil {
@@ -152,7 +154,8 @@ func TestSecretsInCoversAreRedacted(t *testing.T) {
 
 // planCalls are those of apiCalls for money, pauses and /v1/admit.
 func planCalls(t *testing.T, failing http.Handler) []apiCall {
-	api, large := plansAPI(t), strings.Repeat(" ", maxBody)
+	api := plansAPI(t)
+	large := strings.Repeat(" ", maxBody)
 	const (
 		byRate   = `{"request":{"method":"GET"},"rate":"1/h","name":"GET /"}`
 		withheld = `{"request":{"method":"GET","headers":[["content-type"]]}}`

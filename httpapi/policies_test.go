@@ -21,7 +21,10 @@ func TestPolicies(t *testing.T) {
 	p.Exempt = []policy.Exemption{{CIDR: "10.0.0.0/8"}, {Match: policy.Match{Path: "/healthz"}}}
 	p.Cost = policy.Cost{Default: 5, ByMethod: []policy.MethodCost{{Method: "POST", Cost: 7}}, Attr: "units"}
 	p.Cooldown = policy.Cooldown{For: 15 * time.Minute, Extend: true}
-	p.Shadow, p.OnUnreachable, p.OnCut, p.DenyStatus = true, policy.Deny, policy.Conserve, http.StatusForbidden
+	p.Shadow = true
+	p.OnUnreachable = policy.Deny
+	p.OnCut = policy.Conserve
+	p.DenyStatus = http.StatusForbidden
 	w := serve(New(Options{Node: newFake(t, policy.Default(), p)}).Handler(), "GET", "/v1/policies", "")
 	const want = `{"policies":[` +
 		`{"name":"default","limits":[{"name":"default","algorithm":"sliding_window","count":100,"period":"1m"}],"overrides":0,"cost":{"default":1},"on_unreachable":"local","on_cut":"available","shadow":false,"deny_status":429},` +
@@ -56,7 +59,7 @@ func TestPoliciesReportDenyStatus(t *testing.T) {
 		c.policy.Name = "p"
 		got := decoded[struct{ Policies []map[string]any }](t, serve(New(Options{Node: newFake(t, c.policy)}).Handler(), "GET", "/v1/policies", ""))
 		status, shown := got.Policies[0]["deny_status"]
-		if shown != (c.want != 0) || shown && status != float64(c.want) {
+		if shown != (c.want != 0) || (shown && status != float64(c.want)) {
 			t.Errorf("%s: %v, want %d", what, status, c.want)
 		}
 	}

@@ -54,7 +54,8 @@ func (k *Key) appendParts(parts []policy.KeyPart, a *requestAttributes) []policy
 		if k.firstOf {
 			parts = parts[:before]
 		}
-		if parts = k.keys[i].appendParts(parts, a); k.firstOf && allPresent(parts[before:]) {
+		parts = k.keys[i].appendParts(parts, a)
+		if k.firstOf && allPresent(parts[before:]) {
 			break
 		}
 	}

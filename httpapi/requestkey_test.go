@@ -118,8 +118,10 @@ func TestInvalidKeys(t *testing.T) {
 func TestJoinKeepsItsKeys(t *testing.T) {
 	t.Parallel()
 	keys := []Key{ByMethod(), ByHost()}
-	both, either := Join(keys...), FirstOf(keys...)
-	keys[0], keys[1] = ByPattern(), Key{}
+	both := Join(keys...)
+	either := FirstOf(keys...)
+	keys[0] = ByPattern()
+	keys[1] = Key{}
 	if got := both.of(ordinary()); got != "method=PUT&host=api.example" {
 		t.Error(got)
 	}
@@ -206,7 +208,8 @@ func TestKeysOfOptions(t *testing.T) {
 	if len(node.asked) != 1 || *node.asked[0].OnUnreachable != deny || node.asked[0].Attributes.Method() != http.MethodGet {
 		t.Fatalf("asked for %+v", node.asked)
 	}
-	node.asked[0].OnUnreachable, node.asked[0].Attributes = nil, nil
+	node.asked[0].OnUnreachable = nil
+	node.asked[0].Attributes = nil
 	if want := []policy.Request{{Policy: "api", DefaultKey: "method=GET", Cost: 7}}; !slices.Equal(node.asked, want) {
 		t.Errorf("asked for %+v, want %+v", node.asked, want)
 	}

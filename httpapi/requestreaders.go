@@ -38,7 +38,10 @@ var errNoJWT = errors.New("a policy uses jwt:CLAIM, but the middleware cannot re
 // invalid token is answered with 401, unless the policy's key has another alternative.
 func WithJWT(v TokenVerifier) Option {
 	source := newTokenSource(v)
-	return func(s *settings) { s.readers.jwt, s.readers.nilJWT = source, source == nil }
+	return func(s *settings) {
+		s.readers.jwt = source
+		s.readers.nilJWT = source == nil
+	}
 }
 
 // WithBodyLimit sets the size of the largest body in which policies find body:FIELD,
@@ -46,7 +49,8 @@ func WithJWT(v TokenVerifier) Option {
 // ([policy.InputError.Unreadable]). A handler that runs can read the whole body in either case.
 func WithBodyLimit(bytes int64) Option {
 	return func(s *settings) {
-		s.readers.bodyLimit, s.readers.badBodyLimit = int32(bytes), bytes < 1 || bytes > maxBodyLimit
+		s.readers.bodyLimit = int32(bytes)
+		s.readers.badBodyLimit = bytes < 1 || bytes > maxBodyLimit
 	}
 }
 

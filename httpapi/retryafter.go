@@ -31,7 +31,8 @@ func retryAfter(limits []limitInfo) int64 {
 // formatWait formats a wait for people, rounded up: in seconds below an hour, in hours and
 // minutes below a day, and otherwise in days and hours.
 func formatWait(seconds int64) string {
-	minutes, hours := (seconds+59)/60, (seconds+3599)/3600
+	minutes := (seconds + 59) / 60
+	hours := (seconds + 3599) / 3600
 	switch {
 	case seconds < 3600:
 		return strconv.FormatInt(seconds, 10) + " s"

@@ -154,7 +154,8 @@ func (r *route) orExplained(protect func(http.HandlerFunc) http.HandlerFunc) htt
 // mux builds the API's handler, calling serve to get the handler of each route. Unknown paths
 // and methods get a problem.
 func (a *API) mux(serve func(route) http.HandlerFunc) http.Handler {
-	mux, routes := http.NewServeMux(), a.routes()
+	mux := http.NewServeMux()
+	routes := a.routes()
 	routes = append(routes, route{http.MethodGet, "/{$}", "", false, index(routes), nil})
 	methods := make(map[string][]string)
 	for _, r := range routes {

@@ -28,14 +28,14 @@ func (r *reader) simpleValue(depth int) bool {
 			return string(word) == "true" || string(word) == "false" || string(word) == "null"
 		}
 	}
-	return len(word) == 1 || len(word) > 1 && word[0] != '0'
+	return len(word) == 1 || (len(word) > 1 && word[0] != '0')
 }
 
 // simpleItems consumes an object or array that is closed by end, and reports whether it is
 // simple JSON.
 func (r *reader) simpleItems(end byte, depth int) bool {
 	for r.pos++; ; {
-		named := end == ']' || r.next() == '"' && r.simpleString() && r.skip(':')
+		named := end == ']' || (r.next() == '"' && r.simpleString() && r.skip(':'))
 		if !named || !r.simpleValue(depth) {
 			return false
 		}

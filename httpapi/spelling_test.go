@@ -39,7 +39,8 @@ func TestSpellingsGiveTheSameResult(t *testing.T) {
 			`{"key":"a","limit":{"algorithm":"fixed_window","count":5,"period":"1h","align":"first","unit":"bytes"}}`,
 			`{"key":"a","limit":{"algorithm":"Fixed_Window","count":5.0,"period":"1h","align":"FIRST","unit":"Bytes"}}`},
 	} {
-		clean, other := newFake(t, api()), newFake(t, api())
+		clean := newFake(t, api())
+		other := newFake(t, api())
 		want := serve(New(Options{Node: clean}).Handler(), "POST", c.path, c.clean)
 		got := serve(New(Options{Node: other}).Handler(), "POST", c.path, c.other)
 		if got.Code != 200 || got.Body.String() != want.Body.String() || !reflect.DeepEqual(clean.asked, other.asked) || !reflect.DeepEqual(clean.settled, other.settled) {
@@ -81,7 +82,7 @@ func TestNumbersAreReadExactly(t *testing.T) {
 		text := rapid.StringMatching(`-?(0|[1-9][0-9]{0,20})(\.[0-9]{0,3}0{1,20})?([eE][+-]?[012]?[0-9])?`).Draw(t, "number")
 		var want looseWhole
 		wantErr := want.UnmarshalJSON([]byte(text))
-		if got, err := read(text); (err == nil) != (wantErr == nil) || err == nil && got != int64(want) {
+		if got, err := read(text); (err == nil) != (wantErr == nil) || (err == nil && got != int64(want)) {
 			t.Fatalf("%s: got %d, %v, want %d, %v", text, got, err, want, wantErr)
 		}
 	})

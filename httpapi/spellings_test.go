@@ -40,7 +40,8 @@ func embeddedAndRemote(t *testing.T, test func(t *testing.T, reach checkerFunc))
 
 func modelOf(r *http.Request) (model string, err error) {
 	if r.Header.Get("Content-Encoding") == "gzip" {
-		if r.Body, err = gzip.NewReader(r.Body); err != nil {
+		r.Body, err = gzip.NewReader(r.Body)
+		if err != nil {
 			return "", err
 		}
 	}

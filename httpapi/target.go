@@ -70,7 +70,8 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 			selectors++
 			t.Network, err = r.cidr(name)
 		case "all":
-			if t.all, err = r.boolean(name); t.all {
+			t.all, err = r.boolean(name)
+			if t.all {
 				selectors++
 			}
 		default:
@@ -87,7 +88,8 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 		return t, inputError("", "must have exactly one of "+selectorsIn(names))
 	}
 	if counts != nil {
-		if t.Counts, err = counts.counts(a.node.Policies(), t.Policy); err != nil {
+		t.Counts, err = counts.counts(a.node.Policies(), t.Policy)
+		if err != nil {
 			return t, err
 		}
 	}

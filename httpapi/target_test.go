@@ -12,8 +12,10 @@ import (
 
 func TestTargets(t *testing.T) {
 	t.Parallel()
-	address, login := bucket("address", 3), bucket("login", 3)
-	address.Key, login.Key = []string{"ip"}, []string{"attr:user", "ip"}
+	address := bucket("address", 3)
+	login := bucket("login", 3)
+	address.Key = []string{"ip"}
+	login.Key = []string{"attr:user", "ip"}
 	node := alone(t, address, login, bucket("keyless", 3))
 	client := httpapi.NewAddress(t, httpapi.ClientAddressOptions{TrustedProxies: []string{httpapi.NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
 	var log strings.Builder
@@ -50,7 +52,8 @@ func TestTargets(t *testing.T) {
 		{"POST", "/v1/peek", `{"policy":"login","attributes":{},"tier":"pro"}`, 400, "tier"},
 		{"POST", "/v1/peek", `{"policy":"login","attributes":{"ip":"10.0.0.0/8"}}`, 400, "attributes.ip"},
 	} {
-		r, w := httptest.NewRequest(c.method, c.path, strings.NewReader(c.body)), httptest.NewRecorder()
+		r := httptest.NewRequest(c.method, c.path, strings.NewReader(c.body))
+		w := httptest.NewRecorder()
 		r.Header.Set("Authorization", "Bearer test")
 		api.Handler().ServeHTTP(w, r)
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.want) {

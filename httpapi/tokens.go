@@ -46,8 +46,10 @@ func (s *tokenSet) roleOf(text string) role {
 // identify returns the token of r that permits the most, and its role. The
 // token is empty only if r has none.
 func (s *tokenSet) identify(r *http.Request) (string, role) {
-	first, second := bearer(r), lastHeaderValue(r.Header, tokenHeader)
-	firstRole, secondRole := s.roleOf(first), s.roleOf(second)
+	first := bearer(r)
+	second := lastHeaderValue(r.Header, tokenHeader)
+	firstRole := s.roleOf(first)
+	secondRole := s.roleOf(second)
 	if first == "" || secondRole > firstRole {
 		return second, secondRole
 	}

@@ -51,10 +51,12 @@ func TestCheckTokensCloseOpenAdministration(t *testing.T) {
 }
 
 func TestTokenCheckAllocatesNothing(t *testing.T) {
-	token, passed := strings.Repeat("t", 64), false
+	token := strings.Repeat("t", 64)
+	passed := false
 	a := New(Options{Node: newFake(t, api()), CheckTokens: []string{token}})
 	h := a.gatewayFirst(a.requireCaller(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passed = true })))
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/v1/check", nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPost, "/v1/check", nil)
 	r.Header.Set("Authorization", "Bearer "+token)
 	if n := testing.AllocsPerRun(100, func() { h.ServeHTTP(w, r) }); n != 0 || !passed {
 		t.Errorf("%v allocations, passed: %v", n, passed)

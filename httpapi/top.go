@@ -50,13 +50,15 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error
-		if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > topkeys.MaxLimit {
+		q.Limit, err = strconv.Atoi(text)
+		if err != nil || q.Limit < 1 || q.Limit > topkeys.MaxLimit {
 			return q, inputError("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
 		}
 	}
 	if text := values.Get("window"); text != "" {
 		period, err := policy.ParsePeriod(text)
-		if q.Window = period.Length; err != nil || q.Window < topkeys.MinWindow || q.Window > topkeys.MaxWindow {
+		q.Window = period.Length
+		if err != nil || q.Window < topkeys.MinWindow || q.Window > topkeys.MaxWindow {
 			return q, inputError("window", "must be a duration from 1m to 1h, such as 15m")
 		}
 	}

@@ -26,7 +26,8 @@ type transfer struct {
 }
 
 func (t *transfer) Read(b []byte) (int, error) {
-	control, now := http.NewResponseController(t.w), time.Now()
+	control := http.NewResponseController(t.w)
+	now := time.Now()
 	_ = control.SetReadDeadline(now.Add(transferIdle))
 	// The first read may write 100 Continue. In HTTP/2 this deadline resets the stream, so it
 	// must leave time to answer a stalled read.

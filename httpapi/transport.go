@@ -101,7 +101,8 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if !refused || attempt >= t.retries() || !wait.canWait(r.Context(), pause) {
 			return response, nil
 		}
-		if send, err = rewind(r); err != nil {
+		send, err = rewind(r)
+		if err != nil {
 			return response, nil //nolint:nilerr // r cannot be retried, so its response stands
 		}
 		if err := wait.untilReady(r.Context()); err != nil {

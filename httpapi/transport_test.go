@@ -63,7 +63,8 @@ func (o *otherSide) RoundTrip(r *http.Request) (*http.Response, error) {
 		_ = r.Body.Close()
 	}
 	status, retryAfter, _ := strings.Cut(o.script[min(len(o.at), len(o.script)-1)], " ")
-	o.at, o.bodies = append(o.at, time.Since(o.begin)), append(o.bodies, sent)
+	o.at = append(o.at, time.Since(o.begin))
+	o.bodies = append(o.bodies, sent)
 	if status == "error" {
 		return nil, errors.New("connection reset")
 	}
@@ -225,7 +226,8 @@ func TestTransportBodies(t *testing.T) {
 
 		refused = newOtherSide(t, "429 1", "200")
 		transport.Base = refused
-		r.Body, r.GetBody = newBody("once"), func() (io.ReadCloser, error) { return nil, errors.New("gone") }
+		r.Body = newBody("once")
+		r.GetBody = func() (io.ReadCloser, error) { return nil, errors.New("gone") }
 		answer, err = transport.RoundTrip(r)
 		if err != nil || answer.StatusCode != http.StatusTooManyRequests || refused.answers[0].closed {
 			t.Errorf("a body that cannot be made again: got %v, %v", answer, err)
@@ -234,10 +236,12 @@ func TestTransportBodies(t *testing.T) {
 		// Not sent, or not sent again: every body is closed.
 		refused = newOtherSide(t, "429 30", "429 1")
 		transport.Base = refused
-		first, second := newBody("first"), newBody("second")
+		first := newBody("first")
+		second := newBody("second")
 		ctx, cancel := context.WithCancel(t.Context())
 		r = r.WithContext(ctx)
-		r.Body, r.GetBody = first, func() (io.ReadCloser, error) { return second, nil }
+		r.Body = first
+		r.GetBody = func() (io.ReadCloser, error) { return second, nil }
 		time.AfterFunc(10*time.Second, cancel)
 		if _, err = transport.RoundTrip(r); !errors.Is(err, context.Canceled) || !first.closed || !second.closed || !refused.answers[0].closed {
 			t.Errorf("left while waiting: %v, closed %v, %v, %v", err, first.closed, second.closed, refused.answers[0].closed)
@@ -247,7 +251,8 @@ func TestTransportBodies(t *testing.T) {
 			t.Errorf("left before: %v, closed %v", err, r.Body.(*body).closed)
 		}
 		r = request(t, "")
-		r.Body, r.URL = newBody("fourth"), nil
+		r.Body = newBody("fourth")
+		r.URL = nil
 		if _, err = transport.RoundTrip(r); err == nil || !r.Body.(*body).closed {
 			t.Errorf("no URL: %v, closed %v", err, r.Body.(*body).closed)
 		}
@@ -294,7 +299,8 @@ func (p *pace) Wait(ctx context.Context, policyName, key string) (policy.Decisio
 func TestTransportWaitsForItsOwnLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		other, own := newOtherSide(t, "200", "200", "429 10", "200"), new(pace)
+		other := newOtherSide(t, "200", "200", "429 10", "200")
+		own := new(pace)
 		transport := httpapi.Transport{Base: other, Node: own, Policy: "out", MaxWait: 20 * time.Second}
 		for range 4 {
 			if _, err := transport.RoundTrip(request(t, "question")); err != nil {
@@ -338,7 +344,8 @@ func TestTransportWaitsForItsOwnLimit(t *testing.T) {
 func TestTransportIsHeldAfterItsOwnLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		other, own := newOtherSide(t, "429 5", "200"), new(pace)
+		other := newOtherSide(t, "429 5", "200")
+		own := new(pace)
 		other.takes = time.Second / 2
 		transport := httpapi.Transport{Base: other, Node: own, Retries: -1}
 		var both sync.WaitGroup
@@ -433,10 +440,12 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 func TestRefusalWithAnEndlessBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		other, sent := newOtherSide(t, "429 1", "200"), 0
+		other := newOtherSide(t, "429 1", "200")
+		sent := 0
 		client := &httpapi.Transport{MaxWait: 2 * time.Second, Base: roundTripper(func(r *http.Request) (*http.Response, error) {
 			answer, err := other.RoundTrip(r)
-			if sent++; sent == 1 {
+			sent++
+			if sent == 1 {
 				answer.Body = endless{make(chan struct{})}
 			}
 			return answer, err

@@ -97,10 +97,12 @@ func TestPauseOfAResponse(t *testing.T) {
 func TestTransportsShareAPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		node, provider := alone(t, bucket("provider", 100)), newOtherSide(t, "429 2", "200")
+		node := alone(t, bucket("provider", 100))
+		provider := newOtherSide(t, "429 2", "200")
 		var workers sync.WaitGroup
 		for range 5 {
-			transport, r := &httpapi.Transport{Node: node, Policy: "provider", Base: provider}, request(t, "")
+			transport := &httpapi.Transport{Node: node, Policy: "provider", Base: provider}
+			r := request(t, "")
 			workers.Go(func() {
 				if response, err := transport.RoundTrip(r); err != nil || response.StatusCode != http.StatusOK {
 					t.Errorf("got %v, %v", response, err)
@@ -117,7 +119,8 @@ func TestTransportsShareAPause(t *testing.T) {
 
 func TestTransportsShareAPauseThroughClients(t *testing.T) {
 	t.Parallel()
-	api, provider := apiOf(alone(t, bucket("provider", 100))), newOtherSide(t, "403 3000")
+	api := apiOf(alone(t, bucket("provider", 100)))
+	provider := newOtherSide(t, "403 3000")
 	send := func() error {
 		transport := &httpapi.Transport{Node: clientOf(t, api, client.FailByPolicy), Policy: "provider", Base: provider}
 		_, err := transport.RoundTrip(request(t, ""))

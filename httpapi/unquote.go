@@ -36,7 +36,8 @@ func unquote(raw []byte) (string, error) {
 func hasLoneSurrogate(s []byte) bool {
 	high := false // the escape just before was the first half of a pair
 	for i := 0; i < len(s); {
-		unit, size := rune(0), 1
+		unit := rune(0)
+		size := 1
 		if s[i] == '\\' {
 			size = 2
 			if s[i+1] == 'u' {

@@ -52,7 +52,9 @@ func (r *counter) valueIn(b []byte) []byte {
 // counterRecords yields the records of counters. Each is valid until the next.
 func counterRecords(counters []counter) iter.Seq[wal.Record] {
 	return func(yield func(wal.Record) bool) {
-		bucket, key, value := []byte(counterBucket), make([]byte, 0, counterKeyBytes), make([]byte, counterValueBytes)
+		bucket := []byte(counterBucket)
+		key := make([]byte, 0, counterKeyBytes)
+		value := make([]byte, counterValueBytes)
 		for i := range counters {
 			r := &counters[i]
 			if !yield(wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}) {

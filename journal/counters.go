@@ -142,7 +142,8 @@ func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count
 // lower is like schedule, for a value that may be less than the stored one.
 func (c *Counters) lower(id limiter.CounterID, m *mark, to int64) {
 	m.durable = min(m.durable, to) // higher usage must not rely on the record that is being replaced
-	m.writing, m.stale = noTarget, true
+	m.writing = noTarget
+	m.stale = true
 	c.schedule(id, m, to)
 }
 
@@ -264,14 +265,17 @@ func (c *Counters) load(now int64) error {
 		return err
 	}
 	j.loadUptime(history[uptimeKey])
-	edits, ended, unknown := make(changes), make(map[limiter.CounterID]counter), 0
+	edits := make(changes)
+	ended := make(map[limiter.CounterID]counter)
+	unknown := 0
 	if err := j.log.Replay(string(counterBucket), func(key, value []byte) {
 		r, ok := decodeCounter(key, value)
 		if ledger.IsPrivate(r.id) {
 			c.noteVersion(r.id)
 			return
 		}
-		if delete(ended, r.id); ok && r.end > now {
+		delete(ended, r.id)
+		if ok && r.end > now {
 			c.inherit(r)
 			return
 		}

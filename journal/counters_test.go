@@ -112,7 +112,8 @@ func TestCountersAreOnDiskBeforeTheAnswer(t *testing.T) {
 		var refunded [3]bool
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			n := rapid.Uint64Range(0, 2).Draw(t, "counter")
-			id, counted := idOf(n), &windows[n]
+			id := idOf(n)
+			counted := &windows[n]
 			w := counted.read()
 			var kept func(time.Duration) error
 			switch rapid.SampledFrom([]string{"take", "take", "take", "window", "reset", "lower", "refund", "sweep"}).Draw(t, "step") {

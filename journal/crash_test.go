@@ -34,7 +34,8 @@ func TestKilledProcess(t *testing.T) {
 	dir := t.TempDir()
 	for _, lines := range []int{1, 7, 30} {
 		child := exec.CommandContext(t.Context(), os.Args[0])
-		child.Dir, child.Env = dir, append(os.Environ(), writerEnv+"=1")
+		child.Dir = dir
+		child.Env = append(os.Environ(), writerEnv+"=1")
 		out, err := child.StdoutPipe()
 		if err != nil {
 			t.Fatal(err)
@@ -44,7 +45,8 @@ func TestKilledProcess(t *testing.T) {
 		}
 		acknowledged := -1
 		for reader := bufio.NewScanner(out); lines > 0 && reader.Scan(); lines-- {
-			if acknowledged, err = strconv.Atoi(reader.Text()); err != nil {
+			acknowledged, err = strconv.Atoi(reader.Text())
+			if err != nil {
 				t.Fatalf("the writer says %q", reader.Text())
 			}
 		}
@@ -55,7 +57,7 @@ func TestKilledProcess(t *testing.T) {
 		j := openedIntact(t, dir)
 		records := all(t, j.Bucket(Overrides))
 		newest, err := strconv.Atoi(string(records["newest"]))
-		if err != nil || newest < acknowledged || newest > acknowledged+1 && len(records) < acknowledged+2 {
+		if err != nil || newest < acknowledged || (newest > acknowledged+1 && len(records) < acknowledged+2) {
 			t.Errorf("%q is the newest of %d, acknowledged was %d", records["newest"], len(records), acknowledged)
 		}
 		for n := range acknowledged + 1 {

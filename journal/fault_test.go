@@ -127,7 +127,8 @@ func (r *faultRun) prepare() {
 	case strings.Contains(r.start, "log"):
 		r.work("old", 1)
 	case strings.Contains(r.start, "old file"):
-		r.records["old"], r.used = []byte{1}, 1
+		r.records["old"] = []byte{1}
+		r.used = 1
 		bolttest.Put(r.t, path, string(Overrides), r.records)
 		bolttest.Put(r.t, path, string(counterBucket), map[string][]byte{counterKey(idOf(1)): (&counter{end: far, mark: 1}).value()})
 	}
@@ -204,7 +205,8 @@ func (r *faultRun) intercept(op diskfault.Op) syscall.Errno {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	page := op.Kind == "write" && op.Len == 4096
-	if r.pages++; !page {
+	r.pages++
+	if !page {
 		r.pages = 0
 	} else if r.pages > 2 { // further pages of zeros add no case
 		r.power.apply(op, false)
@@ -231,7 +233,8 @@ func (r *faultRun) noteCrashes() {
 }
 
 func (r *faultRun) checkCrash(c crash) {
-	dir, event := r.t.TempDir(), fmt.Sprint("a crash before call ", c.before)
+	dir := r.t.TempDir()
+	event := fmt.Sprint("a crash before call ", c.before)
 	defer os.RemoveAll(dir)
 	c.create(r.t, dir)
 	if there, err := exists(filepath.Join(dir, oldName)); !there && err == nil && c.used > 0 {

@@ -90,7 +90,8 @@ func (c *Counters) startBatch() (*batch, []counter) {
 	records := make([]counter, 0, len(b.counters))
 	for _, id := range b.counters {
 		if m := c.marks.get(id); m != nil && m.pending != noTarget { // otherwise a new window has begun
-			m.writing, m.pending = m.pending, noTarget
+			m.writing = m.pending
+			m.pending = noTarget
 			records = append(records, counter{id, m.end, m.writing.count()})
 		}
 	}
@@ -112,7 +113,8 @@ func (c *Counters) finishBatch(b *batch, records int) {
 			continue // it was reset meanwhile, or a new window has begun
 		}
 		if b.err == nil {
-			m.durable, m.stale = m.writing.count(), false
+			m.durable = m.writing.count()
+			m.stale = false
 		}
 		m.writing = noTarget
 		if m.stale {
@@ -158,9 +160,11 @@ func (c *Counters) sweep(now int64) {
 func (c *Counters) dropEnded(now int64) (many bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	edits, looked := make(changes), 0
+	edits := make(changes)
+	looked := 0
 	for id, m := range c.marks.all() {
-		if looked++; looked > sweepCounters {
+		looked++
+		if looked > sweepCounters {
 			break
 		}
 		if m.end <= now && m.writing == noTarget && m.pending == noTarget {

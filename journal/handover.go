@@ -20,7 +20,8 @@ func (c *Counters) Forget(ids []limiter.CounterID) {
 			if m.restored {
 				c.handedOff[id] = limiter.Window{Used: m.counted, End: m.end}
 			}
-			m.counted, m.restored = 0, false
+			m.counted = 0
+			m.restored = false
 			c.lower(id, m, 0)
 		}
 	}

@@ -160,7 +160,8 @@ func (c *Counters) reinstate(r counter, edits changes) {
 func (c *Counters) Reopen() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, edits := c.now(), make(changes)
+	now := c.now()
+	edits := make(changes)
 	for id, r := range c.lapsed {
 		if r.end > now && c.marks.get(id) == nil {
 			c.reinstate(r, edits)
@@ -193,7 +194,8 @@ func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Win
 	c.future[id] = slices.Delete(c.future[id], i, i+1)
 	w := r.window()
 	m := c.markOf(id, w)
-	m.counted, m.inherited = max(m.counted, w.Used), true
+	m.counted = max(m.counted, w.Used)
+	m.inherited = true
 	c.lower(id, m, m.counted)
 	c.records.journal.backlog.add(changes{
 		counterBucket: {counterKey(id): r.value()},
@@ -211,12 +213,15 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m, w := c.marks.get(id), table.Window(id)
+	m := c.marks.get(id)
+	w := table.Window(id)
 	if own, ok := c.handedOff[id]; ok && w.Used > 0 {
 		delete(c.handedOff, id)
 		if c.now() < own.End && own.End < w.End {
 			m = c.markOf(id, own)
-			m.counted, m.inherited, m.restored = own.Used, true, true
+			m.counted = own.Used
+			m.inherited = true
+			m.restored = true
 			c.lower(id, m, m.counted)
 		}
 	}
@@ -224,7 +229,8 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 		return
 	}
 	if !slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End }) {
-		later, edits := counter{id, w.End, w.Used}, make(changes)
+		later := counter{id, w.End, w.Used}
+		edits := make(changes)
 		c.future[id] = append(c.future[id], later)
 		c.retire(edits, later, ledger.Retirement{Future: true, Clock: w.End})
 		c.records.journal.backlog.add(edits)
@@ -258,7 +264,8 @@ func (j *Journal) ageHistory(now int64, log *slog.Logger) {
 		log.Warn("cannot read ended quota periods to delete them", "error", err)
 		return
 	}
-	if delete(all, uptimeKey); len(all) == 0 {
+	delete(all, uptimeKey)
+	if len(all) == 0 {
 		return
 	}
 	uptime := j.uptime.Add(1)

@@ -48,7 +48,8 @@ func TestHistoryIsBounded(t *testing.T) {
 			}
 			time.Sleep(time.Hour + time.Minute)
 			history := all(t, j.Bucket("history"))
-			if delete(history, "uptime"); len(history) != want {
+			delete(history, "uptime")
+			if len(history) != want {
 				t.Errorf("run %d: %d windows are retained, want %d", run, len(history), want)
 			}
 			closeCounters(t, j, c)

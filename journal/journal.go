@@ -53,14 +53,16 @@ func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if j.lock, err = openLocked(filepath.Join(dir, lockName), os.O_CREATE); err != nil {
+	j.lock, err = openLocked(filepath.Join(dir, lockName), os.O_CREATE)
+	if err != nil {
 		return err
 	}
 	if err := prepare(dir, log); err != nil {
 		return err
 	}
 	var damage error
-	if j.log, damage, err = wal.Open(j.path, log); err != nil || damage == nil {
+	j.log, damage, err = wal.Open(j.path, log)
+	if err != nil || damage == nil {
 		return err
 	}
 	log.Error("the stored data is damaged; the intact records are used. Peers supply the others; on a lone node, restore a backup", "dir", j.path, "damage", damage)

@@ -84,7 +84,8 @@ func TestRecordsOutliveTheJournal(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new", "data")
 	j := opened(t, dir)
-	r, other := j.Bucket(Overrides), j.Bucket("other")
+	r := j.Bucket(Overrides)
+	other := j.Bucket("other")
 	if got := all(t, r); len(got) != 0 {
 		t.Errorf("new: %v", got)
 	}

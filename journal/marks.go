@@ -78,14 +78,16 @@ func (m *marks) add(id limiter.CounterID, one mark) *mark {
 	}
 	at := uint32(len(part.slots))
 	if n := len(part.free); n > 0 {
-		at, part.free = part.free[n-1], part.free[:n-1]
+		at = part.free[n-1]
+		part.free = part.free[:n-1]
 	} else {
 		if n := len(part.slots); n == cap(part.slots) { // append would double it
 			part.slots = append(make([]mark, 0, n+n/4+1), part.slots...)
 		}
 		part.slots = part.slots[:at+1]
 	}
-	part.index[id], part.slots[at] = at, one
+	part.index[id] = at
+	part.slots[at] = one
 	m.count++
 	return &part.slots[at]
 }
@@ -95,7 +97,8 @@ func (m *marks) drop(id limiter.CounterID) {
 	p := m.partition(id.Subject)
 	part := m.parts[p]
 	part.free = append(part.free, part.index[id])
-	if delete(part.index, id); len(part.index) == 0 {
+	delete(part.index, id)
+	if len(part.index) == 0 {
 		delete(m.parts, p)
 	}
 	m.count--

@@ -137,7 +137,8 @@ func migrate(old, path string, hasLog bool, log *slog.Logger) error {
 	if _, unreadable := errors.AsType[*fs.PathError](damage); unreadable {
 		return damage // the operating system's error says nothing about the content
 	}
-	intact, count := make(changes), 0
+	intact := make(changes)
+	count := 0
 	for name, records := range buckets {
 		intact[Bucket(name)] = records
 		count += len(records)

@@ -92,7 +92,8 @@ func TestFileOfARunningReleaseIsNotMigrated(t *testing.T) {
 func TestDamagedFileIsMigratedAndKept(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	path, records := filepath.Join(dir, oldName), map[string][]byte{"a": {1}}
+	path := filepath.Join(dir, oldName)
+	records := map[string][]byte{"a": {1}}
 	bolttest.Put(t, path, string(Overrides), records)
 	damaged := flip(t, path, 16, 4096+16)
 	j, log := openLogging(t, dir)

@@ -72,7 +72,8 @@ func (m *powerModel) lookUp(path string) *inode {
 	number := info.Sys().(*syscall.Stat_t).Ino
 	if m.inodes[number] == nil {
 		n := new(inode)
-		if n.file, _ = os.Open(path); info.IsDir() {
+		n.file, _ = os.Open(path)
+		if info.IsDir() {
 			n.names = make(map[string]*inode)
 		}
 		m.inodes[number] = n
@@ -87,7 +88,8 @@ func (m *powerModel) entries(dir *inode) map[string]*inode {
 	names := make(map[string]*inode)
 	list, _ := os.ReadDir(dir.path())
 	for _, e := range list {
-		if names[e.Name()] = theLink; e.Type() != os.ModeSymlink {
+		names[e.Name()] = theLink
+		if e.Type() != os.ModeSymlink {
 			names[e.Name()] = m.lookUp(filepath.Join(dir.path(), e.Name()))
 		}
 	}
@@ -107,7 +109,8 @@ func (m *powerModel) apply(op diskfault.Op, fails bool) {
 	case n.names != nil:
 		n.names = m.entries(n)
 	default:
-		n.synced, n.unsynced = n.flushed(func(int64) bool { return true }), nil
+		n.synced = n.flushed(func(int64) bool { return true })
+		n.unsynced = nil
 	}
 }
 
@@ -139,7 +142,8 @@ type image map[string][]byte
 func (m *powerModel) images() (all []image) {
 	synced := func(dir *inode) map[string]*inode { return dir.names }
 	removalsOnly := func(dir *inode) map[string]*inode {
-		names, now := maps.Clone(dir.names), m.entries(dir)
+		names := maps.Clone(dir.names)
+		now := m.entries(dir)
 		maps.DeleteFunc(names, func(name string, n *inode) bool { // a rename replaces a name in one step
 			return now[name] == nil && !slices.Contains(slices.Collect(maps.Values(now)), n)
 		})
@@ -163,7 +167,8 @@ func (m *powerModel) images() (all []image) {
 					files[path] = contents[n]
 				}
 				for name, n := range outer(m.root) {
-					if add(name, n); n.names != nil {
+					add(name, n)
+					if n.names != nil {
 						for child, n := range inner(n) {
 							add(filepath.Join(name, child), n)
 						}

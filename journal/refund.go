@@ -32,8 +32,9 @@ func (c *Counters) lowerRefunds() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, r := range c.refunds {
-		w, m := r.read(), c.marks.get(id)
-		if m == nil || w.Used > 0 && w.End != m.end {
+		w := r.read()
+		m := c.marks.get(id)
+		if m == nil || (w.Used > 0 && w.End != m.end) {
 			continue // the refund was for a window that has ended
 		}
 		if w.Used > 0 { // otherwise another node may have it by now

@@ -17,7 +17,7 @@ func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *l
 	for i := range call.Charges {
 		if charge := &call.Charges[i]; charge.Limit.Durable {
 			m := c.marks.get(charge.ID(call.Subject))
-			if m == nil || charge.Limit.Billed() || marks[i].End != m.end && marks[i].End != 0 {
+			if m == nil || charge.Limit.Billed() || (marks[i].End != m.end && marks[i].End != 0) {
 				return false
 			}
 			c.taking[i], marks[i] = m, limiter.Window{Used: min(marks[i].Used, m.durable), End: m.end}

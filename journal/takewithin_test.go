@@ -23,11 +23,13 @@ func TestTakeWithinStaysOnDisk(t *testing.T) {
 		quota := &limiter.Limit{Name: "q", Algorithm: limiter.Quota, Count: 20_000, Period: time.Hour, Durable: true}
 		rate := &limiter.Limit{Name: "r", Algorithm: limiter.TokenBucket, Count: 30, Period: time.Minute}
 		limits := rapid.SampledFrom([][]*limiter.Limit{{quota}, {quota, rate}}).Draw(t, "limits")
-		table, model := limiter.NewTable(limiter.TableOptions{}), limiter.NewTable(limiter.TableOptions{})
+		table := limiter.NewTable(limiter.TableOptions{})
+		model := limiter.NewTable(limiter.TableOptions{})
 		at := time.Now()
 		for range 30 {
 			at = at.Add(rapid.SampledFrom([]time.Duration{0, 0, 0, 0, time.Second, time.Second, time.Hour}).Draw(t, "pause"))
-			now, call := limiter.At(at.UnixNano()), &limiter.Call{Subject: subject}
+			now := limiter.At(at.UnixNano())
+			call := &limiter.Call{Subject: subject}
 			cost := rapid.SampledFrom([]int64{1, 1, 1, 0, 7, 19, 19_960}).Draw(t, "cost")
 			var marks []limiter.Window
 			for _, l := range limits {
@@ -35,7 +37,8 @@ func TestTakeWithinStaysOnDisk(t *testing.T) {
 				marks = append(marks, limiter.Window{Used: math.MaxInt64})
 			}
 			id := call.Charges[0].ID(subject)
-			got, want := make([]limiter.Result, len(limits)), make([]limiter.Result, len(limits))
+			got := make([]limiter.Result, len(limits))
+			want := make([]limiter.Result, len(limits))
 			if c.TakeWithin(table, now, call, got, marks) {
 				covered++
 			} else {
@@ -47,7 +50,8 @@ func TestTakeWithinStaysOnDisk(t *testing.T) {
 			if err := model.Do(now, call, want); err != nil || got[0] != want[0] || got[len(got)-1] != want[len(got)-1] {
 				t.Fatalf("got %+v, want %+v (%v)", got, want, err)
 			}
-			w, disk := table.Window(id), onDisk(t, j, id)
+			w := table.Window(id)
+			disk := onDisk(t, j, id)
 			if w.Used > 0 && (disk.end != w.End || disk.mark < w.Used || disk.mark >= w.Used+chunkOf(quota.Count)) {
 				t.Fatalf("the table has %+v and the disk %+v", w, disk)
 			}

@@ -38,7 +38,7 @@ type batchKey struct {
 
 // covers reports whether every call in other is also in b.
 func (b *batchRecord) covers(other *batchRecord) bool {
-	return b.number > other.number || b.number == other.number && other.charged&^b.charged == 0
+	return b.number > other.number || (b.number == other.number && other.charged&^b.charged == 0)
 }
 
 // findBatch returns the record of which calls in a reconciled batch have been charged, or nil.
@@ -90,7 +90,8 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 // order of merges does not matter.
 func (s *shard) mergeBatch(partition uint, record batchRecord) {
 	key := batchKey{partition, record.sequence}
-	known, records := s.findBatch(key), s.batches[partition]
+	known := s.findBatch(key)
+	records := s.batches[partition]
 	switch {
 	case known == nil && len(records) < maxSequences:
 		if s.batches == nil {

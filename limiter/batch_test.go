@@ -16,7 +16,8 @@ var yearly = &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.Align
 // reconcileCall returns a call that reconciles one unit.
 func reconcileCall(sequence, batch, index uint64) *limiter.Call {
 	call := callOf(limiter.Confirm, testSubject, yearly, 1)
-	call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: sequence, Lo: batch*64 + index}
+	call.Purpose = limiter.ForReconcile
+	call.Hold = limiter.HoldID{Hi: sequence, Lo: batch*64 + index}
 	return call
 }
 
@@ -53,7 +54,8 @@ func TestReconciledCallIsChargedOnce(t *testing.T) {
 
 func TestRefusedReconciledCallIsNotRecorded(t *testing.T) {
 	t.Parallel()
-	table, other := limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), perHour(5)
+	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	other := perHour(5)
 	take(t, table, other, 0, 1)
 	if err := table.Do(limiter.At(epoch), reconcileCall(1, 1, 0), make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
@@ -67,7 +69,10 @@ func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	call := callOf(limiter.Occupy, testSubject, &limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: time.Hour}, 1)
-	call.Purpose, call.Hold, call.Lease, call.TTL = limiter.ForReconcile, limiter.HoldID{Hi: 1, Lo: 64}, limiter.LeaseID{Lo: 1}, time.Hour
+	call.Purpose = limiter.ForReconcile
+	call.Hold = limiter.HoldID{Hi: 1, Lo: 64}
+	call.Lease = limiter.LeaseID{Lo: 1}
+	call.TTL = time.Hour
 	for range 2 {
 		if r := do(t, table, epoch, call); !r.Allowed || r.Remaining != 0 {
 			t.Errorf("%+v, want the only slot", r)
@@ -83,7 +88,8 @@ func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
 
 func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 	t.Parallel()
-	now, p := limiter.At(epoch), partitionOf(testSubject)
+	now := limiter.At(epoch)
+	p := partitionOf(testSubject)
 	for name, move := range map[string]func(t *testing.T, from, to *limiter.Table){
 		"handoff": func(t *testing.T, from, to *limiter.Table) {
 			testkit.Must(t, to.Deposit(now, p, from.Withdraw(now, p)))
@@ -153,14 +159,18 @@ func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
 		for _, intoFormer := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/", intoFormer), func(t *testing.T) {
 				options := limiter.TableOptions{Partitions: 1}
-				former, owner, shared := limiter.NewTable(options), limiter.NewTable(options), conserved(1, 1, 0)
+				former := limiter.NewTable(options)
+				owner := limiter.NewTable(options)
+				shared := conserved(1, 1, 0)
 				wantReconciled(t, former, 0, shared, 1)
 				wantReconciled(t, owner, 0, shared, 1)
 				wantReconciled(t, former, 0, lost, 2)
 				take(t, owner, yearly, 0, 3)
-				from, to := former, owner
+				from := former
+				to := owner
 				if intoFormer {
-					from, to = owner, former
+					from = owner
+					to = former
 				}
 				testkit.Must(t, to.Deposit(limiter.At(epoch), 0, from.Withdraw(limiter.At(epoch), 0)))
 				wantReconciled(t, to, 0, shared, 4)

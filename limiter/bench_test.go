@@ -66,7 +66,8 @@ func benchTakes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []li
 		results := make([]limiter.Result, 1)
 		for pb.Next() {
 			call.Subject = order[at]
-			if at++; at == len(order) {
+			at++
+			if at == len(order) {
 				at = 0
 			}
 			now += 100
@@ -107,10 +108,12 @@ func BenchmarkTakeAhead(b *testing.B) {
 	l := benchLimit(limiter.TokenBucket)
 	for _, n := range []uint64{100_000, manyKeys, 10_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			table, keys := limiter.NewTable(limiter.TableOptions{}), subjects(int(n))
+			table := limiter.NewTable(limiter.TableOptions{})
+			keys := subjects(int(n))
 			fill(b, table, l, keys)
 			order := accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(n) }, keys)
-			call, results := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1)
+			call := callOf(limiter.Take, testSubject, l, 1)
+			results := make([]limiter.Result, 1)
 			last := len(order) - 1 // a mask: the length is a power of two
 			for i := 0; b.Loop(); i++ {
 				table.Prefetch(order[(i+limiter.PrefetchDistance)&last], call.Charges[0].Tag)
@@ -139,10 +142,12 @@ func BenchmarkTakeFull(b *testing.B) {
 func BenchmarkHarness(b *testing.B) {
 	order := accessOrder(uniform, subjects(manyKeys))
 	var sum uint64
-	at, now := 0, int64(0)
+	at := 0
+	now := int64(0)
 	for b.Loop() {
 		subject := order[at]
-		if at++; at == len(order) {
+		at++
+		if at == len(order) {
 			at = 0
 		}
 		now += 100
@@ -195,10 +200,12 @@ func BenchmarkHold(b *testing.B) {
 	results := make([]limiter.Result, 1)
 	for _, end := range []limiter.Op{limiter.Confirm, limiter.Cancel} {
 		b.Run(map[limiter.Op]string{limiter.Confirm: "confirm", limiter.Cancel: "cancel"}[end], func(b *testing.B) {
-			table, call := newTable(), callOf(limiter.Hold, testSubject, l, 1)
+			table := newTable()
+			call := callOf(limiter.Hold, testSubject, l, 1)
 			b.ReportAllocs()
 			for b.Loop() {
-				call.Op, call.Lapse = limiter.Hold, sec
+				call.Op = limiter.Hold
+				call.Lapse = sec
 				call.Hold.Lo++
 				do(b, table, epoch, call)
 				call.Op = end
@@ -208,9 +215,11 @@ func BenchmarkHold(b *testing.B) {
 	}
 	for _, open := range []uint64{1, 10, 100} {
 		b.Run(fmt.Sprint("take beside ", open), func(b *testing.B) {
-			table, call := newTable(), callOf(limiter.Hold, testSubject, l, 1)
+			table := newTable()
+			call := callOf(limiter.Hold, testSubject, l, 1)
 			for i := range open {
-				call.Hold.Lo, call.Lapse = i+1, sec
+				call.Hold.Lo = i + 1
+				call.Lapse = sec
 				do(b, table, epoch, call)
 			}
 			call.Op = limiter.Take
@@ -233,8 +242,10 @@ func BenchmarkCooldown(b *testing.B) {
 	}{"admitted": {count: limiter.MaxCount}, "denied": {count: 1}, "extended": {count: 1, extend: true}} {
 		b.Run(name, func(b *testing.B) {
 			l := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: c.count, Period: time.Hour}
-			table, call := newTable(), callOf(limiter.Take, testSubject, l, 1)
-			call.Charges[0].Cooldown, call.Charges[0].Extend = time.Hour, c.extend
+			table := newTable()
+			call := callOf(limiter.Take, testSubject, l, 1)
+			call.Charges[0].Cooldown = time.Hour
+			call.Charges[0].Extend = c.extend
 			results := make([]limiter.Result, 1)
 			b.ReportAllocs()
 			for b.Loop() {
@@ -251,10 +262,13 @@ func BenchmarkCooldown(b *testing.B) {
 func BenchmarkRenew(b *testing.B) {
 	for _, holders := range []int{1, 100, limiter.MaxHolders} {
 		b.Run(strconv.Itoa(holders), func(b *testing.B) {
-			table, l := newTable(), concurrencyLimit(limiter.MaxHolders)
-			call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+			table := newTable()
+			l := concurrencyLimit(limiter.MaxHolders)
+			call := leaseCall(limiter.Acquire, 1, l)
+			results := make([]limiter.Result, 1)
 			ask := func(op limiter.Op, i int) {
-				call.Op, call.Lease.Lo = op, uint64(i+1)
+				call.Op = op
+				call.Lease.Lo = uint64(i + 1)
 				if err := table.Do(limiter.At(epoch), call, results); err != nil || !results[0].Allowed {
 					b.Fatal(results[0], err)
 				}
@@ -275,7 +289,8 @@ func BenchmarkSettle(b *testing.B) {
 	results := make([]limiter.Result, 1)
 	for _, open := range []uint64{0, 100, 4000} {
 		b.Run(fmt.Sprint("beside ", open), func(b *testing.B) {
-			table, call := newTable(), withReceipt(l, 0, 10)
+			table := newTable()
+			call := withReceipt(l, 0, 10)
 			for call.Receipt.Lo < open {
 				call.Receipt.Lo++
 				do(b, table, epoch, call)

@@ -19,13 +19,15 @@ func TestSoftLimit(t *testing.T) {
 	for name, count := range map[string]int64{"included": 10, "none included": 0} {
 		withMoves(t, name, func(m *movingTable) {
 			l := calendarQuota(limiter.Year, 0)
-			l.Soft, l.Count = true, count
+			l.Soft = true
+			l.Count = count
 			for _, step := range []struct {
 				op         limiter.Op
 				cost, used int64
 			}{{limiter.Hold, 25, 25}, {limiter.Confirm, 25, 25}, {limiter.Take, 5, 30}, {limiter.Peek, 99, 30}, {limiter.Take, math.MaxInt64, 1 << 59}} {
 				call := callOf(step.op, testSubject, l, step.cost)
-				call.Hold, call.Lapse = limiter.HoldID{Lo: 1}, limiter.MaxLapse
+				call.Hold = limiter.HoldID{Lo: 1}
+				call.Lapse = limiter.MaxLapse
 				if r := m.do(call); !r.Allowed || r.Remaining != 0 || r.Excess != step.used-count {
 					m.Errorf("%+v: %+v", step, r)
 				}
@@ -76,7 +78,8 @@ func TestBillingPeriods(t *testing.T) {
 		{limiter.Day, 0, 90 * time.Minute, "2026-11-01T01:10:00-05:00", "2026-11-02T01:30:00-05:00"}, // 01:30 comes twice
 	} {
 		l := calendarQuota(row.calendar, row.anchor)
-		l.Zone, l.StartsAt = zone, row.startsAt
+		l.Zone = zone
+		l.StartsAt = row.startsAt
 		at, _ := time.Parse(time.RFC3339, row.at)
 		if got := at.Add(l.WindowEnd(limiter.At(at.UnixNano()))).In(zone).Format(time.RFC3339); got != row.end || l.Validate() != nil {
 			t.Errorf("%+v ends at %s (%v)", row, got, l.Validate())
@@ -98,15 +101,23 @@ func TestAnchorChangeKeepsTheOpenWindow(t *testing.T) {
 
 func TestMoney(t *testing.T) {
 	t.Parallel()
-	usd, eur, images := perHour(10), perHour(10), perHour(10)
-	usd.Unit, usd.UnitName, eur.Unit, eur.UnitName, images.Unit, images.UnitName = limiter.Money, "usd", limiter.Money, "eur", limiter.Custom, "images"
+	usd := perHour(10)
+	eur := perHour(10)
+	images := perHour(10)
+	usd.Unit = limiter.Money
+	usd.UnitName = "usd"
+	eur.Unit = limiter.Money
+	eur.UnitName = "eur"
+	images.Unit = limiter.Custom
+	images.UnitName = "images"
 	if usd.Tag() == eur.Tag() || images.Tag() != perHour(10).Tag() {
 		t.Error("a currency must change the counter, and a label must not")
 	}
 	if usd.UnitLabel() != "micro-usd" || images.UnitLabel() != "images" {
 		t.Errorf("the labels are %s and %s", usd.UnitLabel(), images.UnitLabel())
 	}
-	full, call := limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), callOf(limiter.Take, testSubject, usd, 1)
+	full := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	call := callOf(limiter.Take, testSubject, usd, 1)
 	take(t, full, eur, 0, 1)
 	if err := full.Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) || call.Lendable() {
 		t.Errorf("a full table answers %v; lendable: %t", err, call.Lendable())
@@ -117,26 +128,45 @@ func TestInvalidBillingFields(t *testing.T) {
 	t.Parallel()
 	for field, changes := range map[string][]func(*limiter.Limit){
 		"unit": {
-			func(l *limiter.Limit) { l.Unit, l.UnitName = limiter.Money, "USD" },
+			func(l *limiter.Limit) {
+				l.Unit = limiter.Money
+				l.UnitName = "USD"
+			},
 			func(l *limiter.Limit) { l.Unit = limiter.Custom },
 			func(l *limiter.Limit) { l.UnitName = "usd" },
-			func(l *limiter.Limit) { l.Algorithm, l.Unit, l.UnitName = limiter.SlidingLog, limiter.Money, "usd" },
+			func(l *limiter.Limit) {
+				l.Algorithm = limiter.SlidingLog
+				l.Unit = limiter.Money
+				l.UnitName = "usd"
+			},
 		},
 		"notify_at": {
 			func(l *limiter.Limit) { l.NotifyAt = limiter.Thresholds{101} },
 			func(l *limiter.Limit) { l.NotifyAt = limiter.Thresholds{80, 80} },
 			func(l *limiter.Limit) { l.NotifyAt = limiter.Thresholds{0, 80} },
-			func(l *limiter.Limit) { l.Soft, l.NotifyAt = true, limiter.Thresholds{1001} },
+			func(l *limiter.Limit) {
+				l.Soft = true
+				l.NotifyAt = limiter.Thresholds{1001}
+			},
 		},
 		"starts_at": {
 			func(l *limiter.Limit) { l.StartsAt = 24 * time.Hour },
 			func(l *limiter.Limit) { l.StartsAt = -time.Hour },
 			func(l *limiter.Limit) { l.StartsAt = time.Second },
-			func(l *limiter.Limit) { l.Calendar, l.StartsAt = limiter.Hour, time.Minute },
+			func(l *limiter.Limit) {
+				l.Calendar = limiter.Hour
+				l.StartsAt = time.Minute
+			},
 		},
-		"soft":   {func(l *limiter.Limit) { l.Algorithm, l.Soft = limiter.TokenBucket, true }},
+		"soft": {func(l *limiter.Limit) {
+			l.Algorithm = limiter.TokenBucket
+			l.Soft = true
+		}},
 		"anchor": {func(l *limiter.Limit) { l.Anchor = 8 }},
-		"period": {func(l *limiter.Limit) { l.Algorithm, l.Calendar = limiter.FixedWindow, limiter.Lifetime }},
+		"period": {func(l *limiter.Limit) {
+			l.Algorithm = limiter.FixedWindow
+			l.Calendar = limiter.Lifetime
+		}},
 	} {
 		for _, change := range changes {
 			l := calendarQuota(limiter.Week, 0)

@@ -37,11 +37,13 @@ type budgets struct {
 // exceed it, as after a handoff, the excess does not count against policies. A sixteenth is
 // reserved for each other origin that is in use.
 func (b *budgets) limitOf(o Origin) int64 {
-	half, limit := b.limit/2, b.limit
+	half := b.limit / 2
+	limit := b.limit
 	var others int64
 	for other := OriginInline; other <= OriginEnvoy; other++ {
 		n := b.entries[other].Load()
-		if others += n; n > 0 && other != o {
+		others += n
+		if n > 0 && other != o {
 			limit -= max(b.limit/16-n, 0)
 		}
 	}

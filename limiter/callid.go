@@ -75,7 +75,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 	if err := s.run(now, partition, until, call, results, useSketch); err != nil {
 		return err
 	}
-	if confirms && !call.Recheck || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
+	if (confirms && !call.Recheck) || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
 		record.recordDelay(results)
 		s.putID(record)
 	}
@@ -99,7 +99,9 @@ func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Ca
 		for i := range results {
 			r := &results[i]
 			r.admit(0)
-			r.Allowed, r.Repeated, r.RetryAfter = false, true, Never
+			r.Allowed = false
+			r.Repeated = true
+			r.RetryAfter = Never
 		}
 		return
 	case confirms && s.isConfirmed(now, partition, call): // a duplicate message does not count as a retry
@@ -212,12 +214,14 @@ func (c *Call) idKey() slotKey {
 // that alone, so that a limit which is added between two attempts makes no difference.
 func (c *Call) costDigest() uint32 {
 	var first, all uint64
-	seen, uniform := false, true
+	seen := false
+	uniform := true
 	for i := range c.Charges {
 		if charge := &c.Charges[i]; charge.Limit.Algorithm != Concurrency {
 			all = mix64(all ^ uint64(charge.Cost))
 			if !seen {
-				first, seen = all, true
+				first = all
+				seen = true
 			}
 			uniform = uniform && mix64(uint64(charge.Cost)) == first
 		}

@@ -73,9 +73,10 @@ func (s *shard) putID(r idRecord) *idRecord {
 	if s.ids == nil {
 		s.ids = &idStore{index: make(map[slotKey]uint32)}
 	}
-	b, budget := s.ids, &s.budget.ids
+	b := s.ids
+	budget := &s.budget.ids
 	for range 2 { // one more than is added, to return to the budget
-		if n := len(b.records); n >= maxShardIDs || n >= s.budget.shardIDs && budget.used.Load() >= budget.limit {
+		if n := len(b.records); n >= maxShardIDs || (n >= s.budget.shardIDs && budget.used.Load() >= budget.limit) {
 			s.dropOldestID()
 		}
 	}
@@ -92,7 +93,8 @@ func (s *shard) dropOldestID() {
 	if key := b.records[0].key; b.index[key] == b.first {
 		delete(b.index, key)
 	}
-	b.records, b.first = b.records[1:], b.first+1
+	b.records = b.records[1:]
+	b.first = b.first + 1
 	s.budget.ids.release(1)
 }
 
@@ -123,7 +125,8 @@ func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecor
 // setIDs replaces the shard's IDs with records, whose keys must be distinct.
 func (s *shard) setIDs(records []idRecord) {
 	s.budget.ids.add(len(records) - len(s.ids.records))
-	if s.ids = nil; len(records) == 0 {
+	s.ids = nil
+	if len(records) == 0 {
 		return
 	}
 	slices.SortStableFunc(records, func(a, b idRecord) int { return cmp.Compare(a.expires, b.expires) })

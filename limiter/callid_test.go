@@ -20,10 +20,14 @@ func TestIDsFollowTheModel(t *testing.T) {
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 150, Period: 1000 * time.Hour, Align: limiter.AlignFirst}
 	options := limiter.TableOptions{MaxKeys: 10, Partitions: 1}
 	for seed := range uint64(30) {
-		rng, table := rand.New(rand.NewPCG(seed, 0)), limiter.NewTable(options)
-		admitted, used, now := make(map[uint64]admission), int64(0), epoch
+		rng := rand.New(rand.NewPCG(seed, 0))
+		table := limiter.NewTable(options)
+		admitted := make(map[uint64]admission)
+		used := int64(0)
+		now := epoch
 		for step := range uint64(400) {
-			switch now += rng.Int64N(20) * int64(time.Second); rng.IntN(10) {
+			now += rng.Int64N(20) * int64(time.Second)
+			switch rng.IntN(10) {
 			case 0:
 				state := table.Withdraw(limiter.At(now), 0)
 				table = limiter.NewTable(options)
@@ -31,16 +35,20 @@ func TestIDsFollowTheModel(t *testing.T) {
 			case 1:
 				table.Sweep(limiter.At(now), 1<<20)
 			}
-			id, cost := 1+rng.Uint64N(30), 1+rng.Int64N(2)
+			id := 1 + rng.Uint64N(30)
+			cost := 1 + rng.Int64N(2)
 			first, known := admitted[id]
 			known = known && now-first.at < int64(10*time.Minute)
-			allowed := known && first.cost == cost || !known && used+cost <= l.Count
+			allowed := (known && first.cost == cost) || (!known && used+cost <= l.Count)
 			if allowed && !known {
-				admitted[id], used = admission{now, cost}, used+cost
+				admitted[id] = admission{now, cost}
+				used = used + cost
 			}
 			call := withID(callOf(limiter.Take, testSubject, l, cost), id)
 			if rng.IntN(2) == 0 {
-				call.Op, call.Hold, call.Lapse = limiter.Hold, limiter.HoldID{Lo: step + 1}, time.Second
+				call.Op = limiter.Hold
+				call.Hold = limiter.HoldID{Lo: step + 1}
+				call.Lapse = time.Second
 			}
 			r := do(t, table, now, call)
 			if call.Op == limiter.Hold && r.Allowed {
@@ -74,14 +82,16 @@ func TestFloodOfIDsDeniesNobody(t *testing.T) {
 }
 
 func TestReconciledCallWithKnownIDIsFree(t *testing.T) {
-	l, table := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}, newTable()
+	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
+	table := newTable()
 	do(t, table, epoch, withID(callOf(limiter.Take, testSubject, l, 1), 1))
 	for i, c := range []struct {
 		id   uint64
 		left int64
 	}{{1, 9}, {2, 8}, {2, 8}} {
 		call := withID(callOf(limiter.Confirm, testSubject, l, 1), c.id)
-		call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: 1, Lo: uint64(i)}
+		call.Purpose = limiter.ForReconcile
+		call.Hold = limiter.HoldID{Hi: 1, Lo: uint64(i)}
 		if r := do(t, table, epoch, call); r.Remaining != c.left {
 			t.Errorf("call %d leaves %d, want %d", i, r.Remaining, c.left)
 		}
@@ -89,7 +99,8 @@ func TestReconciledCallWithKnownIDIsFree(t *testing.T) {
 }
 
 func TestRefundSparesRepeatedCall(t *testing.T) {
-	l, table := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}, newTable()
+	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
+	table := newTable()
 	for i, step := range []struct {
 		op   limiter.Op
 		left int64

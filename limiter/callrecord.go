@@ -54,7 +54,8 @@ const costBitsInUsed = 28
 
 // window encodes r as the value of a call record.
 func (r *idRecord) window(now Instant) Window {
-	lowCosts, highCosts := int64(r.costs%(1<<costBitsInUsed)), int64(r.costs>>costBitsInUsed)
+	lowCosts := int64(r.costs % (1 << costBitsInUsed))
+	highCosts := int64(r.costs >> costBitsInUsed)
 	return Window{
 		Used: (1<<costBitsInUsed|lowCosts)<<32 | int64(r.receipt),
 		End:  (now.Wall+r.expires-now.Mono)&^0xff | highCosts<<4 | int64(r.flags&^idRepeated),
@@ -102,7 +103,8 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 		if !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
 			continue
 		}
-		counter, id := c.counterOf(call.Subject), call.receiptRecordID(recordOfCharge, c.Tag)
+		counter := c.counterOf(call.Subject)
+		id := call.receiptRecordID(recordOfCharge, c.Tag)
 		if at := s.receipts.indexOf(counter, call.Receipt); at >= 0 {
 			o := &s.receipts.open[counter][at]
 			add(id, min(o.cost, maxSpent), min(now.Wall+o.until-now.Mono, o.position.b))
@@ -131,7 +133,8 @@ func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (re
 		return records
 	}
 	for _, need := range needs {
-		id, end := call.receiptRecordID(recordOfCharge, call.Charges[need.Charge].Tag), need.Window.End
+		id := call.receiptRecordID(recordOfCharge, call.Charges[need.Charge].Tag)
+		end := need.Window.End
 		end = min(end, now.Wall+refundableFor(time.Duration(end-now.Wall)))
 		records = append(records, WindowCount{ID: id, Window: Window{Used: need.Units, End: end}})
 	}

@@ -16,9 +16,11 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1000, Period: 24 * time.Hour, Durable: true}
 	rapid.Check(t, func(t *rapid.T) {
-		table, model := NewTable(TableOptions{MaxKeys: 100}), NewTable(TableOptions{MaxKeys: 100})
+		table := NewTable(TableOptions{MaxKeys: 100})
+		model := NewTable(TableOptions{MaxKeys: 100})
 		stored := make(map[CounterID]Window)
-		at, subject := int64(time.Hour), Subject{Hi: 1, Lo: 2}
+		at := int64(time.Hour)
+		subject := Subject{Hi: 1, Lo: 2}
 		var receipts []Call
 		for step := range uint64(30) {
 			at += int64(rapid.SampledFrom([]time.Duration{0, time.Second, 67 * time.Second}).Draw(t, "pause"))
@@ -33,7 +35,9 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 			default:
 				if len(receipts) > 0 {
 					first := rapid.SampledFrom(receipts).Draw(t, "receipt")
-					call.Op, call.Receipt, call.Charged = Settle, first.Receipt, first.Charges[0].Cost
+					call.Op = Settle
+					call.Receipt = first.Receipt
+					call.Charged = first.Charges[0].Cost
 				}
 			}
 			if rapid.Bool().Draw(t, "crash") {
@@ -62,10 +66,13 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 func TestCallRecordsKeepTheirFormat(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1000, Period: 24 * time.Hour, Durable: true}
-	table, got := NewTable(TableOptions{MaxKeys: 100}), ""
+	table := NewTable(TableOptions{MaxKeys: 100})
+	got := ""
 	take := Call{Subject: Subject{1, 2}, ID: CallID{3, 4}, Receipt: ReceiptID{5, 6}, Charges: []Charge{{Limit: quota, Tag: 7, Cost: 8}}}
 	settle := take
-	settle.Op, settle.ID, settle.Charged = Settle, CallID{}, 8
+	settle.Op = Settle
+	settle.ID = CallID{}
+	settle.Charged = 8
 	for _, call := range []*Call{&take, &settle} {
 		testkit.Must(t, table.Do(At(0), call, make([]Result, 1)))
 		for _, r := range table.CallRecords(At(0), call) {
@@ -86,7 +93,8 @@ ad56c1bc7f08c77a 2 7 41: 0 0
 func TestAFloodOfIDsGetsBoundedCallRecords(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1_000_000, Period: time.Hour, Durable: true}
-	table, records := NewTable(TableOptions{MaxKeys: 100}), 0
+	table := NewTable(TableOptions{MaxKeys: 100})
+	records := 0
 	for i := range uint64(3 * minIDs) {
 		call := Call{ID: CallID{Hi: i + 1}, Charges: []Charge{{Limit: quota, Tag: quota.Tag(), Cost: 1}}}
 		testkit.Must(t, table.Do(At(1), &call, make([]Result, 1)))

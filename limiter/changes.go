@@ -203,7 +203,8 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
 		c.counters = c.initial[:]
 	}
-	c.counters, c.others = c.counters[:0], nil
+	c.counters = c.counters[:0]
+	c.others = nil
 	for _, key := range postponed {
 		c.addValue(key)
 	}
@@ -252,7 +253,8 @@ func (s *shard) packChanged(now Instant, id counterKey, p *snapshot) {
 		return
 	}
 	if e := s.slots.at(at); e.flags&dirty != 0 {
-		if e.flags &^= dirty; !s.packSlot(now, e, p) {
+		e.flags &^= dirty
+		if !s.packSlot(now, e, p) {
 			p.deleted = append(p.deleted, id)
 		}
 	}

@@ -12,7 +12,8 @@ func concurrency(holders []holder, q *request, r *Result) {
 	*r = Result{Limit: q.limit.Count, Remaining: int64(max(count-used, 0))}
 	switch {
 	case count == 0:
-		r.RetryAfter, r.NextUnit = Never, Never
+		r.RetryAfter = Never
+		r.NextUnit = Never
 	case used >= count:
 		r.RetryAfter = timeUntilFree(holders, used-count, q)
 		r.NextUnit = r.RetryAfter

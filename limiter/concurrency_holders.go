@@ -52,7 +52,8 @@ func (s *shard) liveHolders(now Instant, id counterKey) []holder {
 	if s.holders == nil {
 		return nil
 	}
-	holders, expired := s.holders.byCounter[id], 0
+	holders := s.holders.byCounter[id]
+	expired := 0
 	for expired < len(holders) && holders[expired].expires <= now.Mono {
 		expired++
 	}
@@ -91,7 +92,8 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 	s.countHolders(id, holders)
 	switch {
 	case len(holders) == 0:
-		if delete(s.holders.byCounter, id); len(s.holders.byCounter) == 0 {
+		delete(s.holders.byCounter, id)
+		if len(s.holders.byCounter) == 0 {
 			s.holders = nil
 		}
 		return nil
@@ -101,7 +103,8 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 	if s.holders == nil {
 		s.holders = &holderStore{byCounter: make(map[counterKey][]holder)}
 	}
-	if s.holders.byCounter[id] = holders; holders[0].inline {
+	s.holders.byCounter[id] = holders
+	if holders[0].inline {
 		addToSet(&s.holders.inline, id)
 	}
 	s.holders.peak = max(s.holders.peak, len(s.holders.byCounter))
@@ -138,7 +141,8 @@ func (s *shard) sweepHolders(now Instant) (dropped int) {
 	visited := 0
 	for id, holders := range s.holders.byCounter {
 		dropped += len(holders) - len(s.liveHolders(now, id))
-		if visited++; visited == maxVisit {
+		visited++
+		if visited == maxVisit {
 			break
 		}
 	}

@@ -33,8 +33,10 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 		return 0
 	}
 	e := s.slots.at(i)
-	began, longest := e.state.a, time.Duration(e.state.b)
-	age, length := time.Duration(now.Mono-began), c.cooldownAfter(e.state.c/oneOffense)
+	began := e.state.a
+	longest := time.Duration(e.state.b)
+	age := time.Duration(now.Mono - began)
+	length := c.cooldownAfter(e.state.c / oneOffense)
 	if age >= longest || age >= length {
 		return 0
 	}
@@ -61,12 +63,16 @@ func (s *shard) applyCooldown(now Instant, subject Subject, c *Charge, r *Result
 // denyForCooldown turns r into a denial whose waits are at least left.
 func (r *Result) denyForCooldown(left time.Duration) {
 	r.denyFor(left)
-	r.Remaining, r.ResetAfter = 0, max(r.ResetAfter, left)
+	r.Remaining = 0
+	r.ResetAfter = max(r.ResetAfter, left)
 }
 
 // denyFor is like denyForCooldown, but keeps the fields that show the counter's usage.
 func (r *Result) denyFor(left time.Duration) {
-	r.Allowed, r.Contended, r.Cooling, r.Delay = false, false, true, 0
+	r.Allowed = false
+	r.Contended = false
+	r.Cooling = true
+	r.Delay = 0
 	if r.RetryAfter != Never {
 		r.RetryAfter = max(r.RetryAfter, left)
 	}
@@ -87,7 +93,8 @@ func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
 	}
 	active := s.inCooldown(now, call)
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		if c.triggersCooldown(r) && (c.Extend || !active) {
 			s.startCooldown(now, call.Subject, c, r)
 		}
@@ -181,11 +188,13 @@ func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 	if age >= e.state.b { // it has ended, and its offense stands
 		return
 	}
-	switch s.markDirty(e); {
+	s.markDirty(e)
+	switch {
 	case units < e.state.c%oneOffense:
 		e.state.c -= units
 	case e.state.c >= oneOffense:
-		e.state.b, e.state.c = age, e.state.c-oneOffense
+		e.state.b = age
+		e.state.c = e.state.c - oneOffense
 	default:
 		s.remove(i)
 	}

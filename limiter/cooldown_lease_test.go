@@ -36,8 +36,11 @@ func TestCooldownOfSlots(t *testing.T) {
 		{at: 12 * sec, op: limiter.Acquire, lease: 3, allowed: true},
 	} {
 		call := callOf(step.op, testSubject, l, 1)
-		call.Charges[0].Cooldown, call.Patient = 10*sec, step.patient
-		call.Lease.Lo, call.Hold.Lo, call.TTL = step.lease, step.lease, time.Minute
+		call.Charges[0].Cooldown = 10 * sec
+		call.Patient = step.patient
+		call.Lease.Lo = step.lease
+		call.Hold.Lo = step.lease
+		call.TTL = time.Minute
 		r := do(t, table, epoch+int64(step.at), call)
 		if r.Allowed != step.allowed || r.Cooling != step.cooling || r.RetryAfter != step.retryAfter {
 			t.Fatalf("step %d: %+v", i, r)

@@ -35,7 +35,9 @@ func (s *cooldownStep) call(l *limiter.Limit, c *limiter.Charge) *limiter.Call {
 		c.Cooldown = s.cooldown
 	}
 	c.Extend = c.Extend || s.extend
-	c.Limit, c.Tag, c.Cost = l, l.Tag(), s.cost
+	c.Limit = l
+	c.Tag = l.Tag()
+	c.Cost = s.cost
 	switch s.cost {
 	case 0:
 		c.Cost = 1
@@ -252,7 +254,8 @@ func TestCooldownAndHolds(t *testing.T) {
 	l := &limiter.Limit{Name: "l", Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour, Align: limiter.AlignFirst}
 	ask := func(at time.Duration, op limiter.Op, id uint64, cost int64) limiter.Result {
 		call := callOf(op, testSubject, l, cost)
-		call.Charges[0].Cooldown, call.Hold.Lo = time.Minute, id
+		call.Charges[0].Cooldown = time.Minute
+		call.Hold.Lo = id
 		if op == limiter.Hold {
 			call.Lapse = sec
 		}

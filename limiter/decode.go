@@ -116,7 +116,7 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 		}
 	}
 	hasEdits := len(p.edits) > 0 || slices.ContainsFunc(values, keyedValue.isDelta)
-	if r.Bad || hasEdits && !p.incremental {
+	if r.Bad || (hasEdits && !p.incremental) {
 		return nil, ErrState
 	}
 	p.earlierCounters = r.earlierCounters
@@ -138,7 +138,8 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	}
 	e := slot{id: r.counter(a).slotKey, algorithm: a}
 	life, extras := r.durationWithExtras(math.MaxInt64)
-	e.expires, e.flags = tickAfter(r.now, life), slotFlags(extras>>16)
+	e.expires = tickAfter(r.now, life)
+	e.flags = slotFlags(extras >> 16)
 	if a == SlidingLog {
 		e.state = r.log(logs).state()
 	} else {

@@ -22,7 +22,8 @@ func (s *shard) discard(match func(lo uint64) bool) {
 				s.dropHolds(subject)
 			}
 		}
-		if b.discardEnded(match); b.empty() {
+		b.discardEnded(match)
+		if b.empty() {
 			s.holds = nil
 		}
 	}

@@ -74,7 +74,7 @@ func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 		}
 		at = s.insert(key, id.Algorithm, OriginPolicy)
 	}
-	if e := s.slots.at(at); e.state.a == 0 || w.End > e.state.b || w.End == e.state.b && w.Used > e.state.a {
+	if e := s.slots.at(at); e.state.a == 0 || w.End > e.state.b || (w.End == e.state.b && w.Used > e.state.a) {
 		e.state = e.state.withWindow(min(w.Used, maxSpent), w.End)
 		e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
 		s.markDirty(e)

@@ -31,7 +31,8 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 	w := writer{now: r.now, buf: append(append(dst, values...), stateVersion)}
 	var c editedCounter
 	for len(r.Rest) > 0 && isCounterRecord(r.Rest[0]) {
-		if c.read(&r); r.Bad {
+		c.read(&r)
+		if r.Bad {
 			return nil, ErrState
 		}
 		id := CounterID{Subject: Subject{Hi: c.key.hi, Lo: c.key.lo}, Algorithm: c.key.algorithm}
@@ -39,7 +40,8 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 			c.write(&w)
 		}
 	}
-	if w.buf = append(w.buf, r.Rest...); len(w.buf) == len(dst)+1 {
+	w.buf = append(w.buf, r.Rest...)
+	if len(w.buf) == len(dst)+1 {
 		return w.buf[:len(dst)], nil
 	}
 	return w.buf, nil

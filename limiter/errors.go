@@ -43,13 +43,13 @@ func (c *Call) validate(results int) error {
 		return c.validateUpdate(results)
 	case c.Op == Execute && c.Program != nil && results == 1:
 		return nil
-	case c.Op > Pause && !c.isAdjustment() || c.Op == Update:
+	case (c.Op > Pause && !c.isAdjustment()) || c.Op == Update:
 		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:
 		return &CallError{"lease", "acquiring, renewing and releasing need the lease's id, 128 random bits"}
 	case c.Op.OfLease() && c.Op != Release && c.TTL <= 0:
 		return &CallError{"ttl", fmt.Sprintf("must be more than 0, got %v", c.TTL)}
-	case c.Hold == HoldID{} && (c.Op.OfHold() || c.Op == Refund && c.Purpose == ForReconcile):
+	case c.Hold == HoldID{} && (c.Op.OfHold() || (c.Op == Refund && c.Purpose == ForReconcile)):
 		return &CallError{"hold", "holding, confirming and cancelling need the hold's id, 128 random bits"}
 	case c.Op == Hold && (c.Lapse <= 0 || c.Lapse > MaxLapse):
 		return &CallError{"lapse", fmt.Sprintf("must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)}

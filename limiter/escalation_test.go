@@ -67,8 +67,12 @@ func TestCooldownOnly(t *testing.T) {
 	t.Parallel()
 	withMoves(t, "covered", func(m *movingTable) {
 		covered := banning(limiter.Take)
-		covered.Charges[0].Cost, covered.Charges[0].CooldownOnly, covered.Charges[0].Extend, covered.ID = 0, true, true, limiter.CallID{Lo: 1}
-		if m.wantWait(covered, 0); m.table.Len() != 0 {
+		covered.Charges[0].Cost = 0
+		covered.Charges[0].CooldownOnly = true
+		covered.Charges[0].Extend = true
+		covered.ID = limiter.CallID{Lo: 1}
+		m.wantWait(covered, 0)
+		if m.table.Len() != 0 {
 			m.Errorf("it took %d entries", m.table.Len())
 		}
 		m.do(banning(limiter.Take))

@@ -13,7 +13,8 @@ func evaluateWithHolds(s state, q *request, r *Result) state {
 		return evaluate(s, q, r)
 	}
 	peek := *q
-	peek.take, peek.held = false, 0
+	peek.take = false
+	peek.held = 0
 	withHeld := forceCharge(s, q, q.held)
 	evaluate(withHeld, &peek, r)
 	if !r.Allowed {
@@ -33,7 +34,11 @@ func evaluateWithHolds(s state, q *request, r *Result) state {
 
 // admit marks r as allowed with the given delay, and clears the fields of a denial.
 func (r *Result) admit(delay time.Duration) {
-	r.Allowed, r.Contended, r.Cooling, r.RetryAfter, r.Delay = true, false, false, 0, delay
+	r.Allowed = true
+	r.Contended = false
+	r.Cooling = false
+	r.RetryAfter = 0
+	r.Delay = delay
 }
 
 // forceCharge returns s with units added, even if that exceeds q's limit. It does not

@@ -11,7 +11,8 @@ func (s *shard) execute(now Instant, call *Call, results []Result) error {
 		s.readValues(now, call, results)
 		return nil
 	}
-	p, tag := call.Program, call.Subject.Lo
+	p := call.Program
+	tag := call.Subject.Lo
 	results[0] = Result{Allowed: true}
 	p.Step(now.Wall, func(key uint64) keyspace.Value { return s.loadKey(now, Subject{Hi: key, Lo: tag}) })
 	if p.Status != keyspace.Busy {

@@ -22,7 +22,8 @@ func (t *Table) ForgetPaces() {
 	for i := range t.shards {
 		for j := range t.shards[i].slots.entries {
 			e := t.shards[i].slots.at(j)
-			e.pace, e.flags = 0, e.flags&^(lowered|raised)
+			e.pace = 0
+			e.flags = e.flags &^ (lowered | raised)
 		}
 	}
 }

@@ -51,7 +51,7 @@ const annexShift = 16
 
 // needsAnnex reports whether a slot with this algorithm and state.c has an annex.
 func needsAnnex(a Algorithm, c int64) bool {
-	return a.Windowed() && c > 0 || a&cooldownBit != 0 && c >= oneOffense
+	return (a.Windowed() && c > 0) || (a&cooldownBit != 0 && c >= oneOffense)
 }
 
 func (w *writer) annex(a *annex) {

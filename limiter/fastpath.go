@@ -18,8 +18,10 @@ func (c *Call) isSimpleTake() bool {
 // false if the partition is closed, the table is full, the shard has holds or pauses, or the
 // deadline until has passed (see [Table.DoReserved]).
 func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decided bool) {
-	c, partition := &call.Charges[0], t.partitions.of(call.Subject.Lo)
-	id, i := slotKeyOf(call.Subject, c.Tag), t.shardIndex(partition)
+	c := &call.Charges[0]
+	partition := t.partitions.of(call.Subject.Lo)
+	id := slotKeyOf(call.Subject, c.Tag)
+	i := t.shardIndex(partition)
 	if l := &t.addresses[i]; l.groups.Load() > 1 { // a smaller shard is likely to be cached
 		l.prefetch(id.hash())
 	}

@@ -8,8 +8,10 @@ import "time"
 // Storing the end works for every alignment, needs the calendar only for a window's first
 // charge, and keeps an open window intact when the alignment changes.
 func fixedWindow(s state, q *request, r *Result) state {
-	t, now := q.limit.params(), q.now.Wall
-	used, end := uint64(s.a), s.b
+	t := q.limit.params()
+	now := q.now.Wall
+	used := uint64(s.a)
+	end := s.b
 	if now >= end {
 		used = 0
 	}
@@ -29,7 +31,8 @@ func fixedWindow(s state, q *request, r *Result) state {
 			s = s.withWindow(int64(used), end)
 		}
 	}
-	r.Remaining, r.Excess = remaining(t.count, used), remaining(used, t.count)
+	r.Remaining = remaining(t.count, used)
+	r.Excess = remaining(used, t.count)
 	if used > 0 {
 		r.ResetAfter = time.Duration(end - now)
 	}

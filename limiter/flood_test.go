@@ -77,12 +77,14 @@ type tally struct{ calls, denied int }
 // take charges one unit at minuteStart + after, and records the outcome in w.
 func (f *flood) take(t *testing.T, after time.Duration, s limiter.Subject, w *tally) {
 	t.Helper()
-	call, results := callOf(limiter.Take, s, f.limit, 1), make([]limiter.Result, 1)
+	call := callOf(limiter.Take, s, f.limit, 1)
+	results := make([]limiter.Result, 1)
 	began := time.Now()
 	err := f.table.Do(limiter.At(minuteStart+int64(after)), call, results)
 	f.latencies = append(f.latencies, time.Since(began))
 	testkit.Must(t, err)
-	if w.calls++; !results[0].Allowed {
+	w.calls++
+	if !results[0].Allowed {
 		w.denied++
 	}
 }
@@ -92,7 +94,8 @@ func (f *flood) take(t *testing.T, after time.Duration, s limiter.Subject, w *ta
 func (f *flood) run(t *testing.T, rate int) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(5, 6))
-	abusers, regulars := subjects(len(f.abusers)), make([]limiter.Subject, rate/10*int(regularInterval/time.Second))
+	abusers := subjects(len(f.abusers))
+	regulars := make([]limiter.Subject, rate/10*int(regularInterval/time.Second))
 	for i := range regulars {
 		regulars[i] = limiter.Subject{Hi: random.Uint64(), Lo: random.Uint64()}
 	}

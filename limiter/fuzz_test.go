@@ -89,8 +89,10 @@ func FuzzAnyNumbers(f *testing.F) {
 			limiter.Take, limiter.Settle, limiter.Take, limiter.Settle, limiter.Peek,
 		}
 		for i := range int64(len(ops)) {
-			call.Op, call.Lapse = ops[i], limiter.MaxLapse
-			call.Lease.Lo, call.TTL = 1, time.Duration(at)
+			call.Op = ops[i]
+			call.Lapse = limiter.MaxLapse
+			call.Lease.Lo = 1
+			call.TTL = time.Duration(at)
 			call.Hold.Lo = max(uint64(i), 3) - 2                // the first hold and its confirmation share an ID
 			call.Receipt.Lo, call.Charged = uint64(i/2), cost^i // each pair of calls shares a receipt
 			if err := table.Do(limiter.Instant{Mono: at + i*period, Wall: at ^ i}, call, results); err != nil {

@@ -27,12 +27,14 @@ func BenchmarkHandover(b *testing.B) {
 
 // BenchmarkChanged collects changes after no takes and after 1,000. The time includes the takes.
 func BenchmarkChanged(b *testing.B) {
-	keys, limit := subjects(100_000), benchLimit(limiter.TokenBucket)
+	keys := subjects(100_000)
+	limit := benchLimit(limiter.TokenBucket)
 	for _, takes := range []int{0, 1000} {
 		b.Run(strconv.Itoa(takes), func(b *testing.B) {
 			table := limiter.NewTable(limiter.TableOptions{Track: true})
 			fill(b, table, limit, keys)
-			now, size := limiter.At(1_700_000_000_000_000_000), 0
+			now := limiter.At(1_700_000_000_000_000_000)
+			size := 0
 			table.Changed(now, nil)
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {

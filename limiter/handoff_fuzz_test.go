@@ -31,17 +31,23 @@ func FuzzDeposit(f *testing.F) {
 		}
 		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, MaxKeys: 10})
 		do(t, table, epoch, callOf(limiter.Take, other, perHour(5), 3))
-		now, p := limiter.At(epoch), partitionOf(testSubject)
+		now := limiter.At(epoch)
+		p := partitionOf(testSubject)
 		if err := table.Deposit(now, p, state); err != nil && table.Len() != 1 {
 			t.Errorf("%v, and yet there are %d counters", err, table.Len())
 		}
 		for _, a := range limiter.Algorithms() {
 			call := callOf(limiter.Take, testSubject, &limiter.Limit{Algorithm: a, Count: 5, Period: time.Second}, 1)
-			call.Charges[0].Tag, call.Charges[0].Cooldown = 0, time.Second
-			call.Lease.Lo, call.TTL, call.Hold.Lo, call.Lapse = 1, time.Second, 1, time.Second
+			call.Charges[0].Tag = 0
+			call.Charges[0].Cooldown = time.Second
+			call.Lease.Lo = 1
+			call.TTL = time.Second
+			call.Hold.Lo = 1
+			call.Lapse = time.Second
 			results := make([]limiter.Result, 1)
 			for op := limiter.Take; op <= limiter.Settle; op++ {
-				if call.Op = op; op != limiter.Settle {
+				call.Op = op
+				if op != limiter.Settle {
 					call.Receipt = limiter.ReceiptID{Hi: uint64(a), Lo: uint64(op)}
 				}
 				if err := table.Do(now, call, results); err != nil {
@@ -72,10 +78,11 @@ func updateTwice(t *testing.T, p int, state []byte) {
 	copied := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	err := copied.Update(limiter.At(epoch), p, state)
 	once := copied.Len()
-	if again := copied.Update(limiter.At(epoch), p, state); !errors.Is(again, err) || copied.Len() != once || err != nil && once != 0 {
+	if again := copied.Update(limiter.At(epoch), p, state); !errors.Is(again, err) || copied.Len() != once || (err != nil && once != 0) {
 		t.Errorf("%v and %d counters, then %v and %d", err, once, again, copied.Len())
 	}
-	if copied.Withdraw(limiter.At(epoch), p); copied.Len() != 0 {
+	copied.Withdraw(limiter.At(epoch), p)
+	if copied.Len() != 0 {
 		t.Errorf("%d counters are left", copied.Len())
 	}
 }

@@ -45,7 +45,8 @@ func newHandoffModel(c chooser) *handoffModel {
 		chooser: c, reference: limiter.NewTable(options), now: limiter.At(epoch), ended: map[limiter.HoldID]int64{}, charged: map[limiter.ReceiptID]int64{},
 		offsets: [3]int64{0, pick(c, 0, 1, -int64(time.Hour), epoch, 987_654_321_012_345), 12345},
 	}
-	options.Closed, options.Track = true, true
+	options.Closed = true
+	options.Track = true
 	m.tables = [3]*limiter.Table{limiter.NewTable(options), limiter.NewTable(options), limiter.NewTable(options)}
 	for p := range testPartitions {
 		m.tables[0].Open(p)
@@ -57,7 +58,8 @@ func newHandoffModel(c chooser) *handoffModel {
 		a := pick(c, limiter.Algorithms()...)
 		l := randomLimit(c, a)
 		if a == limiter.Concurrency {
-			l.Count, l.Period = pick(c, int64(1), 2, 5), pick(c, time.Second, time.Minute)
+			l.Count = pick(c, int64(1), 2, 5)
+			l.Period = pick(c, time.Second, time.Minute)
 		}
 		l.Count = max(l.Count, 1) // a forced charge is not kept under a count of 0
 		l.Name = fmt.Sprint("l", i)
@@ -168,9 +170,11 @@ func (m *handoffModel) call() limiter.Call {
 	}
 	switch call.Op {
 	case limiter.Hold:
-		call.Hold, call.Lapse = limiter.HoldID{Hi: 9, Lo: m.ids}, pick(m, time.Millisecond, time.Second, limiter.MaxLapse)
+		call.Hold = limiter.HoldID{Hi: 9, Lo: m.ids}
+		call.Lapse = pick(m, time.Millisecond, time.Second, limiter.MaxLapse)
 	case limiter.Acquire:
-		call.Lease, call.TTL = limiter.LeaseID{Lo: m.ids}, pick(m, time.Second, time.Minute)
+		call.Lease = limiter.LeaseID{Lo: m.ids}
+		call.TTL = pick(m, time.Second, time.Minute)
 	default:
 	}
 	if call.Op != limiter.Peek && call.Op != limiter.Reset && m.choose(2) == 0 {
@@ -182,7 +186,8 @@ func (m *handoffModel) call() limiter.Call {
 		if m.choose(3) > 0 || len(call.Charges) == 0 {
 			charge := limiter.Charge{Limit: l, Tag: l.Tag(), Cost: cost}
 			if m.choose(3) == 0 {
-				charge.Cooldown, charge.Extend = pick(m, time.Second, time.Minute), m.choose(2) == 0
+				charge.Cooldown = pick(m, time.Second, time.Minute)
+				charge.Extend = m.choose(2) == 0
 			}
 			call.Charges = append(call.Charges, charge)
 		}
@@ -201,7 +206,9 @@ func (m *handoffModel) followUp(call limiter.Call) limiter.Call {
 	})
 	units := slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
 	if len(units) > 0 && call.Receipt.Lo != 0 && m.now.Mono-m.charged[call.Receipt] < int64(limiter.ReceiptLife) && m.choose(2) == 0 {
-		call.Op, call.Charged, call.Charges = limiter.Settle, units[0].Cost, units
+		call.Op = limiter.Settle
+		call.Charged = units[0].Cost
+		call.Charges = units
 		actual := pick(m, 0, call.Charged/2, call.Charged, call.Charged+1)
 		for i := range units {
 			units[i].Cost = actual
@@ -216,11 +223,14 @@ func (m *handoffModel) followUp(call limiter.Call) limiter.Call {
 		if !ended {
 			m.ended[call.Hold] = m.now.Mono
 		}
-		if call.Op = pick(m, limiter.Confirm, limiter.Cancel, limiter.Occupy); call.Op == limiter.Occupy {
-			call.Lease, call.TTL = limiter.LeaseID(call.Hold), time.Minute
+		call.Op = pick(m, limiter.Confirm, limiter.Cancel, limiter.Occupy)
+		if call.Op == limiter.Occupy {
+			call.Lease = limiter.LeaseID(call.Hold)
+			call.TTL = time.Minute
 		}
 	case call.Op == limiter.Acquire && len(slots) > 0:
-		call.Op, call.Charges = pick(m, limiter.Renew, limiter.Release), slots
+		call.Op = pick(m, limiter.Renew, limiter.Release)
+		call.Charges = slots
 	default:
 		call.Op = limiter.Peek
 	}
@@ -242,12 +252,14 @@ func (m *handoffModel) step() string {
 	}
 	call := m.call()
 	p := partitionOf(call.Subject)
-	got, want := make([]limiter.Result, len(call.Charges)), make([]limiter.Result, len(call.Charges))
+	got := make([]limiter.Result, len(call.Charges))
+	want := make([]limiter.Result, len(call.Charges))
 	fmt.Fprintf(&m.log, "+%v %+v\n", time.Duration(m.now.Mono-epoch), call)
 	if err := m.tables[1-m.owner[p]].Do(m.at(1-m.owner[p]), &call, got); !errors.Is(err, limiter.ErrElsewhere) {
 		return fmt.Sprintf("the other table: %v", err)
 	}
-	err, wantErr := m.tables[m.owner[p]].Do(m.at(m.owner[p]), &call, got), m.reference.Do(m.now, &call, want)
+	err := m.tables[m.owner[p]].Do(m.at(m.owner[p]), &call, got)
+	wantErr := m.reference.Do(m.now, &call, want)
 	if (err == nil) != (wantErr == nil) {
 		return fmt.Sprintf("got error %v, want %v", err, wantErr)
 	}

@@ -14,7 +14,8 @@ import (
 func TestClosedPartitions(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
-	call, results := callOf(limiter.Take, testSubject, perHour(5), 1), make([]limiter.Result, 1)
+	call := callOf(limiter.Take, testSubject, perHour(5), 1)
+	results := make([]limiter.Result, 1)
 	p := partitionOf(testSubject)
 	for range 2 {
 		if err := table.Do(limiter.At(epoch), call, results); !errors.Is(err, limiter.ErrElsewhere) || table.Has(p) {
@@ -42,7 +43,8 @@ func TestDepositMergesWithRestoredCounter(t *testing.T) {
 	quota := &limiter.Limit{Algorithm: limiter.Quota, Count: 100, Period: time.Hour}
 	end := epoch - epoch%int64(time.Hour) + int64(time.Hour)
 	for _, spent := range []int64{5, 50} {
-		from, to := newTable(), limiter.NewTable(limiter.TableOptions{Closed: true})
+		from := newTable()
+		to := limiter.NewTable(limiter.TableOptions{Closed: true})
 		call := callOf(limiter.Take, testSubject, quota, 20)
 		do(t, from, epoch, call)
 		testkit.Must(t, to.Restore(limiter.At(epoch), call.Charges[0].ID(testSubject), limiter.Window{Used: spent, End: end}))

@@ -50,7 +50,8 @@ func withReceipt(l *limiter.Limit, receipt int, estimate int64) *limiter.Call {
 // settlementOf returns the call that settles a take at its actual cost.
 func settlementOf(take *limiter.Call, actual int64) *limiter.Call {
 	call := callOf(limiter.Settle, take.Subject, take.Charges[0].Limit, actual)
-	call.Receipt, call.Charged = take.Receipt, take.Charges[0].Cost
+	call.Receipt = take.Receipt
+	call.Charged = take.Charges[0].Cost
 	return call
 }
 

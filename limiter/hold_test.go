@@ -67,7 +67,9 @@ func TestHoldsEndInEveryOrder(t *testing.T) {
 		for _, test := range tests {
 			t.Run(fmt.Sprintf("%v/%s", a, test.events), func(t *testing.T) {
 				t.Parallel()
-				table, l, now := newTable(), limitOf10(a), epoch
+				table := newTable()
+				l := limitOf10(a)
+				now := epoch
 				for i, event := range test.events {
 					id := uint64(1)
 					if strings.ContainsRune("HCX", event) {
@@ -157,7 +159,8 @@ func TestLateConfirmationBecomesDebt(t *testing.T) {
 		{limiter.FixedWindow, 42*time.Minute + 7*sec},
 		{limiter.SlidingLog, time.Hour},
 	} {
-		table, l := newTable(), limitOf10(row.algorithm)
+		table := newTable()
+		l := limitOf10(row.algorithm)
 		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		if r := take(t, table, l, sec, 10); !r.Allowed {
 			t.Errorf("%v: %+v", row.algorithm, r)
@@ -174,7 +177,8 @@ func TestLateConfirmationBecomesDebt(t *testing.T) {
 func TestContended(t *testing.T) {
 	t.Parallel()
 	for _, a := range rateAlgorithms {
-		table, l := newTable(), limitOf10(a)
+		table := newTable()
+		l := limitOf10(a)
 		take(t, table, l, 0, 4)
 		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		for _, row := range []struct {
@@ -183,7 +187,9 @@ func TestContended(t *testing.T) {
 		}{{2, true, false}, {3, false, true}, {6, false, true}, {7, false, false}, {11, false, false}} {
 			for _, op := range []limiter.Op{limiter.Peek, limiter.Hold} {
 				call := callOf(op, testSubject, l, row.cost)
-				call.Hold.Hi, call.Hold.Lo, call.Lapse = uint64(op), uint64(row.cost), 1
+				call.Hold.Hi = uint64(op)
+				call.Hold.Lo = uint64(row.cost)
+				call.Lapse = 1
 				if r := do(t, table, epoch, call); r.Allowed != row.allowed || r.Contended != row.contended {
 					t.Errorf("%v, op %d for %d: %+v", a, op, row.cost, r)
 				}
@@ -197,11 +203,14 @@ func TestContended(t *testing.T) {
 // One hold reserves all its limits or none.
 func TestHoldIsAllOrNothing(t *testing.T) {
 	t.Parallel()
-	table, call := newTable(), &limiter.Call{Op: limiter.Hold, Subject: testSubject, Hold: limiter.HoldID{Hi: 1}, Lapse: sec}
+	table := newTable()
+	call := &limiter.Call{Op: limiter.Hold, Subject: testSubject, Hold: limiter.HoldID{Hi: 1}, Lapse: sec}
 	for _, a := range rateAlgorithms {
 		broad := limitOf10(a)
 		narrow := *broad
-		narrow.Name, narrow.Count, narrow.Burst = "narrow", 3, burstOf(a, 2)
+		narrow.Name = "narrow"
+		narrow.Count = 3
+		narrow.Burst = burstOf(a, 2)
 		for _, l := range []*limiter.Limit{broad, &narrow} {
 			call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: 2})
 		}
@@ -229,7 +238,8 @@ func TestHoldIsAllOrNothing(t *testing.T) {
 func TestHoldIDIsUsedOnce(t *testing.T) {
 	t.Parallel()
 	for _, ending := range []limiter.Op{limiter.Hold, limiter.Confirm, limiter.Cancel} {
-		table, l := newTable(), limitOf10(limiter.TokenBucket)
+		table := newTable()
+		l := limitOf10(limiter.TokenBucket)
 		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		if ending != limiter.Hold {
 			do(t, table, epoch, holdCall(ending, 1, l))
@@ -262,7 +272,8 @@ func TestHoldsAreBounded(t *testing.T) {
 			results := make([]limiter.Result, 1)
 			hold := func(i int) error {
 				call := callOf(limiter.Hold, subject(i%row.subjects), big, 1)
-				call.Hold.Lo, call.Lapse = uint64(i+1), sec
+				call.Hold.Lo = uint64(i + 1)
+				call.Lapse = sec
 				return table.Do(limiter.At(epoch), call, results)
 			}
 			for i := range row.want {
@@ -300,7 +311,8 @@ func TestConcurrentHolds(t *testing.T) {
 				results := make([]limiter.Result, 1)
 				call := callOf(limiter.Take, testSubject, l, 1)
 				ask := func(op limiter.Op) bool {
-					call.Op, call.Lapse = op, sec
+					call.Op = op
+					call.Lapse = sec
 					if err := table.Do(limiter.At(epoch), call, results); err != nil {
 						t.Error(err)
 					}

@@ -118,7 +118,8 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 	case limiter.Renew:
 		whole := occupied() == len(on)
 		for j, i := range on {
-			if admits[j] = m.slotIndex(i, call.Lease.Lo) >= 0; whole {
+			admits[j] = m.slotIndex(i, call.Lease.Lo) >= 0
+			if whole {
 				m.slots = slices.Delete(m.slots, m.slotIndex(i, call.Lease.Lo), m.slotIndex(i, call.Lease.Lo)+1)
 				m.occupy(now, i, call)
 			}
@@ -146,7 +147,8 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 
 // end applies a Confirm, Occupy or Cancel.
 func (m *leaseModel) end(now int64, call *limiter.Call, on []int) []bool {
-	admits, again := make([]bool, len(on)), m.hasEnded(call.Hold.Lo)
+	admits := make([]bool, len(on))
+	again := m.hasEnded(call.Hold.Lo)
 	if !again {
 		m.ended[call.Hold.Lo] = now
 	}
@@ -183,7 +185,8 @@ func TestLeasesAgainstModel(t *testing.T) {
 		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
 		now := epoch
 		var history strings.Builder
-		holds, unknown := uint64(0), uint64(1000)
+		holds := uint64(0)
+		unknown := uint64(1000)
 		holdLimits := map[uint64][]int{} // by hold ID
 		for range 60 {
 			now += int64(pick(c, 0, 0, ms, 100*ms, 300*ms, 300*ms-1, sec, sec-1, 2*sec))
@@ -201,7 +204,8 @@ func TestLeasesAgainstModel(t *testing.T) {
 			}
 			if call.Op == limiter.Hold {
 				holds++
-				call.Hold.Lo, call.Lapse = holds, pick(c, sec, 100*ms)
+				call.Hold.Lo = holds
+				call.Lapse = pick(c, sec, 100*ms)
 				holdLimits[holds] = on
 			} else if call.Op.OfHold() {
 				call.Hold.Lo = uint64(c.choose(int64(holds + 1)))
@@ -210,7 +214,8 @@ func TestLeasesAgainstModel(t *testing.T) {
 					call.Hold.Lo = unknown
 					holdLimits[unknown] = []int{0, 2}
 				}
-				if on = holdLimits[call.Hold.Lo]; m.hasEnded(call.Hold.Lo) && now-m.ended[call.Hold.Lo] > int64(2*sec) {
+				on = holdLimits[call.Hold.Lo]
+				if m.hasEnded(call.Hold.Lo) && now-m.ended[call.Hold.Lo] > int64(2*sec) {
 					continue // the table may have forgotten the hold
 				}
 				call.Lease.Lo = 100 + call.Hold.Lo // each hold becomes a separate lease

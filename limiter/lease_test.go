@@ -19,9 +19,11 @@ func concurrencyLimit(count int64) *limiter.Limit {
 // leaseCall returns a call for the given lease, with a TTL of a second.
 func leaseCall(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
 	call := callOf(op, testSubject, l, 1)
-	call.Lease.Lo, call.TTL = id, sec
+	call.Lease.Lo = id
+	call.TTL = sec
 	if op.OfHold() {
-		call.Hold.Lo, call.Lapse = id, sec
+		call.Hold.Lo = id
+		call.Lapse = sec
 	}
 	return call
 }
@@ -72,7 +74,9 @@ func TestLeasesInEveryOrder(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.events, func(t *testing.T) {
 			t.Parallel()
-			table, l, now := newTable(), concurrencyLimit(2), epoch
+			table := newTable()
+			l := concurrencyLimit(2)
+			now := epoch
 			ops := map[rune]limiter.Op{
 				'a': limiter.Acquire, 'n': limiter.Renew, 'r': limiter.Release, 'h': limiter.Hold,
 				'o': limiter.Occupy, 'c': limiter.Confirm, 'x': limiter.Cancel, '0': limiter.Reset,
@@ -91,7 +95,7 @@ func TestLeasesInEveryOrder(t *testing.T) {
 					}
 					op := ops[[]rune(strings.ToLower(string(event)))[0]]
 					r := do(t, table, now, leaseCall(op, id, l))
-					if denied := strings.HasPrefix(test.events[i+1:], "!"); r.Allowed == denied || op == limiter.Renew && denied && r.RetryAfter != limiter.Never {
+					if denied := strings.HasPrefix(test.events[i+1:], "!"); r.Allowed == denied || (op == limiter.Renew && denied && r.RetryAfter != limiter.Never) {
 						t.Errorf("event %d, %c: %+v", i, event, r)
 					}
 				}
@@ -108,7 +112,8 @@ func TestLeasesInEveryOrder(t *testing.T) {
 // A slot is freed exactly at its TTL, and a denial reports the time until then.
 func TestSlotIsFreedAtItsTTL(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), concurrencyLimit(1)
+	table := newTable()
+	l := concurrencyLimit(1)
 	if r := do(t, table, epoch, leaseCall(limiter.Acquire, 1, l)); !r.Allowed || r.Remaining != 0 || r.ResetAfter != sec || r.NextUnit != sec {
 		t.Errorf("acquired: %+v", r)
 	}
@@ -127,7 +132,8 @@ func TestSlotIsFreedAtItsTTL(t *testing.T) {
 // Leases expire by their TTLs, regardless of acquisition order. The limit's period caps the TTL.
 func TestLeasesExpireInOrder(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), concurrencyLimit(4)
+	table := newTable()
+	l := concurrencyLimit(4)
 	for i, ttl := range []time.Duration{800 * ms, 200 * ms, time.Hour, 500 * ms} {
 		call := leaseCall(limiter.Acquire, uint64(i+1), l)
 		call.TTL = ttl
@@ -164,7 +170,8 @@ func TestLeasesExpireInOrder(t *testing.T) {
 // A take of any cost only checks for a free slot.
 func TestTakeOccupiesNothing(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), concurrencyLimit(1)
+	table := newTable()
+	l := concurrencyLimit(1)
 	for _, cost := range []int64{0, 1, 5} {
 		if r := do(t, table, epoch, callOf(limiter.Take, testSubject, l, cost)); !r.Allowed || r.Remaining != 1 {
 			t.Errorf("cost %d: %+v", cost, r)
@@ -184,10 +191,12 @@ func TestTakeOccupiesNothing(t *testing.T) {
 // nothing.
 func TestAcquireIsAllOrNothing(t *testing.T) {
 	t.Parallel()
-	wide, narrow := concurrencyLimit(3), concurrencyLimit(1)
+	wide := concurrencyLimit(3)
+	narrow := concurrencyLimit(1)
 	narrow.Name = "narrow"
 	rate := &limiter.Limit{Name: "rate", Algorithm: limiter.SlidingLog, Count: 2, Period: time.Hour}
-	table, results := newTable(), make([]limiter.Result, 3)
+	table := newTable()
+	results := make([]limiter.Result, 3)
 	acquire := func(op limiter.Op, id uint64, limits ...*limiter.Limit) bool {
 		call := limiter.Call{Op: op, Subject: testSubject, Lease: limiter.LeaseID{Lo: id}, TTL: sec}
 		for _, l := range limits {
@@ -233,7 +242,8 @@ func TestAcquireIsAllOrNothing(t *testing.T) {
 // Occupy must not exceed the limit if its hold has expired and another lease has the slot.
 func TestOccupyAfterHoldExpires(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), concurrencyLimit(1)
+	table := newTable()
+	l := concurrencyLimit(1)
 	do(t, table, epoch, leaseCall(limiter.Hold, 1, l))
 	do(t, table, epoch+int64(sec), leaseCall(limiter.Acquire, 2, l))
 	if r := do(t, table, epoch+int64(sec), leaseCall(limiter.Occupy, 1, l)); r.Allowed {
@@ -244,10 +254,14 @@ func TestOccupyAfterHoldExpires(t *testing.T) {
 }
 
 func TestAcquireAndReleaseDoNotLeak(t *testing.T) {
-	table, l := newTable(), concurrencyLimit(limiter.MaxHolders)
-	call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+	table := newTable()
+	l := concurrencyLimit(limiter.MaxHolders)
+	call := leaseCall(limiter.Acquire, 1, l)
+	results := make([]limiter.Result, 1)
 	ask := func(op limiter.Op, id int) {
-		call.Op, call.Lease.Lo, call.Subject = op, uint64(id+1), subject(id%7)
+		call.Op = op
+		call.Lease.Lo = uint64(id + 1)
+		call.Subject = subject(id % 7)
 		if err := table.Do(limiter.At(epoch), call, results); err != nil || !results[0].Allowed {
 			t.Fatalf("op %d of lease %d: %+v, %v", op, id, results[0], err)
 		}
@@ -277,10 +291,13 @@ func TestAcquireAndReleaseDoNotLeak(t *testing.T) {
 func TestExpiredLeasesAreSwept(t *testing.T) {
 	t.Parallel()
 	const most = 3000
-	table, l := limiter.NewTable(limiter.TableOptions{MaxKeys: most}), concurrencyLimit(10)
-	call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+	table := limiter.NewTable(limiter.TableOptions{MaxKeys: most})
+	l := concurrencyLimit(10)
+	call := leaseCall(limiter.Acquire, 1, l)
+	results := make([]limiter.Result, 1)
 	acquire := func(at time.Duration, i int) error {
-		call.Subject, call.Lease.Lo = subject(i), uint64(i+1)
+		call.Subject = subject(i)
+		call.Lease.Lo = uint64(i + 1)
 		return table.Do(limiter.At(epoch+int64(at)), call, results)
 	}
 	for i := range most {
@@ -302,11 +319,14 @@ func TestInvalidLeaseCalls(t *testing.T) {
 	t.Parallel()
 	rate := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: sec}
 	for field, change := range map[string]func(*limiter.Call){
-		"lease":            func(c *limiter.Call) { c.Lease = limiter.LeaseID{} },
-		"ttl":              func(c *limiter.Call) { c.TTL = 0 },
-		"charges[0].limit": func(c *limiter.Call) { c.Op, c.Charges[0].Limit = limiter.Renew, rate },
-		"op":               func(c *limiter.Call) { c.Op = limiter.Settle + 1 },
-		"hold":             func(c *limiter.Call) { c.Op = limiter.Occupy },
+		"lease": func(c *limiter.Call) { c.Lease = limiter.LeaseID{} },
+		"ttl":   func(c *limiter.Call) { c.TTL = 0 },
+		"charges[0].limit": func(c *limiter.Call) {
+			c.Op = limiter.Renew
+			c.Charges[0].Limit = rate
+		},
+		"op":   func(c *limiter.Call) { c.Op = limiter.Settle + 1 },
+		"hold": func(c *limiter.Call) { c.Op = limiter.Occupy },
 	} {
 		call := leaseCall(limiter.Acquire, 1, concurrencyLimit(1))
 		change(call)

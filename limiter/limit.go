@@ -233,16 +233,16 @@ func (l *Limit) Validate() error {
 	}
 	check(l.Burst >= 0 && l.Burst <= MaxCount, errBurst)
 	check(l.Burst == 0 || l.Algorithm.isBucket(), errNoBurst)
-	check(l.Align == AlignEpoch || l.Algorithm.Windowed() && l.Align <= AlignFirst, errAlign)
+	check(l.Align == AlignEpoch || (l.Algorithm.Windowed() && l.Align <= AlignFirst), errAlign)
 	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Quarter, errCalendar)
 	check(l.Calendar != Lifetime || l.Algorithm == Quota, errLifetime)
 	check(l.Zone == nil || l.Align == AlignCalendar, errZone)
 	if l.Calendar == Week {
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
 	} else {
-		check(l.Anchor == 0 || l.Anchor >= 1 && l.Anchor <= 31 && (l.Calendar == Month || l.Calendar == Quarter), errAnchor)
+		check(l.Anchor == 0 || (l.Anchor >= 1 && l.Anchor <= 31 && (l.Calendar == Month || l.Calendar == Quarter)), errAnchor)
 	}
-	check(l.StartsAt == 0 || l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar != Lifetime, errStartsAt)
+	check(l.StartsAt == 0 || (l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar != Lifetime), errStartsAt)
 	check(l.Unit <= Custom && l.Unit != ConcurrentRequests, errUnit)
 	check(l.hasValidUnitName(), errUnitName)
 	check(l.Unit != Money || l.Algorithm != SlidingLog, errMoney)

@@ -15,7 +15,8 @@ func (e *slot) rateUnchanged(l *Limit) bool {
 // overdrawn bucket instead takes as long to drain as it would at its own pace.
 func (e *slot) visibleBucket(t params) bucket {
 	b := bucketOf(e.state)
-	owed, ceiling := b.owed(t), mul128(t.capacity, t.period)
+	owed := b.owed(t)
+	ceiling := mul128(t.capacity, t.period)
 	if !owed.exceeds(ceiling) || e.pace.rate() == 0 || t.count == 0 {
 		return b
 	}
@@ -55,7 +56,8 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	var flags slotFlags
 	switch p := paceOf(t.count); {
 	case seen != e.state:
-		if flags = lowered; e.flags&lowered == 0 {
+		flags = lowered
+		if e.flags&lowered == 0 {
 			s.rebaseCharges(e, bucketOf(e.state).last, t)
 		}
 	case p > e.pace.rate():
@@ -77,7 +79,8 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 // the slot's expiry, or exceed what a settlement can cause.
 func (s *shard) estimatePace(e *slot, q *request, t params) {
 	b := bucketOf(e.state)
-	owed, capacity := b.owed(t), mul128(t.capacity, t.period)
+	owed := b.owed(t)
+	capacity := mul128(t.capacity, t.period)
 	if e.expires == 0 || !owed.exceeds(capacity) { // the slot is new, or fits t
 		return
 	}
@@ -105,8 +108,10 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 // lowered limit has capped the debt in seen, the change applies to both the capped and the full
 // debt.
 func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
-	part, capacity := next.debtAt(now, t), mul128(t.capacity, t.period)
-	whole, fast := part, t.withPaceIfFaster(e.pace)
+	part := next.debtAt(now, t)
+	capacity := mul128(t.capacity, t.period)
+	whole := part
+	fast := t.withPaceIfFaster(e.pace)
 	if seen.state() != e.state {
 		whole = bucketOf(e.state).debtAt(now, fast).add(part).sub(seen.debtAt(now, t))
 	}
@@ -115,7 +120,9 @@ func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 		if paceOf(t.count) < e.pace.rate() {
 			s.rebaseCharges(e, now, t)
 		}
-		e.state, e.pace, e.flags = next.state(), paceOf(t.count), e.flags&^(lowered|raised)
+		e.state = next.state()
+		e.pace = paceOf(t.count)
+		e.flags = e.flags &^ (lowered | raised)
 		if part.exceeds(capacity) {
 			e.pace |= overdrawn
 		}
@@ -145,7 +152,8 @@ func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	if rounded := mul128(uint64(d), p.count()); rounded.exceeds(debt) {
 		debt = rounded
 	}
-	e.state, e.pace = bucketWithDebt(debt, since, t).state(), p|overdrawn
+	e.state = bucketWithDebt(debt, since, t).state()
+	e.pace = p | overdrawn
 }
 
 // keepUntilDrained delays the expiry of the bucket at e until its debt has drained at its stored
@@ -162,7 +170,8 @@ func (s *shard) chargeLate(e *slot, q *request, t params) {
 		e.chargeOutdated(now, t, q.cost)
 		return
 	}
-	seen, was := e.visibleBucket(t), e.pace&overdrawn
+	seen := e.visibleBucket(t)
+	was := e.pace & overdrawn
 	s.storeBucket(e, now, t, seen, bucketOf(forceCharge(seen.state(), q, q.cost)))
 	if !seen.debtAt(now, t).isZero() { // the debt may be that of a limit with a smaller burst
 		e.pace |= was
@@ -180,8 +189,10 @@ func (e *slot) outdated(t params) bool {
 // chargeOutdated charges the bucket at e with units that were admitted under t, a limit that has
 // since been lowered. Only those units drain at t's rate.
 func (e *slot) chargeOutdated(now int64, t params, units int64) {
-	b, own := bucketOf(e.state), t.withPace(e.pace)
-	debt, since := b.debtAt(now, own), now
+	b := bucketOf(e.state)
+	own := t.withPace(e.pace)
+	debt := b.debtAt(now, own)
+	since := now
 	if e.flags&lowered != 0 { // the lower limit refills from b.last on
 		since = min(b.last, now)
 	}
@@ -222,7 +233,8 @@ func (s *shard) rebaseCharges(e *slot, until int64, t params) {
 		o := &open[i]
 		position := bucketOf(o.position)
 		last := max(position.last, until)
-		o.position, o.partial = bucketWithDebt(position.debtAt(last, t.withPace(e.pace)), last, t).state(), false
+		o.position = bucketWithDebt(position.debtAt(last, t.withPace(e.pace)), last, t).state()
+		o.partial = false
 	}
 	if len(open) > 0 {
 		s.changes.addList(e.counter())

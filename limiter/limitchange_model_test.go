@@ -27,12 +27,14 @@ type queued struct {
 
 // remaining drains the bucket until at, and returns the units that fit.
 func (b *idealBucket) remaining(at time.Duration) int64 {
-	period, drained := int64(b.limit.Period), int64(at-b.at)*b.limit.Count
+	period := int64(b.limit.Period)
+	drained := int64(at-b.at) * b.limit.Count
 	room := b.limit.Capacity() * period
 	for i := range b.queue {
 		q := &b.queue[i]
 		gone := min(drained, q.owed)
-		q.owed, drained = q.owed-gone, drained-gone
+		q.owed = q.owed - gone
+		drained = drained - gone
 		room -= q.owed
 	}
 	b.at = at
@@ -98,8 +100,11 @@ func newChangeModel(t *testing.T, seed uint64) *changeModel {
 		low.Burst = low.Count * pick(m, int64(1), 1, 3)
 		high.Burst = max(high.Count*pick(m, int64(1), 1, 10), low.Burst)
 	}
-	m.high, m.low, m.inForce = &high, &low, &high
-	m.always.limit, m.since.limit = m.high, m.high
+	m.high = &high
+	m.low = &low
+	m.inForce = &high
+	m.always.limit = m.high
+	m.since.limit = m.high
 	fmt.Fprintf(&m.log, "seed %d, handoffs %t\nhigh %+v\nlow %+v\n", seed, m.table.moves, high, low)
 	return m
 }
@@ -119,7 +124,8 @@ func (m *changeModel) do(call *limiter.Call, sinceChange bool) limiter.Result {
 		m.oracle.Do(limiter.At(epoch+int64(m.at)), call, want)
 		m.require(got == want[0], "got %+v, want %+v", got, want[0])
 	} else if got.Allowed && call.Op != limiter.Peek {
-		if m.always.apply(m.at, call); sinceChange {
+		m.always.apply(m.at, call)
+		if sinceChange {
 			m.since.apply(m.at, call)
 		}
 	}
@@ -201,7 +207,8 @@ func (m *changeModel) step(id int) {
 		} else {
 			m.inForce = m.high
 		}
-		m.since, m.refunded = idealBucket{limit: m.inForce, at: m.at}, 0
+		m.since = idealBucket{limit: m.inForce, at: m.at}
+		m.refunded = 0
 		m.changes++
 		fmt.Fprintf(&m.log, "%v: count %d, burst %d", m.at, m.inForce.Count, m.inForce.Burst)
 	case n < 3 && len(m.open) > 0:

@@ -84,7 +84,8 @@ func TestLoweredBucketRefillsAtOnceAndForgivesNothing(t *testing.T) {
 func TestLoweredBucketKeepsItsBurst(t *testing.T) {
 	t.Parallel()
 	withAndWithoutHandoffs(t, "", func(t *testing.T, m *changingTable) {
-		high, low := tokenBucket(100, time.Minute, 1000), tokenBucket(5, time.Minute, 0)
+		high := tokenBucket(100, time.Minute, 1000)
+		low := tokenBucket(5, time.Minute, 0)
 		m.take(t, 0, high, 1000)
 		for want := int64(4); want >= 0; want-- {
 			if r := m.take(t, time.Minute, low, 1); !r.Allowed || r.Remaining != want {
@@ -97,7 +98,8 @@ func TestLoweredBucketKeepsItsBurst(t *testing.T) {
 func TestDebtKeepsItsWaitUnderALowerLimit(t *testing.T) {
 	t.Parallel()
 	withAndWithoutHandoffs(t, "", func(t *testing.T, m *changingTable) {
-		high, low := tokenBucket(1000, day, 0), tokenBucket(10, day, 0)
+		high := tokenBucket(1000, day, 0)
+		low := tokenBucket(10, day, 0)
 		take := withReceipt(high, 1, 1)
 		m.do(t, 0, take)
 		m.do(t, 0, settlementOf(take, 3000))
@@ -109,7 +111,8 @@ func TestDebtKeepsItsWaitUnderALowerLimit(t *testing.T) {
 
 func TestBucketsOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
-	high, low := tokenBucket(100_000, day, 0), tokenBucket(100, day, 0)
+	high := tokenBucket(100_000, day, 0)
+	low := tokenBucket(100, day, 0)
 	for name, c := range map[string]struct {
 		settled *limiter.Limit
 		maxDebt time.Duration
@@ -140,11 +143,13 @@ func TestSettlementDoesNotDrainAtItsOldRate(t *testing.T) {
 	for _, actual := range []int64{0, 1, 2, 50} {
 		for _, pause := range []time.Duration{0, 500 * ms, time.Minute} {
 			withAndWithoutHandoffs(t, fmt.Sprintf("cost %d after %v", actual, pause), func(t *testing.T, m *changingTable) {
-				high, low := tokenBucket(6000, time.Minute, 0), tokenBucket(5, time.Minute, 0)
+				high := tokenBucket(6000, time.Minute, 0)
+				low := tokenBucket(5, time.Minute, 0)
 				for i := range 20 {
 					m.do(t, 0, withReceipt(high, i+1, 1))
 				}
-				admitted, at := int64(0), pause
+				admitted := int64(0)
+				at := pause
 				for i := range 20 {
 					for m.take(t, at, low, 1).Allowed {
 						admitted++
@@ -168,7 +173,8 @@ func TestSettlementDoesNotDrainAtItsOldRate(t *testing.T) {
 func TestSettlementsFollowARaisedLimit(t *testing.T) {
 	t.Parallel()
 	withAndWithoutHandoffs(t, "", func(t *testing.T, m *changingTable) {
-		low, high := tokenBucket(10, time.Minute, 0), tokenBucket(600, time.Minute, 0)
+		low := tokenBucket(10, time.Minute, 0)
+		high := tokenBucket(600, time.Minute, 0)
 		m.take(t, 0, low, 10)
 		for i := range 100 {
 			at := time.Duration(i+1) * sec
@@ -232,7 +238,8 @@ func TestRefundedEstimatesLeaveNoCooldown(t *testing.T) {
 
 func TestRefundOfAnEarlierWindowKeepsTheCooldown(t *testing.T) {
 	t.Parallel()
-	m, l := newChangingTable(false), &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 1, Period: sec}
+	m := newChangingTable(false)
+	l := &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 1, Period: sec}
 	slow := withReceipt(l, 1, 1)
 	m.do(t, 0, slow)
 	flood := callOf(limiter.Take, testSubject, l, 1)

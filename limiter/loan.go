@@ -70,7 +70,8 @@ func (s *shard) returnLoan(now Instant, call *Call) {
 
 // lend opens the loan that an admitted call asks for, if there are enough tokens and room.
 func (s *shard) lend(now Instant, call *Call, results []Result) {
-	c, left := &call.Charges[0], results[0].Remaining
+	c := &call.Charges[0]
+	left := results[0].Remaining
 	t := c.Limit.params()
 	quarter := int64(t.capacity / 4)
 	units := min(call.Loan.Want, quarter, math.MaxInt32)
@@ -112,7 +113,8 @@ func (s *shard) updateLoanRates(call *Call) {
 	open := s.holds.open[call.Subject]
 	for i := range open {
 		for j := range call.Charges {
-			h, c := &open[i], &call.Charges[j]
+			h := &open[i]
+			c := &call.Charges[j]
 			if count := int64(c.Limit.params().count); h.isLoanOf(c) && c.Cost > 0 && call.Op != Peek && count > 0 && count != h.loanRate.count {
 				h.loanRate.count = count
 				s.changes.addHolds(call.Subject)
@@ -124,10 +126,12 @@ func (s *shard) updateLoanRates(call *Call) {
 // delayRetryForLoans extends r.RetryAfter if the call cannot fit until open loans end,
 // because lent tokens do not refill before then.
 func delayRetryForLoans(now Instant, open []hold, c *Charge, r *Result) {
-	out, last := int64(0), now.Mono
+	out := int64(0)
+	last := now.Mono
 	for i := range open {
 		if h := &open[i]; h.isLoanOf(c) {
-			out, last = min(out+h.units[0].cost, maxSpent), max(last, h.expires)
+			out = min(out+h.units[0].cost, maxSpent)
+			last = max(last, h.expires)
 		}
 	}
 	if r.RetryAfter > 0 && max(c.Cost, 1) > c.Limit.Capacity()-out {

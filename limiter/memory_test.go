@@ -102,7 +102,8 @@ func TestAlgorithmsTolerateEarlierTime(t *testing.T) {
 		var r Result
 		s := evaluate(state{}, &request{now: At(5_000_000_000), limit: l, cost: 1, take: true}, &r)
 		for _, at := range []int64{4_999_999_999, 0, minClock} {
-			if evaluate(s, &request{now: At(at), limit: l, cost: 1, take: true}, &r); r.Allowed || r.Remaining != 0 {
+			evaluate(s, &request{now: At(at), limit: l, cost: 1, take: true}, &r)
+			if r.Allowed || r.Remaining != 0 {
 				t.Errorf("%v at %d: %+v", a, at, r)
 			}
 		}

@@ -59,7 +59,9 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	if e.algorithm.Windowed() && !p.incremental {
 		e.state = to.state.withWindow(e.state.a, e.state.b)
 	}
-	to.state, to.expires, to.pace = e.state, e.expires, e.pace
+	to.state = e.state
+	to.expires = e.expires
+	to.pace = e.pace
 	s.trackPause(to)
 	to.flags = to.flags&^(lowered|raised) | e.flags&(lowered|raised)
 	s.setOrigin(to, max(to.origin(), e.origin())) // an earlier release drops the origin
@@ -80,10 +82,12 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 // The copy that takes longer to reset wins. Higher usage decides a tie, and decides between
 // two open windows, as when each side of a network split has opened its own.
 func (e *slot) outlasts(other *slot, now Instant) bool {
-	a, b := &e.state, &other.state
+	a := &e.state
+	b := &other.state
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		debt, last := cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b)), cmp.Compare(a.c, b.c)
+		debt := cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b))
+		last := cmp.Compare(a.c, b.c)
 		expires := cmp.Compare(e.expires, other.expires) // coarse, and rounded up by each transfer
 		if debt*last >= 0 {                              // debt and time agree on the order, whatever the rate
 			return cmp.Or(debt, last, expires) > 0

@@ -21,14 +21,16 @@ func TestOldBucketDoesNotReplaceANewerOne(t *testing.T) {
 	move := func(from, to *limiter.Table, ms int64) {
 		testkit.Must(t, to.Deposit(at(ms+1), 0, from.Withdraw(at(ms), 0)))
 	}
-	old, newer := limiter.NewTable(limiter.TableOptions{Partitions: 1}), limiter.NewTable(limiter.TableOptions{Partitions: 1})
+	old := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+	newer := limiter.NewTable(limiter.TableOptions{Partitions: 1})
 	if !admits(old, 0) || !admits(newer, 2000) {
 		t.Fatal("an unused bucket denies")
 	}
 	for i := range int64(5) {
 		move(old, old, 2*i)
 	}
-	if move(old, newer, 2100); admits(newer, 2200) {
+	move(old, newer, 2100)
+	if admits(newer, 2200) {
 		t.Error("one a second was admitted twice in 0.2 s")
 	}
 }
@@ -51,7 +53,8 @@ func TestMergeOfTwoWindows(t *testing.T) {
 	} {
 		for into := range 2 {
 			one := limiter.TableOptions{Partitions: 1}
-			tables, now := [...]*limiter.Table{limiter.NewTable(one), limiter.NewTable(one)}, epoch+int64(c.at)
+			tables := [...]*limiter.Table{limiter.NewTable(one), limiter.NewTable(one)}
+			now := epoch + int64(c.at)
 			take(t, tables[0], l, 0, c.early)
 			take(t, tables[1], l, 10*time.Minute, c.late)
 			testkit.Must(t, tables[into].Deposit(limiter.At(now), 0, tables[1-into].State(limiter.At(now), 0)))

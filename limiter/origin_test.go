@@ -47,7 +47,8 @@ func fillers() map[string]filler {
 		}},
 		"leases": {limiter.OriginInline, func(i int) *limiter.Call {
 			call := inline(limiter.Acquire, i, limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: day})
-			call.Lease, call.TTL = limiter.LeaseID{Lo: uint64(i + 1)}, day
+			call.Lease = limiter.LeaseID{Lo: uint64(i + 1)}
+			call.TTL = day
 			return call
 		}},
 	}
@@ -87,7 +88,8 @@ func TestOtherOriginsLeaveHalfForPolicies(t *testing.T) {
 			}
 
 			// The origins survive a handoff.
-			now, next := limiter.At(epoch+int64(sec)), limiter.NewTable(options)
+			now := limiter.At(epoch + int64(sec))
+			next := limiter.NewTable(options)
 			testkit.Must(t, next.Deposit(now, 0, table.Withdraw(now, 0)))
 			if table.Entries(f.origin)+table.Entries(limiter.OriginPolicy) != 0 {
 				t.Error("the emptied table still counts some")
@@ -121,7 +123,8 @@ func TestHandoffDoesNotTakeTheRoomOfPolicies(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"redis", "one long log", "leases"} {
 		options := limiter.TableOptions{MaxKeys: 100, Partitions: 1}
-		staying, leaving := limiter.NewTable(options), limiter.NewTable(options)
+		staying := limiter.NewTable(options)
+		leaving := limiter.NewTable(options)
 		for i, table := range []*limiter.Table{staying, leaving} {
 			table.ReserveForPolicies(true)
 			fillUp(t, table, func(n int) *limiter.Call {

@@ -63,7 +63,8 @@ func TestPartsStayWithinTheLimit(t *testing.T) {
 		for _, k := range groups {
 			n += k
 		}
-		atOnce, rate := int64(0), new(big.Rat)
+		atOnce := int64(0)
+		rate := new(big.Rat)
 		for _, k := range groups {
 			part, ok := whole.Part(k, n)
 			if !ok {

@@ -65,7 +65,8 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 			i = s.insert(pauseKey(call.Subject), pauseAlgorithm, call.origin())
 		}
 		e := s.slots.at(i)
-		e.state, e.expires = state{a: now.Mono, b: int64(call.TTL)}, expiry(now.Mono, call.TTL)
+		e.state = state{a: now.Mono, b: int64(call.TTL)}
+		e.expires = expiry(now.Mono, call.TTL)
 		s.trackPause(e)
 		s.markDirty(e)
 	}

@@ -24,7 +24,10 @@ func TestPause(t *testing.T) {
 			m.wantWait(pauseFor(time.Second), 50*time.Second)
 			for _, op := range []limiter.Op{limiter.Take, limiter.Peek, limiter.Hold, limiter.Acquire} {
 				call := callOf(op, testSubject, limitOf10(a), 1)
-				call.Hold, call.Lapse, call.Lease, call.TTL = limiter.HoldID{Lo: 1}, time.Second, limiter.LeaseID{Lo: 1}, time.Second
+				call.Hold = limiter.HoldID{Lo: 1}
+				call.Lapse = time.Second
+				call.Lease = limiter.LeaseID{Lo: 1}
+				call.TTL = time.Second
 				m.wantWait(call, 50*time.Second)
 			}
 			m.wantWait(callOf(limiter.Take, limiter.Subject{Hi: 9, Lo: testSubject.Lo}, limitOf10(a), 1), 0)
@@ -53,8 +56,10 @@ func TestPause(t *testing.T) {
 
 func TestInvalidPausesAndBans(t *testing.T) {
 	t.Parallel()
-	costly, endless := banning(limiter.Take), banning(limiter.Take)
-	costly.Charges[0].CooldownOnly, endless.Charges[0].Escalation.Then[0] = true, limiter.MaxCooldown+1
+	costly := banning(limiter.Take)
+	endless := banning(limiter.Take)
+	costly.Charges[0].CooldownOnly = true
+	endless.Charges[0].Escalation.Then[0] = limiter.MaxCooldown + 1
 	for i, call := range []*limiter.Call{pauseFor(0), pauseFor(limiter.MaxPause + 1), costly, endless} {
 		err := newTable().Do(limiter.At(epoch), call, make([]limiter.Result, 1))
 		if _, invalid := errors.AsType[*limiter.CallError](err); !invalid {

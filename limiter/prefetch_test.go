@@ -10,8 +10,10 @@ import (
 // Prefetching the wrong address changes no result, so this test compares addresses.
 func TestPrefetchCoversMostSlots(t *testing.T) {
 	t.Parallel()
-	random, limit := rand.New(rand.NewPCG(1, 2)), PerMinute(1)
-	table, subjects := NewTable(TableOptions{Partitions: 4}), make([]Subject, 20_000)
+	random := rand.New(rand.NewPCG(1, 2))
+	limit := PerMinute(1)
+	table := NewTable(TableOptions{Partitions: 4})
+	subjects := make([]Subject, 20_000)
 	call := Call{Charges: []Charge{{Limit: &limit, Tag: 7, Cost: 1}}}
 	for i := range subjects {
 		subjects[i] = Subject{random.Uint64(), random.Uint64()}

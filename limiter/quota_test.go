@@ -32,7 +32,8 @@ func TestQuotaAnchoredOnThe31st(t *testing.T) {
 	}
 	for year := 2024; year <= 2030; year++ {
 		for month := time.January; month <= time.December; month++ {
-			from, to := begin(year, month), begin(year, month+1)
+			from := begin(year, month)
+			to := begin(year, month+1)
 			if r := ask(from, 2); !r.Allowed || r.Remaining != 1 || r.ResetAfter != to.Sub(from) {
 				t.Fatalf("%v: the first moment: %+v, want it to end at %v", from, r, to)
 			}

@@ -24,7 +24,9 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	if i < 0 {
 		return
 	}
-	e, t, units := s.slots.at(i), c.Limit.params(), min(c.Cost, maxSpent)
+	e := s.slots.at(i)
+	t := c.Limit.params()
+	units := min(c.Cost, maxSpent)
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
 		s.refundBucket(e, now.Mono, t, mul128(uint64(units), t.period), e.flags&lowered != 0)
@@ -40,7 +42,8 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 			e.state.a -= min(units, e.state.a)
 		}
 	}
-	if s.markDirty(e); e.unused() {
+	s.markDirty(e)
+	if e.unused() {
 		s.remove(i)
 	}
 }
@@ -64,11 +67,13 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 	if i < 0 {
 		return refund // nothing is left to refund
 	}
-	e, t := s.slots.at(i), c.Limit.params()
+	e := s.slots.at(i)
+	t := c.Limit.params()
 	units = min(units, o.cost)
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		partial, drain := o.partial && e.flags&lowered != 0, t.withPaceIfFaster(e.pace)
+		partial := o.partial && e.flags&lowered != 0
+		drain := t.withPaceIfFaster(e.pace)
 		if partial {
 			drain = t
 		}
@@ -112,9 +117,11 @@ func (r bucketRefund) subtractFrom(position *state) {
 		fraction += r.period
 	}
 	if units < 0 {
-		units, fraction = 0, 0
+		units = 0
+		fraction = 0
 	}
-	position.a, position.b = units, fraction
+	position.a = units
+	position.b = fraction
 }
 
 func (r bucketRefund) subtractFromAll(charges []openCharge) {

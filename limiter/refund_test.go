@@ -15,7 +15,8 @@ func TestRefund(t *testing.T) {
 			if a == LeakyBucket {
 				limit.Burst = 19
 			}
-			table, now := NewTable(TableOptions{}), int64(0)
+			table := NewTable(TableOptions{})
+			now := int64(0)
 			do := func(call Call, cost int64) int64 {
 				t.Helper()
 				now += int64(time.Millisecond)
@@ -43,7 +44,8 @@ func TestRefund(t *testing.T) {
 func TestRefundFreesTheSlotsOfItsLease(t *testing.T) {
 	t.Parallel()
 	limit := Limit{Name: "l", Algorithm: Concurrency, Count: 3, Period: time.Minute}
-	table, results := NewTable(TableOptions{}), make([]Result, 1)
+	table := NewTable(TableOptions{})
+	results := make([]Result, 1)
 	for _, step := range []struct {
 		op    Op
 		lease uint64

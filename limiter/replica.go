@@ -145,7 +145,9 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 	}
 	p := r.partitions[r.used]
 	p.reset()
-	p.partition, p.open, p.incremental = partition, open, true
+	p.partition = partition
+	p.open = open
+	p.incremental = true
 	r.used++
 	return &p.snapshot
 }

@@ -14,7 +14,8 @@ import (
 // Update is for replicas. It must not change a partition that the table has taken over.
 func TestUpdateOfAnOpenPartition(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}), partitionOf(testSubject)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	p := partitionOf(testSubject)
 	empty := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}).Copy(limiter.At(epoch), p)
 	do(t, table, epoch, callOf(limiter.Take, testSubject, perHour(5), 1))
 	if err := table.Update(limiter.At(epoch), p, empty); !errors.Is(err, limiter.ErrOpen) || table.Len() != 1 {
@@ -27,10 +28,12 @@ func TestUpdateOfAnOpenPartition(t *testing.T) {
 
 func TestChangedReportsEachChangeOnce(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true}), partitionOf(testSubject)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+	p := partitionOf(testSubject)
 	changed := func(at time.Duration) (reported int) {
 		table.Changed(limiter.At(epoch+int64(at)), func(partition int, state []byte) {
-			if reported++; partition != p || table.Deposit(limiter.At(epoch), p, state) == nil {
+			reported++
+			if partition != p || table.Deposit(limiter.At(epoch), p, state) == nil {
 				t.Errorf("partition %d, want %d, and no whole state", partition, p)
 			}
 		})
@@ -103,7 +106,9 @@ func TestCopyDuringCalls(t *testing.T) {
 // State returns the counters, and leaves their changes pending for the other replicas.
 func TestStateKeepsChanges(t *testing.T) {
 	t.Parallel()
-	now, p, l := limiter.At(epoch), partitionOf(testSubject), perHour(5)
+	now := limiter.At(epoch)
+	p := partitionOf(testSubject)
+	l := perHour(5)
 	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 	take(t, table, l, 0, 3)
 	other := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
@@ -122,15 +127,19 @@ func TestStateKeepsChanges(t *testing.T) {
 func TestCloseChangedDuringCalls(t *testing.T) {
 	t.Parallel()
 	const count = 1_000_000
-	now, p, l := limiter.At(epoch), partitionOf(testSubject), perHour(count)
+	now := limiter.At(epoch)
+	p := partitionOf(testSubject)
+	l := perHour(count)
 	for range 50 {
 		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 		replica := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 		take(t, table, l, 0, 1)
-		admitted, started := int64(1), make(chan struct{})
+		admitted := int64(1)
+		started := make(chan struct{})
 		var taking sync.WaitGroup
 		taking.Go(func() {
-			call, results := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1)
+			call := callOf(limiter.Take, testSubject, l, 1)
+			results := make([]limiter.Result, 1)
 			for close(started); table.Do(now, call, results) == nil && results[0].Allowed; {
 				admitted++
 			}
@@ -151,7 +160,8 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 
 func TestCloseChangedWithoutTracking(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}), partitionOf(testSubject)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	p := partitionOf(testSubject)
 	take(t, table, perHour(5), 0, 1)
 	for _, partition := range []int{-1, testPartitions, p} {
 		table.CloseChanged(limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was reported") })
@@ -164,7 +174,8 @@ func TestCloseChangedWithoutTracking(t *testing.T) {
 // A replica that is given the omitted counters matches the whole state, even if its table is full.
 func TestUpdateWithOmittedCounters(t *testing.T) {
 	t.Parallel()
-	now, p := limiter.At(epoch), partitionOf(testSubject)
+	now := limiter.At(epoch)
+	p := partitionOf(testSubject)
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
 	owner := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
 	var ids []limiter.CounterID
@@ -173,7 +184,8 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 		call := callOf(limiter.Take, limiter.Subject{Hi: uint64(i), Lo: testSubject.Lo}, l, int64(i+1))
 		do(t, owner, epoch, call)
 		id := call.Charges[0].ID(call.Subject)
-		ids, known = append(ids, id), append(known, limiter.WindowCount{ID: id, Window: owner.Window(id)})
+		ids = append(ids, id)
+		known = append(known, limiter.WindowCount{ID: id, Window: owner.Window(id)})
 	}
 	state := owner.StateWithout(now, p, ids[:4])
 	for given, want := range map[int]int{0: 2, 4: 6} {
@@ -190,8 +202,10 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 }
 
 func TestUpdatingAKnownCounterDoesNotAllocate(t *testing.T) {
-	owner, replica := limiter.NewTable(limiter.TableOptions{Track: true}), limiter.NewTable(limiter.TableOptions{Closed: true})
-	now, limit := limiter.At(epoch), limiter.PerMinute(10)
+	owner := limiter.NewTable(limiter.TableOptions{Track: true})
+	replica := limiter.NewTable(limiter.TableOptions{Closed: true})
+	now := limiter.At(epoch)
+	limit := limiter.PerMinute(10)
 	testkit.Must(t, owner.Do(now, &limiter.Call{Op: limiter.Take, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}, make([]limiter.Result, 1)))
 	owner.Changed(now, func(p int, state []byte) {
 		for n := range state {

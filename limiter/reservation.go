@@ -106,7 +106,8 @@ func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Wi
 // and would stay within it or deny the call. It replaces the marks with the counts.
 func (s *shard) fitsMarks(now Instant, call *Call, marks []Window) bool {
 	for i := range call.Charges {
-		c, mark := &call.Charges[i], &marks[i]
+		c := &call.Charges[i]
+		mark := &marks[i]
 		if !c.Limit.Durable {
 			continue
 		}
@@ -114,8 +115,9 @@ func (s *shard) fitsMarks(now Instant, call *Call, marks []Window) bool {
 		if at < 0 || !c.Limit.Algorithm.Windowed() {
 			return false
 		}
-		used, end := s.slots.at(at).state.a, s.slots.at(at).state.b
-		if used == 0 || end != mark.End || now.Wall >= end || c.Cost > mark.Used-used && (c.Limit.Soft || c.Cost <= c.Limit.Count-used) {
+		used := s.slots.at(at).state.a
+		end := s.slots.at(at).state.b
+		if used == 0 || end != mark.End || now.Wall >= end || (c.Cost > mark.Used-used && (c.Limit.Soft || c.Cost <= c.Limit.Count-used)) {
 			return false
 		}
 		mark.Used = used

@@ -20,7 +20,8 @@ func BenchmarkTakeAmong(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			if table == nil {
 				keys := subjects(n)
-				table, order = limiter.NewTable(limiter.TableOptions{}), accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(uint64(n)) }, keys)
+				table = limiter.NewTable(limiter.TableOptions{})
+				order = accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(uint64(n)) }, keys)
 				pause = longestInsert(b, table, l, keys)
 			}
 			benchTakes(b, table, l, order)
@@ -31,14 +32,17 @@ func BenchmarkTakeAmong(b *testing.B) {
 
 func longestInsert(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []limiter.Subject) (longest time.Duration) {
 	b.Helper()
-	call, results := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}, make([]limiter.Result, 1)
-	began, last := time.Now(), time.Duration(0)
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}
+	results := make([]limiter.Result, 1)
+	began := time.Now()
+	last := time.Duration(0)
 	for _, call.Subject = range keys {
 		if err := table.Do(limiter.At(1_700_000_000_000_000_000), &call, results); err != nil {
 			b.Fatal(err)
 		}
 		now := time.Since(began)
-		longest, last = max(longest, now-last), now
+		longest = max(longest, now-last)
+		last = now
 	}
 	return longest
 }
@@ -46,7 +50,8 @@ func longestInsert(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []
 // BenchmarkMemoryRead gives a lower bound for a take among a million keys: one dependent read in
 // the same amount of memory.
 func BenchmarkMemoryRead(b *testing.B) {
-	lines, order := make([][8]int, manyKeys), rand.Perm(manyKeys)
+	lines := make([][8]int, manyKeys)
+	order := rand.Perm(manyKeys)
 	for i, at := range order {
 		lines[at][0] = order[(i+1)%manyKeys]
 	}

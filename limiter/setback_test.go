@@ -36,7 +36,8 @@ func TestRestoreAfterSetBackLastsUntilTheWindowEnds(t *testing.T) {
 	t.Parallel()
 	const hour = int64(time.Hour)
 	table := limiter.NewTable(limiter.TableOptions{})
-	id, w := limiter.CounterID{Algorithm: limiter.Quota}, limiter.Window{Used: 1, End: 5 * hour}
+	id := limiter.CounterID{Algorithm: limiter.Quota}
+	w := limiter.Window{Used: 1, End: 5 * hour}
 	for _, now := range []limiter.Instant{{Wall: 4 * hour}, {Mono: 1}} {
 		table.SetBack(now)
 		testkit.Must(t, table.Restore(now, id, w))

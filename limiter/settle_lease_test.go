@@ -18,12 +18,14 @@ func TestSettleLeaseEstimate(t *testing.T) {
 		call.Charges = append(call.Charges, limiter.Charge{Limit: units, Tag: units.Tag(), Cost: cost})
 		call.Receipt.Lo = 7
 		if op.OfHold() {
-			call.Hold.Lo, call.Lapse = 1, sec
+			call.Hold.Lo = 1
+			call.Lapse = sec
 		}
 		return call
 	}
 	settle := callOf(limiter.Settle, testSubject, units, 81)
-	settle.Receipt.Lo, settle.Charged = 7, 10
+	settle.Receipt.Lo = 7
+	settle.Charged = 10
 	release := leaseCall(limiter.Release, 1, concurrencyLimit(2))
 	for how, ops := range map[string][]limiter.Op{"at once": {limiter.Acquire}, "by a hold": {limiter.Hold, limiter.Occupy}} {
 		for when, then := range map[string][]*limiter.Call{"during the lease": {settle, release}, "after it": {release, settle}} {

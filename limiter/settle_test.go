@@ -51,7 +51,8 @@ func TestSettleRefundsOnlyUnitsThatStillCount(t *testing.T) {
 		{"has left the log", limiter.SlidingLog, 0, 0, time.Hour, 0, 10},
 		{"others are in it", limiter.SlidingLog, 0, 0, time.Hour, 7, 3},
 	} {
-		table, l := newTable(), limitOf10(row.algorithm)
+		table := newTable()
+		l := limitOf10(row.algorithm)
 		do(t, table, begin, callOf(limiter.Take, testSubject, l, row.before))
 		take := withReceipt(l, 1, 6)
 		if r := do(t, table, begin, take); !r.Allowed {
@@ -148,7 +149,8 @@ func TestRefundMakesLaterChargesDrainSooner(t *testing.T) {
 	t.Parallel()
 	l := limiter.PerSecond(1).WithBurst(20)
 	table := newTable()
-	first, second := withReceipt(&l, 1, 10), withReceipt(&l, 2, 10)
+	first := withReceipt(&l, 1, 10)
+	second := withReceipt(&l, 2, 10)
 	do(t, table, epoch, first)
 	do(t, table, epoch, second)
 	do(t, table, epoch, settlementOf(first, 0))
@@ -165,7 +167,8 @@ func TestSettleWithoutOpenCharge(t *testing.T) {
 	for _, a := range rateAlgorithms {
 		l := limitOf10(a)
 		table := newTable()
-		reset, denied := withReceipt(l, 1, 4), withReceipt(l, 2, 9)
+		reset := withReceipt(l, 1, 4)
+		denied := withReceipt(l, 2, 9)
 		do(t, table, epoch, reset)
 		if r := do(t, table, epoch, denied); r.Allowed {
 			t.Fatalf("%v: %+v", a, r)
@@ -287,7 +290,8 @@ func TestReceiptsInAFullTable(t *testing.T) {
 	t.Parallel()
 	l := limitOf10(limiter.FixedWindow)
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
-	first, results := withReceipt(l, 1, 4), make([]limiter.Result, 1)
+	first := withReceipt(l, 1, 4)
+	results := make([]limiter.Result, 1)
 	do(t, table, epoch, first)
 	if err := table.Do(limiter.At(epoch), withReceipt(l, 2, 1), results); !errors.Is(err, limiter.ErrFull) {
 		t.Errorf("a second receipt: %v", err)
@@ -315,7 +319,8 @@ func TestConfirmedChargesAreSettled(t *testing.T) {
 			t.Errorf("%v: the hold takes %d entries", a, table.Len())
 		}
 		confirm := *call
-		confirm.Op, confirm.Lapse = limiter.Confirm, 0
+		confirm.Op = limiter.Confirm
+		confirm.Lapse = 0
 		if r := do(t, table, epoch, &confirm); r.Remaining != 6 {
 			t.Errorf("%v: %+v", a, r)
 		}

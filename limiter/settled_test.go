@@ -24,7 +24,7 @@ func TestFloodOfSettlementsCostsOnlyItsKey(t *testing.T) {
 	options := limiter.TableOptions{MaxKeys: 10, Partitions: 1}
 	table := limiter.NewTable(options)
 	for n := range total {
-		if settleNumber(t, table, flood, n) || n%step == 0 && settleNumber(t, table, quiet, n) {
+		if settleNumber(t, table, flood, n) || (n%step == 0 && settleNumber(t, table, quiet, n)) {
 			t.Fatalf("the first settlement of receipt %d is a repeat", n)
 		}
 	}

@@ -117,7 +117,10 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 		return s.takeUntracked(now, call, r)
 	}
 	var q request // a composite literal would be copied, which costs a tenth of a take
-	q.now, q.limit, q.cost, q.take = now, c.Limit, c.Cost, true
+	q.now = now
+	q.limit = c.Limit
+	q.cost = c.Cost
+	q.take = true
 	e := s.slots.at(i)
 	if !e.algorithm.isBucket() {
 		e.state = evaluate(e.state, &q, r)
@@ -150,7 +153,8 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 		return ErrFull
 	}
 	e := s.slots.at(s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin))
-	if e.state = next; e.algorithm.isBucket() {
+	e.state = next
+	if e.algorithm.isBucket() {
 		e.pace = paceOf(c.Limit.params().count)
 	}
 	s.updateExpiry(e, &q, r)
@@ -276,7 +280,7 @@ func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 		if call.Op.occupies() && c.occupies() {
 			others++
 		}
-		if !c.changesCounter() || call.Op == Settle && c.Cost <= call.Charged {
+		if !c.changesCounter() || (call.Op == Settle && c.Cost <= call.Charged) {
 			continue
 		}
 		log := callLog{}
@@ -313,7 +317,8 @@ func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 
 // remove deletes the counter at i.
 func (s *shard) remove(i int) {
-	e, freed := s.slots.at(i), 1
+	e := s.slots.at(i)
+	freed := 1
 	if e.algorithm == SlidingLog {
 		freed += s.logs.drop(loadLog(e.state))
 	}

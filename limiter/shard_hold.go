@@ -49,7 +49,7 @@ func (s *shard) setHolds(subject Subject, live []hold) {
 // hold reserves the cost of every limit if all admit the call.
 func (s *shard) hold(now Instant, call *Call, results []Result) error {
 	open := s.holdsOn(call.Subject, now)
-	if s.holds != nil && s.holds.hasEnded(call.Hold) || holdIndex(open, call.Hold) >= 0 {
+	if (s.holds != nil && s.holds.hasEnded(call.Hold)) || holdIndex(open, call.Hold) >= 0 {
 		return &CallError{"hold", "its id was used before; make a new one of 128 random bits"}
 	}
 	if !s.peek(now, call, results) {
@@ -119,7 +119,7 @@ func (s *shard) lostHold(now Instant, call *Call) bool {
 	if !ops.Of(call.Op).Confirms || holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0 {
 		return false
 	}
-	repeated := s.holds != nil && s.holds.hasEnded(call.Hold) || s.leaseSlotCount(now, call) > 0
+	repeated := (s.holds != nil && s.holds.hasEnded(call.Hold)) || s.leaseSlotCount(now, call) > 0
 	return !repeated && slices.ContainsFunc(call.Charges, func(c Charge) bool { return c.Cost > 0 })
 }
 

@@ -34,11 +34,13 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 		return err
 	}
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		if !c.occupies() {
 			continue
 		}
-		if s.peekConcurrency(now, call, c, r); holderIndex(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
+		s.peekConcurrency(now, call, c, r)
+		if holderIndex(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
 			s.budget.release(1) // an earlier attempt took the slot
 			r.admit(0)
 		} else if held || r.Allowed {
@@ -95,15 +97,18 @@ func (s *shard) leaseSlotCount(now Instant, call *Call) (n int) {
 func (s *shard) renew(now Instant, call *Call, results []Result) {
 	whole := s.leaseSlotCount(now, call) == len(call.Charges)
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		holders := s.holdersOf(now, call.Subject, c)
 		at := holderIndex(holders, call.Lease)
 		if whole {
 			s.renewHolder(now, call, c, holders, at)
 		}
 		s.peekConcurrency(now, call, c, r)
-		if r.admit(0); at < 0 {
-			r.Allowed, r.RetryAfter = false, Never
+		r.admit(0)
+		if at < 0 {
+			r.Allowed = false
+			r.RetryAfter = Never
 		}
 	}
 }

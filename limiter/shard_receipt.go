@@ -95,7 +95,8 @@ func (s *shard) drainCharges(counter counterKey) {
 	}
 	open := s.receipts.open[counter]
 	for i := range open {
-		open[i].position.a, open[i].position.b = 0, 0
+		open[i].position.a = 0
+		open[i].position.b = 0
 	}
 	if len(open) > 0 {
 		recordEdit(s.changes, counter, chargesDrained{})
@@ -130,8 +131,10 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	}
 	s.addSettled(settledCharge{id, call.Subject.Lo, now.Mono + settledRetention, call.origin() == OriginInline})
 	for i := range call.Charges {
-		c, at := call.Charges[i], open[i]
-		if c.Cost -= call.Charged; c.Cost > 0 {
+		c := call.Charges[i]
+		at := open[i]
+		c.Cost -= call.Charged
+		if c.Cost > 0 {
 			c.Cost = s.cappedCost(now, call.Subject, &c)
 			s.forceCharge(now, call, &c)
 		} else if c.Cost < 0 && at >= 0 {

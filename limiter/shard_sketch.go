@@ -8,7 +8,8 @@ func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) erro
 	}
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		if !c.changesCounter() {
 			continue
 		}
@@ -90,7 +91,8 @@ func (s *shard) sweepSketches(now Instant) {
 	if s.sketches == nil {
 		return
 	}
-	if s.sketches.sweep(now); len(s.sketches.all) == 0 {
+	s.sketches.sweep(now)
+	if len(s.sketches.all) == 0 {
 		s.sketches = nil
 	}
 }

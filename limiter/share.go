@@ -45,7 +45,7 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	}
 	part.Burst = scaleDown(burst, k, n)
 	switch {
-	case l.Count <= 0 || part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1):
+	case l.Count <= 0 || (part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1)):
 		return part, false
 	case part.Count < 1:
 		part.Count = l.Count * int64(k) // less than n

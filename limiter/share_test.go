@@ -40,7 +40,7 @@ func TestShare(t *testing.T) {
 	}
 	for _, test := range tests {
 		got, ok := test.whole.Share(test.n)
-		if ok != test.ok || ok && got != test.want {
+		if ok != test.ok || (ok && got != test.want) {
 			t.Errorf("%s: got %+v %v, want %+v %v", test.why, got, ok, test.want, test.ok)
 		}
 	}

@@ -120,7 +120,8 @@ func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets
 	default:
 		return false
 	}
-	b.all[at].id, b.all[at].ends = id, ends
+	b.all[at].id = id
+	b.all[at].ends = ends
 	return true
 }
 

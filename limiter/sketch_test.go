@@ -65,7 +65,9 @@ func TestNewSlotStartsFromSketchEstimate(t *testing.T) {
 			l := &limiter.Limit{Name: "l", Algorithm: a, Count: 10, Period: 24 * time.Hour, Burst: burstOf(a, 9)}
 			do(t, table, minuteStart, callOf(limiter.Take, testSubject, l, 7))
 			call := callOf(op, testSubject, l, 2)
-			call.Hold.Lo, call.Lease.Lo, call.TTL = 1, 1, time.Minute
+			call.Hold.Lo = 1
+			call.Lease.Lo = 1
+			call.TTL = time.Minute
 			if r := do(t, table, minuteStart+int64(2*time.Minute), call); !r.Allowed || r.Remaining != 1 || r.Source != limiter.SourceOwner || table.Len() != 1 {
 				t.Errorf("%v, op %d: %+v, %d counters", a, op, r, table.Len())
 			}
@@ -134,12 +136,14 @@ func TestExpiredCounterOfACallThatNeedsRoom(t *testing.T) {
 	old := &limiter.Limit{Name: "old", Algorithm: limiter.TokenBucket, Count: 10, Period: time.Hour}
 	fresh := &limiter.Limit{Name: "fresh", Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
 	do(t, table, minuteStart, callOf(limiter.Take, testSubject, old, 10))
-	soon, later := minuteStart+int64(time.Minute), minuteStart+int64(10*time.Minute)
+	soon := minuteStart + int64(time.Minute)
+	later := minuteStart + int64(10*time.Minute)
 	do(t, table, soon, callOf(limiter.Reset, testSubject, old, 1))
 	do(t, table, soon, callOf(limiter.Take, testSubject, old, 1))
 	table.ForceRebuild()
 
-	call, results := callOf(limiter.Take, testSubject, old, 5), make([]limiter.Result, 2)
+	call := callOf(limiter.Take, testSubject, old, 5)
+	results := make([]limiter.Result, 2)
 	call.Charges = append(call.Charges, limiter.Charge{Limit: fresh, Tag: fresh.Tag(), Cost: 1})
 	if err := table.Do(limiter.At(later), call, results); err != nil || results[0].Allowed {
 		t.Errorf("%v, %+v", err, results)
@@ -154,9 +158,11 @@ func TestSketchIsAllOrNothing(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
 	limits := []*limiter.Limit{{Name: "placed", Count: 10}, {Name: "rough", Count: 10}, {Name: "narrow", Count: 2}}
-	call, results := &limiter.Call{Subject: testSubject}, make([]limiter.Result, len(limits))
+	call := &limiter.Call{Subject: testSubject}
+	results := make([]limiter.Result, len(limits))
 	for _, l := range limits {
-		l.Algorithm, l.Period = limiter.FixedWindow, time.Hour
+		l.Algorithm = limiter.FixedWindow
+		l.Period = time.Hour
 		call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: 1})
 	}
 	do(t, table, minuteStart, callOf(limiter.Take, testSubject, limits[0], 1))
@@ -179,7 +185,8 @@ func TestSketchAdmitsNoMoreThanACounter(t *testing.T) {
 		c := rapidChooser{t}
 		w := &walk{chooser: c, drifts: c.choose(2) == 0, steady: true, now: limiter.At(epoch + c.choose(1000))}
 		maxKeys := 1 + int(c.choose(3)) // entries are freed and reused during the test
-		full, exact := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys}), newTable()
+		full := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys})
+		exact := newTable()
 		for i := range maxKeys - int(c.choose(2)) {
 			filler := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: pick(c, sec, time.Minute, limiter.MaxPeriod)}
 			_ = full.Do(w.now, callOf(limiter.Take, subject(-i-1), filler, 1), make([]limiter.Result, 1))

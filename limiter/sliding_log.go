@@ -6,7 +6,8 @@ import "time"
 // charging it. g must already be trimmed to that interval. Held units count as just
 // charged.
 func (s *logSlab) slidingLog(g callLog, q *request, r *Result) {
-	t, now := q.limit.params(), q.now.Mono
+	t := q.limit.params()
+	now := q.now.Mono
 	*r = Result{Limit: q.limit.Count}
 	used := uint64(g.units + q.held)
 	switch {

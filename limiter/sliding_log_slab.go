@@ -58,7 +58,7 @@ func (g callLog) state() state {
 
 // needsBlock reports whether pushing an entry onto g requires a new block.
 func (s *logSlab) needsBlock(g callLog, at int64) bool {
-	return g.newest == 0 || g.end == blockEntries && s.newestAt(g) != at
+	return g.newest == 0 || (g.end == blockEntries && s.newestAt(g) != at)
 }
 
 // newestAt returns the time of g's newest entry. g must not be empty.
@@ -100,14 +100,17 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 		h := s.allocBlock()
 		s.block(h).next = 0
 		if g.newest == 0 {
-			g.oldest, g.first = h, 0
+			g.oldest = h
+			g.first = 0
 		} else {
 			s.block(g.newest).next = h
 		}
-		g.newest, g.end = h, 0
+		g.newest = h
+		g.end = 0
 	}
 	b := s.block(g.newest)
-	b.at[g.end], b.units[g.end] = at, uint16(units)
+	b.at[g.end] = at
+	b.units[g.end] = uint16(units)
 	g.end++
 	return g
 }
@@ -128,7 +131,8 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 		next := b.next
 		s.freeBlock(g.oldest)
 		freed++
-		g.oldest, g.first = next, 0
+		g.oldest = next
+		g.first = 0
 	}
 	if g.oldest == 0 {
 		return callLog{}, freed
@@ -196,7 +200,8 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 // closeGap removes the empty entry at gap, by moving each newer one a place back.
 func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
 	for p := s.next(g, gap); p.block != 0; p = s.next(g, p) {
-		from, to := s.block(p.block), s.block(gap.block)
+		from := s.block(p.block)
+		to := s.block(gap.block)
 		to.at[gap.index] = from.at[p.index]
 		to.units[gap.index] = from.units[p.index]
 		gap = p

@@ -37,7 +37,8 @@ func (w slidingState) reduce(units, start, period int64) slidingState {
 // estimates the last period's usage as the current window plus the overlapping fraction of
 // the previous one, and admits q if the estimate plus its cost is within the count.
 func slidingWindow(s state, q *request, r *Result) state {
-	t, now := q.limit.params(), q.now.Wall
+	t := q.limit.params()
+	now := q.now.Wall
 	period := int64(t.period)
 	w := slidingState{s.a, s.b, s.c}.at(epochStart(now, period), period)
 	elapsed := uint64(max(now-w.start, 0))
@@ -83,7 +84,8 @@ func (w slidingState) remaining(elapsed uint64, t params) int64 {
 // new charges the estimate falls continuously, so that happens in this window or the next.
 func (w slidingState) wait(elapsed, units uint64, t params) time.Duration {
 	room := t.count - units // largest estimate that admits the call
-	current, previous := uint64(w.current), uint64(w.previous)
+	current := uint64(w.current)
+	previous := uint64(w.previous)
 	if current <= room {
 		return time.Duration(max(decayTime(previous, room-current, t.period), elapsed) - elapsed)
 	}

@@ -137,7 +137,8 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 		if hasEmpty(word) {
 			return -1
 		}
-		if g++; g == len(s.control) {
+		g++
+		if g == len(s.control) {
 			g = 0
 		}
 	}
@@ -154,7 +155,8 @@ func (s *slots) insert(id slotKey, a Algorithm) int {
 	hash := id.hash()
 	g := s.home(hash)
 	for s.control[g]&everyHigh == everyHigh {
-		if g++; g == len(s.control) {
+		g++
+		if g == len(s.control) {
 			g = 0
 		}
 	}

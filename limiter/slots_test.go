@@ -30,7 +30,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 		id := slotKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
 		at := s.find(id, TokenBucket)
 		value, found := want[id]
-		if (at >= 0) != found || found && s.at(at).state.a != value {
+		if (at >= 0) != found || (found && s.at(at).state.a != value) {
 			t.Fatalf("step %d: %v: index %d, in the map %v", i, id, at, found)
 		}
 		switch {
@@ -64,7 +64,8 @@ func TestRebuiltLoad(t *testing.T) {
 	t.Parallel()
 	for n := 1; n < 3000; n++ {
 		s := (&slots{live: int32(n - 1)}).rebuilt(1)
-		s.live, s.filled = int32(n-1), int32(n-1)
+		s.live = int32(n - 1)
+		s.filled = int32(n - 1)
 		if !s.hasRoom(1) {
 			t.Fatalf("no room for one more than %d", n-1)
 		}
@@ -89,7 +90,8 @@ func TestLogSlab(t *testing.T) {
 		switch random.Uint64N(20) {
 		case 0:
 			slab.drop(logs[i])
-			logs[i], want[i] = callLog{}, nil
+			logs[i] = callLog{}
+			want[i] = nil
 		case 1:
 			upTo := at - random.Int64N(2000)
 			logs[i], _ = slab.trim(logs[i], upTo)
@@ -135,7 +137,7 @@ func TestExpiryIsNeverEarly(t *testing.T) {
 		for _, rest := range []int64{0, 1, 1_000_000, 1 << 40, 1 << 55, 1 << 61, maxClock, 1<<63 - 1} {
 			e := expiry(mono, time.Duration(rest))
 			slow := rest + rest/1000 // by a clock that runs slower
-			if slow < rest || mono > 0 && slow > maxClock-mono {
+			if slow < rest || (mono > 0 && slow > maxClock-mono) {
 				if e != never {
 					t.Errorf("%d + %d: expires at tick %d, want never", mono, rest, e)
 				}

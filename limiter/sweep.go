@@ -42,7 +42,8 @@ type sweepProgress struct {
 // in this tick.
 func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards int) {
 	if at := tickAt(now.Mono); at != s.tick || dropped > 0 {
-		s.tick, s.fruitless = at, 0
+		s.tick = at
+		s.fruitless = 0
 	}
 	if done {
 		s.fruitless++

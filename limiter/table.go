@@ -102,7 +102,8 @@ func NewTable(o TableOptions) *Table {
 	for i := range t.shards {
 		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}
 		t.shards[i].pausedUntil = minClock
-		t.shards[i].budget, t.shards[i].addresses = &t.budget, &t.addresses[i]
+		t.shards[i].budget = &t.budget
+		t.shards[i].addresses = &t.addresses[i]
 		if o.Track {
 			t.shards[i].changes = newChanges(t, i)
 		}
@@ -119,7 +120,7 @@ func (t *Table) Options() TableOptions { return t.options }
 // own shard.
 func shardsFor(keys, partitions int) int {
 	n := 1
-	for n < partitions && (n < 1<<10 && n*64 < keys || n*10_000 < keys) {
+	for n < partitions && ((n < 1<<10 && n*64 < keys) || n*10_000 < keys) {
 		n *= 2
 	}
 	return n

@@ -290,7 +290,9 @@ func TestTakeDoesNotAllocate(t *testing.T) {
 	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 10, Period: sec}
-		call, results, at := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1), epoch
+		call := callOf(limiter.Take, testSubject, l, 1)
+		results := make([]limiter.Result, 1)
+		at := epoch
 		if n := testing.AllocsPerRun(1000, func() {
 			at += int64(50 * ms)
 			if err := table.Do(limiter.At(at), call, results); err != nil {

@@ -31,7 +31,8 @@ func TestTakingBackLeavesTheUnitsOfOtherCalls(t *testing.T) {
 	after := before + int64(40*time.Millisecond)
 	for _, l := range hundredPerSecond() {
 		for _, receipts := range []uint64{0, 1} {
-			table, reference := newTable(), newTable()
+			table := newTable()
+			reference := newTable()
 			both := func(op limiter.Op, at int64) {
 				for number := range uint64(2) {
 					call := tentative(op, l, number+1, 5)

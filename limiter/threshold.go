@@ -24,7 +24,7 @@ const maxPercent = 1000
 
 func (t *Thresholds) valid(soft bool) bool {
 	for i, percent := range t {
-		if percent > maxPercent || percent > 100 && !soft || i > 0 && percent != 0 && (t[i-1] == 0 || percent <= t[i-1]) {
+		if percent > maxPercent || (percent > 100 && !soft) || (i > 0 && percent != 0 && (t[i-1] == 0 || percent <= t[i-1])) {
 			return false
 		}
 	}
@@ -36,7 +36,8 @@ func (t *Thresholds) between(from, to int64) (bits uint8, highest int64) {
 	highest = from
 	for i, percent := range t {
 		if p := int64(percent); p > from && p <= to {
-			bits, highest = bits|1<<i, p
+			bits = bits | 1<<i
+			highest = p
 		}
 	}
 	return bits, highest
@@ -133,10 +134,11 @@ func (s *shard) armThresholds(now Instant, call *Call) {
 func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 	// The results of an admitted hold, or of a contended call, are replaced by those of the next step.
 	quiet := call.Quiet || call.Purpose != ForCheck ||
-		slices.ContainsFunc(results, func(r Result) bool { return r.Repeated && call.Op != Settle || r.Contended }) ||
-		call.Op == Hold && !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed })
+		slices.ContainsFunc(results, func(r Result) bool { return (r.Repeated && call.Op != Settle) || r.Contended }) ||
+		(call.Op == Hold && !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }))
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		e := s.notifyingWindow(now, call.Subject, c)
 		if e == nil {
 			continue
@@ -147,7 +149,8 @@ func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 			r.Crossed = known.report(c.Limit, c.percentReached(e.state.a, r), call.isLate())
 		}
 		if r.Crossed != 0 && r.Allowed && c.Cooldown > 0 { // a cooldown hides the usage that the report is about
-			r.Remaining, r.ResetAfter = remaining(c.Limit.params().count, uint64(e.state.a)), time.Duration(e.state.b-now.Wall)
+			r.Remaining = remaining(c.Limit.params().count, uint64(e.state.a))
+			r.ResetAfter = time.Duration(e.state.b - now.Wall)
 		}
 		s.setReports(e, known)
 	}

@@ -53,7 +53,8 @@ func withMoves(t *testing.T, name string, test func(*movingTable)) {
 		},
 		"failover": func(m *movingTable) {
 			m.table.CloseChanged(m.now(), 0, func(p int, state []byte) { m.must(m.replica.Update(m.now(), p, state)) })
-			m.table, m.replica = m.replica, onePartition(true)
+			m.table = m.replica
+			m.replica = onePartition(true)
 			m.must(m.replica.Update(m.now(), 0, m.table.Copy(m.now(), 0)))
 			m.table.Open(0)
 		},
@@ -72,13 +73,19 @@ func TestThresholds(t *testing.T) {
 	}
 	op := func(op limiter.Op, count, cost int64) *limiter.Call {
 		call := callOf(op, testSubject, notifying(count), cost)
-		call.Hold, call.Lapse = limiter.HoldID{Lo: 1}, time.Second
+		call.Hold = limiter.HoldID{Lo: 1}
+		call.Lapse = time.Second
 		return call
 	}
 	takes := func(count, cost int64) *limiter.Call { return op(limiter.Take, count, cost) }
-	estimate, reconciled, withID, soft := withReceipt(notifying(100), 1, 60), op(limiter.Confirm, 100, 120), takes(100, 50), takes(100, 75)
-	reconciled.Purpose, withID.ID = limiter.ForReconcile, limiter.CallID{Lo: 1}
-	soft.Charges[0].Limit.Soft, soft.Charges[0].Limit.NotifyAt[3] = true, 200
+	estimate := withReceipt(notifying(100), 1, 60)
+	reconciled := op(limiter.Confirm, 100, 120)
+	withID := takes(100, 50)
+	soft := takes(100, 75)
+	reconciled.Purpose = limiter.ForReconcile
+	withID.ID = limiter.CallID{Lo: 1}
+	soft.Charges[0].Limit.Soft = true
+	soft.Charges[0].Limit.NotifyAt[3] = 200
 	for name, steps := range map[string][]step{
 		"once per window":  {{takes(100, 49), 0}, {takes(100, 1), at50}, {takes(100, 1), 0}, {takes(100, 49), at80 | at100}, {takes(100, 1), 0}, {}, {takes(100, 50), at50}},
 		"rounding":         {{takes(3, 1), 0}, {takes(3, 1), at50}, {takes(3, 1), at80 | at100}},
@@ -111,13 +118,16 @@ func TestThresholds(t *testing.T) {
 // A restart restores a durable count from the journal. Only an orderly one has a snapshot too.
 func TestThresholdsAfterRestart(t *testing.T) {
 	t.Parallel()
-	l, now, before := notifying(100), limiter.At(epoch), onePartition(false)
+	l := notifying(100)
+	now := limiter.At(epoch)
+	before := onePartition(false)
 	take(t, before, l, 0, 95)
 	take(t, before, l, 0, 10) // reports 100%
 	id := limiter.CounterID{Subject: testSubject, Tag: l.Tag(), Algorithm: l.Algorithm}
 	for orderly, want := range map[bool]uint8{true: 0, false: at100} {
 		m := movingTable{T: t, table: onePartition(false)}
-		if m.must(m.table.Restore(now, id, before.Window(id))); orderly {
+		m.must(m.table.Restore(now, id, before.Window(id)))
+		if orderly {
 			state, err := limiter.EditCounters(nil, before.Copy(now, 0), func(limiter.CounterID, *time.Duration, *int64) bool { return false })
 			m.must(err)
 			m.must(m.table.Deposit(now, 0, state))

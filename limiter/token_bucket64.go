@@ -10,7 +10,10 @@ import (
 // returns false and leaves s and r unchanged.
 func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	l := c.Limit
-	count, capacity, period, cost := uint64(l.Count), uint64(l.Burst), uint64(l.Period), uint64(c.Cost)
+	count := uint64(l.Count)
+	capacity := uint64(l.Burst)
+	period := uint64(l.Period)
+	cost := uint64(c.Cost)
 	if capacity == 0 {
 		capacity = count
 	}
@@ -33,12 +36,17 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	used := capacity
 	if bound := (capacity - cost) * period; debt <= bound {
 		debt += cost * period
-		s.a, s.b, s.c = int64(debt/period), int64(debt%period), mono
-		r.Allowed, used = true, uint64(s.a+min(s.b, 1))
+		s.a = int64(debt / period)
+		s.b = int64(debt % period)
+		s.c = mono
+		r.Allowed = true
+		used = uint64(s.a + min(s.b, 1))
 	} else if r.RetryAfter = drainTime(debt - bound); cost > 1 {
 		used = min((debt+period-1)/period, capacity)
 	}
-	r.Limit, r.Remaining = int64(count), int64(capacity-used)
-	r.ResetAfter, r.NextUnit = drainTime(debt), drainTime(debt-(used-1)*period)
+	r.Limit = int64(count)
+	r.Remaining = int64(capacity - used)
+	r.ResetAfter = drainTime(debt)
+	r.NextUnit = drainTime(debt - (used-1)*period)
 	return true
 }

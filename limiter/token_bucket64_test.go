@@ -19,11 +19,13 @@ func TestTokenBucket64Matches128(t *testing.T) {
 		q := request{now: At(below(62) - below(61)), limit: l, cost: below(size), take: true}
 		before := state{below(size), below(62), At(q.now.Mono + 1 - below(62)).clamp().Mono}
 		var want, got Result
-		next, narrow := tokenBucket(before, &q, &want), before
+		next := tokenBucket(before, &q, &want)
+		narrow := before
 		if takeTokens64(&narrow, q.now.Mono, &Charge{Limit: l, Cost: q.cost}, &got) {
 			outcomes[got.Allowed]++
 		} else {
-			next, want = before, Result{}
+			next = before
+			want = Result{}
 		}
 		if narrow != next || got != want {
 			t.Fatalf("%+v of %+v in %v:\n%+v and %v, want\n%+v and %v", q, *l, before, got, narrow, want, next)

@@ -35,7 +35,7 @@ func (x uint128) sub(y uint128) uint128 {
 
 // exceeds reports whether x > y.
 func (x uint128) exceeds(y uint128) bool {
-	return x.hi > y.hi || x.hi == y.hi && x.lo > y.lo
+	return x.hi > y.hi || (x.hi == y.hi && x.lo > y.lo)
 }
 
 // atMost returns the smaller of x and y.

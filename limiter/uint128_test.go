@@ -15,7 +15,8 @@ func TestUint128(t *testing.T) {
 	for _, a := range numbers {
 		for _, b := range numbers {
 			for _, d := range numbers {
-				x, y := mul128(a, b), mul128(b, d)
+				x := mul128(a, b)
+				y := mul128(b, d)
 				checkUint128(t, x, y, d, asBig)
 			}
 		}
@@ -24,7 +25,9 @@ func TestUint128(t *testing.T) {
 
 func checkUint128(t *testing.T, x, y uint128, d uint64, asBig func(uint128) *big.Int) {
 	t.Helper()
-	bx, by, bd := asBig(x), asBig(y), new(big.Int).SetUint64(d)
+	bx := asBig(x)
+	by := asBig(y)
+	bd := new(big.Int).SetUint64(d)
 	if x.exceeds(y) != (bx.Cmp(by) > 0) || x.isZero() != (bx.Sign() == 0) {
 		t.Errorf("%v against %v", bx, by)
 	}

@@ -37,9 +37,11 @@ func (s *shard) estimateFromSketch(now Instant, subject Subject, c *Charge) stat
 	if !s.sketches.hasLimit(c.Tag) {
 		return state{}
 	}
-	key, t := slotKeyOf(subject, c.Tag), c.Limit.params()
+	key := slotKeyOf(subject, c.Tag)
+	t := c.Limit.params()
 	id, ends := c.sketchAt(now)
-	current, start := s.sketches.find(id).estimate(key), id.start
+	current := s.sketches.find(id).estimate(key)
+	start := id.start
 	if id.isBucket() {
 		until := current + minClock
 		if until <= now.Mono {

@@ -72,7 +72,8 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 
 // loadCounter returns a plain counter and the index of its slot, or -1.
 func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
-	if at = s.slots.find(id, counterAlgorithm); at >= 0 && !s.slots.at(at).expires.passed(now.Mono) {
+	at = s.slots.find(id, counterAlgorithm)
+	if at >= 0 && !s.slots.at(at).expires.passed(now.Mono) {
 		c = unpackCounter(s.slots.at(at).state)
 	}
 	return c, at

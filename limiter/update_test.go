@@ -76,7 +76,8 @@ func TestMergingPlainCounters(t *testing.T) {
 
 func TestPlainCountersCountTowardMaxKeys(t *testing.T) {
 	t.Parallel()
-	table, results := counterTable(setCounter(1, 1000)), make([]limiter.Result, 1)
+	table := counterTable(setCounter(1, 1000))
+	results := make([]limiter.Result, 1)
 	other := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 3, Lo: 4}, []counter.Op{setCounter(1, 1000)})
 	if err := table.Do(counterNow, &other, results); !errors.Is(err, limiter.ErrFull) {
 		t.Errorf("a second counter in a table of one: %v", err)

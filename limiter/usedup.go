@@ -6,7 +6,8 @@ package limiter
 func (l *Limit) UsedUp(since, now Instant, cost int64) (r Result) {
 	equivalent := *l
 	if l.Algorithm == SlidingLog || l.Algorithm == Concurrency { // nothing counts for more than a period
-		equivalent.Algorithm, equivalent.Align = FixedWindow, AlignFirst
+		equivalent.Algorithm = FixedWindow
+		equivalent.Align = AlignFirst
 	}
 	takeAll := request{now: since.clamp(), limit: &equivalent, cost: l.Capacity(), take: true}
 	peek := request{now: now.clamp(), limit: &equivalent, cost: max(cost, 0)}

@@ -106,7 +106,8 @@ func (s *shard) applyDelta(now Instant, delta *keyedValue) bool {
 	case !v.ApplyDelta(delta.Data):
 		return false
 	}
-	v.Expires, v.End = delta.Expires, delta.End
+	v.Expires = delta.Expires
+	v.End = delta.End
 	v.written = delta.written
 	v.database = delta.database
 	s.setValue(delta.key, v)

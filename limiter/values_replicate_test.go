@@ -57,13 +57,15 @@ type valuePair struct {
 }
 
 func (p *valuePair) write() {
-	key, item := p.Uint64N(2), fmt.Sprintf("%040d", p.Uint64())
+	key := p.Uint64N(2)
+	item := fmt.Sprintf("%040d", p.Uint64())
 	switch p.IntN(25) {
 	case 0:
 		testkit.Must(p.t, p.owner.trySet(key, keyspace.Value{}))
 	case 1, 2:
 		testkit.Must(p.t, p.owner.run(key, func(v *keyspace.Value, _ time.Duration) bool {
-			v.Expires, v.End = true, p.owner.now.Wall/1e6+p.Int64N(9*time.Hour.Milliseconds())
+			v.Expires = true
+			v.End = p.owner.now.Wall/1e6 + p.Int64N(9*time.Hour.Milliseconds())
 			return true
 		}))
 	case 3, 4: // a read can prolong the value
@@ -149,7 +151,7 @@ func mustHoldWholeLists(t *testing.T, state []byte) {
 	r := codec.Reader{Rest: section}
 	for r.Take(keyspace.SectionHeaderBytes); len(r.Rest) > 0; {
 		r.Take(24) // the key and the time
-		if v := keyspace.ReadValue(&r); r.Bad || v.Kind != keyspace.List && v.Kind != keyspace.Missing {
+		if v := keyspace.ReadValue(&r); r.Bad || (v.Kind != keyspace.List && v.Kind != keyspace.Missing) {
 			t.Fatalf("release 0.3 cannot read a value of kind %d", v.Kind)
 		}
 	}
@@ -178,7 +180,8 @@ func TestReplicaFollowsLargeValues(t *testing.T) {
 
 func TestHugeValueIsRarelySentWhole(t *testing.T) {
 	t.Parallel()
-	v, item := newValueTable(t, limiter.TableOptions{Track: true}), strings.Repeat("x", 96)
+	v := newValueTable(t, limiter.TableOptions{Track: true})
+	item := strings.Repeat("x", 96)
 	expect := func(what string, changes []byte, least, most int) {
 		t.Helper()
 		if len(changes) < least || len(changes) > most {

@@ -66,7 +66,8 @@ func (v *valueTable) want(want keyspace.Value) {
 }
 
 func (v *valueTable) add(n int64) counter.Result {
-	call, results := countercall.New(limiter.OriginRedis, counterKey, []counter.Op{{Kind: counter.Add, Value: n}}), make([]limiter.Result, 1)
+	call := countercall.New(limiter.OriginRedis, counterKey, []counter.Op{{Kind: counter.Add, Value: n}})
+	results := make([]limiter.Result, 1)
 	testkit.Must(v.t, v.Do(v.now, &call, results))
 	return countercall.Result(&results[0])
 }
@@ -97,7 +98,8 @@ func TestMergeKeepsTheLaterWrite(t *testing.T) {
 		b := newValueTable(t, limiter.TableOptions{})
 		testkit.Must(t, b.Deposit(b.now, 0, a.State(a.now, 0)))
 		b.set(later) // at the same time by the clock
-		ofA, ofB := a.State(a.now, 0), b.State(b.now, 0)
+		ofA := a.State(a.now, 0)
+		ofB := b.State(b.now, 0)
 		testkit.Must(t, errors.Join(a.Deposit(a.now, 0, ofB), b.Deposit(b.now, 0, ofA)))
 		a.want(later)
 		b.want(later)
@@ -106,13 +108,15 @@ func TestMergeKeepsTheLaterWrite(t *testing.T) {
 
 func TestReplicaFollowsValues(t *testing.T) {
 	t.Parallel()
-	owner, replica := newValueTable(t, limiter.TableOptions{Track: true}), newValueTable(t, limiter.TableOptions{})
+	owner := newValueTable(t, limiter.TableOptions{Track: true})
+	replica := newValueTable(t, limiter.TableOptions{})
 	follows := func(want keyspace.Value) {
 		t.Helper()
 		replica.Close(0)
 		owner.Changed(owner.now, func(p int, state []byte) { testkit.Must(t, replica.Update(replica.now, p, state)) })
 		replica.Open(0)
-		if replica.want(want); replica.Len() != owner.Len() {
+		replica.want(want)
+		if replica.Len() != owner.Len() {
 			t.Errorf("the replica has %d entries, and the owner %d", replica.Len(), owner.Len())
 		}
 	}
@@ -161,7 +165,8 @@ func TestValuesLeaveRoomForPolicies(t *testing.T) {
 	v.want(large)
 	v.set(stringValue(strings.Repeat("y", 512))).set(keyspace.Value{})
 	testkit.Must(t, v.trySet(50, large))
-	if v.Sweep(v.wait(26*time.Hour).now, math.MaxInt); v.Len() != 0 || v.Entries(limiter.OriginRedis) != 0 {
+	v.Sweep(v.wait(26*time.Hour).now, math.MaxInt)
+	if v.Len() != 0 || v.Entries(limiter.OriginRedis) != 0 {
 		t.Errorf("%d entries are left", v.Len())
 	}
 }
@@ -171,10 +176,12 @@ func TestSlowProgramIsAtomicWithoutTheLock(t *testing.T) {
 	v := newValueTable(t, limiter.TableOptions{}).set(intValue(1))
 	multiply := func(by int64, meanwhile func()) (runs int, err error) {
 		err = v.run(counterKey.Hi, func(value *keyspace.Value, within time.Duration) bool {
-			if value.Int *= by; within == 0 {
+			value.Int *= by
+			if within == 0 {
 				return false
 			}
-			if runs++; runs == 1 {
+			runs++
+			if runs == 1 {
 				meanwhile()
 			}
 			return true

@@ -19,7 +19,8 @@ type walkHold struct {
 
 // hold turns a take into a hold and runs it. It describes a mismatch, or returns "".
 func (w *walk) hold(call *limiter.Call) string {
-	call.Op, call.Hold = limiter.Hold, limiter.HoldID{Lo: uint64(w.tried + 1)}
+	call.Op = limiter.Hold
+	call.Hold = limiter.HoldID{Lo: uint64(w.tried + 1)}
 	w.tried++
 	call.Lapse = pick(w, time.Millisecond, time.Second, limiter.MaxLapse, 1, min(max(w.last.RetryAfter, 1), limiter.MaxLapse))
 	failure := w.compare(call)
@@ -41,10 +42,12 @@ func (w *walk) endHold() (limiter.Call, bool) {
 	}
 	ended := h.ended
 	if !ended {
-		h.ended, h.at = true, w.clock
+		h.ended = true
+		h.at = w.clock
 	}
 	call := h.call
-	call.Op, call.Lapse = pick(w, limiter.Confirm, limiter.Cancel), 0
+	call.Op = pick(w, limiter.Confirm, limiter.Cancel)
+	call.Lapse = 0
 	if !ended && call.Op == limiter.Confirm {
 		w.recordReceipt(&call)
 	}

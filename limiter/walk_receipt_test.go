@@ -41,7 +41,9 @@ func (w *walk) settlement() (limiter.Call, bool) {
 		return limiter.Call{}, false
 	}
 	call := r.call
-	call.Op, call.Hold, call.Charged = limiter.Settle, limiter.HoldID{}, call.Charges[0].Cost
+	call.Op = limiter.Settle
+	call.Hold = limiter.HoldID{}
+	call.Charged = call.Charges[0].Cost
 	actual := pick(w, 0, call.Charged, call.Charged-1, call.Charged/2, call.Charged+1, call.Charged+5, w.last.Remaining)
 	call.Charges = append([]limiter.Charge(nil), call.Charges...)
 	for i := range call.Charges {

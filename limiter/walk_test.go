@@ -63,7 +63,8 @@ func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
 	for i, a := range algorithms {
 		l := randomLimit(c, a)
 		l.Name = fmt.Sprintf("l%d", i)
-		w.limits, w.buckets[l.Name] = append(w.limits, &l), l
+		w.limits = append(w.limits, &l)
+		w.buckets[l.Name] = l
 		w.cooldowns = append(w.cooldowns, limiter.Charge{})
 		fmt.Fprintf(&w.log, "limit %+v\n", l)
 	}
@@ -183,7 +184,7 @@ func (w *walk) step() string {
 // resetIfLowered resets the buckets of l if it is lower than before. The oracle does not model
 // that; TestLimitChangesAgainstModel does.
 func (w *walk) resetIfLowered(l *limiter.Limit) string {
-	if l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket || l.Count == 0 {
+	if (l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket) || l.Count == 0 {
 		return ""
 	}
 	before := w.buckets[l.Name]
@@ -242,7 +243,8 @@ func (w *walk) moveClock() {
 
 // compare sends call to the table and the oracle. It describes a mismatch, or returns "".
 func (w *walk) compare(call *limiter.Call) string {
-	got, want := make([]limiter.Result, len(call.Charges)), make([]limiter.Result, len(call.Charges))
+	got := make([]limiter.Result, len(call.Charges))
+	want := make([]limiter.Result, len(call.Charges))
 	fmt.Fprintf(&w.log, "%+v op %d %v %d patient %v", w.now, call.Op, call.Subject, call.Hold.Lo, call.Patient)
 	for i := range call.Charges {
 		fmt.Fprintf(&w.log, " %s:%d", call.Charges[i].Limit.Name, call.Charges[i].Cost)

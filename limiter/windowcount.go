@@ -52,7 +52,8 @@ func (t *Table) Raise(now Instant, id CounterID, w Window) (raised bool, err err
 		return false, nil
 	}
 	w = Window{Used: min(w.Used, maxSpent), End: min(w.End, maxClock)}
-	if raised, err = t.raise(now, id, w); errors.Is(err, ErrFull) && t.reclaim(now) {
+	raised, err = t.raise(now, id, w)
+	if errors.Is(err, ErrFull) && t.reclaim(now) {
 		return t.raise(now, id, w)
 	}
 	return raised, err

@@ -45,9 +45,11 @@ func ParseCharge(currency, s string) (Amount, error) {
 
 // String returns a with two to six decimal places, such as "249.50" or "0.000105".
 func (a Amount) String() string {
-	sign, n := "", uint64(a)
+	sign := ""
+	n := uint64(a)
 	if a < 0 {
-		sign, n = "-", -n
+		sign = "-"
+		n = -n
 	}
 	fraction := strconv.FormatUint(million+n%million, 10)[1:]
 	return sign + strconv.FormatUint(n/million, 10) + "." + fraction[:2] + strings.TrimRight(fraction[2:], "0")
@@ -95,7 +97,8 @@ func (c Costs) WithAmount(currency string, a Amount) Costs {
 // AmountCurrency returns the currency of a cost that [Costs.WithAmount] has added. ok is false
 // for the name of any other cost.
 func AmountCurrency(costName string) (currency string, ok bool) {
-	if currency, ok = strings.CutPrefix(costName, amountPrefix); ok && currencies[currency] {
+	currency, ok = strings.CutPrefix(costName, amountPrefix)
+	if ok && currencies[currency] {
 		return currency, true
 	}
 	return "", false

@@ -27,7 +27,8 @@ func SplitAnchors(written []LimitSpec) (limits []LimitSpec, anchors []AnchorFrom
 	limits = slices.Clone(written)
 	for i := range limits {
 		if l := &limits[i]; l.AnchorFrom != "" {
-			anchors, l.AnchorFrom = append(anchors, AnchorFrom{Limit: l.Name, From: l.AnchorFrom}), ""
+			anchors = append(anchors, AnchorFrom{Limit: l.Name, From: l.AnchorFrom})
+			l.AnchorFrom = ""
 		}
 	}
 	return limits, anchors
@@ -55,7 +56,8 @@ func (r *rules) compileAnchors(p *Policy, report reportFunc) {
 			report(indexed("anchors", i)+".limit", "must name one of the policy's limits, got %q", clip(a.Limit))
 			continue
 		}
-		own, report := &r.policy().Limits[at], report.under(indexed("limits", at))
+		own := &r.policy().Limits[at]
+		report := report.under(indexed("limits", at))
 		switch {
 		case own.Calendar != limiter.Month && own.Calendar != limiter.Quarter && own.Calendar != limiter.Week:
 			report("anchor_from", "needs a fixed_window or quota of a calendar month, quarter or week, such as 1000/month")

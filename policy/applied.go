@@ -143,7 +143,8 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 		return nil
 	}
 	p := r.policy()
-	if a.Key, a.FormerKey, err = r.keyOf(v, o); err != nil {
+	a.Key, a.FormerKey, err = r.keyOf(v, o)
+	if err != nil {
 		return err
 	}
 	a.Cost = o.Cost
@@ -152,7 +153,8 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 		return missingKeyError(p.Name, a.MissingKey())
 	}
 	if a.Cost == 0 {
-		if a.Cost, err = p.Cost.forRequest(v); err != nil {
+		a.Cost, err = p.Cost.forRequest(v)
+		if err != nil {
 			return err
 		}
 	}
@@ -177,7 +179,8 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 		}
 	}
 	if len(r.counts)+len(r.anchors) > 0 {
-		if a.Plan, err = r.withSupplied(a.Plan, v, overridden); err != nil {
+		a.Plan, err = r.withSupplied(a.Plan, v, overridden)
+		if err != nil {
 			return err
 		}
 	}
@@ -196,7 +199,8 @@ func (r *rules) mayBeOverridden(o *MatchOptions) bool {
 func (r *rules) withSupplied(plan *Plan, v *view, overridden []limiter.Limit) (_ *Plan, err error) {
 	// A layer on an unlimited key leaves only overridden limits in the plan.
 	if len(plan.policy.Limits) == len(r.policy().Limits) {
-		if plan, err = r.withCounts(plan, v, overridden); err != nil {
+		plan, err = r.withCounts(plan, v, overridden)
+		if err != nil {
 			return nil, err
 		}
 	}

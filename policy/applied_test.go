@@ -177,7 +177,7 @@ func TestExemptions(t *testing.T) {
 		{"header", request{path: "/a", header: fields{"X-Internal": "yes"}}, "exempt[4]"},
 	} {
 		got := apply(t, s, c.r, MatchOptions{})
-		if got.Exempt != (c.rule != "") || got.Exempt && (got.Key != "" || got.Cost != 0) {
+		if got.Exempt != (c.rule != "") || (got.Exempt && (got.Key != "" || got.Cost != 0)) {
 			t.Errorf("%s: %+v", c.why, got)
 		}
 		// The key is made of the policy's captures, whatever the exemptions' are.

@@ -12,7 +12,9 @@ import (
 // matches or on an error, which is an [InputError]. The keys and costs in o are replaced
 // by those of r.
 func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error) {
-	o.Key, o.DefaultKey, o.Cost = r.Key, r.DefaultKey, r.Cost
+	o.Key = r.Key
+	o.DefaultKey = r.DefaultKey
+	o.Cost = r.Cost
 	o.FormerKey, o.Costs = r.FormerKey, r.costs()
 	o.onlyReads = r.Peek && !r.Receipt && len(o.Costs) == 0
 	if err := o.validate(); err != nil {
@@ -76,7 +78,8 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	p := r.policy()
 	plan := 0 // the policy's own limits
 	if tier != "" {
-		if plan = r.tiers[tier]; plan == 0 {
+		plan = r.tiers[tier]
+		if plan == 0 {
 			return buf, r.unknownTierError(tier)
 		}
 	}

@@ -84,7 +84,8 @@ func (s *Set) MisspeltAttribute(name string) string {
 
 // isAnagram reports whether a and b have the same bytes, in any order.
 func isAnagram(a, b string) bool {
-	x, y := []byte(a), []byte(b)
+	x := []byte(a)
+	y := []byte(b)
 	slices.Sort(x)
 	slices.Sort(y)
 	return slices.Equal(x, y)

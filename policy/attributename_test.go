@@ -35,7 +35,8 @@ func TestAttributesInUse(t *testing.T) {
 		"metod":   {Tiers: tiers},
 		"qury":    {Cost: Cost{Attr: "qury"}},
 	} {
-		p.Name, p.Limits = "p", limits
+		p.Name = "p"
+		p.Limits = limits
 		s := mustSet(t, Policy{Name: "other", Limits: limits}, p)
 		if meant := s.MisspeltAttribute(name); meant != "" {
 			t.Errorf("%s is taken for %s", name, meant)

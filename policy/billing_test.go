@@ -18,7 +18,8 @@ func TestSpecOfGivesTheLimitAgain(t *testing.T) {
 		`{"algorithm":"fixed_window","rate":"5/24h","align":"first","unit":"bytes"}`,
 		`{"name":"a","counter":"b","algorithm":"concurrency","count":5}`,
 	) {
-		spec, copied := SpecOf(&want), LimitSpec{}
+		spec := SpecOf(&want)
+		copied := LimitSpec{}
 		for _, name := range specSettings {
 			if value := spec.Get(name); value != "" {
 				if err := copied.Set(name, value); err != nil {

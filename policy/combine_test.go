@@ -19,10 +19,16 @@ func TestCombine(t *testing.T) {
 		return d
 	}
 	denied := func(wait time.Duration) func(*Decision) {
-		return func(d *Decision) { d.Allowed, d.RetryAfter = false, wait }
+		return func(d *Decision) {
+			d.Allowed = false
+			d.RetryAfter = wait
+		}
 	}
 	failed := func(d *Decision) {
-		d.Allowed, d.RetryAfter, d.Source, d.OnUnreachable = false, time.Second, limiter.SourceFailClosed, Deny
+		d.Allowed = false
+		d.RetryAfter = time.Second
+		d.Source = limiter.SourceFailClosed
+		d.OnUnreachable = Deny
 	}
 	tests := []struct {
 		why       string

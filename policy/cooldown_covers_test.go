@@ -8,7 +8,8 @@ import (
 func TestCooldownCovers(t *testing.T) {
 	t.Parallel()
 	p := budgetPolicy(t)
-	p.Match, p.RequireKey = Match{Path: "/site/.env", Method: []string{"POST"}}, true
+	p.Match = Match{Path: "/site/.env", Method: []string{"POST"}}
+	p.RequireKey = true
 	p.Exempt = []Exemption{{Match: Match{Path: "/site/health"}}}
 	p.Overrides = []Override{{Key: "free", Unlimited: true}, {Key: "blocked", Blocked: true}}
 	p.Cooldown = Cooldown{For: time.Minute, Then: &[]time.Duration{time.Hour}, Covers: &Match{Path: "/site/**"}}
@@ -16,7 +17,8 @@ func TestCooldownCovers(t *testing.T) {
 	(*p.Cooldown.Then)[0] = 0
 
 	v := attrValues("team=a model=small")
-	v.RequestMethod, v.RequestPath = "POST", "/site/.env"
+	v.RequestMethod = "POST"
+	v.RequestPath = "/site/.env"
 	counted := applyOnly(t, s, Request{Attributes: v}, MatchOptions{})
 	if c := counted.Charges(nil)[0]; c.CooldownOnly || c.Escalation.Then[0] != time.Hour || c.Escalation.ForgetAfter != 24*time.Hour {
 		t.Errorf("%+v, %+v", c, c.Escalation)
@@ -26,7 +28,8 @@ func TestCooldownCovers(t *testing.T) {
 		{"/site/a", ""}: false, {"/site/a", "free"}: false, {"/site/a", "blocked"}: false,
 	} {
 		v := attrValues("team=" + request[1])
-		v.RequestMethod, v.RequestPath = "GET", request[0]
+		v.RequestMethod = "GET"
+		v.RequestPath = request[0]
 		applied, err := s.Match(nil, v, MatchOptions{Cost: 5})
 		if err != nil || (len(applied) == 1) != want || s.Explain(v, MatchOptions{})[0].Applied.CooldownOnly != want {
 			t.Errorf("%v: %+v, %v", request, applied, err)

@@ -22,7 +22,8 @@ type Costs map[string]int64
 // Of returns the cost that a limit takes, and whether c has one for it.
 func (c Costs) Of(l LimitCost) (units int64, ok bool) {
 	for _, name := range [...]string{l.Name, l.Unit} {
-		if units, ok = c[name]; ok && name != "" {
+		units, ok = c[name]
+		if ok && name != "" {
 			return units, true
 		}
 	}
@@ -119,7 +120,8 @@ func unknownCostDetail(name string, limits iter.Seq[LimitCost]) string {
 func (c Costs) firstInvalid(wrong func(name string, units int64) bool) (firstInvalid string, found bool) {
 	for name, units := range c {
 		if (!found || name < firstInvalid) && wrong(name, units) {
-			firstInvalid, found = name, true
+			firstInvalid = name
+			found = true
 		}
 	}
 	return firstInvalid, found

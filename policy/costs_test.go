@@ -167,7 +167,9 @@ func TestSetCopiesNamedCosts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	*named[0].Default, named[0].Limits[0], named[0].Name = 9, "other", "other"
+	*named[0].Default = 9
+	named[0].Limits[0] = "other"
+	named[0].Name = "other"
 	applied, err := set.Apply(nil, &Request{Policy: "p", Key: "k"}, MatchOptions{})
 	if err != nil || applied[0].LimitCosts()[0] != (LimitCost{Name: "points", Units: 3}) {
 		t.Errorf("%+v, %v", applied, err)
@@ -176,7 +178,8 @@ func TestSetCopiesNamedCosts(t *testing.T) {
 
 func TestCostWarnings(t *testing.T) {
 	t.Parallel()
-	requests, tokens := counting("minute", 10, limiter.Requests), counting("usage", 500, limiter.Tokens)
+	requests := counting("minute", 10, limiter.Requests)
+	tokens := counting("usage", 500, limiter.Tokens)
 	slots := limiter.Limit{Name: "slots", Algorithm: limiter.Concurrency, Count: 5, Period: limiter.DefaultTTL}
 	mixed := []limiter.Limit{requests, tokens}
 	const warning = `limits[1]: counts tokens and limit "minute" counts requests, but a single cost is charged to both; add cost: {named: [{name: tokens}]}`

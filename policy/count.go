@@ -34,10 +34,14 @@ func SplitCounts(written []LimitSpec) (limits []LimitSpec, counts []CountFrom) {
 		c := CountFrom{Limit: l.Name, From: l.CountFrom}
 		var r specParser
 		r.limit.Unit, r.limit.UnitName = ParseUnit(l.Unit)
-		if c.Max, _ = r.parseCount("max_count", l.MaxCount, l.text.maxCount); r.errs != nil {
+		c.Max, _ = r.parseCount("max_count", l.MaxCount, l.text.maxCount)
+		if r.errs != nil {
 			c.Max = -1
 		}
-		counts, l.CountFrom, l.MaxCount, l.text.maxCount = append(counts, c), "", nil, ""
+		counts = append(counts, c)
+		l.CountFrom = ""
+		l.MaxCount = nil
+		l.text.maxCount = ""
 	}
 	return limits, counts
 }
@@ -130,7 +134,8 @@ func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, report reportF
 
 // withCounts returns plan with the counts that v supplies, except for overridden limits.
 func (r *rules) withCounts(plan *Plan, v *view, overridden []limiter.Limit) (*Plan, error) {
-	shared, p := plan, plan.policy
+	shared := plan
+	p := plan.policy
 	for i := range r.counts {
 		s := &r.counts[i]
 		count, given, err := s.forRequest(v)
@@ -157,7 +162,8 @@ func (p *Plan) clone() *Plan {
 		own Policy
 	}{*p, *p.policy}
 	c.own.Limits = slices.Clone(c.own.Limits)
-	c.policy, c.charge = &c.own, slices.Clone(p.charge)
+	c.policy = &c.own
+	c.charge = slices.Clone(p.charge)
 	for i := range c.charge {
 		c.charge[i].Limit = &c.own.Limits[i]
 	}

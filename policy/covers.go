@@ -43,9 +43,9 @@ func (m *matcher) covers(other *matcher) bool {
 // coverAll reports whether each of others is covered by one of patterns. An empty list
 // matches everything.
 func coverAll[T any](patterns, others []T, covers func(pattern, other T) bool) bool {
-	return len(patterns) == 0 || len(others) > 0 && !slices.ContainsFunc(others, func(other T) bool {
+	return len(patterns) == 0 || (len(others) > 0 && !slices.ContainsFunc(others, func(other T) bool {
 		return !slices.ContainsFunc(patterns, func(p T) bool { return covers(p, other) })
-	})
+	}))
 }
 
 // covers reports whether h matches every host that other matches.

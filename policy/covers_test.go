@@ -92,7 +92,8 @@ func TestCoveringPatternMatchesCoveredPaths(t *testing.T) {
 			}
 			return p
 		}
-		p, other := pattern("p"), pattern("other")
+		p := pattern("p")
+		other := pattern("other")
 		if !p.covers(other) {
 			return
 		}

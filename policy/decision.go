@@ -95,7 +95,7 @@ func (l *LimitResult) Paused() bool { return l.Cooling && (l.Remaining > 0 || l.
 // in a sketch, or it is blocked or in a cooldown.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
-	if !l.Source.Whole() || l.Source == limiter.SourceSketch || l.Cooling && !l.Paused() || blocked {
+	if !l.Source.Whole() || l.Source == limiter.SourceSketch || (l.Cooling && !l.Paused()) || blocked {
 		return 0, false
 	}
 	return max(l.Capacity-l.Remaining, 0), true
@@ -154,14 +154,25 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	}
 	// The fields are set in place, because copying composite literals measurably slows a check.
 	// summarize sets d.Result.
-	d.Policy, d.Cost, d.Shadow, d.Receipt = p.policy.Name, cost, p.policy.Shadow, ""
-	d.OnUnreachable, d.DenyStatus, d.Limits = p.policy.OnUnreachable, p.policy.DenyStatus, limits[:len(results)]
+	d.Policy = p.policy.Name
+	d.Cost = cost
+	d.Shadow = p.policy.Shadow
+	d.Receipt = ""
+	d.OnUnreachable = p.policy.OnUnreachable
+	d.DenyStatus = p.policy.DenyStatus
+	d.Limits = limits[:len(results)]
 	for i := range results {
-		l, r := &p.policy.Limits[i], &d.Limits[i]
+		l := &p.policy.Limits[i]
+		r := &d.Limits[i]
 		r.Result = results[i]
-		r.Name, r.Capacity, r.Window = p.names[i], l.Capacity(), WindowOf(l)
+		r.Name = p.names[i]
+		r.Capacity = l.Capacity()
+		r.Window = WindowOf(l)
 		r.Algorithm, r.Unit, r.Zone, r.limit = l.Algorithm, l.Counts(), l.Zone, l
-		r.Shadow, r.Soft, r.Lifetime, r.Details = d.Shadow, l.Soft, false, nil
+		r.Shadow = d.Shadow
+		r.Soft = l.Soft
+		r.Lifetime = false
+		r.Details = nil
 		if l.Calendar == limiter.Lifetime {
 			r.setLifetime()
 		}
@@ -194,7 +205,9 @@ func (d *Decision) summarize() (closest *LimitResult) {
 	closest = d.takeClosest()
 	switch {
 	case d.Shadow: // never denies or delays
-		d.Allowed, d.RetryAfter, d.Delay = true, 0, 0
+		d.Allowed = true
+		d.RetryAfter = 0
+		d.Delay = 0
 	case d.Allowed: // the request waits for the slowest limit
 		for i := range d.Limits {
 			d.Delay = max(d.Delay, d.Limits[i].Delay)

@@ -40,7 +40,8 @@ func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 		}
 		return e
 	}
-	if e.Err = o.validate(); e.Err != nil {
+	e.Err = o.validate()
+	if e.Err != nil {
 		return e
 	}
 	if i := r.findExemption(v); i >= 0 {
@@ -52,7 +53,8 @@ func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 			e.KeyFrom = append(e.KeyFrom, taken.String())
 		}
 	}
-	if e.Err = r.apply(&e.Applied, v, o); e.Err != nil {
+	e.Err = r.apply(&e.Applied, v, o)
+	if e.Err != nil {
 		e.Applied = Applied{}
 		return e
 	}

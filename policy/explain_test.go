@@ -42,7 +42,8 @@ func TestExplain(t *testing.T) {
 			t.Errorf("%s:\n got %+v\nwant %+v", c.why, got, c.want)
 		}
 	}
-	r.cookie, r.header = nil, fields{"X-Api-Key": "k"}
+	r.cookie = nil
+	r.header = fields{"X-Api-Key": "k"}
 	if got := s.Explain(r, MatchOptions{})[0].KeyFrom; !reflect.DeepEqual(got, []string{"header:X-Api-Key", "method"}) {
 		t.Errorf("the key is from %v", got)
 	}

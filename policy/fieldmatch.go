@@ -40,7 +40,8 @@ func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes [
 	}
 	for i, f := range fields {
 		m := add(indexed(list, i), f.Name)
-		if m.value = f.Value; !c.strict {
+		m.value = f.Value
+		if !c.strict {
 			m.value = m.source.normalize(f.Value)
 		}
 	}
@@ -48,7 +49,8 @@ func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes [
 		field := indexed(list+"_regex", i)
 		m := add(field, f.Name)
 		var err error
-		if m.regex, err = compileRegex(f.Regex); err != nil {
+		m.regex, err = compileRegex(f.Regex)
+		if err != nil {
 			report(field+".regex", "%v", err)
 		}
 	}

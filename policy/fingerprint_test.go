@@ -47,7 +47,7 @@ func TestFingerprintsInTheConfiguration(t *testing.T) {
 	} {
 		c.o.Blocked = true
 		err := (&Policy{Name: "p", Key: []string{"header:X-A"}, Limits: []limiter.Limit{perMinute("", 1)}, Overrides: []Override{c.o}}).Validate()
-		if (err == nil) != (c.want == "") || err != nil && !strings.HasPrefix(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.HasPrefix(err.Error(), c.want)) {
 			t.Errorf("%+v: %v, want %s", c.o, err, c.want)
 		}
 	}

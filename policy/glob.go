@@ -55,7 +55,7 @@ func prefixLength(text, prefix string, anyCase bool) int {
 			length += size
 		}
 	}
-	if text[:length] == prefix || anyCase && strings.EqualFold(text[:length], prefix) {
+	if text[:length] == prefix || (anyCase && strings.EqualFold(text[:length], prefix)) {
 		return length
 	}
 	return -1

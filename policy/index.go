@@ -207,7 +207,8 @@ func (x *index) lookupPath(path string) (sets [indexedSegments]bitset) {
 	for i := range sets {
 		var segment string
 		segment, path = nextSegment(path)
-		if sets[i] = x.segments[i].byValue[segment]; sets[i] == nil {
+		sets[i] = x.segments[i].byValue[segment]
+		if sets[i] == nil {
 			sets[i] = x.segments[i].lookupFolded(segment)
 		}
 	}

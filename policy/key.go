@@ -127,7 +127,7 @@ func appendEscaped(b []byte, s string, extra byte) []byte {
 	done := 0 // s[:done] has been appended
 	for i := 0; i < len(s); i++ {
 		c := s[i]
-		if c > '&' && c < 0x7f && c != extra || c >= ' ' && c < '%' {
+		if (c > '&' && c < 0x7f && c != extra) || (c >= ' ' && c < '%') {
 			continue
 		}
 		if _, size := utf8.DecodeRuneInString(s[i:]); size > 1 { // an invalid byte has size 1

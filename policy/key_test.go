@@ -161,7 +161,7 @@ func FuzzJoinKey(f *testing.F) {
 		}
 		for _, value := range []string{key, value1} {
 			plain := PlainKey(value)
-			if CheckKey(plain) != nil || plain == value && isJoinedKey(value) {
+			if CheckKey(plain) != nil || (plain == value && isJoinedKey(value)) {
 				t.Fatalf("%q as a plain key is %q", value, plain)
 			}
 			if strings.Contains(plain, hashMark) {

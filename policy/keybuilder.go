@@ -44,9 +44,9 @@ func (k keyBuilder) isGlobal() bool { return len(k) == 1 && k[0][0].kind == KeyG
 
 // isJoined reports whether key is in joined form, rather than a bare value.
 func (k keyBuilder) isJoined(key string) bool {
-	return isJoinedKey(key) || len(k) > 0 && slices.ContainsFunc(k[0], func(s source) bool {
+	return isJoinedKey(key) || (len(k) > 0 && slices.ContainsFunc(k[0], func(s source) bool {
 		return s.kind == firstKind(key) && strings.HasPrefix(key, JoinKey(KeyPart{Kind: s.kind, Name: s.name}))
-	})
+	}))
 }
 
 // build returns the key of v, and an earlier release's spelling of it if that differs.
@@ -61,7 +61,8 @@ func (k keyBuilder) build(v *view, lenient bool) (key, former string, err error)
 	var formerParts []KeyPart // nil while they are the same
 	for i, entry := range k {
 		s, value, err := entry.firstValue(v)
-		part, formerValue := KeyPart{Kind: s.kind, Name: s.name, Value: value}, ""
+		part := KeyPart{Kind: s.kind, Name: s.name, Value: value}
+		formerValue := ""
 		fellBack := value == "" || s != &entry[0]
 		v.fellBack = v.fellBack || fellBack
 		switch {
@@ -76,13 +77,14 @@ func (k keyBuilder) build(v *view, lenient bool) (key, former string, err error)
 		case err != nil:
 			return "", "", &InputError{Field: "token", Detail: err.Error(), Token: true}
 		}
-		if v.missing == 0 && (part.Value == "" && s.kind != KeyGlobal || s.kind == KeyIP && !v.address().IsValid()) {
+		if v.missing == 0 && ((part.Value == "" && s.kind != KeyGlobal) || (s.kind == KeyIP && !v.address().IsValid())) {
 			v.missing = int32(i + 1)
 		}
 		if formerParts == nil && formerValue != part.Value {
 			formerParts = append(make([]KeyPart, 0, len(k)), parts...)
 		}
-		if parts = append(parts, part); formerParts != nil {
+		parts = append(parts, part)
+		if formerParts != nil {
 			formerParts = append(formerParts, KeyPart{Kind: part.Kind, Name: part.Name, Value: formerValue})
 		}
 	}

@@ -37,7 +37,8 @@ func canonicalKey(key string, whole bool) string {
 		case name == string(KeyIP) && (whole || i < len(parts)-1):
 			value = addressKey(value)
 		}
-		if parts[i] = name; found {
+		parts[i] = name
+		if found {
 			parts[i] += "=" + value
 		}
 	}
@@ -79,12 +80,14 @@ func (r *rules) normalizeKey(key string, whole bool) string {
 	if strings.Contains(key, hashMark) {
 		return ""
 	}
-	parts, changed := strings.Split(key, "&"), false
+	parts := strings.Split(key, "&")
+	changed := false
 	for i, part := range parts {
 		label, escaped, _ := strings.Cut(part, "=")
 		value := httpsyntax.Unescape(escaped)
 		if normal := r.normalizeValue(r.sourceOf(i, label), value, whole || i < len(parts)-1); normal != value {
-			parts[i], changed = label+"="+string(appendEscaped(nil, normal, '&')), true
+			parts[i] = label + "=" + string(appendEscaped(nil, normal, '&'))
+			changed = true
 		}
 	}
 	if !changed {

@@ -90,7 +90,8 @@ func (a *Applied) Charges(buf []limiter.Charge) []limiter.Charge {
 	buf = a.Plan.Charges(buf, a.Cost)
 	for i, c := range a.LimitCosts() {
 		charge := &buf[start+i]
-		if charge.Cost = c.Units; c.overMax && !charge.Limit.Soft {
+		charge.Cost = c.Units
+		if c.overMax && !charge.Limit.Soft {
 			charge.Cost = beyondCapacity
 		}
 		if c.free && charge.Cost == 0 && !a.CooldownOnly {
@@ -98,7 +99,8 @@ func (a *Applied) Charges(buf []limiter.Charge) []limiter.Charge {
 		}
 	}
 	for i := start; a.CooldownOnly && i < len(buf); i++ {
-		buf[i].Cost, buf[i].CooldownOnly = 0, true
+		buf[i].Cost = 0
+		buf[i].CooldownOnly = true
 	}
 	return buf
 }
@@ -131,7 +133,8 @@ func (a *Applied) setCosts(r *rules, v *view, o *MatchOptions) error {
 // resolveCosts takes each cost from the check, or else from the policy's named
 // costs, or else from a.Cost.
 func (a *Applied) resolveCosts(r *rules, v *view, o *MatchOptions) (err error) {
-	p, limits := r.policy(), a.Plan.policy.Limits
+	p := r.policy()
+	limits := a.Plan.policy.Limits
 	costs := make([]LimitCost, len(limits))
 	for i := range costs {
 		c := &costs[i]
@@ -145,7 +148,8 @@ func (a *Applied) resolveCosts(r *rules, v *view, o *MatchOptions) (err error) {
 		case named == nil || o.Cost != 0:
 			c.Units = a.Cost
 		default:
-			if c.Units, err = named.forRequest(v); err != nil {
+			c.Units, err = named.forRequest(v)
+			if err != nil {
 				return err
 			}
 		}

@@ -64,12 +64,14 @@ func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []lim
 	for i := range keys {
 		n := keys[i].numPeeks()
 		one := keys[i].counters(decisions[:n])
-		decisions, each = decisions[n:], append(each, one.Decision)
+		decisions = decisions[n:]
+		each = append(each, one.Decision)
 		if totalUsed(&one) >= totalUsed(&c) {
 			c = one
 		}
 	}
-	c.Decision, c.Tier = MostUsed(each[0], each[1:]...), known.tierName
+	c.Decision = MostUsed(each[0], each[1:]...)
+	c.Tier = known.tierName
 	if len(c.DependsOn) > 0 {
 		c.Hint = r.lookupHint(t, c.DependsOn)
 	}
@@ -175,7 +177,8 @@ func withCount(l limiter.Limit, count int64) limiter.Limit {
 	if count == defaultCount {
 		return l
 	}
-	if l.Count = count; count == 0 {
+	l.Count = count
+	if count == 0 {
 		l.Burst = 0 // a bucket that never refills must not start full
 	}
 	return l
@@ -195,7 +198,8 @@ func (k *keyLookup) addOverrideVariants(r *rules, known *targetFacts, networks [
 			if i < 0 || len(k.variants[i]) > len(r.plans)+maxOverrideVariants {
 				continue
 			}
-			if form = replacement(form, replaced); inheritDurable {
+			form = replacement(form, replaced)
+			if inheritDurable {
 				form.Durable = p.Limits[i].Durable && form.Algorithm.Windowed()
 			}
 			k.add(i, variant{form: form, ConditionalResult: ConditionalResult{Override: true}}, "")
@@ -238,7 +242,8 @@ func (k *keyLookup) add(limit int, v variant, tier string) {
 		return sameLimit(other.form, v.form) && other.assumed == v.assumed && other.Override == v.Override
 	})
 	if i < 0 {
-		i, variants = len(variants), append(variants, v)
+		i = len(variants)
+		variants = append(variants, v)
 	}
 	if !v.Override {
 		variants[i].Tiers = append(variants[i].Tiers, tier)
@@ -249,7 +254,8 @@ func (k *keyLookup) add(limit int, v variant, tier string) {
 // sameLimit reports whether a and b are equal, comparing time zones by name.
 func sameLimit(a, b limiter.Limit) bool {
 	sameZone := a.Zone.String() == b.Zone.String()
-	a.Zone, b.Zone = nil, nil
+	a.Zone = nil
+	b.Zone = nil
 	return sameZone && a == b
 }
 
@@ -297,7 +303,7 @@ func (k *keyLookup) counters(decisions []Decision) Counters {
 		}
 		fit := fittingVariants(variants)
 		hasOtherLimits = hasOtherLimits || len(fit) == 0 || fit[0] != &variants[0]
-		hasOverride = hasOverride || len(fit) > 0 && fit[0].Override // overrides are listed last
+		hasOverride = hasOverride || (len(fit) > 0 && fit[0].Override) // overrides are listed last
 	}
 	if hasOverride {
 		c.DependsOn = slices.Concat(c.DependsOn, k.overrideDependsOn)
@@ -336,16 +342,18 @@ func fittingVariants(variants []variant) (fit []*variant) {
 	for i := range variants {
 		v := &variants[i]
 		used, _ := v.Used()
-		switch used += v.Excess; {
+		used += v.Excess
+		switch {
 		case used == 0:
 		case most > 0 && tag != v.form.Tag():
 			return nil
 		default:
-			tag, most = v.form.Tag(), max(most, used)
+			tag = v.form.Tag()
+			most = max(most, used)
 		}
 	}
 	for i := range variants {
-		if v := &variants[i]; most == 0 || v.form.Tag() == tag && (v.Capacity >= most || v.Soft) {
+		if v := &variants[i]; most == 0 || (v.form.Tag() == tag && (v.Capacity >= most || v.Soft)) {
 			fit = append(fit, v)
 		}
 	}

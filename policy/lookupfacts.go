@@ -36,7 +36,9 @@ func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
 	} else {
 		v := newView(t.Attributes)
 		tier, _ = r.tierName(&v) // Apply has reported an error
-		f.hasTier, f.addr, f.request = tier != "", v.address(), &v
+		f.hasTier = tier != ""
+		f.addr = v.address()
+		f.request = &v
 		for i := range r.counts {
 			if count, given, _ := r.counts[i].forRequest(&v); given { // Apply has reported an error
 				f.counts[r.counts[i].limit] = count
@@ -44,9 +46,11 @@ func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
 		}
 	}
 	if t.Tier != "" && (t.Attributes == nil || !f.hasTier) {
-		tier, f.hasTier = t.Tier, true
+		tier = t.Tier
+		f.hasTier = true
 	}
-	switch f.tier = r.tiers[tier]; {
+	f.tier = r.tiers[tier]
+	switch {
 	case f.tier > 0:
 		f.tierName = tier
 	case f.hasTier && len(r.tiers) > 0:

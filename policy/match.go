@@ -131,7 +131,8 @@ func (m *Match) compile(strict bool, report reportFunc) *matcher {
 		}
 		c.networks = append(c.networks, network)
 	}
-	switch c.path = m.compilePaths(!strict && !m.CaseSensitive, report); {
+	c.path = m.compilePaths(!strict && !m.CaseSensitive, report)
+	switch {
 	case m.PathRegex != "" && len(c.path.patterns) > 0:
 		c.notPath += ", or does not match " + m.PathRegex
 	case m.PathRegex != "":
@@ -161,7 +162,9 @@ func checkMethod(method string, seen map[string]bool, field string, report repor
 // v, for building keys.
 func (c *matcher) mismatch(v *view) string {
 	if !c.strict {
-		v.route, v.routed, v.ambiguous = nil, "", false
+		v.route = nil
+		v.routed = ""
+		v.ambiguous = false
 		v.pathIndex = sentPath
 	}
 	switch {
@@ -188,7 +191,7 @@ func (c *matcher) matchesPath(v *view) bool {
 		return c.route(v)
 	}
 	for _, path := range v.paths().unsplit() {
-		if !c.path.isLiteral() && isAmbiguousPath(path) && !hasDotSegment(path) || !c.path.match(path, new(captures)) {
+		if (!c.path.isLiteral() && isAmbiguousPath(path) && !hasDotSegment(path)) || !c.path.match(path, new(captures)) {
 			return false
 		}
 	}

@@ -39,11 +39,11 @@ func FuzzMatch(f *testing.F) {
 				explained = append(explained, e.Applied)
 			}
 		}
-		if refused != (err != nil) || err == nil && !reflect.DeepEqual(found, explained) {
+		if refused != (err != nil) || (err == nil && !reflect.DeepEqual(found, explained)) {
 			t.Fatalf("found %+v (%v), explained %+v", found, err, explained)
 		}
 		for _, a := range found {
-			if !a.Exempt && (CheckKey(a.Key) != nil || a.Cost < 1) || a.Plan == nil {
+			if (!a.Exempt && (CheckKey(a.Key) != nil || a.Cost < 1)) || a.Plan == nil {
 				t.Fatalf("%+v", a)
 			}
 		}

@@ -151,7 +151,8 @@ func TestInvalidMatch(t *testing.T) {
 		{"no status", Policy{DenyStatus: 600}, []string{
 			"deny_status: must be an HTTP status from 400 to 599, got 600"}},
 	} {
-		c.policy.Name, c.policy.Limits = "p", limits
+		c.policy.Name = "p"
+		c.policy.Limits = limits
 		got := strings.Join(errorLines(t, c.policy.Validate()), "\n")
 		if want := strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.why, got, want)

@@ -43,7 +43,7 @@ func (r *rules) missingCost(plan *Plan, v *view, o *MatchOptions) uint8 {
 	}
 	for i := range r.metered {
 		m := &r.metered[i]
-		if _, given := o.Costs.Of(m.cost); given || m.attr != "" && v != nil && v.Attr(m.attr) != "" {
+		if _, given := o.Costs.Of(m.cost); given || (m.attr != "" && v != nil && v.Attr(m.attr) != "") {
 			continue
 		}
 		// A layer on an unlimited key has only the limits that it names.

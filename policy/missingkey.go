@@ -54,7 +54,8 @@ func missingKeyError(policyName, source string) error {
 // in entry. For example, "header:X-Api-Key | ip" gives "headers.X-Api-Key".
 func attributeField(entry string) string {
 	first, _, _ := strings.Cut(entry, "|")
-	if first = strings.TrimSpace(first); strings.HasPrefix(first, "lower(") {
+	first = strings.TrimSpace(first)
+	if strings.HasPrefix(first, "lower(") {
 		first = strings.TrimSpace(first[len("lower(") : len(first)-1])
 	}
 	switch kind, name, _ := strings.Cut(first, ":"); KeyKind(kind) {

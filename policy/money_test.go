@@ -155,7 +155,8 @@ func TestRequestsThatNeedNoModel(t *testing.T) {
 	if a := applyOnly(t, validSet(t, p), r, MatchOptions{}); a.MissingCost() != "budget" {
 		t.Error("a shadow policy hides that the request has no price")
 	}
-	p.Shadow, p.Prices.Default = false, "small"
+	p.Shadow = false
+	p.Prices.Default = "small"
 	s = validSet(t, p)
 	p.Prices.Sets[0].Costs["in"] = 0
 	if a := applyOnly(t, s, r, MatchOptions{}); a.Charges(nil)[1].Cost != 105 || s.Policies()[0].Prices.Sets[0].Costs["in"] != 150_000 {
@@ -165,7 +166,8 @@ func TestRequestsThatNeedNoModel(t *testing.T) {
 
 func TestMoneyTakesNoPlainCost(t *testing.T) {
 	t.Parallel()
-	s, amount := validSet(t, budgetPolicy(t)), Costs{}.WithAmount("usd", 9)
+	s := validSet(t, budgetPolicy(t))
+	amount := Costs{}.WithAmount("usd", 9)
 	for costs, want := range map[*Costs]int64{nil: 0, &amount: 9} {
 		charges := applyOnly(t, s, Request{Attributes: attrValues("model=small"), Cost: 7, Costs: costs}, MatchOptions{}).Charges(nil)
 		if charges[0].Cost != 7 || charges[1].Cost != want {
@@ -201,15 +203,17 @@ func TestPricesEqualBigArithmetic(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	number := func() int64 { return random.Int64N(1e15) >> random.IntN(50) }
 	for range 5000 {
-		q, sum := Quote{Per: 1 + number()}, new(big.Int)
+		q := Quote{Per: 1 + number()}
+		sum := new(big.Int)
 		for range 1 + random.IntN(maxPricedCosts) {
-			price, units := number(), number()
+			price := number()
+			units := number()
 			q.Items = append(q.Items, QuoteItem{Price: Amount(price), Units: units})
 			sum.Add(sum, product(price, units))
 		}
 		want := sum.Neg(sum.Div(sum.Neg(sum), big.NewInt(q.Per))) // Div rounds down
 		got, err := q.total(nil)
-		if fits := want.Cmp(big.NewInt(1e15)) <= 0; fits != (err == nil) || fits && got != want.Int64() {
+		if fits := want.Cmp(big.NewInt(1e15)) <= 0; fits != (err == nil) || (fits && got != want.Int64()) {
 			t.Fatalf("%+v: got %d (%v), want %v", q, got, err, want)
 		}
 	}

@@ -26,7 +26,8 @@ func (a *Applied) setAmounts(r *rules, v *view, o *MatchOptions) error {
 	var e estimate
 	if r.prices != nil {
 		var err error
-		if e, err = r.prices.estimate(p, v, o); err != nil {
+		e, err = r.prices.estimate(p, v, o)
+		if err != nil {
 			return err
 		}
 		a.costs.quote = e.quote
@@ -44,7 +45,8 @@ func (a *Applied) setAmounts(r *rules, v *view, o *MatchOptions) error {
 		if e.err != nil && !p.Shadow {
 			return e.err
 		}
-		if c.Units = e.amount; a.missingCost == 0 && (!e.hasCosts || e.err != nil) {
+		c.Units = e.amount
+		if a.missingCost == 0 && (!e.hasCosts || e.err != nil) {
 			a.missingCost = uint8(i + 1)
 		}
 	}
@@ -79,7 +81,7 @@ func (l *priceList) estimate(p *Policy, v *view, o *MatchOptions) (e estimate, e
 			return e, err
 		}
 		e.hasCosts = e.hasCosts || given
-		e.overMax = e.overMax || named != nil && named.Max != nil && item.Units > *named.Max
+		e.overMax = e.overMax || (named != nil && named.Max != nil && item.Units > *named.Max)
 	}
 	if p.Shadow { // must not fail the settlement of other policies
 		fillPrices(e.quote.Items)
@@ -100,10 +102,12 @@ func (l *priceList) estimate(p *Policy, v *view, o *MatchOptions) (e estimate, e
 // setUnits takes the estimate from the check, or else from named, which may be nil. It reports
 // whether there is one.
 func (item *QuoteItem) setUnits(named *NamedCost, v *view, costs Costs) (given bool, err error) {
-	switch item.Units, given = costs[item.Name]; {
+	item.Units, given = costs[item.Name]
+	switch {
 	case given:
 	case named != nil && named.Attr != "" && v != nil && v.Attr(named.Attr) != "":
-		if item.Units, err = named.forRequest(v); item.Units > limiter.MaxCount {
+		item.Units, err = named.forRequest(v)
+		if item.Units > limiter.MaxCount {
 			err = &InputError{Field: "attributes." + named.Attr, Detail: fmt.Sprintf("is the request's cost and must be at most %d", int64(limiter.MaxCount))}
 		}
 	case item.Price == NoPrice: // a default is meant for the sets that price the cost

@@ -76,7 +76,8 @@ func cloneNamed(costs []NamedCost) []NamedCost {
 func (p *Policy) validateNamedCosts(report reportFunc) {
 	assigned := make(map[string]bool)
 	for i := range p.Cost.Named {
-		n, report := &p.Cost.Named[i], report.under(indexed("named", i))
+		n := &p.Cost.Named[i]
+		report := report.under(indexed("named", i))
 		n.validate(report)
 		for j, name := range n.Limits {
 			p.checkAssigned(name, assigned, indexed("limits", j), report)

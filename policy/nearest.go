@@ -6,14 +6,16 @@ import "strings"
 // case. It returns "" if that distance exceeds a third of the name's length; one edit is
 // always allowed in a name of two or more letters.
 func Nearest(name string, candidates []string) string {
-	best, bestDistance := "", max(len(name)/3, min(len(name)-1, 1))+1
+	best := ""
+	bestDistance := max(len(name)/3, min(len(name)-1, 1)) + 1
 	folded := strings.ToLower(name)
 	for _, c := range candidates {
 		if max(len(name)-len(c), len(c)-len(name)) >= bestDistance {
 			continue // cannot be closer; this also bounds the work for a very long name
 		}
 		if d := editDistance(folded, strings.ToLower(c)); d < bestDistance {
-			best, bestDistance = c, d
+			best = c
+			bestDistance = d
 		}
 	}
 	return best
@@ -22,7 +24,9 @@ func Nearest(name string, candidates []string) string {
 // editDistance returns the optimal string alignment distance: the number of insertions,
 // deletions, substitutions and swaps of adjacent bytes that turn a into b.
 func editDistance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

@@ -42,7 +42,8 @@ func slowDistance(a, b string) int {
 	if a == "" || b == "" {
 		return len(a) + len(b)
 	}
-	ai, bj := len(a)-1, len(b)-1
+	ai := len(a) - 1
+	bj := len(b) - 1
 	best := min(slowDistance(a[:ai], b), slowDistance(a, b[:bj])) + 1
 	change := 1
 	if a[ai] == b[bj] {
@@ -59,7 +60,8 @@ func TestDistance(t *testing.T) {
 	t.Parallel()
 	word := rapid.StringOfN(rapid.RuneFrom([]rune("abc")), 0, 5, -1)
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := word.Draw(t, "a"), word.Draw(t, "b")
+		a := word.Draw(t, "a")
+		b := word.Draw(t, "b")
 		if got, want := editDistance(a, b), slowDistance(a, b); got != want {
 			t.Fatalf("distance(%q, %q) = %d, want %d", a, b, got, want)
 		}

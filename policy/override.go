@@ -88,7 +88,8 @@ type overrideTable struct {
 // compileOverrides validates and indexes p's overrides. The tiers must be compiled first.
 func (r *rules) compileOverrides(p *Policy, report reportFunc) {
 	t := &r.overrides
-	t.exact, t.prefixes = make(map[string]*configuredOverride, 2*len(p.Overrides)), make(map[string]*configuredOverride)
+	t.exact = make(map[string]*configuredOverride, 2*len(p.Overrides))
+	t.prefixes = make(map[string]*configuredOverride)
 	t.networks = make(map[netip.Prefix]*configuredOverride)
 	// Equivalent spellings are entered last, because a file may list several of them.
 	var equivalents []func()
@@ -114,7 +115,9 @@ func (r *rules) compileOverrides(p *Policy, report reportFunc) {
 			t.addNetwork(o, report)
 			continue
 		}
-		table, written, field := t.exact, o.Key, "key"
+		table := t.exact
+		written := o.Key
+		field := "key"
 		if o.KeyPrefix != "" {
 			table, written, field = t.prefixes, o.KeyPrefix, "key_prefix"
 		}
@@ -162,7 +165,8 @@ func (t *overrideTable) addNetwork(o *configuredOverride, report reportFunc) {
 // plansWith returns a copy of each plan of r, with its limits replaced by the result of calling
 // instead on the plan's policy.
 func (r *rules) plansWith(instead func(of *Policy) []limiter.Limit) []*Plan {
-	p, plans := r.policy(), make([]*Plan, len(r.plans))
+	p := r.policy()
+	plans := make([]*Plan, len(r.plans))
 	for i, plan := range r.plans {
 		plans[i] = r.newPlan(p, instead(plan.policy))
 	}

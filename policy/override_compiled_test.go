@@ -65,7 +65,9 @@ func TestOverrideAtRunTime(t *testing.T) {
 		got := apply(t, s, r, o)
 		plan := got.Plan
 		got.Plan = nil
-		c.want.Key, c.want.Cost, c.want.Tier = c.key, 1, c.tier
+		c.want.Key = c.key
+		c.want.Cost = 1
+		c.want.Tier = c.tier
 		if got != c.want || !slices.Equal(counts(plan), c.counts) {
 			t.Errorf("%s in tier %q: %+v with %v, want %+v with %v", c.key, c.tier, got, counts(plan), c.want, c.counts)
 		}
@@ -80,11 +82,17 @@ func TestOverrideCompiledForEarlierSet(t *testing.T) {
 	t.Parallel()
 	set := map[string]Override{"k": {Limits: []limiter.Limit{perMinute("burst", 7), perMinute("month", 70)}}}
 	old := compiled(t, mustSet(t, tiered()), set)
-	renamed, grown, flat := tiered(), tiered(), tiered()
-	renamed.Limits[1].Name, renamed.Tiers, renamed.Overrides = "year", Tiers{}, nil
+	renamed := tiered()
+	grown := tiered()
+	flat := tiered()
+	renamed.Limits[1].Name = "year"
+	renamed.Tiers = Tiers{}
+	renamed.Overrides = nil
 	grown.Limits = append(grown.Limits, perMinute("day", 500))
 	grown.Tiers.Sets = append(grown.Tiers.Sets, TierSet{Name: "max", Limits: []limiter.Limit{perMinute("day", 900)}})
-	flat.Limits, flat.Tiers, flat.Overrides = []limiter.Limit{perMinute("", 3)}, Tiers{}, nil
+	flat.Limits = []limiter.Limit{perMinute("", 3)}
+	flat.Tiers = Tiers{}
+	flat.Overrides = nil
 	for _, c := range []struct {
 		why    string
 		now    Policy
@@ -118,7 +126,8 @@ func TestCompiledOverrideIsACopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Limits[0].Count, o.Blocked = 1, true
+	o.Limits[0].Count = 1
+	o.Blocked = true
 	for _, now := range []*Set{s, mustSet(t, tiered())} { // the second compiles it anew
 		got := apply(t, now, request{}, MatchOptions{Key: "k", Override: byKey(t, map[string]*CompiledOverride{"k": c})})
 		if got.Blocked || counts(got.Plan)[0] != 7 {

@@ -23,7 +23,8 @@ func (a *Applied) AdjustWaits(d *Decision, now func() time.Time) {
 }
 
 func (a *Applied) adjustWaits(d *Decision, now time.Time) {
-	charges, results := a.Charges(make([]limiter.Charge, 0, 8)), make([]limiter.Result, 0, 8)
+	charges := a.Charges(make([]limiter.Charge, 0, 8))
+	results := make([]limiter.Result, 0, 8)
 	for i := range d.Limits {
 		r := d.Limits[i].Result
 		if r.Source != limiter.SourceFailClosed && !r.Repeated {

@@ -16,7 +16,8 @@ func (r *rules) applyOverrides(a *Applied, tier int, o *MatchOptions, client net
 		return nil
 	}
 	c := combineOverrides(found)
-	a.Unlimited, a.Blocked = c.effect.Unlimited && c.plans == nil, c.effect.Blocked
+	a.Unlimited = c.effect.Unlimited && c.plans == nil
+	a.Blocked = c.effect.Blocked
 	switch {
 	case c.plans == nil:
 	case r.isUnlimited(tier):
@@ -43,7 +44,8 @@ func (r *rules) overrideAddress(v *view, o *MatchOptions) netip.Addr {
 // findOverrides appends the overrides of a request to found in order of precedence, up to
 // the first that is neither temporary nor a layer.
 func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *Applied, client netip.Addr) []*CompiledOverride {
-	t, name := &r.overrides, r.policy().Name
+	t := &r.overrides
+	name := r.policy().Name
 	var complete bool
 	if o.Override != nil {
 		if live := o.Override(name, a.Key); live != nil {
@@ -63,7 +65,8 @@ func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *App
 		client = r.addressIn(a.Key)
 	}
 	if o.NetworkOverride != nil && client.IsValid() {
-		if found, complete = r.appendRuntime(found, o.NetworkOverride(name, client), client); complete {
+		found, complete = r.appendRuntime(found, o.NetworkOverride(name, client), client)
+		if complete {
 			return found
 		}
 	}
@@ -134,7 +137,8 @@ func (s *Set) ConfiguredOverride(t *Target) (o Override, ok bool) {
 		client = new(newView(t.Attributes)).address()
 	}
 	for _, key := range keys {
-		found, client = cmp.Or(r.overrides.exact[key], found), cmp.Or(client, r.addressIn(key))
+		found = cmp.Or(r.overrides.exact[key], found)
+		client = cmp.Or(client, r.addressIn(key))
 	}
 	found = cmp.Or(found, r.overrides.findPrefix(keys...), r.overrides.findNetwork(client, client.BitLen()),
 		r.overrides.findNetwork(t.Network.Addr(), t.Network.Bits()))
@@ -165,12 +169,15 @@ func (r *rules) blockIfAnyReadingBlocked(a *Applied, v view, o *MatchOptions) {
 		}
 		for _, v.choice = range []choice{chooseFirst, chooseLast} {
 			var reading Applied
-			if reading.Key, reading.FormerKey, _ = r.key.build(&v, true); reading.Key != "" {
+			reading.Key, reading.FormerKey, _ = r.key.build(&v, true)
+			if reading.Key != "" {
 				r.applyOverrides(&reading, 0, o, v.address())
 			}
-			longer := reading.expiring == nil || a.expiring != nil && reading.expiring.expires.After(a.expiring.expires)
+			longer := reading.expiring == nil || (a.expiring != nil && reading.expiring.expires.After(a.expiring.expires))
 			if reading.Blocked && (!a.Blocked || longer) {
-				a.Blocked, a.Unlimited, a.expiring = true, false, reading.expiring
+				a.Blocked = true
+				a.Unlimited = false
+				a.expiring = reading.expiring
 			}
 		}
 	}

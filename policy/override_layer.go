@@ -54,7 +54,8 @@ func (c *CompiledOverride) over(lower *CompiledOverride) *CompiledOverride {
 // of lower.
 func (c *CompiledOverride) fillFrom(lower *CompiledOverride) {
 	if lower.effect.Blocked {
-		c.effect, c.plans = lower.effect, nil
+		c.effect = lower.effect
+		c.plans = nil
 		return
 	}
 	plans := make([]*Plan, len(c.plans))

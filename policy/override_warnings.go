@@ -31,7 +31,8 @@ func (b AddressBits) withDefaults(others AddressBits) AddressBits {
 // gets no warning.
 func (r *rules) overrideKeyWarning(o *Override, bits AddressBits) string {
 	k := r.key
-	written, whole := o.Key, o.Key != ""
+	written := o.Key
+	whole := o.Key != ""
 	if !whole {
 		written = o.KeyPrefix
 	}
@@ -122,7 +123,7 @@ func (b AddressBits) examples() string {
 // that prefix. It returns true if it cannot tell.
 func (k keyBuilder) canBuild(key string, whole bool, bits AddressBits) bool {
 	parts := strings.Split(key, "&")
-	if len(parts) > len(k) || whole && len(parts) < len(k) {
+	if len(parts) > len(k) || (whole && len(parts) < len(k)) {
 		return false
 	}
 	for i, part := range parts {

@@ -25,7 +25,9 @@ func TestOverridesThatMatchNothing(t *testing.T) {
 		slip    = "is for a request whose header:X-Api-Key begins with the name header:X-Api-Key: write header:x-api-key=VALUE"
 		slipIP  = "is for a request whose header:X-Api-Key begins with the name ip: write ip=VALUE"
 	)
-	address, either, two := []string{"ip"}, []string{"header:X-Api-Key | ip"}, []string{"header:X-Api-Key | ip", "path:tenant"}
+	address := []string{"ip"}
+	either := []string{"header:X-Api-Key | ip"}
+	two := []string{"header:X-Api-Key | ip", "path:tenant"}
 	for _, c := range []struct {
 		key  []string
 		o    Override
@@ -131,7 +133,8 @@ func TestCanBuildAcceptsBuiltKeys(t *testing.T) {
 		p := Policy{Name: "p", Match: Match{Path: "/{x}/**"}, Limits: []limiter.Limit{perMinute("", 1)},
 			Key: rapid.SliceOfN(entry, 1, 3).Draw(t, "key")}
 		r := compile(&p, func(field, format string, _ ...any) { t.Fatal(field, format) })
-		addr, size := netip.MustParseAddr(rapid.SampledFrom([]string{"203.0.113.9", "2001:db8:1:2::3", "::1"}).Draw(t, "ip")), 48
+		addr := netip.MustParseAddr(rapid.SampledFrom([]string{"203.0.113.9", "2001:db8:1:2::3", "::1"}).Draw(t, "ip"))
+		size := 48
 		if addr.Is4() {
 			size = 24
 		}

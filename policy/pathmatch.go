@@ -31,7 +31,8 @@ func (m *Match) compilePaths(anyCase bool, report reportFunc) pathMatcher {
 			report(field, "%v", err)
 			p = &pathPattern{names: capturesIn(written)}
 		}
-		if p.anyCase = anyCase; len(c.patterns) == 0 {
+		p.anyCase = anyCase
+		if len(c.patterns) == 0 {
 			c.names = slices.Clone(p.names)
 		}
 		c.names = slices.DeleteFunc(c.names, func(name string) bool { return !slices.Contains(p.names, name) })
@@ -50,11 +51,13 @@ func (m *Match) compilePaths(anyCase bool, report reportFunc) pathMatcher {
 
 // addRegex compiles Match.PathRegex, and adds its named groups to c.names.
 func (c *pathMatcher) addRegex(written string) (err error) {
-	if c.regex, err = compileRegex(written); err != nil {
+	c.regex, err = compileRegex(written)
+	if err != nil {
 		return err
 	}
 	if c.anyCase {
-		if c.regex, err = regexp.Compile("(?i)" + written); err != nil {
+		c.regex, err = regexp.Compile("(?i)" + written)
+		if err != nil {
 			return err
 		}
 	}
@@ -111,7 +114,7 @@ func (c *pathMatcher) find(paths *pathReadings, kept *captures) string {
 // matchWithSlash is like match, but also tries the regular expression on the path with a
 // trailing slash, which normalization removes.
 func (c *pathMatcher) matchWithSlash(path string, kept *captures) bool {
-	return c.match(path, kept) || c.regex != nil && c.matchPatterns(path, kept) && path != "/" && c.matchRegex(path+"/", kept)
+	return c.match(path, kept) || (c.regex != nil && c.matchPatterns(path, kept) && path != "/" && c.matchRegex(path+"/", kept))
 }
 
 // dropConflicts empties the captures on which the readings of a path disagree, and
@@ -125,7 +128,8 @@ func (c *pathMatcher) dropConflicts(paths *pathReadings, kept *captures) (droppe
 		}
 		for i := range kept {
 			if kept[i] != other[i] {
-				kept[i], dropped = "", true
+				kept[i] = ""
+				dropped = true
 			}
 		}
 	}
@@ -179,7 +183,8 @@ func (c *pathMatcher) keySpelling(path string) string {
 		return path
 	}
 	var b strings.Builder
-	done, spans := 0, c.regex.FindStringSubmatchIndex(path)
+	done := 0
+	spans := c.regex.FindStringSubmatchIndex(path)
 	for i, name := range c.regex.SubexpNames() {
 		if name != "" && spans != nil && spans[2*i] >= done {
 			b.WriteString(lower(path[done:spans[2*i]]))

@@ -78,16 +78,18 @@ func isPlainlyNormal(path string) bool {
 // the next slash, or "" if a query or fragment comes first.
 func appendSegment(b []byte, path string, form pathForm) (segment []byte, rest string) {
 	for i := 0; i < len(path); i++ {
-		c, encoded := path[i], false
+		c := path[i]
+		encoded := false
 		if c == '%' {
-			if c, encoded = unhex(path[i+1:]); !encoded {
+			c, encoded = unhex(path[i+1:])
+			if !encoded {
 				b = append(b, "%25"...)
 				continue
 			}
 			i += 2
 		}
 		switch {
-		case c == ';' && (form == resolveAll || form == keepEncoded && !encoded):
+		case c == ';' && (form == resolveAll || (form == keepEncoded && !encoded)):
 			return b, afterSegment(path[i+1:])
 		case encoded:
 			b = appendDecoded(b, c)
@@ -130,7 +132,8 @@ func unhex(s string) (c byte, ok bool) {
 	if len(s) < 2 {
 		return 0, false
 	}
-	high, low := hexDigit(s[0]), hexDigit(s[1])
+	high := hexDigit(s[0])
+	low := hexDigit(s[1])
 	return high<<4 | low, high < 16 && low < 16
 }
 

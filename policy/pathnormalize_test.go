@@ -156,7 +156,7 @@ func FuzzNormalPath(f *testing.F) {
 		if again := NormalPath(normal); again != normal {
 			t.Fatalf("%q is %q, which is %q", written, normal, again)
 		}
-		if normal[0] != '/' || strings.Contains(normal, "//") || normal != "/" && strings.HasSuffix(normal, "/") || path.Clean(normal) != normal {
+		if normal[0] != '/' || strings.Contains(normal, "//") || (normal != "/" && strings.HasSuffix(normal, "/")) || path.Clean(normal) != normal {
 			t.Fatalf("%q is %q", written, normal)
 		}
 		if plain, _, _ := strings.Cut(written, "?"); !strings.ContainsAny(plain, "%#;") && normal != path.Clean("/"+plain) {

@@ -125,7 +125,8 @@ func capturesIn(pattern string) []string {
 func (p *pathPattern) keepCaptures(names []string) {
 	for i := range p.segments {
 		if s := &p.segments[i]; s.kind == captureSegment {
-			if s.capture = slices.Index(names, p.names[s.capture]); s.capture < 0 {
+			s.capture = slices.Index(names, p.names[s.capture])
+			if s.capture < 0 {
 				s.kind = anySegment
 			}
 		}
@@ -165,22 +166,26 @@ func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bo
 		segment, after := nextSegment(rest)
 		switch {
 		case i < len(p.segments) && p.segments[i].kind == anySegments:
-			if i++; i == len(p.segments) {
+			i++
+			if i == len(p.segments) {
 				return true
 			}
-			again, retry = i, rest
+			again = i
+			retry = rest
 		case segment != "" && i < len(p.segments) && p.segments[i].match(segment, p.anyCase, kept):
 			if starts != nil {
 				starts[i] = len(path) - len(rest)
 			}
-			i, rest = i+1, after
+			i = i + 1
+			rest = after
 		case segment == "" && i == len(p.segments):
 			return true
 		case segment == "" || again < 0:
 			return false
 		default:
 			_, retry = nextSegment(retry)
-			i, rest = again, retry
+			i = again
+			rest = retry
 		}
 	}
 }
@@ -192,7 +197,7 @@ func (s *patternSegment) match(segment string, anyCase bool, kept *captures) boo
 		kept[s.capture] = segment
 		return true
 	case literalSegment:
-		return s.literal == segment || anyCase && strings.EqualFold(s.literal, segment)
+		return s.literal == segment || (anyCase && strings.EqualFold(s.literal, segment))
 	case globSegment:
 		return matchGlob(s.pieces, segment, anyCase, nil)
 	default:

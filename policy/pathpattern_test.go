@@ -82,7 +82,7 @@ func naiveMatch(pattern, path []string) bool {
 		return len(path) == 0
 	}
 	if pattern[0] == "**" {
-		return naiveMatch(pattern[1:], path) || len(path) > 0 && naiveMatch(pattern, path[1:])
+		return naiveMatch(pattern[1:], path) || (len(path) > 0 && naiveMatch(pattern, path[1:]))
 	}
 	if len(path) == 0 {
 		return false
@@ -108,7 +108,8 @@ func TestPathPatternsAgreeWithANaiveMatcher(t *testing.T) {
 			t.Fatal(err)
 		}
 		var kept captures
-		got, want := p.match("/"+strings.Join(path, "/"), &kept), naiveMatch(pattern, path)
+		got := p.match("/"+strings.Join(path, "/"), &kept)
+		want := naiveMatch(pattern, path)
 		if got != want {
 			t.Fatalf("%q matches %q: %v, want %v", pattern, path, got, want)
 		}

@@ -31,12 +31,14 @@ var (
 // parse sets r to the normalized paths that different servers may read path as. It returns false
 // if isPlainlyNormal shows that path is its own only reading.
 func (r *pathReadings) parse(path string) (unusual bool) {
-	if path = cmp.Or(path, "/"); isPlainlyNormal(path) && path[len(path)-1] != '\n' {
+	path = cmp.Or(path, "/")
+	if isPlainlyNormal(path) && path[len(path)-1] != '\n' {
 		r.plain[0] = path
 		return false
 	}
 	r.plain[0] = r.addForms(path)
-	unsplit, decoded := len(r.several), encodedSlashes.Replace(path)
+	unsplit := len(r.several)
+	decoded := encodedSlashes.Replace(path)
 	for _, split := range []string{decoded, backslashes.Replace(path), backslashes.Replace(decoded)} {
 		if split != path {
 			r.addForms(split)

@@ -30,8 +30,11 @@ func NewPlan(p *Policy) *Plan {
 		name   [1]string
 		charge [1]limiter.Charge
 	}{policy: *p}
-	plan, own := &memory.plan, &memory.policy
-	plan.policy, plan.names, plan.charge = own, memory.name[:0], memory.charge[:0]
+	plan := &memory.plan
+	own := &memory.policy
+	plan.policy = own
+	plan.names = memory.name[:0]
+	plan.charge = memory.charge[:0]
 	own.Limits = append(memory.limit[:0], p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
 	escalation := own.Cooldown.escalation()
@@ -39,10 +42,11 @@ func NewPlan(p *Policy) *Plan {
 		l := &own.Limits[i]
 		name := own.Name
 		if l.Name == "" {
-			if l.Name = own.Name; len(own.Limits) > 1 {
+			l.Name = own.Name
+			if len(own.Limits) > 1 {
 				l.Counter = cmp.Or(l.Counter, own.Name) // so that derived plans give it the same name
 			}
-		} else if l.Name != own.Name || len(own.Limits) > 1 && l.Counter == "" {
+		} else if l.Name != own.Name || (len(own.Limits) > 1 && l.Counter == "") {
 			name = own.Name + "/" + l.Name
 		}
 		plan.names = append(plan.names, name)

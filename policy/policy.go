@@ -174,9 +174,11 @@ func (p *Policy) validateBase(report reportFunc) {
 	}
 	p.Deny.validate(report.under("deny"))
 	p.Cooldown.validate(report.under("cooldown"))
-	names, counters := make(map[string]bool, len(p.Limits)), make(map[string]bool, len(p.Limits))
+	names := make(map[string]bool, len(p.Limits))
+	counters := make(map[string]bool, len(p.Limits))
 	for i := range p.Limits {
-		l, path := &p.Limits[i], indexed("limits", i)
+		l := &p.Limits[i]
+		path := indexed("limits", i)
 		name := p.limitName(l)
 		counter := cmp.Or(l.Counter, name)
 		switch {
@@ -191,7 +193,8 @@ func (p *Policy) validateBase(report reportFunc) {
 		case counters[counter]:
 			report(path+".counter", "%q is already the counter of another limit of this policy: give this one another", counter)
 		}
-		names[name], counters[counter] = true, true
+		names[name] = true
+		counters[counter] = true
 		validateLimit(l, report.under(path))
 	}
 }

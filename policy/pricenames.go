@@ -64,7 +64,7 @@ func (s *Set) ModelQuote(policyName, model, currency string) *Quote {
 	// The answer to a request for gpt-4o-mini comes from gpt-4o-mini-2024-07-18. That must not move
 	// the call from its own set to a wider pattern, such as gpt-4o*.
 	undated := r.prices.find(modelDate.ReplaceAllString(model, ""))
-	if found == nil || undated != nil && specificity(undated.Set) >= specificity(found.Set) {
+	if found == nil || (undated != nil && specificity(undated.Set) >= specificity(found.Set)) {
 		found = undated
 	}
 

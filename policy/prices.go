@@ -93,7 +93,8 @@ func (p *Policy) compilePrices(captured []string, report reportFunc) *priceList 
 	}
 	list.fallback = list.newQuote(&PriceSet{}, prices.Per)
 	for i := range prices.Sets {
-		set, report := &prices.Sets[i], report.under(indexed("sets", i))
+		set := &prices.Sets[i]
+		report := report.under(indexed("sets", i))
 		set.validate(p, report)
 		if list.sets[set.Name] != nil {
 			report("name", "%q is already the name of another price set of this policy", clip(set.Name))
@@ -193,6 +194,6 @@ func (p *Policy) priceCurrency() string {
 // namesMoney reports whether name is that of a money limit of p, its currency or its amount.
 func (p *Policy) namesMoney(name string) bool {
 	return slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool {
-		return isMoney(l) && (name == l.Name && name != p.Name || name == l.UnitName || name == l.UnitLabel())
+		return isMoney(l) && ((name == l.Name && name != p.Name) || name == l.UnitName || name == l.UnitLabel())
 	})
 }

@@ -75,7 +75,8 @@ func (q *Quote) total(actual Costs) (int64, error) {
 		q = q.atSize(actual)
 	}
 	per := uint64(max(q.Per, 1))
-	hi, lo := uint64(0), per-1
+	hi := uint64(0)
+	lo := per - 1
 	for _, item := range q.Items {
 		if item.Exact != "" {
 			return q.exactTotal(actual)

@@ -173,13 +173,15 @@ func splitRate(s string) (count, period string, ok bool) {
 	if count, ok = strings.CutSuffix(s, "r/m"); ok { // nginx has no months
 		return count, "min", true
 	}
-	if count, period, ok = strings.Cut(s, "/"); ok {
+	count, period, ok = strings.Cut(s, "/")
+	if ok {
 		return count, period, !strings.Contains(period, "/")
 	}
 	if at := perWord.FindStringIndex(s); at != nil {
 		return s[:at[0]], s[at[1]:], true
 	}
-	if count, ok = cutSuffixFold(s, "rps"); ok {
+	count, ok = cutSuffixFold(s, "rps")
+	if ok {
 		return count, "s", true
 	}
 	count, ok = cutSuffixFold(s, "rpm")
@@ -234,7 +236,8 @@ func ParsePeriod(s string) (Period, error) {
 // cutTerm splits the first number and its unit off a duration.
 func cutTerm(s string) (number, unit, rest string) {
 	rest = strings.TrimLeft(s, "0123456789.")
-	number, s = s[:len(s)-len(rest)], strings.TrimSpace(rest)
+	number = s[:len(s)-len(rest)]
+	s = strings.TrimSpace(rest)
 	rest = strings.TrimLeftFunc(s, unicode.IsLetter)
 	return number, s[:len(s)-len(rest)], strings.TrimSpace(rest)
 }
@@ -257,15 +260,21 @@ func parseDuration(s string) (time.Duration, error) {
 		case unit == "M":
 			return 0, fmt.Errorf("%q could be minutes or months: write %smin, or month", clip(s), clip(number))
 		}
-		sum, symbol, factor := &smaller, unitName(unit), 1
+		sum := &smaller
+		symbol := unitName(unit)
+		factor := 1
 		switch symbol {
 		case "ns", "us", "µs", "ms", "s", "m", "h":
 		case "min":
 			symbol = "m"
 		case "day":
-			sum, symbol, factor = &days, "h", 24
+			sum = &days
+			symbol = "h"
+			factor = 24
 		case "week":
-			sum, symbol, factor = &days, "h", 7*24
+			sum = &days
+			symbol = "h"
+			factor = 7 * 24
 		case "month", "quarter", "year":
 			return 0, fmt.Errorf("%q has no fixed length: write %s, or a number of days such as 90d", clip(s), symbol)
 		default:

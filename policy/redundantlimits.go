@@ -90,13 +90,15 @@ func product(a, b int64) *big.Int { return new(big.Int).Mul(big.NewInt(a), big.N
 // the month, leap years and daylight saving time, for which it allows two hours.
 func windowLengths(l *limiter.Limit) (shortest, longest time.Duration) {
 	const moved = 2 * time.Hour
-	shortest, longest = l.Period, l.Period
+	shortest = l.Period
+	longest = l.Period
 	switch l.Calendar {
 	case limiter.Hour:
 		return l.Period / 2, l.Period + moved
 	case limiter.Day, limiter.Week:
 	case limiter.Month:
-		shortest, longest = 28*day, 31*day
+		shortest = 28 * day
+		longest = 31 * day
 	case limiter.Quarter:
 		shortest = 89 * day
 		longest = 92 * day

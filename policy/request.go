@@ -119,8 +119,8 @@ func (e *InputError) Error() string { return e.Field + ": " + e.Detail }
 // Is matches ErrInput, and ErrUnknownPolicy, ErrReceiptExpired, ErrToken or
 // ErrMissingKey if that is the cause.
 func (e *InputError) Is(target error) bool {
-	return target == ErrInput || e.Unknown && target == ErrUnknownPolicy || e.Expired && target == ErrReceiptExpired ||
-		e.Token && target == ErrToken || e.MissingKey && target == ErrMissingKey
+	return target == ErrInput || (e.Unknown && target == ErrUnknownPolicy) || (e.Expired && target == ErrReceiptExpired) ||
+		(e.Token && target == ErrToken) || (e.MissingKey && target == ErrMissingKey)
 }
 
 // InputErrors returns the InputErrors in err, which may be nil, a single error or a

@@ -16,7 +16,9 @@ func TestApplyRefuses(t *testing.T) {
 		Policy{Name: "api", Limits: []limiter.Limit{perMinute("", 5)}},
 		Policy{Name: "login", Limits: []limiter.Limit{perMinute("", 5)}},
 	)
-	inline, negative, badName := perMinute("", 5), perMinute("", -5), perMinute("a b", 5)
+	inline := perMinute("", 5)
+	negative := perMinute("", -5)
+	badName := perMinute("a b", 5)
 	for _, c := range []struct {
 		name    string
 		request Request

@@ -70,7 +70,8 @@ func NewSet(policies ...Policy) (*Set, error) {
 		return nil, err
 	}
 	s.index = newIndex(s.rules)
-	s.attributes, s.kinds = attributeNames(s.rules), make(map[KeyKind]bool)
+	s.attributes = attributeNames(s.rules)
+	s.kinds = make(map[KeyKind]bool)
 	for _, r := range s.rules {
 		for _, source := range r.sources() {
 			s.kinds[source.kind] = true

@@ -76,7 +76,8 @@ func TestSetIsACopy(t *testing.T) {
 	limits := []limiter.Limit{perMinute("x", 5)}
 	policies := []Policy{{Name: "api", Limits: limits}}
 	s := mustSet(t, policies...)
-	limits[0].Count, policies[0].Shadow = 500, true
+	limits[0].Count = 500
+	policies[0].Shadow = true
 	got := s.Policies()[0]
 	if got.Limits[0].Count != 5 || got.Shadow {
 		t.Errorf("the set followed its caller's changes: %+v", got)

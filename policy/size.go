@@ -21,7 +21,8 @@ var sizeForm = regexp.MustCompile(`^([0-9]+(?:_[0-9]+)*)(?:\.([0-9]+))?(?:[eE]([
 // A number too large for an int64 is returned as math.MaxInt64, so that the
 // caller can report its own bound. The error does not name a field.
 func ParseSize(s string) (int64, error) {
-	if s = strings.TrimSpace(s); isDigits(s) && s[0] != '0' {
+	s = strings.TrimSpace(s)
+	if isDigits(s) && s[0] != '0' {
 		return parseSaturating(s), nil
 	}
 	parts := sizeForm.FindStringSubmatch(ungroup(s))

@@ -41,7 +41,8 @@ func (p *Policy) smallWindowsIn(limits []limiter.Limit, path string) (warnings [
 		if named := p.Cost.named(p.limitCost(l)); named != nil {
 			cost = max(named.defaultCost(), 1)
 		}
-		requests, instead := l.Count/cost, limiter.SlidingLog
+		requests := l.Count / cost
+		instead := limiter.SlidingLog
 		if requests == 0 || requests >= leastSlidingRequests {
 			continue
 		}

@@ -10,7 +10,8 @@ import (
 // steadyDenials sends 60 evenly spaced requests for each unit of l, and counts those that it denies.
 func steadyDenials(t *testing.T, l limiter.Limit, gap time.Duration) (denied int) {
 	t.Helper()
-	table, results := limiter.NewTable(limiter.TableOptions{}), make([]limiter.Result, 1)
+	table := limiter.NewTable(limiter.TableOptions{})
+	results := make([]limiter.Result, 1)
 	call := &limiter.Call{Charges: []limiter.Charge{{Limit: &l, Tag: l.Tag(), Cost: 1}}}
 	for i := range 60 * l.Count {
 		if err := table.Do(limiter.At(int64(1_000_000*time.Second)+i*int64(gap)), call, results); err != nil {

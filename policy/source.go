@@ -55,7 +55,8 @@ func parseSource(written string, captured []string) (source, error) {
 	case named && s.kind != KeyPath:
 		return namedSource(s.kind, name)
 	case named:
-		if s.capture = slices.Index(captured, name); s.capture < 0 {
+		s.capture = slices.Index(captured, name)
+		if s.capture < 0 {
 			return s, fmt.Errorf("path:%s needs a segment {%[1]s} in every match.path%s", clip(name), didYouMean(name, captured))
 		}
 	}
@@ -84,7 +85,7 @@ func parseAddressSource(written string) (source, error) {
 	switch {
 	case !both && ipv4 > 32 && ipv4 <= 128:
 		ipv4, ipv6 = 0, ipv4
-	case ipv4 < 1 || ipv4 > 32 || both && (ipv6 < 1 || ipv6 > 128):
+	case ipv4 < 1 || ipv4 > 32 || (both && (ipv6 < 1 || ipv6 > 128)):
 		return source{}, fmt.Errorf("write ip/24 for IPv4 networks (1 to 32 bits), ip/48 for IPv6 networks (33 to 128), or ip/24/48 for both, not %q", clip("ip/"+written))
 	}
 	return source{kind: KeyIP, bits: AddressBits{ipv4, ipv6}}, nil
@@ -107,7 +108,8 @@ func namedSource(kind KeyKind, name string) (source, error) {
 		return s, fmt.Errorf("%s needs a name without spaces and |, got %q", kind, clip(name))
 	}
 	if kind == KeyHeader {
-		s.name, s.lookup = strings.ToLower(name), textproto.CanonicalMIMEHeaderKey(name)
+		s.name = strings.ToLower(name)
+		s.lookup = textproto.CanonicalMIMEHeaderKey(name)
 	}
 	return s, nil
 }

@@ -87,7 +87,8 @@ func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
 	r.parseAlgorithm()
 	r.limit.Unit, r.limit.UnitName = ParseUnit(s.Unit)
 	if own != nil && s.Unit == "" && !isConcurrency(r.limit) { // the unit says how to read the counts
-		r.limit.Unit, r.limit.UnitName = own.Unit, own.UnitName
+		r.limit.Unit = own.Unit
+		r.limit.UnitName = own.UnitName
 	}
 	var period Period
 	if r.limit.Algorithm == limiter.Concurrency {
@@ -145,14 +146,16 @@ func (r *specParser) report(field, format string, args ...any) {
 
 func (r *specParser) parseAlgorithm() {
 	var ok bool
-	if r.limit.Algorithm, ok = limiter.ParseAlgorithm(keyword(r.spec.Algorithm)); ok {
+	r.limit.Algorithm, ok = limiter.ParseAlgorithm(keyword(r.spec.Algorithm))
+	if ok {
 		return
 	}
 	var names []string
 	for _, a := range limiter.Algorithms() {
 		names = append(names, a.String())
 	}
-	got, choices := r.spec.Algorithm, strings.Join(names, ", ")
+	got := r.spec.Algorithm
+	choices := strings.Join(names, ", ")
 	if got == "" {
 		r.report("algorithm", "is required: one of %s", choices)
 		return
@@ -177,7 +180,8 @@ func (r *specParser) parseRate() Period {
 			amount, _ := parseRate(s.Rate, anyCurrency)
 			r.report("rate", "%v%s", err, r.currencyHint(amount.Count))
 		}
-		r.limit.Count, r.limit.Period = rate.Count, rate.Length
+		r.limit.Count = rate.Count
+		r.limit.Period = rate.Length
 		return rate.Period
 	case !hasCount && s.Period == "":
 		r.report("rate", "is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day")
@@ -193,7 +197,8 @@ func (r *specParser) parseRate() Period {
 	if err != nil {
 		r.report("period", "%v", err)
 	}
-	r.limit.Count, r.limit.Period = count, period.Length
+	r.limit.Count = count
+	r.limit.Period = period.Length
 	return period
 }
 
@@ -244,7 +249,8 @@ func (r *specParser) parseBurst() {
 
 // parseAlign sets the window alignment of a fixed window or quota.
 func (r *specParser) parseAlign(period Period) {
-	s, l := r.spec, &r.limit
+	s := r.spec
+	l := &r.limit
 	switch {
 	case period != lifetime:
 	case l.Algorithm != limiter.Quota && l.Algorithm != 0:
@@ -262,7 +268,8 @@ func (r *specParser) parseAlign(period Period) {
 	}
 	if s.Align == "" {
 		if period.Calendar >= limiter.Day {
-			l.Align, l.Calendar = limiter.AlignCalendar, period.Calendar
+			l.Align = limiter.AlignCalendar
+			l.Calendar = period.Calendar
 		}
 		return
 	}
@@ -364,6 +371,6 @@ func (r *specParser) causedByEarlierError(field string) bool {
 	case "durable", "soft", "notify_at":
 		return r.invalid["algorithm"]
 	default: // the other fields depend on the algorithm and the alignment
-		return r.invalid["algorithm"] || field != "burst" && (r.invalid["align"] || r.invalid["rate"] || r.invalid["period"])
+		return r.invalid["algorithm"] || (field != "burst" && (r.invalid["align"] || r.invalid["rate"] || r.invalid["period"]))
 	}
 }

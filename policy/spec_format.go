@@ -49,7 +49,8 @@ func (s *LimitSpec) setWindows(l *limiter.Limit) {
 		s.Period = lifetimeName
 		return
 	}
-	if s.Align = alignNames[l.Align]; l.Align != limiter.AlignCalendar {
+	s.Align = alignNames[l.Align]
+	if l.Align != limiter.AlignCalendar {
 		return
 	}
 	for _, n := range periodNames { // the last name of each is the full one

@@ -36,7 +36,8 @@ func inheritSettings(l, own *limiter.Limit, named func(setting string) bool) {
 		return
 	}
 	if !named("align") && (l.Period == own.Period || own.Align == limiter.AlignFirst) {
-		l.Align, l.Calendar = own.Align, own.Calendar
+		l.Align = own.Align
+		l.Calendar = own.Calendar
 	}
 	if !named("timezone") && l.Align == limiter.AlignCalendar {
 		l.Zone = own.Zone

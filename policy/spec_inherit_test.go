@@ -17,7 +17,10 @@ func TestLimitLike(t *testing.T) {
 		Align: limiter.AlignCalendar, Calendar: limiter.Month, Zone: zone, Anchor: 5,
 	}
 	plan := monthly
-	plan.Name, plan.Algorithm, plan.Unit, plan.Durable = "plan", limiter.Quota, limiter.Bytes, true
+	plan.Name = "plan"
+	plan.Algorithm = limiter.Quota
+	plan.Unit = limiter.Bytes
+	plan.Durable = true
 	first := limiter.Limit{Name: "trial", Algorithm: limiter.FixedWindow, Count: 50, Period: 7 * day, Align: limiter.AlignFirst}
 	of := func(l limiter.Limit, change func(l *limiter.Limit)) limiter.Limit {
 		change(&l)
@@ -29,17 +32,37 @@ func TestLimitLike(t *testing.T) {
 		own  limiter.Limit
 		want limiter.Limit
 	}{
-		{`{"name":"burst","rate":"200/s"}`, bucket, of(bucket, func(l *limiter.Limit) { l.Count, l.Burst = 200, 0 })},
-		{`{"name":"burst","rate":"200/s","burst":300}`, bucket, of(bucket, func(l *limiter.Limit) { l.Count, l.Burst = 200, 300 })},
+		{`{"name":"burst","rate":"200/s"}`, bucket, of(bucket, func(l *limiter.Limit) {
+			l.Count = 200
+			l.Burst = 0
+		})},
+		{`{"name":"burst","rate":"200/s","burst":300}`, bucket, of(bucket, func(l *limiter.Limit) {
+			l.Count = 200
+			l.Burst = 300
+		})},
 		{`{"name":"burst","rate":"200/min","algorithm":"sliding_window"}`, bucket,
 			limiter.Limit{Name: "burst", Algorithm: limiter.SlidingWindow, Count: 200, Period: time.Minute}},
 		{`{"name":"month","rate":"5000/month"}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count = 5000 })},
 		{`{"name":"month","rate":"5000/720h"}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count = 5000 })},
-		{`{"name":"month","rate":"5000/month","anchor":9}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count, l.Anchor = 5000, 9 })},
-		{`{"name":"month","rate":"5000/month","timezone":"UTC"}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count, l.Zone = 5000, time.UTC })},
-		{`{"name":"month","rate":"5000/720h","timezone":"UTC"}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count, l.Zone = 5000, time.UTC })},
+		{`{"name":"month","rate":"5000/month","anchor":9}`, monthly, of(monthly, func(l *limiter.Limit) {
+			l.Count = 5000
+			l.Anchor = 9
+		})},
+		{`{"name":"month","rate":"5000/month","timezone":"UTC"}`, monthly, of(monthly, func(l *limiter.Limit) {
+			l.Count = 5000
+			l.Zone = time.UTC
+		})},
+		{`{"name":"month","rate":"5000/720h","timezone":"UTC"}`, monthly, of(monthly, func(l *limiter.Limit) {
+			l.Count = 5000
+			l.Zone = time.UTC
+		})},
 		{`{"name":"month","rate":"50/day"}`, monthly,
-			of(monthly, func(l *limiter.Limit) { l.Count, l.Period, l.Calendar, l.Anchor = 50, day, limiter.Day, 0 })},
+			of(monthly, func(l *limiter.Limit) {
+				l.Count = 50
+				l.Period = day
+				l.Calendar = limiter.Day
+				l.Anchor = 0
+			})},
 		{`{"name":"month","rate":"5000/month","align":"epoch"}`, monthly,
 			limiter.Limit{Name: "month", Algorithm: limiter.FixedWindow, Count: 5000, Period: 30 * day}},
 		{`{"name":"month","rate":"500/7d","align":"first"}`, monthly,
@@ -48,16 +71,29 @@ func TestLimitLike(t *testing.T) {
 		{`{"name":"month","rate":"5000/month","algorithm":"fixed_window"}`, monthly, of(monthly, func(l *limiter.Limit) { l.Count = 5000 })},
 		{`{"name":"plan","rate":"50G/month"}`, plan, of(plan, func(l *limiter.Limit) { l.Count = 50_000_000_000 })},
 		{`{"name":"plan","rate":"9/month","unit":"tokens","durable":false}`, plan,
-			of(plan, func(l *limiter.Limit) { l.Count, l.Unit, l.Durable = 9, limiter.Tokens, false })},
+			of(plan, func(l *limiter.Limit) {
+				l.Count = 9
+				l.Unit = limiter.Tokens
+				l.Durable = false
+			})},
 		{`{"name":"plan","rate":"9/month","algorithm":"fixed_window"}`, plan,
-			of(plan, func(l *limiter.Limit) { l.Count, l.Algorithm = 9, limiter.FixedWindow })},
+			of(plan, func(l *limiter.Limit) {
+				l.Count = 9
+				l.Algorithm = limiter.FixedWindow
+			})},
 		{`{"name":"plan","rate":"9/s","algorithm":"token_bucket"}`, plan,
 			limiter.Limit{Name: "plan", Algorithm: limiter.TokenBucket, Count: 9, Period: time.Second, Unit: limiter.Bytes}},
 		{`{"name":"slots","count":8}`, slots, of(slots, func(l *limiter.Limit) { l.Count = 8 })},
-		{`{"name":"slots","count":8,"ttl":"5s"}`, slots, of(slots, func(l *limiter.Limit) { l.Count, l.Period = 8, 5*time.Second })},
+		{`{"name":"slots","count":8,"ttl":"5s"}`, slots, of(slots, func(l *limiter.Limit) {
+			l.Count = 8
+			l.Period = 5 * time.Second
+		})},
 		{`{"name":"slots","count":8,"algorithm":"concurrency"}`, slots, of(slots, func(l *limiter.Limit) { l.Count = 8 })},
 		{`{"name":"trial","count":80,"period":"week"}`, first, of(first, func(l *limiter.Limit) { l.Count = 80 })},
-		{`{"name":"trial","rate":"200/month"}`, first, of(first, func(l *limiter.Limit) { l.Count, l.Period = 200, 30*day })},
+		{`{"name":"trial","rate":"200/month"}`, first, of(first, func(l *limiter.Limit) {
+			l.Count = 200
+			l.Period = 30 * day
+		})},
 	} {
 		s := spec(t, c.text)
 		got, err := s.LimitLike(&c.own)

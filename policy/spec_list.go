@@ -21,7 +21,8 @@ func (l LimitSpecs) MarshalJSON() ([]byte, error) { return json.Marshal(l.encoda
 func (l LimitSpecs) encodable() []any {
 	list := make([]any, len(l))
 	for i := range l {
-		if list[i] = &l[i]; l[i].text == (specText{}) {
+		list[i] = &l[i]
+		if l[i].text == (specText{}) {
 			continue
 		}
 		settings := make(map[string]any)

@@ -100,7 +100,8 @@ func TestLimitSpec(t *testing.T) {
 		if got.Zone.String() != c.want.Zone.String() {
 			t.Errorf("%s: zone %v, want %v", c.in, got.Zone, c.want.Zone)
 		}
-		got.Zone, c.want.Zone = nil, nil
+		got.Zone = nil
+		c.want.Zone = nil
 		if got != c.want {
 			t.Errorf("%s:\n got %+v\nwant %+v", c.in, got, c.want)
 		}

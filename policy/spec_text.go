@@ -155,7 +155,8 @@ func (n specNumber) set(value string, isAnchor bool) error {
 	whole, err := ParseSize(value)
 	switch {
 	case err == nil:
-		*n.whole, *n.text = &whole, ""
+		*n.whole = &whole
+		*n.text = ""
 		return nil
 	case !isAnchor:
 		_, notAmount := parseCount(value, anyCurrency)
@@ -169,7 +170,8 @@ func (n specNumber) set(value string, isAnchor bool) error {
 	case parseWeekday(value) == 0:
 		return fmt.Errorf("must be a day from 1 to 31, or a weekday such as monday, got %q%s", clip(value), didYouMean(value, weekdays))
 	}
-	*n.whole, *n.text = nil, value
+	*n.whole = nil
+	*n.text = value
 	return nil
 }
 

@@ -13,7 +13,8 @@ import (
 // outcome is the key of a request under p, or "-" if p does not match, "exempt", or the error.
 func outcome(t *testing.T, p Policy, a Attributes) string {
 	t.Helper()
-	p.Name, p.Limits = "p", []limiter.Limit{perMinute("", 10)}
+	p.Name = "p"
+	p.Limits = []limiter.Limit{perMinute("", 10)}
 	s := mustSet(t, p)
 	found, err := s.Match(nil, a, MatchOptions{})
 	if matches := s.Explain(a, MatchOptions{})[0].NoMatch == ""; err == nil && matches != (len(found) == 1) {
@@ -148,7 +149,8 @@ func TestGlobsAgreeWithRegexp(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringOfN(rapid.RuneFrom([]rune("aAkK\u212Aä.")), 0, 3, -1)
-		pieces, anyCase := rapid.SliceOfN(text, 2, 4).Draw(t, "pieces"), rapid.Bool().Draw(t, "any case")
+		pieces := rapid.SliceOfN(text, 2, 4).Draw(t, "pieces")
+		anyCase := rapid.Bool().Draw(t, "any case")
 		segment := strings.Join(rapid.SliceOfN(text, 0, 4).Draw(t, "segment"), "")
 		expression := "^" + strings.ReplaceAll(regexp.QuoteMeta(strings.Join(pieces, "*")), `\*`, ".*") + "$"
 		if anyCase {
@@ -188,7 +190,8 @@ func TestInvalidListsRegexesAndSources(t *testing.T) {
 		`limits[0].max_count: is too high`:                                                                           {Counts: []CountFrom{{From: "attr:n", Max: limiter.MaxCount + 1}}},
 		`counts[0].limit: must name one`:                                                                             {Counts: []CountFrom{{Limit: "x", From: "attr:n", Max: 10}}},
 	} {
-		p.Name, p.Limits = "p", []limiter.Limit{perMinute("", 10)}
+		p.Name = "p"
+		p.Limits = []limiter.Limit{perMinute("", 10)}
 		if err := p.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -226,7 +229,7 @@ func TestWarningsOfMistakenSyntax(t *testing.T) {
 	} {
 		p := Policy{Name: "p", Match: c.match, Limits: []limiter.Limit{perMinute("", 10)}}
 		got := p.Warnings(AddressBits{})
-		if err := p.Validate(); err != nil || (c.want == "") != (len(got) == 0) || len(got) > 0 && !strings.Contains(got[0].Detail, c.want) {
+		if err := p.Validate(); err != nil || (c.want == "") != (len(got) == 0) || (len(got) > 0 && !strings.Contains(got[0].Detail, c.want)) {
 			t.Errorf("%+v: %v (%v), want %q", c.match, got, err, c.want)
 		}
 	}

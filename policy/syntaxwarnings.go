@@ -43,7 +43,8 @@ func (p *Policy) syntaxWarnings() []Warning {
 		covers.warnSyntax(false, warn.under("cooldown.covers"))
 	}
 	for i := range p.Exempt {
-		e, warn := &p.Exempt[i], warn.under(indexed("exempt", i))
+		e := &p.Exempt[i]
+		warn := warn.under(indexed("exempt", i))
 		e.warnSyntax(true, warn)
 		if e.PathRegex != "" && !strings.HasPrefix(strings.TrimPrefix(e.PathRegex, "(?i)"), "^") && !strings.HasSuffix(e.PathRegex, "$") {
 			warn("path_regex", "exempts every path that contains a match anywhere: anchor it with ^ or $")
@@ -123,10 +124,12 @@ func warnMethod(method, field, forAll string, warn reportFunc) {
 // warnPath warns of a path written as another router's pattern, a regular expression or a
 // list.
 func warnPath(path, field string, warn reportFunc) {
-	segments, parameters := strings.Split(path, "/"), false
+	segments := strings.Split(path, "/")
+	parameters := false
 	for i, segment := range segments {
 		if m := routeParameter.FindStringSubmatch(segment); m != nil {
-			segments[i], parameters = "{"+m[1]+m[2]+m[3]+"}", true
+			segments[i] = "{" + m[1] + m[2] + m[3] + "}"
+			parameters = true
 		}
 	}
 	last := segments[len(segments)-1]

@@ -125,7 +125,7 @@ func (k keyBuilder) withNetworks(key string, bits AddressBits) string {
 	for i, part := range parts {
 		value, named := strings.CutPrefix(part, string(KeyIP)+"=")
 		addr, err := netip.ParseAddr(value)
-		if err != nil || !named && (len(k) > 1 || k[0][0].kind != KeyIP) {
+		if err != nil || (!named && (len(k) > 1 || k[0][0].kind != KeyIP)) {
 			continue
 		}
 		if j := k[i].addressIndex(); j >= 0 {
@@ -151,7 +151,8 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 	case len(keys) == 0:
 		return fmt.Sprintf("policy %q exempts this request, so it has no key", p.Name), nil
 	case t.Attributes != nil:
-		if needs = missingEntries(p, keys[0], t.Attributes); len(needs) > 0 {
+		needs = missingEntries(p, keys[0], t.Attributes)
+		if len(needs) > 0 {
 			hint = fmt.Sprintf("the key of policy %q also uses %s: give the client's values for those too",
 				p.Name, strings.Join(needs, " and "))
 		}
@@ -159,7 +160,7 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 	case r.key.isFallbackAddress(t.Key):
 		return fmt.Sprintf("in policy %q a value alone means %s: give the address as the attribute ip, or write ip=ADDRESS",
 			p.Name, &r.key[0][0]), []string{string(KeyIP)}
-	case len(p.Key) < 2 || isFingerprint(t.Key) || r.key.isJoined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1:
+	case len(p.Key) < 2 || isFingerprint(t.Key) || (r.key.isJoined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1):
 		return "", nil
 	}
 	return fmt.Sprintf("the key of policy %q has %d parts: give %s as the attributes of a request, or the full key %s",
@@ -196,7 +197,7 @@ func missingEntries(p *Policy, key string, a Attributes) (missing []string) {
 	parts := strings.Split(key, "&")
 	for i, part := range parts[:min(len(parts), len(entries))] {
 		name, _, hasValue := strings.Cut(part, "=")
-		if !hasValue && name != string(KeyGlobal) || name == string(KeyIP) && !a.Addr().IsValid() {
+		if (!hasValue && name != string(KeyGlobal)) || (name == string(KeyIP) && !a.Addr().IsValid()) {
 			missing = append(missing, entries[i])
 		}
 	}

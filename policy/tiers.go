@@ -61,7 +61,8 @@ func (r *rules) compileTiers(p *Policy, report reportFunc) {
 	}
 	r.tiers = make(map[string]int, len(t.Sets))
 	for i := range t.Sets {
-		set, path := &t.Sets[i], indexed("tiers.sets", i)
+		set := &t.Sets[i]
+		path := indexed("tiers.sets", i)
 		if !ValidName(set.Name) {
 			report(path+".name", "%s, got %q", NameRule, clip(set.Name))
 		}
@@ -93,7 +94,7 @@ func parseTierBy(written string, report reportFunc) keyEntry {
 	for alternative := range strings.SplitSeq(written, "|") {
 		alternative = strings.TrimSpace(alternative)
 		switch s, err := parseSource(alternative, nil); {
-		case s.kind != KeyHeader && s.kind != KeyAttr && s.kind != KeyJWT || !strings.Contains(alternative, ":"):
+		case (s.kind != KeyHeader && s.kind != KeyAttr && s.kind != KeyJWT) || !strings.Contains(alternative, ":"):
 			report("tiers.by", "must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got %q", clip(alternative))
 		case err != nil:
 			report("tiers.by", "%v", err)
@@ -114,7 +115,8 @@ func validateReplacements(limits []limiter.Limit, p *Policy, report reportFunc) 
 	}
 	seen := make(map[string]bool, len(limits))
 	for i := range limits {
-		l, path := &limits[i], indexed("limits", i)
+		l := &limits[i]
+		path := indexed("limits", i)
 		name := p.limitName(l)
 		switch {
 		case !slices.Contains(names, name) && l.Name == "":
@@ -204,9 +206,11 @@ func (p *Policy) isReplaced(own *limiter.Limit, by []limiter.Limit) bool {
 
 // replacement returns l as it applies in place of own.
 func replacement(l limiter.Limit, own *limiter.Limit) limiter.Limit {
-	l.Name, l.Counter = own.Name, own.Counter
+	l.Name = own.Name
+	l.Counter = own.Counter
 	if l.Unit == limiter.Requests && own.Unit == limiter.Custom {
-		l.Unit, l.UnitName = own.Unit, own.UnitName
+		l.Unit = own.Unit
+		l.UnitName = own.UnitName
 	}
 	l.SpillTo = own.SpillTo
 	inheritThresholds(&l, own)

@@ -133,7 +133,8 @@ func TestTiersAndOverrides(t *testing.T) {
 	} {
 		got := apply(t, s, c.r, MatchOptions{Key: c.given})
 		plan := got.Plan
-		got.Plan, c.want.Cost = nil, 1
+		got.Plan = nil
+		c.want.Cost = 1
 		if got != c.want || !slices.Equal(counts(plan), c.counts) {
 			t.Errorf("%s: %+v with %v, want %+v with %v", c.why, got, counts(plan), c.want, c.counts)
 		}
@@ -165,7 +166,9 @@ func TestCheckOverride(t *testing.T) {
 	t.Parallel()
 	lone := Policy{Name: "lone", Limits: []limiter.Limit{perMinute("", 1)}}
 	dear := tiered()
-	dear.Name, dear.Cost.Default, dear.Overrides = "dear", 5, nil
+	dear.Name = "dear"
+	dear.Cost.Default = 5
+	dear.Overrides = nil
 	s := mustSet(t, tiered(), lone, dear)
 	for _, c := range []struct {
 		policy string
@@ -235,7 +238,8 @@ func TestLookupKeys(t *testing.T) {
 		Policy{Name: "none", Limits: limits},
 		Policy{Name: "global", Key: []string{"global"}, Limits: limits},
 	)
-	fingerprint, long := limiter.Subject{Hi: 1, Lo: 2}.String(), strings.Repeat("k", MaxKeyBytes)
+	fingerprint := limiter.Subject{Hi: 1, Lo: 2}.String()
+	long := strings.Repeat("k", MaxKeyBytes)
 	for _, c := range []struct {
 		policy, key string
 		want        []string
@@ -260,7 +264,8 @@ func TestLookupKeys(t *testing.T) {
 // An override is found by a key that is too long to be kept, and by its prefix.
 func TestOverridesOfLongKeys(t *testing.T) {
 	t.Parallel()
-	token, session := "Bearer "+strings.Repeat("é&", 1000), strings.Repeat("s", 2000)
+	token := "Bearer " + strings.Repeat("é&", 1000)
+	session := strings.Repeat("s", 2000)
 	p := Policy{
 		Name: "p", Key: []string{"header:Authorization | cookie:session"}, Limits: []limiter.Limit{perMinute("", 1)},
 		Overrides: []Override{{Key: token, Blocked: true}, {Key: "cookie:session=" + session, Unlimited: true}, {KeyPrefix: "test-", Unlimited: true}},

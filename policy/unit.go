@@ -51,7 +51,8 @@ func limitErrors(l *limiter.Limit) []error {
 		return splitErrors(l.Validate())
 	}
 	rest := *l
-	rest.Unit, rest.UnitName = limiter.Requests, ""
+	rest.Unit = limiter.Requests
+	rest.UnitName = ""
 	return append(splitErrors(rest.Validate()), fmt.Errorf(
 		"unit: must be a currency code such as usd for money, or else a word such as tokens or gpu_seconds, got %q", clip(l.UnitName)))
 }

@@ -119,7 +119,8 @@ func newView(a Attributes) (v view) {
 // address returns the client's address, which has no zone and is not IPv4-mapped.
 func (v *view) address() netip.Addr {
 	if !v.hasAddr {
-		v.cachedAddr, v.hasAddr = v.Addr().Unmap().WithZone(""), true
+		v.cachedAddr = v.Addr().Unmap().WithZone("")
+		v.hasAddr = true
 	}
 	return v.cachedAddr
 }
@@ -135,15 +136,21 @@ func (v *view) url() *requestURL {
 // parseURL fills v.cachedURL.
 func (v *view) parseURL() {
 	v.hasURL = true
-	u, host, path := &v.cachedURL, v.Host(), v.Path()
+	u := &v.cachedURL
+	host := v.Host()
+	path := v.Path()
 	if !strings.HasPrefix(path, "/") {
 		if urlHost, urlPath, query, ok := httpsyntax.SplitURL(path); ok {
-			host, path, u.query, u.respelled = cmp.Or(host, urlHost), urlPath, query, true
+			host = cmp.Or(host, urlHost)
+			path = urlPath
+			u.query = query
+			u.respelled = true
 		}
 	}
 	u.host = normalHost(host)
 	if name, _, ports := strings.Cut(u.host, ":"); ports && !isIPv6(u.host) { // Express reads a:80:80 as a
-		u.host, u.respelled = normalHost(name), true
+		u.host = normalHost(name)
+		u.respelled = true
 	}
 	if u.paths.parse(path) && u.query == "" {
 		path, _, _ = strings.Cut(path, "#")
@@ -230,7 +237,8 @@ func (v *view) lenientValues(s *source) (first string, others []string) {
 	all := room[:0]
 	switch parser, parses := v.Attributes.(lenientParser); {
 	case parses:
-		if all = parser.LenientValues(s.kind, s.name); len(all) == 0 && s.kind == KeyQuery {
+		all = parser.LenientValues(s.kind, s.name)
+		if len(all) == 0 && s.kind == KeyQuery {
 			all = httpsyntax.AppendParameters(room[:0], v.url().query, s.name)
 		}
 	case s.kind == KeyCookie:
@@ -246,7 +254,7 @@ func (v *view) lenientValues(s *source) (first string, others []string) {
 		all = httpsyntax.AppendParameters(all, query, s.name)
 	}
 	// A value that the caller gave by name stands if the header or query lacks it.
-	if len(all) == 0 || first != "" && !slices.Contains(all, strings.Trim(first, " \t")) && !slices.Contains(all, first) {
+	if len(all) == 0 || (first != "" && !slices.Contains(all, strings.Trim(first, " \t")) && !slices.Contains(all, first)) {
 		return first, others
 	}
 	return all[0], append([]string(nil), all[1:]...)
@@ -284,7 +292,8 @@ func (v *view) singleValue(s *source) (string, error) {
 // claim returns a claim of the request's token, or "" if the attributes have no claims.
 func (v *view) claim(name string) (value string, verified bool, err error) {
 	if claims, ok := v.Attributes.(Claims); ok {
-		if value, verified, err = claims.Claim(name); err == nil {
+		value, verified, err = claims.Claim(name)
+		if err == nil {
 			return value, verified, nil
 		}
 	}

@@ -111,7 +111,7 @@ func (p *Policy) redundantLimitWarnings(limits []limiter.Limit, path string, all
 			if isLinked(l, p.Limits, p.Name) || isLinked(stricter, p.Limits, p.Name) {
 				continue // neither denies by itself
 			}
-			if j == own || !p.sameCost(l, stricter) || !neverDenies(l, stricter) || j > own && neverDenies(stricter, l) {
+			if j == own || !p.sameCost(l, stricter) || !neverDenies(l, stricter) || (j > own && neverDenies(stricter, l)) {
 				continue
 			}
 			warnings = append(warnings, Warning{indexed(path, i), "can never deny, because limit \"" + p.limitName(stricter) +

@@ -105,9 +105,11 @@ func TestRedundantLimitNeverDenies(t *testing.T) {
 	})
 	claims := 0
 	rapid.Check(t, func(t *rapid.T) {
-		loose, strict := limit.Draw(t, "loose"), limit.Draw(t, "strict")
+		loose := limit.Draw(t, "loose")
+		strict := limit.Draw(t, "strict")
 		loose.Count *= 4
-		loose.Name, strict.Name = "loose", "strict"
+		loose.Name = "loose"
+		strict.Name = "strict"
 		if !neverDenies(&loose, &strict) {
 			return
 		}

@@ -145,7 +145,8 @@ func TestLoadIsBounded(t *testing.T) {
 func TestJoinMovesFewPartitions(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3, 5, 10, 30} {
-		before, after := build(t, ids(n)), build(t, ids(n+1))
+		before := build(t, ids(n))
+		after := build(t, ids(n+1))
 		moved := 0
 		for p := range Partitions {
 			if before.Members()[before.Owner(p)] != after.Members()[after.Owner(p)] {
@@ -210,7 +211,8 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 func BenchmarkLookup(b *testing.B) {
 	r := build(b, ids(3))
 	b.ReportAllocs()
-	point, sum := uint64(0), 0
+	point := uint64(0)
+	sum := 0
 	for b.Loop() {
 		point += 0x9e3779b97f4a7c15
 		sum += r.Owner(Partition(point))

@@ -92,7 +92,8 @@ func (a *Answer) result(count int64) limiter.Result {
 	if r.ResetAfter == 0 {
 		r.ResetAfter = max(r.RetryAfter, 0)
 	}
-	if r.NextUnit = r.RetryAfter; r.Allowed {
+	r.NextUnit = r.RetryAfter
+	if r.Allowed {
 		r.NextUnit = r.ResetAfter
 	}
 	return r

@@ -54,7 +54,8 @@ func TestKilledNodeWithADiskKeepsItsKeys(t *testing.T) {
 	virtual(t)
 	o := testcluster.Options{Policies: []policy.Policy{limited(30)}, Disks: true}
 	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {
-		n1, digest := c.Node("n1"), c.Node("n1").Digest()
+		n1 := c.Node("n1")
+		digest := c.Node("n1").Digest()
 		key := keyOf(t, n1, "n3")
 		for range 2 {
 			ask(t, n1, key)

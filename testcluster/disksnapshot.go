@@ -29,7 +29,7 @@ func takeSnapshot(dir string) (snapshot, error) {
 			}
 			return err
 		})
-		if err != nil || last != nil && maps.EqualFunc(s, last, bytes.Equal) {
+		if err != nil || (last != nil && maps.EqualFunc(s, last, bytes.Equal)) {
 			return s, err
 		}
 		last = s

@@ -43,7 +43,7 @@ func (c *Cluster) Stall(name string, d time.Duration) {
 // [Cluster.Stall] for what that stops.
 func (c *Cluster) Throttle(name string, stopped, period time.Duration) {
 	c.t.Helper()
-	if stopped < 0 || stopped > 0 && stopped >= period {
+	if stopped < 0 || (stopped > 0 && stopped >= period) {
 		c.t.Fatalf("testcluster: cannot stop node %q for %v of every %v: want at least 0 and less than the period", name, stopped, period)
 	}
 	c.mustBeRunning(name).host.Throttle(stopped, period)

@@ -130,7 +130,7 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 			if got.shares > 0 {
 				degraded++
 			}
-			if got.shares == 0 && got.admitted != 40 || got.admitted > 40+3*(40/3) {
+			if (got.shares == 0 && got.admitted != 40) || got.admitted > 40+3*(40/3) {
 				t.Errorf("round %d: admitted %d of 40, and shares answered %d times", round, got.admitted, got.shares)
 			}
 			time.Sleep(time.Second)

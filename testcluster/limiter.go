@@ -115,7 +115,8 @@ func (l *Limiter) Allow(ctx context.Context, policyName, key string) (policy.Dec
 func (l *Limiter) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
 	d, err := l.Check(ctx, requestN(policyName, key, units))
 	if units == 0 {
-		d.Cost, d.Delay = 0, 0
+		d.Cost = 0
+		d.Delay = 0
 	}
 	return d, err
 }

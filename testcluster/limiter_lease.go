@@ -84,7 +84,7 @@ func (l *Limiter) newLease(r *policy.Request, d policy.Decision, err error) (pol
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if plan, err := l.resolve(r); err != nil || l.set != nil && !plan.Concurrency() {
+	if plan, err := l.resolve(r); err != nil || (l.set != nil && !plan.Concurrency()) {
 		return nil, policy.Decision{}, &policy.InputError{Field: "policy", Detail: "has no concurrency limit, which acquiring needs"}
 	}
 	if l.leases == nil {

@@ -117,7 +117,8 @@ func TestClockOffsetMovesWindows(t *testing.T) {
 func TestMessagesSentCountsForwardedChecks(t *testing.T) {
 	running(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
-		key, before := keyOf(t, n, "n2"), n.MessagesSent()
+		key := keyOf(t, n, "n2")
+		before := n.MessagesSent()
 		for range 100 {
 			ask(t, n, key)
 		}

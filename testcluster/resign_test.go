@@ -17,14 +17,16 @@ import (
 // their majority, and count no quota from zero.
 func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
 	testkit.FullOnly(t)
-	o, warnings := withDisks(), new(testkit.Log)
+	o := withDisks()
+	warnings := new(testkit.Log)
 	o.Logger = slog.New(slog.NewTextHandler(warnings, nil))
 	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range 5 {
 			c.Start(fmt.Sprint("n", i+1), testcluster.NodeOptions{})
 		}
 		c.Await(10*time.Second, "a healthy cluster", func() bool { return whole(c)() && healthy(c) })
-		leaving, stays := c.Nodes()[:3], c.Node("n5")
+		leaving := c.Nodes()[:3]
+		stays := c.Node("n5")
 		const keys = 40
 		for key := range keys {
 			ask(t, stays, fmt.Sprint(key))
@@ -55,7 +57,8 @@ func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
 				if err != nil {
 					continue
 				}
-				if n++; d.Remaining != 9 {
+				n++
+				if d.Remaining != 9 {
 					t.Errorf("key %d has %d left, want 9", key, d.Remaining)
 				}
 			}

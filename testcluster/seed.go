@@ -20,7 +20,8 @@ func chooseSeed(t testing.TB, seed uint64) uint64 {
 		source = seedVariable
 		if text := os.Getenv(seedVariable); text != "" {
 			var err error
-			if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			seed, err = strconv.ParseUint(text, 10, 64)
+			if err != nil {
 				t.Fatalf("testcluster: %s must be a whole number from 0 up, got %q", seedVariable, text)
 			}
 		}

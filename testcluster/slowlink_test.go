@@ -22,7 +22,8 @@ func TestDistantMemberStaysReachableDuringARetransmission(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		c.Delay(oneWay, 0)
 		for i := range 10 {
-			if time.Sleep(100 * time.Millisecond); !c.Connected() {
+			time.Sleep(100 * time.Millisecond)
+			if !c.Connected() {
 				t.Fatalf("a member is unreachable %d ms after the loss", 100*(i+1))
 			}
 		}

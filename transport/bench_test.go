@@ -48,7 +48,8 @@ type echo struct{}
 func (*echo) Receive(_ string, parcel []byte) []byte { return slices.Clone(parcel) }
 
 func benchmarkQuiet(b *testing.B, c *Client) {
-	ca, results := call(1, 1), make([]limiter.Result, 1)
+	ca := call(1, 1)
+	results := make([]limiter.Result, 1)
 	took := make([]time.Duration, 0, 1<<20)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -71,7 +72,8 @@ func benchmarkParallel(b *testing.B, callers int, so ServerOptions, co ClientOpt
 	b.ReportAllocs()
 	var failed atomic.Int64
 	b.RunParallel(func(pb *testing.PB) {
-		ca, results := call(1, 1), make([]limiter.Result, 1)
+		ca := call(1, 1)
+		results := make([]limiter.Result, 1)
 		for pb.Next() {
 			if c.Do(b.Context(), time.Now().Add(time.Second), ca, results) != nil {
 				failed.Add(1)

@@ -69,7 +69,8 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	var lowPriority uint64
 	for i := range call.Charges {
 		if call.Charges[i].LowPriority && protocol >= protocolV8 {
-			lowPriority, purpose = lowPriority|1<<i, purpose|flagLowPriority
+			lowPriority = lowPriority | 1<<i
+			purpose = purpose | flagLowPriority
 		}
 	}
 	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
@@ -149,7 +150,8 @@ func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
 		b = binary.LittleEndian.AppendUint64(b, c.Tag)
 		b = binary.AppendUvarint(b, uint64(c.Cost))
 		var err error
-		if b, err = AppendLimit(b, c.Limit); err != nil {
+		b, err = AppendLimit(b, c.Limit)
+		if err != nil {
 			return b, err
 		}
 	}
@@ -214,12 +216,17 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	if op == byte(limiter.Execute) {
 		return s.decodeProgram(&d, s.call.Subject)
 	}
-	s.call.Hold, s.call.Lapse, s.call.Counter, s.call.Program = limiter.HoldID{}, 0, nil, nil
-	s.call.Receipt, s.call.Charged = limiter.ReceiptID{}, 0
+	s.call.Hold = limiter.HoldID{}
+	s.call.Lapse = 0
+	s.call.Counter = nil
+	s.call.Program = nil
+	s.call.Receipt = limiter.ReceiptID{}
+	s.call.Charged = 0
 	if s.call.Op.OfHold() || s.call.Op == limiter.Refund {
 		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
 	}
-	s.call.Lease, s.call.TTL = limiter.LeaseID{}, 0
+	s.call.Lease = limiter.LeaseID{}
+	s.call.TTL = 0
 	if s.call.Op.OfLease() || s.call.Op == limiter.Refund {
 		s.call.Lease = limiter.LeaseID{Hi: d.Uint64(), Lo: d.Uint64()}
 		s.call.TTL = time.Duration(min(d.Uvarint(), uint64(limiter.MaxTTL)))
@@ -280,7 +287,8 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 	call.Unpooled = purpose&flagUnpooled != 0
 	call.Purpose = limiter.Purpose(purpose &^ (flagID | originBits | flagLowPriority | flagUnpooled | flagTrailer))
 	if purpose&flagID != 0 {
-		if call.ID = (limiter.CallID{Hi: d.Uint64(), Lo: d.Uint64()}); call.ID == (limiter.CallID{}) {
+		call.ID = (limiter.CallID{Hi: d.Uint64(), Lo: d.Uint64()})
+		if call.ID == (limiter.CallID{}) {
 			return false
 		}
 	}

@@ -36,7 +36,8 @@ func LoadCertificates(cert, key, ca string) (*Certificates, error) {
 	var contents [3][]byte
 	for i, f := range []struct{ what, file string }{{"certificate", cert}, {"key", key}, {"authority", ca}} {
 		var err error
-		if contents[i], err = os.ReadFile(f.file); err != nil {
+		contents[i], err = os.ReadFile(f.file)
+		if err != nil {
 			return nil, fmt.Errorf("peer %s: %w", f.what, err)
 		}
 	}

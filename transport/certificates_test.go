@@ -113,8 +113,10 @@ func serials(t *testing.T, server, client *Certificates) (serverShows, clientSho
 // Both ends use the latest certificates, and keep them if a replacement is invalid.
 func TestCertificatesAreReplaced(t *testing.T) {
 	t.Parallel()
-	old, next := newIssuer(t), newIssuer(t)
-	server, client := old.of(t, 10, old), old.of(t, 11, old)
+	old := newIssuer(t)
+	next := newIssuer(t)
+	server := old.of(t, 10, old)
+	client := old.of(t, 11, old)
 	shown := func(step string, wantServer, wantClient int64) {
 		t.Helper()
 		if s, c, err := serials(t, server, client); err != nil || s != wantServer || c != wantClient {
@@ -156,8 +158,10 @@ func TestCertificatesAreReplaced(t *testing.T) {
 // new ones.
 func TestSessionsOutlastTheirCertificates(t *testing.T) {
 	t.Parallel()
-	old, next := newIssuer(t), newIssuer(t)
-	server, client := old.of(t, 1, old), old.of(t, 2, old)
+	old := newIssuer(t)
+	next := newIssuer(t)
+	server := old.of(t, 1, old)
+	client := old.of(t, 2, old)
 	s, c := pair(t, ServerOptions{TLS: server.TLS()}, ClientOptions{TLS: client.TLS()})
 	next.replace(t, server, 3, next)
 	if _, err := ask(c, time.Minute, call(1, 1)); err != nil || c.Stats().Sessions != 1 {

@@ -121,7 +121,8 @@ func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call,
 // DoEach is like [Client.Do] for several calls, which it sends and awaits together. It sets each
 // job's Err to the error that Do would return.
 func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
-	s, err := c.session.Load(), ctx.Err()
+	s := c.session.Load()
+	err := ctx.Err()
 	if err != nil {
 		err = notSent(err)
 	}

@@ -70,9 +70,11 @@ func (c *conn) serve() {
 		return
 	}
 	s.log.write(slog.LevelInfo, "peer connected", peer.ID, nil, remote, slog.String("version", peer.Version))
-	c.in, c.out = in, &frameWriter{conn: upper, clock: s.clock}
+	c.in = in
+	c.out = &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
-	c.peer, c.protocol = peer.ID, min(peer.max, maxProtocol)
+	c.peer = peer.ID
+	c.protocol = min(peer.max, maxProtocol)
 	c.feeder = newFeeder(s.options.Feed, c.protocol)
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
@@ -126,7 +128,8 @@ func (c *conn) flush() error {
 
 // handleCalls decides the calls of a frameCalls, and buffers or defers their replies.
 func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
-	s, d := c.server, codec.Reader{Rest: body}
+	s := c.server
+	d := codec.Reader{Rest: body}
 	s.stalls.noteCall(s.clock.now())
 	c.peerDigest = d.Uint64()
 	ahead := lookahead{d, s.options.Prefetch}
@@ -142,10 +145,12 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 			return fmt.Errorf("%w: more than %d calls", errMalformed, maxCallsPerFrame)
 		}
 		verdict := c.decide(&e, arrived)
-		results, program := c.results[:len(c.decoded.call.Charges)], c.decoded.call.Program
+		results := c.results[:len(c.decoded.call.Charges)]
+		program := c.decoded.call.Program
 		if verdict.Later != nil {
 			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results, program) {
-				c.results, c.decoded.program = c.results[len(results):], nil
+				c.results = c.results[len(results):]
+				c.decoded.program = nil
 				continue
 			}
 			verdict = verdict.Later(0)
@@ -193,7 +198,8 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
 	if v.Code == CodeOK && c.protocol < protocolV8 {
 		for i := range results {
-			results[i].Crossed, results[i].Excess = 0, 0
+			results[i].Crossed = 0
+			results[i].Excess = 0
 			results[i].Repeated = results[i].Repeated && c.protocol >= protocolV7
 		}
 	}

@@ -16,7 +16,8 @@ import (
 // run connects, runs the session and reconnects, until ctx ends.
 func (c *Client) run(ctx context.Context) {
 	defer close(c.done)
-	first, lost := true, c.clock.now()
+	first := true
+	lost := c.clock.now()
 	for {
 		s, err := c.connect(ctx, first)
 		if err == nil {
@@ -130,7 +131,8 @@ func (c *Client) handshake(ctx context.Context, raw net.Conn) (net.Conn, *frameR
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	in.limit, in.timeout = maxFrameBytes, frameTimeout
+	in.limit = maxFrameBytes
+	in.timeout = frameTimeout
 	return conn, in, peer, raw.SetDeadline(time.Time{})
 }
 

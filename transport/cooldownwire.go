@@ -62,7 +62,8 @@ func appendCooldowns(body []byte, call *limiter.Call) []byte {
 
 // decodeCooldowns reads the cooldowns of s.call and reports whether they are valid.
 func (s *callBuffer) decodeCooldowns(d *codec.Reader) bool {
-	call, flags := &s.call, d.Uint8()
+	call := &s.call
+	flags := d.Uint8()
 	call.Patient = flags&flagPatient != 0
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -70,7 +71,8 @@ func (s *callBuffer) decodeCooldowns(d *codec.Reader) bool {
 		if written>>1 > uint64(limiter.MaxCooldown) || written == extendBit {
 			return false
 		}
-		c.Cooldown, c.Extend = time.Duration(written>>1), written&extendBit != 0
+		c.Cooldown = time.Duration(written >> 1)
+		c.Extend = written&extendBit != 0
 		if flags&flagBans != 0 && !decodeBan(d, c, &s.escalations[i]) {
 			return false
 		}
@@ -113,10 +115,13 @@ func appendBan(b []byte, c *limiter.Charge) []byte {
 func decodeBan(d *codec.Reader, c *limiter.Charge, e *limiter.Escalation) bool {
 	flags := d.Uint8()
 	n := flags >> banLengthShift
-	if c.CooldownOnly = flags&banCooldownOnly != 0; flags&banEscalates == 0 {
+	c.CooldownOnly = flags&banCooldownOnly != 0
+	if flags&banEscalates == 0 {
 		return n == 0
 	}
-	c.Escalation, e.ForgetAfter, e.Then = e, time.Duration(d.Uvarint()), e.Then[:0]
+	c.Escalation = e
+	e.ForgetAfter = time.Duration(d.Uvarint())
+	e.Then = e.Then[:0]
 	for range n {
 		e.Then = append(e.Then, time.Duration(d.Uvarint()))
 	}

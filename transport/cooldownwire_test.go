@@ -13,16 +13,21 @@ import (
 func sampleCooldowns(t testing.TB) []*limiter.Call {
 	t.Helper()
 	limits := sampleLimits(t)
-	take, patient := callOf(limits[:3]), callOf(limits[2:4])
+	take := callOf(limits[:3])
+	patient := callOf(limits[2:4])
 	take.Op = limiter.Take
 	take.Charges[0].Cooldown = 1
-	take.Charges[2].Cooldown, take.Charges[2].Extend = limiter.MaxCooldown, true
+	take.Charges[2].Cooldown = limiter.MaxCooldown
+	take.Charges[2].Extend = true
 	patient.Patient = true
 	patient.Charges[1].Cooldown = time.Minute
 	hold := sampleHolds()[0]
-	hold.Charges[0].Cooldown, hold.Charges[0].Extend = time.Hour, true
-	acquired, receipted := sampleLeases()[0], sampleReceipts()[0]
-	acquired.Charges[0].Cooldown, receipted.Charges[0].Cooldown = time.Hour, time.Hour
+	hold.Charges[0].Cooldown = time.Hour
+	hold.Charges[0].Extend = true
+	acquired := sampleLeases()[0]
+	receipted := sampleReceipts()[0]
+	acquired.Charges[0].Cooldown = time.Hour
+	receipted.Charges[0].Cooldown = time.Hour
 	return []*limiter.Call{take, patient, hold, acquired, receipted}
 }
 
@@ -45,7 +50,8 @@ func TestCooldownsSurviveTheWire(t *testing.T) {
 func TestCallWithoutCooldowns(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
-	c.Patient, c.Charges[0].Extend = true, true
+	c.Patient = true
+	c.Charges[0].Extend = true
 	body, err := appendCall(nil, c, maxProtocol)
 	if err != nil {
 		t.Fatal(err)

@@ -36,20 +36,26 @@ func appendUpdate(b []byte, call *limiter.Call, protocol uint8) []byte {
 // decodeUpdate reads the fields after the subject of an Update, and reports whether they are
 // valid.
 func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
-	hold, n := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}, int(d.Uint8())
+	hold := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}
+	n := int(d.Uint8())
 	if n == 0 || n > countercall.MaxOps {
 		return false
 	}
 	for i := range s.ops[:n] {
 		op := &s.ops[i]
-		op.Kind, op.Expiry.When = counter.Kind(d.Uint8()), counter.When(d.Uint8())
+		op.Kind = counter.Kind(d.Uint8())
+		op.Expiry.When = counter.When(d.Uint8())
 		flags, hasDatabase := d.Flagged()
 		op.Flags = counter.Flags(min(flags, math.MaxUint16))
 		op.Database = counter.NoDatabase
 		if hasDatabase {
 			op.Database = counter.Database(d.Uint8())
 		}
-		op.Value, op.Min, op.Max, op.Expiry.Millis, op.MaxLife = d.Varint(), d.Varint(), d.Varint(), d.Varint(), d.Varint()
+		op.Value = d.Varint()
+		op.Min = d.Varint()
+		op.Max = d.Varint()
+		op.Expiry.Millis = d.Varint()
+		op.MaxLife = d.Varint()
 		if !op.Valid() {
 			return false
 		}

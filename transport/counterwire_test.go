@@ -17,7 +17,8 @@ func sampleUpdate() *limiter.Call {
 			Expiry: counter.Expiry{When: counter.After, Millis: -5}, MaxLife: 7},
 		{Kind: counter.Get},
 	})
-	c.Purpose, c.Hold = limiter.ForReconcile, limiter.HoldID{Hi: math.MaxUint64, Lo: 9}
+	c.Purpose = limiter.ForReconcile
+	c.Hold = limiter.HoldID{Hi: math.MaxUint64, Lo: 9}
 	return &c
 }
 
@@ -38,7 +39,8 @@ func TestUpdateOnTheWire(t *testing.T) {
 		t.Errorf("the next call is %+v", space.call)
 	}
 	want.Counter[1].Kind = counter.Merge + 1
-	if body, _ = encodeCall(nil, want, maxProtocol); space.decode(body, new(zoneCache)) {
+	body, _ = encodeCall(nil, want, maxProtocol)
+	if space.decode(body, new(zoneCache)) {
 		t.Error("accepted an unknown operation")
 	}
 }
@@ -54,7 +56,7 @@ func TestOldPeerIsSentNoUpdate(t *testing.T) {
 		_, c := pair(t, ServerOptions{Handler: answer}, oldPeer(latest))
 		results := make([]limiter.Result, 2)
 		err := c.Do(t.Context(), time.Now().Add(time.Minute), sampleUpdate(), results)
-		if latest < protocolV6 && !errors.Is(err, ErrOldPeer) || latest >= protocolV6 && (err != nil || countercall.Result(&results[1]) != want) {
+		if (latest < protocolV6 && !errors.Is(err, ErrOldPeer)) || (latest >= protocolV6 && (err != nil || countercall.Result(&results[1]) != want)) {
 			t.Errorf("protocol %d: %+v, %v", latest, results[1], err)
 		}
 	}

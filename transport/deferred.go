@@ -65,7 +65,8 @@ func (c *conn) writeDeferred() error {
 	for len(known) > 0 {
 		frame := binary.LittleEndian.AppendUint64(openFrame(nil, frameReplies), c.server.options.Placement.Digest())
 		for len(known) > 0 && len(frame) < frameBytes {
-			frame, known = append(frame, known[0]...), known[1:]
+			frame = append(frame, known[0]...)
+			known = known[1:]
 		}
 		if err := c.out.write(closeFrame(frame, 0)); err != nil {
 			return err

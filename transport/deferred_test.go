@@ -24,7 +24,8 @@ func (f laterFunc) Handle(call *limiter.Call, results []limiter.Result) Verdict 
 // Deferred replies block no other calls, and each reaches its own call.
 func TestDeferredRepliesDoNotBlockOthers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		kept, waiting := make(chan struct{}), atomic.Int64{}
+		kept := make(chan struct{})
+		waiting := atomic.Int64{}
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Handler: laterFunc(func(within time.Duration) Code {
 			if within <= 0 || within > time.Minute {

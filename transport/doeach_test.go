@@ -17,7 +17,8 @@ func TestDoEachReportsErrorsPerCall(t *testing.T) {
 			jobs[i] = &limiter.Job{Call: call(uint64(i), 1), Results: make([]limiter.Result, 1)}
 		}
 		jobs[1].Results = nil // which cannot be sent
-		began, done := time.Now(), make(chan struct{})
+		began := time.Now()
+		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			c.DoEach(t.Context(), began.Add(20*time.Millisecond), jobs)
@@ -43,7 +44,8 @@ func TestDoEachReportsErrorsPerCall(t *testing.T) {
 func TestLateReplyDoesNotWriteCallersResults(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, server := dialed(t, ClientOptions{})
-		results, left := []limiter.Result{{Remaining: 7}}, make(chan error)
+		results := []limiter.Result{{Remaining: 7}}
+		left := make(chan error)
 		go func() { left <- c.Do(t.Context(), time.Now().Add(time.Millisecond), call(1, 1), results) }()
 		late, _ := server.entries()
 		if err := <-left; !errors.Is(err, ErrDeadline) {

@@ -14,15 +14,22 @@ import (
 func sampleFeatures() map[string]*limiter.Call {
 	calls := make(map[string]*limiter.Call)
 	for name, change := range map[string]func(*limiter.Charge){
-		"money":     func(c *limiter.Charge) { c.Limit.Unit, c.Limit.UnitName = limiter.Money, "usd" },
+		"money": func(c *limiter.Charge) {
+			c.Limit.Unit = limiter.Money
+			c.Limit.UnitName = "usd"
+		},
 		"soft":      func(c *limiter.Charge) { c.Limit.Soft = true },
 		"notify_at": func(c *limiter.Charge) { c.Limit.NotifyAt = limiter.Thresholds{1, 2, 3, 4, 5, 6, 7, 100} },
 		"lifetime":  func(c *limiter.Charge) { c.Limit.Calendar = limiter.Lifetime },
 		"anchor":    func(c *limiter.Charge) { c.Limit.Anchor = 7 },
 		"starts_at": func(c *limiter.Charge) { c.Limit.StartsAt = 9 * time.Hour },
-		"covers":    func(c *limiter.Charge) { c.Cooldown, c.CooldownOnly = time.Minute, true },
+		"covers": func(c *limiter.Charge) {
+			c.Cooldown = time.Minute
+			c.CooldownOnly = true
+		},
 		"growing": func(c *limiter.Charge) {
-			c.Cooldown, c.Escalation = time.Minute, &limiter.Escalation{Then: []time.Duration{time.Hour, 2 * time.Hour}, ForgetAfter: time.Second}
+			c.Cooldown = time.Minute
+			c.Escalation = &limiter.Escalation{Then: []time.Duration{time.Hour, 2 * time.Hour}, ForgetAfter: time.Second}
 		},
 		"pause": func(*limiter.Charge) {},
 	} {
@@ -30,7 +37,8 @@ func sampleFeatures() map[string]*limiter.Call {
 		calls[name] = &limiter.Call{Charges: []limiter.Charge{{Limit: &l}}}
 		change(&calls[name].Charges[0])
 	}
-	calls["pause"].Op, calls["pause"].TTL = limiter.Pause, time.Second
+	calls["pause"].Op = limiter.Pause
+	calls["pause"].TTL = time.Second
 	return calls
 }
 
@@ -59,7 +67,8 @@ func TestOldPeerErrorNamesTheFeature(t *testing.T) {
 		}
 	}
 	labeled := call(1, 2)
-	labeled.Charges[0].Limit.Unit, labeled.Charges[0].Limit.UnitName = limiter.Custom, "images"
+	labeled.Charges[0].Limit.Unit = limiter.Custom
+	labeled.Charges[0].Limit.UnitName = "images"
 	if _, err := ask(c, time.Minute, labeled); err != nil {
 		t.Errorf("a label: %v", err)
 	}
@@ -69,9 +78,11 @@ func TestOldPeerIsSentNoExcess(t *testing.T) {
 	t.Parallel()
 	whole := limiter.Result{Allowed: true, Crossed: 5, Excess: 300}
 	for protocol, want := range map[uint8]limiter.Result{protocolV7: {Allowed: true}, protocolV8: whole} {
-		results, got := []limiter.Result{whole}, limiter.Result{Excess: 1}
+		results := []limiter.Result{whole}
+		got := limiter.Result{Excess: 1}
 		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
-		if decodeResult(&codec.Reader{Rest: appendResult(nil, &results[0])}, &got); got != want {
+		decodeResult(&codec.Reader{Rest: appendResult(nil, &results[0])}, &got)
+		if got != want {
 			t.Errorf("protocol %d: %+v", protocol, got)
 		}
 	}
@@ -92,7 +103,8 @@ func TestOldPeerIsSentNoPriority(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
 	c := callOf(sampleLimits(t))
-	c.ID, c.Charges[1].LowPriority = limiter.CallID{Lo: 1}, true
+	c.ID = limiter.CallID{Lo: 1}
+	c.Charges[1].LowPriority = true
 	for protocol := uint8(protocolV6); protocol <= maxProtocol; protocol++ {
 		body, err := encodeCall(nil, c, protocol)
 		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || space.charges[1].LowPriority != (protocol >= protocolV8) {

@@ -84,7 +84,8 @@ func holding(n ...uint64) *ledger { return &ledger{recordBytes: 8, rows: n} }
 // Both ends send all their records and then each new one, without any call, and nothing more.
 func TestFeedsBecomeEqual(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		atServer, atClient := holding(1, 2), holding(3)
+		atServer := holding(1, 2)
+		atClient := holding(3)
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Feed: atServer})
 		startClient(t, ClientOptions{DialContext: m.dial, Feed: atClient})
@@ -129,8 +130,10 @@ func TestNewConnectionSendsWholeFeed(t *testing.T) {
 // reply.
 func TestAnswersComeAfterTheFeed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		atServer, atClient := holding(), holding()
-		atClient.slow, atServer.slow = time.Millisecond, time.Millisecond
+		atServer := holding()
+		atClient := holding()
+		atClient.slow = time.Millisecond
+		atServer.slow = time.Millisecond
 		var missed bool
 		h := handlerFunc(func(call *limiter.Call, results []limiter.Result) Code {
 			missed = missed || !slices.Contains(atServer.rows, call.Subject.Lo)
@@ -208,7 +211,8 @@ func TestLongFeedDoesNotBlockCalls(t *testing.T) {
 // An idle on-demand session exchanges new records only on Refresh.
 func TestRefresh(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		atServer, atClient := holding(), holding()
+		atServer := holding()
+		atClient := holding()
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Feed: atServer})
 		c := startClient(t, ClientOptions{DialContext: m.dial, Feed: atClient, OnDemand: true})
@@ -296,7 +300,8 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 func TestFeedNeedsSupportAtBothEnds(t *testing.T) {
 	t.Parallel()
 	for protocol := uint8(1); protocol < protocolV3; protocol++ {
-		atServer, atClient := holding(1), holding(2)
+		atServer := holding(1)
+		atClient := holding(2)
 		o := oldPeer(protocol)
 		o.Feed = atClient
 		_, c := pair(t, ServerOptions{Feed: atServer}, o)

@@ -78,7 +78,8 @@ func appendPing(b []byte, k kind, digest, seq uint64) []byte {
 
 func decodePing(body []byte) (digest, seq uint64, err error) {
 	d := codec.Reader{Rest: body}
-	digest, seq = d.Uint64(), d.Uvarint()
+	digest = d.Uint64()
+	seq = d.Uvarint()
 	if !d.Done() {
 		return 0, 0, errMalformed
 	}

@@ -187,7 +187,8 @@ func FuzzFrameReader(f *testing.F) {
 	f.Add([]byte{3, 0xff, 0xff, 0xff, 0xff}, uint16(1))
 	f.Fuzz(func(t *testing.T, b []byte, step uint16) {
 		r := newFrameReader(&bytesConn{from: bytes.NewReader(b), step: int(step) + 1}, newClock())
-		r.limit, r.timeout = maxFrameBytes, time.Second
+		r.limit = maxFrameBytes
+		r.timeout = time.Second
 		var read []byte
 		for {
 			ready := r.ready()

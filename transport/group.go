@@ -35,23 +35,30 @@ var errResults = errors.New("transport: one result for each charge is needed")
 func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol uint8) {
 	g.calls = append(g.calls, pending{})
 	p := &g.calls[len(g.calls)-1]
-	p.group, p.results, p.program = g, results, call.Program
+	p.group = g
+	p.results = results
+	p.program = call.Program
 	p.appliesUnkept = protocol < protocolV10 && call.Stamp != nil && (call.Op == limiter.Reset || call.Op == limiter.Settle)
 	encoded, err := encodeCall(g.encoded, call, protocol)
 	switch {
 	case len(results) != len(call.Charges):
-		p.progress, p.err = done, errResults
+		p.progress = done
+		p.err = errResults
 	case err != nil:
-		p.progress, p.err = done, err
+		p.progress = done
+		p.err = err
 	case protocol < protocolV10 && featureOfV10(call) != "":
 		p.progress = done
 		p.err = &FeatureError{featureOfV10(call)}
 	case protocol < protocolV8 && callFeature(call) != "":
-		p.progress, p.err = done, &FeatureError{callFeature(call)}
+		p.progress = done
+		p.err = &FeatureError{callFeature(call)}
 	case protocol < requiredProtocol(call):
-		p.progress, p.err = done, ErrOldPeer
+		p.progress = done
+		p.err = ErrOldPeer
 	default:
-		p.call, g.encoded = encoded[len(g.encoded):], encoded
+		p.call = encoded[len(g.encoded):]
+		g.encoded = encoded
 	}
 }
 
@@ -82,16 +89,19 @@ func (s *session) enqueue(g *callGroup) (accepted int, left time.Duration) {
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	g.queuedAt = now
-	down := s.ended || s.leaving || !s.health.up(now) && !s.health.awaited(now)
+	down := s.ended || s.leaving || (!s.health.up(now) && !s.health.awaited(now))
 	for i := range g.calls {
 		switch p := &g.calls[i]; {
 		case p.progress == done:
 		case down:
-			p.progress, p.err = done, ErrDown
+			p.progress = done
+			p.err = ErrDown
 		case g.deadline <= now:
-			p.progress, p.err = done, errExpiredUnsent
+			p.progress = done
+			p.err = errExpiredUnsent
 		case s.queue.n >= s.client.options.Queue:
-			p.progress, p.err = done, ErrQueueFull
+			p.progress = done
+			p.err = ErrQueueFull
 		default:
 			s.queue.push(p)
 			g.open++
@@ -152,12 +162,14 @@ func (s *session) abandon(g *callGroup, err error) int {
 		case p.progress == done:
 		case p.progress == queued && !errors.Is(err, latecall.ErrSilent):
 			s.queue.remove(p)
-			p.progress, p.err = abandoned, unsent
+			p.progress = abandoned
+			p.err = unsent
 		case s.health.patience > 0:
 			p.late = &latecall.Error{Cause: err, Done: make(chan struct{}), Program: p.program}
 			p.err = p.late
 		default:
-			p.progress, p.err = abandoned, err
+			p.progress = abandoned
+			p.err = err
 		}
 	}
 	return g.open

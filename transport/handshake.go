@@ -54,7 +54,8 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (net.Conn, *frameR
 	if _, err := conn.Write(encodeHello(newHello(s.options.Self, ""))); err != nil {
 		return nil, nil, nil, err
 	}
-	in.limit, in.timeout = maxFrameBytes, frameTimeout
+	in.limit = maxFrameBytes
+	in.timeout = frameTimeout
 	return conn, in, peer, raw.SetDeadline(time.Time{})
 }
 

@@ -70,7 +70,9 @@ func (h *health) shouldRedial(now time.Duration) bool {
 
 // connected starts a session. A client's first session is up at once, without probation.
 func (h *health) connected(now time.Duration, first bool) {
-	h.proof, h.upFrom, h.lastSent = now, now, now
+	h.proof = now
+	h.upFrom = now
+	h.lastSent = now
 	if !first {
 		h.upFrom += h.probation()
 	}
@@ -83,7 +85,8 @@ func (h *health) sent(now time.Duration) {
 	}
 	h.lastSent = now
 	if !h.waiting {
-		h.waiting, h.since = true, now
+		h.waiting = true
+		h.since = now
 	}
 }
 

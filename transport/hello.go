@@ -68,8 +68,11 @@ func decodeHello(body []byte) (*hello, error) {
 		return nil, fmt.Errorf("%w: not a hello", errMalformed)
 	}
 	h := &hello{min: d.Uint8(), max: d.Uint8()}
-	h.Cluster, h.Incarnation = d.Uint64(), d.Uint64()
-	h.ID, h.Version, h.wanted = string(d.Short()), string(d.Short()), string(d.Short())
+	h.Cluster = d.Uint64()
+	h.Incarnation = d.Uint64()
+	h.ID = string(d.Short())
+	h.Version = string(d.Short())
+	h.wanted = string(d.Short())
 	if d.Bad || h.ID == "" || h.min > h.max {
 		return nil, fmt.Errorf("%w: hello", errMalformed)
 	}

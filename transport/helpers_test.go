@@ -189,7 +189,8 @@ func startClient(t testing.TB, o ClientOptions) *Client {
 func pair(t testing.TB, so ServerOptions, co ClientOptions) (*Server, *Client) {
 	t.Helper()
 	s := startServer(t, so)
-	co.Address, co.silence = s.Addr().String(), time.Minute
+	co.Address = s.Addr().String()
+	co.silence = time.Minute
 	c := startClient(t, co)
 	testkit.Eventually(t, "a session", c.Reachable)
 	return s, c

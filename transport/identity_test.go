@@ -41,9 +41,11 @@ func TestStrangersAreRefused(t *testing.T) {
 			t.Parallel()
 			var serverLog, clientLog testkit.Log
 			count := &spendings{}
-			test.server.Handler, test.server.Logger = count, serverLog.Logger()
+			test.server.Handler = count
+			test.server.Logger = serverLog.Logger()
 			s := startServer(t, test.server)
-			test.client.Address, test.client.Logger = s.Addr().String(), clientLog.Logger()
+			test.client.Address = s.Addr().String()
+			test.client.Logger = clientLog.Logger()
 			c := startClient(t, test.client)
 			testkit.Eventually(t, "a reason at the client", func() bool {
 				return c.LastError() != nil && strings.Contains(c.LastError().Error(), test.atClient)
@@ -68,11 +70,20 @@ func TestCheckHello(t *testing.T) {
 		{"welcome", "", func(*hello) {}, 0},
 		{"welcome by name", "n2", func(h *hello) { h.wanted = "n1" }, 0},
 		{"newer, but not too new", "", func(h *hello) { h.max = 9 }, 0},
-		{"too new", "", func(h *hello) { h.min, h.max = maxProtocol+1, maxProtocol+1 }, reasonVersion},
-		{"too old", "", func(h *hello) { h.min, h.max = 0, 0 }, reasonVersion},
+		{"too new", "", func(h *hello) {
+			h.min = maxProtocol + 1
+			h.max = maxProtocol + 1
+		}, reasonVersion},
+		{"too old", "", func(h *hello) {
+			h.min = 0
+			h.max = 0
+		}, reasonVersion},
 		{"another cluster", "", func(h *hello) { h.Cluster++ }, reasonCluster},
 		{"ourselves", "", func(h *hello) { h.ID = "n1" }, reasonSelf},
-		{"another node of our name", "", func(h *hello) { h.ID, h.Incarnation = "n1", 9 }, 0},
+		{"another node of our name", "", func(h *hello) {
+			h.ID = "n1"
+			h.Incarnation = 9
+		}, 0},
 		{"not whom we dialled", "n3", func(*hello) {}, reasonOtherPeer},
 		{"not who was dialled", "", func(h *hello) { h.wanted = "n3" }, reasonOtherPeer},
 	} {

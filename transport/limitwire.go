@@ -145,7 +145,8 @@ func decodeBilling(d *codec.Reader, l *limiter.Limit) {
 	for i := range n {
 		l.NotifyAt[i] = uint16(min(d.Uvarint(), math.MaxUint16))
 	}
-	l.Soft, l.StartsAt = flags&billingSoft != 0, time.Duration(d.Uvarint())
+	l.Soft = flags&billingSoft != 0
+	l.StartsAt = time.Duration(d.Uvarint())
 	if flags&billingMoney != 0 {
 		l.Unit, l.UnitName = limiter.Money, unique.Make(string(d.Short())).Value() // interned, to allocate nothing
 	}

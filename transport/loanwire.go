@@ -31,7 +31,9 @@ func appendTokens(b []byte, id limiter.HoldID, tokens int64) []byte {
 
 // decodeLoan reads a loan and reports whether it is valid.
 func decodeLoan(d *codec.Reader, l *limiter.Loan) bool {
-	l.ID, l.Want = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())
-	l.Back, l.Unused = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())
+	l.ID = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
+	l.Want = int64(d.Uvarint())
+	l.Back = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
+	l.Unused = int64(d.Uvarint())
 	return l.Want >= 0 && l.Unused >= 0 && *l != limiter.Loan{}
 }

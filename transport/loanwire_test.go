@@ -22,8 +22,10 @@ func TestLoansOnTheWire(t *testing.T) {
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		_, c := pair(t, ServerOptions{Handler: lender}, oldPeer(latest))
 		for _, l := range []limiter.Loan{loan, {}} { // the second reuses the buffer of the first
-			asks, want := call(1, 1), limiter.Result{Allowed: true, Remaining: 7}
-			if asks.Loan = l; latest >= protocolV4 {
+			asks := call(1, 1)
+			want := limiter.Result{Allowed: true, Remaining: 7}
+			asks.Loan = l
+			if latest >= protocolV4 {
 				want.Lent = int32(l.Want)
 			}
 			if got, err := ask(c, time.Minute, asks); err != nil || got != want {

@@ -23,7 +23,9 @@ func (l *lookahead) advance(n int) {
 		e, _ := nextEntry(&l.frame) // a malformed entry is empty and ends the frame
 		d := codec.Reader{Rest: e.call}
 		op := limiter.Op(d.Uint8() &^ (flagCooldowns | flagConserve | flagLoan))
-		subject, _, tag := limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, d.Uint8(), d.Uint64()
+		subject := limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}
+		_ = d.Uint8()
+		tag := d.Uint64()
 		if op == limiter.Take && !d.Bad {
 			l.prefetch(subject, tag)
 		}

@@ -11,8 +11,10 @@ import (
 
 func TestLookaheadPrefetchesTakes(t *testing.T) {
 	t.Parallel()
-	conserved, held := call(2, 1), call(3, 1)
-	conserved.Conserve, held.Op = true, limiter.Hold
+	conserved := call(2, 1)
+	held := call(3, 1)
+	conserved.Conserve = true
+	held.Op = limiter.Hold
 	frame := appendEntry(nil, 0, time.Second, []byte{0})
 	for _, c := range []*limiter.Call{call(1, 1), conserved, held, call(4, 1), call(5, 1)} {
 		encoded, err := encodeCall(nil, c, maxProtocol)
@@ -27,7 +29,8 @@ func TestLookaheadPrefetchesTakes(t *testing.T) {
 			told = append(told, s.Lo)
 		}
 	}}
-	if ahead.advance(100); !slices.Equal(told, []uint64{1, 2, 4}) {
+	ahead.advance(100)
+	if !slices.Equal(told, []uint64{1, 2, 4}) {
 		t.Errorf("told of %v", told)
 	}
 }

@@ -45,9 +45,11 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 func TestOldPeerIsSentOnlySupportedCalls(t *testing.T) {
 	t.Parallel()
 	unit, quota, durable := call(1, 2), call(1, 2), call(1, 2) // at limits that an old peer does not know
-	unit.Op, unit.Charges[0].Limit = limiter.Peek, sampleLeases()[0].Charges[0].Limit
+	unit.Op = limiter.Peek
+	unit.Charges[0].Limit = sampleLeases()[0].Charges[0].Limit
 	quota.Charges[0].Limit.Algorithm = limiter.Quota
-	durable.Charges[0].Limit.Algorithm, durable.Charges[0].Limit.Durable = limiter.FixedWindow, true
+	durable.Charges[0].Limit.Algorithm = limiter.FixedWindow
+	durable.Charges[0].Limit.Durable = true
 	ofV3 := slices.Concat(sampleLeases(), sampleReceipts(), []*limiter.Call{unit, quota, durable})
 	for _, row := range []struct {
 		latest         uint8
@@ -83,7 +85,9 @@ type keeper struct {
 }
 
 func (k *keeper) Handle(call *limiter.Call, results []limiter.Result) Verdict {
-	k.patient, k.conserve, k.charge = call.Patient, call.Conserve, call.Charges[0]
+	k.patient = call.Patient
+	k.conserve = call.Conserve
+	k.charge = call.Charges[0]
 	return k.spendings.Handle(call, results)
 }
 
@@ -94,7 +98,9 @@ func TestOldPeerIsSentNoCooldowns(t *testing.T) {
 		asked := new(keeper)
 		_, c := pair(t, ServerOptions{Handler: asked}, oldPeer(latest))
 		asks := call(1, 2)
-		asks.Patient, asks.Charges[0].Cooldown, asks.Charges[0].Extend = true, time.Minute, true
+		asks.Patient = true
+		asks.Charges[0].Cooldown = time.Minute
+		asks.Charges[0].Extend = true
 		if r, err := ask(c, time.Minute, asks); err != nil || !r.Allowed || asked.total() != 2 {
 			t.Errorf("protocol %d: %+v, %v, %d spent", latest, r, err, asked.total())
 		}
@@ -129,7 +135,8 @@ func TestContendedOnTheWire(t *testing.T) {
 	t.Parallel()
 	var r limiter.Result
 	b := appendResult(nil, &limiter.Result{Contended: true, Limit: 7})
-	if decodeResult(&codec.Reader{Rest: b}, &r); r.Allowed || !r.Contended || b[0] == 1 {
+	decodeResult(&codec.Reader{Rest: b}, &r)
+	if r.Allowed || !r.Contended || b[0] == 1 {
 		t.Errorf("%x became %+v", b, r)
 	}
 }

@@ -81,7 +81,8 @@ func (c *narrowConn) Write(b []byte) (n int, err error) {
 	for packet := range slices.Chunk(b, 1250) {
 		time.Sleep(100 * time.Microsecond)
 		sent, err := c.Conn.Write(packet)
-		if n += sent; err != nil {
+		n += sent
+		if err != nil {
 			return n, err
 		}
 	}
@@ -107,7 +108,8 @@ func (s *script) part() part {
 
 func TestParcelsArriveInOrder(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		box, m := new(postbox), narrow{newMemory()}
+		box := new(postbox)
+		m := narrow{newMemory()}
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		c := startClient(t, ClientOptions{DialContext: m.dial})
 		time.Sleep(time.Second)
@@ -135,7 +137,8 @@ func TestParcelsArriveInOrder(t *testing.T) {
 // Calls and heartbeats get through while parcels fill the connection both ways for seconds.
 func TestParcelsDoNotBlockCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		box, m := new(postbox), narrow{newMemory()}
+		box := new(postbox)
+		m := narrow{newMemory()}
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		c := startClient(t, ClientOptions{DialContext: m.dial})
 		time.Sleep(time.Second)
@@ -296,7 +299,8 @@ func TestParcelsOfABrokenConnection(t *testing.T) {
 // parcels.
 func TestParcelsThatAreRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		box, m := &postbox{slow: 20 * time.Millisecond}, newMemory()
+		box := &postbox{slow: 20 * time.Millisecond}
+		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
 		p := part{status: 30_000, bytes: []byte("p")}
@@ -325,7 +329,8 @@ func TestParcelsThatAreRefused(t *testing.T) {
 // A parcel that was started before frameBye is handled and answered. No other is started.
 func TestParcelsOfAClosingServer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		box, m := new(postbox), narrow{newMemory()}
+		box := new(postbox)
+		m := narrow{newMemory()}
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box})
 		c := startClient(t, ClientOptions{DialContext: m.dial})
 		time.Sleep(time.Second)
@@ -355,7 +360,8 @@ func TestParcelsOfAClosingServer(t *testing.T) {
 func TestUnreadAnswersAreBounded(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var out testkit.Log
-		box, m := new(postbox), newMemory()
+		box := new(postbox)
+		m := newMemory()
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.Logger()})
 		peer := introduced(t, m)
 		p := part{status: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
@@ -373,7 +379,8 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 // Short answers need no queue: a peer that does not read them is not read from.
 func TestUnreadShortAnswerStopsReading(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		box, m := new(postbox), newMemory()
+		box := new(postbox)
+		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
 		frame := (&part{status: 1e6, bytes: []byte("p")}).append(nil, frameParcel)

@@ -50,7 +50,7 @@ func (s *session) enqueueParcel(bytes []byte, deadline time.Duration) (*parcel, 
 	switch {
 	case s.protocol < protocolV4:
 		return nil, ErrOldPeer
-	case s.ended || s.leaving || s.health.timeout == nil && !s.health.up(now):
+	case s.ended || s.leaving || (s.health.timeout == nil && !s.health.up(now)):
 		return nil, ErrDown
 	case deadline <= now:
 		return nil, notSent(ErrDeadline)
@@ -114,7 +114,8 @@ func (s *session) collectAnswer(next *part) (err error) {
 		if p.answer == nil { // decodePart has bounded next.rest
 			p.answer = make([]byte, 0, len(next.bytes)+next.rest)
 		}
-		if p.answer, err = next.join(p.answer); err != nil {
+		p.answer, err = next.join(p.answer)
+		if err != nil {
 			p.finish(ErrBroken)
 			return err
 		}

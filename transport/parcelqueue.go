@@ -28,7 +28,8 @@ func (p *parcel) finish(err error) {
 	if err != nil {
 		p.answer = nil
 	}
-	p.progress, p.err = done, err
+	p.progress = done
+	p.err = err
 	close(p.finished)
 }
 
@@ -40,13 +41,16 @@ func (p *parcel) appendPart(b []byte, digest uint64, now time.Duration) []byte {
 		p.finish(notSent(ErrDeadline))
 	}
 	if p.progress != queued {
-		left, p.rest = 0, nil
+		left = 0
+		p.rest = nil
 	}
 	n := min(len(p.rest), partBytes)
 	next := part{digest: digest, status: uint64(left / time.Microsecond), rest: len(p.rest) - n, bytes: p.rest[:n]}
 	p.rest = p.rest[n:]
 	if len(p.rest) == 0 {
-		p.fullySent, p.sentAt, p.rest = true, now, nil
+		p.fullySent = true
+		p.sentAt = now
+		p.rest = nil
 		if p.progress == queued {
 			p.progress = sent
 		}
@@ -100,7 +104,7 @@ func (l *parcelQueue) current(now time.Duration) *parcel {
 
 // fits reports whether the window has room for p.
 func (l *parcelQueue) fits(p *parcel) bool {
-	return len(l.open) == 0 || len(l.open) < maxParcels && l.bytes+p.size <= parcelWindow
+	return len(l.open) == 0 || (len(l.open) < maxParcels && l.bytes+p.size <= parcelWindow)
 }
 
 // awaitingAnswer returns the parcel that the next answer belongs to, or nil.
@@ -141,5 +145,6 @@ func (l *parcelQueue) failOpen() {
 			p.finish(ErrDown)
 		}
 	}
-	l.open, l.bytes = nil, 0
+	l.open = nil
+	l.bytes = 0
 }

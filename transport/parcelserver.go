@@ -18,7 +18,8 @@ func (c *conn) handleParcelPart(body []byte, arrived time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if c.parcel = whole; next.rest > 0 {
+	c.parcel = whole
+	if next.rest > 0 {
 		return nil
 	}
 	left := time.Duration(min(next.status, uint64(maxLeft/time.Microsecond))) * time.Microsecond
@@ -99,10 +100,12 @@ func (q *answerQueue) next() (a answer, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.queued) == 0 {
-		q.queued, q.writing = nil, false
+		q.queued = nil
+		q.writing = false
 		return answer{}, false
 	}
-	a, q.queued[0] = q.queued[0], answer{}
+	a = q.queued[0]
+	q.queued[0] = answer{}
 	q.queued = q.queued[1:]
 	return a, true
 }

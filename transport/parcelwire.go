@@ -38,7 +38,8 @@ func decodePart(body []byte) (part, error) {
 	if d.Bad || rest > MaxParcelBytes {
 		return part{}, errMalformed
 	}
-	p.rest, p.bytes = int(rest), d.Rest
+	p.rest = int(rest)
+	p.bytes = d.Rest
 	return p, nil
 }
 

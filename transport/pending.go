@@ -52,8 +52,10 @@ func (p *pending) finish(results []limiter.Result, err error) {
 		return
 	}
 	copy(p.results, results)
-	p.progress, p.err = done, err
-	if p.group.open--; p.group.open == 0 {
+	p.progress = done
+	p.err = err
+	p.group.open--
+	if p.group.open == 0 {
 		p.group.finished <- struct{}{}
 	}
 }
@@ -66,7 +68,8 @@ type callQueue struct {
 }
 
 func (q *callQueue) push(p *pending) {
-	p.next, p.prev = nil, q.last
+	p.next = nil
+	p.prev = q.last
 	if q.last == nil {
 		q.first = p
 	} else {
@@ -87,7 +90,8 @@ func (q *callQueue) remove(p *pending) {
 	} else {
 		p.next.prev = p.prev
 	}
-	p.next, p.prev = nil, nil
+	p.next = nil
+	p.prev = nil
 	q.n--
 }
 

@@ -13,7 +13,8 @@ import (
 
 func TestPlacementsBecomeEqual(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		atServer, atClient := placed(1, 2), placed(4)
+		atServer := placed(1, 2)
+		atClient := placed(4)
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Placement: atServer})
 		startClient(t, ClientOptions{DialContext: m.dial, Placement: atClient})
@@ -31,7 +32,8 @@ func TestPlacementsBecomeEqual(t *testing.T) {
 // A caller that gets CodeNotOwner already has the placement that names the owner.
 func TestNotOwnerComesAfterThePlacement(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		atServer, atClient := placed(), placed()
+		atServer := placed()
+		atClient := placed()
 		atClient.slow = time.Millisecond // an answer that does not wait for the merge comes before it
 		h := handlerFunc(func(call *limiter.Call, _ []limiter.Result) Code {
 			atServer.mu.Lock()
@@ -75,7 +77,8 @@ func TestStateIsNotRepeated(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		synctest.Wait()
-		states, at := 0, []int(nil)
+		states := 0
+		at := []int(nil)
 		for i, k := range kinds {
 			if k == frameState {
 				states++

@@ -42,7 +42,8 @@ func (p *presence) addConn(peer Identity, at time.Duration) *lastHeard {
 	h, ok := p.peers[peer.ID]
 	if !ok || h.incarnation != peer.Incarnation {
 		newest := !ok || h.incarnation < peer.Incarnation
-		if h = (&lastHeard{incarnation: peer.Incarnation}); newest {
+		h = (&lastHeard{incarnation: peer.Incarnation})
+		if newest {
 			p.peers[peer.ID] = h
 		}
 	}

@@ -63,7 +63,8 @@ func TestAnsweredAfterAStall(t *testing.T) {
 	if c.Answered(time.Minute) {
 		t.Error("answered within a minute, two minutes later")
 	}
-	if s.recordAnswer(s.client.clock.now(), sentAt); c.Answered(time.Minute) {
+	s.recordAnswer(s.client.clock.now(), sentAt)
+	if c.Answered(time.Minute) {
 		t.Error("an answer that waited counts as new")
 	}
 }

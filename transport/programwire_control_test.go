@@ -29,7 +29,7 @@ func TestControlOnTheWire(t *testing.T) {
 			t.Errorf("%+v: sent to release 0.3: %v", c.control, sent)
 		}
 		valid := space.decode(testkit.Value(encodeCall(nil, &call, protocolV10)), new(zoneCache))
-		if valid != c.valid || valid && !reflect.DeepEqual(space.program.Control, c.control) {
+		if valid != c.valid || (valid && !reflect.DeepEqual(space.program.Control, c.control)) {
 			t.Errorf("%+v became %+v, valid: %v", c.control, space.program.Control, valid)
 		}
 		valid = space.decode(testkit.Value(encodeCall(nil, &call, protocolV9)), new(zoneCache))

@@ -18,8 +18,10 @@ func TestPurposeOnTheWire(t *testing.T) {
 		_, c := pair(t, ServerOptions{Handler: tell}, oldPeer(latest))
 		// The server reuses its call, so the last must not inherit a purpose.
 		for _, purpose := range []limiter.Purpose{limiter.ForEstimate, limiter.ForReconcile, limiter.ForCheck} {
-			asks, want := call(1, 1), limiter.ForCheck
-			if asks.Purpose = purpose; latest >= protocolV5 {
+			asks := call(1, 1)
+			want := limiter.ForCheck
+			asks.Purpose = purpose
+			if latest >= protocolV5 {
 				want = purpose
 			}
 			if got, err := ask(c, time.Minute, asks); err != nil || got.Remaining != int64(want) {

@@ -41,7 +41,10 @@ type reply struct {
 
 // next decodes the next reply into r. d.Rest must not be empty.
 func (r *reply) next(d *codec.Reader) error {
-	r.slot, r.code, r.holder, r.results = d.Uvarint(), Code(d.Uint8()), "", nil
+	r.slot = d.Uvarint()
+	r.code = Code(d.Uint8())
+	r.holder = ""
+	r.results = nil
 	switch r.code {
 	case CodeElsewhere:
 		r.holder = string(d.Short())
@@ -115,16 +118,27 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 
 func decodeResult(d *codec.Reader, r *limiter.Result) {
 	flags := d.Uint8()
-	if r.Crossed, r.Excess = 0, 0; flags&flagUsage != 0 {
-		flags, r.Crossed, r.Excess = flags&^flagUsage, d.Uint8(), int64(d.Uvarint())
+	r.Crossed = 0
+	r.Excess = 0
+	if flags&flagUsage != 0 {
+		flags = flags &^ flagUsage
+		r.Crossed = d.Uint8()
+		r.Excess = int64(d.Uvarint())
 	}
-	r.Allowed, r.Contended, r.Cooling = flags == flagAllowed, flags == flagContended, flags == flagCooling
-	r.Source, r.Lent = limiter.Source(d.Uint8()), 0
+	r.Allowed = flags == flagAllowed
+	r.Contended = flags == flagContended
+	r.Cooling = flags == flagCooling
+	r.Source = limiter.Source(d.Uint8())
+	r.Lent = 0
 	if flags == flagLent {
-		r.Allowed, r.Lent = true, int32(min(d.Uvarint(), math.MaxInt32))
+		r.Allowed = true
+		r.Lent = int32(min(d.Uvarint(), math.MaxInt32))
 	}
-	if r.Repeated, r.ReceiptOffset = flags == flagRepeated || flags == flagReusedID, 0; flags == flagRepeated {
-		r.Allowed, r.ReceiptOffset = true, int32(d.Varint())
+	r.Repeated = flags == flagRepeated || flags == flagReusedID
+	r.ReceiptOffset = 0
+	if flags == flagRepeated {
+		r.Allowed = true
+		r.ReceiptOffset = int32(d.Varint())
 	}
 	r.Limit = int64(d.Uvarint())
 	r.Remaining = int64(d.Uvarint())

@@ -71,7 +71,8 @@ func (s *sampledLog) admit(text string) (omitted int, ok bool) {
 		return 0, false
 	}
 	s.written[text] = true
-	omitted, s.omitted = s.omitted, 0
+	omitted = s.omitted
+	s.omitted = 0
 	return omitted, true
 }
 

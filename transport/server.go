@@ -85,7 +85,8 @@ func Listen(o ServerOptions) (*Server, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if s.listener == nil {
 		var err error
-		if s.listener, err = new(net.ListenConfig).Listen(s.ctx, "tcp", o.Address); err != nil {
+		s.listener, err = new(net.ListenConfig).Listen(s.ctx, "tcp", o.Address)
+		if err != nil {
 			s.cancel()
 			return nil, fmt.Errorf("listen for peers on %s: %w", o.Address, err)
 		}

@@ -161,9 +161,11 @@ func TestRandomBytes(t *testing.T) {
 			t.Parallel()
 			var out testkit.Log
 			count := &spendings{}
-			so, co := ServerOptions{Handler: count, Logger: out.Logger()}, ClientOptions{}
+			so := ServerOptions{Handler: count, Logger: out.Logger()}
+			co := ClientOptions{}
 			if secret != "" {
-				so.TLS, co.TLS = secretTLS(t, secret), secretTLS(t, secret)
+				so.TLS = secretTLS(t, secret)
+				co.TLS = secretTLS(t, secret)
 			}
 			s, c := pair(t, so, co)
 			random := rand.New(rand.NewPCG(1, 2))
@@ -278,7 +280,8 @@ func TestServerSaysGoodbye(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		s := startServer(t, ServerOptions{Listener: m})
-		stays, leaves := introduced(t, m), introduced(t, m)
+		stays := introduced(t, m)
+		leaves := introduced(t, m)
 		start := time.Now()
 		closed := make(chan error)
 		go func() { closed <- s.Close(context.Background()) }()
@@ -362,7 +365,7 @@ func TestDrainLosesNoCall(t *testing.T) {
 			for {
 				_, err := ask(c, time.Minute, call(uint64(caller), 1))
 				var refused *RefusedError
-				if errors.Is(err, ErrDown) || errors.As(err, &refused) && refused.Code == CodeClosing {
+				if errors.Is(err, ErrDown) || (errors.As(err, &refused) && refused.Code == CodeClosing) {
 					break
 				}
 				if err != nil {

@@ -65,17 +65,20 @@ func (s *session) nextFrames(buf []byte) (frames []byte, wait time.Duration, err
 	before := len(buf)
 	buf = s.appendBatch(buf, digest, now)
 	if len(buf) == before && (s.pingRequested || s.health.needsPings(now)) {
-		if wait = s.lastSent + s.health.pingInterval() - now; wait <= 0 {
+		wait = s.lastSent + s.health.pingInterval() - now
+		if wait <= 0 {
 			buf = appendPing(buf, framePing, digest, s.pings.next(now))
 		}
 	}
 	if len(buf) > before {
-		s.lastSent, s.pingRequested = now, false
+		s.lastSent = now
+		s.pingRequested = false
 		s.health.sent(now)
 	}
 	// Only the last part of a parcel is answered, so only that can postpone a ping.
 	before = len(buf)
-	if buf = s.parcels.append(buf, digest, now); len(buf) > before {
+	buf = s.parcels.append(buf, digest, now)
+	if len(buf) > before {
 		s.health.sent(now)
 		if s.health.timeout != nil && !s.pingRequested && s.parcels.awaitingAnswer() != nil {
 			s.lastSent = now
@@ -103,7 +106,8 @@ func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []by
 			buf = openFrame(buf, frameCalls)
 			buf = binary.LittleEndian.AppendUint64(buf, digest)
 		}
-		p.progress, p.sentAt = sent, now
+		p.progress = sent
+		p.sentAt = now
 		buf = appendEntry(buf, s.slots.put(p), left, p.call)
 		n++
 	}

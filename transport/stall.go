@@ -47,10 +47,15 @@ func newStallWatch(c clock) *stallWatch { return &stallWatch{clock: c, to: -stal
 func (w *stallWatch) addReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.readers++; w.readers == 1 {
-		w.beat, w.stop = w.clock.now(), make(chan struct{})
-		w.ticker, w.lastCall, w.idle = time.NewTicker(beatEvery), w.beat, false
-		ticker, stop := w.ticker, w.stop
+	w.readers++
+	if w.readers == 1 {
+		w.beat = w.clock.now()
+		w.stop = make(chan struct{})
+		w.ticker = time.NewTicker(beatEvery)
+		w.lastCall = w.beat
+		w.idle = false
+		ticker := w.ticker
+		stop := w.stop
 		w.beating.Go(func() { w.run(ticker, stop) })
 	}
 }
@@ -59,7 +64,8 @@ func (w *stallWatch) addReader() {
 func (w *stallWatch) removeReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.readers--; w.readers == 0 {
+	w.readers--
+	if w.readers == 0 {
 		close(w.stop)
 	}
 }
@@ -92,7 +98,8 @@ func (w *stallWatch) tick(now time.Duration) {
 func (w *stallWatch) noteCall(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.lastCall = now; w.idle {
+	w.lastCall = now
+	if w.idle {
 		w.noteBeat(now)
 		w.idle = false
 		w.ticker.Reset(beatEvery)
@@ -103,7 +110,8 @@ func (w *stallWatch) noteCall(now time.Duration) {
 // records the gap as a stall.
 func (w *stallWatch) noteBeat(now time.Duration) {
 	if w.overdue(now) {
-		w.from, w.to = w.beat, now
+		w.from = w.beat
+		w.to = now
 	}
 	w.beat = now
 }

@@ -27,7 +27,9 @@ func TestStampOnTheWire(t *testing.T) {
 	t.Parallel()
 	var got callBuffer // it is reused, so a call must inherit nothing
 	var zones zoneCache
-	full, empty, recheck := stampedCall(limiter.Settle), call(1, 1), call(1, 1)
+	full := stampedCall(limiter.Settle)
+	empty := call(1, 1)
+	recheck := call(1, 1)
 	empty.Stamp = new(durable.Stamp)
 	recheck.Recheck = true
 	for _, want := range []*limiter.Call{full, empty, recheck, full, call(1, 1)} {

@@ -99,7 +99,8 @@ func TestIdleSessionPingsThreeTimesPerTimeout(t *testing.T) {
 // With a Timeout, a session that is down still sends parcels, and one answer brings it up.
 func TestParcelRevivesSessionWithTimeout(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		m, box := newMemory(), new(postbox)
+		m := newMemory()
+		box := new(postbox)
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		var timeout atomic.Int64
 		timeout.Store(int64(time.Hour))
@@ -112,7 +113,8 @@ func TestParcelRevivesSessionWithTimeout(t *testing.T) {
 		if _, err := c.Post(t.Context(), time.Now().Add(time.Second), []byte("p")); err != nil || box.n() != 1 {
 			t.Fatalf("%d parcels arrived: %v", box.n(), err)
 		}
-		if synctest.Wait(); !c.Reachable() {
+		synctest.Wait()
+		if !c.Reachable() {
 			t.Error("not reachable after the answer")
 		}
 	})
@@ -145,7 +147,8 @@ func TestRefused(t *testing.T) {
 					row.options.DialContext = m.dial
 				}
 				c := startClient(t, row.options)
-				if synctest.Wait(); c.LastError() == nil || c.Refused() != row.want {
+				synctest.Wait()
+				if c.LastError() == nil || c.Refused() != row.want {
 					t.Errorf("Refused is %t after %v", c.Refused(), c.LastError())
 				}
 			})
@@ -166,7 +169,8 @@ func TestRefusedEndsWhenThePeerIsBack(t *testing.T) {
 		}})
 		testkit.Eventually(t, "a refusal", c.Refused)
 		back.Store(true)
-		if testkit.Eventually(t, "a session", c.Reachable); c.Refused() {
+		testkit.Eventually(t, "a session", c.Reachable)
+		if c.Refused() {
 			t.Error("still refused")
 		}
 	})

@@ -138,7 +138,8 @@ func (a *authority) current() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.own, a.renew = own, now.Add(renewAfter)
+	a.own = own
+	a.renew = now.Add(renewAfter)
 	return own, nil
 }
 

@@ -65,7 +65,8 @@ func TestClientWithoutCertificateIsRefused(t *testing.T) {
 // other after a year, and with clocks a day apart.
 func TestCertificatesAreRenewed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		a, b := secretTLS(t, "secret"), secretTLS(t, "secret")
+		a := secretTLS(t, "secret")
+		b := secretTLS(t, "secret")
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, TLS: a})
 		first, err := a.GetCertificate(nil)

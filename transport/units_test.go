@@ -111,7 +111,9 @@ func TestCallQueue(t *testing.T) {
 func TestSlotTable(t *testing.T) {
 	t.Parallel()
 	var table slotTable
-	a, b, c := &pending{}, &pending{}, &pending{}
+	a := &pending{}
+	b := &pending{}
+	c := &pending{}
 	if table.put(a) != 0 || table.put(b) != 1 || table.used != 2 {
 		t.Fatal("slots are not handed out in order")
 	}

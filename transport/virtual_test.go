@@ -81,7 +81,8 @@ func (s *script) entries() (slots []uint64, left []time.Duration) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		slots, left = append(slots, e.slot), append(left, e.left)
+		slots = append(slots, e.slot)
+		left = append(left, e.left)
 	}
 	return slots, left
 }
@@ -360,8 +361,10 @@ func TestTooLateToSend(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now := c.clock.now()
-		late, good := &pending{group: newCallGroup()}, &pending{group: newCallGroup()}
-		late.group.deadline, good.group.deadline = now, now+time.Second
+		late := &pending{group: newCallGroup()}
+		good := &pending{group: newCallGroup()}
+		late.group.deadline = now
+		good.group.deadline = now + time.Second
 		s.queue.push(late)
 		s.queue.push(good)
 		if frame := s.appendBatch(nil, 0, now); len(frame) == 0 || s.slots.used != 1 || good.progress != sent {
@@ -439,7 +442,7 @@ func TestMalformedServerFrames(t *testing.T) {
 				c, peer := dialed(t, ClientOptions{})
 				peer.send(answer)
 				synctest.Wait()
-				if err := c.LastError(); c.Reachable() || !errors.Is(err, errMalformed) && !errors.Is(err, errNotPeer) {
+				if err := c.LastError(); c.Reachable() || (!errors.Is(err, errMalformed) && !errors.Is(err, errNotPeer)) {
 					t.Errorf("reachable %v, last error %v", c.Reachable(), err)
 				}
 			})

@@ -72,7 +72,8 @@ func sampleHolds() []*limiter.Call {
 	for i, op := range []limiter.Op{limiter.Hold, limiter.Confirm, limiter.Cancel} {
 		c := call(1, 3)
 		c.Charges[0].Limit.Name = "" // names are not sent
-		c.Op, c.Hold = op, limiter.HoldID{Hi: math.MaxUint64, Lo: uint64(i)}
+		c.Op = op
+		c.Hold = limiter.HoldID{Hi: math.MaxUint64, Lo: uint64(i)}
 		calls = append(calls, c)
 	}
 	calls[0].Lapse = 50*time.Millisecond + 1
@@ -85,7 +86,9 @@ func sampleLeases() []*limiter.Call {
 	for i, op := range []limiter.Op{limiter.Acquire, limiter.Renew, limiter.Release, limiter.Occupy} {
 		c := call(1, 1)
 		c.Charges[0].Limit = &limiter.Limit{Algorithm: limiter.Concurrency, Count: 100, Period: time.Minute}
-		c.Op, c.Lease, c.TTL = op, limiter.LeaseID{Hi: math.MaxUint64, Lo: uint64(i)}, time.Minute-1
+		c.Op = op
+		c.Lease = limiter.LeaseID{Hi: math.MaxUint64, Lo: uint64(i)}
+		c.TTL = time.Minute - 1
 		calls = append(calls, c)
 	}
 	calls[2].TTL = 0
@@ -99,12 +102,15 @@ func sampleReceipts() []*limiter.Call {
 	for i, op := range []limiter.Op{limiter.Take, limiter.Confirm, limiter.Settle, limiter.Occupy} {
 		c := call(1, 3)
 		c.Charges[0].Limit.Name = ""
-		c.Op, c.Receipt = op, limiter.ReceiptID{Hi: math.MaxUint64, Lo: uint64(i)}
+		c.Op = op
+		c.Receipt = limiter.ReceiptID{Hi: math.MaxUint64, Lo: uint64(i)}
 		calls = append(calls, c)
 	}
 	calls[1].Hold = limiter.HoldID{Hi: 1, Lo: 2}
 	calls[2].Charged = math.MaxInt64
-	calls[3].Hold, calls[3].Lease, calls[3].TTL = limiter.HoldID{Hi: 1, Lo: 2}, limiter.LeaseID{Hi: 3}, time.Second
+	calls[3].Hold = limiter.HoldID{Hi: 1, Lo: 2}
+	calls[3].Lease = limiter.LeaseID{Hi: 3}
+	calls[3].TTL = time.Second
 	return calls
 }
 
@@ -113,7 +119,9 @@ func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	var space callBuffer
 	var z zoneCache
 	take := sampleHolds()[0]
-	take.Op, take.Hold, take.Lapse = limiter.Take, limiter.HoldID{}, 0
+	take.Op = limiter.Take
+	take.Hold = limiter.HoldID{}
+	take.Lapse = 0
 	all := slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts())
 	for _, want := range append(all, take) { // the last reuses the buffer of another
 		body, err := appendCall(nil, want, maxProtocol)
@@ -174,12 +182,15 @@ func sameCall(a, b *limiter.Call) bool {
 		return false
 	}
 	for i := range a.Charges {
-		x, y := a.Charges[i], b.Charges[i]
-		lx, ly := *x.Limit, *y.Limit
-		if (lx.Zone == nil) != (ly.Zone == nil) || lx.Zone != nil && lx.Zone.String() != ly.Zone.String() {
+		x := a.Charges[i]
+		y := b.Charges[i]
+		lx := *x.Limit
+		ly := *y.Limit
+		if (lx.Zone == nil) != (ly.Zone == nil) || (lx.Zone != nil && lx.Zone.String() != ly.Zone.String()) {
 			return false
 		}
-		lx.Zone, ly.Zone = nil, nil
+		lx.Zone = nil
+		ly.Zone = nil
 		if lx != ly || x.Tag != y.Tag || x.Cost != y.Cost || x.Cooldown != y.Cooldown || x.Extend != y.Extend ||
 			x.CooldownOnly != y.CooldownOnly || !reflect.DeepEqual(x.Escalation, y.Escalation) {
 			return false
@@ -330,7 +341,8 @@ func TestRefusalsFitAHello(t *testing.T) {
 	long := Identity{ID: strings.Repeat("i", 255), Version: strings.Repeat("v", 255)}
 	other := Identity{ID: strings.Repeat("j", 255), Version: strings.Repeat("w", 255)}
 	h := newHello(other, "")
-	h.min, h.max = 250, 255
+	h.min = 250
+	h.max = 255
 	frame := encodeRefusal(checkHello(long, h, ""))
 	if len(frame) > maxHelloBytes {
 		t.Errorf("a refusal takes %d bytes", len(frame))

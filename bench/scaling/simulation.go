@@ -61,9 +61,11 @@ func simulate(of setting) (outcome, error) {
 	s := &simulation{setting: of, now: int64(time.Hour), owners: table(), central: table(), meter: table()}
 	var ids []string
 	for i := range of.nodes {
-		ids, s.caches = append(ids, fmt.Sprint("n", i)), append(s.caches, hotkey.New(of.hot))
+		ids = append(ids, fmt.Sprint("n", i))
+		s.caches = append(s.caches, hotkey.New(of.hot))
 	}
-	if s.ring, s.err = ring.Build(ids); s.err != nil {
+	s.ring, s.err = ring.Build(ids)
+	if s.err != nil {
 		return outcome{}, s.err
 	}
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // to be repeated, not to be secret
@@ -80,10 +82,12 @@ func simulate(of setting) (outcome, error) {
 }
 
 func (s *simulation) check(node int, call *limiter.Call) {
-	if s.checks++; s.do(s.central, call).Allowed {
+	s.checks++
+	if s.do(s.central, call).Allowed {
 		s.due++
 	}
-	owner, cache := s.ring.Owner(ring.Partition(call.Subject.Point())), s.caches[node]
+	owner := s.ring.Owner(ring.Partition(call.Subject.Point()))
+	cache := s.caches[node]
 	q := &hotkey.Question{Call: call, Results: make([]limiter.Result, 1), At: s.now, Members: s.nodes, Own: node == owner}
 	way := time.Duration(0)
 	switch {
@@ -132,7 +136,8 @@ func (s *simulation) count(call *limiter.Call, r limiter.Result) {
 	if !r.Allowed {
 		return
 	}
-	if s.admitted++; !s.do(s.meter, &limiter.Call{Subject: call.Subject, Charges: call.Charges}).Allowed {
+	s.admitted++
+	if !s.do(s.meter, &limiter.Call{Subject: call.Subject, Charges: call.Charges}).Allowed {
 		s.excess++
 	}
 }

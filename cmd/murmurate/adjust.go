@@ -52,7 +52,8 @@ admin token, unless the node listens on loopback and has no tokens.`,
 			if body.empty() {
 				return usagef("give the change with --cost, --costs or --amounts, such as --cost -500")
 			}
-			if body.keyedTarget, err = flags.keyedTarget(cmd, args, &node); err != nil {
+			body.keyedTarget, err = flags.keyedTarget(cmd, args, &node)
+			if err != nil {
 				return err
 			}
 			done, err := node.adjust(cmd.Context(), &body)

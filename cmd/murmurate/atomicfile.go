@@ -27,7 +27,8 @@ func createAtomic(path string) (*atomicFile, error) {
 		}
 		return &atomicFile{File: file}, nil
 	case err == nil:
-		if path, err = filepath.EvalSymlinks(path); err != nil {
+		path, err = filepath.EvalSymlinks(path)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -16,7 +16,8 @@ func TestReplacesOnlyOnCommit(t *testing.T) {
 	}
 	entries := 1
 	if link := filepath.Join(dir, "link"); os.Symlink(path, link) == nil {
-		name, entries = link, 2
+		name = link
+		entries = 2
 	}
 	for _, want := range []string{"old", "new"} {
 		f, err := createAtomic(name)

@@ -41,7 +41,8 @@ key can use. That key is not in the file: save the output of
   murmurate backup - --server http://10.0.0.7:7380 --token-file admin.token | gzip >quotas.backup.gz`,
 		Args: arguments("FILE"),
 		RunE: action(func(cmd *cobra.Command, args []string) (err error) {
-			made, report := backupMade{File: args[0]}, *sh
+			made := backupMade{File: args[0]}
+			report := *sh
 			switch {
 			case args[0] == "":
 				return usagef("FILE is empty")

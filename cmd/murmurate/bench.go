@@ -101,7 +101,8 @@ func (b *bench) run(ctx context.Context, sh *shell) error {
 	for server := range strings.SplitSeq(b.node.server, ",") {
 		node := client{server: strings.TrimSpace(server), tokenFile: b.node.tokenFile, token: b.node.token}
 		var err error
-		if node.shared, err = node.open(); err != nil {
+		node.shared, err = node.open()
+		if err != nil {
 			return err
 		}
 		defer func() { _ = node.shared.Close(ctx) }() // nothing is in flight

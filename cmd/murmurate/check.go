@@ -92,14 +92,15 @@ prices and the billing day, and the key unless KEY is given.`,
 // complete checks the optional KEY and the request flags, and adds them to q.
 func (q *question) complete(cmd *cobra.Command, args []string, request *targetFlags) (err error) {
 	q.read(cmd)
-	if q.Attributes, err = request.attributes(); err != nil || len(args) == 0 && len(q.Attributes) > 0 {
+	q.Attributes, err = request.attributes()
+	if err != nil || (len(args) == 0 && len(q.Attributes) > 0) {
 		return err
 	}
 	if err := arguments("KEY")(cmd, args); err != nil {
 		return err
 	}
 	q.Key = args[0]
-	if q.Peek || q.Cost != nil && *q.Cost == 0 { // which charges nothing either
+	if q.Peek || (q.Cost != nil && *q.Cost == 0) { // which charges nothing either
 		return checkLookup("KEY", q.Key)
 	}
 	return checkCharged("KEY", q.Key)
@@ -150,7 +151,8 @@ func (c *client) keysOf(ctx context.Context, policyName, value string) (keys, en
 		}
 		entries = p.Key
 		outline := policy.Default() // for its limit; only the key and its path captures matter
-		outline.Key, outline.Match = p.Key, policy.Match{Path: p.Match.Path, Paths: p.Match.Paths, PathRegex: p.Match.PathRegex}
+		outline.Key = p.Key
+		outline.Match = policy.Match{Path: p.Match.Path, Paths: p.Match.Paths, PathRegex: p.Match.PathRegex}
 		if set, err := policy.NewSet(outline); err == nil {
 			keys, _ = set.TargetKeys(&policy.Target{Policy: outline.Name, Key: value}) // none after an error
 		}

@@ -87,7 +87,8 @@ func (c *client) do(ctx context.Context, method, target string, body any) (answe
 func (c *client) send(ctx context.Context, method, target string, body any) (_ *remote.Response, err error) {
 	nodes := c.shared
 	if nodes == nil {
-		if nodes, err = c.open(); err != nil {
+		nodes, err = c.open()
+		if err != nil {
 			return nil, err
 		}
 		defer func() { _ = nodes.Close(ctx) }() // nothing is in flight
@@ -120,7 +121,7 @@ func (c *client) urls() ([]*url.URL, error) {
 	var urls []*url.URL
 	for server := range strings.SplitSeq(c.server, ",") {
 		u, err := url.Parse(strings.TrimSpace(server))
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(server, "?#") {
+		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || strings.ContainsAny(server, "?#") {
 			return nil, usagef("--server must be a URL like %s, got %q", defaultServer, server)
 		}
 		urls = append(urls, u)
@@ -168,7 +169,8 @@ func (c *client) readToken() error {
 		return fmt.Errorf("token file %s: %w", c.tokenFile, invalid)
 	}
 	for token := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == ',' || r == '\n' }) {
-		if token = strings.TrimSpace(token); token != "" {
+		token = strings.TrimSpace(token)
+		if token != "" {
 			if strings.HasPrefix(token, "#") || strings.Contains(token, " #") {
 				return fmt.Errorf("token file %s cannot have comments: write only tokens, one per line", c.tokenFile)
 			}

@@ -95,12 +95,15 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 	if sh.output != formatJSON {
 		sh.warn(warnings)
 	}
-	v.Valid, v.Policies, v.BuiltIn = true, len(cfg.Policies), cfg.BuiltIn()
+	v.Valid = true
+	v.Policies = len(cfg.Policies)
+	v.BuiltIn = cfg.BuiltIn()
 	v.Warnings, v.OmittedWarnings = firstFaults(warnings)
 	if !strict || len(warnings) == 0 {
 		return sh.print(v)
 	}
-	if v.Valid = false; sh.output == formatJSON {
+	v.Valid = false
+	if sh.output == formatJSON {
 		if err := sh.print(v); err != nil {
 			return err
 		}
@@ -117,7 +120,7 @@ func pointToDomainsDir(err error, file string) {
 	}
 	info, err := os.Stat(file)
 	for i := range faults.List {
-		if f := &faults.List[i]; f.Path == "domain" || err == nil && info.IsDir() {
+		if f := &faults.List[i]; f.Path == "domain" || (err == nil && info.IsDir()) {
 			f.Detail += "; to check Envoy's rule files, pass their directory with --domains-dir"
 		}
 	}

@@ -12,7 +12,8 @@ func TestValidatePrintsTheFirst50(t *testing.T) {
 	t.Parallel()
 	var env, settings []string
 	for i := range 60 {
-		env, settings = append(env, fmt.Sprintf("MURMURATE_V%d=1", i)), append(settings, fmt.Sprintf("s%d: 1", i))
+		env = append(env, fmt.Sprintf("MURMURATE_V%d=1", i))
+		settings = append(settings, fmt.Sprintf("s%d: 1", i))
 	}
 	file := filepath.Join(t.TempDir(), "c.yaml")
 	if err := os.WriteFile(file, []byte(strings.Join(settings, "\n")), 0o600); err != nil {

@@ -111,7 +111,8 @@ type existence struct {
 }
 
 func newCounters(a answer) (c counters, err error) {
-	if c.decision, err = newDecision(a); err == nil {
+	c.decision, err = newDecision(a)
+	if err == nil {
 		err = errors.Join(json.Unmarshal(a.body, &c.existence), json.Unmarshal(a.body, &c.uncertainty))
 	}
 	return c, err
@@ -178,7 +179,8 @@ func (f *peekFlags) peek(cmd *cobra.Command, args []string, c *client) (counters
 	if err != nil {
 		return counters{}, err
 	}
-	ctx, hasTier := cmd.Context(), cmd.Flags().Changed("tier")
+	ctx := cmd.Context()
+	hasTier := cmd.Flags().Changed("tier")
 	if hasTier && t.key == "" && f.tier != policy.NoTier {
 		return counters{}, usagef("--tier goes with KEY: the attributes of a request select the tier themselves")
 	}

@@ -68,7 +68,7 @@ type money struct {
 
 // inUse reports whether the key has usage under l.
 func (l limitOutcome) inUse() bool {
-	return l.ResetAfterMS > 0 || l.ResetAfterMS < 0 && l.Remaining < l.Limit
+	return l.ResetAfterMS > 0 || (l.ResetAfterMS < 0 && l.Remaining < l.Limit)
 }
 
 // paused is policy.LimitResult.Paused.

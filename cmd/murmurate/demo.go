@@ -90,7 +90,8 @@ func (sh *shell) drive(ctx context.Context, c *demoCluster) error {
 	defer checks.Stop()
 	seconds := time.NewTicker(time.Second)
 	defer seconds.Stop()
-	lines, began := newDisplay(sh), time.Now()
+	lines := newDisplay(sh)
+	began := time.Now()
 	for {
 		select {
 		case <-ctx.Done():

@@ -92,7 +92,8 @@ func (c *demoCluster) start(ctx context.Context, m *demoMember, addresses ...str
 	for _, address := range addresses {
 		settings["http.listen"] = address
 		var srv *server.Server
-		if srv, err = server.Start(ctx, server.Options{Env: []string{}, Settings: settings, Policies: policies, Logger: slog.New(slog.DiscardHandler)}); err == nil {
+		srv, err = server.Start(ctx, server.Options{Env: []string{}, Settings: settings, Policies: policies, Logger: slog.New(slog.DiscardHandler)})
+		if err == nil {
 			m.address.Store(new(strings.TrimPrefix(srv.URL(), "http://")))
 			m.server.Store(srv)
 			break
@@ -162,7 +163,8 @@ func (c *demoCluster) second() demoSecond {
 	for _, m := range c.members {
 		line := demoLine{Name: m.name, Server: m.url(), Killed: true, tally: tally{int(m.allowed.Swap(0)), int(m.denied.Swap(0))}}
 		if srv := m.server.Load(); srv != nil {
-			line.Keys, line.Killed = srv.Node().Keys(), false
+			line.Keys = srv.Node().Keys()
+			line.Killed = false
 		}
 		s.Members = append(s.Members, line)
 	}

@@ -40,7 +40,8 @@ func TestCommandsEscapeWhatNodesSend(t *testing.T) {
 		for _, output := range []string{"table", "json"} {
 			args := append(strings.Fields(line), "--server", server.URL, "-o", output)
 			_, stdout, stderr := invoke(t, nil, args...)
-			if wantPrintable(t, args, stdout+stderr); !strings.Contains(stdout+stderr, `\u202e`) {
+			wantPrintable(t, args, stdout+stderr)
+			if !strings.Contains(stdout+stderr, `\u202e`) {
 				t.Errorf("%q left the text out: %q", args, stdout+stderr)
 			}
 			var got struct{ Hint string }

@@ -178,7 +178,9 @@ func (p *explainedPolicy) setCosts(a *policy.Applied) {
 		p.cost = strconv.FormatInt(a.Cost, 10)
 		return
 	}
-	p.Cost, p.Costs, p.Amounts = 0, make(costsFlag), make(amountsFlag)
+	p.Cost = 0
+	p.Costs = make(costsFlag)
+	p.Amounts = make(amountsFlag)
 	shown := make(map[string]string)
 	for i, c := range a.LimitCosts() {
 		l := &a.Plan.Policy().Limits[i]

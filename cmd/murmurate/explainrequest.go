@@ -43,7 +43,8 @@ func (f *requestFlags) parse(method, target string) (*typedRequest, error) {
 		request: &http.Request{Method: method, URL: &url.URL{RawQuery: query}, Header: make(http.Header)},
 		path:    path, attrs: make(map[string]string),
 	}
-	r.request.Body, r.request.ContentLength = io.NopCloser(strings.NewReader(f.data)), int64(len(f.data))
+	r.request.Body = io.NopCloser(strings.NewReader(f.data))
+	r.request.ContentLength = int64(len(f.data))
 	if parts := absoluteURL.FindStringSubmatch(path); parts != nil {
 		r.request.Host, r.path = parts[1], cmp.Or(parts[2], "/")
 	} else if !strings.HasPrefix(path, "/") && path != "*" {
@@ -54,7 +55,8 @@ func (f *requestFlags) parse(method, target string) (*typedRequest, error) {
 		if !ok || !httpToken.MatchString(name) || strings.ContainsAny(value, "\r\n") {
 			return nil, usagef("--header must be 'Name: value' on one line, such as -H 'X-Api-Key: k1'")
 		}
-		if value = strings.Trim(value, " \t"); strings.EqualFold(name, "Host") {
+		value = strings.Trim(value, " \t")
+		if strings.EqualFold(name, "Host") {
 			r.request.Host = value
 		} else {
 			r.request.Header.Add(name, value)

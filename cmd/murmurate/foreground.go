@@ -35,7 +35,9 @@ type foreground struct {
 // serve runs a server until it fails, a signal arrives or ctx ends.
 func (fg *foreground) serve(ctx context.Context, o server.Options) error {
 	limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
-	o.LogOutput, o.Profiler, o.OnLoad = fg.stderr, profiler(), fg.loaded
+	o.LogOutput = fg.stderr
+	o.Profiler = profiler()
+	o.OnLoad = fg.loaded
 	srv, err := fg.start(ctx, o)
 	if srv == nil {
 		return err

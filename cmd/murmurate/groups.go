@@ -37,7 +37,8 @@ func unknownCommand(cmd *cobra.Command) error {
 func strictHelp(sh *shell, root *cobra.Command) {
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if sh.unhelped = unknownCommand(cmd); sh.unhelped == nil {
+		sh.unhelped = unknownCommand(cmd)
+		if sh.unhelped == nil {
 			help(cmd, args)
 		}
 	})

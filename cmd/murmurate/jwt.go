@@ -16,7 +16,11 @@ func offlineJWT(cfg *config.Config) (j *jwtclaims.Verifier, note string, err err
 	}
 	o := fromconfig.JWT(cfg)
 	if o.JWKSURL != "" || slices.ContainsFunc(o.Issuers, func(i jwtclaims.Issuer) bool { return i.JWKSURL != "" }) {
-		o.Secret, o.PublicKey, o.JWKS, o.JWKSURL, o.Unverified = nil, nil, nil, "", true
+		o.Secret = nil
+		o.PublicKey = nil
+		o.JWKS = nil
+		o.JWKSURL = ""
+		o.Unverified = true
 		for i, issuer := range o.Issuers {
 			o.Issuers[i] = jwtclaims.Issuer{Name: issuer.Name, Audience: issuer.Audience, SharedSubjects: issuer.SharedSubjects}
 		}

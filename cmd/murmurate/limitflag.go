@@ -22,7 +22,8 @@ func parseLimit(text string) (policy.LimitSpec, error) {
 	parts := splitEntries(text)
 	s.Rate = parts[0]
 	if name, rate, named := strings.Cut(parts[0], "="); named {
-		s.Name, s.Rate = strings.TrimSpace(name), strings.TrimSpace(rate)
+		s.Name = strings.TrimSpace(name)
+		s.Rate = strings.TrimSpace(rate)
 		if !policy.ValidName(s.Name) {
 			return s, fmt.Errorf("the name %s", policy.NameRule)
 		}
@@ -46,7 +47,8 @@ func parseLimit(text string) (policy.LimitSpec, error) {
 
 func setLimitOption(s *policy.LimitSpec, part string) error {
 	name, value, _ := strings.Cut(part, "=")
-	name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
+	name = strings.ToLower(strings.TrimSpace(name))
+	value = strings.TrimSpace(value)
 	switch {
 	case !slices.Contains(limitOptions, name):
 		if near := policy.Nearest(name, limitOptions); near != "" {

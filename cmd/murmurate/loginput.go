@@ -40,22 +40,27 @@ func (f *logFlags) add(cmd *cobra.Command) {
 }
 
 func (f *logFlags) options() (o accesslog.Options, err error) {
-	if o.Format, err = accesslog.ParseFormat(f.format); err != nil {
+	o.Format, err = accesslog.ParseFormat(f.format)
+	if err != nil {
 		return o, usagef("--format: %v", err)
 	}
-	if o.Fields, err = accesslog.ParseMappings(f.fields); err != nil {
+	o.Fields, err = accesslog.ParseMappings(f.fields)
+	if err != nil {
 		return o, usagef("--field: %v", err)
 	}
-	if o.LogFormat, err = accesslog.ParseLogFormat(f.logFormats, o.Fields); err != nil {
+	o.LogFormat, err = accesslog.ParseLogFormat(f.logFormats, o.Fields)
+	if err != nil {
 		return o, usagef("--log-format: %v", err)
 	}
 	if o.LogFormat != nil && o.Format != accesslog.Auto {
 		return o, usagef("both --format and --log-format were given: give one of them")
 	}
-	if o.DateOrder, err = accesslog.ParseDateOrder(f.dateOrder); err != nil {
+	o.DateOrder, err = accesslog.ParseDateOrder(f.dateOrder)
+	if err != nil {
 		return o, usagef("--date-order: %v", err)
 	}
-	if o.Location, err = time.LoadLocation(f.timezone); err != nil {
+	o.Location, err = time.LoadLocation(f.timezone)
+	if err != nil {
 		return o, usagef("--timezone must be an IANA time zone such as Europe/Berlin, or Local, got %q", f.timezone)
 	}
 	return o, nil
@@ -106,7 +111,8 @@ func (sh *shell) readLogs(cmd *cobra.Command, args []string, flags *logFlags, ke
 	if err == nil && in.sorted.Len() == 0 {
 		err = errors.New("the logs are empty")
 		if len(sources) == 1 {
-			in.warnings, err = nil, fmt.Errorf("%s is empty", sources[0].name)
+			in.warnings = nil
+			err = fmt.Errorf("%s is empty", sources[0].name)
 		}
 	}
 	in.report()
@@ -183,7 +189,8 @@ func (in *logInput) each(label string, visit func(*accesslog.Record) error) erro
 	defer progress.clear()
 	visited := 0
 	return in.sorted.Each(func(r *accesslog.Record) error {
-		if visited++; visited%progressBatch == 0 {
+		visited++
+		if visited%progressBatch == 0 {
 			progress.add(progressBatch)
 		}
 		return visit(r)
@@ -221,7 +228,8 @@ func logSources(args []string, stdin io.Reader) ([]logSource, error) {
 		case arg != "-":
 			source = logSource{name: printable(arg), path: arg}
 			var err error
-			if source.info, err = os.Stat(arg); err != nil {
+			source.info, err = os.Stat(arg)
+			if err != nil {
 				return nil, source.cannotRead(err)
 			}
 		case slices.Contains(args[:i], "-"):

@@ -97,9 +97,12 @@ separately, not to the network as a whole.`,
 			if err := body.fill(limits); err != nil {
 				return err
 			}
-			method, path := http.MethodPut, overridePath(&t)
+			method := http.MethodPut
+			path := overridePath(&t)
 			if t.key == "" {
-				method, path, body.target = http.MethodPost, "/v1/overrides/set", &t
+				method = http.MethodPost
+				path = "/v1/overrides/set"
+				body.target = &t
 			}
 			a, err := on.node.do(cmd.Context(), method, path, body)
 			if err != nil {
@@ -202,9 +205,13 @@ configured limits apply to the key again. With --layer it removes only the layer
 			if err != nil {
 				return err
 			}
-			method, path, body := http.MethodDelete, overridePath(&t), any(nil)
+			method := http.MethodDelete
+			path := overridePath(&t)
+			body := any(nil)
 			if t.key == "" || onlyLayer {
-				method, path, body = http.MethodPost, "/v1/overrides/remove", overrideBody{target: &t, Key: t.key, Layer: onlyLayer}
+				method = http.MethodPost
+				path = "/v1/overrides/remove"
+				body = overrideBody{target: &t, Key: t.key, Layer: onlyLayer}
 			}
 			a, err := on.node.do(cmd.Context(), method, path, body)
 			if err != nil {

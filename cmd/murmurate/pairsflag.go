@@ -18,7 +18,8 @@ func addPairs[M ~map[string]V, V any](pairs *M, s string, parse func(name, writt
 	}
 	for _, entry := range splitEntries(s) {
 		name, written, ok := strings.Cut(entry, "=")
-		if name = strings.TrimSpace(name); !ok || !policy.ValidName(name) {
+		name = strings.TrimSpace(name)
+		if !ok || !policy.ValidName(name) {
 			return errors.New(usage)
 		}
 		if _, twice := (*pairs)[name]; twice {

@@ -50,7 +50,8 @@ example attr:account=KEY).
 			keys := []string{t.key}
 			if t.key != "" {
 				var entries []string
-				if keys, entries, err = node.keysOf(cmd.Context(), t.Policy, t.key); err != nil {
+				keys, entries, err = node.keysOf(cmd.Context(), t.Policy, t.key)
+				if err != nil {
 					return err
 				}
 				if len(entries) > 0 && len(keys) == 1 && !strings.Contains(t.key, "=") {

@@ -15,7 +15,9 @@ func (sh *shell) progress(of time.Duration) (done func()) {
 		return func() {}
 	}
 	bar := progressbar.NewOptions64(int64(of), progressbar.OptionSetWriter(sh.stderr), progressbar.OptionClearOnFinish())
-	began, stop, stopped := time.Now(), make(chan struct{}), make(chan struct{})
+	began := time.Now()
+	stop := make(chan struct{})
+	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		for tick := time.Tick(100 * time.Millisecond); ; {

@@ -78,7 +78,8 @@ func (sh *shell) replay(cmd *cobra.Command, args []string, f *replayFlags) error
 	for _, w := range report.Warnings {
 		_, _ = fmt.Fprintln(sh.stderr, "warning:", w)
 	}
-	report.Skipped, report.Logs = int64(in.summary.Skipped), texts(in.names)
+	report.Skipped = int64(in.summary.Skipped)
+	report.Logs = texts(in.names)
 	if n := in.summary.Skipped; n > 0 {
 		in.warnings = append(in.warnings, fmt.Sprintf("skipped %d of %d lines as unreadable", n, in.summary.Lines))
 	}
@@ -201,7 +202,8 @@ func (sh *shell) loadForReplay(source config.Source) (replay.Config, error) {
 func withoutRepeats(warnings []config.Fault) (kept []config.Fault) {
 	count := make(map[string]int)
 	for _, w := range warnings {
-		if count[w.Detail]++; count[w.Detail] == 1 {
+		count[w.Detail]++
+		if count[w.Detail] == 1 {
 			kept = append(kept, w)
 		}
 	}

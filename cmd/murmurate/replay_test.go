@@ -43,7 +43,8 @@ func countDaily(records []accesslog.Record, sliding bool) (c dailyCount) {
 	}
 	for _, seconds := range times {
 		slices.Sort(seconds)
-		admitted, deniedBefore := make(map[int64]int64), c.Denied
+		admitted := make(map[int64]int64)
+		deniedBefore := c.Denied
 		for _, s := range seconds {
 			day := s / secondsPerDay
 			used := (admitted[day] + 1) * secondsPerDay
@@ -79,7 +80,8 @@ func checkDaily(t *testing.T, original string, records []accesslog.Record) {
 		return write(algorithm+".yaml", fmt.Appendf(nil, "policies: [{name: daily, limits: [{algorithm: %s, rate: %d/day}]}]", algorithm, dailyLimit))
 	}
 	command := []string{"replay", "-o", "json", "--config", configFor("fixed_window"), "--against", configFor("sliding_window")}
-	fixed, sliding := countDaily(records, false), countDaily(records, true)
+	fixed := countDaily(records, false)
+	sliding := countDaily(records, true)
 	if fixed.Denied == 0 || sliding.Denied <= fixed.Denied {
 		t.Fatalf("the log does not tell the algorithms apart: %+v and %+v", fixed, sliding)
 	}
@@ -151,7 +153,8 @@ func TestReplayCountsPublicLog(t *testing.T) {
 func TestReplayCountsSyntheticLog(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(20, 2))
-	hosts, start := rand.NewZipf(rng, 1.2, 2, 250), time.Date(2025, 2, 27, 10, 0, 0, 0, time.UTC)
+	hosts := rand.NewZipf(rng, 1.2, 2, 250)
+	start := time.Date(2025, 2, 27, 10, 0, 0, 0, time.UTC)
 	records := make([]accesslog.Record, 1000)
 	for i := range records {
 		records[i] = accesslog.Record{

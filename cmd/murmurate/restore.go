@@ -36,14 +36,16 @@ is refused and changes nothing.`,
   gunzip <quotas.backup.gz | murmurate restore - --server http://10.0.0.7:7380 --token-file admin.token`,
 		Args: arguments("FILE"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
-			name, in := "standard input", cmd.InOrStdin()
+			name := "standard input"
+			in := cmd.InOrStdin()
 			if args[0] != standardStream {
 				file, err := os.Open(args[0])
 				if err != nil {
 					return err
 				}
 				defer func() { _ = file.Close() }()
-				name, in = args[0], file
+				name = args[0]
+				in = file
 			}
 			if onTerminal(in) {
 				return usagef("a backup is binary: give a FILE, or redirect standard input")
@@ -68,7 +70,9 @@ func (sh *shell) upload(ctx context.Context, node *client, name string, in io.Re
 	}
 	file := verifyWhileReading(in)
 	defer func() { _ = file.Close() }()
-	request.Body, request.GetBody, request.ContentLength = file, nil, -1
+	request.Body = file
+	request.GetBody = nil
+	request.ContentLength = -1
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Header.Set("Expect", "100-continue") // a refused token is then answered before the upload
 	body, err := node.transfer(request, "application/x-ndjson")

@@ -114,7 +114,8 @@ func postJSON(ts *testscript.TestScript, url, body string, result any) {
 	response, err := client.Post(url, "application/json", strings.NewReader(body))
 	ts.Check(err)
 	defer response.Body.Close()
-	if ts.Check(json.NewDecoder(response.Body).Decode(&result)); response.StatusCode != http.StatusOK {
+	ts.Check(json.NewDecoder(response.Body).Decode(&result))
+	if response.StatusCode != http.StatusOK {
 		ts.Fatalf("status %d: %+v", response.StatusCode, result)
 	}
 }

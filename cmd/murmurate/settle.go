@@ -49,7 +49,8 @@ and with --model the model that answered.`,
 			if body.empty() && usage == "" && body.Model == "" {
 				return usagef("give the real cost with --cost, --costs or --amounts, or with --usage")
 			}
-			if body.Usage, err = readUsageObject(usage, cmd.InOrStdin()); err != nil {
+			body.Usage, err = readUsageObject(usage, cmd.InOrStdin())
+			if err != nil {
 				return err
 			}
 			a, err := node.do(cmd.Context(), http.MethodPost, "/v1/settle", body)

@@ -42,10 +42,12 @@ http.trusted_proxies. They are copied to the output.`,
   murmurate suggest api.json --key 'header:X-Api-Key | ip' -o json`,
 		Args: cobra.ArbitraryArgs,
 		RunE: action(func(cmd *cobra.Command, args []string) (err error) {
-			if options.Spare, err = suggest.ParseSpare(spare); err != nil {
+			options.Spare, err = suggest.ParseSpare(spare)
+			if err != nil {
 				return usagef("--spare %q %v", spare, err)
 			}
-			if options.Headroom, err = suggest.ParseHeadroom(headroom); err != nil {
+			options.Headroom, err = suggest.ParseHeadroom(headroom)
+			if err != nil {
 				return usagef("--headroom %q %v", headroom, err)
 			}
 			if err := sh.completeSource(cmd, &source, nil); err != nil {
@@ -91,7 +93,8 @@ func (sh *shell) suggest(in *logInput, options suggest.Options) error {
 	for _, w := range result.Warnings {
 		_, _ = fmt.Fprintln(sh.stderr, "warning:", w)
 	}
-	result.Skipped, result.Warnings = in.summary.Skipped, append(result.Warnings, in.warnings...)
+	result.Skipped = in.summary.Skipped
+	result.Warnings = append(result.Warnings, in.warnings...)
 	return sh.print(suggestion{result, result.YAML()})
 }
 

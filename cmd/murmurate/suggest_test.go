@@ -45,8 +45,10 @@ func TestSuggestionReplays(t *testing.T) {
 		return replayed.Clients
 	}
 	const onePercent = 1753 / 100
-	usual, tight := deniedClients("--key", "ip", "--spare", "99"), deniedClients("--spare", "99", "--headroom", "0")
-	routes, tighter := deniedClients("--per-route", "--headroom", "0"), deniedClients("--spare", "98", "--headroom", "0")
+	usual := deniedClients("--key", "ip", "--spare", "99")
+	tight := deniedClients("--spare", "99", "--headroom", "0")
+	routes := deniedClients("--per-route", "--headroom", "0")
+	tighter := deniedClients("--spare", "98", "--headroom", "0")
 	if usual >= tight || tight > onePercent || routes > onePercent || tighter <= onePercent {
 		t.Errorf("denied %d clients by default, %d without headroom, %d per route and %d with --spare 98", usual, tight, routes, tighter)
 	}

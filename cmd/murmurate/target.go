@@ -62,7 +62,8 @@ func (f *targetFlags) target(cmd *cobra.Command, args []string) (t target, err e
 		return t, err
 	}
 	t = target{Policy: f.policyName, CIDR: f.cidr, All: f.all}
-	if t.Attributes, err = f.attributes(); err != nil {
+	t.Attributes, err = f.attributes()
+	if err != nil {
 		return t, err
 	}
 	var given []string
@@ -151,7 +152,8 @@ func namedValues(flag, separator string, pairs []string) (map[string]string, err
 	for _, pair := range pairs {
 		name, value, _ := strings.Cut(pair, separator)
 		if flag == "header" {
-			name, value = http.CanonicalHeaderKey(strings.TrimSpace(name)), strings.Trim(value, " \t")
+			name = http.CanonicalHeaderKey(strings.TrimSpace(name))
+			value = strings.Trim(value, " \t")
 		}
 		switch {
 		case name == "" || value == "":

@@ -14,7 +14,8 @@ import (
 func TestTopText(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_800_000_000, 0)
-	first, last := now.Add(-40*time.Minute), now.Add(-1500*time.Millisecond)
+	first := now.Add(-40 * time.Minute)
+	last := now.Add(-1500 * time.Millisecond)
 	r := topReport{now: now, Report: topkeys.Report{
 		WindowMillis: 90_000, RevealKeys: true, Nodes: 2, Missing: []topkeys.Missing{{Node: "n3"}},
 		Denied: topkeys.List{Total: 30, Keys: []topkeys.Key{
@@ -38,7 +39,8 @@ inline (own)  fp:3         40      "é"...
 A key that is not listed may have up to 50.
 `
 	var got strings.Builder
-	if r.text(&got); got.String() != want {
+	r.text(&got)
+	if got.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &got, want)
 	}
 }

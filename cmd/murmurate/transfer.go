@@ -55,7 +55,8 @@ func (c *client) transfer(request *http.Request, want string) (io.ReadCloser, er
 		return nil, fmt.Errorf("%s runs a release without backups: upgrade it first", c.server)
 	}
 	a := answer{status: response.StatusCode}
-	if a.body, err = io.ReadAll(io.LimitReader(body, maxAnswer)); err != nil {
+	a.body, err = io.ReadAll(io.LimitReader(body, maxAnswer))
+	if err != nil {
 		return nil, c.unreachable(err)
 	}
 	return nil, c.newProblem(a)

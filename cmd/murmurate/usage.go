@@ -45,12 +45,14 @@ It needs an admin token, unless the node listens on loopback and has no tokens.`
 				}
 			}
 			ctx := cmd.Context()
-			if node.shared, err = node.open(); err != nil {
+			node.shared, err = node.open()
+			if err != nil {
 				return err
 			}
 			defer func() { _ = node.shared.Close(ctx) }() // nothing is in flight
 			if q.Policy == "" {
-				if q.Policy, err = impliedPolicy(ctx, &node); err != nil {
+				q.Policy, err = impliedPolicy(ctx, &node)
+				if err != nil {
 					return err
 				}
 			}

@@ -87,7 +87,8 @@ func serveAdmitted(w http.ResponseWriter, r *http.Request) {
 			c.SetResponse(x.ResponseWriter)
 		}
 	}()
-	if x.err = x.next(c); x.err != nil {
+	x.err = x.next(c)
+	if x.err != nil {
 		c.Echo().HTTPErrorHandler(c, x.err)
 		x.finished = watched.Committed
 	}

@@ -242,9 +242,11 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, login), byKey))
 	router.POST("/", func(c *echo.Context) error { return c.Stream(200, "application/json", c.Request().Body) })
 	for _, body := range []string{`{"user":"ana"}`, `{"user":"bo"}`} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json")
-		if router.ServeHTTP(w, r); w.Body.String() != body {
+		router.ServeHTTP(w, r)
+		if w.Body.String() != body {
 			t.Errorf("got %d %s, want %s", w.Code, w.Body, body)
 		}
 	}
@@ -277,7 +279,8 @@ func TestCORSHeadersSurviveTheApplications(t *testing.T) {
 		c.Response().Header().Set("Access-Control-Expose-Headers", "X-Own")
 		return c.NoContent(204)
 	})
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Origin", "https://app.example.com")
 	router.ServeHTTP(w, r)
 	if exposed := strings.ToLower(strings.Join(w.Result().Header["Access-Control-Expose-Headers"], ",")); !strings.Contains(exposed, "x-own") || !strings.Contains(exposed, "ratelimit") {

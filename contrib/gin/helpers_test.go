@@ -46,7 +46,8 @@ func send(h http.Handler, request string) *httptest.ResponseRecorder {
 func wantStatuses(t *testing.T, h http.Handler, requests ...string) {
 	t.Helper()
 	for i, line := range requests {
-		request, want := line[:len(line)-4], line[len(line)-3:]
+		request := line[:len(line)-4]
+		want := line[len(line)-3:]
 		if w := send(h, request); fmt.Sprint(w.Code) != want {
 			t.Errorf("request %d, %s: status %d, want %s: %s", i, request, w.Code, want, w.Body)
 		}

@@ -37,7 +37,11 @@ func TestDenialAbortsTheChain(t *testing.T) {
 	var logged, reached int
 	var aborted bool
 	router := newRouter(
-		func(c *gin.Context) { c.Next(); logged, aborted = c.Writer.Status(), c.IsAborted() },
+		func(c *gin.Context) {
+			c.Next()
+			logged = c.Writer.Status()
+			aborted = c.IsAborted()
+		},
 		murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey),
 		func(*gin.Context) { reached++ },
 	)
@@ -201,9 +205,11 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, login), byKey))
 	router.POST("/", func(c *gin.Context) { io.Copy(c.Writer, c.Request.Body) })
 	for _, body := range []string{`{"user":"ana"}`, `{"user":"bo"}`} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json")
-		if router.ServeHTTP(w, r); w.Body.String() != body {
+		router.ServeHTTP(w, r)
+		if w.Body.String() != body {
 			t.Errorf("got %d %s, want %s", w.Code, w.Body, body)
 		}
 	}
@@ -232,7 +238,8 @@ func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 func TestCORSHeadersSurviveTheApplications(t *testing.T) {
 	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey, httpapi.WithCORS("https://app.example.com")))
 	router.GET("/", func(c *gin.Context) { c.Header("Access-Control-Expose-Headers", "X-Own"); c.Status(204) })
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Origin", "https://app.example.com")
 	router.ServeHTTP(w, r)
 	if exposed := strings.ToLower(strings.Join(w.Result().Header["Access-Control-Expose-Headers"], ",")); !strings.Contains(exposed, "x-own") || !strings.Contains(exposed, "ratelimit") {

@@ -24,7 +24,8 @@ func UnaryServerInterceptor(node httpapi.Checker, key httpapi.Key, opts ...httpa
 		c := &call{message: req}
 		c.handle = func(ctx context.Context) (err error) {
 			out.add(c.metadata())
-			if resp, err = handler(ctx, req); err == nil {
+			resp, err = handler(ctx, req)
+			if err == nil {
 				c.count(resp)
 			}
 			return err

@@ -15,7 +15,8 @@ import (
 func (c *call) metadata() metadata.MD {
 	md := make(metadata.MD, len(c.header))
 	for name, values := range c.header {
-		switch name = strings.ToLower(name); name {
+		name = strings.ToLower(name)
+		switch name {
 		case "cache-control", "content-length", "content-type", "grpc-message", "grpc-status":
 		default:
 			md[name] = values
@@ -65,7 +66,8 @@ func (p *pending) add(md metadata.MD) {
 func (p *pending) take() (md metadata.MD) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	md, p.md = p.md, nil
+	md = p.md
+	p.md = nil
 	return md
 }
 

@@ -35,7 +35,8 @@ func TestShopifyGraphQL(t *testing.T) {
 	testkit.FullOnly(t)
 	play(t, "shopify.yaml", 3, func(_ *testing.T, p *player) {
 		query := shop.with("path", "/admin/api/2026-07/graphql.json").with("requested_cost", 1000)
-		first, second := p.estimate(query), p.estimate(query)
+		first := p.estimate(query)
+		second := p.estimate(query)
 		p.admitted("half of the bucket", first)
 		p.admitted("the other half", second)
 		p.denied("nothing left", p.estimate(query), "shopify-graphql", http.StatusTooManyRequests)

@@ -154,7 +154,8 @@ func TestGitHubCPU(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			play(t, "github.yaml", 3, func(t *testing.T, p *player) {
 				time.Sleep(untilNext(time.Minute))
-				first, second := p.look(name, octocat), p.look(name, octocat)
+				first := p.look(name, octocat)
+				second := p.look(name, octocat)
 				p.settle(first.Receipt, most-1)
 				p.admitted("a millisecond is left", p.look(name, octocat))
 				p.settle(second.Receipt, most/2+1)
@@ -218,7 +219,8 @@ func TestGitHubMiddleware(t *testing.T) {
 			time.Sleep(time.Minute)
 		}))
 		serve := func() int {
-			r, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/user", nil), httptest.NewRecorder()
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/user", nil)
+			w := httptest.NewRecorder()
 			r.Header.Set("X-User", "octocat")
 			app.ServeHTTP(w, r)
 			return w.Code

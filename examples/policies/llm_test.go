@@ -44,7 +44,8 @@ func TestAnthropicRequestsAndInput(t *testing.T) {
 func TestAnthropicOutputDebt(t *testing.T) {
 	testkit.FullOnly(t)
 	play(t, "anthropic.yaml", 3, func(t *testing.T, p *player) {
-		first, second := p.look("anthropic-output", message), p.look("anthropic-output", message)
+		first := p.look("anthropic-output", message)
+		second := p.look("anthropic-output", message)
 		p.admitted("first", first)
 		p.admitted("second, at the same time", second)
 		p.admitted("its requests and input", p.check(message))

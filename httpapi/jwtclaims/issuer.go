@@ -69,7 +69,8 @@ func (i *Issuer) verifier(o *Options, option string) (*jwtauth.Verifier, error) 
 
 // logger returns the logger for the fetches of i's keys. log may be nil.
 func (i *Issuer) logger(log *slog.Logger) *slog.Logger {
-	if log = cmp.Or(log, slog.New(slog.DiscardHandler)); i.Name != "" {
+	log = cmp.Or(log, slog.New(slog.DiscardHandler))
+	if i.Name != "" {
 		return log.With("issuer", i.Name)
 	}
 	return log

@@ -29,7 +29,8 @@ type claims struct {
 }
 
 func (c *claims) Claim(name string) (value string, verified bool, err error) {
-	if value, err = c.token.Claim(name); err != nil && c.uncounted != nil {
+	value, err = c.token.Claim(name)
+	if err != nil && c.uncounted != nil {
 		c.uncounted.count(err)
 		c.uncounted = nil
 	}
@@ -56,7 +57,8 @@ func (v *Verifier) VerifyToken(a policy.Attributes, maxWait time.Duration) (poli
 	if err == nil {
 		return &claims{token, !reader.verifier.Unverified, v}, nil
 	}
-	if v.count(err); errors.Is(err, jwtauth.ErrNoKeys) {
+	v.count(err)
+	if errors.Is(err, jwtauth.ErrNoKeys) {
 		return nil, policy.ErrCannotVerify
 	}
 	return nil, err

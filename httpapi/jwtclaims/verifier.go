@@ -92,7 +92,8 @@ func (r *remotes) all() map[string]*jwtauth.Remote {
 // its Transport and its Logger.
 func (v *Verifier) Update(o Options) error {
 	issuers := append([]Issuer{o.mainIssuer()}, o.Issuers...)
-	verifiers, errs := make([]*jwtauth.Verifier, len(issuers)), make([]error, len(issuers))
+	verifiers := make([]*jwtauth.Verifier, len(issuers))
+	errs := make([]error, len(issuers))
 	for i := range issuers {
 		option := ""
 		if i > 0 {
@@ -108,14 +109,16 @@ func (v *Verifier) Update(o Options) error {
 	next := make(map[string]*jwtauth.Remote)
 	for i, issuer := range issuers {
 		if url := issuer.JWKSURL; url != "" {
-			if next[url] = cmp.Or(next[url], v.remotes.all()[url]); next[url] == nil {
+			next[url] = cmp.Or(next[url], v.remotes.all()[url])
+			if next[url] == nil {
 				next[url] = jwtauth.NewRemote(url, o.Transport, issuer.logger(o.Logger))
 			}
 			verifiers[i].Remote = next[url]
 		}
 	}
 	main := verifiers[0]
-	main.Others, main.Leeway = verifiers[1:], cmp.Or(o.Leeway, defaultLeeway)
+	main.Others = verifiers[1:]
+	main.Leeway = cmp.Or(o.Leeway, defaultLeeway)
 	v.reader.Store(&tokenReader{header: http.CanonicalHeaderKey(cmp.Or(o.Header, authorization)), cookie: o.Cookie, verifier: main})
 	v.setRemotes(next)
 	return nil

@@ -94,7 +94,7 @@ func TestCountsSpanBlocks(t *testing.T) {
 func TestEveryTruncationAndBitFlipIsRefused(t *testing.T) {
 	file := write(t, sampleManifest, sampleCounts)
 	for i := range file {
-		if _, _, err := read(file[:i]); !errors.Is(err, ErrInvalid) || i > 0 && !strings.Contains(err.Error(), "truncated") {
+		if _, _, err := read(file[:i]); !errors.Is(err, ErrInvalid) || (i > 0 && !strings.Contains(err.Error(), "truncated")) {
 			t.Errorf("the first %d bytes: %v", i, err)
 		}
 		for bit := range 8 {
@@ -146,7 +146,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 }
 
 func TestErrorsOfTheSourceAreNoDamage(t *testing.T) {
-	file, broken := write(t, sampleManifest, sampleCounts), errors.New("disk error")
+	file := write(t, sampleManifest, sampleCounts)
+	broken := errors.New("disk error")
 	for _, size := range []int{0, 100, len(file)} {
 		_, _, err := Read(io.MultiReader(bytes.NewReader(file[:size]), iotest.ErrReader(broken)), nil)
 		if !errors.Is(err, broken) || errors.Is(err, ErrInvalid) {

@@ -107,7 +107,8 @@ func (o *Override) encode() []byte {
 // decodeOverride returns an Override whose Value aliases b.
 func decodeOverride(b []byte) (o Override, ok bool) {
 	d := codec.Reader{Rest: b}
-	o.Subject, o.Expires = readSubject(&d), int64(d.BigUint64())
+	o.Subject = readSubject(&d)
+	o.Expires = int64(d.BigUint64())
 	o.Value = d.Rest
 	return o, !d.Bad && o.Expires >= 0 && len(o.Value) > 0 && len(o.Value) <= maxOverrideBytes
 }

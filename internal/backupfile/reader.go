@@ -85,7 +85,7 @@ func Scan(in io.Reader, v Visitor) (Summary, error) {
 		return Summary{}, err
 	}
 	var entries []Entry
-	for r.kind == blockCounts || r.kind == blockEntries && r.format >= formatEntries {
+	for r.kind == blockCounts || (r.kind == blockEntries && r.format >= formatEntries) {
 		decode := DecodeEntries
 		if r.kind == blockCounts {
 			decode = DecodeCounts

@@ -52,18 +52,22 @@ func (op *Op) Apply(s State, now int64) (State, Result) {
 			s, r.Applied = op.expire(s, now)
 		}
 	case Delete:
-		s, r.Applied = State{}, r.Existed
+		s = State{}
+		r.Applied = r.Existed
 	case Throttle:
 		s, r.Applied = op.throttle(s, now)
 	case Merge:
-		s, r.Applied = op.merge(s, now), true
+		s = op.merge(s, now)
+		r.Applied = true
 	}
-	if r.Value = s.Value; op.Kind == Throttle {
+	r.Value = s.Value
+	if op.Kind == Throttle {
 		r.Value = s.debt(now)
 	}
 	switch {
 	case !s.exists(now):
-		s, r.TTL = State{}, Missing
+		s = State{}
+		r.TTL = Missing
 	case s.Expires:
 		r.TTL = s.End - now/nsPerMs
 	default:
@@ -73,9 +77,11 @@ func (op *Op) Apply(s State, now int64) (State, Result) {
 }
 
 func (op *Op) add(s State, now int64) (State, bool) {
-	low, high := int64(math.MinInt64), int64(math.MaxInt64)
+	low := int64(math.MinInt64)
+	high := int64(math.MaxInt64)
 	if op.Flags&Bounded != 0 {
-		low, high = op.Min, op.Max
+		low = op.Min
+		high = op.Max
 	}
 	sum, exact := addClamped(s.Value, op.Value)
 	if (!exact || sum < low || sum > high) && op.Flags&Saturate == 0 {
@@ -85,7 +91,8 @@ func (op *Op) add(s State, now int64) (State, bool) {
 	if applied := sum - s.Value; (applied < 0) != (sum < s.Value) {
 		return s, false // the distance to the bound overflows
 	}
-	if s.Value = sum; s.End == 0 {
+	s.Value = sum
+	if s.End == 0 {
 		s.End = op.endOfLife(now)
 	}
 	s, _ = op.expire(s, now)
@@ -93,10 +100,11 @@ func (op *Op) add(s State, now int64) (State, bool) {
 }
 
 func (op *Op) set(s State, now int64) (State, bool) {
-	if exists := s.End != 0; exists && op.Flags&IfMissing != 0 || !exists && op.Flags&IfExists != 0 {
+	if exists := s.End != 0; (exists && op.Flags&IfMissing != 0) || (!exists && op.Flags&IfExists != 0) {
 		return s, false
 	}
-	if s.Value = op.Value; !s.Expires {
+	s.Value = op.Value
+	if !s.Expires {
 		s.End = op.endOfLife(now)
 	}
 	s, _ = op.expire(s, now)
@@ -108,7 +116,8 @@ func (op *Op) expire(s State, now int64) (State, bool) {
 	if op.Expiry.When == Keep {
 		return s, true
 	}
-	current, end := int64(math.MaxInt64), op.Expiry.end(now)
+	current := int64(math.MaxInt64)
+	end := op.Expiry.end(now)
 	if s.Expires {
 		current = s.End
 	}
@@ -117,16 +126,19 @@ func (op *Op) expire(s State, now int64) (State, bool) {
 		f&IfLater != 0 && end <= current, f&IfEarlier != 0 && end >= current:
 		return s, false
 	case op.Expiry.When != Never:
-		s.End, s.Expires = end, true
+		s.End = end
+		s.Expires = true
 	case s.Expires:
-		s.End, s.Expires = op.endOfLife(now), false
+		s.End = op.endOfLife(now)
+		s.Expires = false
 	}
 	return s, true
 }
 
 // end returns the expiry in Unix ms.
 func (e Expiry) end(now int64) int64 {
-	ms, end := now/nsPerMs, e.Millis
+	ms := now / nsPerMs
+	end := e.Millis
 	switch e.When {
 	case Keep, Never:
 		return math.MaxInt64
@@ -171,7 +183,8 @@ func withDebt(debt, now int64) State {
 
 // addClamped returns a+b, or the end of int64 that the sum passes.
 func addClamped(a, b int64) (sum int64, exact bool) {
-	switch sum = a + b; {
+	sum = a + b
+	switch {
 	case b > 0 && sum < a:
 		return math.MaxInt64, false
 	case b < 0 && sum > a:

@@ -67,7 +67,8 @@ func TestOperations(t *testing.T) {
 		var s State
 		for i, want := range steps {
 			var r Result
-			if s, r = want.op.Apply(s, at(want.at)); r.Applied != want.applied || r.Value != want.value || r.TTL != want.ttl {
+			s, r = want.op.Apply(s, at(want.at))
+			if r.Applied != want.applied || r.Value != want.value || r.TTL != want.ttl {
 				t.Errorf("%s, step %d: got %+v, want %+v", name, i, r, want)
 			}
 		}
@@ -90,7 +91,8 @@ func TestReconciling(t *testing.T) {
 		}
 		return s
 	}
-	window, bare := build(add(40), expire(60_000, 0)), build(add(1))
+	window := build(add(40), expire(60_000, 0))
+	bare := build(add(1))
 	set := func(n int64, f Flags) Op { return Op{Kind: Set, Value: n, Flags: f, Expiry: after(9000)} }
 	throttle := Op{Kind: Throttle, Value: 4e9, Max: 1e12}
 	for name, c := range map[string]struct {
@@ -169,13 +171,16 @@ func TestRefreshNeverOvercounts(t *testing.T) {
 				owner, r = op.Apply(owner, start)
 				l.Apply(op, start, true)
 				late = append(late, r)
-				own, total = own+1, total+1
+				own = own + 1
+				total = total + 1
 			case 2:
 				l.Apply(op, start, false)
-				own, total = own+1, total+1
+				own = own + 1
+				total = total + 1
 			case 3:
 				_, r := new(Op).Apply(owner, start)
-				if l.Refresh(r, start); l.Get(start).Value != total {
+				l.Refresh(r, start)
+				if l.Get(start).Value != total {
 					t.Fatalf("seed %d: refreshed to %d of %d", seed, l.Get(start).Value, total)
 				}
 			}

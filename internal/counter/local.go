@@ -54,7 +54,8 @@ func (l *Local) Refresh(replica Result, now int64) {
 		s, _ = op.Apply(s, now)
 	}
 	if l.state.End == 0 || s.Value > l.state.Value {
-		if l.state = s; s.Expires {
+		l.state = s
+		if s.Expires {
 			l.expiry = s.End
 		}
 	}
@@ -82,7 +83,8 @@ func (l *Local) Apply(op Op, now int64, unsure bool) Result {
 		op.MaxLife = LocalLife
 	}
 	var r Result
-	if l.state, r = op.Apply(l.state, now); op.Kind != Get {
+	l.state, r = op.Apply(l.state, now)
+	if op.Kind != Get {
 		l.record(&op, &r, now, unsure)
 	}
 	l.database = op.Database
@@ -99,7 +101,10 @@ func (l *Local) record(op *Op, r *Result, now int64, unsure bool) {
 		l.NoteExpiry(op, now) // the owner may have the counter
 	case !r.Applied:
 	case op.Kind == Set:
-		if l.initial, l.added, l.unsure = op.Value, 0, 0; op.Flags&IfMissing == 0 {
+		l.initial = op.Value
+		l.added = 0
+		l.unsure = 0
+		if op.Flags&IfMissing == 0 {
 			l.flags = replaces
 		}
 	case op.Kind == Add:
@@ -118,9 +123,12 @@ func (l *Local) record(op *Op, r *Result, now int64, unsure bool) {
 // add records an addition. kind is drains for a throttle's ns, which do not mix with units.
 func (l *Local) add(n int64, kind Flags, unsure bool) {
 	if l.flags&drains != kind {
-		l.flags, l.added, l.unsure = l.flags&^drains|kind, 0, 0
+		l.flags = l.flags&^drains | kind
+		l.added = 0
+		l.unsure = 0
 	}
-	if l.added, _ = addClamped(l.added, n); unsure {
+	l.added, _ = addClamped(l.added, n)
+	if unsure {
 		l.unsure, _ = addClamped(l.unsure, n)
 	}
 }
@@ -131,12 +139,14 @@ func (l *Local) Discount(op Op, r Result, asked, now int64) {
 	if r.TTL >= 0 {
 		r.TTL = max(r.TTL-(now-asked)/nsPerMs, 0)
 	}
-	if !r.Applied || r.TTL == 0 || r.TTL == Missing || op.Kind != Add && op.Kind != Throttle || l.flags&replaces != 0 {
+	if !r.Applied || r.TTL == 0 || r.TTL == Missing || (op.Kind != Add && op.Kind != Throttle) || l.flags&replaces != 0 {
 		return
 	}
-	n, kind := r.Value-r.Before, Flags(0)
+	n := r.Value - r.Before
+	kind := Flags(0)
 	if op.Kind == Throttle {
-		n, kind = op.Value, drains
+		n = op.Value
+		kind = drains
 	}
 	l.Refresh(r, now)
 	l.add(-n, kind, l.unsure != 0)
@@ -149,8 +159,11 @@ func (l *Local) NoteExpiry(op *Op, now int64) {
 	if op.Kind != Expire || op.Expiry.When == Keep || op.Expiry.When == Never || op.Flags&(IfExpiry|IfLater) != 0 || l.state.Expires {
 		return
 	}
-	if l.expiry, l.dirty = max(op.Expiry.end(now), 1), true; l.state.End != 0 {
-		l.state.End, l.state.Expires = l.expiry, true
+	l.expiry = max(op.Expiry.end(now), 1)
+	l.dirty = true
+	if l.state.End != 0 {
+		l.state.End = l.expiry
+		l.state.Expires = true
 	}
 }
 
@@ -194,7 +207,8 @@ func (op *Op) merge(s State, now int64) State {
 		s.Value, _ = addClamped(s.Value, op.Value)
 	}
 	if op.Expiry.When == At && !s.Expires {
-		s.End, s.Expires = end, true
+		s.End = end
+		s.Expires = true
 	}
 	return s
 }

@@ -64,9 +64,12 @@ func (c chunk) intact(from, to int) bool {
 
 // find returns the position of a field or member, or -1.
 func (c chunk) find(kind Kind, name string) int {
-	n, width, prefix := c.count(), kind.Width(), kind.prefix()
+	n := c.count()
+	width := kind.Width()
+	prefix := kind.prefix()
 	for i := 0; i < n; i += width {
-		from, to := c.offset(i, n)+prefix, c.offset(i+1, n)
+		from := c.offset(i, n) + prefix
+		to := c.offset(i+1, n)
 		// The members of a log are mostly timestamps, which differ at their ends.
 		if to-from == len(name) && (name == "" || c[to-1] == name[len(name)-1]) && string(c[from:to]) == name {
 			return i
@@ -91,11 +94,14 @@ func (c chunk) rank(score Score, member string) int {
 // has the position start. It reports false if it meets a damaged offset.
 func (c chunk) edited(start int, edits []Edit) (chunk, bool) {
 	n := c.count()
-	count, size, end := n, len(c), n*offsetBytes
+	count := n
+	size := len(c)
+	end := n * offsetBytes
 	for i := range edits {
 		e := &edits[i]
 		from, to := e.within(start, n)
-		first, last := c.offset(from, n), c.offset(to, n)
+		first := c.offset(from, n)
+		last := c.offset(to, n)
 		if first < end || last < first {
 			return "", false
 		}
@@ -140,9 +146,11 @@ func (w *chunkWriter) copy(c chunk, from, to int) {
 		return
 	}
 	n := c.count()
-	first, last := c.offset(from, n), c.offset(to, n)
+	first := c.offset(from, n)
+	last := c.offset(to, n)
 	shift := uint32(w.elementAt - first)
-	old, offsets := c[from*offsetBytes:to*offsetBytes], w.buf[w.offsetAt:]
+	old := c[from*offsetBytes : to*offsetBytes]
+	offsets := w.buf[w.offsetAt:]
 	for at := 0; at+offsetBytes <= len(old); at += offsetBytes {
 		binary.LittleEndian.PutUint32(offsets[at:at+offsetBytes], old.word(at)+shift)
 	}

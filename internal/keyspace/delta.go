@@ -19,7 +19,8 @@ import (
 func (t *Tree) DeltaFrom(old *Tree) string {
 	d := differ{buf: make([]byte, 0, 64), old: Elements{tree: old}, new: Elements{tree: t}}
 	d.write(old.root.count, old.root.size)
-	before, after := []*node{old.root}, []*node{t.root}
+	before := []*node{old.root}
+	after := []*node{t.root}
 	for range old.root.height() - t.root.height() {
 		before = childrenOf(before)
 	}
@@ -58,12 +59,14 @@ func (d *differ) compare(before, after []*node) {
 	for i, n := range before {
 		places[n] = i
 	}
-	beforeDone, afterDone := 0, 0
+	beforeDone := 0
+	afterDone := 0
 	for j, n := range after {
 		if i, shared := places[n]; shared && i >= beforeDone {
 			d.compareUnshared(before[beforeDone:i], after[afterDone:j])
 			d.keep(n.count)
-			beforeDone, afterDone = i+1, j+1
+			beforeDone = i + 1
+			afterDone = j + 1
 		}
 	}
 	d.compareUnshared(before[beforeDone:], after[afterDone:])
@@ -75,7 +78,8 @@ func (d *differ) compareUnshared(before, after []*node) {
 		d.compare(childrenOf(before), childrenOf(after))
 		return
 	}
-	removed, inserted := countOf(before), countOf(after)
+	removed := countOf(before)
+	inserted := countOf(after)
 	for min(removed, inserted) > 0 && d.equalAhead(0, 0) {
 		d.keep(1)
 		removed--
@@ -157,7 +161,9 @@ func readDelta(delta string, old *node) (edits []Edit, ok bool) {
 		return nil, false
 	}
 	for at := 0; len(r.Rest) > 0; {
-		kept, removed, inserted := r.Uvarint(), r.Uvarint(), r.Uvarint()
+		kept := r.Uvarint()
+		removed := r.Uvarint()
+		inserted := r.Uvarint()
 		left := uint64(old.count - at)
 		if kept > left || removed > left-kept || inserted > uint64(len(r.Rest)) {
 			return nil, false

@@ -54,7 +54,8 @@ func (e *Elements) Store(v *Value, edits []Edit) error {
 	case c == "":
 		*v = Value{}
 	case len(c) <= maxFlatBytes:
-		v.Kind, v.Data = e.kind, string(c)
+		v.Kind = e.kind
+		v.Data = string(c)
 	case !c.isCollection(e.kind):
 		return ErrDamaged
 	case exceedsBounds(e.kind, c.count(), len(c)):

@@ -45,7 +45,8 @@ func (e *Elements) element(i int) string {
 	if i < e.start || i >= e.end {
 		leaf, start := e.tree.root.leafAt(i)
 		e.chunk = leaf.chunk
-		e.start, e.end = start, start+leaf.count
+		e.start = start
+		e.end = start + leaf.count
 	}
 	return e.chunk.element(i-e.start, e.end-e.start)
 }

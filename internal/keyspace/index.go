@@ -108,7 +108,8 @@ func (x *index) editEntries(edits []Edit, width int) {
 	serialEdits := make([]Edit, 0, 4)
 	for i := 0; i < len(edits); i++ {
 		e := edits[i]
-		from, to := e.From/width, e.To/width
+		from := e.From / width
+		to := e.To / width
 		switch {
 		case !e.Inserts:
 			serialEdits = append(serialEdits, Edit{From: from, To: to})

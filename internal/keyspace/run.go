@@ -14,14 +14,16 @@ func (p *Program) Step(now int64, load func(key uint64) Value) {
 	p.Loaded = slices.Grow(p.Loaded[:0], len(p.Keys))[:len(p.Keys)]
 	for i, key := range p.Keys {
 		v := load(key)
-		changed, p.Loaded[i] = changed || v != p.Loaded[i], v
+		changed = changed || v != p.Loaded[i]
+		p.Loaded[i] = v
 	}
 	p.Now = now
 	switch {
 	case p.Runner == nil:
 		p.Status = NoRunner
 	case p.Status == computed && !wrote: // its reply was true when it began
-		p.Status, p.Values = Done, append(p.Values[:0], p.Loaded...)
+		p.Status = Done
+		p.Values = append(p.Values[:0], p.Loaded...)
 	case wrote && !changed, p.run(0):
 		p.Status = Done
 	default:
@@ -30,7 +32,8 @@ func (p *Program) Step(now int64, load func(key uint64) Value) {
 }
 
 func (p *Program) run(within time.Duration) (finished bool) {
-	p.Values, p.Reply = append(p.Values[:0], p.Loaded...), p.Reply[:0]
+	p.Values = append(p.Values[:0], p.Loaded...)
+	p.Reply = p.Reply[:0]
 	return p.Runner.Run(p, within)
 }
 
@@ -99,7 +102,8 @@ func (t *Turns) join(tag uint64) *turn {
 func (t *Turns) leave(tag uint64, turn *turn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if turn.users--; turn.users == 0 {
+	turn.users--
+	if turn.users == 0 {
 		delete(t.byTag, tag)
 	}
 }

@@ -37,5 +37,5 @@ func cutScore(element string) (score Score, member string) {
 // sortsBefore reports whether an element of a sorted set comes before a score and member.
 func sortsBefore(element string, score Score, member string) bool {
 	s, m := cutScore(element)
-	return s < score || s == score && m < member
+	return s < score || (s == score && m < member)
 }

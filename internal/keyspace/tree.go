@@ -19,9 +19,11 @@ type Tree struct {
 // setRoot gives v the elements of a tree, in the form that suits their size.
 func (v *Value) setRoot(root *node) {
 	if root.size < minTreeBytes {
-		v.Data, v.Tree = string(viewChunk(root.appendChunk(nil))), nil
+		v.Data = string(viewChunk(root.appendChunk(nil)))
+		v.Tree = nil
 	} else {
-		v.Data, v.Tree = "", &Tree{root: root}
+		v.Data = ""
+		v.Tree = &Tree{root: root}
 	}
 }
 

@@ -103,7 +103,8 @@ func (m model) randomInsertions(r *rand.Rand) (edits []Edit) {
 		case List:
 			e.From = r.IntN(len(m.elements) + 1)
 		case SortedSet:
-			e.Scored, e.Score = true, ScoreOf(float64(anySize(r)-9))
+			e.Scored = true
+			e.Score = ScoreOf(float64(anySize(r) - 9))
 			e.From, _ = slices.BinarySearch(m.elements, elementOf(e))
 		default:
 		}
@@ -131,7 +132,7 @@ func (m model) mustEqual(t *testing.T, v Value) {
 }
 
 func checkShape(t *testing.T, n *node, height int) {
-	oversized := len(n.children) > maxChildren || n.isLeaf() && n.count > 1 && n.size > maxLeafBytes
+	oversized := len(n.children) > maxChildren || (n.isLeaf() && n.count > 1 && n.size > maxLeafBytes)
 	if n.count == 0 || oversized || n.isLeaf() != (height == 0) {
 		t.Fatalf("a node at height %d has %d children, %d elements and %d bytes", height, len(n.children), n.count, n.size)
 	}

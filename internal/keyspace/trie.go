@@ -45,7 +45,8 @@ func buildTrie(entries, scratch []trieEntry, depth int) trie {
 
 	children := new([trieFanout]trie)
 	for i := range children {
-		from, to := starts[i], starts[i+1]
+		from := starts[i]
+		to := starts[i+1]
 		children[i] = buildTrie(scratch[from:to], entries[from:to], depth+1)
 	}
 	return trie{children: children}

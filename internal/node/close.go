@@ -65,7 +65,8 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 	for _, r := range slices.Backward(n.teardown) {
 		reserve := next
 		if r.resigns {
-			reserve, next = reserved.vote, reserved.rest
+			reserve = reserved.vote
+			next = reserved.rest
 		}
 		if err := r.endBefore(leaving, reserve); err != nil && n.closed == nil {
 			n.closed = fmt.Errorf("closing the %s: %w", r.name, err)

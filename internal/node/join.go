@@ -146,7 +146,8 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, pl
 		return err
 	}
 	n.peers = peers
-	closing, served := make(chan struct{}), make(chan error, 1)
+	closing := make(chan struct{})
+	served := make(chan error, 1)
 	go func() {
 		select {
 		case <-placement.Known():

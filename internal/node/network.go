@@ -118,7 +118,8 @@ func (n *Node) peerTLS() (*tls.Config, error) {
 	switch o := &n.options; {
 	case o.TLS != (TLSFiles{}):
 		var err error
-		if n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA); err != nil {
+		n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA)
+		if err != nil {
 			return nil, err
 		}
 		return n.certificates.TLS(), nil

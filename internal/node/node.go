@@ -158,7 +158,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 // makes the parts that decide calls from them.
 func (n *Node) startCounters() (err error) {
 	o := &n.options
-	if n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger); err != nil {
+	n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger)
+	if err != nil {
 		return err
 	}
 	if err := n.data.GuardIdentity(n.storedKey()); err != nil {

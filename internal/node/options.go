@@ -99,7 +99,7 @@ func (o *Options) validate() error {
 	if o.EvictAfter != 0 && o.EvictAfter < time.Second {
 		invalid("EvictAfter: must be at least 1s, got %v", o.EvictAfter)
 	}
-	if o.Deadline != 0 && o.Deadline < time.Millisecond || o.Deadline > MaxDeadline {
+	if (o.Deadline != 0 && o.Deadline < time.Millisecond) || o.Deadline > MaxDeadline {
 		invalid("Deadline: must be 1ms to %v, got %v", MaxDeadline, o.Deadline)
 	}
 	if o.MaxKeys < 0 {

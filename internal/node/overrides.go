@@ -29,7 +29,8 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 		return policy.RuntimeOverride{}, &policy.InputError{Field: "override.cidr", Detail: "is for the configuration: give the network as Target.Network"}
 	}
 	set := n.Policies()
-	if o.Key = t.Key; t.Attributes != nil || t.Network.IsValid() {
+	o.Key = t.Key
+	if t.Attributes != nil || t.Network.IsValid() {
 		o.Key = "any" // CheckOverride needs one
 	}
 	if err := set.CheckOverride(t.Policy, &o); err != nil {
@@ -184,7 +185,8 @@ func (n *Node) startOverrides() (err error) {
 	}
 	if store := n.data.Overrides(); store != nil {
 		o.Store = store
-		if o.Saved, err = store.All(); err != nil {
+		o.Saved, err = store.All()
+		if err != nil {
 			return err
 		}
 	}

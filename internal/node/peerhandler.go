@@ -63,7 +63,8 @@ func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 // hold retries a check until the ownership lease is renewed. Leases lapse when round trips are
 // long, and then the sender has no time to send the check again.
 func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
-	began, verdict := time.Now(), transport.Verdict{Code: transport.CodeElsewhere}
+	began := time.Now()
+	verdict := transport.Verdict{Code: transport.CodeElsewhere}
 	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, maxHold) {
 		time.Sleep(holdPoll)
 		kept, err := h.Owner.Do(call, results)

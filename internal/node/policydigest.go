@@ -19,7 +19,8 @@ import (
 // Digests travel between nodes of different versions. Fields are hashed by name, and zero values
 // are skipped, so a new field changes only the digests of the policies that use it.
 func policyDigest(set *policy.Set) uint64 {
-	hash, policies := sha256.New(), set.Policies()
+	hash := sha256.New()
+	policies := set.Policies()
 	for i := range policies {
 		hash.Write(appendValue(hash, nil, reflect.ValueOf(&policies[i])))
 	}
@@ -73,7 +74,7 @@ func appendValue(out io.Writer, b []byte, v reflect.Value) []byte {
 // empty and not nil.
 func isEmpty(v reflect.Value) bool {
 	if v.Kind() != reflect.Struct {
-		return v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0
+		return v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0)
 	}
 	for i := range v.NumField() {
 		if !isEmpty(v.Field(i)) {

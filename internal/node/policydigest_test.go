@@ -33,7 +33,8 @@ func TestPolicyDigest(t *testing.T) {
 	}
 	priced := func(input, output policy.Amount) func(*policy.Policy) {
 		return func(p *policy.Policy) {
-			p.Limits[0].Unit, p.Limits[0].UnitName = limiter.Money, "usd"
+			p.Limits[0].Unit = limiter.Money
+			p.Limits[0].UnitName = "usd"
 			p.Prices = policy.Prices{By: "attr:model", Sets: []policy.PriceSet{{Name: "m", Costs: map[string]policy.Amount{"in": input, "out": output, "cached": 1}}}}
 		}
 	}

@@ -14,7 +14,8 @@ const pollInterval = 500 * time.Millisecond
 // pollOwners exchanges overrides and placement with one owner after another, at intervals and
 // whenever overridesChanged delivers. It runs until the returned function is called.
 func pollOwners(view func() *base.View, overridesChanged <-chan struct{}) func(context.Context) error {
-	stop, done := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		ticker := time.NewTicker(pollInterval)

@@ -46,7 +46,8 @@ func (o *Options) identity() (cluster.Identity, token.Signer, error) {
 
 // storedKey describes the node's identity key to the data directory.
 func (n *Node) storedKey() datadir.Key {
-	o, unlabelled := &n.options, Options{Label: DefaultLabel}
+	o := &n.options
+	unlabelled := Options{Label: DefaultLabel}
 	return datadir.Key{
 		Check:         n.identity.Check(),
 		ClusterHashes: []uint64{o.clusterHash(n.identity), unlabelled.clusterHash(n.identity)},
@@ -79,7 +80,7 @@ var errClusterIdentity = errors.New("the nodes in cluster.join have another iden
 // on to replace every node. An explicit IdentityKey outside a rotation counts as deliberate.
 func (n *Node) checkClusterIdentity() error {
 	o := &n.options
-	if o.Secret == "" || o.IdentityKey != "" && o.SecondarySecret == "" {
+	if o.Secret == "" || (o.IdentityKey != "" && o.SecondarySecret == "") {
 		return nil
 	}
 	r := n.members.Readiness()

@@ -53,14 +53,24 @@ func (n *Node) Status() Status {
 	if n.members == nil {
 		return s
 	}
-	m, c := n.members.Status(), n.driver.Stats()
-	s.Ready, s.Majority = m.Ready, m.Majority
+	m := n.members.Status()
+	c := n.driver.Stats()
+	s.Ready = m.Ready
+	s.Majority = m.Majority
 	if c.Leasing { // the lease is what limits depend on, and it follows its own quorum rules
-		s.Majority, s.OnShare = !c.CutOff, s.OnShare || c.CutOff
+		s.Majority = !c.CutOff
+		s.OnShare = s.OnShare || c.CutOff
 	}
-	s.UnreachableMembers, s.MembersLost, s.ConfigMismatches = m.Unreachable, m.Lost, m.ConfigMismatches
-	s.ClockSkew, s.ReplicationLag, s.UnsyncedPartitions = c.ClockSkew, c.ReplicationLag, c.Unsynced
-	s.HandoffsIn, s.HandoffsOut, s.PendingIn, s.PendingOut = c.HandoffsIn, c.HandoffsOut, c.PendingIn, c.PendingOut
+	s.UnreachableMembers = m.Unreachable
+	s.MembersLost = m.Lost
+	s.ConfigMismatches = m.ConfigMismatches
+	s.ClockSkew = c.ClockSkew
+	s.ReplicationLag = c.ReplicationLag
+	s.UnsyncedPartitions = c.Unsynced
+	s.HandoffsIn = c.HandoffsIn
+	s.HandoffsOut = c.HandoffsOut
+	s.PendingIn = c.PendingIn
+	s.PendingOut = c.PendingOut
 	return s
 }
 

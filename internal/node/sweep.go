@@ -22,7 +22,8 @@ const (
 
 // Sweep drops expired counters in the background until the returned function is called.
 func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner, resets *overrideindex.Index) func(context.Context) error {
-	stop, done := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		timer := time.NewTimer(restInterval)

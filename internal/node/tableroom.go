@@ -39,14 +39,16 @@ func (n *Node) PolicyKeys() int { return n.tables.Owned.Entries(limiter.OriginPo
 // there is room for all.
 func (t *tables) Full() string {
 	var full, used []string
-	receipts, purgeable := t.Owned.Len(), false
+	receipts := t.Owned.Len()
+	purgeable := false
 	for o := limiter.OriginPolicy; o <= limiter.OriginEnvoy; o++ {
 		if t.Owned.Room(o) <= t.MaxKeys/100 {
 			full = append(full, o.String())
 		}
 		n := t.Owned.Entries(o)
-		used, receipts = append(used, fmt.Sprintf("%v %d", o, n)), receipts-n
-		purgeable = purgeable || o != limiter.OriginPolicy && n > 0
+		used = append(used, fmt.Sprintf("%v %d", o, n))
+		receipts = receipts - n
+		purgeable = purgeable || (o != limiter.OriginPolicy && n > 0)
 	}
 	if full == nil {
 		return ""

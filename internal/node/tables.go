@@ -44,7 +44,8 @@ func (t *tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
 
 // newTables creates the node's counter tables, sized for the memory limit.
 func newTables(o tableOptions) *tables {
-	t, memory := new(tables), resources.MemoryLimit()
+	t := new(tables)
+	memory := resources.MemoryLimit()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
 	shareSketches := memory.SketchBytes() / 4 // shares are used only during outages

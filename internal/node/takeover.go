@@ -12,7 +12,8 @@ func (n *Node) TakenOver() map[string]float64 {
 	if n.driver == nil {
 		return nil
 	}
-	placement, shares := n.view().Ring, make(map[string]float64)
+	placement := n.view().Ring
+	shares := make(map[string]float64)
 	for _, m := range n.Members() {
 		if m.Reachable || m.Owned == 0 {
 			continue

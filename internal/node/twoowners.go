@@ -35,15 +35,18 @@ func (n *Node) watchForTwoOwners() {
 		defer close(ended)
 		ticker := time.NewTicker(time.Second)
 		defer ticker.Stop()
-		wait, since := waitForThird(o.Join), time.Now()
+		wait := waitForThird(o.Join)
+		since := time.Now()
 		var checked *policy.Set
 		for {
-			owners, set := n.view().Ring.Members(), n.Policies()
+			owners := n.view().Ring.Members()
+			set := n.Policies()
 			if len(owners) > 2 { // from now on, two are probably a rolling restart
 				wait = max(wait, cmp.Or(o.EvictAfter, cluster.DefaultEvictAfter))
 			}
 			if len(owners) != 2 {
-				since, checked = time.Now(), nil
+				since = time.Now()
+				checked = nil
 			} else if set != checked && time.Since(since) >= wait {
 				checked = set
 				n.warnOfTwoOwners(slices.Min(owners), set)

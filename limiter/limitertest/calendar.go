@@ -105,7 +105,7 @@ func begins(l *limiter.Limit, date time.Time) bool {
 		}
 		isLast := date.AddDate(0, 0, 1).Day() == 1
 		anchor := max(l.Anchor, 1)
-		return date.Day() == anchor || isLast && date.Day() < anchor
+		return date.Day() == anchor || (isLast && date.Day() < anchor)
 	case limiter.Year:
 		return date.YearDay() == 1
 	default:

@@ -29,7 +29,10 @@ func TestCalendarAgainstSearch(t *testing.T) {
 					{Calendar: limiter.Day, StartsAt: time.Duration(i%8) * 30 * time.Minute},
 					{Calendar: limiter.Week, Anchor: 1 + i%7, StartsAt: 150 * time.Minute},
 				} {
-					l.Algorithm, l.Period, l.Align, l.Zone = limiter.FixedWindow, time.Hour, limiter.AlignCalendar, zone
+					l.Algorithm = limiter.FixedWindow
+					l.Period = time.Hour
+					l.Align = limiter.AlignCalendar
+					l.Zone = zone
 					got := at + int64(l.WindowEnd(limiter.At(at)))
 					if want := limitertest.CalendarEnd(l, at); got != want {
 						t.Errorf("%+v at %v: got %v, want %v", l,

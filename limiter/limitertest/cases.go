@@ -177,7 +177,8 @@ func (s *stepJSON) parse() (Step, error) {
 		ResetAfter: time.Duration(*s.ResetAfter),
 	}
 	if s.Delay != nil {
-		step.Delay, step.HasDelay = time.Duration(*s.Delay), true
+		step.Delay = time.Duration(*s.Delay)
+		step.HasDelay = true
 	}
 	return step, nil
 }

@@ -42,7 +42,7 @@ func checkOracle(t *testing.T, c *limitertest.Case, tolerance time.Duration) {
 		oracle.Do(limiter.At(s.At), &limiter.Call{Charges: []limiter.Charge{{Limit: &c.Limit, Cost: s.Cost}}}, results)
 		r := results[0]
 		near := func(got, want time.Duration) bool {
-			return got == want || want >= 0 && (got-want).Abs() <= tolerance
+			return got == want || (want >= 0 && (got-want).Abs() <= tolerance)
 		}
 		if r.Allowed != s.Allowed || r.Remaining != s.Remaining || !near(r.RetryAfter, s.RetryAfter) ||
 			!near(r.ResetAfter, s.ResetAfter) || !near(r.Delay, s.Delay) {
@@ -101,7 +101,10 @@ func TestRunReportsEachMismatchedField(t *testing.T) {
 	}{
 		{"", func(*limitertest.Step) {}},
 		{"", func(s *limitertest.Step) { s.ResetAfter += 1000 }},
-		{"", func(s *limitertest.Step) { s.HasDelay, s.Delay = false, 7 }},
+		{"", func(s *limitertest.Step) {
+			s.HasDelay = false
+			s.Delay = 7
+		}},
 		{"reset_after_ns: got 400000000, want 400001001", func(s *limitertest.Step) { s.ResetAfter += 1001 }},
 		{"allowed: got true, want false", func(s *limitertest.Step) { s.Allowed = false }},
 		{"remaining: got 3, want 4", func(s *limitertest.Step) { s.Remaining++ }},

@@ -41,9 +41,10 @@ func (o *Oracle) startCooldowns(call *limiter.Call, results []limiter.Result) {
 		active = active || o.cooldownLeft(call, &call.Charges[i]).Sign() > 0
 	}
 	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
+		c := &call.Charges[i]
+		r := &results[i]
 		exhausted := !r.Allowed && !r.Contended && r.RetryAfter != limiter.Never
-		if !exhausted || c.Cost == 0 || c.Cooldown == 0 || active && !c.Extend {
+		if !exhausted || c.Cost == 0 || c.Cooldown == 0 || (active && !c.Extend) {
 			continue
 		}
 		id := idOf(call, c)
@@ -81,7 +82,8 @@ func (o *Oracle) reduceShortfall(id counterID, receipt limiter.ReceiptID, units 
 	if until, known := o.refundable[id][receipt]; !began || !known || until <= o.now.Mono || units == 0 {
 		return
 	}
-	if cool.shortfall -= units; cool.shortfall > 0 {
+	cool.shortfall -= units
+	if cool.shortfall > 0 {
 		o.cooldowns[id] = cool
 	} else {
 		delete(o.cooldowns, id)

@@ -42,7 +42,8 @@ func (b *bucketCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit) 
 	for _, c := range b.queue {
 		debt.Add(debt, c.units)
 	}
-	if debt.Sub(debt, drained(since(b.at, now.Mono, d), l)); debt.Sign() < 0 {
+	debt.Sub(debt, drained(since(b.at, now.Mono, d), l))
+	if debt.Sign() < 0 {
 		return new(big.Rat)
 	}
 	return debt
@@ -70,7 +71,8 @@ func (b *bucketCounter) refund(now limiter.Instant, l *limiter.Limit, id limiter
 	b.drain(now, l)
 	for i := range b.queue {
 		if c := &b.queue[i]; c.id == id {
-			if c.units = new(big.Rat).Sub(c.units, rat(units)); c.units.Sign() < 0 {
+			c.units = new(big.Rat).Sub(c.units, rat(units))
+			if c.units.Sign() < 0 {
 				c.units = new(big.Rat)
 			}
 		}
@@ -94,7 +96,8 @@ func (w *windowCounter) used(now limiter.Instant, d *big.Int, _ *limiter.Limit) 
 
 func (w *windowCounter) charge(now limiter.Instant, l *limiter.Limit, cost int64, id limiter.ReceiptID) {
 	if w.used(now, new(big.Int), l).Sign() == 0 {
-		w.units, w.open = 0, make(map[limiter.ReceiptID]bool)
+		w.units = 0
+		w.open = make(map[limiter.ReceiptID]bool)
 		switch l.Align {
 		case limiter.AlignFirst:
 			w.end = now.Wall + int64(l.Period)

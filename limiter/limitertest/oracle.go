@@ -117,7 +117,11 @@ func (o *Oracle) Do(now limiter.Instant, call *limiter.Call, results []limiter.R
 
 // admit marks r as allowed with the given delay, and keeps its description of the counter.
 func admit(r *limiter.Result, delay time.Duration) {
-	r.Allowed, r.Contended, r.Cooling, r.RetryAfter, r.Delay = true, false, false, 0, delay
+	r.Allowed = true
+	r.Contended = false
+	r.Cooling = false
+	r.RetryAfter = 0
+	r.Delay = delay
 }
 
 // settle charges or refunds the difference between the actual and the estimated cost. Repeating it

@@ -132,7 +132,7 @@ func (s *service) Readiness() (c httpapi.Condition, ready bool) {
 	default:
 		c.OK = true
 	}
-	return c, !s.requireRules.Load() || set != nil && !set.Empty()
+	return c, !s.requireRules.Load() || (set != nil && !set.Empty())
 }
 
 func (s *service) Samples() []metrics.Sample {

@@ -62,7 +62,7 @@ func TestClientCAForGRPCOnly(t *testing.T) {
 	}
 	expect := func(who string, client *tls.Config, wantGRPC, wantHTTP bool) {
 		t.Helper()
-		if _, err := check(t.Context(), dial(t, s, client)); (err == nil) != wantGRPC || err != nil && status.Code(err) != codes.Unavailable {
+		if _, err := check(t.Context(), dial(t, s, client)); (err == nil) != wantGRPC || (err != nil && status.Code(err) != codes.Unavailable) {
 			t.Errorf("%s over gRPC: %v", who, err)
 		}
 		probe := http.Client{Transport: &http.Transport{TLSClientConfig: client.Clone(), DisableKeepAlives: true}}

@@ -49,7 +49,8 @@ func TestCallsContinueTheCallersTrace(t *testing.T) {
 
 	var got []string
 	for _, span := range collector.Spans() {
-		a, trace := span.Attributes, "root"
+		a := span.Attributes
+		trace := "root"
 		if span.ParentID == parent {
 			trace = strings.TrimLeft(span.TraceID, "0")
 		}
@@ -65,7 +66,8 @@ func TestCallsContinueTheCallersTrace(t *testing.T) {
 		"5 POST /json true false 429 envoy:edge denied owner 2 1",
 		"root" + method + "false OK envoy:edge denied owner",
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	if strings.Contains(collector.Raw(), "hunter2") {

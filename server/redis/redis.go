@@ -76,7 +76,8 @@ func (s *service) count(name, n, failed int) {
 // Samples leaves out the commands that no client has sent.
 func (s *service) Samples() (samples []metrics.Sample) {
 	for i, name := range resp.CommandNames() {
-		failed, answered := s.commands[i].failed.Load(), s.commands[i].answered.Load()
+		failed := s.commands[i].failed.Load()
+		answered := s.commands[i].answered.Load()
 		if answered == 0 {
 			continue
 		}

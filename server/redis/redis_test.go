@@ -155,7 +155,8 @@ func TestCrashClosesConnections(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, listen)
 	var err error
-	if s.Server, err = server.Start(t.Context(), s.Options); err != nil {
+	s.Server, err = server.Start(t.Context(), s.Options)
+	if err != nil {
 		t.Fatal(err)
 	}
 	c := dial(t, s, nil)

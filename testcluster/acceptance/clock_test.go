@@ -30,7 +30,8 @@ func TestWrongClockJoinsAndLeaves(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, testcluster.Options{Policies: []policy.Policy{hourly, calendarDay}}, func(c *trial) {
 				c.requireClockOffset(offset)
-				whileThere, afterwards := c.spend(hourly, 300, limit), c.spend(hourly, 300, limit)
+				whileThere := c.spend(hourly, 300, limit)
+				afterwards := c.spend(hourly, 300, limit)
 				c.Start("skewed", testcluster.NodeOptions{ClockOffset: offset})
 				time.Sleep(5 * time.Second)
 				c.requireSpent(hourly, whileThere)
@@ -97,7 +98,8 @@ func (c *trial) requireRightTime(within time.Duration) {
 // If want is empty, there must be no such condition.
 func (c *trial) requireSkewReport(n *testcluster.Node, want string) {
 	c.t.Helper()
-	r, detail := n.Readiness(), ""
+	r := n.Readiness()
+	detail := ""
 	for _, condition := range r.Conditions {
 		if condition.Name == "clock" && !condition.OK {
 			detail = condition.Detail
@@ -131,7 +133,8 @@ func TestWrongClockIsReported(t *testing.T) {
 func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
 	testkit.FullOnly(t)
 	runSkewed(t, 2, false, func(c *trial, offset time.Duration) {
-		ctx, n1 := c.t.Context(), c.Node("n1")
+		ctx := c.t.Context()
+		n1 := c.Node("n1")
 		for _, role := range []cluster.Role{cluster.RoleOwner, cluster.RoleClient} {
 			slots := c.keys(20)
 			var tokens []string
@@ -201,7 +204,8 @@ func TestWrongClockRestartsOnItsDisk(t *testing.T) {
 	runSkewed(t, 2, true, func(c *trial, offset time.Duration) {
 		own := testcluster.NodeOptions{DataDir: c.t.TempDir()}
 		c.startSkewed("n3", own, 0)
-		windows, quotas := c.spend(hourly, 60, limit), c.spend(hourlyQuota, 60, limit)
+		windows := c.spend(hourly, 60, limit)
+		quotas := c.spend(hourlyQuota, 60, limit)
 		for _, end := range []func(string){c.Kill, c.Stop} {
 			end("n3")
 			c.startSkewed("n3", own, offset)

@@ -160,7 +160,8 @@ func TestLoneNodeKeepsCounters(t *testing.T) {
 func TestCopiedDiskDoesNotDisplaceTheOriginal(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
-		original, copied := c.Node("n3").DataDir(), c.t.TempDir()
+		original := c.Node("n3").DataDir()
+		copied := c.t.TempDir()
 		c.Stop("n3")
 		if err := os.CopyFS(copied, os.DirFS(original)); err != nil {
 			c.t.Fatal(err)

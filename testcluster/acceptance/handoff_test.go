@@ -55,13 +55,15 @@ func TestConfirmedCallsThroughJoinAndLeave(t *testing.T) {
 		t.Run(p.Name, func(t *testing.T) {
 			run(t, 3, testcluster.Options{Policies: []policy.Policy{p}, Disks: p.Limits[0].Durable}, func(c *trial) {
 				c.Delay(2*time.Millisecond, 0)
-				n1, keys := c.Node("n1"), c.keys(64)
+				n1 := c.Node("n1")
+				keys := c.keys(64)
 				answers := c.during(n1, p, keys, 5*time.Millisecond, func() {
 					c.Start("n4", testcluster.NodeOptions{})
 					time.Sleep(500 * time.Millisecond)
 					c.Stop("n2")
 				})
-				got, miscounted := sum(answers), 0
+				got := sum(answers)
+				miscounted := 0
 				c.require(got.denied+got.errors == 0, "calls: %+v, want all admitted", got)
 				for i, key := range keys {
 					if d, err := n1.Peek(c.t.Context(), p.Name, key); err != nil || d.Remaining != count-int64(answers[i].admitted) {

@@ -119,11 +119,13 @@ func TestHungOwner(t *testing.T) {
 					askers := append(c.named("n1", "n3"), c.client())
 					keys := c.spendOn(p, c.keysOf(p, 150, "n2"), used)
 					hang(c)
-					waits, wrong := make([]time.Duration, len(keys)), make([]string, len(keys))
+					waits := make([]time.Duration, len(keys))
+					wrong := make([]string, len(keys))
 					var calls sync.WaitGroup
 					for i, key := range keys {
 						calls.Go(func() {
-							began, n := time.Now(), askers[i%len(askers)]
+							began := time.Now()
+							n := askers[i%len(askers)]
 							d, err := n.Allow(c.t.Context(), p.Name, key)
 							waits[i] = time.Since(began)
 							if err != nil || !d.Allowed || !d.Source.Whole() || d.Remaining != limit-used-1 {

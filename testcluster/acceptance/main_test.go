@@ -76,7 +76,8 @@ func measure(t *testing.T, size int, o testcluster.Options, test func(c *trial))
 	}
 	var c trial
 	synctest.Test(t, func(t *testing.T) {
-		c.t, c.Cluster = t, testcluster.New(t, o)
+		c.t = t
+		c.Cluster = testcluster.New(t, o)
 		c.form(slices.Repeat([]string{""}, size)...)
 		test(&c)
 	})

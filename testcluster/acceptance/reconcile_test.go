@@ -53,8 +53,10 @@ func TestSplitDuringReconcile(t *testing.T) {
 // after n2 has charged the first batch, and calls change during that split.
 func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change func(*trial)) {
 	const n, batch = 1200, 1024
-	majority, minority := []string{"n1", "n2", "n3"}, []string{"n4"}
-	keys, unused := c.keysOf(p, 5*n, "n2"), c.keysOf(p, 1, "n2")[0]
+	majority := []string{"n1", "n2", "n3"}
+	minority := []string{"n4"}
+	keys := c.keysOf(p, 5*n, "n2")
+	unused := c.keysOf(p, 1, "n2")[0]
 	c.Delay(5*time.Millisecond, 0)
 	c.Cut(majority, minority)
 	time.Sleep(3 * time.Second)
@@ -80,7 +82,8 @@ func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change
 	// charged counts keys by their units. An absent node's escrow lowers a conserved limit,
 	// so it compares them with an unused key.
 	charged := func(keys []string) map[int64]int {
-		counts, whole := make(map[int64]int), remaining(unused)
+		counts := make(map[int64]int)
+		whole := remaining(unused)
 		for _, key := range keys {
 			counts[whole-remaining(key)]++
 		}

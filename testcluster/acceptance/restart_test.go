@@ -54,7 +54,8 @@ func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, stop.size, testcluster.Options{Disks: true}, func(c *trial) {
-				keys, all := c.spend(daily, 100, limit), c.Nodes()
+				keys := c.spend(daily, 100, limit)
+				all := c.Nodes()
 				stop.all(c)
 				for _, n := range all {
 					c.Restart(n.Name())

@@ -83,6 +83,7 @@ func TestOwner101Joins(t *testing.T) {
 			moved++
 		}
 	}
-	r, share := trial{t: t}, percent(moved, ring.Partitions)
+	r := trial{t: t}
+	share := percent(moved, ring.Partitions)
 	r.require(share <= 3, "%.1f%% of the partitions move, want at most 3%%", share)
 }

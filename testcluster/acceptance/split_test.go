@@ -43,7 +43,8 @@ func TestNewNodesJoinMinority(t *testing.T) {
 					c.Start(c.FreshName(), testcluster.NodeOptions{Zone: "b", Join: []string{"n3"}})
 				}
 				time.Sleep(15 * time.Second)
-				a, b := c.named(c.Zone("a")...), c.named(c.Zone("b")...)
+				a := c.named(c.Zone("a")...)
+				b := c.named(c.Zone("b")...)
 
 				totals, twice := c.exhaustSides(a, b, daily, 200)
 				c.require(twice == 0, "both sides admitted the whole limit for %d of 200 keys, want 0", twice)
@@ -62,7 +63,8 @@ func TestRejectingFirewall(t *testing.T) {
 	run(t, 3, bothModes, func(c *trial) {
 		c.Reject([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(2 * healsWithin)
-		a, b := c.named("n1", "n2"), c.named("n3")
+		a := c.named("n1", "n2")
+		b := c.named("n3")
 		totals, _ := c.exhaustSides(a, b, daily, 40)
 		c.require(slices.Max(totals) <= 2*limit, "available admitted up to %d of %d, want at most twice that", slices.Max(totals), limit)
 		totals, _ = c.exhaustSides(a, b, conserved, 40)
@@ -118,7 +120,8 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 	for _, up := range []time.Duration{70 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(up.String(), func(t *testing.T) {
 			run(t, 3, bothModes, func(c *trial) {
-				keys, totals := c.keysOf(conserved, 5, "n3"), make([]int, 5)
+				keys := c.keysOf(conserved, 5, "n3")
+				totals := make([]int, 5)
 				useUp := func(via string) {
 					for i, admitted := range c.exhaust(c.named(via), conserved, keys) {
 						totals[i] += admitted

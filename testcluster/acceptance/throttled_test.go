@@ -145,7 +145,8 @@ func TestThrottledPastTheDeadline(t *testing.T) {
 	for _, p := range throttledPolicies() {
 		t.Run(p.Name, func(t *testing.T) {
 			throttled(t, 50*time.Millisecond, func(c *trial) {
-				admitted, late := make(map[string]int), 0
+				admitted := make(map[string]int)
+				late := 0
 				for _, key := range c.keyOfEach(p) {
 					got := c.ask(c.Nodes(), p, slices.Repeat([]string{key}, 61), 1, time.Second)
 					admitted[key], late = got.admitted, late+got.errors

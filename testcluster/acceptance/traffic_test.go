@@ -171,7 +171,8 @@ func (c *trial) allowance(n int) allowance {
 // time from now. It samples until then, to report when they first did.
 func (c *trial) requireWhole(within time.Duration, after string) {
 	c.t.Helper()
-	start, first := time.Now(), "no earlier sample was whole"
+	start := time.Now()
+	first := "no earlier sample was whole"
 	for time.Since(start) < within-2*time.Second {
 		time.Sleep(2 * time.Second)
 		if c.allowance(8).whole() {

@@ -51,7 +51,8 @@ func sendAll(t *testing.T, c *testcluster.Cluster, v visit, n int, through ...st
 // remaining is what the user and the site have left, seen from a node.
 func remaining(t *testing.T, c *testcluster.Cluster, v visit, from string) [2]int64 {
 	t.Helper()
-	v.user.Op, v.site.Op = limiter.Peek, limiter.Peek
+	v.user.Op = limiter.Peek
+	v.site.Op = limiter.Peek
 	asks := doAll(t.Context(), c.Node(from).Node, v.user, v.site)
 	if asks[0].Err != nil || asks[1].Err != nil {
 		t.Fatal(asks[0].Err, asks[1].Err)
@@ -68,7 +69,8 @@ func TestAllOrNothingOverTheWire(t *testing.T) {
 		c.Delay(200*time.Microsecond, time.Millisecond)
 		names := []string{"n1", "n2", "n3"}
 		for round := range 100 {
-			userOwner, siteOwner := names[(round+1+round/3%2)%3], names[round%3]
+			userOwner := names[(round+1+round/3%2)%3]
+			siteOwner := names[round%3]
 			for i, want := range []int{5, 5, 0} {
 				v := visitOf(c, 3*round+i, round, userOwner, siteOwner)
 				if got := sendAll(t, c, v, 20, names...); got != want {
@@ -105,7 +107,8 @@ func TestAllOrNothingAcrossSplits(t *testing.T) {
 			c.Await(time.Minute, "the nodes to meet again", func() bool { return c.Agree() && c.Connected() })
 			left := remaining(t, c, v, "n2")
 			// The user's hold is confirmed once the site is charged, and not before.
-			user, site := 5-left[0], 10-left[1]
+			user := 5 - left[0]
+			site := 10 - left[1]
 			if admitted > user || user > site || site > 4 {
 				t.Errorf("round %d: %d of 4 admitted; user and site have %d left of 5 and 10", round, admitted, left)
 			}

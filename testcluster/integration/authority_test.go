@@ -36,10 +36,12 @@ func TestOneAuthority(t *testing.T) {
 // all the time.
 func quarrels(t *testing.T, c *testcluster.Cluster, random *rand.Rand) {
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
-	ruled, looks := 0, 0
+	ruled := 0
+	looks := 0
 	for range 40 {
 		random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-		some, others := names[:1+random.IntN(2)], names[2+random.IntN(2):]
+		some := names[:1+random.IntN(2)]
+		others := names[2+random.IntN(2):]
 		dead := ""
 		switch random.IntN(5) {
 		case 0:

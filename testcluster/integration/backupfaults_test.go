@@ -128,7 +128,8 @@ func TestRestoreWhileOwnersChange(t *testing.T) {
 				file := manyQuotas(t, count)
 				c := startSettled(t, 3, plans(true))
 				c.Delay(5*time.Millisecond, 0)
-				n, begun := c.Node("n1"), make(chan struct{})
+				n := c.Node("n1")
+				begun := make(chan struct{})
 				begin := sync.OnceFunc(func() { close(begun) })
 				var running sync.WaitGroup
 				running.Go(func() {

@@ -70,9 +70,11 @@ func TestBansAndPausesSurvive(t *testing.T) {
 func TestCoveringPolicyAppliesOnlyDuringABan(t *testing.T) {
 	seen := new(observer)
 	runPlans(t, 3, banPolicies, func(t *testing.T, c *planCluster) {
-		n, ctx := c.first(), t.Context()
+		n := c.first()
+		ctx := t.Context()
 		r := browse("mallory", "/shop")
-		r.Receipt, r.ID = true, "once"
+		r.Receipt = true
+		r.ID = "once"
 		lease, d, err := n.Acquire(ctx, r)
 		testkit.Must(t, err)
 		release(t, lease)

@@ -23,7 +23,8 @@ func TestBatchesWhileANodeJoins(t *testing.T) {
 	const rounds = 300
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, 0)
-		n, requests := c.Node("n1"), []policy.Request{{Policy: "unknown", Key: "k"}}
+		n := c.Node("n1")
+		requests := []policy.Request{{Policy: "unknown", Key: "k"}}
 		for _, key := range keys(100) {
 			requests = append(requests, policy.Request{Policy: "tokens", Key: key})
 		}
@@ -39,8 +40,10 @@ func TestBatchesWhileANodeJoins(t *testing.T) {
 				}
 			}
 		}
-		began, done := time.Now(), make(chan struct{})
-		if round(rounds); time.Since(began) != 2*time.Millisecond {
+		began := time.Now()
+		done := make(chan struct{})
+		round(rounds)
+		if time.Since(began) != 2*time.Millisecond {
 			t.Errorf("a batch took %v where a round trip is 2ms", time.Since(began))
 		}
 		go func() {
@@ -64,7 +67,8 @@ func TestTokenLoansDoNotDenyBursts(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := keyOf(t, c.Node("n1").Node, "fast", "n1")
-		burst, denied := slices.Repeat([]policy.Request{{Policy: "fast", Key: key}}, 100), 0
+		burst := slices.Repeat([]policy.Request{{Policy: "fast", Key: key}}, 100)
+		denied := 0
 		for i := range 200 {
 			for _, o := range c.Nodes()[1+i%2].CheckAll(t.Context(), burst) {
 				if !o.Decision.Allowed {
@@ -83,10 +87,13 @@ func TestTokenLoansDoNotDenyBursts(t *testing.T) {
 func TestCheckAllIntoMatchesCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		narrow, twin := hourly(2), named("twin", hourly(3))
-		narrow.Name, twin.Match.Path = "narrow", "/tokens"
+		narrow := hourly(2)
+		twin := named("twin", hourly(3))
+		narrow.Name = "narrow"
+		twin.Match.Path = "/tokens"
 		list := []policy.Policy{tokens(5), twin, named("pair", hourly(9), narrow)}
-		batched, single := alone(t, list...), alone(t, list...)
+		batched := alone(t, list...)
+		single := alone(t, list...)
 		kinds := []policy.Request{
 			{Policy: "tokens"}, {Policy: "pair"}, {Policy: "pair", Peek: true}, {Policy: "unknown"},
 			{Attributes: visitor{path: "/tokens"}}, {Attributes: visitor{path: "/free"}},

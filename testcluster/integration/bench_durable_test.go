@@ -29,7 +29,8 @@ func BenchmarkCheckDurable(b *testing.B) {
 				const perKey = 900_000
 				first := used
 				used += b.N/perKey + 1
-				syncs, times := syncsOf(node), make([]time.Duration, b.N)
+				syncs := syncsOf(node)
+				times := make([]time.Duration, b.N)
 				var next atomic.Int64
 				var work sync.WaitGroup
 				for range width {

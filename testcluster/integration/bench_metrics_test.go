@@ -48,7 +48,8 @@ func BenchmarkMetricsCost(b *testing.B) {
 
 // timeChecks returns the median nanoseconds per check of each node, while that many callers use it.
 func timeChecks(b *testing.B, nodes [2]*murmurate.Node, callers int) (first, second float64) {
-	ctx, list := b.Context(), keys(200)
+	ctx := b.Context()
+	list := keys(200)
 	var turn atomic.Int64
 	var done atomic.Bool
 	check := func(i int) {
@@ -67,7 +68,8 @@ func timeChecks(b *testing.B, nodes [2]*murmurate.Node, callers int) (first, sec
 	var times [2][]float64
 	for b.Loop() {
 		for range nodes {
-			node, began := turn.Add(1)%2, time.Now()
+			node := turn.Add(1) % 2
+			began := time.Now()
 			for i := range list {
 				check(i)
 			}

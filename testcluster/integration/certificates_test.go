@@ -82,7 +82,8 @@ func TestUntrustedPeerCertificateIsReported(t *testing.T) {
 		cert, key := testkit.SelfSigned(t)
 		return murmurate.Options{Name: name, Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: pemFiles(t, cert, key)}
 	}
-	first, second := options("n1"), options("n2")
+	first := options("n1")
+	second := options("n2")
 	first.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	n := start(t, first)
 	second.Join = []string{n.GossipAddr().String()}

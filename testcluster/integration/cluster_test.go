@@ -153,7 +153,8 @@ func TestFailureModes(t *testing.T) {
 		policy.Policy{Name: "deny", Limits: limits, OnUnreachable: policy.Deny},
 	)
 	nodes := loopbackNodes(t, 3, set, withoutStandby)
-	asked, dead := nodes[0], nodes[2]
+	asked := nodes[0]
+	dead := nodes[2]
 	keys := map[string]string{"local": ownedBy(t, dead, "local"), "allow": ownedBy(t, dead, "allow"), "deny": ownedBy(t, dead, "deny")}
 	kill(dead)
 	for name, want := range map[string]struct {

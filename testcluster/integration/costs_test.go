@@ -57,13 +57,15 @@ func TestNamedCostsAgainstAModel(t *testing.T) {
 		{Name: "two", Limits: []limiter.Limit{yearly("c", limiter.SlidingWindow, 300, limiter.Bytes), quota}},
 		{Name: "three", Limits: []limiter.Limit{yearly("e", limiter.FixedWindow, 300, limiter.Bytes)}},
 	}
-	names, capacities := []string{"a", "b", "c", "d", "e"}, []int64{40, 300, 300, 300, 300}
+	names := []string{"a", "b", "c", "d", "e"}
+	capacities := []int64{40, 300, 300, 300, 300}
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: all, Disks: true}, func(t *testing.T, c *testcluster.Cluster) {
 		random := rand.New(rand.NewPCG(18, 1))
 		node := func() *murmurate.Node { return c.Nodes()[random.IntN(3)].Node }
 		// draw returns costs for some limits, and what each limit then costs.
 		draw := func(otherwise []int64) (policy.Costs, []int64) {
-			costs, each := policy.Costs{}, slices.Clone(otherwise)
+			costs := policy.Costs{}
+			each := slices.Clone(otherwise)
 			for i, name := range names {
 				if random.IntN(3) > 0 {
 					each[i] = max(random.Int64N(capacities[i]/4)-5, 0)
@@ -167,7 +169,8 @@ func TestNamedCostsInAShare(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		n1, key := c.Node("n1"), ownedBy(t, c.Node("n2").Node, "llm")
+		n1 := c.Node("n1")
+		key := ownedBy(t, c.Node("n2").Node, "llm")
 		c.Cut([]string{"n1"}, []string{"n2"})
 		time.Sleep(time.Second) // until the session is down, so that the owner never receives the check
 		d, _ := n1.Check(t.Context(), policy.Request{Policy: "llm", Key: key, Costs: &policy.Costs{"input": 200, "output": 0}, Receipt: true})
@@ -204,7 +207,8 @@ func TestNamedCostsSurviveARestart(t *testing.T) {
 		yearly("calls", limiter.Quota, 10, limiter.Requests), yearly("input", limiter.Quota, 1000, limiter.Tokens), yearly("output", limiter.Quota, 500, limiter.Tokens),
 	}}
 	for i := range plan.Limits {
-		plan.Limits[i].Durable, plan.Limits[i].Align = true, limiter.AlignFirst
+		plan.Limits[i].Durable = true
+		plan.Limits[i].Align = limiter.AlignFirst
 	}
 	run := runs(t, plan)
 	run(func(n *murmurate.Node) {
@@ -261,7 +265,8 @@ func TestCachedDenialAtZeroCost(t *testing.T) {
 		var d policy.Decision
 		for _, cost := range []int64{60, 0, 2} {
 			var err error
-			if d, err = c.Node("n1").Check(t.Context(), policy.Request{Policy: "tokens", Key: key, Costs: &policy.Costs{"tokens": cost}}); err != nil {
+			d, err = c.Node("n1").Check(t.Context(), policy.Request{Policy: "tokens", Key: key, Costs: &policy.Costs{"tokens": cost}})
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

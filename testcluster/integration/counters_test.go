@@ -38,7 +38,8 @@ func counterKey(n *testcluster.Node, i int) limiter.Subject {
 func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op counter.Op) decide.Command {
 	t.Helper()
 	commands := []decide.Command{{Key: key, Op: op}}
-	if (*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands); commands[0].Err != nil {
+	(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands)
+	if commands[0].Err != nil {
 		t.Errorf("%+v at %s: %v", op, n.Name(), commands[0].Err)
 	}
 	return commands[0]
@@ -88,7 +89,8 @@ func TestCountersAreExactInARollingRestart(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		const keys = 12
-		at, stop := c.Start("n4", testcluster.NodeOptions{}), make(chan struct{})
+		at := c.Start("n4", testcluster.NodeOptions{})
+		stop := make(chan struct{})
 		var (
 			load   sync.WaitGroup
 			rounds int64
@@ -145,7 +147,8 @@ func TestCounterSurvivesItsOwner(t *testing.T) {
 func TestCountersAreReconciledAfterASplit(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		lone, other := c.Node("n1"), c.Node("n2")
+		lone := c.Node("n1")
+		other := c.Node("n2")
 		keys := []limiter.Subject{counterOf(lone, "n1"), counterOf(lone, "n2"), counterOf(lone, "n3")}
 		for _, key := range keys {
 			classic(t, other, key)
@@ -210,7 +213,8 @@ func TestCountersWithAlwaysLateOwners(t *testing.T) {
 		time.Sleep(time.Second)
 		op := counter.Op{Kind: counter.Add, Value: 1, Flags: counter.IfNoExpiry, Expiry: opHour.Expiry}
 		for i := range int64(20) {
-			commands, began := []decide.Command{{Key: key, Op: op}}, time.Now()
+			commands := []decide.Command{{Key: key, Op: op}}
+			began := time.Now()
 			(*node.Node)(c.Nodes()[i%2].Node).Engine().Count(t.Context(), limiter.OriginRedis, began.Add(16*time.Millisecond), commands)
 			if got := commands[0]; got.Err != nil || got.Result.Value < i || got.Result.Value > i+1 || time.Since(began) > 16*time.Millisecond {
 				t.Errorf("increment %d took %v: %+v", i+1, time.Since(began), got)

@@ -40,7 +40,8 @@ func TestCountersUnderFaults(t *testing.T) {
 	for seed := range testkit.Pick(1, *counterSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			testcluster.RunWith(t, 3, testcluster.Options{Seed: seed}, func(t *testing.T, c *testcluster.Cluster) {
-				random, callers := rand.New(rand.NewPCG(seed, 1)), []*testcluster.Node{c.Node("n1"), c.Node("n2")}
+				random := rand.New(rand.NewPCG(seed, 1))
+				callers := []*testcluster.Node{c.Node("n1"), c.Node("n2")}
 				c.Delay(time.Millisecond, time.Millisecond)
 				var (
 					load        sync.WaitGroup
@@ -49,9 +50,11 @@ func TestCountersUnderFaults(t *testing.T) {
 				for k := range keys {
 					load.Go(func() {
 						for end := time.Now().Add(3 * lasts); time.Now().Before(end); time.Sleep(interval) {
-							n, began := callers[total[k]%2], time.Now()
+							n := callers[total[k]%2]
+							began := time.Now()
 							classic(t, n, counterKey(n, k))
-							if total[k]++; time.Since(began) >= 50*time.Millisecond {
+							total[k]++
+							if time.Since(began) >= 50*time.Millisecond {
 								late[k]++
 							}
 						}

@@ -54,7 +54,8 @@ func taker(t *testing.T) func(n *murmurate.Node, cost int64, allowed bool, remai
 // A quota goes on where it was, whatever became of the node.
 func TestQuotaSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	run, take := runs(t, monthly), taker(t)
+	run := runs(t, monthly)
+	take := taker(t)
 	run(func(n *murmurate.Node) { take(n, 6, true, 4) })
 	run(func(n *murmurate.Node) {
 		take(n, 5, false, 4)
@@ -77,7 +78,8 @@ func TestRestartsTakeNothingFromAQuota(t *testing.T) {
 	large := monthly
 	large.Limits = []limiter.Limit{monthly.Limits[0]}
 	large.Limits[0].Count = count
-	run, take := runs(t, large), taker(t)
+	run := runs(t, large)
+	take := taker(t)
 	for i := range int64(3) {
 		run(func(n *murmurate.Node) { take(n, 100, true, count-100*(i+1)) })
 	}
@@ -86,7 +88,8 @@ func TestRestartsTakeNothingFromAQuota(t *testing.T) {
 // What a settlement gives back is not spent after a restart.
 func TestQuotaRefundSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	run, take := runs(t, monthly), taker(t)
+	run := runs(t, monthly)
+	take := taker(t)
 	run(func(n *murmurate.Node) {
 		receipt := estimated(t, n, policy.Request{Policy: "plan", Key: "user", Cost: 9})
 		if left := settled(t, n, receipt, 2); left != 8 {
@@ -100,9 +103,11 @@ func TestQuotaRefundSurvivesARestart(t *testing.T) {
 // override that does not say so, as those of Go and of earlier versions.
 func TestQuotaOverrideSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	run, take := runs(t, monthly), taker(t)
+	run := runs(t, monthly)
+	take := taker(t)
 	more := monthly.Limits[0]
-	more.Count, more.Durable = 50, false
+	more.Count = 50
+	more.Durable = false
 	run(func(n *murmurate.Node) {
 		take(n, 6, true, 4)
 		if _, err := n.SetOverride("plan", "user", policy.Override{Limits: []limiter.Limit{more}}, 0); err != nil {
@@ -175,10 +180,15 @@ func TestDurableLimitNeedsADataDir(t *testing.T) {
 func TestDurableLimitDeniesWithoutADurableOwner(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	rated, kept, forgetful := monthly, monthly, monthly
-	rated.Name, rated.Limits = "rated", []limiter.Limit{limiter.PerSecond(100).WithName("second"), monthly.Limits[0].WithName("month")}
-	kept.Name, kept.OnUnreachable = "kept", policy.Deny
-	forgetful.Name, forgetful.Limits = "forgetful", []limiter.Limit{monthly.Limits[0]}
+	rated := monthly
+	kept := monthly
+	forgetful := monthly
+	rated.Name = "rated"
+	rated.Limits = []limiter.Limit{limiter.PerSecond(100).WithName("second"), monthly.Limits[0].WithName("month")}
+	kept.Name = "kept"
+	kept.OnUnreachable = policy.Deny
+	forgetful.Name = "forgetful"
+	forgetful.Limits = []limiter.Limit{monthly.Limits[0]}
 	forgetful.Limits[0].Durable = false
 	forgetful.Limits[0].Count = 12 // large enough to be divided
 	owner := start(t, murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})

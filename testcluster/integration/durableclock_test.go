@@ -149,7 +149,8 @@ func TestResetOfAPeriodThatWasUsedEarly(t *testing.T) {
 func TestWindowsOfAWrongClockComeBackFromAPeer(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	own, peer := testcluster.NodeOptions{DataDir: t.TempDir()}, testcluster.NodeOptions{DataDir: t.TempDir()}
+	own := testcluster.NodeOptions{DataDir: t.TempDir()}
+	peer := testcluster.NodeOptions{DataDir: t.TempDir()}
 	run := func(after time.Duration, cost, remaining int64) {
 		testcluster.Run(t, 0, func(t *testing.T, c *testcluster.Cluster) {
 			time.Sleep(after)

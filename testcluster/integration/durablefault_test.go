@@ -44,7 +44,10 @@ func diskRules(count int64) []policy.Policy {
 func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmurate.Node) {
 	o := murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", DataDir: dir, Policies: policies(t, diskRules(count)...)}
 	owner = start(t, o)
-	o.Name, o.DataDir, o.Role, o.Join = "client", "", cluster.RoleClient, []string{owner.GossipAddr().String()}
+	o.Name = "client"
+	o.DataDir = ""
+	o.Role = cluster.RoleClient
+	o.Join = []string{owner.GossipAddr().String()}
 	client = start(t, o)
 	testkit.Eventually(t, "the client to reach the owner", func() bool { _, err := client.Peek(t.Context(), "plan", "k"); return err == nil })
 	return owner, client
@@ -61,9 +64,11 @@ func TestRefusedCallsLeaveNoCharge(t *testing.T) {
 
 func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 	const key = "header:x-user=u"
-	dir, ctx := t.TempDir(), t.Context()
+	dir := t.TempDir()
+	ctx := t.Context()
 	owner, client := ownerAndClient(t, dir, 10)
-	one, joint := policy.Request{Policy: "plan", Key: key}, policy.Request{Attributes: visitor{path: "/all", user: "u"}}
+	one := policy.Request{Policy: "plan", Key: key}
+	joint := policy.Request{Attributes: visitor{path: "/all", user: "u"}}
 	receipt := estimated(t, owner, one)
 	if d, err := client.Check(ctx, joint); err != nil || !d.Allowed {
 		t.Fatalf("%+v, %v", d, err)
@@ -129,7 +134,8 @@ func TestChargesMatchAnswersOnAFlakyDisk(t *testing.T) {
 }
 
 func spendOnFlakyDisk(t *testing.T, count int64) {
-	dir, ctx := t.TempDir(), t.Context()
+	dir := t.TempDir()
+	ctx := t.Context()
 	owner, client := ownerAndClient(t, dir, count)
 	diskfault.Set(func(diskfault.Op) syscall.Errno {
 		if rand.N(12) == 0 {

@@ -183,7 +183,8 @@ func TestDurableShareCrashWhileReconciling(t *testing.T) {
 func TestDurableShareEndsWithItsPeriod(t *testing.T) {
 	testkit.FullOnly(t)
 	p := sharedPlan()
-	p.Limits[0].Period, p.Limits[0].Calendar = time.Minute, limiter.Minute
+	p.Limits[0].Period = time.Minute
+	p.Limits[0].Calendar = limiter.Minute
 	runShared(t, 2, func(c shareTrial) {
 		c.lose("n1")
 		c.admits("n2", 40, 30)
@@ -227,8 +228,11 @@ func TestDurableShareSettlements(t *testing.T) {
 // A request that one policy denies charges no other.
 func TestDurableShareOfSeveralPolicies(t *testing.T) {
 	testkit.FullOnly(t)
-	small, large := sharedPlan(), sharedPlan()
-	large.Name, large.Limits[0].Count, large.Cost = "large", 100, policy.Cost{Default: 10}
+	small := sharedPlan()
+	large := sharedPlan()
+	large.Name = "large"
+	large.Limits[0].Count = 100
+	large.Cost = policy.Cost{Default: 10}
 	runShared(t, 2, func(c shareTrial) {
 		c.lose("n1")
 		for _, key := range planKeys {
@@ -248,7 +252,8 @@ func TestDurableShareRefusals(t *testing.T) {
 	runShared(t, 2, func(c shareTrial) {
 		c.lose("n1")
 		for i, r := range []policy.Request{{OnCut: new(policy.Conserve)}, {OnUnreachable: new(policy.Local)}} {
-			r.Policy, r.Key = "plan", fmt.Sprint(i)
+			r.Policy = "plan"
+			r.Key = fmt.Sprint(i)
 			if d, _ := c.Node("n2").Check(c.t.Context(), r); d.Source != limiter.SourceFailClosed || d.OnUnreachable != policy.Deny {
 				c.t.Errorf("request %d: %+v, want a refusal", i, d)
 			}

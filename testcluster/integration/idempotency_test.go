@@ -27,10 +27,14 @@ func TestRepeatWithID(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-				n1, n3 := c.Node("n1").Node, c.Node("n3").Node
+				n1 := c.Node("n1").Node
+				n3 := c.Node("n3").Node
 				var repeats []func()
 				for _, r := range []policy.Request{{Policy: "api"}, {Attributes: visitor{}}} {
-					r.Key, r.ID, r.Cost, r.Receipt = keyOf(t, n1, "api", "n2"), "job-1", 3, true
+					r.Key = keyOf(t, n1, "api", "n2")
+					r.ID = "job-1"
+					r.Cost = 3
+					r.Receipt = true
 					if r.Policy == "" {
 						r.Key += "/both"
 					}
@@ -57,7 +61,8 @@ func TestRepeatWithID(t *testing.T) {
 						if late, err := n1.Grant(t.Context(), r); !late.Decision.Repeated {
 							t.Errorf("repeat after the release: %+v, %v", late, err)
 						}
-						other.ID, other.Cost = "job-2", 3
+						other.ID = "job-2"
+						other.Cost = 3
 						if next, err := n1.Grant(t.Context(), other); !next.Decision.Allowed || next.Decision.Repeated {
 							t.Errorf("the slot and the units are not free: %+v, %v", next, err)
 						}
@@ -178,7 +183,8 @@ func TestBadIDOverHTTP(t *testing.T) {
 				{`"id":"` + longest + `"`, `"repeated":true`, false},
 				{`"id":"` + longest + `","cost":2`, "another cost", true},
 			} {
-				w, status := postJSON(t.Context(), n, route.path, fmt.Sprintf(route.body, step.fields)), http.StatusOK
+				w := postJSON(t.Context(), n, route.path, fmt.Sprintf(route.body, step.fields))
+				status := http.StatusOK
 				if step.refused {
 					status = route.refusal
 				}
@@ -208,7 +214,8 @@ func checkWithID(t *testing.T, n *murmurate.Node, r policy.Request, byShare, rep
 
 func TestRepeatOnADurableLimit(t *testing.T) {
 	runShared(t, 3, func(c shareTrial) {
-		n1, n3 := c.Node("n1").Node, c.Node("n3").Node
+		n1 := c.Node("n1").Node
+		n3 := c.Node("n3").Node
 		r := policy.Request{Policy: "plan", Key: keyOf(c.t, n1, "plan", "n2"), ID: "a"}
 		checkWithID(c.t, n1, r, false, false)
 		checkWithID(c.t, n3, r, false, true)
@@ -222,13 +229,17 @@ func TestRepeatOnADurableLimit(t *testing.T) {
 // A share admits two calls. "early" is repeated at the owner during the split, and "late" after it.
 func TestRepeatOfACallAdmittedByAShare(t *testing.T) {
 	runShared(t, 3, func(c shareTrial) {
-		t, n1, n2 := c.t, c.Node("n1").Node, c.Node("n2").Node
+		t := c.t
+		n1 := c.Node("n1").Node
+		n2 := c.Node("n2").Node
 		rate := policy.Request{Policy: "api", Key: keyOf(t, n1, "api", "n2")}
 		quota := policy.Request{Policy: "plan", Key: keyOf(t, n1, "plan", "n2")}
 		job := policy.Request{Policy: "jobs", Key: keyOf(t, n1, "jobs", "n2")}
 		call := func(n *murmurate.Node, id string, repeated bool) policy.Grant {
 			t.Helper()
-			rate.ID, quota.ID, job.ID = id, id, id
+			rate.ID = id
+			quota.ID = id
+			job.ID = id
 			checkWithID(t, n, rate, n == n1, repeated)
 			checkWithID(t, n, quota, n == n1, repeated)
 			g, err := n.Grant(t.Context(), job)

@@ -24,7 +24,7 @@ func wantKeyWarning(t *testing.T, n *murmurate.Node, want bool) {
 	t.Helper()
 	got := false
 	for _, c := range n.Readiness().Conditions {
-		got = got || !c.OK && strings.Contains(c.Detail, "another identity key") && strings.Contains(c.Detail, "cluster.identity_key")
+		got = got || (!c.OK && strings.Contains(c.Detail, "another identity key") && strings.Contains(c.Detail, "cluster.identity_key"))
 	}
 	if got != want {
 		t.Errorf("readiness warns of the key: %t, want %t: %+v", got, want, n.Readiness())
@@ -41,11 +41,15 @@ func TestAnotherIdentityKey(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dir, take := t.TempDir(), taker(t)
+				dir := t.TempDir()
+				take := taker(t)
 				run := func(o options, warns bool, steps func(n *murmurate.Node)) {
 					t.Helper()
 					var log testkit.Log
-					o.Alone, o.DataDir, o.Policies, o.Logger = true, dir, policies(t, monthly), slog.New(slog.NewTextHandler(&log, nil))
+					o.Alone = true
+					o.DataDir = dir
+					o.Policies = policies(t, monthly)
+					o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 					n := start(t, o)
 					defer n.Close(t.Context())
 					wantKeyWarning(t, n, warns)

@@ -31,7 +31,8 @@ func TestInterruptedCallsAreChargedOnce(t *testing.T) {
 			testcluster.RunWith(t, 3, plans(true), func(t *testing.T, c *testcluster.Cluster) {
 				time.Sleep(time.Second)
 				c.Delay(time.Millisecond, 0)
-				n, calls := c.Node("n1"), make([]settledCall, 300)
+				n := c.Node("n1")
+				calls := make([]settledCall, 300)
 				var running sync.WaitGroup
 				for i := range calls {
 					calls[i] = settledCall{key: fmt.Sprint("k", i), actual: []int64{30, 150}[i%2]}
@@ -73,7 +74,9 @@ type settledCall struct {
 func (s *settledCall) resume(t *testing.T, n *testcluster.Node) {
 	if s.receipt == "" {
 		d, err := n.Check(t.Context(), policy.Request{Policy: "plan", Key: s.key, Cost: 100, Receipt: true, ID: "job"})
-		if s.receipt, s.err = d.Receipt, err; err != nil {
+		s.receipt = d.Receipt
+		s.err = err
+		if err != nil {
 			return
 		}
 	}

@@ -55,7 +55,8 @@ func release(t testing.TB, lease murmurate.Lease) {
 func TestReleaseTwiceFreesOne(t *testing.T) {
 	t.Parallel()
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
-		first, _ := acquire(t, n, of("api", "k")), acquire(t, n, of("api", "k"))
+		first := acquire(t, n, of("api", "k"))
+		_ = acquire(t, n, of("api", "k"))
 		lease, d, err := n.Acquire(t.Context(), of("api", "k"))
 		if err != nil || lease != nil || d.Allowed || d.RetryAfter != limiter.DefaultTTL || d.Remaining != 0 {
 			t.Errorf("a third of two: %v, %+v, %v", lease, d, err)
@@ -174,9 +175,11 @@ func TestSlotWaitersAreServedInOrder(t *testing.T) {
 			})
 		}
 		waiting.Wait()
-		least, most := counts[0], counts[0]
+		least := counts[0]
+		most := counts[0]
 		for _, c := range counts {
-			least, most = min(least, c), max(most, c)
+			least = min(least, c)
+			most = max(most, c)
 		}
 		if least < 150 || most-least > 1 {
 			t.Errorf("served %v times", counts)
@@ -293,7 +296,8 @@ func TestLeasesDoNotLeak(t *testing.T) {
 	for i := range 100 {
 		cycle(i)
 	}
-	goroutines, before := runtime.NumGoroutine(), heapInUse()
+	goroutines := runtime.NumGoroutine()
+	before := heapInUse()
 	for i := range 100_000 {
 		cycle(i)
 	}

@@ -181,7 +181,8 @@ func TestReleaseWhileTheOwnerIsUnreachable(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
-		n, owner := c.Node("n2"), c.Node("n1")
+		n := c.Node("n2")
+		owner := c.Node("n1")
 		key := keyOf(t, n.Node, "api", "n1")
 		lease := acquire(t, n.Node, of("api", key))
 		grant, err := n.Grant(t.Context(), of("api", key))
@@ -214,7 +215,8 @@ func TestLeasesInEachFailureMode(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	all := []policy.Policy{atOnce("local", 6), atOnce("allow", 6), atOnce("deny", 6)}
-	all[1].OnUnreachable, all[2].OnUnreachable = policy.Allow, policy.Deny
+	all[1].OnUnreachable = policy.Allow
+	all[2].OnUnreachable = policy.Deny
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: all, NoStandby: true, Disks: true}, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n2")
 		keys := map[string]string{}
@@ -283,7 +285,8 @@ func TestLostAnswerLeavesNoSlot(t *testing.T) {
 	p.OnUnreachable = policy.Deny
 	o := testcluster.Options{Policies: []policy.Policy{p}, Deadline: 50 * time.Millisecond}
 	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {
-		n, owner := c.Node("n2"), c.Node("n1")
+		n := c.Node("n2")
+		owner := c.Node("n1")
 		key := keyOf(t, n.Node, "api", "n1")
 		c.Slow("n1", 100*time.Millisecond) // longer than a check may take, and no reason to call the session down
 		lease, d, err := n.Acquire(t.Context(), of("api", key))
@@ -310,7 +313,8 @@ func TestPoliciesOfALeaseAllOrNone(t *testing.T) {
 		return p
 	}
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		nodes, apart := c.Nodes(), 0
+		nodes := c.Nodes()
+		apart := 0
 		for round := range 100 {
 			user := fmt.Sprint("u", round)
 			owner, _ := nodes[0].OwnerOf("user", "header:x-user="+user)
@@ -338,7 +342,8 @@ func TestPoliciesOfALeaseAllOrNone(t *testing.T) {
 				})
 			}
 			visits.Wait()
-			mine, others := free(t, nodes[1].Node, "user", "header:x-user="+user), free(t, nodes[1].Node, "user", "header:x-user=other"+user)
+			mine := free(t, nodes[1].Node, "user", "header:x-user="+user)
+			others := free(t, nodes[1].Node, "user", "header:x-user=other"+user)
 			site := free(t, nodes[2].Node, "site", "any")
 			if used := 3 - mine + 3 - others; used != int64(len(held)) || 5-site != used || len(held) == 0 {
 				t.Fatalf("round %d: %d leases, but of the users' slots %d and %d are free, and %d of the site's", round, len(held), mine, others, site)

@@ -46,7 +46,8 @@ func TestSlotsSurviveSplits(t *testing.T) {
 	slots := atOnce("api", 9)
 	slots.OnCut = policy.Conserve
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		many, few := c.Node("n1").Node, c.Node("n3").Node
+		many := c.Node("n1").Node
+		few := c.Node("n3").Node
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(limiter.DefaultTTL + time.Second) // slots of which a side knows nothing count as taken for so long
 		leases := make(map[string]murmurate.Lease)

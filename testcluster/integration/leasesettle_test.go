@@ -19,14 +19,17 @@ import (
 func TestAcquiredCostIsSettled(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	slots, jobs := atOnce("slots", 2), named("jobs", hourly(100))
-	slots.Match.Path, jobs.Match.Path = "/job", "/job"
+	slots := atOnce("slots", 2)
+	jobs := named("jobs", hourly(100))
+	slots.Match.Path = "/job"
+	jobs.Match.Path = "/job"
 	slots.Limits[0].Name = "at-once"
 	slots.Limits = append(slots.Limits, hourly(1000).WithName("hour"))
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range 9 {
 			user := fmt.Sprint("user", i)
-			node, other := c.Nodes()[i%3].Node, c.Nodes()[(i+1)%3].Node
+			node := c.Nodes()[i%3].Node
+			other := c.Nodes()[(i+1)%3].Node
 			for _, row := range []struct {
 				free           bool
 				units, settled int64 // that are left of 100, at first and then

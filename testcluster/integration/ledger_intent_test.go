@@ -88,7 +88,7 @@ func TestRequestCountsWholeWhenItsNodeIsLost(t *testing.T) {
 			for user, outcome := range outcomes {
 				used := budgetsUsed(t, c.Node("n2"), user, len(modes))
 				seen[used[0]]++
-				if slices.Min(used) != slices.Max(used) || outcome.settled && used[0] != 30 {
+				if slices.Min(used) != slices.Max(used) || (outcome.settled && used[0] != 30) {
 					t.Errorf("user %d has used %d; settled: %t", user, used, outcome.settled)
 				}
 			}

@@ -98,7 +98,8 @@ func TestLostDataCanBeAccepted(t *testing.T) {
 
 func TestDataDirectoryHasOrdinaryFiles(t *testing.T) {
 	t.Parallel()
-	dir, copied := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	copied := t.TempDir()
 	runAt(t, dir, 0, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 6, true, 4) })
 	testkit.Must(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() && !e.Type().IsRegular() {

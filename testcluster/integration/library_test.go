@@ -41,7 +41,7 @@ func TestAllowAndPeek(t *testing.T) {
 		{"a reset", func() (policy.Decision, error) { return node.Reset(t.Context(), "api", "k") }, true, 10, 0},
 	} {
 		d, err := step.ask()
-		if err != nil || d.Allowed != step.allowed || d.Remaining != step.left || step.cost > 0 && d.Cost != step.cost {
+		if err != nil || d.Allowed != step.allowed || d.Remaining != step.left || (step.cost > 0 && d.Cost != step.cost) {
 			t.Errorf("step %d, %s: %v, %+v", i+1, step.what, err, d)
 		}
 	}

@@ -23,7 +23,8 @@ var (
 
 func monthlyAs(name, counter string) limiter.Limit {
 	l := monthlyQuota
-	l.Name, l.Counter = name, counter
+	l.Name = name
+	l.Counter = counter
 	return l
 }
 
@@ -39,8 +40,12 @@ func startLogged(t *testing.T, dir string, log *testkit.Log, p policy.Policy) *m
 
 func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
 	t.Parallel()
-	weekly, otherKey, otherName := monthlyQuota, apiWith(monthlyQuota), apiWith(monthlyQuota)
-	weekly.Period, otherKey.Key, otherName.Name = 7*24*time.Hour, []string{"attr:team"}, "v2"
+	weekly := monthlyQuota
+	otherKey := apiWith(monthlyQuota)
+	otherName := apiWith(monthlyQuota)
+	weekly.Period = 7 * 24 * time.Hour
+	otherKey.Key = []string{"attr:team"}
+	otherName.Name = "v2"
 	tiered := apiWith(monthlyAs("month", "api"), burstLimit)
 	tiered.Overrides = []policy.Override{{Key: "k", Limits: []limiter.Limit{monthlyAs("month", "")}}}
 	for name, c := range map[string]struct {
@@ -60,7 +65,8 @@ func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
 		for _, how := range []string{"reload", "restart"} {
 			t.Run(name+", "+how, func(t *testing.T) {
 				t.Parallel()
-				dir, log := t.TempDir(), new(testkit.Log)
+				dir := t.TempDir()
+				log := new(testkit.Log)
 				n := startLogged(t, dir, log, apiWith(monthlyQuota))
 				before, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 700, Receipt: true})
 				if err == nil && how == "reload" {
@@ -95,7 +101,8 @@ func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
 
 func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 	t.Parallel()
-	dir, log := t.TempDir(), new(testkit.Log)
+	dir := t.TempDir()
+	log := new(testkit.Log)
 	for _, l := range []limiter.Limit{monthlyQuota, monthlyAs("month", ""), monthlyAs("month", ""), monthlyAs("month", "api")} {
 		n := startLogged(t, dir, log, apiWith(l))
 		d, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 100})
@@ -113,7 +120,8 @@ func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 
 func TestOverrideFollowsARenamedLimit(t *testing.T) {
 	t.Parallel()
-	n, larger := startLogged(t, t.TempDir(), new(testkit.Log), apiWith(monthlyAs("old", ""))), monthlyAs("old", "")
+	n := startLogged(t, t.TempDir(), new(testkit.Log), apiWith(monthlyAs("old", "")))
+	larger := monthlyAs("old", "")
 	larger.Count = 3000
 	if _, err := n.SetOverride("api", "k", policy.Override{Limits: []limiter.Limit{larger}}, 0); err != nil {
 		t.Fatal(err)

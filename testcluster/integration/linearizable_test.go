@@ -68,7 +68,8 @@ type counterOutput struct {
 var counterModel = porcupine.Model{
 	Init: func() any { return int64(0) },
 	Step: func(state, input, output any) (bool, any) {
-		used, in := state.(int64), input.(counterInput)
+		used := state.(int64)
+		in := input.(counterInput)
 		if in.op == opReset {
 			used = 0
 		}
@@ -132,7 +133,8 @@ func (h *history) startCallers(t *testing.T, n *testcluster.Node, seed uint64) (
 				}
 				switch rng.IntN(10) {
 				case 0:
-					in.op, in.cost = opReset, 1
+					in.op = opReset
+					in.cost = 1
 				case 1, 2:
 					in.op = opPeek
 				}
@@ -214,7 +216,8 @@ func TestLinearizable(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			h := recordHistory(t, seed, []int{+1, -1, +1, +1, -1, -1})
-			total, denied := 0, 0
+			total := 0
+			denied := 0
 			for _, ops := range h.counters {
 				total += len(ops)
 				for _, op := range ops {
@@ -248,14 +251,16 @@ func TestTamperedHistoryIsNotLinearizable(t *testing.T) {
 	// ending appends steps that do not overlap to a counter's recorded history.
 	ending := func(name string, steps ...porcupine.Operation) []porcupine.Operation {
 		for i := range steps {
-			steps[i].Call, steps[i].Return = h.clock.Add(1), h.clock.Add(1)
+			steps[i].Call = h.clock.Add(1)
+			steps[i].Return = h.clock.Add(1)
 		}
 		return slices.Concat(h.counters[name], steps)
 	}
 	step := func(op counterOp, cost int64, allowed bool, remaining int64) porcupine.Operation {
 		return porcupine.Operation{Input: counterInput{op: op, cost: cost}, Output: counterOutput{allowed, remaining}}
 	}
-	reset, take := step(opReset, 1, true, modelLimit), step(opTake, modelLimit-5, true, 5)
+	reset := step(opReset, 1, true, modelLimit)
+	take := step(opTake, modelLimit-5, true, 5)
 	for name, ops := range h.counters {
 		if result := checkLinearizable(ending(name, reset, take, step(opTake, 6, false, 5))); result != porcupine.Ok {
 			t.Fatalf("%s: the correct history is %s", name, result)

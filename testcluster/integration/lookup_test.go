@@ -86,8 +86,12 @@ func TestPeekOfLimitsThatDependOnRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p, target := test.policy, test.target
-			if p.Name, p.Limits, target.Policy = "p", logOf(2, time.Hour), "p"; p.Key == nil {
+			p := test.policy
+			target := test.target
+			p.Name = "p"
+			p.Limits = logOf(2, time.Hour)
+			target.Policy = "p"
+			if p.Key == nil {
 				p.Key = []string{"attr:user"}
 			}
 			n := start(t, murmurate.Options{Alone: true, Policies: policies(t, p)})

@@ -73,7 +73,9 @@ func TestMetricsOfOrderlyChanges(t *testing.T) {
 	testkit.FullOnly(t)
 	runMonitored(t, 2, testcluster.Options{}, func(t *testing.T, c *monitored) {
 		c.Delay(2*time.Millisecond, 0)
-		stays, done, worst := c.Node("n1"), make(chan struct{}), make(chan murmurate.Status)
+		stays := c.Node("n1")
+		done := make(chan struct{})
+		worst := make(chan murmurate.Status)
 		go func() {
 			var w murmurate.Status
 			for {
@@ -83,8 +85,10 @@ func TestMetricsOfOrderlyChanges(t *testing.T) {
 					return
 				case <-time.After(20 * time.Millisecond):
 					s := stays.Status()
-					w.UnreachableMembers, w.OnShare = max(w.UnreachableMembers, s.UnreachableMembers), w.OnShare || s.OnShare || !s.Majority
-					w.PendingIn, w.PendingOut = max(w.PendingIn, s.PendingIn), max(w.PendingOut, s.PendingOut)
+					w.UnreachableMembers = max(w.UnreachableMembers, s.UnreachableMembers)
+					w.OnShare = w.OnShare || s.OnShare || !s.Majority
+					w.PendingIn = max(w.PendingIn, s.PendingIn)
+					w.PendingOut = max(w.PendingOut, s.PendingOut)
 					w.UnsyncedPartitions = max(w.UnsyncedPartitions, s.UnsyncedPartitions)
 				}
 			}
@@ -140,7 +144,9 @@ func TestMetricsOfASlowPeer(t *testing.T) {
 	o := withPolicies(apiOf(90))
 	o.Deadline = 50 * time.Millisecond
 	runMonitored(t, 2, o, func(t *testing.T, c *monitored) {
-		n1, own, foreign := c.Node("n1"), c.keyAt("n1", "api"), c.keyAt("n2", "api")
+		n1 := c.Node("n1")
+		own := c.keyAt("n1", "api")
+		foreign := c.keyAt("n2", "api")
 		c.Slow("n2", 40*time.Millisecond)
 		if _, err := n1.Allow(t.Context(), "api", own); err != nil {
 			t.Fatal(err)
@@ -209,7 +215,8 @@ func TestMetricsOfClocksAndPolicies(t *testing.T) {
 // startObserved starts a node that is alone, with metrics.
 func startObserved(t *testing.T, o murmurate.Options) (node *murmurate.Node, m *observe.Metrics) {
 	m = observe.New(observe.Options{Policies: o.Policies.Names(), Status: func() murmurate.Status { return node.Status() }})
-	o.Alone, o.Observer = true, m
+	o.Alone = true
+	o.Observer = m
 	node = start(t, o)
 	return node, m
 }
@@ -241,7 +248,8 @@ func TestDurationCountsChecksAndNotWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		paced := policy.Policy{Name: "paced", Limits: []limiter.Limit{{Algorithm: limiter.LeakyBucket, Count: 1, Period: time.Second, Burst: 5}}}
 		node, m := startObserved(t, murmurate.Options{Policies: policies(t, apiOf(1), paced, oneSlot("slot"))})
-		ctx, began := t.Context(), time.Now()
+		ctx := t.Context()
+		began := time.Now()
 		counted := func(n float64) {
 			t.Helper()
 			scrape(t, m).want(t, samples{"decision_duration_seconds_count": n, "decision_duration_seconds_sum": 0})

@@ -38,18 +38,24 @@ func (m *monitored) wantNoOutage(name string, offset int) {
 func TestCanceledCallsAreNotAnOutage(t *testing.T) {
 	matching := func(name, path string, mode policy.Unreachable) policy.Policy {
 		p := apiOf(1000)
-		p.Name, p.Match, p.Key, p.OnUnreachable = name, policy.Match{Path: path}, []string{"global"}, mode
+		p.Name = name
+		p.Match = policy.Match{Path: path}
+		p.Key = []string{"global"}
+		p.OnUnreachable = mode
 		return p
 	}
-	shadow, slot := matching("shadow", "/shadow", policy.Local), oneSlot("slot")
-	shadow.Shadow, slot.Match = true, policy.Match{Path: "/slot"}
+	shadow := matching("shadow", "/shadow", policy.Local)
+	slot := oneSlot("slot")
+	shadow.Shadow = true
+	slot.Match = policy.Match{Path: "/slot"}
 	o := withPolicies(matching("local", "/one", policy.Local), matching("open", "/two", policy.Allow), matching("closed", "/two", policy.Deny), shadow, slot)
 	runMonitored(t, 1, o, func(t *testing.T, c *monitored) {
 		node := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient}).Node // which forwards everything
 		time.Sleep(2 * time.Second)
 		c.Delay(5*time.Millisecond, 0)
 		named := func(name string) policy.Request { return policy.Request{Policy: name, Key: "k"} }
-		joint, receipt := policy.Request{Attributes: visitor{path: "/two"}}, estimated(t, node, named("local"))
+		joint := policy.Request{Attributes: visitor{path: "/two"}}
+		receipt := estimated(t, node, named("local"))
 		api := httpapi.New(httpapi.Options{Node: node}).Handler()
 		guarded := httpapi.Middleware(node, httpapi.ByHost(), httpapi.WithPolicy("open"))(http.NotFoundHandler())
 		request := func(h http.Handler, method, target, body string) func(context.Context) {
@@ -120,7 +126,8 @@ func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 	slot.Limits[0].Count = 2 // so that a share has a slot
 	runMonitored(t, 2, withPolicies(slot), func(t *testing.T, c *monitored) {
 		c.Delay(10*time.Millisecond, 0)
-		node, r := c.Node("n1"), policy.Request{Policy: "slot", Key: c.keyAt("n2", "slot")}
+		node := c.Node("n1")
+		r := policy.Request{Policy: "slot", Key: c.keyAt("n2", "slot")}
 		for range 2 {
 			if g, err := node.Grant(t.Context(), r); err != nil || g.Token == "" {
 				t.Fatal(g, err)
@@ -156,9 +163,11 @@ func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 // If a caller leaves between two policies, the first one's hold in a share must not deny others.
 func TestCancelledCheckEndsItsHoldInAShare(t *testing.T) {
 	narrow, broad := apiOf(1), apiOf(1000) // one forgotten hold uses up narrow
-	narrow.Name, broad.Name = "narrow", "broad"
+	narrow.Name = "narrow"
+	broad.Name = "broad"
 	runMonitored(t, 3, withPolicies(narrow, broad), func(t *testing.T, c *monitored) {
-		node, key := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient}), "k"
+		node := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
+		key := "k"
 		time.Sleep(2 * time.Second)
 		for testkit.Value(node.OwnerOf("narrow", key)) != "n2" || testkit.Value(node.OwnerOf("broad", key)) != "n3" {
 			key += "k"

@@ -83,7 +83,8 @@ func runMonitored(t *testing.T, size int, o testcluster.Options, test func(t *te
 		return m.metrics[name]
 	}
 	testcluster.RunWith(t, size, o, func(t *testing.T, c *testcluster.Cluster) {
-		m.Cluster, m.t = c, t
+		m.Cluster = c
+		m.t = t
 		time.Sleep(2 * time.Second)
 		test(t, m)
 	})

@@ -26,8 +26,10 @@ func TestSettlementUsesThePricesOfItsCheck(t *testing.T) {
 			{user: "pay later", payLater: true, actual: policy.Costs{"output_tokens": 200}, want: 120},
 		}
 		for i, tc := range cases {
-			r, estimate := llmCall(tc.user, 700, 1000), policy.Amount(705)
-			if r.Peek = tc.payLater; r.Peek {
+			r := llmCall(tc.user, 700, 1000)
+			estimate := policy.Amount(705)
+			r.Peek = tc.payLater
+			if r.Peek {
 				estimate = 0
 			}
 			cases[i].decision = c.check(r, true)
@@ -47,7 +49,8 @@ func TestSettlementUsesThePricesOfItsCheck(t *testing.T) {
 
 func TestInvalidMoneyCallsChargeNothing(t *testing.T) {
 	runPlans(t, 1, billingPolicies, func(t *testing.T, c *planCluster) {
-		n, ctx := c.first(), t.Context()
+		n := c.first()
+		ctx := t.Context()
 		refused := func(field string) func(policy.Decision, error) {
 			return func(_ policy.Decision, err error) {
 				t.Helper()

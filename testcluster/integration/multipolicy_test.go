@@ -151,7 +151,8 @@ func TestDecisionsOfMatchingPolicies(t *testing.T) {
 			var d policy.Decision
 			for range row.times {
 				var err error
-				if d, err = node.Check(t.Context(), policy.Request{Attributes: row.v}); err != nil {
+				d, err = node.Check(t.Context(), policy.Request{Attributes: row.v})
+				if err != nil {
 					t.Fatal(err)
 				}
 				if d.Allowed {

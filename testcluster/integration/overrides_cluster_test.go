@@ -196,7 +196,8 @@ func TestLatestOverrideWinsAfterASplit(t *testing.T) {
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "removed", blocked, 0)
 		everywhere(t, c, reach, "removed", "blocked")
-		one, other := []string{"n1", "c1"}, []string{"n2", "n3", "c2"}
+		one := []string{"n1", "c1"}
+		other := []string{"n2", "n3", "c2"}
 		c.Cut(one, other)
 		time.Sleep(time.Second)
 		override(t, c.Node("n1").Node, "k", perHour(1), 0)
@@ -281,7 +282,8 @@ func TestOverridesOverLoopback(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	set := policies(t, keyed())
-	names, dirs := []string{"n1", "n2", "c1"}, map[string]string{}
+	names := []string{"n1", "n2", "c1"}
+	dirs := map[string]string{}
 	for _, name := range names {
 		dirs[name] = t.TempDir()
 	}
@@ -308,7 +310,7 @@ func TestOverridesOverLoopback(t *testing.T) {
 			testkit.Eventually(t, n.Name()+" to have "+limit, func() bool {
 				d, err := n.Peek(t.Context(), "api", key)
 				blocked := d.RetryAfter == limiter.Never
-				return err == nil && (blocked && limit == "blocked" || !blocked && fmt.Sprint(d.Limit) == limit)
+				return err == nil && ((blocked && limit == "blocked") || (!blocked && fmt.Sprint(d.Limit) == limit))
 			})
 		}
 	}

@@ -93,7 +93,8 @@ func TestWaitOutlastsATemporaryBlock(t *testing.T) {
 			if _, err := n.SetOverride(name, "k", blocked, 3*time.Second); err != nil {
 				t.Fatal(err)
 			}
-			r, began := policy.Request{Policy: name, Key: "k"}, time.Now()
+			r := policy.Request{Policy: name, Key: "k"}
+			began := time.Now()
 			short, cancel := context.WithTimeout(t.Context(), time.Second)
 			if err := wait(short, r); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > 0 {
 				t.Errorf("%s, with too short a deadline: %v after %v", name, err, time.Since(began))
@@ -108,7 +109,8 @@ func TestWaitOutlastsATemporaryBlock(t *testing.T) {
 
 // answerOf returns the status, headers and body that h answers with.
 func answerOf(h http.Handler, method, path, body string) string {
-	w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(body))
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header["X-User"] = []string{"other", "ana"}
 	h.ServeHTTP(w, r)
 	var text strings.Builder

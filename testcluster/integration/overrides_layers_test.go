@@ -190,9 +190,10 @@ type modelOverride struct {
 
 // modelLimits is limitsOf at a given time, for overrides in order of precedence.
 func modelLimits(overrides []modelOverride, at time.Time) string {
-	counts, rest := map[string]int64{}, map[string]int64{"burst": 10, "day": 20}
+	counts := map[string]int64{}
+	rest := map[string]int64{"burst": 10, "day": 20}
 	for _, o := range overrides {
-		if !o.Blocked && !o.Unlimited && o.Limits == nil || !o.expires.IsZero() && !o.expires.After(at) {
+		if (!o.Blocked && !o.Unlimited && o.Limits == nil) || (!o.expires.IsZero() && !o.expires.After(at)) {
 			continue
 		}
 		if o.Blocked {
@@ -242,7 +243,8 @@ func TestLayersAgainstAModel(t *testing.T) {
 	for seed := range uint64(testkit.Pick(3, 30)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		effect := func() policy.Override {
-			burst, day := burstOf(100+random.Int64N(900)), dayOf(100+random.Int64N(900))
+			burst := burstOf(100 + random.Int64N(900))
+			day := dayOf(100 + random.Int64N(900))
 			return []policy.Override{blocked, unlimited, withLimits(burst), withLimits(day), withLimits(burst, day)}[random.IntN(5)]
 		}
 		// By precedence: the key's layer, its override, its configured one, then the same for each network.
@@ -251,15 +253,19 @@ func TestLayersAgainstAModel(t *testing.T) {
 		switch o := effect(); seed % 3 {
 		case 1:
 			o.Key = key
-			model[2].Override, configured = o, append(configured, o)
+			model[2].Override = o
+			configured = append(configured, o)
 		case 2:
 			o.CIDR = "10.0.0.0/8"
-			model[8].Override, configured = o, append(configured, o)
+			model[8].Override = o
+			configured = append(configured, o)
 		}
 		testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 			for step := range 150 {
-				i, life := random.IntN(len(targets)), time.Duration(1+random.IntN(8))*time.Second
-				layer, base := &model[3*i], &model[3*i+1]
+				i := random.IntN(len(targets))
+				life := time.Duration(1+random.IntN(8)) * time.Second
+				layer := &model[3*i]
+				base := &model[3*i+1]
 				var err error
 				switch random.IntN(8) {
 				case 0:
@@ -275,7 +281,8 @@ func TestLayersAgainstAModel(t *testing.T) {
 					*layer = modelOverride{}
 					_, err = n.RemoveOverrideLayer(targets[i])
 				case 7:
-					*layer, *base = modelOverride{}, modelOverride{}
+					*layer = modelOverride{}
+					*base = modelOverride{}
 					_, err = n.RemoveTargetOverride(targets[i])
 				}
 				time.Sleep(time.Duration(random.IntN(2)) * time.Second)
@@ -295,8 +302,10 @@ func TestLayersAgainstAModel(t *testing.T) {
 func TestLayersAndNotesSurviveRestartsAndRestores(t *testing.T) {
 	t.Parallel()
 	o := testcluster.Options{Policies: []policy.Policy{burstAndDay()}}
-	permanent, layer := withLimits(burstOf(50), dayOf(1000)), layerOf(withLimits(burstOf(500)))
-	permanent.Note, layer.Note = "contract", "launch"
+	permanent := withLimits(burstOf(50), dayOf(1000))
+	layer := layerOf(withLimits(burstOf(500)))
+	permanent.Note = "contract"
+	layer.Note = "launch"
 	var created time.Time
 	wantBoth := func(t *testing.T, when string, n *murmurate.Node) {
 		t.Helper()
@@ -309,7 +318,8 @@ func TestLayersAndNotesSurviveRestartsAndRestores(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, o)
-		n1, n2 := c.Start("n1", testcluster.NodeOptions{DataDir: dirs[0]}), c.Start("n2", testcluster.NodeOptions{DataDir: dirs[1]})
+		n1 := c.Start("n1", testcluster.NodeOptions{DataDir: dirs[0]})
+		n2 := c.Start("n2", testcluster.NodeOptions{DataDir: dirs[1]})
 		together(c)
 		created = time.Now().Truncate(time.Millisecond)
 		override(t, n1.Node, "k", permanent, 0)
@@ -320,7 +330,8 @@ func TestLayersAndNotesSurviveRestartsAndRestores(t *testing.T) {
 
 		c.Kill("n1")
 		c.Kill("n2")
-		n1, n2 = c.Restart("n1"), c.Restart("n2")
+		n1 = c.Restart("n1")
+		n2 = c.Restart("n2")
 		together(c)
 		wantBoth(t, "after a restart", n2.Node)
 

@@ -22,7 +22,8 @@ const providerPolicies = `
 func TestPauseOnlyLengthensAndEndsWithAReset(t *testing.T) {
 	runPlans(t, 3, providerPolicies, func(t *testing.T, c *planCluster) {
 		r := costing("fast", 1)
-		r.Receipt, r.ID = true, "call"
+		r.Receipt = true
+		r.ID = "call"
 		receipt := c.check(r, true).Receipt
 		if _, err := c.first().Pause(t.Context(), r, 0); !errors.Is(err, policy.ErrInput) {
 			t.Errorf("a pause of 0: %v", err)
@@ -71,7 +72,8 @@ func TestEveryNodeWaitsForAPause(t *testing.T) {
 
 func TestPauseHoldsCallersThatSleepForTheirTurn(t *testing.T) {
 	runPlans(t, 2, providerPolicies, func(t *testing.T, c *planCluster) {
-		began, started := time.Now(), make([]time.Duration, 6)
+		began := time.Now()
+		started := make([]time.Duration, 6)
 		var workers sync.WaitGroup
 		for i := range started { // they use up the quota, so a second charge would fail
 			workers.Go(func() {
@@ -82,7 +84,8 @@ func TestPauseHoldsCallersThatSleepForTheirTurn(t *testing.T) {
 		time.Sleep(150 * time.Millisecond)
 		testkit.Value(c.Node("n2").Pause(t.Context(), costing("paced", 1), 2*time.Second))
 		workers.Wait()
-		if slices.Sort(started); !slices.Equal(started, []time.Duration{0, 100, 2150, 2250, 2350, 2450}) {
+		slices.Sort(started)
+		if !slices.Equal(started, []time.Duration{0, 100, 2150, 2250, 2350, 2450}) {
 			t.Errorf("the calls started after %d ms", started)
 		}
 	})

@@ -93,7 +93,8 @@ func TestLowTierWithASmallerBurstLeavesRoomForTheHighTier(t *testing.T) {
 			}
 		}
 		for i := range 2500 { // 500 low and 50 high calls a second, for 5 s
-			if send(i, "low"); i%10 == 9 {
+			send(i, "low")
+			if i%10 == 9 {
 				send(i, "")
 			}
 			time.Sleep(2 * time.Millisecond)

@@ -106,7 +106,8 @@ func (c *planCluster) takeEvents() (events []policy.ThresholdEvent) {
 	synctest.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	events, c.events = c.events, nil
+	events = c.events
+	c.events = nil
 	return events
 }
 
@@ -118,7 +119,8 @@ func (c *planCluster) wantEvents(want string) []policy.ThresholdEvent {
 	for _, e := range events {
 		got = append(got, fmt.Sprintf("%s %d%%: %d", e.Limit, e.Threshold, e.Used))
 	}
-	if slices.Sort(got); strings.Join(got, ", ") != want {
+	slices.Sort(got)
+	if strings.Join(got, ", ") != want {
 		c.t.Fatalf("events %q, want %q", got, want)
 	}
 	return events

@@ -33,7 +33,8 @@ func (logRunner) Run(p *keyspace.Program, within time.Duration) bool {
 	}
 	v := &p.Values[0]
 	if len(p.Body) > 0 && strings.Count(v.Data, " ") < logLimit {
-		v.Kind, v.Data = keyspace.String, v.Data+" "+string(p.Body)
+		v.Kind = keyspace.String
+		v.Data = v.Data + " " + string(p.Body)
 	}
 	p.Reply = append(p.Reply, v.Data...)
 	return true
@@ -65,7 +66,8 @@ func TestParallelProgramsAreAtomic(t *testing.T) {
 			})
 		}
 		calls.Wait()
-		if slices.Sort(places[:]); len(slices.Compact(places[:])) != logLimit {
+		slices.Sort(places[:])
+		if len(slices.Compact(places[:])) != logLimit {
 			t.Errorf("the words got the places %v", places)
 		}
 	})
@@ -112,7 +114,8 @@ func TestProgramsUnderFaults(t *testing.T) {
 				for k := range keys {
 					load.Go(func() {
 						for i := range 4 * logLimit {
-							n, word := callers[i%2], fmt.Sprint(i)
+							n := callers[i%2]
+							word := fmt.Sprint(i)
 							if log, _ := appendWord(t, n, counterKey(n, k), word); slices.Contains(log, word) {
 								admitted[k]++
 							}
@@ -141,7 +144,8 @@ func TestProgramsWaitForAFailoverAfterAStall(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
-		own, theirs := counterOf(n, "n1"), counterOf(n, "n3")
+		own := counterOf(n, "n1")
+		theirs := counterOf(n, "n3")
 		c.Pause("n2")
 		c.Pause("n3")
 		time.Sleep(330 * time.Millisecond) // the lease has lapsed

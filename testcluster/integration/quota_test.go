@@ -50,7 +50,7 @@ func TestDenyStatusFollowsTheLongestWait(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if d.Allowed != step.allowed || d.DenyStatus != step.status && !step.allowed || d.RetryAfter != step.retry {
+			if d.Allowed != step.allowed || (d.DenyStatus != step.status && !step.allowed) || d.RetryAfter != step.retry {
 				t.Errorf("step %d, %s: allowed %t, status %d, retry after %v; want %+v", i, step.what, d.Allowed, d.DenyStatus, d.RetryAfter, step)
 			}
 			if unit := d.Limits[1].Unit; unit != limiter.Tokens {

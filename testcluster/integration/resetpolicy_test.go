@@ -107,8 +107,10 @@ func TestResetPolicyKeepsEverythingElse(t *testing.T) {
 	p := policy.Policy{Name: "p", Key: []string{"attr:user"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour}}
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		members := nodesOf(c)
-		n, ctx := members[0], t.Context()
-		ana, inline := described{"user": "ana"}, policy.Request{Key: "k", Isolated: true, Limit: &logOf(1, time.Hour)[0]}
+		n := members[0]
+		ctx := t.Context()
+		ana := described{"user": "ana"}
+		inline := policy.Request{Key: "k", Isolated: true, Limit: &logOf(1, time.Hour)[0]}
 		inline.Limit.Name = "p"
 		describe := func() (text string) {
 			for i := range 20 {

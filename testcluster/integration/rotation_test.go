@@ -89,7 +89,9 @@ func TestSecretRotation(t *testing.T) {
 
 func rotateSecret(t *testing.T, c *testcluster.Cluster, disks bool) {
 	c.Delay(time.Millisecond, time.Millisecond)
-	names, rounds, dirs := []string{"n1", "n2", "n3"}, rotation(t), map[string]string{}
+	names := []string{"n1", "n2", "n3"}
+	rounds := rotation(t)
+	dirs := map[string]string{}
 	load := &rotationLoad{nodes: map[string]*murmurate.Node{}}
 	launch := func(name string, o testcluster.NodeOptions) {
 		if disks && dirs[name] == "" {
@@ -146,7 +148,8 @@ func rotateSecret(t *testing.T, c *testcluster.Cluster, disks bool) {
 	verify := func(when string) {
 		t.Helper()
 		for i := range rotationKeys {
-			key, n := fmt.Sprint(i), c.Node(names[i%len(names)]).Node
+			key := fmt.Sprint(i)
+			n := c.Node(names[i%len(names)]).Node
 			if got := rotationLimit - left(t, n, "calls", key); got != load.admitted[i] || got == 0 {
 				t.Errorf("%s, key %s: %d calls counted, %d admitted", when, key, got, load.admitted[i])
 			}
@@ -183,7 +186,8 @@ func rotateSecret(t *testing.T, c *testcluster.Cluster, disks bool) {
 	// Neither the old secret nor the exported identity key lets a node join.
 	pinned := rounds[3].IdentityKey
 	for i, o := range []testcluster.NodeOptions{rounds[0], {Secret: pinned, IdentityKey: pinned}} {
-		o.Join, o.Policies = names, []policy.Policy{tokens(1)}
+		o.Join = names
+		o.Policies = []policy.Policy{tokens(1)}
 		stranger := c.Start(fmt.Sprint("stranger", i), o)
 		time.Sleep(30 * time.Second)
 		if members := c.Node("n1").Members(); len(members) != len(names) || !stranger.Readiness().Alone {
@@ -218,7 +222,9 @@ func TestInvalidRotationOptions(t *testing.T) {
 func TestDataDirRefusesAnotherKeyInARotation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		dir, rounds, used := t.TempDir(), rotation(t), int64(0)
+		dir := t.TempDir()
+		rounds := rotation(t)
+		used := int64(0)
 		run := func(o testcluster.NodeOptions) error {
 			n, err := murmurate.Start(t.Context(), murmurate.Options{
 				Alone: true, DataDir: dir, Policies: policies(t, tokens(100)),
@@ -263,7 +269,8 @@ func TestClusterRefusesAnotherKeyInARotation(t *testing.T) {
 			t.Run(fmt.Sprint(name, ", disks=", disks), func(t *testing.T) {
 				testcluster.Run(t, 0, func(t *testing.T, c *testcluster.Cluster) {
 					c.Start("n1", rounds[test.round-1])
-					wrong, right := test.wrong, rounds[test.round]
+					wrong := test.wrong
+					right := rounds[test.round]
 					if disks {
 						wrong.DataDir = t.TempDir()
 						right.DataDir = wrong.DataDir

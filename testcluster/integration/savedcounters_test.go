@@ -137,7 +137,8 @@ func TestCooldownsSlotsAndReceiptsAreSaved(t *testing.T) {
 			tokens = append(tokens, g.Token)
 		}
 		estimate := policy.Request{Policy: "tokens", Key: "k", Cost: 30}
-		open, done := estimated(t, n, estimate), estimated(t, n, estimate)
+		open := estimated(t, n, estimate)
+		done := estimated(t, n, estimate)
 		settled(t, n, done, 40)
 		durable := estimated(t, n, policy.Request{Policy: "stored", Key: "k", Cost: 6})
 
@@ -187,7 +188,8 @@ func TestSavedCountersAfterTheClockWentBack(t *testing.T) {
 				n := start(t, o)
 				for minute := range int64(300) {
 					// What is left by now after a restart without downtime.
-					window, log := min(minute/30, 1)*60, min(minute/60, 1)*60
+					window := min(minute/30, 1) * 60
+					log := min(minute/60, 1) * 60
 					for i, most := range []int64{minute, minute, window, max(minute-30, 0), log, window} {
 						name := sixtyAnHour()[i].Name
 						if d, err := n.Peek(t.Context(), name, "k"); err != nil || d.Remaining > most {
@@ -324,7 +326,8 @@ func TestSavedCountersAndTheIdentityKey(t *testing.T) {
 			t.Errorf("snapshot: %q, %v", content, err)
 		}
 		o.IdentityKey = secondSecret
-		if n = start(t, o); n.Keys() != 0 || !strings.Contains(log.String(), "another identity key") {
+		n = start(t, o)
+		if n.Keys() != 0 || !strings.Contains(log.String(), "another identity key") {
 			t.Errorf("%d counters; log:\n%s", n.Keys(), &log)
 		}
 	})
@@ -339,7 +342,9 @@ func TestFailedStartKeepsSavedCounters(t *testing.T) {
 
 	taken := testkit.Listen(t)
 	clustered := o
-	clustered.Alone, clustered.Gossip, clustered.Peer = false, "127.0.0.1:0", taken.Addr().String()
+	clustered.Alone = false
+	clustered.Gossip = "127.0.0.1:0"
+	clustered.Peer = taken.Addr().String()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := murmurate.Start(ctx, clustered); err == nil {

@@ -402,7 +402,8 @@ func TestPeekWithAReceiptIsChargedAtSettlement(t *testing.T) {
 func TestSettleSoon(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
-		mine, theirs := ownedBy(t, c.Node("n1").Node, "tokens"), ownedBy(t, c.Node("n2").Node, "tokens")
+		mine := ownedBy(t, c.Node("n1").Node, "tokens")
+		theirs := ownedBy(t, c.Node("n2").Node, "tokens")
 		first := estimated(t, c.Node("n1").Node, policy.Request{Policy: "tokens", Key: mine, Cost: 10})
 		var others []string
 		for range 300 { // more than are settled at one time
@@ -432,7 +433,8 @@ func TestSettleSoonIsRepeated(t *testing.T) {
 	t.Parallel()
 	for _, closes := range []bool{false, true} {
 		testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
-			n, owner := c.Node("n1").Node, c.Node("n2").Node
+			n := c.Node("n1").Node
+			owner := c.Node("n2").Node
 			key := ownedBy(t, owner, "tokens")
 			receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
 			awaitReplica(c, n)
@@ -458,7 +460,8 @@ func TestSettleSoonIsRepeated(t *testing.T) {
 // What cannot be settled is counted, and in the background told to the log.
 func TestSettleSoonThatFails(t *testing.T) {
 	t.Parallel()
-	log, seen := new(testkit.Log), &observer{}
+	log := new(testkit.Log)
+	seen := &observer{}
 	n := start(t, murmurate.Options{Alone: true, Logger: slog.New(slog.NewTextHandler(log, nil)), Observer: seen, Policies: policies(t, tokens(10))})
 	receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: "secret"})
 	for range 3 {

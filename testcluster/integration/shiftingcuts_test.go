@@ -114,11 +114,13 @@ func (s *shifts) reshape() {
 		names = append(names, s.c.Nodes()[i].Name())
 	}
 	few := 1 + s.random.IntN(len(names)/2)
-	some, others := names[:few], names[few:]
+	some := names[:few]
+	others := names[few:]
 	if s.random.IntN(3) == 0 {
 		others = others[:1+s.random.IntN(len(others))]
 	}
-	instead, oneWay := s.random.IntN(4) > 0, s.random.IntN(5) == 0
+	instead := s.random.IntN(4) > 0
+	oneWay := s.random.IntN(5) == 0
 	if instead {
 		s.c.Heal()
 	}
@@ -136,7 +138,8 @@ func (s *shifts) ask(policyName string, keys int) {
 	nodes := s.c.Nodes()
 	for range keys {
 		via := nodes[s.random.IntN(len(nodes))]
-		key, cost := shiftKey{policyName, s.random.IntN(2) == 0, s.random.IntN(shiftKeys)}, int64(1)
+		key := shiftKey{policyName, s.random.IntN(2) == 0, s.random.IntN(shiftKeys)}
+		cost := int64(1)
 		if key.greedy {
 			cost = int64(shiftLimit / len(nodes))
 		}
@@ -146,7 +149,8 @@ func (s *shifts) ask(policyName string, keys int) {
 			if !d.Allowed {
 				break
 			}
-			a.units, a.source = a.units+cost, d.Source
+			a.units = a.units + cost
+			a.source = d.Source
 		}
 		if a.units > 0 {
 			s.admitted[key] = append(s.admitted[key], a)

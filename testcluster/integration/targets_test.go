@@ -91,7 +91,8 @@ func TestResetByAttributesEndsALockout(t *testing.T) {
 	}
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		cluster := nodesOf(c)
-		ana, bob := described{"user": "ana", "ip": "2001:db8::1"}, described{"user": "bob", "ip": "2001:db8::1"}
+		ana := described{"user": "ana", "ip": "2001:db8::1"}
+		bob := described{"user": "bob", "ip": "2001:db8::1"}
 		exhaust(t, cluster[0], bob)
 		for _, n := range cluster {
 			if got := exhaust(t, n, ana); got != 2 {
@@ -129,7 +130,8 @@ func TestResetFindsACooldownWithoutUsage(t *testing.T) {
 		})})
 		ana := described{"user": "ana"}
 		exhaust(t, n, ana)
-		if time.Sleep(time.Minute); decideIn(t, n, ana).Allowed {
+		time.Sleep(time.Minute)
+		if decideIn(t, n, ana).Allowed {
 			t.Fatal("no cooldown after the usage has expired")
 		}
 		resetTarget(t, n, policy.Target{Key: "ana"}, false)

@@ -84,7 +84,8 @@ func TestEachThresholdGivesOneEventUnderLoad(t *testing.T) {
 				c.Delay(time.Millisecond, 2*time.Millisecond)
 				var callers sync.WaitGroup
 				for i := range 18 {
-					n, random := c.Nodes()[i%3], rand.New(rand.NewPCG(seed, uint64(i)))
+					n := c.Nodes()[i%3]
+					random := rand.New(rand.NewPCG(seed, uint64(i)))
 					callers.Go(func() {
 						for range 30 {
 							estimateAndSettle(t.Context(), n, random)
@@ -93,9 +94,12 @@ func TestEachThresholdGivesOneEventUnderLoad(t *testing.T) {
 				}
 				callers.Wait()
 				time.Sleep(2 * time.Second)
-				ids, crossings, events := make(map[string]bool), make(map[string]bool), c.takeEvents()
+				ids := make(map[string]bool)
+				crossings := make(map[string]bool)
+				events := c.takeEvents()
 				for _, e := range events {
-					ids[e.ID], crossings[fmt.Sprint(e.Policy, e.Fingerprint, " ", e.Threshold)] = true, true
+					ids[e.ID] = true
+					crossings[fmt.Sprint(e.Policy, e.Fingerprint, " ", e.Threshold)] = true
 				}
 				if want := 4 * 8; len(events) != want || len(ids) != want || len(crossings) != want {
 					t.Errorf("%d events with %d IDs for %d crossings, want %d: %v", len(events), len(ids), len(crossings), want, crossings)
@@ -152,7 +156,8 @@ func TestSlowCallbackDelaysNoCheck(t *testing.T) {
 	runPlans(t, 1, text, func(t *testing.T, c *planCluster) {
 		resume = make(chan struct{}) // in the bubble
 		for i := range 2600 {
-			if c.check(of("p", fmt.Sprint(i)), true); i == 0 {
+			c.check(of("p", fmt.Sprint(i)), true)
+			if i == 0 {
 				time.Sleep(time.Millisecond) // the callback takes the first event
 			}
 		}
@@ -198,7 +203,9 @@ func TestFailingWebhookDelaysNoCheckAndGetsTheEventLater(t *testing.T) {
 			defer s.Close(t.Context())
 		}
 		for i := range 60 {
-			n, key, began := c.Nodes()[i%3], fmt.Sprint(i), time.Now()
+			n := c.Nodes()[i%3]
+			key := fmt.Sprint(i)
+			began := time.Now()
 			d := testkit.Value(n.AllowN(t.Context(), "credits", key, 4000))
 			if took := time.Since(began); took > 10*time.Millisecond || !slices.Equal(d.Limits[0].Thresholds(), []int{80}) {
 				t.Fatalf("after %v of virtual time: %+v", took, d)

@@ -40,10 +40,15 @@ func TestTwoOwnersWarn(t *testing.T) {
 
 func TestTwoOwnersWarnOnlyOfStrictDurableLimits(t *testing.T) {
 	t.Parallel()
-	shared, open, shadow := monthly, monthly, monthly
-	shared.Name, shared.OnUnreachable = "shared", policy.Share
-	open.Name, open.OnUnreachable = "open", policy.Allow
-	shadow.Name, shadow.Shadow = "shadow", true
+	shared := monthly
+	open := monthly
+	shadow := monthly
+	shared.Name = "shared"
+	shared.OnUnreachable = policy.Share
+	open.Name = "open"
+	open.OnUnreachable = policy.Allow
+	shadow.Name = "shadow"
+	shadow.Shadow = true
 	var w twoOwnerWarnings
 	o := testcluster.Options{Disks: true, Logger: logTo(&w), Policies: []policy.Policy{shared, open, shadow, atOnce("slots", 1)}}
 	testcluster.RunWith(t, 2, o, func(t *testing.T, c *testcluster.Cluster) {

@@ -20,7 +20,7 @@ func TestZoneIsValidated(t *testing.T) {
 		if err == nil {
 			err = n.Close(t.Context())
 		}
-		if valid != (err == nil) || !valid && !strings.HasPrefix(err.Error(), "Zone: ") {
+		if valid != (err == nil) || (!valid && !strings.HasPrefix(err.Error(), "Zone: ")) {
 			t.Errorf("zone %q: error %v, want valid = %t", zone, err, valid)
 		}
 	}

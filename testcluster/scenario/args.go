@@ -15,7 +15,8 @@ import (
 func split(text string) ([]string, error) {
 	var words []string
 	var word strings.Builder
-	quoted, escaped := false, false
+	quoted := false
+	escaped := false
 	flush := func() {
 		if word.Len() > 0 {
 			words = append(words, word.String())

@@ -19,10 +19,12 @@ type term struct {
 var relations = []string{"<=", ">=", "!=", "="}
 
 func parseTerm(word string) (term, error) {
-	at, relation := len(word), ""
+	at := len(word)
+	relation := ""
 	for _, r := range relations {
 		if i := strings.Index(word, r); i >= 0 && i < at {
-			at, relation = i, r
+			at = i
+			relation = r
 		}
 	}
 	if relation == "" {
@@ -91,7 +93,8 @@ func parseExpectation(text string) (expectation, error) {
 	}
 	e := make(expectation, len(words))
 	for i, word := range words {
-		if e[i], err = parseTerm(word); err != nil {
+		e[i], err = parseTerm(word)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -119,14 +122,14 @@ func (e expectation) unmet(a answer) []string {
 func (e expectation) updated(a answer) expectation {
 	var next expectation
 	for _, f := range a {
-		if len(e) == 0 || f.value == "" && !e.names(f.name) { // a bare word replaces the old one
+		if len(e) == 0 || (f.value == "" && !e.names(f.name)) { // a bare word replaces the old one
 			next = append(next, termFor(f))
 		}
 	}
 	for _, t := range e {
 		value, ok := a.find(t.name)
 		switch {
-		case t.holds(a) || t.relation != "" && t.relation != "=":
+		case t.holds(a) || (t.relation != "" && t.relation != "="):
 			next = append(next, t)
 		case ok:
 			next = append(next, termFor(field{t.name, value}))

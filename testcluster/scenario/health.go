@@ -90,7 +90,8 @@ func (h *health) noteChange(startOrLeave bool) {
 	h.exact = h.planned
 	h.changed = time.Now()
 	if h.healthy {
-		h.healthy, h.lastHealthy = false, h.changed
+		h.healthy = false
+		h.lastHealthy = h.changed
 	}
 	h.agreeBy = time.Time{}
 	if !h.mayDisagree() {
@@ -110,7 +111,7 @@ func (h *health) skew(now time.Time) time.Duration {
 // mayDisagree reports whether a fault or change can keep the members from agreeing.
 func (h *health) mayDisagree() bool {
 	return h.cut || h.lossy || len(h.slow) > 0 || h.changing > 0 || h.anyMember(func(m *member) bool {
-		return m.state == paused || m.state == running && h.throttled[m.node]
+		return m.state == paused || (m.state == running && h.throttled[m.node])
 	})
 }
 
@@ -161,7 +162,8 @@ func (h *health) update(now time.Time) error {
 		h.healthy = true
 		h.healthyPeriod++
 		h.intact = cmp.Or(h.intact, h.healthyPeriod)
-		if h.planned = false; !h.exact {
+		h.planned = false
+		if !h.exact {
 			h.exact = true
 			h.exactPeriod++
 		}

@@ -36,7 +36,8 @@ func (i *validAnswers) afterCall(c *call) error {
 	}
 	err := checkSource(c)
 	for j := range c.decision.Limits {
-		got, limit := &c.decision.Limits[j].Result, &c.policy.Limits[j]
+		got := &c.decision.Limits[j].Result
+		limit := &c.policy.Limits[j]
 		err = errors.Join(err, checkRange(got, limit, c.cost()))
 		whole := got.Source.Whole() && !lends(limit) && (c.exactPeriod > 0 || c.policy.OnCut != policy.Conserve)
 		if c.op == limiter.Reset && c.err == nil && whole && got.Remaining != limit.Capacity() {
@@ -55,7 +56,8 @@ func (i *validAnswers) afterCall(c *call) error {
 // checkSource checks that a decision's source is consistent with the call's error and failure
 // mode.
 func checkSource(c *call) error {
-	source, mode := c.decision.Source, c.policy.OnUnreachable
+	source := c.decision.Source
+	mode := c.policy.OnUnreachable
 	switch {
 	case c.err == nil && c.exactPeriod == 0 && (source == limiter.SourceStandby || source == limiter.SourceShare):
 		return nil

@@ -36,7 +36,7 @@ func (i *oneAuthority) checkCluster() error {
 }
 
 func (m *member) isAuthority(id counterKey) bool {
-	if m.state != running && m.state != paused || m.options.Label != id.label {
+	if (m.state != running && m.state != paused) || m.options.Label != id.label {
 		return false
 	}
 	is, err := m.node.IsAuthority(id.policy, id.key)

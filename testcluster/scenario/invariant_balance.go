@@ -94,7 +94,8 @@ type awaitBalance struct{}
 
 func (awaitBalance) run(r *run) (answer, error) {
 	r.mu.Lock()
-	due, nodes := r.balance.due(), r.running()
+	due := r.balance.due()
+	nodes := r.running()
 	r.mu.Unlock()
 	r.sleep(lateBy)
 	if err := r.await(drainsWithin, agreePoll, "no usage is pending", func() bool {

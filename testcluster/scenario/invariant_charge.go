@@ -27,7 +27,8 @@ func (i *chargedOnce) beforeCall(c *call) {
 		return
 	}
 	if i.calls == nil {
-		i.calls, i.open = make(map[counterKey][]*span), make(map[*call]*span)
+		i.calls = make(map[counterKey][]*span)
+		i.open = make(map[*call]*span)
 	}
 	s := &span{begun: c.begun.UnixNano(), ended: math.MaxInt64, cost: c.cost()}
 	i.calls[c.counterKey()] = append(i.calls[c.counterKey()], s)

@@ -65,7 +65,7 @@ func (i *boundedExcess) beforeCall(c *call) { i.meters.beforeCall(c) }
 
 func (i *boundedExcess) afterCall(c *call) error {
 	source := c.decision.Source
-	if c.op == limiter.Take && (source > limiter.SourceShare || source == limiter.SourceShare && !c.via.owner()) {
+	if c.op == limiter.Take && (source > limiter.SourceShare || (source == limiter.SourceShare && !c.via.owner())) {
 		return nil
 	}
 	if err := i.meters.record(c, c.boundedPeriod, i.run.health.boundedPeriod); err != nil {

@@ -91,7 +91,8 @@ func (h *forwardCounter) Forward(outcome string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.forwards == nil {
-		h.forwards, h.reported = make(map[string]int), make(map[string]int)
+		h.forwards = make(map[string]int)
+		h.reported = make(map[string]int)
 	}
 	h.forwards[outcome]++
 }

@@ -92,7 +92,8 @@ func (m *meter) checkWindow(end, start, windows int64) error {
 func (m *meter) checkSlidingWindow(end int64) error {
 	period := int64(m.limit.Period)
 	start := end - end%period
-	current, previous := m.between(start, end), m.between(start-period, start-1)
+	current := m.between(start, end)
+	previous := m.between(start-period, start-1)
 	covered := mulDiv(uint64(start+period-end), uint64(previous), uint64(period))
 	return m.checkSum(current+int64(covered), m.times*m.limit.Count, m.limit.Period)
 }

@@ -37,7 +37,9 @@ func (m *meters) beforeCall(c *call) {
 // error is that of the first limit that was exceeded.
 func (m *meters) record(c *call, callPeriod, period int) error {
 	if m.byID == nil || m.period != period {
-		m.period, m.byID, m.resetAt = period, make(map[counterKey][]*meter), make(map[counterKey]time.Time)
+		m.period = period
+		m.byID = make(map[counterKey][]*meter)
+		m.resetAt = make(map[counterKey]time.Time)
 	}
 	id := c.counterKey()
 	switch {

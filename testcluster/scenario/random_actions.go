@@ -135,7 +135,8 @@ func (g *generator) resume() bool {
 	}
 	name := g.pick(g.paused)
 	g.emit("resume %s", name)
-	g.paused, g.running = without(g.paused, name), append(g.running, name)
+	g.paused = without(g.paused, name)
+	g.running = append(g.running, name)
 	return true
 }
 
@@ -170,7 +171,8 @@ func (g *generator) restart() bool {
 	} else {
 		g.emit("restart %s", name)
 	}
-	g.killed, g.running = without(g.killed, name), append(g.running, name)
+	g.killed = without(g.killed, name)
+	g.running = append(g.running, name)
 	return true
 }
 
@@ -198,7 +200,8 @@ func (g *generator) stop() bool {
 }
 
 func (g *generator) delay() bool {
-	if g.late = !g.late; g.late {
+	g.late = !g.late
+	if g.late {
 		g.slowed = true
 		g.emit("delay %dms jitter=%dms", g.between(0, 15), g.between(0, 15))
 	} else {
@@ -208,7 +211,8 @@ func (g *generator) delay() bool {
 }
 
 func (g *generator) lose() bool {
-	if g.lossy = !g.lossy; g.lossy {
+	g.lossy = !g.lossy
+	if g.lossy {
 		g.slowed = true
 		g.emit("loss %d%%", g.between(1, 20))
 	} else {
@@ -218,7 +222,8 @@ func (g *generator) lose() bool {
 }
 
 func (g *generator) duplicate() bool {
-	if g.duplicating = !g.duplicating; g.duplicating {
+	g.duplicating = !g.duplicating
+	if g.duplicating {
 		g.emit("duplicate %d%%", g.between(1, 30))
 	} else {
 		g.emit("duplicate 0%%")
@@ -232,7 +237,8 @@ func (g *generator) slowDown() bool {
 		g.slow = ""
 		return true
 	}
-	g.slow, g.slowed = g.pick(g.running), true
+	g.slow = g.pick(g.running)
+	g.slowed = true
 	g.emit("slow %s %dms", g.slow, g.between(5, 300))
 	return true
 }

@@ -38,7 +38,8 @@ func (g *generator) drill() bool {
 	if g.leftUnnoticed {
 		return false
 	}
-	if g.restore(); g.slowed {
+	g.restore()
+	if g.slowed {
 		g.slowed = false
 		g.advance(leaseShrinksIn)
 	}

@@ -30,7 +30,8 @@ func RandomThrottled(seed uint64) string {
 
 // throttle stops one node, or all, for 60 to 80 ms of every 100, each in its own phase.
 func (g *generator) throttle() {
-	if g.throttled = slices.Clone(g.running); g.chance(50) {
+	g.throttled = slices.Clone(g.running)
+	if g.chance(50) {
 		g.throttled = []string{g.pick(g.running)}
 	}
 	g.slowed = true
@@ -74,7 +75,8 @@ func (g *generator) throttledLoads(policies []string, late bool) {
 	g.throttle()
 	var awaits []string
 	for i, p := range append(slices.Clone(policies), strings.Join(several, ",")) {
-		key, cost := fmt.Sprintf("t%d-%d-", g.drills, i), g.between(1, 3)
+		key := fmt.Sprintf("t%d-%d-", g.drills, i)
+		cost := g.between(1, 3)
 		times := 2 * g.between(2, g.daily*3/4/cost) // checks per key; some exceed their limit
 		if i == len(policies) {
 			times = 2 * g.between(2, g.daily/2/cost) // holds at the limit may deny each other

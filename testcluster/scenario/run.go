@@ -74,7 +74,8 @@ const checkInterval = 100 * time.Millisecond
 // play runs the steps in order, while another goroutine checks the invariants.
 func (r *run) play() {
 	r.ending = make(chan struct{})
-	r.tally, r.lastLoads = newTally(), make(map[string]*startedLoad)
+	r.tally = newTally()
+	r.lastLoads = make(map[string]*startedLoad)
 	r.watcher.Go(r.watch)
 	defer func() {
 		close(r.ending)

@@ -78,7 +78,8 @@ func (l *line) parse() error {
 		return nil
 	}
 	var err error
-	if l.expect, err = parseExpectation(expect); err != nil {
+	l.expect, err = parseExpectation(expect)
+	if err != nil {
 		return err
 	}
 	list, err := split(l.command)

@@ -183,7 +183,10 @@ func (b *batch) run(r *run) (answer, error) {
 	nodes[0].calls += len(requests)
 	r.mu.Unlock()
 	var a answer
-	admitted, denied, errs, refused := 0, 0, 0, 0
+	admitted := 0
+	denied := 0
+	errs := 0
+	refused := 0
 	var why error
 	for _, o := range nodes[0].node.CheckAll(context.Background(), requests) {
 		switch {

@@ -14,7 +14,8 @@ type change struct {
 }
 
 func parseStop(in *args) step {
-	name, stop := in.node("the node"), (*run).stop
+	name := in.node("the node")
+	stop := (*run).stop
 	if text := in.option("grace", ""); text != "" {
 		grace := in.duration("grace", text)
 		stop = func(r *run, m *member) { r.stopWithin(m, grace) }
@@ -48,7 +49,8 @@ func parseResume(in *args) step {
 
 func parseClock(in *args) step {
 	back := in.flag("back")
-	name, by := in.node("the node"), in.duration("the step", in.argument("the step"))
+	name := in.node("the node")
+	by := in.duration("the step", in.argument("the step"))
 	if back {
 		by = -by
 	}
@@ -84,7 +86,8 @@ func (r *run) stopWithin(m *member, grace time.Duration) {
 	r.beginLeave(m)
 	if !r.nodes.StopWithin(m.name, grace) {
 		r.mu.Lock()
-		m.state, m.leftUnnoticed = killed, true
+		m.state = killed
+		m.leftUnnoticed = true
 		if m.owner() && !r.cluster.Disks {
 			r.health.noteExit(m)
 		}

@@ -53,7 +53,8 @@ const agreePoll = 10 * time.Millisecond
 type awaitAgree struct{ within time.Duration }
 
 func (a *awaitAgree) run(r *run) (answer, error) {
-	began, differ := time.Now(), ""
+	began := time.Now()
+	differ := ""
 	err := r.await(a.within, agreePoll, "the members agree", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -119,7 +119,8 @@ func (s *setSlow) run(r *run) (answer, error) {
 		if r.health.slow == nil {
 			r.health.slow = make(map[string]bool)
 		}
-		if r.health.slow[s.name] = s.extra > 0; s.extra == 0 {
+		r.health.slow[s.name] = s.extra > 0
+		if s.extra == 0 {
 			delete(r.health.slow, s.name)
 		}
 	})

@@ -54,7 +54,8 @@ type startNode struct {
 func parseStart(in *args) step {
 	s := &startNode{name: in.node("the node")}
 	role := in.option("role", string(cluster.RoleOwner))
-	if s.options.Role = cluster.Role(role); s.options.Role != cluster.RoleOwner && s.options.Role != cluster.RoleClient {
+	s.options.Role = cluster.Role(role)
+	if s.options.Role != cluster.RoleOwner && s.options.Role != cluster.RoleClient {
 		in.errorf("role must be owner or client, got %q", role)
 	}
 	s.options.Label = in.option("label", "")
@@ -129,7 +130,8 @@ func (r *run) endStart(m *member, node *testcluster.Node) {
 	if !slices.Contains(r.names, m.name) {
 		r.names = append(r.names, m.name)
 	}
-	m.node, m.state = node, running
+	m.node = node
+	m.state = running
 	r.health.changing--
 	r.health.noteChange(true)
 }

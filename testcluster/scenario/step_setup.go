@@ -82,11 +82,13 @@ func parsePolicy(in *args) step {
 	}
 	var ok bool
 	cut := in.option("on_cut", policy.Available.String())
-	if p.OnCut, ok = policy.ParseCut(cut); !ok {
+	p.OnCut, ok = policy.ParseCut(cut)
+	if !ok {
 		in.errorf("on_cut must be available or conserve, got %q", cut)
 	}
 	mode := in.option("on_unreachable", policy.Local.String())
-	if p.OnUnreachable, ok = policy.ParseUnreachable(mode); !ok {
+	p.OnUnreachable, ok = policy.ParseUnreachable(mode)
+	if !ok {
 		in.errorf("on_unreachable must be local, share, allow or deny, got %q", mode)
 	}
 	if in.err == nil {

@@ -7,7 +7,8 @@ import (
 )
 
 func parseStall(in *args) step {
-	name, d := in.node("the node"), in.duration("how long", in.argument("how long"))
+	name := in.node("the node")
+	d := in.duration("how long", in.argument("how long"))
 	return &change{name, []memberState{running}, func(r *run, m *member) { r.stall(m, d) }}
 }
 
@@ -30,7 +31,8 @@ func (r *run) stall(m *member, d time.Duration) {
 const longestThrottle = 80 * time.Millisecond
 
 func parseThrottle(in *args) step {
-	name, stopped := in.node("the node"), in.duration("how long", in.argument("how long"))
+	name := in.node("the node")
+	stopped := in.duration("how long", in.argument("how long"))
 	period := in.duration("every", in.option("every", "0s"))
 	if stopped > 0 && period <= stopped {
 		in.errorf("every must be longer than the stall of %v, got %v", stopped, period)

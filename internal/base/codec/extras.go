@@ -7,7 +7,8 @@ import "encoding/binary"
 
 // AppendFlagged appends n, which is below 2^63, as a uvarint that is padded if flag is set.
 func AppendFlagged(b []byte, n uint64, flag bool) []byte {
-	if b = binary.AppendUvarint(b, n); flag {
+	b = binary.AppendUvarint(b, n)
+	if flag {
 		b[len(b)-1] |= 0x80
 		b = append(b, 0)
 	}

@@ -16,7 +16,10 @@ type Reader struct {
 }
 
 // Fail marks the message as malformed and discards the rest of it.
-func (r *Reader) Fail() { r.Rest, r.Bad = nil, true }
+func (r *Reader) Fail() {
+	r.Rest = nil
+	r.Bad = true
+}
 
 // Done reports whether every field was read and nothing is left over.
 func (r *Reader) Done() bool { return !r.Bad && len(r.Rest) == 0 }

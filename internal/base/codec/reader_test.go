@@ -26,7 +26,8 @@ func TestReader(t *testing.T) {
 		if same {
 			t.Errorf("cut to %d bytes and the same", n)
 		}
-		if r.Uint8(); !r.Bad {
+		r.Uint8()
+		if !r.Bad {
 			t.Errorf("cut to %d bytes and not bad", n)
 		}
 	}

@@ -18,7 +18,7 @@ func DecodeText(data []byte) ([]byte, *Error) {
 	}
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
-		if r == 0 || r == utf8.RuneError && size == 1 {
+		if r == 0 || (r == utf8.RuneError && size == 1) {
 			return nil, errorf(lineAt(data, i), "invalid UTF-8 text (byte 0x%02x): save the file as UTF-8", data[i])
 		}
 		i += size
@@ -31,16 +31,19 @@ func DecodeText(data []byte) ([]byte, *Error) {
 func decodeUTF16(data []byte, order binary.ByteOrder) ([]byte, *Error) {
 	text := make([]byte, 0, len(data)/2)
 	for len(data) >= 2 {
-		r, size := rune(order.Uint16(data)), 2
+		r := rune(order.Uint16(data))
+		size := 2
 		if len(data) >= 4 {
 			if pair := utf16.DecodeRune(r, rune(order.Uint16(data[2:]))); pair != utf8.RuneError {
-				r, size = pair, 4
+				r = pair
+				size = 4
 			}
 		}
 		if r == 0 || utf16.IsSurrogate(r) {
 			break
 		}
-		text, data = utf8.AppendRune(text, r), data[size:]
+		text = utf8.AppendRune(text, r)
+		data = data[size:]
 	}
 	if len(data) > 0 {
 		return nil, errorf(lineAt(text, len(text)), "invalid UTF-16 text: save the file as UTF-8")

@@ -21,7 +21,8 @@ func parseJSON(data []byte) (Node, *Error) {
 
 // jsonError says why json.Valid rejects data.
 func jsonError(data []byte) *Error {
-	line, err := 0, json.Unmarshal(data, new(struct{}))
+	line := 0
+	err := json.Unmarshal(data, new(struct{}))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		line = lineAt(data, max(int(syntax.Offset)-1, 0))
 	}
@@ -39,13 +40,17 @@ func (r *jsonReader) value() (Node, error) {
 	n := Node{Line: r.lines.at(int(r.decoder.InputOffset()))}
 	switch token := token.(type) {
 	case string:
-		n.Kind, n.Value = Text, token
+		n.Kind = Text
+		n.Value = token
 	case bool:
-		n.Kind, n.Value = Text, strconv.FormatBool(token)
+		n.Kind = Text
+		n.Value = strconv.FormatBool(token)
 	case json.Number:
-		n.Kind, n.Value = Number, string(token)
+		n.Kind = Number
+		n.Value = string(token)
 	case json.Delim:
-		if n.Kind = List; token == '{' {
+		n.Kind = List
+		if token == '{' {
 			n.Kind = Map
 		}
 		n.Children, err = r.children(n.Kind)
@@ -60,7 +65,8 @@ func (r *jsonReader) children(of Kind) ([]Node, error) {
 		if err == nil && of == Map {
 			key := child
 			child, err = r.value()
-			child.Key, child.Line = key.Value, key.Line
+			child.Key = key.Value
+			child.Line = key.Line
 		}
 		if err != nil {
 			return nil, err

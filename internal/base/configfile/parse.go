@@ -55,7 +55,7 @@ func parseText(name string, data []byte) (Node, *Error) {
 	}
 	n, err := parseYAML(data)
 	switch ext := strings.ToLower(filepath.Ext(name)); {
-	case ext == ".toml" && (err != nil || n.Kind != Map && n.Kind != Null):
+	case ext == ".toml" && (err != nil || (n.Kind != Map && n.Kind != Null)):
 		return parseTOML(data)
 	case err != nil && (ext == ".json" || jsonStart.Match(data)):
 		return Node{}, jsonError(data)

@@ -60,7 +60,8 @@ func tomlError(err error, data []byte) *Error {
 // is not valid without them.
 func hasUnquotedText(data []byte, line int) bool {
 	for text := range strings.Lines(string(data)) {
-		if line--; line == 0 {
+		line--
+		if line == 0 {
 			_, value, _ := strings.Cut(text, "=")
 			value, _, _ = strings.Cut(value, "#")
 			return strings.Trim(value, "[ \t\r\n") != "" && !strings.ContainsAny(value, `"'`) &&
@@ -82,7 +83,8 @@ func (r *tomlReader) entry(table *Node, keys unstable.Iterator) *Node {
 		if table.Kind == List && len(table.Children) > 0 {
 			table = &table.Children[len(table.Children)-1]
 		}
-		key, line := keys.Node().Data, r.lines.at(int(keys.Node().Raw.Offset))
+		key := keys.Node().Data
+		line := r.lines.at(int(keys.Node().Raw.Offset))
 		next := table.Get(string(key))
 		if next == nil {
 			table.Children = append(table.Children, Node{Key: string(key), Kind: Map, Line: line})
@@ -109,7 +111,9 @@ func (r *tomlReader) open(root *Node, header *unstable.Node) *Node {
 func (r *tomlReader) assign(table *Node, pair *unstable.Node) {
 	n := r.entry(table, pair.Key())
 	value := r.value(pair.Value())
-	n.Kind, n.Value, n.Children = value.Kind, value.Value, value.Children
+	n.Kind = value.Kind
+	n.Value = value.Value
+	n.Children = value.Children
 }
 
 func (r *tomlReader) value(v *unstable.Node) Node {
@@ -126,12 +130,14 @@ func (r *tomlReader) value(v *unstable.Node) Node {
 			r.assign(&n, pairs.Node())
 		}
 	case unstable.Integer, unstable.Float:
-		n.Kind, n.Value = Number, strings.ReplaceAll(strings.TrimPrefix(string(v.Data), "+"), "_", "")
+		n.Kind = Number
+		n.Value = strings.ReplaceAll(strings.TrimPrefix(string(v.Data), "+"), "_", "")
 		if i, err := strconv.ParseInt(n.Value, 0, 64); err == nil {
 			n.Value = strconv.FormatInt(i, 10)
 		}
 	default:
-		n.Kind, n.Value = Text, string(v.Data)
+		n.Kind = Text
+		n.Value = string(v.Data)
 	}
 	return n
 }

@@ -109,12 +109,13 @@ func ExplainYAML(data []byte, err error) *Error {
 }
 
 func yamlError(data []byte, err error) *Error {
-	line, detail := 0, err.Error()
+	line := 0
+	detail := err.Error()
 	if parts := errorParts.FindStringSubmatch(detail); parts != nil {
 		line, _ = strconv.Atoi(parts[1]) // 0 if there is none
 		detail = parts[2]
 	}
-	if countsFrom0.MatchString(detail) || line == 0 && onLine1.MatchString(detail) {
+	if countsFrom0.MatchString(detail) || (line == 0 && onLine1.MatchString(detail)) {
 		line++
 	}
 	switch anchor := unknownAnchor.FindStringSubmatch(detail); {

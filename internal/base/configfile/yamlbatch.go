@@ -39,7 +39,8 @@ func parseBatched(data []byte, size int) (n Node, ok bool) {
 		} else {
 			remainder = append(remainder, text...)
 		}
-		data, line = data[len(text):], line+breaks
+		data = data[len(text):]
+		line = line + breaks
 	}
 	document, _ := yamlDocument(remainder)
 	if document == nil {
@@ -73,14 +74,16 @@ func nextBatch(data []byte, size int) (text []byte, indent int) {
 		case offset == 0 && !item:
 			return line, -1
 		case offset == 0:
-			text, indent = line, depth
+			text = line
+			indent = depth
 		case depth > indent, len(content) == 0, content[0] == '#':
 		case depth == indent && item:
 			end = offset
 		default:
 			return data[:offset], indent
 		}
-		if offset += len(line); offset > size {
+		offset += len(line)
+		if offset > size {
 			if end == 0 {
 				return text, -1 // a large item, which may contain a long list
 			}

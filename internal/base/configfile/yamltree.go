@@ -52,7 +52,8 @@ func (c *converter) convert(y *yaml.Node, depth int) (n Node, err *Error) {
 	case y.Kind == yaml.SequenceNode:
 		n, err = c.sequence(y, depth+1)
 	case y.Tag != "!!null":
-		if n = (Node{Kind: Text, Value: y.Value}); c.masked {
+		n = (Node{Kind: Text, Value: y.Value})
+		if c.masked {
 			n.Value = restoreBraces.Replace(n.Value)
 		}
 	}
@@ -69,7 +70,8 @@ func (c *converter) alias(y *yaml.Node) (Node, *Error) {
 	if !complete {
 		return Node{}, errorf(y.Line, "the alias *%.80s is inside its own anchor: write the value out", y.Value)
 	}
-	if c.values += a.values; c.values > c.maxValues {
+	c.values += a.values
+	if c.values > c.maxValues {
 		return Node{}, errorf(y.Line, "aliases expand this file to more than %d values: use fewer or smaller aliases", c.maxValues)
 	}
 	a.node.Anchored = false
@@ -94,7 +96,8 @@ func (c *converter) sequence(y *yaml.Node, depth int) (Node, *Error) {
 		if err != nil {
 			return n, err
 		}
-		n.Children, y.Content[i] = append(n.Children, element), nil
+		n.Children = append(n.Children, element)
+		y.Content[i] = nil
 		n.Anchored = n.Anchored || element.Anchored
 	}
 	return n, nil
@@ -109,7 +112,8 @@ func (c *converter) mapping(y *yaml.Node, depth int) (Node, *Error) {
 			return n, err
 		}
 		value, err := c.convert(y.Content[i+1], depth)
-		value.Key, value.Line = key.Value, key.Line
+		value.Key = key.Value
+		value.Line = key.Line
 		switch {
 		case err != nil:
 			return n, err

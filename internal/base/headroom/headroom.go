@@ -10,5 +10,5 @@ const (
 // Enough reports whether a charge of cost leaves room for eight more, and an eighth of the capacity.
 func Enough(remaining, capacity, cost int64) bool {
 	left := remaining - cost
-	return cost == 0 || left/spareCalls >= cost && left >= capacity/spareDivisor
+	return cost == 0 || (left/spareCalls >= cost && left >= capacity/spareDivisor)
 }

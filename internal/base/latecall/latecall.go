@@ -52,7 +52,9 @@ type Error struct {
 // OnFinish, in order. It keeps results and must be called only once.
 func (e *Error) Finish(results []limiter.Result, refused bool) {
 	e.mu.Lock()
-	e.Results, e.Refused, e.finished = results, refused, true
+	e.Results = results
+	e.Refused = refused
+	e.finished = true
 	close(e.Done)
 	callbacks := e.onFinish
 	e.mu.Unlock()

@@ -48,6 +48,8 @@ func (s *Sampler[K]) Due(key K, now time.Time) (skipped int, due bool) {
 		last.skipped++
 		return 0, false
 	}
-	skipped, last.skipped, last.logged = last.skipped, 0, now
+	skipped = last.skipped
+	last.skipped = 0
+	last.logged = now
 	return skipped, true
 }

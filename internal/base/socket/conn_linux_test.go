@@ -29,7 +29,8 @@ func TestWaitsFirstOnlyAfterAReply(t *testing.T) {
 	}
 	testkit.Must(t, server.SetReadDeadline(time.Now().Add(patience)))
 	send(t, client, "request")
-	if expect(t, server, "request"); c.mayWait() {
+	expect(t, server, "request")
+	if c.mayWait() {
 		t.Error("without a reply, Read could miss a reset")
 	}
 }

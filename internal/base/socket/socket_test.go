@@ -70,7 +70,8 @@ func poll() { time.Sleep(2 * time.Millisecond) }
 func TestConformance(t *testing.T) {
 	nettest.TestConn(t, func() (net.Conn, net.Conn, func(), error) {
 		server, client := connect(t)
-		a, b := New(server), New(client)
+		a := New(server)
+		b := New(client)
 		return a, b, func() { a.Close(); b.Close() }, nil
 	})
 }
@@ -164,7 +165,8 @@ func TestEchoLosesNothing(t *testing.T) {
 	go func() {
 		for rest := want; len(rest) > 0; {
 			n, err := client.Write(rest[:min(len(rest), 1+random.IntN(512))])
-			if rest = rest[n:]; err != nil {
+			rest = rest[n:]
+			if err != nil {
 				return
 			}
 		}

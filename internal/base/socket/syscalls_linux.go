@@ -72,7 +72,8 @@ func (r *receiver) receive(fd uintptr) (done bool) {
 	}
 	vector := syscall.Iovec{Base: &r.buf[0], Len: uint64(min(len(r.buf), maxCall))}
 	message := syscall.Msghdr{Iov: &vector, Iovlen: 1, Control: (*byte)(unsafe.Pointer(&control)), Controllen: uint64(unsafe.Sizeof(control))}
-	n, errno := uintptr(0), syscall.EINTR
+	n := uintptr(0)
+	errno := syscall.EINTR
 	for errno == syscall.EINTR {
 		if r.unread > 0 {
 			// A long input may keep this goroutine busy, so wake the monitor, which preempts it.
@@ -84,7 +85,9 @@ func (r *receiver) receive(fd uintptr) (done bool) {
 	if race.Enabled {
 		_, _ = syscall.Read(int(fd), nil) // tells the detector that a read follows its write
 	}
-	r.n, r.errno, r.unread = int(n), errno, -1
+	r.n = int(n)
+	r.errno = errno
+	r.unread = -1
 	if control.Level == syscall.IPPROTO_TCP && control.Type == tcpInq {
 		r.unread = control.unread
 	}

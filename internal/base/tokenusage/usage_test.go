@@ -98,8 +98,8 @@ func TestSplitHasEachTokenOnceWhateverIsPriced(t *testing.T) {
 			units := u.Split(priced, 1e9)
 			var sum int64
 			for _, kind := range kinds {
-				mayHaveUnits := priced(kind) || parents[kind] == Tokens && !priced(Tokens)
-				if units[kind] < 0 || units[kind] > 0 && !mayHaveUnits {
+				mayHaveUnits := priced(kind) || (parents[kind] == Tokens && !priced(Tokens))
+				if units[kind] < 0 || (units[kind] > 0 && !mayHaveUnits) {
 					t.Fatalf("%s, prices %b: %s has %d", s.name, chosen, kind, units[kind])
 				}
 				sum += units[kind]

@@ -34,10 +34,12 @@ func (w *waiter) awaitTurn(ctx context.Context, key queueKey, d *policy.Decision
 // pauseLeft returns how long to sleep before asking again, or 0 if the request's key is in no pause
 // or cooldown. A limit that is also exhausted reports a longer wait, so the shortest one counts.
 func (w *waiter) pauseLeft(ctx context.Context) time.Duration {
-	paused, left := false, recheckInterval
+	paused := false
+	left := recheckInterval
 	for _, l := range w.peek(ctx).Limits {
 		if l.Cooling && !l.Shadow {
-			if paused = true; l.RetryAfter > 0 {
+			paused = true
+			if l.RetryAfter > 0 {
 				left = min(left, l.RetryAfter)
 			}
 		}

@@ -74,7 +74,8 @@ func (t *ticket) leave() {
 	}
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()
-	if t.queue.members--; t.queue.members == 0 {
+	t.queue.members--
+	if t.queue.members == 0 {
 		delete(t.queues.byKey, t.key)
 	}
 }

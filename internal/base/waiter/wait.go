@@ -63,7 +63,7 @@ type Scheduler struct {
 
 // isFinal reports whether a check that failed with err must not be repeated.
 func (s *Scheduler) isFinal(err error) bool {
-	return errors.Is(err, policy.ErrInput) || s.Final != nil && errors.Is(err, s.Final)
+	return errors.Is(err, policy.ErrInput) || (s.Final != nil && errors.Is(err, s.Final))
 }
 
 // Wait blocks until r is admitted; see murmurate.Node.Wait.
@@ -81,7 +81,8 @@ func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision
 	switch {
 	case err != nil:
 	case r.Peek:
-		d.Cost, d.Delay = 0, 0
+		d.Cost = 0
+		d.Delay = 0
 	case d.Delay > 0:
 		err = w.awaitTurn(ctx, key, &d)
 	}
@@ -204,7 +205,8 @@ func (w *waiter) applied() ([]policy.Applied, error) {
 
 // queueOf returns the queue of the requests with the same policies and keys.
 func queueOf(applied []policy.Applied) queueKey {
-	policies, keys := make([]string, len(applied)), make([]string, len(applied))
+	policies := make([]string, len(applied))
+	keys := make([]string, len(applied))
 	for i := range applied {
 		policies[i], keys[i] = applied[i].Plan.Policy().Name, applied[i].Key
 	}

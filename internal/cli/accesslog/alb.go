@@ -24,7 +24,8 @@ func (p *parser) splitALB(s string) error {
 	var duration time.Duration
 	for range 3 {
 		var seconds string
-		if seconds, s = cutWord(s); seconds == "" {
+		seconds, s = cutWord(s)
+		if seconds == "" {
 			return errUnknown
 		}
 		duration += parseDuration(seconds, time.Second) // -1 if no target answered
@@ -33,7 +34,8 @@ func (p *parser) splitALB(s string) error {
 	if err := checkStatus(status); err != nil {
 		return err
 	}
-	if s = skipWords(s, 3); !isQuoted(s) {
+	s = skipWords(s, 3)
+	if !isQuoted(s) {
 		return errors.New("the line has no request where an ALB log has it")
 	}
 	request, s := cutValue(s)

@@ -22,7 +22,8 @@ var apacheNames = map[string]string{
 func (t *template) parseApache(s string) error {
 	for {
 		text, rest, found := strings.Cut(s, "%")
-		if t.addText(text); !found {
+		t.addText(text)
+		if !found {
 			return nil
 		}
 		if strings.HasPrefix(rest, "%") {
@@ -80,21 +81,28 @@ func (t *template) addApacheTime(written, format string) {
 	v := variable{written: written, name: unknownName(written), atEnd: when == "end"}
 	switch format {
 	case "":
-		if v.name, v.shape = "time_local", shapeTime; v.atEnd {
+		v.name = "time_local"
+		v.shape = shapeTime
+		if v.atEnd {
 			v.name = "timestamp" // ranks below the time of the request
 		}
 		t.addText("[")
 		t.add(v)
 		t.addText("]")
 	case "msec", "usec":
-		if v.name, v.shape = "start_time", shapeNumber; v.atEnd {
+		v.name = "start_time"
+		v.shape = shapeNumber
+		if v.atEnd {
 			v.name = "msec" // as in nginx, the duration is subtracted
 		}
 		t.add(v)
 	case "sec":
 		t.addStrftime(v, "%s")
 	case "msec_frac", "usec_frac":
-		if v.piece, v.shape, v.width = pieceFraction, shapeDigits, 3; format == "usec_frac" {
+		v.piece = pieceFraction
+		v.shape = shapeDigits
+		v.width = 3
+		if format == "usec_frac" {
 			v.width = 6
 		}
 		t.add(v)

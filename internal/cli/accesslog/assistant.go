@@ -40,30 +40,36 @@ func (a *assistant) start(p *parser) {
 		return
 	}
 	a.working.Wait()
-	a.block, a.length = l.blocks, 0
+	a.block = l.blocks
+	a.length = 0
 	if len(l.block) < minShared || !p.stateless() {
 		return
 	}
 	// The reader keeps less than half, because it also reads the file and passes on every record.
 	from := len(l.block) / 3
 	text := l.block[from+strings.IndexByte(l.block[from:], l.newline)+1:]
-	a.length, a.likely = len(text), p.likely
+	a.length = len(text)
+	a.likely = p.likely
 	own := newParser(a.options, a.names, &lineReader{block: text, newline: l.newline, padded: l.padded, err: io.EOF})
 	own.likely = p.likely
 	a.working.Go(func() { a.parse(own) })
 }
 
 func (a *assistant) parse(p *parser) {
-	a.records, a.formats, a.fields = a.records[:0], a.formats[:0], a.fields[:0]
+	a.records = a.records[:0]
+	a.formats = a.formats[:0]
+	a.fields = a.fields[:0]
 	for {
-		a.rest, a.likelyAfter = p.lines.block, p.likely
+		a.rest = p.lines.block
+		a.likelyAfter = p.likely
 		l, ok := p.lines.next()
 		if !ok || l.err != nil || p.parse(l.text) != nil || !p.stateless() {
 			return
 		}
 		r := p.record
 		r.Headers, r.Attrs = a.keep(r.Headers), a.keep(r.Attrs)
-		a.records, a.formats = append(a.records, r), append(a.formats, p.format)
+		a.records = append(a.records, r)
+		a.formats = append(a.formats, p.format)
 	}
 }
 
@@ -79,10 +85,12 @@ func (a *assistant) collect(p *parser) bool {
 		return false
 	}
 	a.working.Wait()
-	if a.length = 0; !p.stateless() || p.likely != a.likely {
+	a.length = 0
+	if !p.stateless() || p.likely != a.likely {
 		return false
 	}
-	l.block, p.likely = a.rest, a.likelyAfter
+	l.block = a.rest
+	p.likely = a.likelyAfter
 	return true
 }
 

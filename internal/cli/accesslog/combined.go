@@ -17,7 +17,8 @@ func (p *parser) splitCombined(s string) error {
 	n := p.names
 	head, s, ok := cutAtTime(s)
 	stamp, s, closed := strings.Cut(s, "]")
-	if s = skipSpaces(s); !ok || !closed || !isQuoted(s) {
+	s = skipSpaces(s)
+	if !ok || !closed || !isQuoted(s) {
 		return errUnknown
 	}
 	p.splitCombinedHead(head)
@@ -52,7 +53,7 @@ func cutAtTime(s string) (head, rest string, ok bool) {
 		}
 		from += i + 1
 		digits, rest := cutDigits(s[from:])
-		isTime := len(digits) >= 9 || digits != "" && rest != "" && (rest[0] == '/' || rest[0] == '-')
+		isTime := len(digits) >= 9 || (digits != "" && rest != "" && (rest[0] == '/' || rest[0] == '-'))
 		if isTime && from > 1 && s[from-2] == ' ' {
 			return strings.TrimRight(s[:from-2], " "), s[from:], true
 		}
@@ -64,7 +65,8 @@ func (p *parser) splitCombinedHead(s string) {
 	if rest != "" && rest[0] != '-' { // an ident, or else the client after a virtual host
 		if second, after := cutClient(rest); strings.Contains(after, " ") && isAddressList(second) {
 			p.set(p.names.host, client)
-			client, rest = second, after
+			client = second
+			rest = after
 		}
 	}
 	p.set(p.names.client, client)
@@ -144,7 +146,8 @@ func (p *parser) setExtra(f *field, value string) {
 			return
 		}
 	}
-	values, chosen := p.values, p.chosen
+	values := p.values
+	chosen := p.chosen
 	p.set(f, value)
 	for _, r := range [...]role{roleTime, roleDate, roleIP, roleStatus} {
 		p.values[r], p.chosen[r] = values[r], chosen[r]

@@ -26,13 +26,16 @@ type csvTable struct {
 // readCSVHeader returns errNoRequest if s is a header, and errUnknown if it does not resemble one.
 func (p *parser) readCSVHeader(s string) error {
 	var best csvTable
-	bestKnown, hasTime := 1, false
+	bestKnown := 1
+	hasTime := false
 	for _, delimiter := range []byte(delimiters) {
 		cells, err := splitRow(nil, s, delimiter)
 		if err != nil || len(cells) < 2 || slices.ContainsFunc(cells, looksLikeData) {
 			continue
 		}
-		table, known, timed := csvTable{delimiter: delimiter}, 0, false
+		table := csvTable{delimiter: delimiter}
+		known := 0
+		timed := false
 		for _, name := range cells {
 			f := p.names.field(name)
 			table.columns = append(table.columns, f)
@@ -41,8 +44,10 @@ func (p *parser) readCSVHeader(s string) error {
 			}
 			timed = timed || slices.ContainsFunc(f.uses, func(u use) bool { return u.role == roleTime || u.role == roleDate })
 		}
-		if known > bestKnown || known == 1 && best.columns == nil && p.csv.columns == nil {
-			best, bestKnown, hasTime = table, known, timed
+		if known > bestKnown || (known == 1 && best.columns == nil && p.csv.columns == nil) {
+			best = table
+			bestKnown = known
+			hasTime = timed
 		}
 	}
 	switch {
@@ -56,7 +61,8 @@ func (p *parser) readCSVHeader(s string) error {
 	for len(best.columns) > 0 && best.columns[len(best.columns)-1].path == "" {
 		best.columns = best.columns[:len(best.columns)-1]
 	}
-	p.csv, p.w3c = best, w3cTable{}
+	p.csv = best
+	p.w3c = w3cTable{}
 	p.likely = len(textFormats) - 1
 	return errNoRequest
 }
@@ -64,7 +70,7 @@ func (p *parser) readCSVHeader(s string) error {
 // looksLikeData reports whether a cell is a time, an address, a path or a long text, and so is
 // no column's name.
 func looksLikeData(cell string) bool {
-	return len(cell) > 4 && isDigit(cell[0]) && isDigit(cell[len(cell)-1]) || strings.HasPrefix(cell, "/") || len(cell) > 100
+	return (len(cell) > 4 && isDigit(cell[0]) && isDigit(cell[len(cell)-1])) || strings.HasPrefix(cell, "/") || len(cell) > 100
 }
 
 func (p *parser) splitCSV(s string) error {
@@ -93,7 +99,8 @@ func (p *parser) splitCSV(s string) error {
 
 // split puts a row in t.cells, and checks it against the header.
 func (t *csvTable) split(row string) (err error) {
-	if t.cells, err = splitRow(t.cells[:0], row, t.delimiter); err != nil {
+	t.cells, err = splitRow(t.cells[:0], row, t.delimiter)
+	if err != nil {
 		return err
 	}
 	if len(t.cells) < len(t.columns) || slices.ContainsFunc(t.cells[len(t.columns):], func(c string) bool { return c != "" }) {
@@ -105,31 +112,37 @@ func (t *csvTable) split(row string) (err error) {
 // splitRow appends the cells of a row (RFC 4180), without the spaces around them.
 func splitRow(cells []string, s string, delimiter byte) ([]string, error) {
 	for {
-		if s = skipSpaces(s); !isQuoted(s) {
+		s = skipSpaces(s)
+		if !isQuoted(s) {
 			i := strings.IndexByte(s, delimiter)
 			if i < 0 {
 				return append(cells, strings.TrimSpace(s)), nil
 			}
-			cells, s = append(cells, strings.TrimSpace(s[:i])), s[i+1:]
+			cells = append(cells, strings.TrimSpace(s[:i]))
+			s = s[i+1:]
 			continue
 		}
-		end, doubled := 1, false
+		end := 1
+		doubled := false
 		for {
 			i := strings.IndexByte(s[end:], '"')
 			if i < 0 {
 				return cells, errOpenQuote
 			}
-			if end += i + 1; !isQuoted(s[end:]) {
+			end += i + 1
+			if !isQuoted(s[end:]) {
 				break
 			}
-			end, doubled = end+1, true
+			end = end + 1
+			doubled = true
 		}
 		cell := s[1 : end-1]
 		if doubled {
 			cell = strings.ReplaceAll(cell, `""`, `"`)
 		}
 		cells = append(cells, strings.TrimSpace(cell))
-		if s = skipSpaces(s[end:]); s == "" {
+		s = skipSpaces(s[end:])
+		if s == "" {
 			return cells, nil
 		}
 		if s[0] != delimiter {

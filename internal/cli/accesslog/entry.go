@@ -39,7 +39,9 @@ type entry struct {
 
 func (e *entry) reset() {
 	e.record = Record{Headers: e.record.Headers[:0], Attrs: e.record.Attrs[:0]}
-	e.values, e.unit, e.times.location = [singleRoles]string{}, 0, e.location
+	e.values = [singleRoles]string{}
+	e.unit = 0
+	e.times.location = e.location
 	e.cloudFront = false
 	e.headerNames, e.indexed = nil, 0 // clearing a large map would slow every later line
 }
@@ -71,7 +73,8 @@ func (e *entry) set(f *field, value string) {
 			e.cloudFront = true
 		default:
 			if e.values[u.role] == "" || u.rank > e.chosen[u.role].rank {
-				e.values[u.role], e.chosen[u.role] = value, u
+				e.values[u.role] = value
+				e.chosen[u.role] = u
 			}
 		}
 	}
@@ -126,7 +129,8 @@ func (e *entry) finishTime() (err error) {
 		}
 		r.Duration = parseDuration(e.values[roleDuration], unit)
 	}
-	date, stamp := e.values[roleDate], e.values[roleTime]
+	date := e.values[roleDate]
+	stamp := e.values[roleTime]
 	if stamp != "" && e.chosen[roleTime].name == "requesttime" && len(stamp) < len("10:05:03") {
 		stamp = "" // a duration, as in nginx; other servers use the name for the time
 	}
@@ -140,7 +144,7 @@ func (e *entry) finishTime() (err error) {
 	default:
 		r.Time, err = e.times.parse(stamp, "")
 		// nginx's $msec and Caddy's ts are taken when the response is complete.
-		if name := e.chosen[roleTime].name; name == "msec" || name == "ts" && e.unit == time.Second {
+		if name := e.chosen[roleTime].name; name == "msec" || (name == "ts" && e.unit == time.Second) {
 			r.Time = r.Time.Add(-r.Duration)
 		}
 	}
@@ -198,7 +202,8 @@ func (e *entry) finishRequest() {
 	// nginx's $uri is rewritten and has no query, so the request line is better.
 	if path := e.values[rolePath]; path != "" && (r.Target == "" || e.mapped(rolePath)) {
 		if method, target := splitRequestLine(path); method != "" {
-			r.Method, path = method, target
+			r.Method = method
+			path = target
 		}
 		r.Target = path
 	}
@@ -210,7 +215,8 @@ func (e *entry) finishRequest() {
 	}
 	if r.Target[0] != '/' {
 		var host string
-		if host, r.Target = splitURL(r.Target); r.Host == "" {
+		host, r.Target = splitURL(r.Target)
+		if r.Host == "" {
 			r.Host = host
 		}
 	}
@@ -242,7 +248,7 @@ func splitRequestLine(s string) (method, target string) {
 
 func isMethod(s string) bool {
 	for i := range len(s) {
-		if !isLetter(s[i]) && (i == 0 || s[i] != '-' && s[i] != '_') {
+		if !isLetter(s[i]) && (i == 0 || (s[i] != '-' && s[i] != '_')) {
 			return false
 		}
 	}

@@ -38,7 +38,8 @@ func (p *parser) splitEnvoy(s string) error {
 	for _, f := range [...]*field{n.forwardedFor, n.agent, n.requestID, n.host} {
 		var value string
 		quoted := isQuoted(s)
-		if value, s = cutValue(s); !quoted || s == "" || !allDigits(duration) {
+		value, s = cutValue(s)
+		if !quoted || s == "" || !allDigits(duration) {
 			return errors.New("the fields after the status are not those of Envoy's or Istio's default format")
 		}
 		p.set(f, value)

@@ -229,7 +229,7 @@ func (c logCase) check(t *testing.T, o accesslog.Options) {
 	want := strings.FieldsFunc(c.want, func(r rune) bool { return r == '\n' })
 	ok := len(got) == len(want) && len(s.Warnings) == 0
 	for i := 0; ok && i < len(want); i++ {
-		ok = got[i] == want[i] || got[i][0] == '!' && want[i][0] == '!' && strings.Contains(got[i], want[i][1:])
+		ok = got[i] == want[i] || (got[i][0] == '!' && want[i][0] == '!' && strings.Contains(got[i], want[i][1:]))
 	}
 	if !ok {
 		t.Errorf("got:\n%s\nwant:\n%s\nwarnings: %q", strings.Join(got, "\n"), c.want, s.Warnings)

@@ -97,10 +97,12 @@ func TestDamagedLogFormats(t *testing.T) {
 		for range 100 {
 			log.WriteString(damage(rng, c.log) + strings.Repeat(" ", 30*rng.IntN(2)) + "\n")
 		}
-		o, format := mapped(t, strings.Fields(c.fields)...), c.format
+		o := mapped(t, strings.Fields(c.fields)...)
+		format := c.format
 		for range testkit.Pick(2, 20) {
 			var err error
-			if o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields); err == nil {
+			o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields)
+			if err == nil {
 				checkAnyLogWith(t, log.String(), o)
 			}
 			format = damage(rng, c.format)
@@ -112,7 +114,8 @@ func TestDamagedLogFormats(t *testing.T) {
 func damage(rng *rand.Rand, text string) string {
 	const alphabet = " \"\\[]{}<>,;:|=#-./09aT\t\x00\x1b\xff"
 	for range 1 + rng.IntN(3) {
-		i, k := rng.IntN(len(text)+1), rng.IntN(len(alphabet))
+		i := rng.IntN(len(text) + 1)
+		k := rng.IntN(len(alphabet))
 		removed := []int{0, 1, 1, 8, len(text)}[rng.IntN(5)]
 		text = text[:i] + alphabet[k:k+rng.IntN(2)] + text[min(i+removed, len(text)):]
 	}

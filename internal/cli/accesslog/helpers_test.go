@@ -16,7 +16,8 @@ func readFrom(t *testing.T, r io.Reader, o accesslog.Options) ([]accesslog.Recor
 	var records []accesslog.Record
 	s, err := accesslog.Read(r, o, func(r *accesslog.Record) error {
 		kept := *r
-		kept.Headers, kept.Attrs = slices.Clone(r.Headers), slices.Clone(r.Attrs)
+		kept.Headers = slices.Clone(r.Headers)
+		kept.Attrs = slices.Clone(r.Attrs)
 		records = append(records, kept)
 		return nil
 	})

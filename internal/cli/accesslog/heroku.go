@@ -61,7 +61,8 @@ func (p *parser) skipsHeroku() bool {
 				break
 			}
 			prefix, _, _ := strings.Cut(next.text, "=")
-			h.hasRouter, size = herokuSourceOf(prefix) == herokuRouter, size+len(next.text)
+			h.hasRouter = herokuSourceOf(prefix) == herokuRouter
+			size = size + len(next.text)
 		}
 	}
 	return h.source == herokuPlatform || h.hasRouter

@@ -42,10 +42,10 @@ func (p *parser) finishEvent() error {
 	}
 	what := p.has(rolePath) || p.has(roleRequest)
 	isRequest := what || p.has(roleIP) || len(p.record.Attrs) > 0 ||
-		!p.has(roleLevel) && (len(p.record.Headers) > 0 || p.has(roleUser))
+		(!p.has(roleLevel) && (len(p.record.Headers) > 0 || p.has(roleUser)))
 	if p.has(roleMessage) { // a server's own message can also mention a path or an address
 		how := p.has(roleMethod) || p.has(roleStatus)
-		isRequest = how && (what || p.has(roleIP)) || what && p.has(roleIP) || p.mapped(roleIP) || p.mapped(rolePath)
+		isRequest = (how && (what || p.has(roleIP))) || (what && p.has(roleIP)) || p.mapped(roleIP) || p.mapped(rolePath)
 	}
 	switch {
 	case isRequest && !p.allows(p.format):
@@ -64,7 +64,8 @@ func (p *parser) parseMessage() error {
 	text, complete := strings.CutSuffix(text, "\n")
 	if p.has(roleStream) {
 		var err error
-		if text, err = p.join(p.values[roleStream], text, !complete && len(text) >= dockerChunk); err != nil {
+		text, err = p.join(p.values[roleStream], text, !complete && len(text) >= dockerChunk)
+		if err != nil {
 			return err
 		}
 	}
@@ -101,10 +102,12 @@ func (p *parser) jsonObject(s string, i int, parent *field, depth int) (int, boo
 			*expected = f
 		}
 		expected = &f.next
-		if i, ok = p.jsonValue(s, skipJSONSpace(s, i), f, depth); !ok {
+		i, ok = p.jsonValue(s, skipJSONSpace(s, i), f, depth)
+		if !ok {
 			return i, false
 		}
-		if i = skipJSONSpace(s, i); i == len(s) || s[i] != ',' {
+		i = skipJSONSpace(s, i)
+		if i == len(s) || s[i] != ',' {
 			return jsonEnd(s, i, '}')
 		}
 	}
@@ -150,10 +153,12 @@ func (p *parser) jsonValue(s string, i int, f *field, depth int) (int, bool) {
 	case '[':
 		for { // an empty array is read as one empty value
 			var ok bool
-			if i, ok = p.jsonValue(s, skipJSONSpace(s, i+1), f, depth+1); !ok {
+			i, ok = p.jsonValue(s, skipJSONSpace(s, i+1), f, depth+1)
+			if !ok {
 				return i, false
 			}
-			if i = skipJSONSpace(s, i); i == len(s) || s[i] != ',' {
+			i = skipJSONSpace(s, i)
+			if i == len(s) || s[i] != ',' {
 				return jsonEnd(s, i, ']')
 			}
 		}

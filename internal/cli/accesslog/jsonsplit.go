@@ -13,12 +13,12 @@ const jsonLookahead = 128
 // an object that continues on the next line. It gives s the benefit of the doubt if s ends first.
 func startsJSON(s string, newline byte) bool {
 	s = skipLead(s)
-	if s == "" || s[0] != '[' && s[0] != '{' {
+	if s == "" || (s[0] != '[' && s[0] != '{') {
 		return false
 	}
 	next := skipJSONSpace(s, 1)
 	if s[0] == '{' {
-		return next == len(s) || s[next] == '"' && strings.IndexByte(s[:next], newline) >= 0
+		return next == len(s) || (s[next] == '"' && strings.IndexByte(s[:next], newline) >= 0)
 	}
 	for next < len(s) && s[next] == '[' {
 		next = skipJSONSpace(s, next+1)
@@ -79,7 +79,8 @@ func (j *jsonSplitter) Transform(dst, src []byte, atEOF bool) (written, read int
 		if len(out)+2 > len(dst) { // a step writes at most a byte and a line ending
 			return len(out), read, transform.ErrShortDst
 		}
-		c, consumed := src[read], false
+		c := src[read]
+		consumed := false
 		switch j.state {
 		case atLineStart:
 			if !atEOF && len(src)-read < jsonLookahead {
@@ -108,7 +109,7 @@ func (j *jsonSplitter) Transform(dst, src []byte, atEOF bool) (written, read int
 
 func (j *jsonSplitter) startLine(head string) {
 	first := skipLead(head)
-	if j.arrays > 0 && (first == "" || strings.IndexByte("{],\r\n", first[0]) >= 0) || startsJSON(head, j.newline) {
+	if (j.arrays > 0 && (first == "" || strings.IndexByte("{],\r\n", first[0]) >= 0)) || startsJSON(head, j.newline) {
 		j.state = betweenEntries
 	} else {
 		j.state = inOtherLine
@@ -122,7 +123,8 @@ func (j *jsonSplitter) copyLine(out []byte, c byte) ([]byte, bool) {
 		j.blanks--
 		return append(out, j.newline), false
 	}
-	if j.wrote = true; c == j.newline {
+	j.wrote = true
+	if c == j.newline {
 		j.state = atLineStart
 	}
 	return append(out, c), true
@@ -142,7 +144,10 @@ func (j *jsonSplitter) findEntry(out []byte, c byte) ([]byte, bool) {
 		j.blanks--
 		return append(out, j.newline), false
 	default:
-		j.state, j.value, j.blanks, j.wrote = inEntry, entryPosition{}, 0, true
+		j.state = inEntry
+		j.value = entryPosition{}
+		j.blanks = 0
+		j.wrote = true
 		return out, false
 	}
 	return out, true
@@ -154,7 +159,8 @@ func (j *jsonSplitter) copyEntry(out []byte, c byte) ([]byte, bool) {
 	case c == j.newline && (v.inString || v.depth == 0):
 		return j.endEntry(out, betweenEntries), false
 	case v.inString:
-		v.inString, v.escaped = v.escaped || c != '"', !v.escaped && c == '\\'
+		v.inString = v.escaped || c != '"'
+		v.escaped = !v.escaped && c == '\\'
 		return append(out, c), true
 	case c == j.newline:
 		j.blanks++
@@ -169,16 +175,22 @@ func (j *jsonSplitter) copyEntry(out []byte, c byte) ([]byte, bool) {
 	case v.depth == 0 && (c == ',' || c == ']'): // the entry is not an object
 		return j.endEntry(out, betweenEntries), false
 	}
-	out, v.last, v.wrapped = append(out, c), c, false
+	out = append(out, c)
+	v.last = c
+	v.wrapped = false
 	switch c {
 	case '"':
 		v.inString = true
 	case '{':
-		v.depth, v.isArray = v.depth+1, v.isArray<<1
+		v.depth = v.depth + 1
+		v.isArray = v.isArray << 1
 	case '[':
-		v.depth, v.isArray = v.depth+1, v.isArray<<1|1
+		v.depth = v.depth + 1
+		v.isArray = v.isArray<<1 | 1
 	case '}', ']':
-		if v.depth, v.isArray = v.depth-1, v.isArray>>1; v.depth <= 0 {
+		v.depth = v.depth - 1
+		v.isArray = v.isArray >> 1
+		if v.depth <= 0 {
 			out = j.endEntry(out, betweenEntries)
 		}
 	}

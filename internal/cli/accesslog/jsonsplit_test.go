@@ -118,9 +118,11 @@ func TestJSONArrayIsStreamed(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapAlloc)
 	}
-	before, seen := heap(), 0
+	before := heap()
+	seen := 0
 	s, err := accesslog.Read(io.MultiReader(parts...), accesslog.Options{}, func(*accesslog.Record) error {
-		if seen++; seen == 1 || seen == blocks*perBlock {
+		seen++
+		if seen == 1 || seen == blocks*perBlock {
 			if grown := heap() - before; grown > 5<<20 {
 				t.Errorf("%d bytes are in use at entry %d", grown, seen)
 			}

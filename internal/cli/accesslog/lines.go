@@ -80,7 +80,9 @@ func (l *lineReader) splitJSON() {
 	l.newline = cmp.Or(l.newline, '\n')
 	l.json = &jsonSplitter{newline: l.newline}
 	l.r = transform.NewReader(io.MultiReader(strings.NewReader(l.block), bytes.NewReader(l.buf), l.r), l.json)
-	l.block, l.buf, l.err = "", nil, nil
+	l.block = ""
+	l.buf = nil
+	l.err = nil
 }
 
 // peek returns the line that follows the next i lines, without consuming any.
@@ -113,11 +115,13 @@ func (l *lineReader) cut() (line, bool) {
 	switch {
 	case l.block != "":
 		end := strings.IndexByte(l.block, l.newline)
-		next.text, l.block = l.block[:end], l.block[end+1:]
+		next.text = l.block[:end]
+		l.block = l.block[end+1:]
 	case len(l.buf) == 0:
 		return line{}, false
 	default:
-		next.text, l.buf = string(l.buf), nil
+		next.text = string(l.buf)
+		l.buf = nil
 		if !errors.Is(l.err, io.EOF) {
 			next.err = errCutLine
 		}
@@ -157,7 +161,8 @@ func (l *lineReader) fill() {
 	}
 	if i := bytes.LastIndexByte(l.buf[old:], l.newline); i >= 0 {
 		end := old + i + 1
-		l.block, l.blocks = string(l.buf[:end]), l.blocks+1
+		l.block = string(l.buf[:end])
+		l.blocks = l.blocks + 1
 		l.buf = l.buf[:copy(l.buf, l.buf[end:])]
 	}
 }
@@ -171,7 +176,8 @@ func (l *lineReader) squeezeNULs(start int) {
 			kept = append(kept, c)
 		}
 	}
-	l.buf, l.padded = kept, true
+	l.buf = kept
+	l.padded = true
 }
 
 // dropNULs removes stray NULs from a line. Padding also takes what precedes it: that is the

@@ -11,8 +11,12 @@ func (p *parser) parseLogfmt(s string) error {
 		return errUnknown
 	}
 	p.reset()
-	p.format, p.continued = Logfmt, 0
-	pairs, hasDyno, hasStatus, service := 0, false, false, ""
+	p.format = Logfmt
+	p.continued = 0
+	pairs := 0
+	hasDyno := false
+	hasStatus := false
+	service := ""
 	for s != "" {
 		key, rest, ok := cutKey(s)
 		if !ok { // a key without a value
@@ -20,7 +24,8 @@ func (p *parser) parseLogfmt(s string) error {
 			continue
 		}
 		var value string
-		if value, s, ok = cutLogfmtValue(rest); !ok {
+		value, s, ok = cutLogfmtValue(rest)
+		if !ok {
 			return errOpenQuote
 		}
 		pairs++
@@ -50,7 +55,7 @@ func (p *parser) parseLogfmt(s string) error {
 
 // cutKey splits s after a leading "key=".
 func cutKey(s string) (key, rest string, ok bool) {
-	if s == "" || !isLetter(s[0]) && s[0] != '_' && s[0] != '@' && s[0] < 0x80 {
+	if s == "" || (!isLetter(s[0]) && s[0] != '_' && s[0] != '@' && s[0] < 0x80) {
 		return "", "", false
 	}
 	for i := range len(s) {
@@ -74,7 +79,8 @@ func cutLogfmtValue(s string) (value, rest string, ok bool) {
 				return "", "", false
 			}
 			end += i
-			if rest = strings.TrimPrefix(s[end+1:], ","); rest == "" || isBlank(rest[0]) {
+			rest = strings.TrimPrefix(s[end+1:], ",")
+			if rest == "" || isBlank(rest[0]) {
 				return unescape(s[1:end]), skipBlanks(rest), true
 			}
 		}
@@ -84,17 +90,18 @@ func cutLogfmtValue(s string) (value, rest string, ok bool) {
 	value, rest = cutToken(s)
 	for continued := false; rest != ""; continued = true {
 		word, after := cutToken(rest)
-		if _, _, isPair := cutKey(word); isPair || !continued && isBareKey(word) {
+		if _, _, isPair := cutKey(word); isPair || (!continued && isBareKey(word)) {
 			break
 		}
-		value, rest = skipBlanks(s[:len(s)-len(rest)+len(word)]), after
+		value = skipBlanks(s[:len(s)-len(rest)+len(word)])
+		rest = after
 	}
 	return value, rest, true
 }
 
 func isBareKey(word string) bool {
 	for i := range len(word) {
-		if c := word[i]; !isLetter(c) && c != '_' && (i == 0 || !isDigit(c) && c != '-' && c != '.') {
+		if c := word[i]; !isLetter(c) && c != '_' && (i == 0 || (!isDigit(c) && c != '-' && c != '.')) {
 			return false
 		}
 	}

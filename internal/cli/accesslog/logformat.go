@@ -65,7 +65,8 @@ func ParseLogFormat(values []string, fields []Mapping) (*LogFormat, error) {
 		before := len(f.templates)
 		for _, d := range definitions {
 			var t *template
-			if t, err = f.compile(d, fields); err == nil {
+			t, err = f.compile(d, fields)
+			if err == nil {
 				f.templates = append(f.templates, t)
 			}
 		}
@@ -171,7 +172,8 @@ type word struct {
 func splitWords(s string) (words []word, rest string, err error) {
 	const ends = " \t\r\n;"
 	for {
-		switch s = strings.TrimLeft(s, " \t\r\n"); {
+		s = strings.TrimLeft(s, " \t\r\n")
+		switch {
 		case s == "":
 			return words, "", nil
 		case s[0] == ';':
@@ -185,14 +187,16 @@ func splitWords(s string) (words []word, rest string, err error) {
 					end++
 				}
 			}
-			if end >= len(s) || end+1 < len(s) && strings.IndexByte(ends, s[end+1]) < 0 {
+			if end >= len(s) || (end+1 < len(s) && strings.IndexByte(ends, s[end+1]) < 0) {
 				return nil, "", fmt.Errorf("the quotes do not pair up in %s; if the shell removed some, "+
 					`save the directive in a file and use --log-format "$(cat FILE)"`, quote(s))
 			}
-			words, s = append(words, word{configEscapes.Replace(s[1:end]), true}), s[end+1:]
+			words = append(words, word{configEscapes.Replace(s[1:end]), true})
+			s = s[end+1:]
 		default:
 			end := lengthBefore(s, ends)
-			words, s = append(words, word{text: configEscapes.Replace(s[:end])}), s[end:]
+			words = append(words, word{text: configEscapes.Replace(s[:end])})
+			s = s[end:]
 		}
 	}
 }
@@ -200,7 +204,8 @@ func splitWords(s string) (words []word, rest string, err error) {
 // joinWords returns the format that nginx makes of the arguments after the name.
 func joinWords(words []word) (d definition) {
 	if len(words) > 0 && strings.HasPrefix(words[0].text, "escape=") {
-		d.raw, words = words[0].text == "escape=none", words[1:]
+		d.raw = words[0].text == "escape=none"
+		words = words[1:]
 	}
 	var text strings.Builder
 	for _, w := range words {

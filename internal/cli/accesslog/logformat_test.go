@@ -100,7 +100,8 @@ func withFormat(t *testing.T, format string, fields ...string) accesslog.Options
 	t.Helper()
 	o := mapped(t, fields...)
 	var err error
-	if o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields); err != nil {
+	o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields)
+	if err != nil {
 		t.Fatalf("%s: %v", format, err)
 	}
 	return o
@@ -191,7 +192,8 @@ func TestLogFormatInEveryWrapper(t *testing.T) {
 	want := traffic(150) // enough to be parsed in parallel
 	for _, w := range accesslogtest.Wrappers {
 		got, s := mustRead(t, string(accesslogtest.Log(accesslogtest.Formats[0], want, w)), withFormat(t, "combined"))
-		if checkCore(t, got, want); s.Skipped != 0 || !slices.Equal(s.Formats, []accesslog.Format{accesslog.Custom}) {
+		checkCore(t, got, want)
+		if s.Skipped != 0 || !slices.Equal(s.Formats, []accesslog.Format{accesslog.Custom}) {
 			t.Errorf("%s: %+v", w.Name, s)
 		}
 	}

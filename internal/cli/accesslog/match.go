@@ -61,7 +61,7 @@ func (p *parser) parseFormatted(s string) error {
 		// A format can start with what looks like a prefix, such as a time.
 		for _, line := range slices.Backward(p.layers) {
 			for _, t := range p.logFormat.templates {
-				if isJSON && !t.hasBraces || !p.matcher.match(t, line, loose) {
+				if (isJSON && !t.hasBraces) || !p.matcher.match(t, line, loose) {
 					continue
 				}
 				err := p.finishMatch()
@@ -92,8 +92,13 @@ func (p *parser) parseFormatted(s string) error {
 
 // match reports whether line fits t in at least one way.
 func (m *matcher) match(t *template, line string, loose bool) bool {
-	m.template, m.line, m.loose, m.work = t, line, loose, minWork+workPerByte*len(line)
-	m.matched, m.ambiguous, m.latest = false, nil, m.latest[:0]
+	m.template = t
+	m.line = line
+	m.loose = loose
+	m.work = minWork + workPerByte*len(line)
+	m.matched = false
+	m.ambiguous = nil
+	m.latest = m.latest[:0]
 	if !strings.HasPrefix(line, t.head) {
 		m.fail(-1, 0)
 		return false
@@ -130,7 +135,8 @@ func (m *matcher) from(i, start int) {
 		if skipped < 0 {
 			break
 		}
-		if n += skipped; v.accepts(rest[:n], m.loose) {
+		n += skipped
+		if v.accepts(rest[:n], m.loose) {
 			m.trying[i] = rest[:n]
 			m.from(i+1, start+n+len(v.after))
 		}
@@ -158,7 +164,8 @@ func (m *matcher) latestEnd(i int) int {
 func (m *matcher) succeed() {
 	m.work -= len(m.variables)
 	if !m.matched {
-		m.matched, m.values = true, append(m.values[:0], m.trying...)
+		m.matched = true
+		m.values = append(m.values[:0], m.trying...)
 		return
 	}
 	for i := range m.variables {
@@ -206,7 +213,8 @@ func (p *parser) finishMatch() error {
 		}
 	}
 	for i := range m.variables {
-		v, value := &m.variables[i], m.values[i]
+		v := &m.variables[i]
+		value := m.values[i]
 		if !v.used {
 			continue
 		}
@@ -214,7 +222,8 @@ func (p *parser) finishMatch() error {
 		for j, joined := 0, v.joined; j < len(joined); j++ {
 			end := lengthBefore(value, string(rune(joined[j].lead)))
 			set(v, value[:end])
-			v, value = &joined[j], value[end:]
+			v = &joined[j]
+			value = value[end:]
 		}
 		set(v, value)
 	}

@@ -199,13 +199,15 @@ func (n *names) meanings(path string) []use {
 		var replaced func(use) bool
 		switch kind {
 		case "header":
-			u.role, u.name = roleHeaderList, name
+			u.role = roleHeaderList
+			u.name = name
 			replaced = func(o use) bool { return (o.role == roleHeader || o.role == roleHeaderList) && o.name == name }
 		case "attr":
 			u.name = name
 			replaced = func(o use) bool { return o.role == roleUser && name == "user" }
 		default:
-			u.role, u.unit = mappedRoles[kind], m.Unit
+			u.role = mappedRoles[kind]
+			u.unit = m.Unit
 			replaced = func(o use) bool { return o.role == u.role && m.Field == noField }
 		}
 		uses = slices.DeleteFunc(uses, replaced)
@@ -213,7 +215,8 @@ func (n *names) meanings(path string) []use {
 			continue
 		}
 		if u.role == roleDuration && u.unit == 0 {
-			if _, u.unit = cutUnit(path); u.unit == 0 {
+			_, u.unit = cutUnit(path)
+			if u.unit == 0 {
 				u.unit = time.Second
 			}
 		}
@@ -258,7 +261,8 @@ func usualMeanings(path string) (uses []use) {
 		return append(uses, use{role: roleHeader, name: header})
 	}
 	header, r := headerName(path)
-	switch header = textproto.CanonicalMIMEHeaderKey(header); {
+	header = textproto.CanonicalMIMEHeaderKey(header)
+	switch {
 	case header == "Host" && len(uses) == 0:
 		uses = append(uses, use{role: roleHost, rank: 1})
 	case httpsyntax.IsToken(header) && (len(uses) == 0 || uses[0].role == roleIP):
@@ -306,7 +310,7 @@ func normalize(name string) string {
 func cutUnit(name string) (stem string, unit time.Duration) {
 	name = strings.TrimRight(name, ")]")
 	for i := 1; i < len(name); i++ {
-		startsWord := !isLetter(name[i-1]) || name[i] < 'a' && name[i-1] >= 'a'
+		startsWord := !isLetter(name[i-1]) || (name[i] < 'a' && name[i-1] >= 'a')
 		if unit, ok := unitSuffixes[strings.ToLower(name[i:])]; ok && startsWord {
 			return name[:i], unit
 		}

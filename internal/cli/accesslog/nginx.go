@@ -45,7 +45,8 @@ func (t *template) parseNginx(s string) error {
 		if i := strings.IndexByte(text, '$'); i >= 0 {
 			return fmt.Errorf("a variable's name must follow the $ in %s, as in $host or ${host}", quote(s[i:]))
 		}
-		if t.addText(text); at == nil {
+		t.addText(text)
+		if at == nil {
 			return nil
 		}
 		name := strings.Trim(s[at[0]:at[1]], "${}")
@@ -75,7 +76,8 @@ func nginxNamed(written, name string) variable {
 	case "request_uri":
 		v.lead = '/'
 	case "uri":
-		v.lead, v.decoded = '/', true
+		v.lead = '/'
+		v.decoded = true
 	}
 	return v
 }

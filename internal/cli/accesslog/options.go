@@ -122,7 +122,8 @@ func parseMapping(arg string) (Mapping, error) {
 	case kind == "attr" && rest != "":
 	case m.Name == "duration":
 		if i := strings.LastIndexByte(m.Field, ':'); i > 0 {
-			if m.Unit = units[m.Field[i+1:]]; m.Unit == 0 {
+			m.Unit = units[m.Field[i+1:]]
+			if m.Unit == 0 {
 				return m, fmt.Errorf("unknown unit %q; use s, ms, us or ns", m.Field[i+1:])
 			}
 			m.Field = m.Field[:i]

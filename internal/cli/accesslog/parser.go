@@ -63,7 +63,8 @@ func (p *parser) allows(f Format) bool { return p.only == Auto || p.only == f }
 
 // parse reads a line into p.record.
 func (p *parser) parse(s string) error {
-	if p.continued = 0; p.wrapped == 0 {
+	p.continued = 0
+	if p.wrapped == 0 {
 		p.prefixTime = ""
 	}
 	s, err := p.unwrap(s)
@@ -122,7 +123,8 @@ func (p *parser) parseAs(i int, s string) error {
 		return errUnknown
 	}
 	p.reset()
-	p.format, p.continued = f.format, 0
+	p.format = f.format
+	p.continued = 0
 	if err := f.split(p, s); err != nil {
 		return err
 	}
@@ -150,7 +152,7 @@ func (p *parser) unknownFormat() error {
 // isFiller reports whether s is a blank line, an empty row of a table, or the line in which
 // Excel names the delimiter.
 func isFiller(s string) bool {
-	return strings.Trim(s, " \r\x1a\""+delimiters) == "" || len(s) == len("sep=;") && strings.HasPrefix(s, "sep=")
+	return strings.Trim(s, " \r\x1a\""+delimiters) == "" || (len(s) == len("sep=;") && strings.HasPrefix(s, "sep="))
 }
 
 // isServerMessage recognizes the messages that commonly share a stream with an access log.

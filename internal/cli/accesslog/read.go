@@ -68,10 +68,12 @@ func (rd *reader) readText(text io.Reader) error {
 	lines := newLineReader(text)
 	p := newParser(rd.options, rd.names, lines)
 	a := &rd.assistant
-	a.block, a.length = 0, 0
+	a.block = 0
+	a.length = 0
 	defer a.working.Wait()
 	for {
-		if a.start(p); a.collect(p) {
+		a.start(p)
+		if a.collect(p) {
 			for i := range a.records {
 				s.Lines++
 				if err := rd.accept(&a.records[i], a.formats[i]); err != nil {

@@ -32,7 +32,8 @@ func TestSummary(t *testing.T) {
 	if s.Lines != 9 || s.Requests != 1 || s.Ignored != 1 || s.Skipped != 7 || len(s.Unreadable) != 5 {
 		t.Fatalf("%+v", s)
 	}
-	if _, s, _ = read(t, "x"+junk, accesslog.Options{}); s.Unreadable[0].Text != `x\x1b[2J\u202e\xff<b> `+strings.Repeat("é", 73)+"..." {
+	_, s, _ = read(t, "x"+junk, accesslog.Options{})
+	if s.Unreadable[0].Text != `x\x1b[2J\u202e\xff<b> `+strings.Repeat("é", 73)+"..." {
 		t.Errorf("text %q", s.Unreadable[0].Text)
 	}
 
@@ -69,7 +70,8 @@ func TestLongLines(t *testing.T) {
 	got, s := mustRead(t, log, accesslog.Options{})
 	var skipped []int
 	for _, bad := range s.Unreadable {
-		if skipped = append(skipped, bad.Line); !strings.Contains(bad.Reason, "1 MiB") || !strings.HasPrefix(bad.Text, plain) {
+		skipped = append(skipped, bad.Line)
+		if !strings.Contains(bad.Reason, "1 MiB") || !strings.HasPrefix(bad.Text, plain) {
 			t.Errorf("%+v", bad)
 		}
 	}
@@ -94,11 +96,13 @@ func TestTruncatedGzipKeepsWhatWasRead(t *testing.T) {
 	}
 
 	got, s = mustRead(t, string(log)+"trailing text\n", accesslog.Options{})
-	if checkCore(t, got, want); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "not gzip") {
+	checkCore(t, got, want)
+	if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "not gzip") {
 		t.Errorf("trailing text: %q", s.Warnings)
 	}
 	log[len(log)-6] ^= 1
-	if _, s = mustRead(t, string(log), accesslog.Options{}); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "checksum") {
+	_, s = mustRead(t, string(log), accesslog.Options{})
+	if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "checksum") {
 		t.Errorf("wrong checksum: %q", s.Warnings)
 	}
 }
@@ -112,7 +116,8 @@ func TestCompressionAndArchives(t *testing.T) {
 		"logs/._a.log":  {Data: []byte("metadata")},
 	}
 	var zipped, tarred bytes.Buffer
-	z, a := zip.NewWriter(&zipped), tar.NewWriter(&tarred)
+	z := zip.NewWriter(&zipped)
+	a := tar.NewWriter(&tarred)
 	if err := errors.Join(z.AddFS(files), z.Close(), a.AddFS(files), a.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,8 @@ func (a *readAhead) Read(p []byte) (int, error) {
 		if a.current.data != nil {
 			a.free <- a.current.data
 		}
-		a.current, a.offset = <-a.full, 0
+		a.current = <-a.full
+		a.offset = 0
 	}
 	n := copy(p, a.current.data[a.offset:])
 	a.offset += n

@@ -96,7 +96,8 @@ func TestMixedFormatsAfterJunk(t *testing.T) {
 		formats := slices.DeleteFunc(slices.Clone(accesslogtest.Formats), func(f accesslogtest.Format) bool {
 			return f.Header != "" && f.Name != table.Name
 		})
-		want, rng := traffic(200), rand.New(rand.NewPCG(3, 4))
+		want := traffic(200)
+		rng := rand.New(rand.NewPCG(3, 4))
 		log := "Exported on Monday\n\x01\x02\xff\n" + table.Header
 		for i := range want {
 			log += formats[rng.IntN(len(formats))].Line(&want[i]) + "\n"
@@ -113,7 +114,8 @@ func TestMixedFormatsAfterJunk(t *testing.T) {
 func TestCutLinesAreNotMisread(t *testing.T) {
 	want := traffic(2)
 	for _, f := range accesslogtest.Formats {
-		whole, next := f.Line(&want[0]), f.Line(&want[1])
+		whole := f.Line(&want[0])
+		next := f.Line(&want[1])
 		var log strings.Builder
 		log.WriteString(f.Header)
 		for n := range len(whole) {

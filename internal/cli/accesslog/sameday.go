@@ -30,9 +30,11 @@ func (d *lastDay) remember(s string, t time.Time) {
 func splitStamp(s string) (date string, clock time.Duration, zone string, ok bool) {
 	switch {
 	case len(s) > 20 && s[2] == '/' && isLetter(s[3]) && s[11] == ':':
-		date, s = s[:12], s[12:]
+		date = s[:12]
+		s = s[12:]
 	case len(s) > 19 && s[4] == '-' && s[10] == 'T':
-		date, s = s[:11], s[11:]
+		date = s[:11]
+		s = s[11:]
 	default:
 		return "", 0, "", false
 	}
@@ -42,6 +44,6 @@ func splitStamp(s string) (date string, clock time.Duration, zone string, ok boo
 	nanos, zone := cutFraction(rest)
 	offset := strings.TrimPrefix(zone, " ")
 	ok = s[2] == ':' && s[5] == ':' && min(hour, minute, second) >= 0 && hour <= 23 && minute <= 59 && second <= 59 &&
-		(offset == "Z" || offset != "" && (offset[0] == '+' || offset[0] == '-'))
+		(offset == "Z" || (offset != "" && (offset[0] == '+' || offset[0] == '-')))
 	return date, time.Duration((hour*60+minute)*60+second)*time.Second + time.Duration(nanos), zone, ok
 }

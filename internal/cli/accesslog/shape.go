@@ -51,12 +51,13 @@ func (v *variable) extent(s string, loose bool) (least, most, examined int) {
 		n := v.length(s)
 		return max(n, 1), n, n
 	}
-	isFree := v.shape.hasSpaces() || loose && (v.shape == shapePlain || v.shape == shapeList)
-	if v.inQuotes || v.escaped && isFree && !strings.HasPrefix(s, emptyUser) {
+	isFree := v.shape.hasSpaces() || (loose && (v.shape == shapePlain || v.shape == shapeList))
+	if v.inQuotes || (v.escaped && isFree && !strings.HasPrefix(s, emptyUser)) {
 		if end := closingQuote(s); end >= 0 {
 			s = s[:end]
 		}
-		if examined = len(s); v.enclosed {
+		examined = len(s)
+		if v.enclosed {
 			return len(s), len(s), examined
 		}
 	}
@@ -67,7 +68,8 @@ func (v *variable) extent(s string, loose bool) (least, most, examined int) {
 		s = s[:lengthBefore(s, v.stops)]
 		examined = max(examined, len(s))
 	}
-	switch most = len(s); {
+	most = len(s)
+	switch {
 	case v.shape == shapeNumber:
 		most = lengthWhile(s, len(s), func(c byte) bool { return isDigit(c) || c == '.' || c == '-' })
 	case v.shape == shapeWord || v.shape == shapeAddress:
@@ -102,11 +104,11 @@ func (v *variable) accepts(value string, loose bool) bool {
 		return true
 	case v.shape == shapeTime:
 		zone := value[len(value)-len("+02:00"):]
-		return isDigit(value[0]) && (zone[5] == 'Z' || allDigits(zone[4:]) &&
-			(zone[3] == ':' && (zone[0] == '+' || zone[0] == '-') || allDigits(zone[2:]) && (zone[1] == '+' || zone[1] == '-')))
+		return isDigit(value[0]) && (zone[5] == 'Z' || (allDigits(zone[4:]) &&
+			((zone[3] == ':' && (zone[0] == '+' || zone[0] == '-')) || (allDigits(zone[2:]) && (zone[1] == '+' || zone[1] == '-')))))
 	case v.shape == shapeAddress && v.after != "" && (v.after[0] == ':' || v.after[0] == '.') && strings.ContainsAny(value, ":.0123456789"):
 		_, err := netip.ParseAddr(value)
-		return err == nil || loose && !strings.Contains(value, ":")
+		return err == nil || (loose && !strings.Contains(value, ":"))
 	case loose:
 		return true
 	case v.shape == shapeRequest:

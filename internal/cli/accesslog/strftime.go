@@ -63,7 +63,9 @@ func (t *template) addStrftime(v variable, format string) {
 			t.addText("%")
 		} else {
 			c := strftimeConversions[rest[0]]
-			v.piece, v.shape, v.width = c.piece, c.shape, c.width
+			v.piece = c.piece
+			v.shape = c.shape
+			v.width = c.width
 			t.add(v)
 		}
 		format = rest[1:]
@@ -113,7 +115,7 @@ func missingPiece(has [timePieces]bool) string {
 		return "year"
 	case !has[pieceMonth] || !has[pieceDay]:
 		return "month and day"
-	case !has[pieceHour] && !has[pieceHour12] || !has[pieceMinute]:
+	case (!has[pieceHour] && !has[pieceHour12]) || !has[pieceMinute]:
 		return "hour and minute"
 	case !has[pieceHour] && !has[pieceMeridiem]:
 		return "AM or PM, so it is ambiguous"
@@ -127,12 +129,15 @@ func joinPieces(p *[timePieces]string) string {
 	if p[pieceEpoch] != "" {
 		return p[pieceEpoch] + "." + fraction
 	}
-	year, hour, meridiem := p[pieceYear], p[pieceHour], ""
+	year := p[pieceYear]
+	hour := p[pieceHour]
+	meridiem := ""
 	if len(year) == 2 {
 		year = "20" + year
 	}
 	if hour == "" {
-		hour, meridiem = p[pieceHour12], p[pieceMeridiem]
+		hour = p[pieceHour12]
+		meridiem = p[pieceMeridiem]
 	}
 	twoDigits := func(s string) string { return "00"[min(len(s), 2):] + s }
 	return year + "-" + p[pieceMonth] + "-" + p[pieceDay] + " " + hour + ":" + twoDigits(p[pieceMinute]) + ":" + twoDigits(p[pieceSecond]) +

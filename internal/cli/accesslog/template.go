@@ -91,7 +91,8 @@ func (f *LogFormat) compile(d definition, fields []Mapping) (*template, error) {
 	for i := range t.variables {
 		v := &t.variables[i]
 		uses := n.field(v.name).uses
-		v.field, v.used = f.addName(v.name), len(uses) > 0 || v.piece != noPiece || strings.HasPrefix(v.name, parameterPrefix)
+		v.field = f.addName(v.name)
+		v.used = len(uses) > 0 || v.piece != noPiece || strings.HasPrefix(v.name, parameterPrefix)
 		hasTime = hasTime || slices.ContainsFunc(uses, isTimeUse)
 		hasClient = hasClient || slices.ContainsFunc(uses, isClientUse) || strings.HasPrefix(v.name, parameterPrefix)
 	}
@@ -117,7 +118,7 @@ func (f *LogFormat) addName(name string) int {
 
 // isTimeUse leaves out $request_time, which is a time only in other servers' logs.
 func isTimeUse(u use) bool {
-	return u.role == roleTime && u.name != "requesttime" || u.role == roleDate
+	return (u.role == roleTime && u.name != "requesttime") || u.role == roleDate
 }
 
 // isClientUse reports whether a value can identify a client.
@@ -149,7 +150,9 @@ func (t *template) joinNeighbors() error {
 			return fmt.Errorf("the format is ambiguous, because nothing separates %s from %s; "+
 				"if the log has nothing between them either, write both as one unknown variable, such as $skip", previous.written, v.written)
 		}
-		if group.after, group.used = v.after, group.used || v.used; group.shape != shapeWord || v.shape != shapeWord && v.shape != shapeNumber {
+		group.after = v.after
+		group.used = group.used || v.used
+		if group.shape != shapeWord || (v.shape != shapeWord && v.shape != shapeNumber) {
 			group.shape = shapePlain
 		}
 	}
@@ -158,11 +161,13 @@ func (t *template) joinNeighbors() error {
 }
 
 func (t *template) findDelimiters() {
-	before, quotes := t.head, 0
+	before := t.head
+	quotes := 0
 	for i := range t.variables {
 		v := &t.variables[i]
 		quotes += strings.Count(before, `"`)
-		v.escaped, v.inQuotes = !t.raw, quotes%2 == 1 && !t.raw
+		v.escaped = !t.raw
+		v.inQuotes = quotes%2 == 1 && !t.raw
 		v.enclosed = v.inQuotes && strings.HasSuffix(before, `"`) && isQuoted(v.after)
 		stops := v.after[:min(1, len(v.after))]
 		if last := before[max(0, len(before)-1):]; strings.ContainsAny(last, " \t|,;") {

@@ -99,7 +99,8 @@ func cutValue(s string) (value, rest string) {
 		if i < 0 {
 			return s[1:], ""
 		}
-		if end += i; end+1 == len(s) || s[end+1] == ' ' {
+		end += i
+		if end+1 == len(s) || s[end+1] == ' ' {
 			return s[1:end], skipSpaces(s[end+1:])
 		}
 	}
@@ -130,7 +131,8 @@ func unescape(s string) string {
 		} else if r, ok := hexAfter(s, `\u`, 4); ok {
 			n = 6
 			if low, ok := hexAfter(s[n:], `\u`, 4); ok && utf16.DecodeRune(r, low) != utf8.RuneError {
-				r, n = utf16.DecodeRune(r, low), 12
+				r = utf16.DecodeRune(r, low)
+				n = 12
 			}
 			b.WriteRune(r)
 		} else {

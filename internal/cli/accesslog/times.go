@@ -37,7 +37,8 @@ func (p *timeParser) parse(s, clock string) (time.Time, error) {
 	var err error
 	t, known := p.day.lookup(s)
 	if !known || clock != "" {
-		if t, err = p.parseAny(s, clock); err == nil && clock == "" {
+		t, err = p.parseAny(s, clock)
+		if err == nil && clock == "" {
 			p.day.remember(s, t)
 		}
 	}
@@ -75,7 +76,8 @@ func (p *timeParser) parseAny(s, clock string) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if clock == "" {
-		if clock = rest; clock == "" || isDigit(clock[0]) {
+		clock = rest
+		if clock == "" || isDigit(clock[0]) {
 			return time.Time{}, errTime
 		}
 		for clock != "" && !isDigit(clock[0]) && strings.IndexByte("Tt :,_@-a", clock[0]) >= 0 { // also " at "
@@ -103,7 +105,7 @@ func (p *timeParser) parseLayouts(s string, layouts ...string) (time.Time, error
 // parseEpoch tells seconds, milliseconds, microseconds and nanoseconds apart by their length.
 func parseEpoch(digits, rest string) (time.Time, error) {
 	fraction, rest := cutFraction(rest)
-	if rest != "" || len(digits) < 9 || len(digits) > 19 || len(digits) > 9 && len(digits)%3 != 1 {
+	if rest != "" || len(digits) < 9 || len(digits) > 19 || (len(digits) > 9 && len(digits)%3 != 1) {
 		return time.Time{}, errTime
 	}
 	seconds := min(len(digits), 10)
@@ -131,9 +133,11 @@ func (p *timeParser) cutDate(s string) (d date, rest string, err error) {
 	case len(first) == 4 && isDigit(first[0]):
 		d = date{number[int](first), cmp.Or(month(second), smallNumber(second)), smallNumber(third)}
 	case isLetter(first[0]) && len(third) == 4:
-		d.month, d.day = month(first), smallNumber(second)
+		d.month = month(first)
+		d.day = smallNumber(second)
 	case isLetter(second[0]) && len(third) == 4:
-		d.month, d.day = month(second), smallNumber(first)
+		d.month = month(second)
+		d.day = smallNumber(first)
 	case isLetter(first[0]) || isLetter(second[0]) || len(third)%2 != 0:
 		return d, "", errTime
 	case len(third) == 2 && p.order == "": // the year could also be first
@@ -142,12 +146,13 @@ func (p *timeParser) cutDate(s string) (d date, rest string, err error) {
 		if len(third) == 2 {
 			d.year += 2000
 		}
-		if d.day, d.month, err = p.dayAndMonth(smallNumber(first), smallNumber(second), separator); err != nil {
+		d.day, d.month, err = p.dayAndMonth(smallNumber(first), smallNumber(second), separator)
+		if err != nil {
 			return d, "", err
 		}
 	}
 	if d.month < 1 || d.month > 12 || d.day < 1 ||
-		d.day > 28 && d.day > time.Date(d.year, time.Month(d.month+1), 0, 0, 0, 0, 0, time.UTC).Day() {
+		(d.day > 28 && d.day > time.Date(d.year, time.Month(d.month+1), 0, 0, 0, 0, 0, time.UTC).Day()) {
 		return d, "", errTime
 	}
 	return d, rest, nil
@@ -155,7 +160,8 @@ func (p *timeParser) cutDate(s string) (d date, rest string, err error) {
 
 func (p *timeParser) dayAndMonth(a, b int, separator byte) (day, month int, err error) {
 	if p.inferred == "" && min(a, b) >= 1 && min(a, b) <= 12 && max(a, b) > 12 && max(a, b) <= 31 {
-		if p.inferred = DayFirst; b > a {
+		p.inferred = DayFirst
+		if b > a {
 			p.inferred = MonthFirst
 		}
 	}
@@ -169,7 +175,8 @@ func (p *timeParser) dayAndMonth(a, b int, separator byte) (day, month int, err 
 }
 
 func cutDatePart(s string) (part, rest string) {
-	if part, rest = cutDigits(s); part != "" {
+	part, rest = cutDigits(s)
+	if part != "" {
 		return part, rest
 	}
 	return cutLetters(s)
@@ -189,7 +196,8 @@ func (p *timeParser) parseClock(d date, s string) (time.Time, error) {
 		return time.Time{}, errTime
 	}
 	minute, s := cutTwoDigits(s[1:])
-	second, nanos := 0, 0
+	second := 0
+	nanos := 0
 	if strings.HasPrefix(s, ":") {
 		second, s = cutTwoDigits(s[1:])
 		nanos, s = cutFraction(s)
@@ -199,7 +207,8 @@ func (p *timeParser) parseClock(d date, s string) (time.Time, error) {
 		if hour < 1 || hour > 12 {
 			return time.Time{}, errTime
 		}
-		if hour %= 12; word[0]|0x20 == 'p' {
+		hour %= 12
+		if word[0]|0x20 == 'p' {
 			hour += 12
 		}
 		s = skipSpaces(rest)
@@ -233,7 +242,7 @@ func (p *timeParser) parseClock(d date, s string) (time.Time, error) {
 
 // parseOffset reads "", +hh, +hhmm or +hh:mm. A zone's name may follow.
 func parseOffset(s string) (time.Duration, bool) {
-	if s == "" || s[0] != '+' && s[0] != '-' {
+	if s == "" || (s[0] != '+' && s[0] != '-') {
 		return 0, s == ""
 	}
 	hours, rest := cutTwoDigits(s[1:])
@@ -250,7 +259,7 @@ func parseOffset(s string) (time.Duration, bool) {
 
 // cutFraction reads a decimal point or comma and its digits, as billionths.
 func cutFraction(s string) (nanos int, rest string) {
-	if len(s) < 2 || s[0] != '.' && s[0] != ',' || !isDigit(s[1]) {
+	if len(s) < 2 || (s[0] != '.' && s[0] != ',') || !isDigit(s[1]) {
 		return 0, s
 	}
 	digits, rest := cutDigits(s[1:])
@@ -303,7 +312,7 @@ func month(name string) int {
 	}
 	const names = "janfebmaraprmayjunjulaugsepoctnovdec"
 	i := strings.Index(names, string([]byte{name[0] | 0x20, name[1] | 0x20, name[2] | 0x20}))
-	if i%3 != 0 || len(name) > 3 && !abbreviates(name, time.Month(i/3+1).String()) {
+	if i%3 != 0 || (len(name) > 3 && !abbreviates(name, time.Month(i/3+1).String())) {
 		return 0
 	}
 	return i/3 + 1

@@ -20,9 +20,11 @@ func readTimes(t *testing.T, o accesslog.Options, texts ...string) []string {
 	var got []string
 	for i := range texts {
 		if len(s.Unreadable) > 0 && s.Unreadable[0].Line == i+1 {
-			got, s.Unreadable = append(got, s.Unreadable[0].Reason), s.Unreadable[1:]
+			got = append(got, s.Unreadable[0].Reason)
+			s.Unreadable = s.Unreadable[1:]
 		} else {
-			got, records = append(got, records[0].Time.Format(time.RFC3339Nano)), records[1:]
+			got = append(got, records[0].Time.Format(time.RFC3339Nano))
+			records = records[1:]
 		}
 	}
 	return got

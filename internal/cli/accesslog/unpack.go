@@ -100,7 +100,8 @@ func sniffUTF16(head string) (order unicode.Endianness, ok bool) {
 			big++
 		}
 	}
-	if order = unicode.LittleEndian; big > little {
+	order = unicode.LittleEndian
+	if big > little {
 		order = unicode.BigEndian
 	}
 	return order, max(little, big) > len(head)/4

@@ -28,7 +28,8 @@ func (p *parser) readDirective(s string) bool {
 	case "version", "software", "date", "start-date", "end-date", "remark":
 		return true
 	case "fields":
-		p.w3c, p.csv = w3cTable{}, csvTable{}
+		p.w3c = w3cTable{}
+		p.csv = csvTable{}
 		for name := range strings.FieldsSeq(value) {
 			f := p.names.field(name)
 			header := slices.ContainsFunc(f.uses, func(u use) bool { return u.role == roleHeader || u.role == roleHeaderList })
@@ -74,7 +75,8 @@ func (p *parser) splitW3C(s string) error {
 	}
 	p.cloudFront = p.w3c.cloudFront
 	// IIS writes time-taken in whole milliseconds, and others in seconds with a fraction.
-	if p.unit = time.Millisecond; strings.Contains(p.values[roleDuration], ".") {
+	p.unit = time.Millisecond
+	if strings.Contains(p.values[roleDuration], ".") {
 		p.unit = time.Second
 	}
 	p.times.location = time.UTC // by the standard

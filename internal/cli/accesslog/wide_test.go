@@ -72,7 +72,8 @@ func TestWideLinesTakeLinearTime(t *testing.T) {
 			narrow.WriteString(write(count(from, from+narrowLine)))
 		}
 		// The least of several runs is the one that other work disturbed least.
-		wideCost, narrowCost := time.Duration(math.MaxInt64), min(cost(narrow.String()), cost(narrow.String()))
+		wideCost := time.Duration(math.MaxInt64)
+		narrowCost := min(cost(narrow.String()), cost(narrow.String()))
 		for i := 0; i < 5 && wideCost > tolerated*narrowCost; i++ {
 			wideCost = min(wideCost, cost(wide))
 		}

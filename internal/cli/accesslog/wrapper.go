@@ -13,7 +13,8 @@ const (
 // unwrap removes the prefixes of syslog, Compose, kubectl and CRI from a line, however they
 // are nested. It returns errNoRequest for a part of a line that continues later.
 func (p *parser) unwrap(s string) (string, error) {
-	p.heroku.source, p.layers = notHeroku, p.layers[:0]
+	p.heroku.source = notHeroku
+	p.layers = p.layers[:0]
 	for {
 		p.addLayer(s)
 		s = skipSpaces(strings.TrimPrefix(skipSpaces(s), bom)) // concatenated files have several BOMs
@@ -25,13 +26,15 @@ func (p *parser) unwrap(s string) (string, error) {
 			p.prefixTime, _ = cutWord(s)
 			if stream, partial, message, ok := cutCRI(rest); ok {
 				var err error
-				if rest, err = p.join(stream, message, partial); err != nil {
+				rest, err = p.join(stream, message, partial)
+				if err != nil {
 					return "", err
 				}
 				p.layers = p.layers[:0] // they hold only the last part
 			} else if message, ok := cutSyslogTag(rest, 2); ok && !startsWithTimestamp(rest) {
 				p.addLayer(rest)
-				p.heroku.source, rest = herokuSourceOf(s[:len(s)-len(message)]), message
+				p.heroku.source = herokuSourceOf(s[:len(s)-len(message)])
+				rest = message
 			}
 		} else if rest, ok = cutPrefix(s); !ok {
 			return s, nil
@@ -52,7 +55,8 @@ func (p *parser) addLayer(s string) {
 		p.layers = slices.Delete(p.layers, 0, 2)
 	}
 	// A value can be empty, so the text may start with the space after it.
-	if s = strings.TrimPrefix(s, bom); strings.HasPrefix(s, " ") {
+	s = strings.TrimPrefix(s, bom)
+	if strings.HasPrefix(s, " ") {
 		p.layers = append(p.layers, s)
 	}
 	p.layers = append(p.layers, skipSpaces(s))
@@ -137,7 +141,8 @@ func (p *parser) join(stream, text string, partial bool) (string, error) {
 	if partial {
 		return "", errNoRequest
 	}
-	text, *parts = string(*parts), (*parts)[:0]
+	text = string(*parts)
+	*parts = (*parts)[:0]
 	if len(text) > maxLine {
 		return "", errLongLine
 	}
@@ -179,7 +184,8 @@ func cutPriority(s string) (string, bool) {
 			if s[0] == '"' {
 				end = closingQuote(s[1:]) + 1
 			}
-			if s = s[end+1:]; s == "" {
+			s = s[end+1:]
+			if s == "" {
 				return "", false
 			}
 		}

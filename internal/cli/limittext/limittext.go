@@ -12,9 +12,11 @@ import (
 // Describe returns a line such as "10 tokens/s, token_bucket, burst 50" for a limit that has a
 // period. whole formats a number that is not money. If requests is set, it names that unit too.
 func Describe(l *limiter.Limit, whole func(int64) string, requests bool) string {
-	number, spec := whole, policy.SpecOf(l)
+	number := whole
+	spec := policy.SpecOf(l)
 	if l.Unit == limiter.Money {
-		number, spec.Unit = func(n int64) string { return policy.Amount(n).String() }, strings.ToUpper(spec.Unit)
+		number = func(n int64) string { return policy.Amount(n).String() }
+		spec.Unit = strings.ToUpper(spec.Unit)
 	}
 	if spec.Unit == "" && requests {
 		spec.Unit = l.Unit.String()

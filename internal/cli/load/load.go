@@ -72,12 +72,13 @@ type run struct {
 
 // turn waits until the next call is due, if there is one, and returns from when it counts.
 func (r *run) turn(ctx context.Context) (n int64, from time.Duration, ok bool) {
-	n, now := r.next.Add(1)-1, time.Since(r.began)
+	n = r.next.Add(1) - 1
+	now := time.Since(r.began)
 	from = now
 	if r.Rate > 0 {
 		from = time.Duration(min(float64(n)/r.Rate*float64(time.Second), float64(r.Duration)))
 	}
-	if max(from, now) >= r.Duration || r.Calls > 0 && n >= r.Calls {
+	if max(from, now) >= r.Duration || (r.Calls > 0 && n >= r.Calls) {
 		return 0, 0, false
 	}
 	if from > now {
@@ -94,11 +95,13 @@ func (r *run) count(from time.Duration, err error) {
 	took := time.Since(r.began) - from
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.result.Calls++; err == nil {
+	r.result.Calls++
+	if err == nil {
 		_ = r.result.times.RecordValue(int64(min(took, longest))) // which is within its range
 		return
 	}
-	if r.result.Failed++; r.result.Err == nil {
+	r.result.Failed++
+	if r.result.Err == nil {
 		r.result.Err = err
 	}
 }

@@ -23,7 +23,8 @@ func TestHowManyCallsAreMade(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second+time.Millisecond)
 			defer cancel()
 			got := load.Run(ctx, o, func(_ int, n int64) error {
-				if time.Sleep(10 * time.Millisecond); n == 3 {
+				time.Sleep(10 * time.Millisecond)
+				if n == 3 {
 					return io.EOF
 				}
 				return nil

@@ -42,7 +42,8 @@ func (a *AddressCheck) Add(r *Request) {
 		a.missing++
 		return
 	case a.lead == 0:
-		a.common, a.lead = addr, 1
+		a.common = addr
+		a.lead = 1
 	case addr == a.common:
 		a.lead++
 	default:
@@ -67,7 +68,8 @@ func (a *AddressCheck) Missing() int64 { return a.missing }
 
 // ProxyWarning says what to do if the addresses seem to be those of a proxy. Otherwise it is empty.
 func (a *AddressCheck) ProxyWarning() string {
-	proxy, dominant := a.proxy, a.lead >= a.requests*8/10
+	proxy := a.proxy
+	dominant := a.lead >= a.requests*8/10
 	if dominant {
 		proxy = a.common
 	}

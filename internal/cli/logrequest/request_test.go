@@ -32,7 +32,8 @@ type recorder struct {
 }
 
 func (n *recorder) Check(_ context.Context, r policy.Request) (d policy.Decision, _ error) {
-	n.seen, d.Allowed = describe(r.Attributes, r.DefaultKey), true
+	n.seen = describe(r.Attributes, r.DefaultKey)
+	d.Allowed = true
 	return d, nil
 }
 
@@ -69,7 +70,8 @@ func TestMatchesGateway(t *testing.T) {
 					Value: pick("", "198.51.100.1, 10.0.0.2", "10.0.0.3", "for=203.0.113.9", "2001:db8::9", `a=1; b="2"; a=3`, `a=\; b`)})
 			}
 			asked := httptest.NewRequest(record.Method, "/gateway", nil)
-			asked.Host, asked.RemoteAddr = record.Host, netip.AddrPortFrom(record.Addr, 80).String()
+			asked.Host = record.Host
+			asked.RemoteAddr = netip.AddrPortFrom(record.Addr, 80).String()
 			asked.Header.Set("X-Forwarded-Uri", record.Target)
 			if record.Target[0] == 'h' {
 				asked.Host = "example.org" // a server takes the host from an absolute target

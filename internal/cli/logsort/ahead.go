@@ -13,18 +13,21 @@ const (
 // visits them. That goroutine has ended when it returns.
 func (f *Fields) decodeAhead(produce func(emitFunc) error, visit func(*accesslog.Record) error) error {
 	// The batches circulate between the two channels.
-	full, empty := make(chan []accesslog.Record, batches), make(chan []accesslog.Record, batches)
+	full := make(chan []accesslog.Record, batches)
+	empty := make(chan []accesslog.Record, batches)
 	for range batches {
 		empty <- make([]accesslog.Record, 0, batchRecords)
 	}
 	var produceErr, visitErr error
-	batch, size := <-empty, 0
+	batch := <-empty
+	size := 0
 	go func() {
 		defer close(full)
 		produceErr = produce(func(at instant, record []byte) (more bool) {
 			batch = batch[:len(batch)+1]
 			f.decode(&batch[len(batch)-1], at, record)
-			if size += len(record); len(batch) < batchRecords && size < batchBytes {
+			size += len(record)
+			if len(batch) < batchRecords && size < batchBytes {
 				return true
 			}
 			full <- batch
@@ -38,7 +41,8 @@ func (f *Fields) decodeAhead(produce func(emitFunc) error, visit func(*accesslog
 		if visitErr != nil {
 			continue
 		}
-		if visitErr = visitAll(records, visit); visitErr != nil {
+		visitErr = visitAll(records, visit)
+		if visitErr != nil {
 			close(empty) // stops the producer
 		} else {
 			empty <- records[:0]

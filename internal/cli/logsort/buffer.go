@@ -66,8 +66,10 @@ func (b *buffer) writeRun(w *bufio.Writer) (size int64, err error) {
 		if _, err := w.Write(out); err != nil {
 			return 0, err
 		}
-		previous, size = e.sec, size+int64(len(out))
+		previous = e.sec
+		size = size + int64(len(out))
 	}
-	b.entries, b.data = b.entries[:0], b.data[:0]
+	b.entries = b.entries[:0]
+	b.data = b.data[:0]
 	return size, w.Flush()
 }

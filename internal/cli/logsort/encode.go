@@ -89,7 +89,8 @@ func (f *Fields) decode(r *accesslog.Record, at instant, b []byte) {
 	if f.Duration {
 		r.Duration = time.Duration(d.number())
 	}
-	r.Headers, r.Attrs = r.Headers[:0], r.Attrs[:0]
+	r.Headers = r.Headers[:0]
+	r.Attrs = r.Attrs[:0]
 	for d != "" {
 		if i := int(d.number()); i < len(f.Headers) {
 			r.Headers = append(r.Headers, accesslog.Field{Name: f.Headers[i], Value: d.text()})

@@ -33,7 +33,8 @@ func (c *cursor) advance() error {
 	var head [3]uint64
 	for i := range head {
 		var err error
-		if head[i], err = binary.ReadUvarint(c.reader); err != nil {
+		head[i], err = binary.ReadUvarint(c.reader)
+		if err != nil {
 			return err
 		}
 	}
@@ -52,7 +53,8 @@ func (h cursors) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 func (h *cursors) Push(c any)   { *h = append(*h, c.(*cursor)) }
 
 func (h cursors) Less(i, j int) bool {
-	x, y := h[i], h[j]
+	x := h[i]
+	y := h[j]
 	switch {
 	case x.at.sec != y.at.sec:
 		return x.at.sec < y.at.sec

@@ -101,7 +101,8 @@ func (s *Sorter) spill() error {
 
 func (s *Sorter) writeSpare() (err error) {
 	if s.file == nil {
-		if s.file, err = createTemp(); err != nil {
+		s.file, err = createTemp()
+		if err != nil {
 			return err
 		}
 	}
@@ -137,7 +138,8 @@ func (s *Sorter) finish() error {
 			return err
 		}
 	}
-	s.filling, s.spare = nil, nil
+	s.filling = nil
+	s.spare = nil
 	return nil
 }
 

@@ -61,7 +61,8 @@ func TestOrderIsStableInEveryPass(t *testing.T) {
 		for pass := range 2 {
 			n := 0
 			err := s.Each(func(r *accesslog.Record) error {
-				if n++; !reflect.DeepEqual(*r, want[n-1]) {
+				n++
+				if !reflect.DeepEqual(*r, want[n-1]) {
 					return fmt.Errorf("record %d is %.200v", n, *r)
 				}
 				return nil

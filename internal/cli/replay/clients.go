@@ -158,7 +158,8 @@ func (t *clientTable) record(c *client, key string, like *denialRecord) *denialR
 	}
 	last := len(t.records) - 1
 	if last < 0 || len(t.records[last]) == recordChunk {
-		t.records, last = append(t.records, make([]denialRecord, 0, recordChunk)), last+1
+		t.records = append(t.records, make([]denialRecord, 0, recordChunk))
+		last = last + 1
 	}
 	t.records[last] = append(t.records[last], *like)
 	n := len(t.records[last])
@@ -171,7 +172,8 @@ func (t *clientTable) record(c *client, key string, like *denialRecord) *denialR
 func (t *clientTable) addKey(key string) keyRef {
 	last := len(t.keys) - 1
 	if last < 0 || len(t.keys[last])+len(key) > keyChunk {
-		t.keys, last = append(t.keys, make([]byte, 0, keyChunk)), last+1
+		t.keys = append(t.keys, make([]byte, 0, keyChunk))
+		last = last + 1
 	}
 	ref := keyRef{uint32(last), uint16(len(t.keys[last])), uint16(len(key))}
 	t.keys[last] = append(t.keys[last], key...)

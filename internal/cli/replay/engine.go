@@ -74,8 +74,10 @@ func (e *engine) decide(now limiter.Instant, matches []match, duration time.Dura
 	for len(e.parts) < len(matches) {
 		e.parts = append(e.parts, part{})
 	}
-	parts, admitted = e.parts[:0], true
-	e.enforced, e.shadow = e.enforced[:0], e.shadow[:0]
+	parts = e.parts[:0]
+	admitted = true
+	e.enforced = e.enforced[:0]
+	e.shadow = e.shadow[:0]
 	for i := range matches {
 		parts = parts[:len(parts)+1]
 		p := &parts[len(parts)-1]
@@ -91,7 +93,8 @@ func (e *engine) decide(now limiter.Instant, matches []match, duration time.Dura
 			if err := e.ask(now, p, false); err != nil {
 				return nil, false, err
 			}
-			if admitted = admitted && p.decision.Allowed; !p.decision.Denied() {
+			admitted = admitted && p.decision.Allowed
+			if !p.decision.Denied() {
 				parts = parts[:len(parts)-1]
 			}
 		case p.Plan.Policy().Shadow:
@@ -131,7 +134,9 @@ func (e *engine) prepare(p *part, duration time.Duration) {
 // until it is done. The same follows from lifting the limit's ttl, which is not part of a
 // counter's identity, and letting the lease lapse.
 func (p *part) holdFor(lease limiter.LeaseID, duration time.Duration) {
-	p.op, p.call.Lease, p.call.TTL = limiter.Acquire, lease, min(duration, limiter.MaxTTL)
+	p.op = limiter.Acquire
+	p.call.Lease = lease
+	p.call.TTL = min(duration, limiter.MaxTTL)
 	p.slots = slices.Grow(p.slots[:0], len(p.call.Charges))[:len(p.call.Charges)]
 	for i := range p.call.Charges {
 		if c := &p.call.Charges[i]; c.Limit.Algorithm == limiter.Concurrency {

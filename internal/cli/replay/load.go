@@ -77,7 +77,8 @@ func missingVariables(err error) (names []string) {
 	needed := make(map[string]bool)
 	for _, f := range faults.List {
 		if m := missingVariable.FindStringSubmatch(f.Detail); m != nil {
-			names, needed[m[1]] = append(names, m[1]), needed[m[1]] || isUsed(f.Path)
+			names = append(names, m[1])
+			needed[m[1]] = needed[m[1]] || isUsed(f.Path)
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return needed[name] })

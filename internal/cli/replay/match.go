@@ -123,8 +123,10 @@ func (m *matched) addCovered(one *match) {
 }
 
 func (m *matched) addClient(key string) (index int) {
-	if index = slices.IndexFunc(m.clients, func(c clientID) bool { return c.key == key }); index < 0 {
-		index, m.clients = len(m.clients), append(m.clients, clientID{key: key})
+	index = slices.IndexFunc(m.clients, func(c clientID) bool { return c.key == key })
+	if index < 0 {
+		index = len(m.clients)
+		m.clients = append(m.clients, clientID{key: key})
 	}
 	return index
 }

@@ -35,7 +35,8 @@ func needsOf(set *policy.Set) []need {
 		p := &set.Policies()[i]
 		for _, s := range sourcesOf(p) {
 			if _, ok := index[s]; !ok {
-				index[s], needs = len(needs), append(needs, need{source: s})
+				index[s] = len(needs)
+				needs = append(needs, need{source: s})
 			}
 			if n := &needs[index[s]]; len(n.policies) == 0 || n.policies[len(n.policies)-1] != p.Name {
 				n.policies = append(n.policies, p.Name)
@@ -133,7 +134,8 @@ func (s source) keep(f *logsort.Fields) {
 	case policy.KeyPath:
 		f.Path = true
 	case policy.KeyQuery:
-		f.Path, f.Query = true, true
+		f.Path = true
+		f.Query = true
 	case kindDuration:
 		f.Duration = true
 	case policy.KeyHeader:
@@ -183,17 +185,21 @@ func (s source) String() string {
 
 // warning says that no request met n, and what to do about it.
 func (n *need) warning() string {
-	field, logged := n.String(), "it"
+	field := n.String()
+	logged := "it"
 	switch n.kind {
 	case kindDuration:
 		return fmt.Sprintf("%s: no request in the log has a duration, so concurrency limits never fill; "+
 			"log it, and map it with --field duration=FIELD", policyList(n.policies))
 	case policy.KeyQuery:
-		field, logged = "path", "the path with its query"
+		field = "path"
+		logged = "the path with its query"
 	case policy.KeyCookie:
-		field, logged = "header:Cookie", "the Cookie header"
+		field = "header:Cookie"
+		logged = "the Cookie header"
 	case policy.KeyJWT, policy.KeyBody:
-		field, logged = "attr:"+attributeFor(n.kind, n.name), "its value"
+		field = "attr:" + attributeFor(n.kind, n.name)
+		logged = "its value"
 	default:
 	}
 	return fmt.Sprintf("%s: no request in the log has a value for %s, so the result may be wrong; log %s, and map it with --field %s=FIELD",

@@ -137,7 +137,8 @@ func randomRecord(rng *rand.Rand) *accesslog.Record {
 
 func httpRequest(r *accesslog.Record, prefix string) *http.Request {
 	request := httptest.NewRequestWithContext(context.Background(), r.Method, prefix+r.Target, http.NoBody)
-	request.Host, request.RemoteAddr = r.Host, netip.AddrPortFrom(r.Addr, 1).String()
+	request.Host = r.Host
+	request.RemoteAddr = netip.AddrPortFrom(r.Addr, 1).String()
 	for _, h := range r.Headers {
 		request.Header.Add(h.Name, h.Value)
 	}
@@ -244,7 +245,8 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 			t.Error(err)
 		}
 	}()
-	ask, r := newAsk(t, node, cfg, &inFlight), testkit.Value(New(cfg, nil))
+	ask := newAsk(t, node, cfg, &inFlight)
+	r := testkit.Value(New(cfg, nil))
 	for i := range 2500 {
 		time.Sleep(time.Duration(rng.Int64N(int64(pace))).Truncate(50 * time.Millisecond))
 		record := randomRecord(rng)
@@ -260,7 +262,7 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 	for _, p := range testkit.Value(r.Report(0)).Policies {
 		replayed[p.Name+" allowed"], replayed[p.Name+" denied"] = p.Admitted, p.Denied-p.Invalid
 		for _, l := range p.Limits {
-			if l.Admitted == 0 || l.Denied == 0 && !strings.HasSuffix(l.Definition, "soft") {
+			if l.Admitted == 0 || (l.Denied == 0 && !strings.HasSuffix(l.Definition, "soft")) {
 				t.Errorf("the traffic does not exercise %+v", l)
 			}
 		}

@@ -43,7 +43,8 @@ func (r *Report) plots() []plot {
 	denied := series{Name: "Denied", Class: "denied", value: func(p Point) int64 { return p.Denied }}
 	plots := []plot{newPlot("Requests per "+t.Step(), t, admitted, denied)}
 
-	denials, total := []series{denied}, r.Denied+r.ShadowDenied
+	denials := []series{denied}
+	total := r.Denied + r.ShadowDenied
 	if r.HasShadow() {
 		denials = append(denials, series{Name: "Shadow denials", Class: "shadow", value: func(p Point) int64 { return p.ShadowDenied }})
 	}
@@ -66,7 +67,8 @@ func newPlot(title string, t Timeline, all ...series) plot {
 	for _, point := range t.Points {
 		var stack int64
 		for _, s := range all {
-			if most = max(most, s.value(point)); !s.marker {
+			most = max(most, s.value(point))
+			if !s.marker {
 				stack += s.value(point)
 			}
 		}
@@ -117,10 +119,12 @@ func axisStep(most int64) int64 {
 
 // compact writes 1500 as 1.5k.
 func compact(n int64) string {
-	value, suffix := float64(n), ""
+	value := float64(n)
+	suffix := ""
 	for _, next := range []string{"k", "M", "G"} {
 		if value >= 1000 {
-			value, suffix = value/1000, next
+			value = value / 1000
+			suffix = next
 		}
 	}
 	return strconv.FormatFloat(value, 'g', 4, 64) + suffix

@@ -13,7 +13,8 @@ type ranking struct {
 }
 
 func (r *ranking) offer(c *Client) {
-	if r.clients = append(r.clients, *c); len(r.clients)/2 > max(r.n, 32) {
+	r.clients = append(r.clients, *c)
+	if len(r.clients)/2 > max(r.n, 32) {
 		r.clients = r.top()
 	}
 }
@@ -28,7 +29,9 @@ func (r *ranking) top() []Client {
 // rankClients fills in what result says about the clients of one side, and returns what that
 // side denied and the other did not.
 func (t *clientTable) rankClients(side uint8, result *Result, top int) (change Change) {
-	denied, shadowed, changed := ranking{n: top}, ranking{n: top}, ranking{n: top}
+	denied := ranking{n: top}
+	shadowed := ranking{n: top}
+	changed := ranking{n: top}
 	for c := range t.all() {
 		if c.requests[side] > 0 {
 			result.Clients++
@@ -54,7 +57,9 @@ func (t *clientTable) rankClients(side uint8, result *Result, top int) (change C
 		sum.Changed = 0
 		denied.offer(&sum)
 	}
-	result.Top, result.TopShadow, change.Top = denied.top(), shadowed.top(), changed.top()
+	result.Top = denied.top()
+	result.TopShadow = shadowed.top()
+	change.Top = changed.top()
 	return change
 }
 
@@ -73,16 +78,21 @@ func (t *clientTable) sum(c *client, side uint8, shadow bool, policies []Policy)
 		sum.Denied += int64(r.requests)
 		sum.Changed += int64(r.changed)
 		if most == nil {
-			most, first, last = r, r.first, r.last
+			most = r
+			first = r.first
+			last = r.last
 		}
-		if r.requests > most.requests || r.requests == most.requests && r.policy < most.policy {
+		if r.requests > most.requests || (r.requests == most.requests && r.policy < most.policy) {
 			most = r
 		}
-		first, last = min(first, r.first), max(last, r.last)
+		first = min(first, r.first)
+		last = max(last, r.last)
 	}
 	if most != nil {
-		sum.Key, sum.Policy = t.key(most.key), policies[most.policy].Name
-		sum.FirstDenied, sum.LastDenied = time.Unix(first, 0).UTC(), time.Unix(last, 0).UTC()
+		sum.Key = t.key(most.key)
+		sum.Policy = policies[most.policy].Name
+		sum.FirstDenied = time.Unix(first, 0).UTC()
+		sum.LastDenied = time.Unix(last, 0).UTC()
 	}
 	return sum
 }

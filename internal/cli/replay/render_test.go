@@ -26,7 +26,9 @@ func hostileReport(t *testing.T) *Report {
 policies:
   - {name: p, key: [header:X-Key], cost: {attr: size}, limits: [{algorithm: sliding_log, rate: 2/min}]}
   - {name: s, key: [header:X-Key], shadow: true, limits: [{algorithm: sliding_log, rate: 1/min}]}`, "{}")
-	r.Config, r.Against.Config, r.Logs = hostile, hostile, []Text{hostile}
+	r.Config = hostile
+	r.Against.Config = hostile
+	r.Logs = []Text{hostile}
 	r.Warnings = append(r.Warnings, hostile)
 	return r
 }

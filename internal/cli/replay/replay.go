@@ -96,7 +96,8 @@ func (r *Replay) Add(record *accesslog.Record) error {
 
 	r.filling = r.filling[:len(r.filling)+1]
 	e := &r.filling[len(r.filling)-1]
-	e.time, e.duration = record.Time, record.Duration
+	e.time = record.Time
+	e.duration = record.Duration
 	for i, s := range r.sides {
 		s.matcher.match(record, &e.sides[i])
 	}
@@ -108,11 +109,13 @@ func (r *Replay) Add(record *accesslog.Record) error {
 
 // submit waits for the previous batch, and starts deciding the next.
 func (r *Replay) submit() error {
-	if r.deciding.Wait(); r.err != nil {
+	r.deciding.Wait()
+	if r.err != nil {
 		return r.err
 	}
 	batch := r.filling
-	r.filling, r.spare = r.spare[:0], batch
+	r.filling = r.spare[:0]
+	r.spare = batch
 	r.deciding.Go(func() { r.err = r.decideAll(batch) })
 	return nil
 }

@@ -165,7 +165,8 @@ func BenchmarkAdd(b *testing.B) {
 	record := get(0, 1, "/")
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		record.Time, record.Addr = record.Time.Add(time.Millisecond), address(i*7919%100_000)
+		record.Time = record.Time.Add(time.Millisecond)
+		record.Addr = address(i * 7919 % 100_000)
 		if err := r.Add(&record); err != nil {
 			b.Fatal(err)
 		}

@@ -52,7 +52,8 @@ func newSide(index uint8, c Config) (*side, error) {
 	}
 	for i := range set.Policies() {
 		p := &set.Policies()[i]
-		totals, plan := Policy{Name: p.Name, Shadow: p.Shadow}, policy.NewPlan(p)
+		totals := Policy{Name: p.Name, Shadow: p.Shadow}
+		plan := policy.NewPlan(p)
 		for j := range p.Limits {
 			totals.Limits = append(totals.Limits, Limit{Name: plan.LimitName(j), Definition: definition(&p.Limits[j])})
 		}
@@ -89,7 +90,9 @@ func (s *side) decide(now limiter.Instant, m *matched, duration time.Duration) e
 }
 
 func (s *side) countPolicy(p *part) {
-	totals, o, d := &s.result.Policies[p.policy], &s.outcome, &p.decision
+	totals := &s.result.Policies[p.policy]
+	o := &s.outcome
+	d := &p.decision
 	totals.Matched++
 	totals.Exempt += oneIf(p.Exempt || p.Unlimited)
 	switch {
@@ -109,7 +112,7 @@ func (s *side) countPolicy(p *part) {
 		over := false
 		for i := range d.Limits {
 			totals.Limits[i].Admitted++
-			over = over || d.Limits[i].Soft && d.Limits[i].Excess > 0
+			over = over || (d.Limits[i].Soft && d.Limits[i].Excess > 0)
 		}
 		totals.OverSoftLimit += oneIf(over)
 	default:
@@ -123,12 +126,14 @@ func (s *side) countInvalid(matches []match) {
 	for i := range matches {
 		m := &matches[i]
 		totals := &s.result.Policies[m.policy]
-		if totals.Matched++; m.err == nil {
+		totals.Matched++
+		if m.err == nil {
 			totals.DeniedByOthers++
 			continue
 		}
 		totals.Denied++
-		if totals.Invalid++; totals.Invalid == 1 {
+		totals.Invalid++
+		if totals.Invalid == 1 {
 			s.invalid[m.policy] = m.err
 		}
 		s.outcome.denials = append(s.outcome.denials, denial{policy: m.policy})
@@ -162,10 +167,11 @@ func (s *side) countClients(t *clientTable, clients []clientID, at int64, refuse
 			}
 			r := t.record(c, id.key, &denialRecord{first: at, policy: d.policy, side: s.index, shadow: d.shadow})
 			r.last = at
-			if d.shadow && shadow || !d.shadow && enforced {
+			if (d.shadow && shadow) || (!d.shadow && enforced) {
 				continue
 			}
-			enforced, shadow = enforced || !d.shadow, shadow || d.shadow
+			enforced = enforced || !d.shadow
+			shadow = shadow || d.shadow
 			increment(&r.requests)
 			if changed && !d.shadow {
 				increment(&r.changed)

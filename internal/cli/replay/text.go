@@ -57,7 +57,8 @@ func (r *Report) writeComparison(w *strings.Builder) {
 	}
 	w.WriteString("\n")
 	writeTable(w, "lrrr", rows)
-	denied, admitted := &r.Against.NewlyDenied, &r.Against.NewlyAdmitted
+	denied := &r.Against.NewlyDenied
+	admitted := &r.Against.NewlyAdmitted
 	w.WriteString("\n")
 	writeTable(w, "lrl", [][]string{
 		{"Newly denied", counted(denied.Requests, "request"), counted(denied.Clients, "client") + " would see a first denial"},

@@ -103,7 +103,8 @@ func withoutOutliers(points []Point, step int64) []Point {
 		return points
 	}
 	few := max(total/100, 1)
-	from, to := 0, len(points)-1
+	from := 0
+	to := len(points) - 1
 	for n := points[from].Requests(); n <= few; n += points[from].Requests() {
 		from++
 	}
@@ -126,11 +127,13 @@ func (t Timeline) atMost(n int64) Timeline {
 	if len(t.Points) == 0 {
 		return Timeline{StepSeconds: t.StepSeconds, Points: []Point{}}
 	}
-	first, last := t.Points[0].Time.Unix(), t.Points[len(t.Points)-1].Time.Unix()
+	first := t.Points[0].Time.Unix()
+	last := t.Points[len(t.Points)-1].Time.Unix()
 	var step, start, count int64
 	for _, step = range steps[slices.Index(steps, t.StepSeconds):] {
 		start = floor(first, step)
-		if count = (last-start)/step + 1; count <= n {
+		count = (last-start)/step + 1
+		if count <= n {
 			break
 		}
 	}

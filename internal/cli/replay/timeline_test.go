@@ -23,7 +23,7 @@ func TestTimelineStep(t *testing.T) {
 		if line.Step() != c.step || len(line.Points) > maxPoints || requestsOf(line.Points) != requests || line.Outliers != 0 {
 			t.Errorf("%d s: %d points of %s with %d requests, want all requests by %s", c.seconds, len(line.Points), line.Step(), requestsOf(line.Points), c.step)
 		}
-		if first := line.Points[0].Time; first.After(noon) || line.StepSeconds >= week && first.Weekday() != time.Monday {
+		if first := line.Points[0].Time; first.After(noon) || (line.StepSeconds >= week && first.Weekday() != time.Monday) {
 			t.Errorf("%d s: starts on %v", c.seconds, first)
 		}
 		if short := line.atMost(textPoints); len(short.Points) > textPoints || requestsOf(short.Points) != requests {

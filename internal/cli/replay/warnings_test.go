@@ -23,7 +23,8 @@ func wantWarning(t *testing.T, r *Report, text string) {
 func TestWarnsOfWhatTheLogLacks(t *testing.T) {
 	t.Parallel()
 	full := get(0, 1, "/a?q=1", "X-Key", "k", "Cookie", "id=1")
-	full.Host, full.Duration = "example.com", time.Second
+	full.Host = "example.com"
+	full.Duration = time.Second
 	full.Attrs = []accesslog.Field{{Name: "n", Value: "1"}, {Name: "jwt.sub", Value: "ana"}, {Name: "body.user", Value: "ana"}}
 	for _, c := range []struct{ settings, field string }{
 		{limit, "ip"},
@@ -65,7 +66,8 @@ func TestOtherWarnings(t *testing.T) {
 	t.Parallel()
 	proxy := netip.MustParseAddr("10.0.0.1")
 	forwarded := func(i int, r *accesslog.Record) {
-		r.Addr, r.Headers = proxy, []accesslog.Field{{Name: "X-Forwarded-For", Value: fmt.Sprint("198.51.100.", i)}}
+		r.Addr = proxy
+		r.Headers = []accesslog.Field{{Name: "X-Forwarded-For", Value: fmt.Sprint("198.51.100.", i)}}
 	}
 	for _, c := range []struct {
 		name, config string
@@ -105,7 +107,8 @@ func TestOtherWarnings(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			records := make([]accesslog.Record, 100)
 			for i := range records {
-				if records[i] = get(0, byte(i), "/"); c.change != nil {
+				records[i] = get(0, byte(i), "/")
+				if c.change != nil {
 					c.change(i, &records[i])
 				}
 			}

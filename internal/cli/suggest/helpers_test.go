@@ -123,9 +123,11 @@ func replay(t *testing.T, rs records, cfg *config.Config, policies []policy.Poli
 		}
 		return results[0].Allowed
 	}
-	o, seen := outcome{byPolicy: map[string]Denied{}}, map[[2]string]bool{}
+	o := outcome{byPolicy: map[string]Denied{}}
+	seen := map[[2]string]bool{}
 	count := func(d Denied, name, key string) Denied {
-		if d.Requests++; !seen[[2]string{name, key}] {
+		d.Requests++
+		if !seen[[2]string{name, key}] {
 			seen[[2]string{name, key}] = true
 			d.Clients++
 		}
@@ -134,18 +136,21 @@ func replay(t *testing.T, rs records, cfg *config.Config, policies []policy.Poli
 	var applied []policy.Applied
 	for i := range rs {
 		attributes.Set(&rs[i])
-		if applied, err = set.Match(applied[:0], attributes, policy.MatchOptions{}); err != nil {
+		applied, err = set.Match(applied[:0], attributes, policy.MatchOptions{})
+		if err != nil {
 			t.Fatal(err)
 		}
 		applied = slices.DeleteFunc(applied, func(a policy.Applied) bool { return a.Exempt })
-		admitted, op := true, limiter.Peek
+		admitted := true
+		op := limiter.Peek
 		if len(applied) == 1 {
 			op = limiter.Take
 		}
 		for j := range applied {
 			if a := &applied[j]; !allowed(rs[i].Time, a, op) {
 				name := a.Plan.Policy().Name
-				admitted, o.byPolicy[name] = false, count(o.byPolicy[name], name, a.Key)
+				admitted = false
+				o.byPolicy[name] = count(o.byPolicy[name], name, a.Key)
 			}
 		}
 		if !admitted {

@@ -39,7 +39,8 @@ func keyFields(key []string) (keep logsort.Fields, err error) {
 			case policy.KeyHost:
 				keep.Host = true
 			case policy.KeyPath:
-				if keep.Path = true; named {
+				keep.Path = true
+				if named {
 					return keep, fmt.Errorf("%q needs a path pattern, which suggest does not take: use another key", source)
 				}
 			case policy.KeyJWT, policy.KeyBody:
@@ -98,11 +99,12 @@ func (c *keyCoverage) add(key string) {
 	for i := 0; key != ""; i++ {
 		var part string
 		part, key, _ = strings.Cut(key, "&")
-		if part == "ip=unknown" || !strings.Contains(part, "=") && part != string(policy.KeyGlobal) {
+		if part == "ip=unknown" || (!strings.Contains(part, "=") && part != string(policy.KeyGlobal)) {
 			c.lacking[i]++
 		}
 		source, _, _ := strings.Cut(part, "=")
-		if c.byAddress = c.byAddress || source == string(policy.KeyIP); strings.EqualFold(source, c.unseen[i]) {
+		c.byAddress = c.byAddress || source == string(policy.KeyIP)
+		if strings.EqualFold(source, c.unseen[i]) {
 			c.unseen[i] = ""
 		}
 	}

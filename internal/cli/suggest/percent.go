@@ -23,7 +23,8 @@ var decimal = regexp.MustCompile(`^(\d{1,6}(\.\d{0,6})?|\.\d{1,6})$`)
 // parsePercent parses a decimal number with an optional percent sign.
 func parsePercent(s string) (p Percent, marked, ok bool) {
 	s, marked = strings.CutSuffix(strings.TrimSpace(s), "%")
-	if s = strings.TrimSpace(s); !decimal.MatchString(s) {
+	s = strings.TrimSpace(s)
+	if !decimal.MatchString(s) {
 		return 0, false, false
 	}
 	units, fraction, _ := strings.Cut(s, ".")

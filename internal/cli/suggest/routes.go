@@ -48,7 +48,8 @@ func (t *pathTree) add(path string) {
 			t.nodes = t.root.prune(floor)
 		}
 	}
-	node, depth := &t.root, 0
+	node := &t.root
+	depth := 0
 	node.total++
 	if !strings.HasPrefix(path, "/") {
 		return // there was no request line, or it was OPTIONS *
@@ -57,7 +58,8 @@ func (t *pathTree) add(path string) {
 		if segment == "" {
 			break
 		}
-		if depth++; depth > maxDepth || isAsset(segment) {
+		depth++
+		if depth > maxDepth || isAsset(segment) {
 			return // counted for its directory
 		}
 		if !isName(segment) {
@@ -84,7 +86,8 @@ func (t *pathTree) child(parent *pathNode, segment string) *pathNode {
 	case node.spelling == segment:
 		node.votes++
 	case node.votes == 0:
-		node.spelling, node.votes = strings.Clone(segment), 1
+		node.spelling = strings.Clone(segment)
+		node.votes = 1
 	default:
 		node.votes--
 	}
@@ -111,7 +114,8 @@ func isName(segment string) bool {
 	if len(segment) > maxSegmentBytes || strings.HasPrefix(segment, "..") {
 		return false
 	}
-	letters, digits := 0, 0
+	letters := 0
+	digits := 0
 	for _, c := range segment {
 		switch {
 		case '0' <= c && c <= '9':
@@ -162,9 +166,11 @@ func (t *pathTree) routes() (routes []pattern) {
 
 // split returns the candidates at and below n.
 func (t *pathTree) split(n *pathNode, path pattern) (found []candidate) {
-	least, covered := max(minRouteRequests, t.root.total/minRouteShare), int64(0)
+	least := max(minRouteRequests, t.root.total/minRouteShare)
+	covered := int64(0)
 	if n.exact >= least {
-		found, covered = append(found, candidate{path, n.exact}), n.exact
+		found = append(found, candidate{path, n.exact})
+		covered = n.exact
 	}
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(n.children))) { // * is last
 		if child := n.children[name]; child.total >= least {

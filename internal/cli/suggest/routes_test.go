@@ -68,7 +68,7 @@ func TestHostilePathsStayOutOfTheConfiguration(t *testing.T) {
 		rs := logOf("/x/"+segment, "/y")
 		r := suggested(t, rs, Options{PerRoute: true, Headroom: onePercent})
 		checkPromise(t, rs, r)
-		if r.Policies[0].Path != "/x/*" || strings.ContainsFunc(r.YAML(), func(c rune) bool { return c > unicode.MaxASCII || c < ' ' && c != '\n' }) {
+		if r.Policies[0].Path != "/x/*" || strings.ContainsFunc(r.YAML(), func(c rune) bool { return c > unicode.MaxASCII || (c < ' ' && c != '\n') }) {
 			t.Errorf("%q\n%s", segment, r.YAML())
 		}
 	}

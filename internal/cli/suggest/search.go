@@ -100,9 +100,11 @@ func (s *search) deniedByOthers(limits []limit, route int) (denied []bool, count
 // allowedNew are not marked in known. known may be nil.
 func (r *routeTraffic) within(allowed, allowedNew int, known []bool) func(limit) bool {
 	return func(l limit) bool {
-		all, unknown := 0, 0
+		all := 0
+		unknown := 0
 		for client := range r.denied(l) {
-			if all++; known == nil || !known[client] {
+			all++
+			if known == nil || !known[client] {
 				unknown++
 			}
 			if all > allowed || unknown > allowedNew {

@@ -55,7 +55,8 @@ func (o *Options) Fields() (logsort.Fields, error) {
 	if err != nil {
 		return keep, err
 	}
-	keep.Method, keep.Path = true, keep.Path || o.PerRoute
+	keep.Method = true
+	keep.Path = keep.Path || o.PerRoute
 	keep.Headers = slices.Concat(keep.Headers, request.Headers(), logrequest.NewAddressCheck(o.HTTP).Headers())
 	return keep, nil
 }
@@ -124,15 +125,18 @@ func (r *Result) collect(log Log, request *logrequest.Request, addresses *logreq
 	coverage := newKeyCoverage(r.Key)
 	var applied []policy.Applied
 	err = log.Each("measuring", func(record *accesslog.Record) (err error) {
-		if r.Requests++; r.Requests == 1 {
+		r.Requests++
+		if r.Requests == 1 {
 			r.From = record.Time
 		}
 		r.To = record.Time
 		request.Set(record)
-		if applied, err = set.Match(applied[:0], request, policy.MatchOptions{}); err != nil {
+		applied, err = set.Match(applied[:0], request, policy.MatchOptions{})
+		if err != nil {
 			return err
 		}
-		key, routes := "", routeSet(0)
+		key := ""
+		routes := routeSet(0)
 		for i := range applied {
 			if a := &applied[i]; !a.Exempt {
 				key, routes = a.Key, routes|1<<index[a.Plan.Policy().Name]
@@ -166,7 +170,9 @@ func (r *Result) policySet() (*policy.Set, error) {
 	var policies []policy.Policy
 	for _, p := range r.Policies {
 		compiled := policy.Default()
-		compiled.Name, compiled.Key, compiled.Match.Path = p.Name, r.Key, p.Path
+		compiled.Name = p.Name
+		compiled.Key = r.Key
+		compiled.Match.Path = p.Path
 		if len(p.Exempt) > 0 {
 			compiled.Exempt = []policy.Exemption{{Match: policy.Match{Paths: p.Exempt}}}
 		}
@@ -188,8 +194,10 @@ func (r *Result) fit(t *traffic) {
 	r.Denied, denied = t.replay(limits)
 	var few, open []string
 	for i := range r.Policies {
-		p, route := &r.Policies[i], &t.routes[i]
-		p.Limit, p.Denied = limits[i].export(), denied[i]
+		p := &r.Policies[i]
+		route := &t.routes[i]
+		p.Limit = limits[i].export()
+		p.Denied = denied[i]
 		p.Requests, p.Clients, p.Use = route.requests, route.clients, route.use.percentiles(route.clients)
 		if p.Requests == 0 {
 			continue

@@ -45,7 +45,8 @@ func checkPromise(t *testing.T, rs records, r *Result) {
 			tighter["a burst that is one lower"] = lower
 		}
 		if slower := l; !undetermined(r, p.Name) {
-			slower.Count, slower.Period = 9*l.Count, 10*l.Period
+			slower.Count = 9 * l.Count
+			slower.Period = 10 * l.Period
 			tighter["a rate that is 10% lower"] = slower
 		}
 		for what, l := range tighter {
@@ -103,11 +104,12 @@ func TestRandomLogs(t *testing.T) {
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			rs, before := randomLog(seed), -1
+			rs := randomLog(seed)
+			before := -1
 			for _, spare := range []Percent{100, 99, 90} {
 				r := suggested(t, rs, Options{Spare: spare * onePercent})
 				checkPromise(t, rs, r)
-				if r.Denied.Clients < before || spare == 90 && r.Denied.Clients == before {
+				if r.Denied.Clients < before || (spare == 90 && r.Denied.Clients == before) {
 					t.Errorf("a higher share denied %d clients\n%s", before, r.YAML())
 				}
 				before = r.Denied.Clients
@@ -184,7 +186,8 @@ func TestSmallLogs(t *testing.T) {
 func TestTimesOutsideTheLimitersClock(t *testing.T) {
 	t.Parallel()
 	rs := records{request(1, 0, "/"), request(1, 0, "/"), request(1, 0, "/")}
-	rs[0].Time, rs[2].Time = start.AddDate(-2000, 0, 0), start.AddDate(7000, 0, 0)
+	rs[0].Time = start.AddDate(-2000, 0, 0)
+	rs[2].Time = start.AddDate(7000, 0, 0)
 	if r := suggested(t, rs, Options{}); r.Policies[0].Burst != 1 || r.Policies[0].Use[0].Hour != 1 {
 		t.Error(r.YAML())
 	}
@@ -269,7 +272,10 @@ func TestAddressSettingsAreUsedAndPrinted(t *testing.T) {
 		rs = append(rs, r)
 	}
 	http := config.Default().HTTP
-	http.TrustedProxies, http.ClientIPHeader, http.IPv4Prefix, http.IPv6Prefix = []string{"10.0.0.0/8"}, "x-real-ip", 31, 48
+	http.TrustedProxies = []string{"10.0.0.0/8"}
+	http.ClientIPHeader = "x-real-ip"
+	http.IPv4Prefix = 31
+	http.IPv6Prefix = 48
 	r := suggested(t, rs, Options{HTTP: &http})
 	checkPromise(t, rs, r)
 	if cfg, _ := load(t, r); r.Clients != 2 || fmt.Sprint(addressSettings(&cfg.HTTP)) != "{[10.0.0.0/8] x-real-ip 31 48}" {
@@ -306,7 +312,7 @@ func TestBucketMatchesLimiter(t *testing.T) {
 func TestRatesRiseInSmallSteps(t *testing.T) {
 	t.Parallel()
 	for _, r := range rates {
-		if step := r.in(day) / r.before().in(day); step <= 1 || step > 1.1001 && r != rates[0] {
+		if step := r.in(day) / r.before().in(day); step <= 1 || (step > 1.1001 && r != rates[0]) {
 			t.Errorf("%v follows %v", r, r.before())
 		}
 	}

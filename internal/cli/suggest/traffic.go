@@ -98,7 +98,8 @@ func copyByClient(to, from []event) {
 	next := make(map[uint64]int) // first a count, then a position
 	var clients []uint64
 	for _, e := range from {
-		if next[e.client()]++; len(next) > len(clients) {
+		next[e.client()]++
+		if len(next) > len(clients) {
 			clients = append(clients, e.client())
 		}
 	}
@@ -108,7 +109,8 @@ func copyByClient(to, from []event) {
 	}
 	for _, e := range from {
 		i := next[e.client()]
-		to[i], next[e.client()] = e, i+1
+		to[i] = e
+		next[e.client()] = i + 1
 	}
 }
 
@@ -151,7 +153,7 @@ func (r *routeTraffic) denied(l limit) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		full := l.newBucket()
 		for _, s := range r.series {
-			if s.len() <= l.burst || full.deniesAny(r.times[s.start:s.end]) && !yield(s.client) {
+			if s.len() <= l.burst || (full.deniesAny(r.times[s.start:s.end]) && !yield(s.client)) {
 				return
 			}
 		}
@@ -162,7 +164,8 @@ func (r *routeTraffic) denied(l limit) iter.Seq[uint32] {
 // a request that one policy denies is charged by none.
 func (t *traffic) replay(limits []limit) (total Denied, byRoute []Denied) {
 	byRoute = make([]Denied, len(limits))
-	full, buckets := make([]bucket, len(limits)), make([]bucket, len(limits))
+	full := make([]bucket, len(limits))
+	buckets := make([]bucket, len(limits))
 	for i, l := range limits {
 		full[i] = l.newBucket()
 	}
@@ -176,7 +179,8 @@ func (t *traffic) replay(limits []limit) (total Denied, byRoute []Denied) {
 			admitted := true
 			for i := range e.routes().all() {
 				if !buckets[i].admits(e.at) {
-					admitted, deniedBy = false, deniedBy|1<<i
+					admitted = false
+					deniedBy = deniedBy | 1<<i
 					byRoute[i].Requests++
 				}
 			}

@@ -21,7 +21,8 @@ type usage struct {
 // add counts a client with requests at these times.
 func (u *usage) add(times []int64) {
 	for i, window := range windows {
-		peak, first := 0, 0
+		peak := 0
+		first := 0
 		for last, now := range times {
 			for uint64(now-times[first]) >= uint64(window) {
 				first++
@@ -54,7 +55,8 @@ func (h *histogram) add(value int) {
 // at returns the value with the given rank, where the lowest has rank 1.
 func (h histogram) at(rank int) int {
 	for _, value := range slices.Sorted(maps.Keys(h)) {
-		if rank -= h[value]; rank <= 0 {
+		rank -= h[value]
+		if rank <= 0 {
 			return value
 		}
 	}

@@ -27,7 +27,8 @@ func TestWallFollowsWithoutStepping(t *testing.T) {
 				for range 100_000 {
 					time.Sleep(300 * time.Millisecond)
 					now := c.Now()
-					passed, walled := now.Mono-last.Mono, now.Wall-last.Wall
+					passed := now.Mono - last.Mono
+					walled := now.Wall - last.Wall
 					if passed != int64(300*time.Millisecond) {
 						t.Fatalf("Mono advanced by %v in 300ms", time.Duration(passed))
 					}

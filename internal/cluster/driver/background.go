@@ -103,7 +103,7 @@ func (d *Driver) sweep() {
 // uses reports whether table, which is t.strays or t.replicas, has a partition.
 func (t *tables) uses(table *limiter.Table) bool {
 	for p := range t.partitions {
-		if table == t.strays && t.partitions[p].hasStray || table == t.replicas && t.in[p] == inReplicas {
+		if (table == t.strays && t.partitions[p].hasStray) || (table == t.replicas && t.in[p] == inReplicas) {
 			return true
 		}
 	}

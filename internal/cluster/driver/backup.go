@@ -27,7 +27,8 @@ func (o *Owner) exclusiveTerm(p int) (term uint64, err error) {
 	if o.driver == nil {
 		return 0, nil
 	}
-	r, now := o.driver.published.Load(), o.driver.now()
+	r := o.driver.published.Load()
+	now := o.driver.now()
 	if r == nil {
 		return 0, errMoving
 	}
@@ -48,9 +49,10 @@ func (o *Owner) exclusiveTerm(p int) (term uint64, err error) {
 func (o *Owner) open(p int) (term uint64, err error) {
 	if d := o.driver; d != nil {
 		d.mu.Lock()
-		closed, behind := d.closed, len(d.backlog.work[p]) > 0
+		closed := d.closed
+		behind := len(d.backlog.work[p]) > 0
 		d.mu.Unlock()
-		if closed || behind && !d.update(func() { d.catchUp(p) }) {
+		if closed || (behind && !d.update(func() { d.catchUp(p) })) {
 			return 0, errClosed
 		}
 	}

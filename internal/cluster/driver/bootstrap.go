@@ -83,7 +83,8 @@ func (d *Driver) placeWanted() {
 			}
 			r = d.buildRing(request.Names)
 		}
-		if d.rings.wanted[scope] = nil; r != nil {
+		d.rings.wanted[scope] = nil
+		if r != nil {
 			d.rings.last = r
 			d.post(placed(request, r))
 		}
@@ -98,7 +99,9 @@ func (d *Driver) buildLater(request *ownership.Place) {
 	d.running.Go(func() {
 		r := d.buildRing(request.Names)
 		d.update(func() {
-			if d.rings.last, d.rings.building = r, false; r == nil && d.rings.wanted[request.Scope] == request {
+			d.rings.last = r
+			d.rings.building = false
+			if r == nil && d.rings.wanted[request.Scope] == request {
 				d.rings.wanted[request.Scope] = nil
 			}
 			d.placeWanted()

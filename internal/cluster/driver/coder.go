@@ -79,7 +79,8 @@ func (c *coder) flag(v *bool) {
 	if *v {
 		n = 1
 	}
-	if upTo(c, &n, 1); c.reading {
+	upTo(c, &n, 1)
+	if c.reading {
 		*v = n == 1
 	}
 }
@@ -95,7 +96,8 @@ func (c *coder) bytes(v *[]byte) {
 
 func (c *coder) text(v *string) {
 	b := []byte(*v)
-	if c.bytes(&b); c.reading {
+	c.bytes(&b)
+	if c.reading {
 		*v = string(b)
 	}
 }
@@ -130,7 +132,8 @@ const maxPresized = 1024
 
 func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
 	n := len(*v)
-	if upTo(c, &n, len(c.in.Rest)); c.reading && !c.in.Bad {
+	upTo(c, &n, len(c.in.Rest))
+	if c.reading && !c.in.Bad {
 		*v = slices.Grow(*v, min(n, maxPresized))
 	}
 	for i := 0; i < n && !c.in.Bad; i++ {
@@ -143,7 +146,8 @@ func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
 
 func optional[T any](c *coder, v **T, code func(*coder, *T)) {
 	present := *v != nil
-	if c.flag(&present); !present {
+	c.flag(&present)
+	if !present {
 		return
 	}
 	if c.reading {

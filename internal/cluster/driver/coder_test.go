@@ -16,11 +16,13 @@ func TestNestedRecordsFollowTheirLengths(t *testing.T) {
 			code := func(c *coder) {
 				c.record(func(c *coder) { c.record(func(c *coder) { c.bytes(&field) }) })
 			}
-			got, want := encode([]byte{9}, code), append([]byte{9}, prefixed(prefixed(prefixed(content)))...)
+			got := encode([]byte{9}, code)
+			want := append([]byte{9}, prefixed(prefixed(prefixed(content)))...)
 			if !bytes.Equal(got, want) {
 				t.Fatalf("%d bytes: the encoding begins with %x, want %x", size, got[:min(len(got), 16)], want[:min(len(want), 16)])
 			}
-			if field = nil; !decode(got[1:], code) || !bytes.Equal(field, content) {
+			field = nil
+			if !decode(got[1:], code) || !bytes.Equal(field, content) {
 				t.Fatalf("%d bytes were not read back", size)
 			}
 		}

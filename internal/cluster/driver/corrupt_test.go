@@ -12,10 +12,12 @@ import (
 // One cluster takes many inputs here, since forming one for each makes FuzzReceive slow.
 func TestReceiveSurvivesCorruptItems(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
-		random, seeds := rand.New(rand.NewPCG(1, 2)), seedItems()
+		random := rand.New(rand.NewPCG(1, 2))
+		seeds := seedItems()
 		for _, it := range sampleItems() {
 			if m, is := it.(*messageItem); is { // with replicas and members that the cluster lacks
-				m.Scope, m.Config = ownership.Primary, nil
+				m.Scope = ownership.Primary
+				m.Config = nil
 				seeds = append(seeds, appendItem(nil, m))
 			}
 		}

@@ -53,7 +53,8 @@ type pendingSave struct {
 // hash has its own, so a run with another label or identity key disturbs none.
 func (d *Driver) load(shared, newID uint64) *storedState {
 	s := new(storedState)
-	d.dirty, d.stateKey = make(chan struct{}, 1), fmt.Sprintf("member-%016x", shared)
+	d.dirty = make(chan struct{}, 1)
+	d.stateKey = fmt.Sprintf("member-%016x", shared)
 	d.store = d.o.Ledger.Store()
 	if d.store != nil {
 		parts, err := d.store.LoadState(d.stateKey)
@@ -76,7 +77,8 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 	if d.store == nil {
 		s.Instance = ownership.OnlyInstance
 	}
-	d.state, d.hadState = s.State, s.State.Config != nil
+	d.state = s.State
+	d.hadState = s.State.Config != nil
 	d.state.Serial = 0
 	return s
 }

@@ -172,7 +172,8 @@ func (d *Driver) start(v *base.View) {
 	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
 		shared, d.timing = s.Shared, ownership.NewTiming(d.timing.Deadline, s.EvictAfter)
-		self.Address, newID = s.Address, s.MemberID
+		self.Address = s.Address
+		newID = s.MemberID
 		s.Attach(d)
 	}
 	if v.Role == base.RoleClient {
@@ -180,7 +181,8 @@ func (d *Driver) start(v *base.View) {
 		return
 	}
 	stored := d.load(shared, newID)
-	d.self, self.Process = stored.Process, stored.Process
+	d.self = stored.Process
+	self.Process = stored.Process
 	o := ownership.Options{
 		Self:       self,
 		Partitions: ring.Partitions, Timing: d.timing, Unreplicated: d.o.Replicas == nil,
@@ -190,7 +192,8 @@ func (d *Driver) start(v *base.View) {
 		o.Disk = &stored.Disk
 	}
 	var err error
-	if d.machine, err = ownership.New(d.now(), o); err != nil {
+	d.machine, err = ownership.New(d.now(), o)
+	if err != nil {
 		d.log.Error("this node cannot own keys", "error", err)
 		return
 	}
@@ -285,7 +288,8 @@ func (d *Driver) run() {
 // they leave after the new authority is published.
 func (d *Driver) step(in input) error {
 	out := d.machine.Step(d.now(), in.event)
-	d.stale, d.wake = true, out.Wake
+	d.stale = true
+	d.wake = out.Wake
 	for _, op := range out.Ops {
 		d.apply(op, in)
 	}
@@ -376,8 +380,9 @@ func (d *Driver) noteTimeout() {
 const pollInterval = 25 * time.Millisecond
 
 func (d *Driver) setTimer() {
-	now, wake := d.now(), d.wake
-	if d.reconcile != 0 || d.active() && (d.unidentified > 0 || d.published.Load().Config(ownership.Primary).Epoch == 0) {
+	now := d.now()
+	wake := d.wake
+	if d.reconcile != 0 || (d.active() && (d.unidentified > 0 || d.published.Load().Config(ownership.Primary).Epoch == 0)) {
 		wake = min(wake, (now/pollInterval+1)*pollInterval)
 	}
 	if d.probes.next != 0 {
@@ -393,7 +398,8 @@ func (d *Driver) setTimer() {
 func (d *Driver) await(ctx context.Context, done func() bool) error {
 	for {
 		d.mu.Lock()
-		is, changed := done(), d.changed
+		is := done()
+		changed := d.changed
 		d.mu.Unlock()
 		if is {
 			return nil
@@ -415,7 +421,8 @@ func (d *Driver) Close() {
 			d.exits.close()
 			d.gather()
 		}
-		d.closed, d.machine = true, nil
+		d.closed = true
+		d.machine = nil
 		close(d.changed)
 		d.changed = make(chan struct{})
 	})

@@ -38,7 +38,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	if stored == nil {
 		return nil, conclude(err)
 	}
-	if !mixed || call.Op != limiter.Settle && !needsConfirmation(call) {
+	if !mixed || (call.Op != limiter.Settle && !needsConfirmation(call)) {
 		return func(within time.Duration) error { return conclude(stored(within)) }, nil
 	}
 	own := latecall.Clone(call)

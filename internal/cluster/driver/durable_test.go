@@ -22,14 +22,18 @@ func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 	call := &limiter.Call{Op: op, Subject: limiter.Subject{Lo: 1}, Charges: []limiter.Charge{
 		{Limit: rate, Tag: rate.Tag(), Cost: cost}, {Limit: quota, Tag: quota.Tag(), Cost: cost},
 	}}
-	call.Hold, call.Lapse = limiter.HoldID{Lo: 1}, time.Second
-	call.Lease, call.TTL = limiter.LeaseID{Lo: 1}, time.Second
+	call.Hold = limiter.HoldID{Lo: 1}
+	call.Lapse = time.Second
+	call.Lease = limiter.LeaseID{Lo: 1}
+	call.TTL = time.Second
 	call.Receipt = limiter.ReceiptID{Lo: uint64(cost)}
 	switch { // of the charge of 3, or of 1
 	case op == limiter.Settle && cost == 0:
-		call.Receipt.Lo, call.Charged = 1, 1
+		call.Receipt.Lo = 1
+		call.Charged = 1
 	case op == limiter.Settle:
-		call.Receipt.Lo, call.Charged = 3, 3
+		call.Receipt.Lo = 3
+		call.Charged = 3
 	}
 	return call
 }
@@ -37,7 +41,8 @@ func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 // routerOf returns the router of a lone node.
 func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	t.Helper()
-	clock, view := base.NewClock(), clustertest.View(t, nil, "a")
+	clock := base.NewClock()
+	view := clustertest.View(t, nil, "a")
 	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table}, disk, clock)
 	t.Cleanup(books.Close)
@@ -104,7 +109,7 @@ func checkRefusals(t *testing.T) {
 		router := routerOf(t, journal)
 		results := make([]limiter.Result, 2)
 		err := router.Do(context.Background(), quotaCall(limiter.Take, 1), results)
-		if !errors.Is(err, base.ErrUnreachable) || !errors.Is(err, base.ErrNotKept) || journal != nil && !errors.Is(err, full) {
+		if !errors.Is(err, base.ErrUnreachable) || !errors.Is(err, base.ErrNotKept) || (journal != nil && !errors.Is(err, full)) {
 			t.Errorf("%v", err)
 		}
 		look := make([]limiter.Result, 2)

@@ -19,9 +19,12 @@ func refusalCode(err error) int { return slices.Index(evictionErrors, err) }
 // Evict removes an unreachable member. A node that runs no ownership machine, such as a client,
 // forwards the request to an owner.
 func (d *Driver) Evict(name string, force bool) error {
-	e, err, local := ownership.Evict{Name: name, Force: force}, ownership.ErrNoQuorum, false
+	e := ownership.Evict{Name: name, Force: force}
+	err := ownership.ErrNoQuorum
+	local := false
 	d.update(func() {
-		if local = d.active() && d.authority().Departure() == ownership.Staying; local {
+		local = d.active() && d.authority().Departure() == ownership.Staying
+		if local {
 			err = d.evict(e)
 		}
 	})
@@ -45,7 +48,8 @@ func (d *Driver) evict(e ownership.Evict) error {
 }
 
 func (d *Driver) forwardEviction(e ownership.Evict) error {
-	v, h := d.view.Load(), header{Evict: &e}
+	v := d.view.Load()
+	h := header{Evict: &e}
 	for _, name := range slices.Sorted(maps.Keys(v.Sessions)) {
 		if !v.Reaches(name) {
 			continue

@@ -19,7 +19,8 @@ func receive(t *testing.T, a, b *meshNode, input []byte) {
 	for _, it := range items {
 		switch it := it.(type) {
 		case *messageItem:
-			it.To, it.Version = a.self, version
+			it.To = a.self
+			it.Version = version
 		case *changesItem:
 			it.Version = version
 		case *requestItem:
@@ -40,7 +41,8 @@ func seedItems() (seeds [][]byte) {
 		seeds = append(seeds, appendItem(nil, it))
 		switch it := it.(type) {
 		case *messageItem:
-			it.Scope, it.Config = ownership.Primary, nil
+			it.Scope = ownership.Primary
+			it.Config = nil
 			if transfer, is := it.Body.(ownership.Transfer); is {
 				it.Body = ownership.Transfer{Partition: transfer.Partition} // its replicas must be members
 			}

@@ -72,7 +72,8 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 	s.deferred = slices.DeleteFunc(s.deferred, func(m *ownership.Message) bool {
 		p, needed := carriesCounters(m.Body)
 		if ack, is := m.Body.(ownership.Ack); is {
-			p, needed = ack.Partition, true
+			p = ack.Partition
+			needed = true
 		}
 		due := needed && m.Scope == scope && p == partition
 		if due {
@@ -102,7 +103,8 @@ func (d *Driver) noteCongestion() (changed bool) {
 			congested = append(congested, id)
 		}
 	}
-	if slices.Sort(congested); slices.Equal(congested, d.congested) {
+	slices.Sort(congested)
+	if slices.Equal(congested, d.congested) {
 		return false
 	}
 	d.congested = congested

@@ -28,7 +28,8 @@ func TestHandoffIsPacedByTheReceiver(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			wait := max(time.Until(busyUntil[to]), 0) + time.Duration(items)*300*time.Microsecond
-			busyUntil[to], longest = time.Now().Add(wait), max(longest, wait)
+			busyUntil[to] = time.Now().Add(wait)
+			longest = max(longest, wait)
 			return wait
 		}))
 		joined := []*meshNode{m.add("c"), m.add("d")}
@@ -65,7 +66,8 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 		b.update(func() {
 			s := b.streamTo(a.self)
 			b.enqueue(s, &messageItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
-			if b.breakIfFull(s); len(s.queue) == 0 {
+			b.breakIfFull(s)
+			if len(s.queue) == 0 {
 				m.t.Fatal("the stream broke")
 			}
 			for _, p := range s.queue {
@@ -88,7 +90,8 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 func TestHandoffOfALargePartition(t *testing.T) {
 	t.Parallel()
 	inMesh(t, []string{"a"}, func(m *mesh) {
-		a, b := m.nodes["a"], m.add("b")
+		a := m.nodes["a"]
+		b := m.add("b")
 		counters := a.fill(m.t, counter{clustertest.SubjectOf(m.t, clustertest.View(m.t, nil, "a", "b"), "b"), ownership.Durable}, 9000)
 		var pieces atomic.Int64
 		m.tap.Store(new(func(_ *meshNode, it item) {

@@ -13,9 +13,12 @@ import (
 // replica. finish returns its outcome.
 func (n *meshNode) attempt(c counter, op limiter.Op, cost int64) (finish func() error) {
 	call, results := c.call(cost)
-	call.Op, call.ID, call.Receipt = op, limiter.CallID{Lo: 1}, limiter.ReceiptID{Lo: 2}
+	call.Op = op
+	call.ID = limiter.CallID{Lo: 1}
+	call.Receipt = limiter.ReceiptID{Lo: 2}
 	if op == limiter.Settle {
-		call.ID, call.Charged = limiter.CallID{}, 30
+		call.ID = limiter.CallID{}
+		call.Charged = 30
 	}
 	if op.OfHold() {
 		call.Hold = limiter.HoldID{Lo: 3}

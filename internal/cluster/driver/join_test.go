@@ -14,7 +14,9 @@ import (
 func duringJoin(t *testing.T, test func(m *mesh, a, b *meshNode, c counter, sent *atomic.Bool)) {
 	t.Parallel()
 	inMesh(t, []string{"a"}, func(m *mesh) {
-		a, b, c := m.nodes["a"], m.add("b"), counter{class: ownership.Durable}
+		a := m.nodes["a"]
+		b := m.add("b")
+		c := counter{class: ownership.Durable}
 		for c.partition() != ring.Partitions-1 { // whose snapshot leaves last
 			c.subject.Lo += 0x9e3779b97f4a7c15
 		}
@@ -79,7 +81,8 @@ func TestRefundsDuringAJoinSurviveTheMerge(t *testing.T) {
 		for p := range strays {
 			strays[p] = ownership.Stray{Partition: p, Foreign: true}
 		}
-		a, b := m.nodes["a"], m.add("b", strays...)
+		a := m.nodes["a"]
+		b := m.add("b", strays...)
 		var counters []counter
 		for c := (counter{class: ownership.Durable}); len(counters) < 10; c.subject.Lo += 0x9e3779b97f4a7c15 {
 			if c.partition() > ring.Partitions-100 { // whose snapshots leave last
@@ -103,7 +106,8 @@ func TestRefundsDuringAJoinSurviveTheMerge(t *testing.T) {
 		for _, c := range counters {
 			owner := a
 			if b.owner.Has(c.subject) {
-				owner, moved = b, moved+1
+				owner = b
+				moved = moved + 1
 			}
 			owner.wantLeft(m.t, c, 60)
 		}

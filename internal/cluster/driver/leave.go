@@ -106,7 +106,8 @@ func (d *Driver) cutOff() bool { return d.now()-reconnectWait >= d.authority().C
 // Resign gives up this node's vote if Drain has not, so that the others keep their majority
 // when it exits. They treat it as down. Resign returns once they have agreed on that.
 func (d *Driver) Resign(ctx context.Context) error {
-	began, patience := d.now(), reconnectWait
+	began := d.now()
+	patience := reconnectWait
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = min(patience, time.Until(deadline)/4) // a node that is cut off has counters to save
 	}

@@ -310,8 +310,11 @@ func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Du
 
 // answered notes which process answers on a link.
 func (d *Driver) answered(l *link, a *answer) {
-	l.refused, l.inCluster, l.capabilities = false, a.InCluster, a.Capabilities&capabilities
-	if l.clone = a.Process.ID == d.self.ID; l.clone {
+	l.refused = false
+	l.inCluster = a.InCluster
+	l.capabilities = a.Capabilities & capabilities
+	l.clone = a.Process.ID == d.self.ID
+	if l.clone {
 		d.reportClone(l.address)
 		return
 	}

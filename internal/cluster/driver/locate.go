@@ -29,7 +29,8 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	if o.driver == nil {
 		return v.OwnerID(call.Subject)
 	}
-	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
+	p := ring.Partition(call.Subject.Point())
+	r := o.driver.published.Load()
 	var decision ownership.Decision
 	if r != nil {
 		if to := r.name(r.Forward(p)); to != "" {
@@ -77,7 +78,8 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 
 // elsewhere returns the redirect for a call that this node does not decide.
 func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision ownership.Decision) error {
-	v, e := d.view.Load(), new(base.ElsewhereError)
+	v := d.view.Load()
+	e := new(base.ElsewhereError)
 	if v != nil {
 		e.Holder = locate(v, r, p, decision)
 		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.shouldRetry(call)) {
@@ -98,7 +100,9 @@ func (o *Owner) Standby(subject limiter.Subject) string {
 	if o.driver == nil || o.driver.o.Replicas == nil {
 		return ""
 	}
-	v, r, p := o.driver.view.Load(), o.driver.published.Load(), ring.Partition(subject.Point())
+	v := o.driver.view.Load()
+	r := o.driver.published.Load()
+	p := ring.Partition(subject.Point())
 	switch {
 	case v == nil:
 		return ""
@@ -113,7 +117,8 @@ func (o *Owner) Standby(subject limiter.Subject) string {
 
 // AwaitHandoff waits a moment for this node to become the owner of a subject.
 func (o *Owner) AwaitHandoff(ctx context.Context, deadline time.Time, subject limiter.Subject) {
-	d, p := o.driver, ring.Partition(subject.Point())
+	d := o.driver
+	p := ring.Partition(subject.Point())
 	if d == nil {
 		return
 	}

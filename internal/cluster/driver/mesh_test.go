@@ -75,7 +75,8 @@ func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
 func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
 	disk := &memoryDisk{state: map[string][]byte{mainPart: unpaged(&stored)}}
-	clock, table := base.NewClock(), limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
+	clock := base.NewClock()
+	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
 	replicas := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
 	d := New(Options{Table: table, Replicas: replicas, Clock: clock, Ledger: books})
@@ -121,13 +122,16 @@ type meshPeer struct {
 func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
 	var h header
 	items, _ := decodePrefix(parcel, h.code)
-	count, tap := 0, p.mesh.tap.Load()
+	count := 0
+	tap := p.mesh.tap.Load()
 	for it := range decodeItems(items) {
-		if count++; tap != nil {
+		count++
+		if tap != nil {
 			(*tap)(p.from, it)
 		}
 	}
-	if time.Sleep(oneWay); p.mesh.cut.Load() {
+	time.Sleep(oneWay)
+	if p.mesh.cut.Load() {
 		return nil, errLost
 	}
 	if handling := p.mesh.handling.Load(); handling != nil {
@@ -181,7 +185,8 @@ func (c counter) call(cost int64) (*limiter.Call, []limiter.Result) {
 	call, results := clustertest.Take(c.subject, limiter.Limit{
 		Algorithm: limiter.FixedWindow, Count: 100, Period: 24 * time.Hour, Durable: c.class == ownership.Durable,
 	})
-	call.Conserve, call.Charges[0].Cost = c.class == ownership.Conserved, cost
+	call.Conserve = c.class == ownership.Conserved
+	call.Charges[0].Cost = cost
 	return call, results
 }
 

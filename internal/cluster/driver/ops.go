@@ -72,12 +72,14 @@ func (d *Driver) runBacklogBatch() {
 
 // apply carries out an operation of the machine. in is the event that has caused it.
 func (d *Driver) apply(op ownership.Op, in input) {
-	t, p := d.tables(op.Scope), op.Partition
-	h, counters := &t.partitions[p], in.attached
+	t := d.tables(op.Scope)
+	p := op.Partition
+	h := &t.partitions[p]
+	counters := in.attached
 	if counters != nil && (counters.Partition != p || op.Kind == ownership.OpDiscard) {
 		counters = nil
 	}
-	if op.Copy.Role != ownership.Owner || op.Kind == ownership.OpMerge && counters == nil {
+	if op.Copy.Role != ownership.Owner || (op.Kind == ownership.OpMerge && counters == nil) {
 		d.closePartition(op.Scope, p)
 	}
 	d.separateChanges(op)
@@ -148,7 +150,8 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	h := &t.partitions[p]
 	switch op.Kind {
 	case ownership.OpOpen:
-		if t.in[p] = inOwned; h.hasStray {
+		t.in[p] = inOwned
+		if h.hasStray {
 			return t.store(now, p, inOwned, t.strayState(now, p))
 		}
 	case ownership.OpInstall:
@@ -195,7 +198,7 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 func (d *Driver) attachment(m *ownership.Message) *payload {
 	p, carries := carriesCounters(m.Body)
 	t := d.tables(m.Scope)
-	if _, transfer := m.Body.(ownership.Transfer); !carries || transfer && t.tracking {
+	if _, transfer := m.Body.(ownership.Transfer); !carries || (transfer && t.tracking) {
 		return nil // the receiver is a replica, and has had the last changes
 	}
 	d.catchUp(p)
@@ -226,14 +229,16 @@ func (d *Driver) gather() {
 		if d.store == nil {
 			continue
 		}
-		now, h := d.o.Clock.Now(), &primary.partitions[p]
+		now := d.o.Clock.Now()
+		h := &primary.partitions[p]
 		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
 			provisional.export(now, p, primary)
 		}
 		if primary.in[p] == nowhere && !h.hasStray {
 			continue
 		}
-		if primary.move(now, p, inOwned); h.hasStray {
+		primary.move(now, p, inOwned)
+		if h.hasStray {
 			_ = primary.merge(now, p, primary.strayState(now, p))
 		}
 		if !config.Lone() || h.hasStray {

@@ -77,7 +77,8 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 	d.turbulence.wait.Store(int64(latecall.Patience(deadline)))
 	if deadline > 0 {
 		d.update(func() {
-			if d.timing.Deadline = deadline; d.machine != nil {
+			d.timing.Deadline = deadline
+			if d.machine != nil {
 				d.post(ownership.Deadline(deadline))
 			}
 			d.noteTimeout()
@@ -142,7 +143,8 @@ func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept base
 
 // doInMemory is Do for a call without durable limits.
 func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
-	now, d := o.clock.Now(), o.driver
+	now := o.clock.Now()
+	d := o.driver
 	if d == nil {
 		return nil, o.count(o.table, now, call, results)
 	}
@@ -175,7 +177,8 @@ func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept b
 // it with. Without an error the mode is Full, or Share for a call that may spend escrow or pooled shares.
 // r is nil in the client role, and before the first membership view.
 func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.Instant, call *limiter.Call) (decision ownership.Decision, err error) {
-	d, at := o.driver, ownership.Time(now.Mono)
+	d := o.driver
+	at := ownership.Time(now.Mono)
 	if r == nil {
 		return decision, d.elsewhere(nil, p, call, decision)
 	}
@@ -225,9 +228,10 @@ func classOf(call *limiter.Call) ownership.Class {
 
 // decide decides a call that authorize has allowed with the mode Full.
 func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, call *limiter.Call, results []limiter.Result) (err error) {
-	table, part := r.owned[d.Scope], fraction(d.Part)
+	table := r.owned[d.Scope]
+	part := fraction(d.Part)
 	switch {
-	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
+	case call.Purpose == limiter.ForReconcile && (d.UsesShare || (d.Incomplete && call.Conserve)):
 		return o.driver.cannotDecide() // a merge keeps only the higher count
 	case d.UsesShare && (o.share == nil || call.Tentative):
 		return o.driver.cannotDecide()
@@ -273,7 +277,8 @@ func markActing(acting bool, results []limiter.Result) {
 
 // fraction reduces f, so that a bucket's period is not stretched more than necessary.
 func fraction(f ownership.Fraction) fallback.Fraction {
-	a, b := int(f), int(ownership.Whole)
+	a := int(f)
+	b := int(ownership.Whole)
 	for b != 0 {
 		a, b = b, a%b
 	}
@@ -303,13 +308,16 @@ var (
 // doConfirmed decides a call that the replicas must have before it is answered. It holds
 // the lock, so that neither the replicas nor the escrow change meanwhile.
 func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
-	d, class := o.driver, classOf(call)
+	d := o.driver
+	class := classOf(call)
 	err = errClosed
 	d.update(func() {
 		d.catchUp(p)
-		r, now := d.authority(), o.clock.Now()
+		r := d.authority()
+		now := o.clock.Now()
 		var decision ownership.Decision
-		if decision, err = o.authorize(r, p, class, now, call); err != nil {
+		decision, err = o.authorize(r, p, class, now, call)
+		if err != nil {
 			return
 		}
 		if decision.Mode == ownership.Share {

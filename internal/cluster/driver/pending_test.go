@@ -18,7 +18,8 @@ import (
 func TestNoCallOvertakesADebt(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	clock, alone := base.NewClock(), clustertest.View(t, nil, "a")
+	clock := base.NewClock()
+	alone := clustertest.View(t, nil, "a")
 	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, func() *base.View { return alone })
 	owner := NewOwner(OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
 	once := &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}

@@ -45,14 +45,16 @@ func (d *Driver) probe() {
 	if d.probes.next == 0 || d.now() < d.probes.next {
 		return
 	}
-	wanted, settings := d.unaccounted(), d.view.Load().Settings
+	wanted := d.unaccounted()
+	settings := d.view.Load().Settings
 	maps.DeleteFunc(d.probes.byID, func(id ownership.ID, peer base.Peer) bool {
 		if wanted[id] == nil {
 			peer.Close()
 		}
 		return wanted[id] == nil
 	})
-	if d.probes.next = 0; len(wanted) == 0 || settings == nil || d.view.Load().Ended {
+	d.probes.next = 0
+	if len(wanted) == 0 || settings == nil || d.view.Load().Ended {
 		return
 	}
 	d.probeSoon()

@@ -124,6 +124,9 @@ func (d *Driver) hasEntries(p int) (has bool) {
 
 // ledgerSize returns the number of the ledger's counters, and that of its counters and calls.
 func (d *Driver) ledgerSize() (counters, all int) {
-	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { counters, all = m.Counters(), m.Len() })
+	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+		counters = m.Counters()
+		all = m.Len()
+	})
 	return counters, all
 }

@@ -62,7 +62,8 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replicatio
 		}
 		delete(batches, id)
 		clear(b.Changes)
-		b.Changes, b.bytes = b.Changes[:0], 0
+		b.Changes = b.Changes[:0]
+		b.bytes = 0
 		changeBatches.Put(b)
 	}
 	flush.TakesEdits = func(p int) bool { return d.takesEdits(r, scope, p) }
@@ -80,7 +81,8 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replicatio
 				b.Scope, b.Version, batches[id] = scope, w.Version, b
 			}
 			b.Changes = append(b.Changes, change{Partition: p, Term: w.Term, Number: t.lastChange[p], State: state})
-			if b.bytes += len(state); b.bytes >= parcelBytes {
+			b.bytes += len(state)
+			if b.bytes >= parcelBytes {
 				enqueue(id, b)
 			}
 		}
@@ -149,7 +151,8 @@ func newConfirmation(w ownership.Write) *confirmation {
 }
 
 func (c *confirmation) answer(ok bool) {
-	switch c.missing--; {
+	c.missing--
+	switch {
 	case c.missing < 0:
 	case !ok:
 		c.finish(errUnconfirmed)
@@ -159,7 +162,8 @@ func (c *confirmation) answer(ok bool) {
 }
 
 func (c *confirmation) finish(err error) {
-	c.missing, c.err = 0, err
+	c.missing = 0
+	c.err = err
 	close(c.done)
 }
 
@@ -177,7 +181,7 @@ func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != 
 
 // kept returns a function that waits for c, or nil if c is nil or has succeeded.
 func (c *confirmation) kept() base.Kept {
-	if c == nil || c.ended() && c.err == nil {
+	if c == nil || (c.ended() && c.err == nil) {
 		return nil
 	}
 	return c.wait
@@ -207,7 +211,8 @@ func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *c
 	c := newConfirmation(w)
 	c.request.Lowered = scope == ownership.Primary && d.loweredIn[p].Load() == w.Term
 	d.requests++
-	c.request.Number, c.missing = d.requests, len(replicas)
+	c.request.Number = d.requests
+	c.missing = len(replicas)
 	for _, id := range replicas {
 		d.ask(id, c, &c.request)
 	}
@@ -272,7 +277,8 @@ func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
 // askAgain follows up on a replica that was behind. That happens in planned changes: it
 // has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
 func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
-	r, request := d.authority(), c.request
+	r := d.authority()
+	request := c.request
 	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
 	switch {
 	case d.now() > c.giveUp || !r.Continues(request.Write, replica):

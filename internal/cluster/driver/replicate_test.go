@@ -174,7 +174,8 @@ func playListChanges(m *mesh, seed uint64) {
 	time.Sleep(time.Second)
 
 	for i, subject := range subjects {
-		owners, replicas := m.withRole(ownership.Owner, subject), m.withRole(ownership.Replica, subject)
+		owners := m.withRole(ownership.Owner, subject)
+		replicas := m.withRole(ownership.Replica, subject)
 		if len(owners) != 1 || len(replicas) != 1 {
 			m.t.Fatalf("key %d has %d owners and %d replicas", i, len(owners), len(replicas))
 		}

@@ -15,7 +15,9 @@ func returnAfterCut(m *mesh, a, b *meshNode) {
 	time.Sleep(time.Second)
 	m.cut.Store(true)
 	time.Sleep(failover)
-	charged, reset, unchanged := counters[:10], counters[10:20], counters[20:]
+	charged := counters[:10]
+	reset := counters[10:20]
+	unchanged := counters[20:]
 	for i := range charged {
 		a.mustTake(m.t, charged[i], 1)
 		call, results := reset[i].call(0)

@@ -76,7 +76,8 @@ func TestFailoverKeepsADurableCall(t *testing.T) {
 // Calls go on until the owner redirects them, so some are too late for the background flush.
 func TestHandoffIsExact(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
-		c, drained := b.counter(m.t, ownership.Available), make(chan error, 1)
+		c := b.counter(m.t, ownership.Available)
+		drained := make(chan error, 1)
 		var admitted int64
 		m.watch(func(from *meshNode, message *ownership.Message) {
 			if transfer, is := message.Body.(ownership.Transfer); is && transfer.Partition == c.partition() {
@@ -115,7 +116,8 @@ func TestNoDecisionWithoutALease(t *testing.T) {
 			m.t.Errorf("got %v, want a redirect", err)
 		}
 		call, left = c.call(0)
-		call.Op, call.Purpose = limiter.Peek, limiter.ForEstimate
+		call.Op = limiter.Peek
+		call.Purpose = limiter.ForEstimate
 		if _, err := b.owner.Do(call, left); err != nil || left[0].Remaining != 40 {
 			m.t.Errorf("the estimate is %d, want 40: %v", left[0].Remaining, err)
 		}
@@ -136,11 +138,13 @@ func TestAckWaitsForTheDisk(t *testing.T) {
 			}
 		})
 		b.disk.stalled.Store(true)
-		if m.connect(); acks.Load() > 0 {
+		m.connect()
+		if acks.Load() > 0 {
 			m.t.Error("the snapshot was acknowledged while the disk was stalled")
 		}
 		b.disk.stalled.Store(false)
-		if time.Sleep(time.Second); acks.Load() == 0 || b.disk.used(c.id()) != 60 {
+		time.Sleep(time.Second)
+		if acks.Load() == 0 || b.disk.used(c.id()) != 60 {
 			m.t.Errorf("afterwards: %d acknowledgements and %d units on disk", acks.Load(), b.disk.used(c.id()))
 		}
 	})
@@ -162,7 +166,8 @@ func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
 			}
 		})
 		m.add("d")
-		if m.connect(); votes.Load() == 0 {
+		m.connect()
+		if votes.Load() == 0 {
 			m.t.Error("no vote was sent")
 		}
 	})

@@ -97,7 +97,8 @@ func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
 	if t.Window == 0 {
 		return
 	}
-	now, old := d.now(), l.clock
+	now := d.now()
+	old := l.clock
 	margin := (now - sent) / 2
 	l.clock = reading{
 		window: time.Duration(t.Window) - (sent + margin), system: time.Duration(t.System) - (sent + margin),
@@ -110,13 +111,16 @@ func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
 
 // syncClock compares the clocks if that is due. It runs before messages are sent.
 func (d *Driver) syncClock() {
-	r, now, s := d.authority(), d.now(), &d.skew
+	r := d.authority()
+	now := d.now()
+	s := &d.skew
 	config := r.Config(ownership.Primary)
 	if s.established != config.Chain.Founded {
 		s.established = 0
 	}
 	if now >= s.compareAt || s.compared != config.Version {
-		s.compared, s.compareAt = config.Version, now+syncInterval
+		s.compared = config.Version
+		s.compareAt = now + syncInterval
 		d.compareClocks(r)
 	}
 	if s.established == 0 && r.HasLease(ownership.Primary, now) {
@@ -125,15 +129,18 @@ func (d *Driver) syncClock() {
 }
 
 func (d *Driver) compareClocks(r *routing) {
-	own, config := d.ownReading(), r.Config(ownership.Primary)
+	own := d.ownReading()
+	config := r.Config(ownership.Primary)
 	// all is what the node reports on, and deciding what it takes its time from.
-	all, deciding := []reading{own}, []reading{own}
+	all := []reading{own}
+	deciding := []reading{own}
 	for name, l := range d.links {
 		peer := l.clock
 		if peer.at == 0 || own.at-peer.at > readingLife {
 			continue
 		}
-		if peer.name = name; config.Epoch > 0 && peer.established != config.Chain.Founded {
+		peer.name = name
+		if config.Epoch > 0 && peer.established != config.Chain.Founded {
 			peer.established = 0
 		}
 		all = append(all, peer)
@@ -164,7 +171,8 @@ func (d *Driver) compareClocks(r *routing) {
 func agree(readings []reading, founded time.Duration) (window, system reading) {
 	early, late := middle(readings, func(r reading) time.Duration { return r.system })
 	// Of two candidates the earlier is safer, because it ends no window.
-	if system = early; early.system < founded && late.system >= founded {
+	system = early
+	if early.system < founded && late.system >= founded {
 		system = late
 	}
 	established := slices.DeleteFunc(slices.Clone(readings), func(r reading) bool { return r.established == 0 })
@@ -178,7 +186,8 @@ func agree(readings []reading, founded time.Duration) (window, system reading) {
 		window = later
 	}
 	// If the wall clocks are evenly split, the cluster stays with those that it is closer to.
-	if system = early; (late.system - window.window).Abs() < (early.system - window.window).Abs() {
+	system = early
+	if (late.system - window.window).Abs() < (early.system - window.window).Abs() {
 		system = late
 	}
 	return window, system
@@ -211,14 +220,17 @@ func describeSkew(all []reading, window, system reading) string {
 	}
 	var wrong, parts []string
 	for _, r := range all {
-		if r.margin += system.margin; r.differs(r.system, system.system) {
+		r.margin += system.margin
+		if r.differs(r.system, system.system) {
 			wrong = append(wrong, fmt.Sprintf("the clock of %s is %s", r.name, aheadOrBehind(r.system-system.system)))
 		}
 	}
-	if slices.Sort(wrong); len(wrong) > 0 {
+	slices.Sort(wrong)
+	if len(wrong) > 0 {
 		parts = append(parts, strings.Join(wrong, ", ")+adviceSynchronize)
 	}
-	if window.margin += system.margin; window.differs(window.window, system.system) {
+	window.margin += system.margin
+	if window.differs(window.window, system.system) {
 		parts = append(parts, fmt.Sprintf("the cluster's time for windows is %s, and is corrected by 1 ms per second: "+
 			"to correct it at once, stop all nodes and then start them", aheadOrBehind(window.window-system.system)))
 	}
@@ -235,7 +247,8 @@ func aheadOrBehind(offset time.Duration) string {
 }
 
 func (d *Driver) reportSkew(report string) {
-	if d.skew.report = report; report == "" {
+	d.skew.report = report
+	if report == "" {
 		return
 	}
 	if _, due := d.skew.warnings.Due(struct{}{}, time.Now()); due {
@@ -248,7 +261,8 @@ func (d *Driver) pollTime() {
 	for retry := pollInterval; ; {
 		pause := readingLife / 2
 		if !d.askTime() {
-			pause, retry = retry, min(2*retry, syncInterval)
+			pause = retry
+			retry = min(2*retry, syncInterval)
 		}
 		select {
 		case <-d.ctx.Done():

@@ -24,10 +24,14 @@ func (d *Driver) Stats() Stats {
 	if !d.active() {
 		return s
 	}
-	r, p, now := d.authority(), d.machine.Progress(), d.now()
+	r := d.authority()
+	p := d.machine.Progress()
+	now := d.now()
 	s.Leasing = d.o.Replicas != nil && r.Departure() == ownership.Staying && r.Config(ownership.Primary).Epoch > 0
 	s.CutOff = s.Leasing && !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0
-	s.Unsynced, s.PendingIn, s.PendingOut = p.Unsynced, p.Incoming, p.Outgoing
+	s.Unsynced = p.Unsynced
+	s.PendingIn = p.Incoming
+	s.PendingOut = p.Outgoing
 	for _, stream := range d.streams {
 		if len(stream.queue) > 0 {
 			s.ReplicationLag = max(s.ReplicationLag, now-stream.queue[0].queued)

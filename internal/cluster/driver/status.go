@@ -62,7 +62,9 @@ func (d *Driver) Trouble() string {
 	if !d.active() {
 		return ""
 	}
-	r, p, now := d.authority(), d.machine.Progress(), d.now()
+	r := d.authority()
+	p := d.machine.Progress()
+	now := d.now()
 	for name, l := range d.links {
 		if l.clone && l.peer.Reachable() {
 			return fmt.Sprintf("%s and this node run on copies of one data directory; stop the one that started later, and give it an empty directory", name)
@@ -126,7 +128,8 @@ func (d *Driver) reportConfig(previous, next *routing) {
 	if c := next.Config(ownership.Provisional); c != nil && previous.Config(ownership.Provisional) == nil {
 		d.log.Warn("no majority has returned; the nodes on this side now admit `on_cut: available` limits in full", "nodes", names(c, ownership.Active))
 	}
-	before, after := previous.Config(ownership.Primary), next.Config(ownership.Primary)
+	before := previous.Config(ownership.Primary)
+	after := next.Config(ownership.Primary)
 	if before == after {
 		return
 	}
@@ -188,7 +191,8 @@ func (d *Driver) reportMoves() {
 	if d.reopened > 0 {
 		d.log.Warn("took over partitions that have no reachable replica; their counts are unknown", "partitions", d.reopened)
 	}
-	d.handedOff, d.reopened = 0, 0
+	d.handedOff = 0
+	d.reopened = 0
 }
 
 func (d *Driver) reportLease(r *routing) {

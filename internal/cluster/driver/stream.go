@@ -90,7 +90,10 @@ func (s *stream) abandon() {
 		c.answer(false)
 	}
 	clear(s.waiting)
-	s.queue, s.bytes, s.largest, s.handoff = nil, 0, 0, handoff{}
+	s.queue = nil
+	s.bytes = 0
+	s.largest = 0
+	s.handoff = handoff{}
 }
 
 // enqueue appends an item to a stream. One that is larger than the window goes in pieces.
@@ -111,7 +114,8 @@ func (d *Driver) enqueue(s *stream, it item) {
 		s.bytes += len(whole)
 		return
 	}
-	last.items, s.largest = slices.Clone(last.items[:start]), max(s.largest, len(whole))
+	last.items = slices.Clone(last.items[:start])
+	s.largest = max(s.largest, len(whole))
 	for len(whole) > 0 {
 		n := min(len(whole), parcelBytes)
 		d.enqueue(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
@@ -174,7 +178,8 @@ func (d *Driver) pump(s *stream, l *link) {
 		if size >= windowBytes {
 			break
 		}
-		if size += len(p.items); p.state == inFlight || p.state == acknowledged {
+		size += len(p.items)
+		if p.state == inFlight || p.state == acknowledged {
 			continue
 		}
 		p.state = inFlight
@@ -196,7 +201,8 @@ func (d *Driver) seal(p *parcel) []byte {
 
 func (s *stream) settle(p *parcel, accepted bool) {
 	if !accepted {
-		p.state, s.paused = failed, true
+		p.state = failed
+		s.paused = true
 		return
 	}
 	p.state = acknowledged
@@ -221,7 +227,8 @@ type inbox struct {
 // accept takes in a parcel, and calls deliver with the items of each one whose turn has come.
 func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 	if h.Oldest > in.next { // the sender has abandoned what came before
-		in.next, in.pieces = h.Oldest, nil
+		in.next = h.Oldest
+		in.pieces = nil
 		clear(in.early)
 	}
 	switch {
@@ -242,7 +249,8 @@ func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 
 // join takes in a piece. With the last one it returns the item, as decodeItems would.
 func (in *inbox) join(piece *pieceItem) (it item, ok bool) {
-	if in.pieces = append(in.pieces, piece.Bytes...); !piece.Last {
+	in.pieces = append(in.pieces, piece.Bytes...)
+	if !piece.Last {
 		return nil, true
 	}
 	whole := in.pieces

@@ -75,7 +75,8 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
 				d := New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
 				defer d.Close()
-				s, l := d.streamTo(ownership.Process{ID: 2, Instance: 1}), &link{peer: peer}
+				s := d.streamTo(ownership.Process{ID: 2, Instance: 1})
+				l := &link{peer: peer}
 				var sent []uint64
 				for tick, done := uint64(0), false; !done; tick++ {
 					if tick > 100_000 {

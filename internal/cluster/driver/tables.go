@@ -73,7 +73,8 @@ func (t *tables) copyTable(p int) *limiter.Table {
 
 // ownedPerBatch returns how many of the partitions in owned have about batchCounters counters.
 func (t *tables) ownedPerBatch() int {
-	counters, partitions := t.owned.Len(), 0
+	counters := t.owned.Len()
+	partitions := 0
 	if counters <= batchCounters {
 		return ring.Partitions
 	}
@@ -97,7 +98,8 @@ func (t *tables) track(on bool) {
 func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int) (strays []ownership.Stray) {
 	for _, c := range stored.Copies {
 		c.Role = ownership.Replica
-		t.partitions[c.Partition], t.in[c.Partition] = holding{copy: c}, inOwned
+		t.partitions[c.Partition] = holding{copy: c}
+		t.in[c.Partition] = inOwned
 	}
 	for i, s := range stored.Strays {
 		t.partitions[s.Partition].stray = &stored.Strays[i]

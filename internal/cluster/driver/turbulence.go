@@ -23,7 +23,8 @@ type turbulence struct {
 
 // noteTurbulence compares a new authority with the previous one, which may be nil.
 func (d *Driver) noteTurbulence(previous, next *routing) {
-	t, now := &d.turbulence, d.now()
+	t := &d.turbulence
+	now := d.now()
 	leased := next.HasLease(ownership.Primary, now)
 	if previous == nil || leased != t.leased.Load() || !slices.Equal(previous.Reachable(), next.Reachable()) ||
 		previous.Config(ownership.Primary) != next.Config(ownership.Primary) {
@@ -35,7 +36,8 @@ func (d *Driver) noteTurbulence(previous, next *routing) {
 // recentlyChanged reports whether the ownership lease, the reachable peers or the configuration
 // changed within turbulence.wait, or the lease has expired since the last publication.
 func (d *Driver) recentlyChanged() bool {
-	t, now := &d.turbulence, d.now()
+	t := &d.turbulence
+	now := d.now()
 	unnoticed := t.leased.Load() && !d.published.Load().HasLease(ownership.Primary, now)
 	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()
 }

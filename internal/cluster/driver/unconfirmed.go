@@ -25,7 +25,8 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 		return bestEffort(confirmed)
 	}
 	write, _, _ := d.authority().Header(scope, p, class)
-	charge, at := latecall.Clone(call), o.clock.Now()
+	charge := latecall.Clone(call)
+	at := o.clock.Now()
 	return func(within time.Duration) error {
 		err := confirmed(within)
 		if err == nil {
@@ -51,7 +52,8 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 		if d.machine == nil || !d.authority().Continues(write, d.self) {
 			return
 		}
-		refund, now := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}, o.clock.Now()
+		refund := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}
+		now := o.clock.Now()
 		for i, c := range call.Charges {
 			if c.Limit.Algorithm != limiter.Concurrency && results[i].ResetAfter <= time.Duration(now.Wall-at.Wall) {
 				c.Cost = 0 // it has expired

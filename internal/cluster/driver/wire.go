@@ -174,21 +174,23 @@ func (m *messageItem) code(c *coder) {
 	})
 	partition, carries := carriesCounters(m.Body)
 	_, transfer := m.Body.(ownership.Transfer)
-	c.require(m.Attached == nil && (transfer || !carries) || m.Attached != nil && carries && m.Attached.Partition == partition)
+	c.require((m.Attached == nil && (transfer || !carries)) || (m.Attached != nil && carries && m.Attached.Partition == partition))
 }
 
 // codeCounters codes a table's state without its Redis values, which release 0.2 would reject.
 // codeValues puts them at the end of the record, where that release skips them.
 func codeCounters(c *coder, state *[]byte) {
 	_, counters := keyspace.CutSection(*state)
-	if c.bytes(&counters); c.reading {
+	c.bytes(&counters)
+	if c.reading {
 		*state = counters
 	}
 }
 
 func codeValues(c *coder, state *[]byte) {
 	values, _ := keyspace.CutSection(*state)
-	if c.bytes(&values); c.reading && len(values) > 0 {
+	c.bytes(&values)
+	if c.reading && len(values) > 0 {
 		*state = slices.Concat(values, *state)
 	}
 }

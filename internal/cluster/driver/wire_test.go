@@ -29,7 +29,8 @@ func (f *filler) fill(v reflect.Value) {
 	case reflect.Uint32, reflect.Uint64:
 		v.SetUint(uint64(f.last))
 	case reflect.Int, reflect.Int64:
-		if v.SetInt(f.last); v.Type() == reflect.TypeFor[time.Duration]() {
+		v.SetInt(f.last)
+		if v.Type() == reflect.TypeFor[time.Duration]() {
 			v.SetInt(f.last * int64(time.Second))
 		}
 	case reflect.String:
@@ -56,7 +57,8 @@ func (f *filler) fill(v reflect.Value) {
 		}
 		if v.Type() == reflect.TypeFor[ownership.Config]() { // only a down member is replaced
 			c := v.Addr().Interface().(*ownership.Config)
-			c.Members[0].Replaced, c.Members[1].Status = false, ownership.Down
+			c.Members[0].Replaced = false
+			c.Members[1].Status = ownership.Down
 		}
 	case reflect.Interface: // a message's body, which the caller chooses
 	default:
@@ -78,9 +80,11 @@ func sampleItems() []item {
 	records.To = ownership.Process{} // likewise
 	items := []item{records, filled[changesItem](), request, filled[confirmItem](), filled[pieceItem](), filled[missedItem]()}
 	for _, f := range bodies {
-		m, body := filled[messageItem](), reflect.New(f.of).Elem()
+		m := filled[messageItem]()
+		body := reflect.New(f.of).Elem()
 		new(filler).fill(body)
-		m.From, m.Body = ownership.Process{}, body.Interface().(ownership.Body)
+		m.From = ownership.Process{}
+		m.Body = body.Interface().(ownership.Body)
 		if p, carries := carriesCounters(m.Body); carries {
 			m.Attached.Partition = p
 			m.Attached.Book = new(ledger.Book).Append(nil)
@@ -152,7 +156,8 @@ func TestEveryMessageHasAFormat(t *testing.T) {
 		coded = append(coded, f.of.Name())
 	}
 	slices.Sort(declared)
-	if slices.Sort(coded); !slices.Equal(coded, declared) {
+	slices.Sort(coded)
+	if !slices.Equal(coded, declared) {
 		t.Errorf("formats exist for %v, want %v", coded, declared)
 	}
 }
@@ -171,7 +176,8 @@ func roundTrip[T any](t *testing.T, want *T, code func(*T, *coder)) {
 
 func TestHeaderAnswerAndStateRoundTrip(t *testing.T) {
 	t.Parallel()
-	a, state := filled[answer](), filled[storedState]()
+	a := filled[answer]()
+	state := filled[storedState]()
 	a.Refusal = len(evictionErrors) - 1
 	state.State.Serial = 0 // each run counts its own writes
 	// Equal spans in a row are written once.
@@ -187,7 +193,8 @@ func TestHeaderAnswerAndStateRoundTrip(t *testing.T) {
 func TestStateOfAnotherFormatIsRejected(t *testing.T) {
 	t.Parallel()
 	b := encode(nil, filled[storedState]().code)
-	if b[0]++; decode(b, new(storedState).code) {
+	b[0]++
+	if decode(b, new(storedState).code) {
 		t.Error("it was accepted")
 	}
 }
@@ -201,7 +208,8 @@ func extend(record []byte) []byte {
 
 func TestUnknownItemsAndFieldsAreSkipped(t *testing.T) {
 	t.Parallel()
-	parcel, items := extend(encode(nil, filled[header]().code)), sampleItems()
+	parcel := extend(encode(nil, filled[header]().code))
+	items := sampleItems()
 	for _, it := range items {
 		parcel = append(parcel, 200, 2, 0xff, 0xff) // an unknown kind with a record of two bytes
 		parcel = append(append(parcel, byte(it.kind())), extend(appendItem(nil, it)[1:])...)
@@ -213,7 +221,8 @@ func TestUnknownItemsAndFieldsAreSkipped(t *testing.T) {
 	}
 	wantItems(t, rest, items...)
 
-	want, got := filled[ownership.Config](), new(ownership.Config)
+	want := filled[ownership.Config]()
+	got := new(ownership.Config)
 	b := extend(encode(nil, func(c *coder) { codeConfig(c, want) }))
 	if !decode(b, func(c *coder) { codeConfig(c, got) }) || !reflect.DeepEqual(got, want) {
 		t.Errorf("configuration %+v, want %+v", got, want)

@@ -18,7 +18,8 @@ func codeMessage(c *coder, m *ownership.Message) {
 	codeVersion(c, &m.Version)
 	optional(c, &m.Config, codeConfig)
 	kind := slices.IndexFunc(bodies, func(f bodyFormat) bool { return f.of == reflect.TypeOf(m.Body) })
-	if upTo(c, &kind, len(bodies)-1); !c.in.Bad {
+	upTo(c, &kind, len(bodies)-1)
+	if !c.in.Bad {
 		c.record(func(c *coder) { bodies[kind].code(c, &m.Body) })
 	}
 }
@@ -31,7 +32,8 @@ type bodyFormat struct {
 func format[T ownership.Body](code func(*coder, *T)) bodyFormat {
 	return bodyFormat{reflect.TypeFor[T](), func(c *coder, body *ownership.Body) {
 		b, _ := (*body).(T)
-		if code(c, &b); c.reading {
+		code(c, &b)
+		if c.reading {
 			*body = b
 		}
 	}}
@@ -191,7 +193,8 @@ func codeCopies(c *coder, copies *[]ownership.Copy) {
 		codePartition(c, &cp.Partition)
 		upTo(c, &cp.Role, ownership.Owner)
 		differs := cp.Span != span
-		if c.flag(&differs); differs {
+		c.flag(&differs)
+		if differs {
 			codeChain(c, &cp.Span.Chain)
 			number(c, &cp.Span.Since)
 			span = cp.Span

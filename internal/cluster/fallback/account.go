@@ -170,7 +170,8 @@ func (a *account) totals(now int64) (entries []entry) {
 	var charges, refunds []amount
 	for _, b := range a.amounts {
 		sums := &charges
-		if b.units = b.left(now); b.units < 0 {
+		b.units = b.left(now)
+		if b.units < 0 {
 			sums = &refunds
 		}
 		if i := slices.IndexFunc(*sums, func(sum amount) bool { return sum.sameCounter(&b) }); i >= 0 {
@@ -198,7 +199,7 @@ func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool
 	isTotal := e.id == limiter.CallID{} && e.receipt == limiter.ReceiptID{}
 	for _, b := range e.amounts {
 		units := b.left(now.Wall)
-		if isTotal || e.id != (limiter.CallID{}) || e.op == limiter.Settle && b.units < 0 {
+		if isTotal || e.id != (limiter.CallID{}) || (e.op == limiter.Settle && b.units < 0) {
 			units = b.units // a total has faded already; the owner compares an ID's cost, and fades an estimate itself
 		}
 		life := time.Duration(b.ends - now.Wall)

@@ -45,7 +45,8 @@ func lifeOf(l *limiter.Limit, units int64, now limiter.Instant, backlog time.Dur
 
 // left returns the units that still count at now, rounded away from zero.
 func (a *amount) left(now int64) int64 {
-	rest, size := a.ends-now, max(a.units, -a.units)
+	rest := a.ends - now
+	size := max(a.units, -a.units)
 	switch l := a.limit; {
 	case rest <= 0:
 		return 0
@@ -76,11 +77,13 @@ func (a *amount) absorb(b *amount) bool {
 	case !a.sameCounter(b) || (a.units < 0) != (b.units < 0) || a.ends <= b.at:
 		return false
 	case isBucket(a.limit):
-		a.units, a.ends = a.left(b.at), max(a.ends, b.ends)
+		a.units = a.left(b.at)
+		a.ends = max(a.ends, b.ends)
 	case !a.limit.Algorithm.Windowed() && b.ends-a.ends > int64(a.limit.Period/64):
 		return false
 	}
-	a.limit, a.at = b.limit, b.at
+	a.limit = b.limit
+	a.at = b.at
 	a.units = min(max(a.units+b.units, -limiter.MaxCount), math.MaxInt64/2)
 	return true
 }
@@ -88,7 +91,8 @@ func (a *amount) absorb(b *amount) bool {
 // reduce takes up to n units off a positive amount, and returns how many it has taken.
 func (a *amount) reduce(n int64) int64 {
 	n = min(n, a.units)
-	if a.units -= n; isBucket(a.limit) {
+	a.units -= n
+	if isBucket(a.limit) {
 		a.ends -= int64(min(a.limit.RefillTime(n), maxLifetime))
 	}
 	return n

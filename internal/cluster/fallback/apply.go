@@ -23,7 +23,8 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 		return
 	}
 	for _, u := range a.calls(subject, now) {
-		u.Hold, u.Quiet = token.RandomID[limiter.HoldID](), true
+		u.Hold = token.RandomID[limiter.HoldID]()
+		u.Quiet = true
 		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
 			l.count(subject, false, 1) // the counters have just been handed off
 			l.unapplied = append(l.unapplied, u)

@@ -48,7 +48,8 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 			return
 		}
 		local := s.loadCopy(now, subject)
-		switch edit(&local, now.Wall); {
+		edit(&local, now.Wall)
+		switch {
 		case !local.Changed():
 		case s.pending.size >= maxPending: // the owner never hears of it
 			s.storeCopy(now, a.origin, subject, local.Get(now.Wall))
@@ -67,7 +68,8 @@ func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
 	l := s.pending
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, theirs := s.clock.Now(), countercall.Result(answer)
+	now := s.clock.Now()
+	theirs := countercall.Result(answer)
 	if local := l.accounts[subject].counter; local != nil {
 		local.Refresh(theirs, now.Wall)
 		return
@@ -91,7 +93,8 @@ func (s *Share) loadCopy(now limiter.Instant, subject limiter.Subject) counter.L
 func (s *Share) storeCopy(now limiter.Instant, o limiter.Origin, subject limiter.Subject, c counter.Result) {
 	op := counter.Op{Kind: counter.Set, Value: c.Value, Expiry: counter.Expiry{When: counter.After, Millis: c.TTL}}
 	if c.TTL == counter.NoExpiry {
-		op.Expiry, op.MaxLife = counter.Expiry{When: counter.Never}, estimateTTL.Milliseconds()
+		op.Expiry = counter.Expiry{When: counter.Never}
+		op.MaxLife = estimateTTL.Milliseconds()
 	}
 	call := countercall.New(o, subject, []counter.Op{op})
 	_ = s.table.Do(now, &call, make([]limiter.Result, 1)) // without room, counting starts from 0
@@ -105,7 +108,8 @@ func (s *Share) Updated(j *limiter.Job) {
 		s.dropCopies(j.Call.Subject)
 	}
 	for i := range j.Call.Counter {
-		op, r := &j.Call.Counter[i], &j.Results[i]
+		op := &j.Call.Counter[i]
+		r := &j.Results[i]
 		if op.Kind != counter.Expire || countercall.Result(r).Existed || countercall.Result(r).NeedsProgram || j.Call.Purpose != limiter.ForCheck {
 			continue
 		}

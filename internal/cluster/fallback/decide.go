@@ -67,18 +67,24 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 		return doFraction(table, now, call, results, f)
 	}
 	reduced, admits := reduceCall(call, f)
-	room, fits := make([]int64, len(results)), true
+	room := make([]int64, len(results))
+	fits := true
 	for i := range results {
-		r, c := &results[i], &reduced.Charges[i]
+		r := &results[i]
+		c := &reduced.Charges[i]
 		capacity := int64(1) // of a share that admits only a first call
 		if admits[i] {
 			capacity = c.Limit.Capacity()
 		}
 		room[i] = max(left[i].Remaining-max(capacity-r.Remaining, 0), 0)
 		r.Excess = max(r.Excess, left[i].Excess)
-		if r.Remaining = min(r.Remaining, room[i]); left[i].Cooling || r.Allowed && needsRoom(*c) && units(c) > room[i] {
-			r.Allowed, r.Cooling, fits = false, left[i].Cooling, false
-			if r.RetryAfter = left[i].RetryAfter; r.RetryAfter <= 0 {
+		r.Remaining = min(r.Remaining, room[i])
+		if left[i].Cooling || (r.Allowed && needsRoom(*c) && units(c) > room[i]) {
+			r.Allowed = false
+			r.Cooling = left[i].Cooling
+			fits = false
+			r.RetryAfter = left[i].RetryAfter
+			if r.RetryAfter <= 0 {
 				r.RetryAfter = c.Limit.WindowEnd(now)
 			}
 			r.RetryAfter = min(r.RetryAfter, maxRetryAfter)

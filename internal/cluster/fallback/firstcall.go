@@ -20,9 +20,10 @@ func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, r
 	local.Op = call.Op
 	var extra [limiter.MaxCharges]int64 // capacity beyond that of a call of cost 1
 	for i := range min(len(call.Charges), len(extra)) {
-		whole, share := call.Charges[i].Limit, local.Charges[i].Limit
+		whole := call.Charges[i].Limit
+		share := local.Charges[i].Limit
 		units := firstUnits(call.Op, &call.Charges[i])
-		if whole.Capacity() == 0 || !needsRoom(call.Charges[i]) || admits[i] && share.Capacity() >= units {
+		if whole.Capacity() == 0 || !needsRoom(call.Charges[i]) || (admits[i] && share.Capacity() >= units) {
 			continue
 		}
 		if !admits[i] {
@@ -33,7 +34,8 @@ func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, r
 		extra[i] = units - share.Capacity()
 		setCapacity(share, units)
 		// A second call does not exceed the whole limit, so its denial starts no cool-down.
-		admits[i], local.Patient = true, true
+		admits[i] = true
+		local.Patient = true
 	}
 	if err := doReduced(table, now, call, local, admits, results); err != nil {
 		return err

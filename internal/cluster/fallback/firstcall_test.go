@@ -127,7 +127,8 @@ func TestSmallLimitsAreNotDivided(t *testing.T) {
 func TestBucketWithSmallBurstKeepsItsShareOfTheRate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f, limit := newShareFixture(t, sixNodes...), perMinute(limiter.TokenBucket, 60)
+		f := newShareFixture(t, sixNodes...)
+		limit := perMinute(limiter.TokenBucket, 60)
 		limit.Burst = 2
 		call, results := clustertest.Take(limiter.Subject{Hi: 1}, limit)
 		passed := 0
@@ -145,7 +146,9 @@ func TestFirstCallIsHeldAndSettled(t *testing.T) {
 	t.Parallel()
 	forRates(t, func(t *testing.T, f *shareFixture, a limiter.Algorithm) {
 		call, _ := clustertest.Take(limiter.Subject{Hi: 1}, perMinute(a, 60))
-		call.Hold, call.Lapse, call.Receipt = limiter.HoldID{Lo: 1}, time.Second, limiter.ReceiptID{Lo: 1}
+		call.Hold = limiter.HoldID{Lo: 1}
+		call.Lapse = time.Second
+		call.Receipt = limiter.ReceiptID{Lo: 1}
 		other := *call
 		other.Hold.Lo = 2
 		f.expect(t, call, limiter.Hold, 30, true, 0)
@@ -153,7 +156,8 @@ func TestFirstCallIsHeldAndSettled(t *testing.T) {
 		f.expect(t, call, limiter.Cancel, 30, true, 10)
 		f.expect(t, &other, limiter.Hold, 30, true, 0)
 		f.expect(t, &other, limiter.Confirm, 30, true, 0)
-		call.Hold, call.Charged = limiter.HoldID{}, 30
+		call.Hold = limiter.HoldID{}
+		call.Charged = 30
 		f.expect(t, call, limiter.Settle, 4, true, 6)
 		if pending := f.share.take(call.Subject); len(pending) != 2 || pending[0].Charges[0].Cost != 4 || pending[1].Charges[0].Cost != pending[1].Charged {
 			t.Errorf("pending usage is %+v, want 4 units, and a settlement that changes nothing", pending)
@@ -165,7 +169,8 @@ func TestFirstSlot(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, sixNodes...)
 	call, _ := clustertest.Take(limiter.Subject{Hi: 1}, perMinute(limiter.Concurrency, 5))
-	call.Lease, call.TTL = limiter.LeaseID{Lo: 1}, time.Minute
+	call.Lease = limiter.LeaseID{Lo: 1}
+	call.TTL = time.Minute
 	other := *call
 	other.Lease.Lo = 2
 	f.expect(t, call, limiter.Acquire, 3, true, 0)
@@ -178,7 +183,9 @@ func TestFirstSlot(t *testing.T) {
 func TestNoFirstCall(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, sixNodes...)
-	small, durable, closed := perMinute(limiter.TokenBucket, 5), perMinute(limiter.Quota, 5), perMinute(limiter.FixedWindow, 0)
+	small := perMinute(limiter.TokenBucket, 5)
+	durable := perMinute(limiter.Quota, 5)
+	closed := perMinute(limiter.FixedWindow, 0)
 	durable.Durable = true
 	for _, limits := range [][]limiter.Limit{{durable}, {closed}, {durable, small}, {closed, small}} {
 		call, _ := clustertest.Take(limiter.Subject{Hi: 1}, limits...)

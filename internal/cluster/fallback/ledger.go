@@ -57,7 +57,8 @@ func (l *ledger) edit(subject limiter.Subject, change func(a *account, now limit
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := l.accounts[subject]
-	after, full := before, l.size >= maxPending
+	after := before
+	full := l.size >= maxPending
 	if full {
 		after.amounts, after.entries = slices.Clone(after.amounts), slices.Clone(after.entries)
 	}
@@ -90,7 +91,8 @@ func (l *ledger) replace(subject limiter.Subject, before, after *account) {
 func (l *ledger) count(subject limiter.Subject, conserve bool, n int32) {
 	l.total.Add(int64(n))
 	open := &l.open[ring.Partition(subject.Point())]
-	if open.all += n; conserve {
+	open.all += n
+	if conserve {
 		open.conserved += n
 		l.conserved.Add(int64(n))
 	}
@@ -137,7 +139,8 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 	l := s.pending
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	a, now := l.accounts[subject], s.clock.Now()
+	a := l.accounts[subject]
+	now := s.clock.Now()
 	if a.counter != nil {
 		s.storeCopy(now, a.origin, subject, a.counter.Get(now.Wall))
 	}
@@ -183,7 +186,8 @@ func (l *ledger) dropExpired() {
 	now := l.clock.Now().Wall
 	for subject, before := range l.accounts {
 		after := before
-		if after.dropExpired(now); after.size() < before.size() {
+		after.dropExpired(now)
+		if after.size() < before.size() {
 			l.replace(subject, &before, &after)
 		}
 	}

@@ -28,19 +28,23 @@ func TestDebtSurvivesASplit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
-		split, unsplit := f.newOwners(), f.newOwners()
+		split := f.newOwners()
+		unsplit := f.newOwners()
 		call, results := clustertest.Take(limiter.Subject{Hi: 1}, clustertest.PerHour(900))
 		call.Receipt = limiter.ReceiptID{Lo: 1}
 		admitted(t, f.share, call, results, 1)
 		unsplit.do(t, *call, limiter.Take)
-		call.Op, call.Charged, call.Charges[0].Cost = limiter.Settle, 1, 9000
+		call.Op = limiter.Settle
+		call.Charged = 1
+		call.Charges[0].Cost = 9000
 		admitted(t, f.share, call, results, 2) // the second is a repeat
 		unsplit.do(t, *call, limiter.Settle)
 
 		time.Sleep(10 * time.Minute)
 		f.reconcileWith(t, split, time.Second)
 		call.Charges[0].Cost = 1
-		got, want := split.do(t, *call, limiter.Peek)[0].RetryAfter, unsplit.do(t, *call, limiter.Peek)[0].RetryAfter
+		got := split.do(t, *call, limiter.Peek)[0].RetryAfter
+		want := unsplit.do(t, *call, limiter.Peek)[0].RetryAfter
 		if want < 8*time.Hour || (got-want).Abs() > 4*time.Second { // one unit
 			t.Errorf("retry after %v, and after %v without the split", got, want)
 		}
@@ -55,12 +59,15 @@ func TestSettlementRefundsWhatTheShareAdmitted(t *testing.T) {
 			f := newShareFixture(t, "a", "b", "c")
 			o := f.newOwners()
 			call, results := clustertest.Take(limiter.Subject{Hi: 1}, daily)
-			call.Receipt, call.Charges[0].Cost = limiter.ReceiptID{Lo: 1}, 20
+			call.Receipt = limiter.ReceiptID{Lo: 1}
+			call.Charges[0].Cost = 20
 			admitted(t, f.share, call, results, 1)
 			if reconciledFirst {
 				f.reconcileWith(t, o, time.Second)
 			}
-			call.Op, call.Charged, call.Charges[0].Cost = limiter.Settle, 20, 3
+			call.Op = limiter.Settle
+			call.Charged = 20
+			call.Charges[0].Cost = 3
 			admitted(t, f.share, call, results, 2)
 			f.reconcileWith(t, o, time.Second)
 			o.wantUsed(t, []limiter.Subject{call.Subject}, 3)
@@ -83,7 +90,8 @@ func TestLateCallIsChargedOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newShareFixture(t, "a", "b", "c")
-				o, asked := f.newOwners(), f.share.clock.Now()
+				o := f.newOwners()
+				asked := f.share.clock.Now()
 				call, results := clustertest.Take(limiter.Subject{Hi: 1}, daily)
 				late := []limiter.Result{{}}
 				if row.ownerCharges {
@@ -110,7 +118,8 @@ func TestRefundStaysInItsWindow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
-		o, asked := f.newOwners(), f.share.clock.Now()
+		o := f.newOwners()
+		asked := f.share.clock.Now()
 		call, _ := clustertest.Take(limiter.Subject{Hi: 1}, daily)
 		f.share.Undo(call, o.do(t, *call, limiter.Take), asked)
 		time.Sleep(daily.Period)

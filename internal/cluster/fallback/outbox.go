@@ -27,17 +27,20 @@ type usageCall struct {
 // trim removes the charges that have expired, and shortens a pause. It returns the time until
 // the next charge expires, or 0 if there is nothing left to send.
 func (u *usageCall) trim(now limiter.Instant) (left time.Duration) {
-	age, n := time.Duration(now.Wall-u.taken.Wall), 0
+	age := time.Duration(now.Wall - u.taken.Wall)
+	n := 0
 	left = math.MaxInt64
 	for i, lifetime := range u.lifetimes {
 		if age < lifetime {
-			u.Charges[n], u.lifetimes[n] = u.Charges[i], lifetime
+			u.Charges[n] = u.Charges[i]
+			u.lifetimes[n] = lifetime
 			left = min(left, lifetime-age)
 			n++
 		}
 	}
-	u.Charges, u.lifetimes = u.Charges[:n], u.lifetimes[:n]
-	if n == 0 || !u.Conserve && time.Duration(now.Mono-u.taken.Mono) >= resendFor {
+	u.Charges = u.Charges[:n]
+	u.lifetimes = u.lifetimes[:n]
+	if n == 0 || (!u.Conserve && time.Duration(now.Mono-u.taken.Mono) >= resendFor) {
 		return 0
 	}
 	if u.Op == limiter.Pause {
@@ -73,13 +76,16 @@ func (o *outbox) keep(u *usageCall) {
 	if o.blocked == nil {
 		o.blocked = make(map[reconcile.Sequence]bool)
 	}
-	o.unanswered, o.blocked[u.sequence] = append(o.unanswered, u), true
+	o.unanswered = append(o.unanswered, u)
+	o.blocked[u.sequence] = true
 }
 
 // drain empties the outbox. The caller must keep the calls that remain unanswered before
 // it starts a new batch.
 func (o *outbox) drain() (calls []*usageCall) {
-	calls, o.unanswered, o.blocked = o.unanswered, nil, nil
+	calls = o.unanswered
+	o.unanswered = nil
+	o.blocked = nil
 	return calls
 }
 

@@ -14,7 +14,9 @@ var softQuota = limiter.Limit{Algorithm: limiter.Quota, Count: 2, Period: time.H
 // atOwner applies the share's pending usage to a new table, and decides call there.
 func (f *shareFixture) atOwner(t *testing.T, call *limiter.Call) limiter.Result {
 	t.Helper()
-	owner, now, results := limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), f.share.clock.Now(), make([]limiter.Result, 1)
+	owner := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
+	now := f.share.clock.Now()
+	results := make([]limiter.Result, 1)
 	f.share.Apply(now, call.Subject, owner)
 	if err := owner.Do(now, call, results); err != nil {
 		t.Fatal(err)
@@ -45,7 +47,9 @@ func TestShareHonorsAReplicasPauseOrBan(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
 		soft, results := clustertest.Take(limiter.Subject{Lo: 1}, softQuota)
 		covered, _ := clustertest.Take(limiter.Subject{Lo: 2}, limiter.Limit{Algorithm: limiter.Quota, Count: 1, Period: time.Hour, Durable: true})
-		covered.Charges[0].Cost, covered.Charges[0].Cooldown, covered.Charges[0].CooldownOnly = 0, time.Minute, true
+		covered.Charges[0].Cost = 0
+		covered.Charges[0].Cooldown = time.Minute
+		covered.Charges[0].CooldownOnly = true
 		for i, call := range []*limiter.Call{soft, covered} {
 			before := admitted(t, f.share, call, results, 3)
 			f.share.Learn(call, []limiter.Result{{Cooling: true, Remaining: 9, RetryAfter: time.Second}})

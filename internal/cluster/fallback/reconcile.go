@@ -52,7 +52,8 @@ func (s *Share) resend(ctx context.Context, r reconcile.Sender) {
 // sendPending makes one pass over the pending keys. A batch has the keys of one owner, so
 // that an owner that does not answer delays no other.
 func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
-	v, byOwner := s.view(), make(map[string][]limiter.Subject)
+	v := s.view()
+	byOwner := make(map[string][]limiter.Subject)
 	for _, subject := range s.pending.subjects() {
 		owner := v.OwnerID(subject)
 		byOwner[owner] = append(byOwner[owner], subject)
@@ -68,7 +69,8 @@ func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
 				return
 			}
 			failed := s.sendBatch(ctx, r, batch)
-			if failedSincePause += failed; failed == len(batch) {
+			failedSincePause += failed
+			if failed == len(batch) {
 				break // the owner is still unreachable
 			}
 		}
@@ -103,7 +105,8 @@ func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []li
 
 // sendUnapplied sends the calls that [Share.Apply] could not charge.
 func (s *Share) sendUnapplied(ctx context.Context, r reconcile.Sender) {
-	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.numbers.NewBatch()
+	calls := s.pending.takeUnapplied(s.outbox.blocked)
+	batch := s.outbox.numbers.NewBatch()
 	for _, u := range calls {
 		u.number(batch, sequenceOf(&u.Call))
 	}
@@ -131,7 +134,7 @@ func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall
 		if u.Op == limiter.Update && jobs[i].Err == nil {
 			s.learnCounter(u.Subject, &jobs[i].Results[0])
 		}
-		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) || (u.Op == limiter.Refund || u.Op == limiter.Pause) && errors.Is(err, errors.ErrUnsupported) {
+		if err := jobs[i].Err; err == nil || (!u.Conserve && errors.Is(err, limiter.ErrFull)) || ((u.Op == limiter.Refund || u.Op == limiter.Pause) && errors.Is(err, errors.ErrUnsupported)) {
 			s.pending.done(u)
 		} else {
 			s.outbox.keep(u)

@@ -34,10 +34,12 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 	if len(jobs) == 0 {
 		return
 	}
-	o.calls, o.widest = o.calls+len(jobs), max(o.widest, len(jobs))
+	o.calls = o.calls + len(jobs)
+	o.widest = max(o.widest, len(jobs))
 	time.Sleep(roundTrip)
 	for i := range jobs {
-		j, decided := &jobs[i], true
+		j := &jobs[i]
+		decided := true
 		if o.fault != nil {
 			decided, j.Err = o.fault(j.Call)
 		}
@@ -69,7 +71,8 @@ func (f *shareFixture) spend(t *testing.T, owner string, n int, conserve bool) (
 	for range n {
 		subject.Hi++ // the owner follows from Lo
 		call, results := clustertest.Take(subject, daily)
-		call.Charges[0].Cost, call.Conserve = 2, conserve
+		call.Charges[0].Cost = 2
+		call.Conserve = conserve
 		if err := f.share.Spend(call, results, Fraction{1, 3}, nil); err != nil || !results[0].Allowed {
 			t.Fatalf("%v, %+v", err, results)
 		}
@@ -118,9 +121,11 @@ func TestUsageWaitsForTheMerge(t *testing.T) {
 	t.Parallel()
 	for _, resent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			f, unmerged := newShareFixture(t, "a", "b", "c"), new(mergingCore)
+			f := newShareFixture(t, "a", "b", "c")
+			unmerged := new(mergingCore)
 			f.share.Follow(unmerged)
-			available, conserved := f.spend(t, "b", 3, false), f.spend(t, "c", 3, true)
+			available := f.spend(t, "b", 3, false)
+			conserved := f.spend(t, "c", 3, true)
 			if resent {
 				f.reconcile(t, time.Second, func(c *limiter.Call) (bool, error) {
 					if c.Op == limiter.Peek {
@@ -270,7 +275,9 @@ func TestSlotIsResentUntilItExpires(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newShareFixture(t, "a", "b", "c")
 			call, results := clustertest.Take(limiter.Subject{Hi: 1}, perMinute(limiter.Concurrency, 30))
-			call.Op, call.Lease, call.TTL = limiter.Acquire, limiter.LeaseID{Lo: 1}, time.Minute
+			call.Op = limiter.Acquire
+			call.Lease = limiter.LeaseID{Lo: 1}
+			call.TTL = time.Minute
 			if err := f.share.Spend(call, results, Fraction{1, 3}, nil); err != nil {
 				t.Fatal(err)
 			}
@@ -290,7 +297,8 @@ func TestUnreachableOwnerDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
-		waiting, reachable := f.spend(t, "b", 8*reconcile.BatchSize, false), f.spend(t, "c", 2*reconcile.BatchSize, false)
+		waiting := f.spend(t, "b", 8*reconcile.BatchSize, false)
+		reachable := f.spend(t, "c", 2*reconcile.BatchSize, false)
 		o := f.reconcile(t, 2*reconcile.Interval, func(call *limiter.Call) (bool, error) {
 			if f.view.OwnerID(call.Subject) == "b" {
 				return false, base.ErrNoSession

@@ -28,10 +28,13 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 	a.origin = call.Charges[0].Origin
 	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
 	if call.Op == limiter.Settle {
-		e.op, e.charged = limiter.Settle, call.Charged
+		e.op = limiter.Settle
+		e.charged = call.Charged
 	}
 	if acquiresWithID(call) {
-		e.op, e.lease, e.ttl = limiter.Occupy, call.Lease, call.TTL
+		e.op = limiter.Occupy
+		e.lease = call.Lease
+		e.ttl = call.TTL
 	}
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -51,7 +54,8 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 		}
 		e.amounts = append(e.amounts, b)
 	}
-	switch a.conserve = a.conserve || call.Conserve; {
+	a.conserve = a.conserve || call.Conserve
+	switch {
 	case len(e.amounts) == 0:
 	case e.op == limiter.Settle:
 		a.settle(e)
@@ -67,7 +71,8 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 // pause adds a pause to a, or lengthens the one that it has. The caller holds mu.
 func (l *ledger) pause(a *account, call *limiter.Call, now limiter.Instant) {
 	b := l.amountOf(&call.Charges[0], 0, now.Wall)
-	a.origin, b.ends = call.Charges[0].Origin, now.Wall+int64(call.TTL)
+	a.origin = call.Charges[0].Origin
+	b.ends = now.Wall + int64(call.TTL)
 	e := entry{op: limiter.Pause, amounts: []amount{b}}
 	if i := slices.IndexFunc(a.entries, func(e entry) bool { return e.op == limiter.Pause }); i < 0 {
 		a.entries = append(a.entries, e)
@@ -98,7 +103,7 @@ func (l *ledger) recordSlots(call *limiter.Call) {
 			}
 		}
 		a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return len(e.amounts) == 0 })
-		if call.Op == limiter.Release || call.Op == limiter.Renew && !pending {
+		if call.Op == limiter.Release || (call.Op == limiter.Renew && !pending) {
 			return
 		}
 		e := entry{op: limiter.Occupy, lease: call.Lease, ttl: call.TTL}
@@ -110,7 +115,8 @@ func (l *ledger) recordSlots(call *limiter.Call) {
 			}
 		}
 		if len(e.amounts) > 0 {
-			a.entries, a.conserve = append(a.entries, e), a.conserve || call.Conserve
+			a.entries = append(a.entries, e)
+			a.conserve = a.conserve || call.Conserve
 			a.origin = max(a.origin, call.Charges[0].Origin) // a renewal has none
 		}
 	})

@@ -135,7 +135,8 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 		return err
 	}
 	for i := range results {
-		r, whole := &results[i], call.Charges[i].Limit
+		r := &results[i]
+		whole := call.Charges[i].Limit
 		if !admits[i] && local.Op == limiter.Peek {
 			*r = limiter.Result{RetryAfter: limiter.Never, NextUnit: whole.WindowEnd(now)}
 		}

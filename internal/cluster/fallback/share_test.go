@@ -112,8 +112,10 @@ func TestShareChargesAllOrNone(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, "a", "b", "c")
 	subject := clustertest.SubjectOf(t, f.view, "b")
-	wide, none := clustertest.PerHour(30), clustertest.PerHour(1)
-	wide.Name, none.Name = "wide", "none"
+	wide := clustertest.PerHour(30)
+	none := clustertest.PerHour(1)
+	wide.Name = "wide"
+	none.Name = "none"
 	call, results := clustertest.Take(subject, wide, none)
 	if got := admitted(t, f.share, call, results, 20); got != 1 {
 		t.Errorf("admitted %d", got)
@@ -130,7 +132,8 @@ func TestShareCoolsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), limiter.Limit{Name: "l", Algorithm: limiter.TokenBucket, Count: 1, Period: time.Second})
-		call.Charges[0].Cooldown, call.Charges[0].Extend = time.Minute, true
+		call.Charges[0].Cooldown = time.Minute
+		call.Charges[0].Extend = true
 		for i, row := range []struct {
 			after    time.Duration
 			admitted int
@@ -151,7 +154,8 @@ func TestShareCoolsDown(t *testing.T) {
 func TestClientsShareWithOwners(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, "b", "c") // a is a client
-	f.view.Role, f.view.Clients = base.RoleClient, 3
+	f.view.Role = base.RoleClient
+	f.view.Clients = 3
 	call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(100))
 	if got := admitted(t, f.share, call, results, 100); got != 20 {
 		t.Errorf("one of 2 owners and 3 clients admitted %d of 100", got)
@@ -176,13 +180,15 @@ func TestShareSettlesWhatItHasCharged(t *testing.T) {
 	f := newShareFixture(t, "a")
 	whole := f.view
 	call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "a"), clustertest.PerHour(3))
-	call.Receipt, call.Charges[0].Cost = limiter.ReceiptID{Lo: 1}, 3
+	call.Receipt = limiter.ReceiptID{Lo: 1}
+	call.Charges[0].Cost = 3
 	if err := f.share.Do(call, results, false); err != nil || !results[0].Allowed {
 		t.Fatalf("%v, %+v", err, results)
 	}
 	f.view = clustertest.View(t, nil, "a", "b", "c", "d")
 	settle := *call
-	settle.Op, settle.Charged = limiter.Settle, 3
+	settle.Op = limiter.Settle
+	settle.Charged = 3
 	settle.Charges = []limiter.Charge{call.Charges[0]}
 	settle.Charges[0].Cost = 1
 	if err := f.share.Do(&settle, results, false); err != nil || !results[0].Allowed {

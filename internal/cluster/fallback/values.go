@@ -44,7 +44,8 @@ func (s *Share) execute(call *limiter.Call, results []limiter.Result) error {
 }
 
 func (s *Share) stepOnCopies(call *limiter.Call, results []limiter.Result) error {
-	c, now := &s.copies, s.clock.Now()
+	c := &s.copies
+	now := s.clock.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.table == nil {
@@ -57,7 +58,8 @@ func (s *Share) stepOnCopies(call *limiter.Call, results []limiter.Result) error
 
 // dropCopies forgets the copies in the partition of subject.
 func (s *Share) dropCopies(subject limiter.Subject) {
-	c, p := &s.copies, ring.Partition(subject.Point())
+	c := &s.copies
+	p := ring.Partition(subject.Point())
 	if !c.inUse[p].Load() {
 		return
 	}

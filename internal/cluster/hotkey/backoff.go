@@ -56,7 +56,10 @@ func (b *bucket) denyIfPaused(q *Question) bool {
 	r := &q.Results[0]
 	*r = aged(b.lastResult, q.At-b.received, limiter.SourceDeniedCache)
 	shortfall := q.Call.Charges[0].Cost - b.lastResult.Remaining
-	r.Allowed, r.Contended, r.Remaining, r.NextUnit = false, false, 0, wait
+	r.Allowed = false
+	r.Contended = false
+	r.Remaining = 0
+	r.NextUnit = wait
 	r.RetryAfter = max(wait, b.limit.RefillTime(shortfall)-time.Duration(q.At-b.received))
 	r.ResetAfter = max(r.ResetAfter, r.RetryAfter)
 	return true

@@ -81,7 +81,7 @@ func (c *Cache) Answer(q *Question) bool {
 	defer k.mu.Unlock()
 	b := &k.bucket
 	leases = leases && b.track(q)
-	if leases && (b.spend(q) || !c.options.NoDenials && b.denyIfPaused(q)) || !q.Own && k.denial.repeat(q) {
+	if (leases && (b.spend(q) || (!c.options.NoDenials && b.denyIfPaused(q)))) || (!q.Own && k.denial.repeat(q)) {
 		return true
 	}
 	if leases && b.borrow(q) {
@@ -105,7 +105,9 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 		}
 		k.mu.Unlock()
 		l = Lease{Ends: q.At + leaseLife, key: k, id: q.Call.Loan.ID}
-		q.borrower, q.Call.Loan, q.Results[0].Lent = nil, limiter.Loan{}, 0
+		q.borrower = nil
+		q.Call.Loan = limiter.Loan{}
+		q.Results[0].Lent = 0
 	}
 	switch {
 	case q.Call.Op == limiter.Reset, q.Call.Op == limiter.Adjust:
@@ -136,7 +138,8 @@ func (c *Cache) forget(subject limiter.Subject) {
 	if k := c.find(subject); k != nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.denial.until, k.bucket.backoff = 0, backoff{}
+		k.denial.until = 0
+		k.bucket.backoff = backoff{}
 	}
 }
 
@@ -161,7 +164,7 @@ func (c *Cache) find(subject limiter.Subject) *key {
 func (c *Cache) findOrAdd(subject limiter.Subject, now int64) *key {
 	slot := &c.keys[subject.Hi%numSlots]
 	occupant := slot.Load()
-	if occupant == nil || occupant.subject != subject && occupant.keepUntil.Load() <= now {
+	if occupant == nil || (occupant.subject != subject && occupant.keepUntil.Load() <= now) {
 		k := &key{subject: subject}
 		k.keep(now + int64(limiter.LoanLife))
 		slot.CompareAndSwap(occupant, k)

@@ -51,5 +51,6 @@ func (d *demand) add(now, cost int64) {
 		}
 		*d = next
 	}
-	d.calls, d.units = d.calls+1, min(d.units+cost, limiter.MaxCount)
+	d.calls = d.calls + 1
+	d.units = min(d.units+cost, limiter.MaxCount)
 }

@@ -47,7 +47,8 @@ func (c *Cache) cacheDenial(q *Question, now int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	d := &k.denial
-	if d.until = 0; until <= now || q.At <= c.lastReset.Load() {
+	d.until = 0
+	if until <= now || q.At <= c.lastReset.Load() {
 		return
 	}
 	k.keep(until)
@@ -62,9 +63,11 @@ func (c *Cache) cacheDenial(q *Question, now int64) {
 // denialTTL returns how long the reply to q may be cached, or 0 if it may not. Concurrency slots
 // and held units can be freed at any time, and an extending cooldown must see every attempt.
 func denialTTL(q *Question) time.Duration {
-	life, denied := maxDenialTTL, false
+	life := maxDenialTTL
+	denied := false
 	for i := range q.Results {
-		r, c := &q.Results[i], &q.Call.Charges[i]
+		r := &q.Results[i]
+		c := &q.Call.Charges[i]
 		switch {
 		case r.Source != limiter.SourceOwner || r.Contended || c.Extend || c.Limit.Algorithm == limiter.Concurrency:
 			return 0
@@ -130,6 +133,8 @@ func aged(r limiter.Result, by int64, source limiter.Source) limiter.Result {
 			*wait = max(*wait-time.Duration(max(by, 0)), 1)
 		}
 	}
-	r.Source, r.Lent, r.Crossed = source, 0, 0
+	r.Source = source
+	r.Lent = 0
+	r.Crossed = 0
 	return r
 }

@@ -25,7 +25,10 @@ func TestWhichDenialsAreCached(t *testing.T) {
 	type change func(*hotkey.Question)
 	nothing := func(*hotkey.Question) {}
 	after := func(d int64) change { return func(q *hotkey.Question) { q.At = start + d } }
-	extends := func(q *hotkey.Question) { q.Call.Charges[0].Cooldown, q.Call.Charges[0].Extend = time.Hour, true }
+	extends := func(q *hotkey.Question) {
+		q.Call.Charges[0].Cooldown = time.Hour
+		q.Call.Charges[0].Extend = true
+	}
 	slots := func(q *hotkey.Question) { q.Call.Charges[0].Limit.Algorithm = limiter.Concurrency }
 	for name, row := range map[string]struct {
 		denied, next change
@@ -48,11 +51,13 @@ func TestWhichDenialsAreCached(t *testing.T) {
 		"slots":                    {slots, slots, false},
 	} {
 		c := hotkey.New(hotkey.Options{})
-		denied, next := question(start, limiter.PerHour(10), 2), question(start+40*ms, limiter.PerHour(10), 2)
+		denied := question(start, limiter.PerHour(10), 2)
+		next := question(start+40*ms, limiter.PerHour(10), 2)
 		denied.Results[0].RetryAfter = time.Minute
 		row.denied(denied)
 		c.Learn(denied, start+30*ms, true)
-		if row.next(next); c.Answer(next) != row.want {
+		row.next(next)
+		if c.Answer(next) != row.want {
 			t.Errorf("%s: answered from memory: %t", name, !row.want)
 		}
 	}
@@ -65,10 +70,13 @@ func TestCachedDenialsMatchTheOwner(t *testing.T) {
 	remembered := 0
 	rapid.Check(t, func(t *rapid.T) {
 		l := limiter.Limit{Algorithm: rapid.SampledFrom(algorithms).Draw(t, "algorithm"), Count: rapid.Int64Range(0, 9).Draw(t, "count"), Period: 3 * time.Second}
-		c, owner, now := hotkey.New(hotkey.Options{}), limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), start
+		c := hotkey.New(hotkey.Options{})
+		owner := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
+		now := start
 		for range 100 {
 			now += rapid.Int64Range(0, 400).Draw(t, "pause") * ms
-			q, said := question(now, l, rapid.Int64Range(1, 5).Draw(t, "cost")), make([]limiter.Result, 1)
+			q := question(now, l, rapid.Int64Range(1, 5).Draw(t, "cost"))
+			said := make([]limiter.Result, 1)
 			if rapid.IntRange(0, 30).Draw(t, "reset") == 17 {
 				q.Call.Op = limiter.Reset
 			}
@@ -94,8 +102,10 @@ func TestCachedDenialsMatchTheOwner(t *testing.T) {
 func TestDenialFromBeforeAResetIsNotCached(t *testing.T) {
 	t.Parallel()
 	c := hotkey.New(hotkey.Options{})
-	denied, reset := question(start, limiter.PerHour(10), 1), question(start+ms, limiter.PerHour(10), 1)
-	denied.Results[0].RetryAfter, reset.Call.Op = time.Minute, limiter.Reset
+	denied := question(start, limiter.PerHour(10), 1)
+	reset := question(start+ms, limiter.PerHour(10), 1)
+	denied.Results[0].RetryAfter = time.Minute
+	reset.Call.Op = limiter.Reset
 	c.Learn(reset, start+2*ms, true)
 	c.Learn(denied, start+3*ms, true)
 	if c.Answer(question(start+4*ms, limiter.PerHour(10), 1)) {
@@ -105,9 +115,11 @@ func TestDenialFromBeforeAResetIsNotCached(t *testing.T) {
 
 func TestCachedDenialReportsNoThreshold(t *testing.T) {
 	t.Parallel()
-	c, q := hotkey.New(hotkey.Options{}), question(start, limiter.PerHour(10), 1)
+	c := hotkey.New(hotkey.Options{})
+	q := question(start, limiter.PerHour(10), 1)
 	q.Results[0] = limiter.Result{RetryAfter: time.Minute, Crossed: 1}
-	if c.Learn(q, start, true); !c.Answer(q) || q.Results[0].Crossed != 0 {
+	c.Learn(q, start, true)
+	if !c.Answer(q) || q.Results[0].Crossed != 0 {
 		t.Errorf("got %+v", q.Results[0])
 	}
 }

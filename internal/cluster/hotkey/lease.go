@@ -88,7 +88,8 @@ func (c *Cache) Unspend(call *limiter.Call, results []limiter.Result) bool {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	b, charge := &k.bucket, &call.Charges[0]
+	b := &k.bucket
+	charge := &call.Charges[0]
 	if b.loan == (limiter.HoldID{}) || b.tag != charge.Tag || b.left+charge.Cost > int64(b.lastResult.Lent) {
 		return false
 	}
@@ -105,7 +106,8 @@ func (b *bucket) borrow(q *Question) bool {
 	}
 	b.pending = limiter.HoldID{Hi: rand.Uint64(), Lo: rand.Uint64() | 1} //nolint:gosec // to be unique, not to be secret
 	q.Call.Loan = b.endLoan()
-	q.Call.Loan.ID, q.Call.Loan.Want = b.pending, b.demand.perSpan
+	q.Call.Loan.ID = b.pending
+	q.Call.Loan.Want = b.demand.perSpan
 	b.scheduleNext(q.At)
 	return true
 }
@@ -113,7 +115,8 @@ func (b *bucket) borrow(q *Question) bool {
 // endLoan stops spending the current loan, and returns the Loan that gives back its unused tokens.
 func (b *bucket) endLoan() limiter.Loan {
 	back := limiter.Loan{Back: b.loan, Unused: b.left}
-	b.loan, b.left = limiter.HoldID{}, 0
+	b.loan = limiter.HoldID{}
+	b.left = 0
 	return back
 }
 
@@ -125,12 +128,15 @@ func (b *bucket) recordReply(q *Question, now int64, fromOwner bool) bool {
 		return false
 	}
 	r := &q.Results[0]
-	b.lastResult, b.received = *r, now
+	b.lastResult = *r
+	b.received = now
 	b.updateBackoff(q.At)
 	if r.Lent <= 0 {
 		return false
 	}
-	b.loan, b.left, b.ends = b.pending, int64(r.Lent), q.At+leaseLife
+	b.loan = b.pending
+	b.left = int64(r.Lent)
+	b.ends = q.At + leaseLife
 	r.Remaining += b.left
 	return true
 }
@@ -154,7 +160,8 @@ func (l Lease) End() *limiter.Call {
 	if b.loan != l.id {
 		return nil
 	}
-	back, limit := b.endLoan(), b.limit
+	back := b.endLoan()
+	limit := b.limit
 	if back.Unused == 0 {
 		return nil
 	}

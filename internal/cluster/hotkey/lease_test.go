@@ -84,7 +84,8 @@ func (w *world) admitted(q *hotkey.Question) {
 func (w *world) ask(n *node, cost int64) {
 	q := question(w.clock(n), w.limit, cost)
 	if n.cache.Answer(q) {
-		if w.admitted(q); q.Results[0].Allowed {
+		w.admitted(q)
+		if q.Results[0].Allowed {
 			w.leased++
 		}
 		return
@@ -157,7 +158,8 @@ func TestNeverOneTooMany(t *testing.T) {
 	leased := 0
 	for seed := testkit.Pick[int64](52, 0); seed < 60; seed++ { // the last ones lease the most
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
-		w.loss, w.delay = float64(seed%3)/20, []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
+		w.loss = float64(seed%3) / 20
+		w.delay = []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
 		rate := func() float64 { return []float64{0, 0, 300, 1000, 10_000}[w.random.IntN(5)] }
 		for range 40 {
 			w.run(w.random.Int64N(300*ms), rate(), rate(), rate())
@@ -186,7 +188,8 @@ func TestWhenNodesBorrow(t *testing.T) {
 		"a burst":          {limiter.PerSecond(1000), 40 * ms, 10_000, false},
 	} {
 		w := newWorld(t, 1, row.limit)
-		if w.run(row.lasts, row.rate); w.leased > 0 != row.want {
+		w.run(row.lasts, row.rate)
+		if w.leased > 0 != row.want {
 			t.Errorf("%s: %d were admitted from leases", name, w.leased)
 		}
 	}
@@ -194,11 +197,14 @@ func TestWhenNodesBorrow(t *testing.T) {
 
 func TestPauseEndsTheLoan(t *testing.T) {
 	t.Parallel()
-	w, c := newWorld(t, 1, limiter.PerSecond(10_000)), hotkey.New(hotkey.Options{})
+	w := newWorld(t, 1, limiter.PerSecond(10_000))
+	c := hotkey.New(hotkey.Options{})
 	decide := func(op limiter.Op) limiter.Result {
 		w.now += ms
 		q := question(w.now, w.limit, 1)
-		if q.Call.Op, q.Call.TTL = op, time.Second; !c.Answer(q) {
+		q.Call.Op = op
+		q.Call.TTL = time.Second
+		if !c.Answer(q) {
 			q.Results[0] = w.do(w.owner, q.Call)
 			c.Learn(q, w.now, true)
 		}

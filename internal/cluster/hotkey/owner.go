@@ -27,7 +27,7 @@ func (c *Cache) Decide(table *limiter.Table, now limiter.Instant, call *limiter.
 	if withheld {
 		call.Loan.Want = want
 	}
-	if err != nil || call.Tentative && !results[0].Allowed {
+	if err != nil || (call.Tentative && !results[0].Allowed) {
 		return err
 	}
 	if want > 0 && !withheld && results[0].Lent == 0 {

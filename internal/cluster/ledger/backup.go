@@ -76,7 +76,7 @@ func InBackups(kind limiter.Algorithm) bool {
 	case kindTicket, kindEvent, kindReceiptsSince, kindHead, kindAncestors:
 		return false // they concern only the cluster that wrote them
 	default:
-		return kind.Windowed() || kind >= kindCallID && kind < asideBit
+		return kind.Windowed() || (kind >= kindCallID && kind < asideBit)
 	}
 }
 

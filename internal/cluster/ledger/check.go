@@ -48,7 +48,7 @@ func (d *draft) firstAttempt() error {
 
 	// A late Occupy can be charged although it gets no slot.
 	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
-	d.charged = ops.Of(call.Op).Charges && (tookUnits || d.admitted() && !d.results[0].Repeated)
+	d.charged = ops.Of(call.Op).Charges && (tookUnits || (d.admitted() && !d.results[0].Repeated))
 	switch {
 	case d.charged:
 		var buf [4]charge

@@ -74,7 +74,8 @@ func (m *Machine) TakeDueIntents(now limiter.Instant, n int) (due []DueIntent) {
 // DropIntent removes a completed intent. Nothing waits for that record: if it is lost, the completion
 // is only repeated.
 func (m *Machine) DropIntent(now limiter.Instant, in DueIntent) {
-	key, value := in.entry.Key, in.entry.Value
+	key := in.entry.Key
+	value := in.entry.Value
 	d, err := m.begin(now, m.partitionOf(key.Subject))
 	if err != nil || d.get(key) != value {
 		return

@@ -167,7 +167,7 @@ func (m *Machine) Len() int { return m.counters + m.calls }
 // Has reports whether the node has entries of a partition.
 func (m *Machine) Has(p int) bool {
 	h := m.holdings[p]
-	return h != nil && (h.entries.len() > 0 || h.aside != nil && h.aside.entries.len() > 0)
+	return h != nil && (h.entries.len() > 0 || (h.aside != nil && h.aside.entries.len() > 0))
 }
 
 // Entries yields the entries of the node's book of a partition, including expired ones.

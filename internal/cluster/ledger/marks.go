@@ -107,7 +107,7 @@ func (m *Machine) BookOfMarks(marks []limiter.WindowCount) *Book {
 func (m *Machine) ReceiveMark(p int, mark limiter.WindowCount, lower bool) {
 	h := m.holding(p)
 	old := h.entries.get(mark.ID)
-	if !IsMark(mark.ID) || !lower && old.End == mark.End && old.Units >= mark.Used {
+	if !IsMark(mark.ID) || (!lower && old.End == mark.End && old.Units >= mark.Used) {
 		return
 	}
 	m.forgetOrder(h)

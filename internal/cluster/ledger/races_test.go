@@ -144,7 +144,8 @@ func TestRollbackLeavesTheNextTicketOfItsSlot(t *testing.T) {
 func TestRollbackSparesALaterCallThatHadToStay(t *testing.T) {
 	d := newDesk(t)
 	d.do(d.call(limiter.Take, 50))
-	first, second := d.call(limiter.Take, 1), d.call(limiter.Take, 10)
+	first := d.call(limiter.Take, 1)
+	second := d.call(limiter.Take, 10)
 	earlier := d.begin(first)
 	later := d.begin(second)
 

@@ -75,7 +75,8 @@ const receiptSpan = uint64(repeatWindow / int64(time.Millisecond))
 func hasExpiry(id limiter.ReceiptID) bool { return id.Lo >= 1<<39 && id.Lo < 1<<43 }
 
 func (d *draft) receiptKey() Key {
-	subject, id := d.call.Subject, d.call.Receipt
+	subject := d.call.Subject
+	id := d.call.Receipt
 	key := Key{Subject: limiter.Subject{Hi: hashOf(subject.Hi, id.Hi), Lo: subject.Lo}, Tag: id.Lo, Algorithm: kindReceipt}
 	if hasExpiry(id) {
 		key.Tag /= receiptSpan

@@ -125,7 +125,7 @@ func (m *Machine) shedFrom(now limiter.Instant, h *holding, w worth, n int) (dro
 	keys := h.firstToShed(now.Wall, w, max(n, h.calls.total()/shedDivisor))
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
-		if w == needed && key.Algorithm == kindReceipt || key.Algorithm == kindTicket {
+		if (w == needed && key.Algorithm == kindReceipt) || key.Algorithm == kindTicket {
 			lo := key.Subject.Lo
 			made := min(madeAt(key.Algorithm, d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
 			droppedUntil[lo] = max(droppedUntil[lo], made+int64(time.Millisecond))

@@ -81,7 +81,7 @@ func (m *spillModel) decide(c *limiter.Call, held int64) bool {
 		wait = limiter.Never
 	}
 	for _, r := range m.answer(c) {
-		if r.Allowed != fits || held == 0 && r.RetryAfter != wait {
+		if r.Allowed != fits || (held == 0 && r.RetryAfter != wait) {
 			m.t.Fatalf("operation %d of cost %d: got %+v, want allowed %t after %v", c.Op, cost, r, fits, wait)
 		}
 	}

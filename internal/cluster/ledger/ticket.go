@@ -104,7 +104,7 @@ func (m *Machine) lostTicketsKey(p int) Key { return m.partitionKey(p, kindDropp
 // ticketMayBeLost reports whether the call completes a check whose ticket may have been dropped to make
 // room, or damaged. That check was probably acknowledged, so it must be neither voided nor charged again.
 func (d *draft) ticketMayBeLost() bool {
-	completes := d.stamp.Probe || d.call.Purpose == limiter.ForReconcile && d.stamp.Intent.Calls != ""
+	completes := d.stamp.Probe || (d.call.Purpose == limiter.ForReconcile && d.stamp.Intent.Calls != "")
 	return completes && d.stamp.CheckedAt <= d.live(d.m.lostTicketsKey(d.h.partition)).Units+clockMargin
 }
 

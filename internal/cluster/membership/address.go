@@ -24,10 +24,12 @@ type addresses struct {
 func checkAddresses(o *Options) (addresses, error) {
 	var a addresses
 	var err error
-	if a.bind, err = netip.ParseAddrPort(o.GossipAddress); err != nil {
+	a.bind, err = netip.ParseAddrPort(o.GossipAddress)
+	if err != nil {
 		return a, fmt.Errorf("cluster.gossip (--gossip): %q must be an IP address and a port, such as 127.0.0.1:7381", o.GossipAddress)
 	}
-	if a.advertise, err = advertised(o.Advertise, a.bind); err != nil {
+	a.advertise, err = advertised(o.Advertise, a.bind)
+	if err != nil {
 		return a, err
 	}
 	return a, errors.Join(checkGossipAddress(a, o.Join), checkPeerAddress(a, o.PeerAddress))

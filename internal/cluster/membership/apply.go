@@ -31,7 +31,8 @@ func (m *Membership) apply(entries []wireEntry) error {
 	r := m.ring
 	if owners := next.owners(); !slices.Equal(owners, r.Members()) {
 		var err error
-		if r, err = ring.Build(owners); err != nil {
+		r, err = ring.Build(owners)
+		if err != nil {
 			return fmt.Errorf("build the ring: %w", err)
 		}
 		m.log.Info("ring changed", "owners", len(owners), "added", onlyIn(r, m.ring), "removed", onlyIn(m.ring, r),
@@ -41,7 +42,8 @@ func (m *Membership) apply(entries []wireEntry) error {
 		m.self = self
 		base.Signal(m.metaChanged)
 	}
-	m.placement, m.ring = next, r
+	m.placement = next
+	m.ring = r
 	m.forgetDeparted()
 	base.Signal(m.unsaved)
 	m.buildView(m.table.boots())
@@ -168,7 +170,9 @@ func (m *Membership) buildView(boots []boot) {
 		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(), Ended: parts.ended,
 		AwaitsCluster: parts.awaits,
 	}
-	v.Addresses, v.Holders, v.Settings = m.sessions.addresses(), m.placement.holders(m.self.ID), m.settings
+	v.Addresses = m.sessions.addresses()
+	v.Holders = m.placement.holders(m.self.ID)
+	v.Settings = m.settings
 	m.view.Store(v)
 	m.o.Follow(v)
 }

@@ -207,7 +207,8 @@ func (m *Membership) Evict(id string, force bool) error {
 func (m *Membership) checkEvictable(id string, force bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	owners, absent := len(m.ring.Members()), len(m.unreachableOwners())
+	owners := len(m.ring.Members())
+	absent := len(m.unreachableOwners())
 	switch {
 	case !slices.Contains(m.placement.holders(""), id):
 		return fmt.Errorf("%w: %q", ErrNoMember, id)

@@ -49,7 +49,8 @@ func TestGossipLogIsThrottled(t *testing.T) {
 func TestThrottleIsBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		th, remembered := newThrottle(), 0
+		th := newThrottle()
+		remembered := 0
 		for i := range 10 * maxThrottled {
 			if th.allow(string(rune('a' + i))) { // time stands still, so only a new entry is allowed
 				remembered++

@@ -170,7 +170,8 @@ func (m *Membership) countSameTicks(boots []boot) {
 	if seen := h.Sum64(); seen == m.progress.viewHash {
 		m.progress.sameTicks++
 	} else {
-		m.progress.viewHash, m.progress.sameTicks = seen, 1
+		m.progress.viewHash = seen
+		m.progress.sameTicks = 1
 	}
 }
 

@@ -119,7 +119,8 @@ func Start(ctx context.Context, o Options) (*Membership, error) {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	transport := o.Transport
 	if transport == nil {
-		if transport, a, err = listenGossip(running, &o, a); err != nil {
+		transport, a, err = listenGossip(running, &o, a)
+		if err != nil {
 			cancel()
 			return nil, err
 		}
@@ -195,7 +196,8 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		Shared: o.Shared, EvictAfter: evictAfterSet, Address: o.PeerAddress, Connect: o.Connect,
 		Attach: func(c base.Core) { m.core.Store(&c) },
 	}
-	m.rings.empty, m.rings.lone = empty, lone
+	m.rings.empty = empty
+	m.rings.lone = lone
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.published.Store(new(placement))
@@ -209,7 +211,9 @@ func (m *Membership) startGossip(transport memberlist.Transport) error {
 	addressed := newRecipientTransport(transport, m.table.self, m.mustBeFound)
 	config := gossipConfig(&m.o, m.table.self, m.addresses, addressed)
 	d := delegate{m}
-	config.Delegate, config.Alive, config.Merge = d, d, d
+	config.Delegate = d
+	config.Alive = d
+	config.Merge = d
 	config.Events = m.table
 	gossip, err := memberlist.Create(config)
 	if err != nil {

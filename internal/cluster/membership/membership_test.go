@@ -122,7 +122,8 @@ func TestRestartKeepsThePlace(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			inBubble(t, func(c *testCluster) {
 				n1, n2, n3 := c.three()
-				digest, before := n1.View().Digest, n1.entryOf("n2")
+				digest := n1.View().Digest
+				before := n1.entryOf("n2")
 				n2.Close()
 				time.Sleep(tc.down)
 				n2 = c.start("n2", tc.host, seedsOn(1, 2, 3))
@@ -243,7 +244,8 @@ func TestPlacementChangesAreRelayed(t *testing.T) {
 func TestMergeOfGarbageChangesNothing(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n := c.start("n1", 1, nil)
-		view, state := n.View(), n.State()
+		view := n.View()
+		state := n.State()
 		full := make([]wireEntry, maxPlacement)
 		for i := range full {
 			full[i] = wireEntry{id: fmt.Sprintf("x%05d", i), entry: entry{1, base.StateLeft}}

@@ -44,7 +44,8 @@ func (m *Membership) Members() []MemberStatus {
 	for id, member := range known {
 		s := MemberStatus{Member: member, Reachable: id == m.self.ID || m.sessions.byID[id].steady()}
 		if i, placed := slices.BinarySearch(m.ring.Members(), id); placed {
-			s.Placed, s.Owned = true, m.ring.Owned(i)
+			s.Placed = true
+			s.Owned = m.ring.Owned(i)
 		}
 		statuses = append(statuses, s)
 	}

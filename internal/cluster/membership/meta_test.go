@@ -18,8 +18,11 @@ func testMeta() meta {
 func TestMetaFits(t *testing.T) {
 	t.Parallel()
 	m := testMeta()
-	m.ID, m.Address, m.Version = strings.Repeat("i", base.MaxIDBytes), strings.Repeat("a", maxAddressBytes-2)+":1", strings.Repeat("v", maxVersionBytes)
-	m.config, m.note = 1<<63, strings.Repeat("n", maxNoteBytes)
+	m.ID = strings.Repeat("i", base.MaxIDBytes)
+	m.Address = strings.Repeat("a", maxAddressBytes-2) + ":1"
+	m.Version = strings.Repeat("v", maxVersionBytes)
+	m.config = 1 << 63
+	m.note = strings.Repeat("n", maxNoteBytes)
 	m.outside = true
 	b := m.encode()
 	if len(b) > memberlist.MetaMaxSize {
@@ -98,9 +101,10 @@ func TestMetaMustBeCompatible(t *testing.T) {
 		{"another identity", [2]uint8{protocolMin, protocolMax}, 43, "another identity key"},
 	} {
 		m := testMeta()
-		m.protocols, m.shared = tc.protocols, tc.shared
+		m.protocols = tc.protocols
+		m.shared = tc.shared
 		err := m.compatibleWith(42)
-		if (tc.want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), tc.want) {
+		if (tc.want == "") != (err == nil) || (err != nil && !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s: error %v, want %q", tc.name, err, tc.want)
 		}
 	}

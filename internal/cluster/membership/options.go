@@ -113,7 +113,7 @@ func (o *Options) validate() error {
 	default:
 		check(false, "gossip key: must be 16, 24 or 32 bytes, got %d", len(o.GossipKey))
 	}
-	check(len(o.SecondaryGossipKey) == 0 || len(o.GossipKey) > 0 && memberlist.ValidateKey(o.SecondaryGossipKey) == nil,
+	check(len(o.SecondaryGossipKey) == 0 || (len(o.GossipKey) > 0 && memberlist.ValidateKey(o.SecondaryGossipKey) == nil),
 		"secondary gossip key: must be 16, 24 or 32 bytes, and requires a gossip key")
 	check(o.EvictAfter >= time.Second, "cluster.evict_after: must be at least 1s, got %v", o.EvictAfter)
 	check(o.Connect != nil, "Connect: must be set")

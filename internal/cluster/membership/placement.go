@@ -65,7 +65,8 @@ type placement struct {
 // differs from p's. alive reports whether gossip knows a live member with
 // this id at this incarnation or above.
 func (p placement) merge(entries []wireEntry, now time.Time, alive func(id string, incarnation uint64) bool) (placement, bool) {
-	next, cloned := p, false
+	next := p
+	cloned := false
 	for _, e := range entries {
 		r := record{entry: e.entry, since: now.Add(-e.age)}
 		old, known := next.records[e.id]
@@ -82,7 +83,8 @@ func (p placement) merge(entries []wireEntry, now time.Time, alive func(id strin
 			continue
 		}
 		if !cloned {
-			next.records, cloned = maps.Clone(p.records), true
+			next.records = maps.Clone(p.records)
+			cloned = true
 			if next.records == nil {
 				next.records = make(map[string]record, len(entries))
 			}

@@ -23,7 +23,10 @@ func TestIncompatibleNodeIsRefused(t *testing.T) {
 	}{
 		{
 			"another label", key(testKeys[0]),
-			func(o *Options) { o.GossipKey, o.Label = testKeys[0], "other" },
+			func(o *Options) {
+				o.GossipKey = testKeys[0]
+				o.Label = "other"
+			},
 			"has another cluster.label", "another cluster.label",
 		},
 		{
@@ -36,7 +39,10 @@ func TestIncompatibleNodeIsRefused(t *testing.T) {
 		{"a secret where there is none", key(nil), key(testKeys[0]), "has no cluster.secret", "which this node has not"},
 		{
 			"another identity key", key(testKeys[0]),
-			func(o *Options) { o.GossipKey, o.Shared = testKeys[0], 2 },
+			func(o *Options) {
+				o.GossipKey = testKeys[0]
+				o.Shared = 2
+			},
 			"has another identity key", "has another identity key",
 		},
 	} {
@@ -67,7 +73,8 @@ func TestIncompatibleNodeIsRefused(t *testing.T) {
 func TestNewNodeWithANameInUseFails(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		digest, entry := n1.Digest(), n1.entryOf("n2")
+		digest := n1.Digest()
+		entry := n1.entryOf("n2")
 		again := c.start("n2", 4, seedsOn(1, 3))
 		var err error
 		c.await(3*time.Second, "the newcomer fails", func() bool {
@@ -152,7 +159,8 @@ func TestRandomBytesChangeNothing(t *testing.T) {
 				n1 := c.start("n1", 1, nil, withKey)
 				n2 := c.start("n2", 2, seedsOn(1), withKey)
 				c.await(5*time.Second, "two nodes form", formed("n1 n2", n1, n2))
-				view, state := n1.View(), string(n1.State())
+				view := n1.View()
+				state := string(n1.State())
 				attacker, err := c.network.Host(host(9)).ListenGossip(7381)
 				if err != nil {
 					t.Fatal(err)

@@ -16,7 +16,8 @@ import (
 // A node without seeds serves alone as soon as it restarts, so the others have to find it.
 func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
 	testkit.FullOnly(t)
-	crash, leave := (*testNode).Close, (*testNode).leave
+	crash := (*testNode).Close
+	leave := (*testNode).leave
 	for _, tc := range []struct {
 		name   string
 		stop   func(*testNode)
@@ -36,7 +37,8 @@ func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			inBubble(t, func(c *testCluster) {
 				n1 := c.start("n1", 1, nil)
-				n2, n3 := c.start("n2", 2, seedsOn(1)), c.start("n3", 3, seedsOn(1))
+				n2 := c.start("n2", 2, seedsOn(1))
+				n3 := c.start("n3", 3, seedsOn(1))
 				c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 				tc.stop(n1)
 				time.Sleep(tc.down)
@@ -54,7 +56,8 @@ func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
 func TestCrashLoopWithoutSeedsIsFoundSoon(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1 := c.start("n1", 1, nil)
-		n2, n3 := c.start("n2", 2, seedsOn(1)), c.start("n3", 3, seedsOn(1))
+		n2 := c.start("n2", 2, seedsOn(1))
+		n3 := c.start("n3", 3, seedsOn(1))
 		c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 		for range 3 {
 			n1.Close()
@@ -94,7 +97,8 @@ func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
 		n1 := c.start("n1", 1, nil, func(o *Options) {
 			counter.Transport, o.Transport = o.Transport, counter
 		})
-		n2, n3 := c.start("n2", 2, seedsOn(1)), c.start("n3", 3, seedsOn(1))
+		n2 := c.start("n2", 2, seedsOn(1))
+		n3 := c.start("n3", 3, seedsOn(1))
 		c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 		n2.leave()
 		before := counter.dials.Load()

@@ -11,7 +11,8 @@ import (
 // and ends once it does not answer any more.
 func TestSessionOutlivesDeathInGossip(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
-		n1, n2 := c.start("n1", 1, nil), c.start("n2", 2, seedsOn(1))
+		n1 := c.start("n1", 1, nil)
+		n2 := c.start("n2", 2, seedsOn(1))
 		c.await(10*time.Second, "two nodes form", formed("n1 n2", n1, n2))
 		for _, b := range n1.table.boots() {
 			n1.table.NotifyLeave(&memberlist.Node{Name: b.name})

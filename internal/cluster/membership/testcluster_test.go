@@ -103,7 +103,8 @@ func (c *testCluster) start(id string, n int, join []string, change ...func(*Opt
 	for _, f := range change {
 		f(&o)
 	}
-	if node.Membership, err = Start(c.t.Context(), o); err != nil {
+	node.Membership, err = Start(c.t.Context(), o)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(node.Close)
@@ -184,7 +185,9 @@ func formed(owners string, nodes ...*testNode) func() bool {
 func (c *testCluster) three() (n1, n2, n3 *testNode) {
 	c.t.Helper()
 	seeds := seedsOn(1, 2, 3)
-	n1, n2, n3 = c.start("n1", 1, seeds), c.start("n2", 2, seeds), c.start("n3", 3, seeds)
+	n1 = c.start("n1", 1, seeds)
+	n2 = c.start("n2", 2, seeds)
+	n3 = c.start("n3", 3, seeds)
 	c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 	return n1, n2, n3
 }

@@ -19,7 +19,8 @@ func (m *Overrides) Head() uint64 { return m.head.Load() }
 func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, start := time.Now(), len(b)
+	now := time.Now()
+	start := len(b)
 	upTo = after
 	b = append(b, overrideFormat)
 	for _, c := range m.changes.since(after) {
@@ -82,7 +83,7 @@ func (m *Overrides) apply(updates []update, now time.Time) (changed []limiter.Su
 			m.put(s.subject, old) // log it again for the peer that missed it
 			continue
 		}
-		if r.inForce() || old != nil && old.inForce() {
+		if r.inForce() || (old != nil && old.inForce()) {
 			changed = append(changed, s.subject)
 		}
 		m.put(s.subject, &r)

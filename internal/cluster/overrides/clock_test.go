@@ -18,7 +18,8 @@ func TestWrongClockEndsNoOverrideOfPeers(t *testing.T) {
 			updates, _ := a.Since(nil, 0, MaxOverrideBytes)
 			a.shut()
 			time.Sleep(ahead)
-			a, b := overridesOf(t, "a", d), overridesOf(t, "b", nil)
+			a = overridesOf(t, "a", d)
+			b := overridesOf(t, "b", nil)
 			if err := b.Merge(updates); err != nil { // no time has passed for b
 				t.Fatal(err)
 			}
@@ -33,7 +34,8 @@ func TestOverrideThatExpiredWhileDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
-		a, away := overridesOf(t, "a", d), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", d)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 1, "old", 0)
 		replicate(t, a, away)
 		set(t, a, 1, "new", time.Minute)

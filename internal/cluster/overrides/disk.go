@@ -60,7 +60,8 @@ func (m *Overrides) load() {
 			}
 		}
 	}
-	m.floor, m.loaded = floor, now
+	m.floor = floor
+	m.loaded = now
 	clear(m.unsaved)
 	for _, s := range stale {
 		m.markUnsaved(s)

@@ -39,7 +39,8 @@ func TestOverridesFromPeersAreSaved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", d)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", d)
 		for n := range 3 * saveBatch {
 			set(t, a, n, "x", 0)
 		}
@@ -63,7 +64,8 @@ func TestClosingSaves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{broken: true}
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", d)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", d)
 		set(t, a, 1, "x", 0)
 		replicate(t, a, b)
 		synctest.Wait()
@@ -82,7 +84,8 @@ func TestDiskThatFails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", d)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", d)
 		set(t, b, 1, "x", 0)
 		d.setBroken(true)
 		if _, err := b.Set(numbered(1), []byte("y"), 0); err == nil {
@@ -108,7 +111,8 @@ func TestFloorIsSaved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
-		a, away := overridesOf(t, "a", d), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", d)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
 		set(t, a, 2, "y", 0)
 		replicate(t, a, away)

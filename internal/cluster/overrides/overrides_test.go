@@ -62,7 +62,8 @@ func overridesOf(t *testing.T, node string, d *disk) *Overrides {
 	t.Helper()
 	o := Options{Node: node}
 	if d != nil {
-		o.Store, o.Saved = d, d.saved()
+		o.Store = d
+		o.Saved = d.saved()
 	}
 	return startOverrides(t, o)
 }
@@ -100,7 +101,8 @@ func replicate(t *testing.T, a *Overrides, to ...*Overrides) {
 	for _, b := range to {
 		for told := uint64(0); told < a.Head(); {
 			var message []byte
-			if message, told = a.Since(nil, told, 200); len(message) == 0 {
+			message, told = a.Since(nil, told, 200)
+			if len(message) == 0 {
 				continue
 			}
 			if err := b.Merge(message); err != nil {
@@ -144,7 +146,8 @@ func wantOverrides(t *testing.T, when, want string, nodes ...*Overrides) {
 func TestHighestVersionWins(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		set(t, a, 1, "from a", 0)
 		set(t, b, 1, "from b", 0) // at the same instant: the higher id
 		set(t, a, 2, "older", 0)
@@ -166,7 +169,9 @@ func TestHighestVersionWins(t *testing.T) {
 func TestRemovalIsVersioned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b, away := overridesOf(t, "a", nil), overridesOf(t, "b", nil), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
 		replicate(t, a, b, away)
 		remove(t, b, 1, true)
@@ -189,7 +194,8 @@ func TestRemovalIsVersioned(t *testing.T) {
 func TestRemovalOutlivesItsTombstone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", nil)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
 		set(t, a, 2, "lasting", 0)
 		replicate(t, a, away)
@@ -220,7 +226,8 @@ func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var changes atomic.Int64
 		b := startOverrides(t, Options{Node: "b", Changed: func(s []limiter.Subject) { changes.Add(int64(len(s))) }})
-		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", nil)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 1, "for good", 0)
 		replicate(t, a, away)
 		set(t, a, 1, "for now", 45*time.Second)
@@ -248,7 +255,8 @@ func TestExpiry(t *testing.T) {
 func TestLatestSetDeterminesExpiry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		set(t, a, 1, "short", time.Minute)
 		replicate(t, a, b)
 		set(t, b, 1, "long", time.Hour)
@@ -261,7 +269,8 @@ func TestLatestSetDeterminesExpiry(t *testing.T) {
 func TestSetRemovesReplacedSubjects(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		set(t, a, 1, "x", 0)
 		set(t, a, 2, "y", 0)
 		if _, err := a.Set(numbered(3), []byte("z"), 0, numbered(1), numbered(2), numbered(9)); err != nil {
@@ -275,7 +284,8 @@ func TestSetRemovesReplacedSubjects(t *testing.T) {
 func TestOverridesAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		for n := range MaxOverrides {
 			set(t, a, n, "x", 0)
 		}
@@ -302,7 +312,8 @@ func TestOverridesAreBounded(t *testing.T) {
 func TestTombstonesAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
+		a := overridesOf(t, "a", nil)
+		away := overridesOf(t, "away", nil)
 		set(t, a, 0, "x", 0)
 		replicate(t, a, away)
 		for n := range maxTombstones + 1 {
@@ -328,7 +339,8 @@ func TestTombstonesAreBounded(t *testing.T) {
 func TestStalePeerGetsTheRecordAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		set(t, a, 1, "old", 0)
 		replicate(t, a, b)
 		set(t, a, 1, "new", 0)
@@ -359,7 +371,8 @@ func TestSinceRespectsItsLimit(t *testing.T) {
 		}
 		set(t, a, 100, strings.Repeat("x", 2000), 0)
 		prefix := []byte("before")
-		records, told := 0, uint64(0)
+		records := 0
+		told := uint64(0)
 		for told < a.Head() {
 			out, upTo := a.Since(slices.Clone(prefix), told, 1000)
 			updates, err := decodeUpdates(out[len(prefix):])
@@ -369,7 +382,8 @@ func TestSinceRespectsItsLimit(t *testing.T) {
 			if len(out)-len(prefix) > 1000 && len(updates) > 1 {
 				t.Errorf("%d bytes in %d records", len(out), len(updates))
 			}
-			records, told = records+len(updates), upTo
+			records = records + len(updates)
+			told = upTo
 		}
 		if records != 101 {
 			t.Errorf("%d records", records)
@@ -383,7 +397,8 @@ func TestSinceRespectsItsLimit(t *testing.T) {
 func TestMalformedMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
+		a := overridesOf(t, "a", nil)
+		b := overridesOf(t, "b", nil)
 		set(t, a, 1, "x", time.Hour)
 		set(t, a, 2, "y", 0)
 		message, _ := a.Since(nil, 0, 1000)

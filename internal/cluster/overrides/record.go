@@ -46,7 +46,9 @@ func (r *record) inForce() bool { return r.ended.IsZero() }
 
 // end turns r into a tombstone.
 func (r *record) end(at time.Time) {
-	r.ended, r.value, r.expires = at, nil, time.Time{}
+	r.ended = at
+	r.value = nil
+	r.expires = time.Time{}
 }
 
 // update is a record as it is sent to peers or stored. It has durations instead of times,
@@ -70,7 +72,10 @@ func (r *record) toUpdate(subject limiter.Subject, now time.Time) update {
 		s.ended, s.age = true, max(0, now.Sub(r.ended))
 	case !r.expires.IsZero():
 		if s.left = r.expires.Sub(now); s.left <= 0 { // expired, but not yet swept
-			s.ended, s.age, s.left, s.value = true, -s.left, 0, nil
+			s.ended = true
+			s.age = -s.left
+			s.left = 0
+			s.value = nil
 		}
 	}
 	return s
@@ -99,6 +104,9 @@ func (s *update) elapse(d time.Duration) {
 	case s.left > d:
 		s.left -= d
 	default:
-		s.ended, s.age, s.left, s.value = true, d-s.left, 0, nil
+		s.ended = true
+		s.age = d - s.left
+		s.left = 0
+		s.value = nil
 	}
 }

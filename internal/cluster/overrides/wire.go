@@ -94,7 +94,8 @@ func readUpdate(d *codec.Reader) update {
 	if ms > uint64(maxOverrideTime/time.Millisecond) {
 		d.Fail()
 	}
-	if s.ended = ended == 1; s.ended {
+	s.ended = ended == 1
+	if s.ended {
 		s.age = time.Duration(ms) * time.Millisecond
 		return s
 	}

@@ -47,7 +47,8 @@ func (m *Machine) Authority() *Authority {
 	a.parted = m.primary.config.Chain.Follows(m.partedAt.Chain)
 	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
 	if g := m.provisional; g != nil {
-		a.provisional, a.departure = new(g.view()), g.departure()
+		a.provisional = new(g.view())
+		a.departure = g.departure()
 	} else if !m.primary.hasGaps && !m.primary.config.has(Down) {
 		a.exactUntil = a.primary.leaseEnd
 	}
@@ -73,12 +74,12 @@ func (a *Authority) CutOffAt() Time { return cmp.Or(a.provisional, &a.primary).c
 
 // IsVoter reports whether this process is a voter in one of the scopes.
 func (a *Authority) IsVoter() bool {
-	return a.primary.joined || a.provisional != nil && a.provisional.joined
+	return a.primary.joined || (a.provisional != nil && a.provisional.joined)
 }
 
 // Votes reports whether exactly that process is a voter in one of the scopes.
 func (a *Authority) Votes(p Process) bool {
-	return a.primary.config.voter(p) != nil || a.provisional != nil && a.provisional.config.voter(p) != nil
+	return a.primary.config.voter(p) != nil || (a.provisional != nil && a.provisional.config.voter(p) != nil)
 }
 
 // Unmerged reports whether the node has counters of a partition that its owner has yet to
@@ -88,7 +89,7 @@ func (a *Authority) Unmerged(partition int) bool {
 		return false // no merge is coming
 	}
 	r := a.primary.routes.at(partition)
-	return a.provisional == nil && (r.hasStray || r.Role != None && !a.primary.joined)
+	return a.provisional == nil && (r.hasStray || (r.Role != None && !a.primary.joined))
 }
 
 // Role returns the node's role for a partition.
@@ -109,9 +110,10 @@ func (g *group) view() view {
 		returning:  c.returning(),
 		side:       g.side(),
 		reachable:  make([]ID, 0, len(g.peers)),
-		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters()),
+		recovering: g.hasQuorum && (!g.placed || (g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters())),
 	}
-	if v.cutOffAt = Never; !g.hasQuorum {
+	v.cutOffAt = Never
+	if !g.hasQuorum {
 		v.cutOffAt = g.quorumChanged
 	}
 	for _, p := range g.peers {
@@ -122,7 +124,8 @@ func (g *group) view() view {
 	if me := c.Member(g.self.ID); me != nil && me.Status != Left {
 		voters := Fraction(c.voters())
 		all := voters + Fraction(elsewhere)
-		v.share, v.votersShare = min(Whole/all, Whole/2), Whole*voters/all
+		v.share = min(Whole/all, Whole/2)
+		v.votersShare = Whole * voters / all
 	}
 	return v
 }

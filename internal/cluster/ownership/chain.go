@@ -59,7 +59,8 @@ func (m *Machine) bootstrap(e Bootstrap) {
 
 // adopts reports whether to install the configuration attached to m.
 func (g *group) adopts(m *Message) bool {
-	mine, theirs := g.config, m.Config
+	mine := g.config
+	theirs := m.Config
 	if g.scope == Provisional || mine.Epoch == 0 || mine.Chain == theirs.Chain {
 		return theirs.after(mine.Version)
 	}

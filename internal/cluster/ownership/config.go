@@ -129,10 +129,11 @@ func (c *Config) Valid() bool {
 	var previous ID
 	var escrow int64
 	for _, m := range c.Members {
-		if m.ID <= previous || m.Replaced && m.Status != Down {
+		if m.ID <= previous || (m.Replaced && m.Status != Down) {
 			return false
 		}
-		previous, escrow = m.ID, escrow+int64(m.Escrow)
+		previous = m.ID
+		escrow = escrow + int64(m.Escrow)
 	}
 	return c.Epoch > 0 && c.voters() > 0 && escrow <= int64(Whole) && c.Lease >= minLease && c.Holdoff >= 0
 }
@@ -197,10 +198,12 @@ func (c *Config) has(s Status) bool {
 // exactly half including the first by name. Any two quorums share a voter.
 func (c *Config) quorum(match func(*Member) bool) bool {
 	var first *Member
-	all, some := 0, 0
+	all := 0
+	some := 0
 	for i := range c.Members {
 		if m := &c.Members[i]; m.votes() {
-			if all++; match(m) {
+			all++
+			if match(m) {
 				some++
 			}
 			if first == nil || m.Name < first.Name {
@@ -208,7 +211,7 @@ func (c *Config) quorum(match func(*Member) bool) bool {
 			}
 		}
 	}
-	return 2*some > all || 2*some == all && first != nil && match(first)
+	return 2*some > all || (2*some == all && first != nil && match(first))
 }
 
 // identities lists the members that may have counters, except one.

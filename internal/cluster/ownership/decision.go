@@ -156,7 +156,8 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 	case class == Durable && r.Gap == AllLost, class == Conserved && a.escrow.blocks():
 		return Decision{}
 	case class == Conserved:
-		if d.Part = v.config.unreserved(); d.Incomplete {
+		d.Part = v.config.unreserved()
+		if d.Incomplete {
 			d.UsedUpAt = r.gapSince
 		}
 	}

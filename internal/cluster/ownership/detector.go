@@ -128,7 +128,7 @@ func (g *group) sendHeartbeat(p *peer) {
 
 func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	p := g.addPeer(m.From.ID)
-	if m.From.Instance < p.Instance || m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || p.version.Chain == m.Version.Chain && p.version.Epoch > m.Version.Epoch) {
+	if m.From.Instance < p.Instance || (m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || (p.version.Chain == m.Version.Chain && p.version.Epoch > m.Version.Epoch))) {
 		return // overtaken
 	}
 	if m.To != g.self.Process {
@@ -148,7 +148,10 @@ func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	}
 	g.testDiskWith(p.beat.Health, beat.Health)
 	sinceLast := g.now - p.heard
-	p.Process, p.version, p.beat, p.heard = m.From, m.Version, beat, g.now
+	p.Process = m.From
+	p.version = m.Version
+	p.beat = beat
+	p.heard = g.now
 	if beat.Echo > 0 {
 		roundTrip := max(g.now-beat.Echo-beat.Held, 0)
 		p.lastRoundTrip = roundTrip
@@ -169,15 +172,19 @@ func (g *group) detect() {
 	g.peers = slices.DeleteFunc(g.peers, func(p *peer) bool { return !p.listed && !g.hears(p) && g.passed(p.given) })
 	for _, p := range g.peers {
 		if reachable := p.beat.Echo > 0 && g.hears(p); reachable != p.reachable {
-			p.reachable, p.changed, g.upToDate = reachable, g.now, false
+			p.reachable = reachable
+			p.changed = g.now
+			g.upToDate = false
 		}
 		before := p.serving
-		if p.serving = p.reachable && p.beat.Health.is(HasLease); p.serving && !before {
+		p.serving = p.reachable && p.beat.Health.is(HasLease)
+		if p.serving && !before {
 			g.fillBatch()
 		}
 	}
 	if has := g.config.quorum(g.reachesVoter); has != g.hasQuorum {
-		g.hasQuorum, g.quorumChanged = has, g.now
+		g.hasQuorum = has
+		g.quorumChanged = g.now
 	}
 }
 
@@ -202,7 +209,7 @@ func (g *group) reachesVoter(m *Member) bool {
 
 // current returns a reachable voter's health if it refers to this epoch, or nil.
 func (g *group) current(m *Member) *Health {
-	if p := g.peer(m.ID); !g.reachesVoter(m) || p != nil && p.version != g.config.Version {
+	if p := g.peer(m.ID); !g.reachesVoter(m) || (p != nil && p.version != g.config.Version) {
 		return nil
 	}
 	_, h := g.reach(m.ID)
@@ -212,7 +219,7 @@ func (g *group) current(m *Member) *Health {
 func (g *group) candidates() (ids []ID) {
 	for _, p := range g.peers {
 		// A drained node that is not down has left, or never joined.
-		if m := g.config.Member(p.ID); p.reachable && !m.votes() && (!p.beat.Health.is(Drained) || m != nil && m.Status == Down) {
+		if m := g.config.Member(p.ID); p.reachable && !m.votes() && (!p.beat.Health.is(Drained) || (m != nil && m.Status == Down)) {
 			ids = append(ids, p.ID)
 		}
 	}
@@ -226,13 +233,17 @@ func (g *group) withdraws() bool {
 	if !g.joined() || g.unreplicated {
 		return false
 	}
-	broken, latestName, since := 0, true, Never
+	broken := 0
+	latestName := true
+	since := Never
 	for _, p := range g.peers {
 		if p.reachable || g.exited(p.ID) {
 			continue
 		}
 		if m := g.config.Member(p.ID); m.votes() && g.heardByOthers(p.ID) {
-			broken, latestName, since = broken+1, latestName && m.Name < g.self.Name, min(since, p.changed)
+			broken = broken + 1
+			latestName = latestName && m.Name < g.self.Name
+			since = min(since, p.changed)
 		}
 	}
 	switch {

@@ -65,7 +65,8 @@ func (g *group) restartEscrow(old *Config) {
 	e := &g.escrow
 	m := g.config.Member(g.self.ID)
 	if m == nil {
-		e.limit, e.covered = 0, false
+		e.limit = 0
+		e.covered = false
 		return
 	}
 	e.limit = m.Escrow
@@ -88,7 +89,8 @@ func (g *group) advanceEscrow() {
 
 func (g *group) reconciled(serial uint64) {
 	if e := &g.escrow; e.state == escrowReconciling && e.serial == serial {
-		e.state, e.covered = escrowClosed, false
+		e.state = escrowClosed
+		e.covered = false
 		g.finishDrops()
 	}
 }
@@ -144,7 +146,8 @@ func divideEscrow(next *Config, o opinions) {
 	for i := range next.Members {
 		if m := &next.Members[i]; m.votes() && !m.reserved() && m.Escrow < equal {
 			more := min(free, equal-m.Escrow)
-			m.Escrow, free = m.Escrow+more, free-more
+			m.Escrow = m.Escrow + more
+			free = free - more
 		}
 	}
 }

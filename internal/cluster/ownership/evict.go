@@ -37,7 +37,7 @@ func (g *group) overdue(m *Member) bool {
 		return false
 	}
 	a := g.absences[m.ID]
-	due := a.evicted || m.Replaced && slices.Contains(g.members.Dead, m.ID) || g.passed(max(a.since, g.quorumChanged)+g.timing.EvictAfter)
+	due := a.evicted || (m.Replaced && slices.Contains(g.members.Dead, m.ID)) || g.passed(max(a.since, g.quorumChanged)+g.timing.EvictAfter)
 	return due && (m.Replaced || !g.reachedByAny(m.ID))
 }
 

@@ -41,18 +41,22 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 		g.abandon(c.Version)
 		g.remaining = c.identities(0)
 	default:
-		g.config, g.vote = c, d.State.Vote
-		g.holdoffEnd, g.quorumChanged = g.now+c.Holdoff, g.now
+		g.config = c
+		g.vote = d.State.Vote
+		g.holdoffEnd = g.now + c.Holdoff
+		g.quorumChanged = g.now
 		g.noteDown()
 	}
 	for _, c := range d.Copies {
 		if !g.valid(c.Partition) {
 			return fmt.Errorf("partition %d does not exist", c.Partition)
 		}
-		c.Role, c.Gap = Replica, max(c.Gap, MemoryLost)
+		c.Role = Replica
+		c.Gap = max(c.Gap, MemoryLost)
 		c.GapEpoch = 0
 		p := &g.partitions[c.Partition]
-		if p.Copy = c; g.config.Member(g.self.ID).votes() && c.Span == g.span() {
+		p.Copy = c
+		if g.config.Member(g.self.ID).votes() && c.Span == g.span() {
 			p.coverage.extend(c.Gap, g.config.Epoch)
 		}
 	}
@@ -125,7 +129,8 @@ func (g *group) install(c *Config) {
 // continues reports whether a member is a voter in both configurations and in all
 // between them.
 func continues(old, next *Config, id ID) bool {
-	before, after := old.Member(id), next.Member(id)
+	before := old.Member(id)
+	after := next.Member(id)
 	return old.Chain == next.Chain && before.votes() && after.votes() && before.Since == after.Since
 }
 
@@ -243,7 +248,8 @@ func (g *group) updateHealth() {
 	set(WantsEpoch, g.wantsEpoch)
 	set(Connected, connected)
 	if !g.health.equal(&h) {
-		g.health, g.upToDate = new(h), false
+		g.health = new(h)
+		g.upToDate = false
 		g.beatSoon()
 	}
 }

@@ -83,10 +83,12 @@ func (g *group) expectsVoter() bool {
 
 // resign ends this process's leases for good. If it has no escrow to reconcile, it spends none again.
 func (m *Machine) resign(e Resign) {
-	m.leaving, m.resigned = true, true
+	m.leaving = true
+	m.resigned = true
 	m.eachGroup(func(g *group) { g.leaseEnd = 0 })
 	if !e.Spent {
-		m.escrow.state, m.escrow.covered = escrowClosed, false
+		m.escrow.state = escrowClosed
+		m.escrow.covered = false
 	}
 }
 

@@ -108,7 +108,8 @@ func (m *Machine) handle(e Event) {
 		m.eachGroup(func(g *group) { g.restartStream(e.Peer) })
 	case Congested:
 		relieved := slices.ContainsFunc(m.congested, func(id ID) bool { return !slices.Contains(e, id) })
-		if m.congested = e; relieved {
+		m.congested = e
+		if relieved {
 			m.eachGroup((*group).fillBatch)
 		}
 	case MaxTransfers:

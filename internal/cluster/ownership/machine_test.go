@@ -131,7 +131,8 @@ func TestACrashMovesPartitionsOnlyToTheirStandbys(t *testing.T) {
 		before := slices.Concat(d.Authority().primary.routes...)
 
 		next := *c
-		next.Epoch, next.Members = 2, slices.Clone(c.Members)
+		next.Epoch = 2
+		next.Members = slices.Clone(c.Members)
 		next.Member(3).Status = Down
 		d.learn(t, &next)
 		inherited := make(map[ID]int)

@@ -177,7 +177,7 @@ func (g *group) importFrom(other *group) {
 // drained reports whether this node has nothing that the group needs, and will be
 // given nothing in this epoch.
 func (g *group) drained() bool {
-	if m := g.config.Member(g.self.ID); m != nil && g.config.assignable(m) || !g.settled() {
+	if m := g.config.Member(g.self.ID); (m != nil && g.config.assignable(m)) || !g.settled() {
 		return false
 	}
 	for i := range g.partitions {

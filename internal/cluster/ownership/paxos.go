@@ -60,7 +60,8 @@ func (g *group) receivePaxos(from Process, body Body) {
 	case Accept:
 		if g.promise(from, b.Ballot) {
 			first := g.vote.Value == nil
-			g.vote.Accepted, g.vote.Value = b.Ballot, b.Value
+			g.vote.Accepted = b.Ballot
+			g.vote.Value = b.Value
 			g.reply = Accepted{b.Ballot}
 			g.revokeWatches(b.Value)
 			if serial := g.save(); first {
@@ -86,7 +87,8 @@ func (g *group) promise(from Process, b Ballot) bool {
 		g.send(from, Refusal{g.vote.Promised.Round})
 		return false
 	}
-	g.vote.Promised, g.replyTo = b, from
+	g.vote.Promised = b
+	g.replyTo = from
 	g.round = max(g.round, b.Round)
 	g.yield()
 	g.pauseTransfers()
@@ -112,7 +114,8 @@ func (g *group) countPromise(p *proposal, from ID, v Vote) {
 	if !g.countAnswer(p, from) {
 		return
 	}
-	p.value, p.answered = p.highest.Value, nil
+	p.value = p.highest.Value
+	p.answered = nil
 	if p.value == nil {
 		p.value, _ = g.nextConfig()
 	}

@@ -7,7 +7,7 @@ import "github.com/cespare/xxhash/v2"
 func (g *group) requestRing() {
 	var names []string
 	for _, m := range g.config.Members {
-		if m.Status == Down && !m.Replaced || g.config.assignable(&m) {
+		if (m.Status == Down && !m.Replaced) || g.config.assignable(&m) {
 			names = append(names, m.Name)
 		}
 	}
@@ -17,7 +17,7 @@ func (g *group) requestRing() {
 // assignable reports whether m is given partitions. Leaving members are only if
 // there are no others.
 func (c *Config) assignable(m *Member) bool {
-	return m.Status == Active || m.Status == Leaving && !c.has(Active)
+	return m.Status == Active || (m.Status == Leaving && !c.has(Active))
 }
 
 // place sets each partition's target and standby. The target is the ring's choice.
@@ -38,16 +38,20 @@ func (g *group) place(homes []string) {
 		}
 	}
 	for i, home := range homes {
-		p, target := &g.partitions[i], byName[home]
-		if p.acting = !target.votes(); p.acting {
+		p := &g.partitions[i]
+		target := byName[home]
+		p.acting = !target.votes()
+		if p.acting {
 			target = standbyFor(target, i, choices)
 		}
-		p.target, p.standby = target.ID, 0
+		p.target = target.ID
+		p.standby = 0
 		if standby := standbyFor(target, i, choices); standby != nil && !g.unreplicated {
 			p.standby = standby.ID
 		}
 	}
-	g.placed, g.routes = true, nil
+	g.placed = true
+	g.routes = nil
 	g.recoverPartitions()
 	g.replicateAll()
 }
@@ -80,7 +84,8 @@ func standbyFor(owner *Member, partition int, choices []choice) (best *Member) {
 			score |= 1 << 63
 		}
 		if c.Member != owner && score > highest {
-			best, highest = c.Member, score
+			best = c.Member
+			highest = score
 		}
 	}
 	return best

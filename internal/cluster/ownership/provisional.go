@@ -26,12 +26,15 @@ func (m *Machine) advanceProvisional() {
 	if m.provisional != nil && m.primary.hasLease() {
 		m.primary.importFrom(m.provisional)
 		m.primary.wantsEpoch = true
-		m.retired, m.provisional = m.provisional.config.Chain, nil
+		m.retired = m.provisional.config.Chain
+		m.provisional = nil
 		m.primary.advance()
 	}
-	g, latest := m.primary, m.retired
+	g := m.primary
+	latest := m.retired
 	if m.provisional != nil {
-		g, latest = m.provisional, m.provisional.config.Chain
+		g = m.provisional
+		latest = m.provisional.config.Chain
 		g.advance()
 	}
 	if m.leaving || g.hasQuorum || !m.stranded() || !m.passed(g.giveUpAt()) {

@@ -65,12 +65,17 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 	case (g.silenced(m.ID, o) || g.suspected(m.ID) || g.dismissed(m, o)) && another((*Member).votes):
 		m.Status, m.Removed = Down, cmp.Or(m.Removed, next.Epoch)
 	case process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m)):
-		m.Process, m.Zone, m.Address, m.Status = process, latest.Zone, latest.Address, Active
+		m.Process = process
+		m.Zone = latest.Zone
+		m.Address = latest.Address
+		m.Status = Active
 		if next.named(latest.Name) == nil {
 			m.Name = latest.Name
 		}
 	case m.Status == Leaving && h.is(Drained) && another((*Member).votes):
-		m.Status, m.Escrow, m.Removed = Left, 0, 0
+		m.Status = Left
+		m.Escrow = 0
+		m.Removed = 0
 	case m.Status == Active && h.is(WantsLeave) && another(func(other *Member) bool { return other.Status == Active }):
 		m.Status = Leaving
 	case h.is(CaughtUp):
@@ -82,7 +87,7 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 func (g *group) silenced(id ID, o opinions) bool {
 	return slices.Contains(g.health.Silent, id) && g.config.quorum(func(m *Member) bool {
 		h := o.of(m.ID)
-		return h != nil && (slices.Contains(h.Silent, id) || m.ID == id && h.is(Withdrawn))
+		return h != nil && (slices.Contains(h.Silent, id) || (m.ID == id && h.is(Withdrawn)))
 	})
 }
 
@@ -110,7 +115,8 @@ func (g *group) admit(next *Config, o opinions) {
 		}
 		m := Member{Identity: h.identity(process), Since: next.Epoch}
 		if down := next.Member(id); down != nil {
-			m.Escrow, m.Removed = down.Escrow, down.Removed
+			m.Escrow = down.Escrow
+			m.Removed = down.Removed
 			next.remove(id)
 		}
 		if h.is(WantsLeave) || h.Disk != DiskWorks {

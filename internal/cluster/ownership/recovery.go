@@ -14,13 +14,15 @@ func (g *group) restartHoldings(old *Config) {
 	var report Report
 	for i := range g.partitions {
 		p := &g.partitions[i]
-		p.offers, p.dropFor = nil, 0
+		p.offers = nil
+		p.dropFor = 0
 		wasCurrent := before.votes() && p.Span == Span{old.Chain, before.Since}
 		if wasCurrent && p.Gap != AllLost {
 			p.completeIn = old.Version
 		}
 		if old.Chain != g.config.Chain {
-			p.coverage, p.strayCoverage = Coverage{}, Coverage{}
+			p.coverage = Coverage{}
+			p.strayCoverage = Coverage{}
 		}
 		if p.Role == Owner && (!joined || p.Span != g.span()) {
 			p.Role = Replica
@@ -127,12 +129,14 @@ func (g *group) recoverPartitions() (done bool) {
 			p.GapEpoch = cmp.Or(c.GapEpoch, g.config.Epoch)
 			g.setCopy(OpLabel, i, Owner, term, c.Gap)
 		default:
-			p.GapEpoch, p.coverage = g.config.Epoch, Coverage{}
+			p.GapEpoch = g.config.Epoch
+			p.coverage = Coverage{}
 			g.setCopy(OpOpen, i, Owner, term, AllLost)
 		}
 		p.replicas = staleReplicas(others[i])
 	}
-	g.recovered, g.routes = true, nil
+	g.recovered = true
+	g.routes = nil
 	clear(g.reports)
 	return true
 }

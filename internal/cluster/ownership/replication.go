@@ -117,7 +117,8 @@ func (g *group) replicate(i int) {
 	if p.Role != Owner {
 		return
 	}
-	isTarget, wanted := p.target == g.self.ID, p.target
+	isTarget := p.target == g.self.ID
+	wanted := p.target
 	if isTarget {
 		wanted = p.standby
 	}
@@ -168,7 +169,8 @@ func (g *group) transfer(i int) {
 			t.Replicas = append(t.Replicas, r.id)
 		}
 	}
-	p.replicas, p.owner = nil, p.target
+	p.replicas = nil
+	p.owner = p.target
 	g.setCopy(OpLabel, i, Replica, transferTerm(g.config.Epoch), p.Gap)
 	g.stream(p.target, t)
 }
@@ -187,7 +189,8 @@ func (g *group) pauseTransfers() {
 // resumeTransfers starts the next batch once the pause is over.
 func (g *group) resumeTransfers() {
 	for g.batchFull && g.passed(g.lastTransfer+g.lease().transferPause()) {
-		g.transfers, g.batchFull = 0, false
+		g.transfers = 0
+		g.batchFull = false
 		g.fillBatch()
 	}
 }
@@ -214,7 +217,9 @@ func (g *group) receiveOrdered(from ID, body Body) {
 		g.receiveReport(from, b)
 	case Snapshot:
 		at(b.Partition, func(p *partition) {
-			p.owner, p.GapEpoch, p.coverage = from, b.GapEpoch, b.Coverage
+			p.owner = from
+			p.GapEpoch = b.GapEpoch
+			p.coverage = b.Coverage
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
 			g.stream(from, Ack{b.Partition})
 		})
@@ -263,11 +268,12 @@ func (g *group) receiveAck(p *partition, from ID) {
 // node because it may have spent escrow.
 func (g *group) finishDrop(i int) {
 	p := &g.partitions[i]
-	if p.dropFor == 0 || g.scope == Primary && g.escrow.blocks() {
+	if p.dropFor == 0 || (g.scope == Primary && g.escrow.blocks()) {
 		return
 	}
 	g.stream(p.dropFor, Ack{i})
-	p.Copy, p.dropFor = Copy{}, 0
+	p.Copy = Copy{}
+	p.dropFor = 0
 	g.apply(OpDrop, i)
 }
 

@@ -76,7 +76,8 @@ func (g *group) buildRoutes() routeTable {
 		}
 	}
 	for i := 0; changed && i < len(g.partitions); i++ {
-		if g.hasGaps = g.partitions[i].Gap != Complete; g.hasGaps {
+		g.hasGaps = g.partitions[i].Gap != Complete
+		if g.hasGaps {
 			break
 		}
 	}

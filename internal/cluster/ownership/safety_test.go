@@ -52,7 +52,8 @@ func TestARemovalWaitsForTheGrant(t *testing.T) {
 
 func TestARemovalWaitsForTheLeasesOfEarlierEpochs(t *testing.T) {
 	t.Parallel()
-	d, c := newDriver(t, options()), configOf(Active, Active, Active)
+	d := newDriver(t, options())
+	c := configOf(Active, Active, Active)
 	c.Holdoff = time.Second
 	d.learn(t, c)
 	if got := d.acceptsAfter(t); got != c.Holdoff {
@@ -68,7 +69,8 @@ func TestARestartKeepsTheVote(t *testing.T) {
 	d.learn(t, configOf(Active, Active, Active))
 	d.acceptsAfter(t)
 
-	o.Self.Instance, o.Disk.State = 2, d.stored
+	o.Self.Instance = 2
+	o.Disk.State = d.stored
 	d = newDriver(t, o)
 	d.tell(t, 3, Prepare{Ballot{20, identity(3).Process}})
 	if p := sent[Promise](d); p == nil || p.Vote.Accepted.Round != 10 || p.Vote.Value.Member(3).Status != Down {
@@ -100,7 +102,8 @@ func TestRecoveryPromotesTheBestCopy(t *testing.T) {
 
 func TestAReplicaConfirmsOnlyWritesThatItHas(t *testing.T) {
 	t.Parallel()
-	d, c := newDriver(t, options()), configOf(Active, Active, Down)
+	d := newDriver(t, options())
+	c := configOf(Active, Active, Down)
 	d.learn(t, c)
 	d.tell(t, 2, Snapshot{Partition: 7, Term: 5})
 	for _, want := range []struct {
@@ -172,11 +175,13 @@ func TestTransfersLeaveInBatches(t *testing.T) {
 	start := d.clock
 	d.tell(t, 2, Heartbeat{Sent: d.clock, Echo: d.clock, Health: &Health{Name: "n2", Flags: HasLease}})
 	for due > 0 && d.clock < start+minLease/2 {
-		wake, n := d.do(t, Tick{}), transfers()
+		wake := d.do(t, Tick{})
+		n := transfers()
 		if n > 64 {
 			t.Fatalf("%d transfers at once, want at most 64", n)
 		}
-		due, d.clock = due-n, wake
+		due = due - n
+		d.clock = wake
 	}
 	if due != 0 {
 		t.Errorf("%d partitions are not transferred after %v", due, d.clock-start)
@@ -186,7 +191,8 @@ func TestTransfersLeaveInBatches(t *testing.T) {
 // A shorter lease takes a new epoch, which would start the copying again.
 func TestTheLeaseShrinksOnlyAfterCopying(t *testing.T) {
 	t.Parallel()
-	d, c := newDriver(t, options()), configOf(Active, Active, Active)
+	d := newDriver(t, options())
+	c := configOf(Active, Active, Active)
 	c.Lease = 4 * minLease
 	d.learn(t, c)
 	needs := func(when string, want time.Duration) {

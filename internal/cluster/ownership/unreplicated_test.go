@@ -21,7 +21,8 @@ func TestAnUnreplicatedOwnerNeedsNoLease(t *testing.T) {
 		d.do(t, &Message{From: identity(2).Process, To: o.Self.Process, Version: c.Version, Body: Report{}})
 		d.clock += time.Second
 		d.do(t, Tick{})
-		a, owned := d.Authority(), 0
+		a := d.Authority()
+		owned := 0
 		if a.HasLease(Primary, d.clock) {
 			t.Fatal("the node has a lease")
 		}

@@ -80,7 +80,9 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	for i := range asks {
 		r.forecast.learn(&asks[i])
 		c := asks[i].Call
-		c.Op, c.Hold, c.Lapse = t.op, limiter.HoldID{}, 0
+		c.Op = t.op
+		c.Hold = limiter.HoldID{}
+		c.Lapse = 0
 	}
 }
 
@@ -190,7 +192,8 @@ func (t *transaction) holdAndTake(order []*Ask) {
 		defer setImmediate(order, false)
 	}
 	for i := 0; i <= last; {
-		step, op := order[i:i+1], limiter.Hold
+		step := order[i : i+1]
+		op := limiter.Hold
 		if i == last {
 			op = t.op
 			t.join(order)
@@ -200,7 +203,8 @@ func (t *transaction) holdAndTake(order []*Ask) {
 			step = untilCooldown(order[i:last])
 		}
 		step = t.reserve(step, op, holdBy)
-		if i += len(step); slices.ContainsFunc(step, denied) {
+		i += len(step)
+		if slices.ContainsFunc(step, denied) {
 			t.cancel(order[:i])
 			t.decideEach(order[i:], limiter.Peek, t.deadline)
 			return
@@ -270,7 +274,7 @@ func (t *transaction) reserve(asks []*Ask, op limiter.Op, deadline time.Time) []
 	began := time.Now()
 	t.reserveOnce(asks, op, deadline)
 	i := slices.IndexFunc(asks, denied)
-	if i < 0 || slices.ContainsFunc(asks[i:], func(a *Ask) bool { return a.Err != nil || denied(a) && !a.contended() }) {
+	if i < 0 || slices.ContainsFunc(asks[i:], func(a *Ask) bool { return a.Err != nil || (denied(a) && !a.contended()) }) {
 		return asks
 	}
 	took := time.Since(began)
@@ -371,7 +375,11 @@ func (t *transaction) cancel(asks []*Ask) {
 	for _, a := range held {
 		for i := range a.Results { // the hold was admitted, whatever others have spent since
 			r := &a.Results[i]
-			r.Allowed, r.Contended, r.Cooling, r.RetryAfter, r.Delay = true, false, false, 0, 0
+			r.Allowed = true
+			r.Contended = false
+			r.Cooling = false
+			r.RetryAfter = 0
+			r.Delay = 0
 		}
 		if a.Err != nil && !slices.Contains(modes, a) {
 			a.Err = nil // the owner did decide; the hold lapses
@@ -405,7 +413,7 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 		if a.Call.Stamp != nil {
 			t.router.IssueTicket(a.Call)
 		}
-		if i == len(asks)-1 || t.router.immediate(a.Call) && !ops.Of(op).Occupies {
+		if i == len(asks)-1 || (t.router.immediate(a.Call) && !ops.Of(op).Occupies) {
 			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
 			continue
 		}

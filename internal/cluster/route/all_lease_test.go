@@ -76,7 +76,9 @@ func TestSharesOfSlots(t *testing.T) {
 	f := newFixture(t, nil, "a", "b")
 	ask := func(op limiter.Op, id uint64) limiter.Result {
 		call, results := clustertest.Take(limiter.Subject{Hi: 1}, slots)
-		call.Op, call.Lease.Lo, call.TTL = op, id, time.Minute
+		call.Op = op
+		call.Lease.Lo = id
+		call.TTL = time.Minute
 		if err := f.share.Do(call, results, false); err != nil {
 			t.Fatal(err)
 		}

@@ -44,7 +44,8 @@ func (m *mesh) sendAll(r request, n int, through ...string) int {
 	for i := range n {
 		node := m.nodes[through[i%len(through)]]
 		sending.Go(func() {
-			user, site := *r.user, *r.site
+			user := *r.user
+			site := *r.site
 			asks := []Ask{
 				{Call: &site, Results: make([]limiter.Result, 1)},
 				{Call: &user, Results: make([]limiter.Result, 1)},
@@ -115,7 +116,8 @@ func TestHoldsUnderFaults(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				for range testkit.Pick(5, 50) {
 					m := newMesh(t, "a", "b", "c") // all of b and c is remote to a
-					m.loses, m.trip = test.loses, test.trip
+					m.loses = test.loses
+					m.trip = test.trip
 					r := requestOf(subjectsOf(m.nodes["a"].view, "b", 1)[0], subjectsOf(m.nodes["a"].view, "c", 1)[0])
 					if test.kills != "" {
 						time.AfterFunc(upTo(10*time.Millisecond)(), func() { m.nodes[test.kills].dead.Store(true) })
@@ -125,7 +127,8 @@ func TestHoldsUnderFaults(t *testing.T) {
 						admitted += int64(m.sendAll(r, 8, "a"))
 					}
 					time.Sleep(time.Second) // whatever is on its way arrives, and holds lapse
-					user, site := m.nodes["b"].charged.Load(), m.nodes["c"].charged.Load()
+					user := m.nodes["b"].charged.Load()
+					site := m.nodes["c"].charged.Load()
 					if admitted > user || admitted > site || user > 5 || site > 10 {
 						t.Errorf("%d admitted, %d charged to the user, %d to the site", admitted, user, site)
 					}

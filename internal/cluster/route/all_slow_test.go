@@ -62,13 +62,15 @@ func TestDoAllOverlapsSlowHolds(t *testing.T) {
 				wait := func(step string) {
 					mu.Lock()
 					if now := time.Now(); now.After(latest) {
-						latest, rounds = now, append(rounds, nil)
+						latest = now
+						rounds = append(rounds, nil)
 					}
 					rounds[len(rounds)-1] = append(rounds[len(rounds)-1], step)
 					mu.Unlock()
 					time.Sleep(s.router.deadline / time.Duration(test.trips))
 				}
-				owners, peers := []string{"b", "c", "d", "e"}, map[string]base.Peer{}
+				owners := []string{"b", "c", "d", "e"}
+				peers := map[string]base.Peer{}
 				for _, id := range owners {
 					peers[id] = &slowPeer{&scriptedPeer{s, id}, wait}
 				}
@@ -115,7 +117,10 @@ func TestDoAllOverlapsLocalConfirmations(t *testing.T) {
 			var asks []Ask
 			for i := range uint64(4) {
 				call, results := clustertest.Take(limiter.Subject{Lo: i + 1}, clustertest.PerHour(10))
-				call.Op, call.Conserve, call.Lease.Lo, call.TTL = op, op == limiter.Take, 1, time.Minute
+				call.Op = op
+				call.Conserve = op == limiter.Take
+				call.Lease.Lo = 1
+				call.TTL = time.Minute
 				asks = append(asks, Ask{Call: call, Results: results})
 			}
 			began := time.Now()

@@ -50,7 +50,10 @@ func TestDoAllStallsBeyondItsHold(t *testing.T) {
 				f := newFixture(t, nil, "a")
 				ask := func(op limiter.Op, limit int64, id uint64) Ask {
 					call, results := clustertest.Take(limiter.Subject{Lo: uint64(limit)}, clustertest.PerHour(limit))
-					call.Op, call.ID.Lo, call.Lease.Lo, call.TTL = op, id, 1, time.Minute
+					call.Op = op
+					call.ID.Lo = id
+					call.Lease.Lo = 1
+					call.TTL = time.Minute
 					return Ask{Call: call, Results: results}
 				}
 				do := func(a Ask) limiter.Result {

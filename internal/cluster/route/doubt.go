@@ -144,9 +144,11 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		r.share.Undo(call, late.Results, asked)
 		switch lent := int64(late.Results[0].Lent); {
 		case call.Op == limiter.Hold:
-			call.Op, call.Lapse = limiter.Cancel, 0
+			call.Op = limiter.Cancel
+			call.Lapse = 0
 		case lent > 0:
-			call.Charges[0].Cost, call.Loan = 0, limiter.Loan{Back: call.Loan.ID, Unused: lent}
+			call.Charges[0].Cost = 0
+			call.Loan = limiter.Loan{Back: call.Loan.ID, Unused: lent}
 		default:
 			return
 		}

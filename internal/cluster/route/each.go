@@ -86,7 +86,8 @@ func (b *batch) release() {
 		m := &b.members[i]
 		clear(m.jobs)
 		clear(m.questions)
-		m.jobs, m.questions = m.jobs[:0], m.questions[:0]
+		m.jobs = m.jobs[:0]
+		m.questions = m.questions[:0]
 	}
 	clear(b.ticketed)
 	*b = batch{members: b.members[:0], ticketed: b.ticketed[:0]}
@@ -112,7 +113,8 @@ func (b *batch) decideLocally(j *limiter.Job) {
 		return
 	}
 	kept, err := r.local.Do(j.Call, j.Results)
-	if j.Err = err; err != nil || kept != nil {
+	j.Err = err
+	if err != nil || kept != nil {
 		b.wg.Go(func() {
 			j.Err = r.awaitKept(b.deadline, kept, err)
 			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j)
@@ -132,8 +134,10 @@ func (b *batch) queue(j *limiter.Job) {
 		return
 	}
 	q := newQuestion(b.view, b.now.Mono, j.Call, j.Results)
-	if j.Err = nil; !b.router.answerFromCache(&q, true) {
-		m.jobs, m.questions = append(m.jobs, j), append(m.questions, q)
+	j.Err = nil
+	if !b.router.answerFromCache(&q, true) {
+		m.jobs = append(m.jobs, j)
+		m.questions = append(m.questions, q)
 	}
 }
 
@@ -158,7 +162,8 @@ func (b *batch) send(m *memberCalls) {
 	if len(m.jobs) == 0 {
 		return
 	}
-	r, clock := b.router, b.router.clock
+	r := b.router
+	clock := b.router.clock
 	b.forward(m)
 	now := clock.Now().Mono
 	peer := b.view.Sessions[m.to]

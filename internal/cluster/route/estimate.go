@@ -43,7 +43,8 @@ func peekOf(call *limiter.Call) *limiter.Call {
 	}
 	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
 	if call.Op == limiter.Execute {
-		peek.Op, peek.Program = limiter.Execute, &keyspace.Program{Keys: call.Program.Keys}
+		peek.Op = limiter.Execute
+		peek.Program = &keyspace.Program{Keys: call.Program.Keys}
 	}
 	return peek
 }
@@ -51,7 +52,8 @@ func peekOf(call *limiter.Call) *limiter.Call {
 // estimate asks a member what its copy of the counters has left. It returns nil if
 // the member has no copy or does not answer.
 func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string, peek *limiter.Call) []limiter.Result {
-	left, v := make([]limiter.Result, len(peek.Charges)), r.view()
+	left := make([]limiter.Result, len(peek.Charges))
+	v := r.view()
 	err := base.ErrNoSession
 	if holder == v.Self {
 		_, err = r.local.Do(peek, left)

@@ -51,7 +51,8 @@ func withStandby(t *testing.T, b, c base.Peer) (do func() error, call *limiter.C
 	t.Helper()
 	f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
 	share = new(shareLog)
-	f.owner.standby, f.router.share = "c", share
+	f.owner.standby = "c"
+	f.router.share = share
 	call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(100))
 	return func() error { return f.router.Do(t.Context(), call, results) }, call, share
 }
@@ -123,7 +124,8 @@ func TestSlowOwnerIsHedged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var takes time.Duration
 		b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
-			if time.Sleep(min(takes, time.Until(deadline))); time.Now().Before(deadline) {
+			time.Sleep(min(takes, time.Until(deadline)))
+			if time.Now().Before(deadline) {
 				return nil
 			}
 			return context.DeadlineExceeded
@@ -143,7 +145,8 @@ func TestSlowOwnerIsHedged(t *testing.T) {
 		} {
 			time.Sleep(step.pause)
 			takes, share.learned = step.takes, nil
-			start, err := time.Now(), do()
+			start := time.Now()
+			err := do()
 			if took := time.Since(start); isEstimate(share.learned) != step.consulted || took != min(takes, 50*time.Millisecond) {
 				t.Errorf("%s: learned %+v in %v: %v", step.what, share.learned, took, err)
 			}

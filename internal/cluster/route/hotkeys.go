@@ -48,7 +48,8 @@ func (r *Router) returnLoan(lease hotkey.Lease) {
 	if call == nil {
 		return
 	}
-	v, results := r.view(), make([]limiter.Result, 1)
+	v := r.view()
+	results := make([]limiter.Result, 1)
 	if r.local.Has(call.Subject) {
 		_, _ = r.local.Do(call, results)
 	} else if to := r.locator.Decider(v, call); v.Reaches(to) {

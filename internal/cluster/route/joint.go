@@ -36,7 +36,7 @@ func (t *transaction) join(order []*Ask) {
 		return
 	}
 	asks := slices.DeleteFunc(slices.Clone(order), func(a *Ask) bool {
-		return a.Call.Stamp == nil || a.Err != nil && a.Results[0].Source == limiter.SourceFailOpen
+		return a.Call.Stamp == nil || (a.Err != nil && a.Results[0].Source == limiter.SourceFailOpen)
 	})
 	if len(asks) < 2 {
 		return
@@ -69,7 +69,7 @@ func (j *joint) noteAttempt(a *Ask) {
 	if !isJoined(a.Call) || !ops.Of(a.Call.Op).Charges {
 		return
 	}
-	if a.Call.Stamp.InDoubt || a.Err == nil && mayBeCharged(a.Call, a.Results) {
+	if a.Call.Stamp.InDoubt || (a.Err == nil && mayBeCharged(a.Call, a.Results)) {
 		j.exposed = true
 	}
 	if a.Err != nil {

@@ -62,7 +62,8 @@ func (rt *retrier) finishProgram(err error) {
 // copyValues gives the share the values of a program that no owner has answered. It asks the member
 // that has taken over, or else the standby.
 func (rt *retrier) copyValues() {
-	r, call := rt.router, rt.job.Call
+	r := rt.router
+	call := rt.job.Call
 	for _, holder := range [...]string{r.locator.Decider(r.view(), call), r.locator.Standby(call.Subject)} {
 		if rt.lateAt(holder) < 0 && r.consult(rt.ctx, time.Now().Add(replicaWait), holder, call) {
 			return

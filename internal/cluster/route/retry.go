@@ -85,7 +85,8 @@ func (rt *retrier) observeFailure(err error) {
 // run makes attempts until one succeeds, the error is final or the deadline passes. err is the
 // error of the first attempt.
 func (rt *retrier) run(err error) error {
-	r, call := rt.router, rt.job.Call
+	r := rt.router
+	call := rt.job.Call
 	for asked := 1; err != nil; asked++ {
 		rt.noteFailure(err)
 		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)

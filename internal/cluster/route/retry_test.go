@@ -70,7 +70,8 @@ func TestWaitForASilentOwner(t *testing.T) {
 					results[0] = limiter.Result{Allowed: true, Source: row.successor}
 					return nil
 				}}
-				f, began := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c"), time.Now()
+				f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+				began := time.Now()
 				f.router.deadline, f.router.locator = latecall.Wait, failingOver{f.owner, began.Add(row.replaced)}
 				ctx, cancel := context.WithTimeout(t.Context(), row.callerWaits)
 				defer cancel()
@@ -125,7 +126,8 @@ type slowDisk struct{ Local }
 
 func (slowDisk) Do(*limiter.Call, []limiter.Result) (base.Kept, error) {
 	return func(within time.Duration) error {
-		if time.Sleep(min(within, 30*time.Millisecond)); within < 30*time.Millisecond {
+		time.Sleep(min(within, 30*time.Millisecond))
+		if within < 30*time.Millisecond {
 			return base.ErrNotKept
 		}
 		return nil

@@ -162,13 +162,15 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 			return err
 		}
 	}
-	v, now := r.view(), r.clock.Now()
+	v := r.view()
+	now := r.clock.Now()
 	to := v.Self // this node has the counters, or has just handed them off and will redirect
 	if !own {
 		to = r.locator.Decider(v, call)
 	}
 	q := newQuestion(v, now.Mono, call, results)
-	if q.Own = own; r.answerFromCache(&q, own || v.Reaches(to)) {
+	q.Own = own
+	if r.answerFromCache(&q, own || v.Reaches(to)) {
 		return nil
 	}
 	err := r.route(ctx, r.callDeadline(ctx, deadline, now.Mono), now, to, call, results)
@@ -218,7 +220,8 @@ func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Tim
 	if !replaced {
 		return r.callDeadline(ctx, deadline, now)
 	}
-	if deadline = r.callDeadline(context.Background(), deadline, now); end.Before(deadline) {
+	deadline = r.callDeadline(context.Background(), deadline, now)
+	if end.Before(deadline) {
 		return end
 	}
 	return deadline

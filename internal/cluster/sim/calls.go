@@ -40,7 +40,8 @@ func (n *node) route(partition int, class ownership.Class) (*node, ownership.Dec
 
 // call asks for up to units of a key, and takes as many as there is room for.
 func (n *node) call(partition, key int, units int64, deadline time.Duration) {
-	w, class := n.w, classOf(key)
+	w := n.w
+	class := classOf(key)
 	at, d := n.route(partition, class)
 	if d.Mode == ownership.Redirect {
 		if w.now < deadline {
@@ -102,7 +103,8 @@ func (n *node) charge(d *ownership.Decision, key int, units int64, done func()) 
 	case len(d.Replicas) == 0:
 		done()
 	case d.Write.Class != ownership.Available:
-		w.done, w.expires = done, n.w.now+confirmWithin
+		w.done = done
+		w.expires = n.w.now + confirmWithin
 		n.sendWrite(w)
 	default:
 		if earlier == nil {
@@ -145,7 +147,8 @@ func (n *node) replicate(p *packet) {
 		}
 	}
 	if reply == ownership.Confirm && w.done != nil && n.w.now < w.expires && p.from.alive() && p.from.authority.Continues(w.Write, n.Process) {
-		if w.confirmed++; w.confirmed == len(w.replicas) {
+		w.confirmed++
+		if w.confirmed == len(w.replicas) {
 			w.done()
 		}
 	}

@@ -17,7 +17,7 @@ func TestExplore(t *testing.T) {
 			for host := range size {
 				for _, disks := range []bool{false, true} {
 					inSample := size == 3 && host == 0 && disks && !testing.Short() && testkit.Pick(change == Crash, true)
-					if change == Join && host > 0 || *depth == 0 && !inSample {
+					if (change == Join && host > 0) || (*depth == 0 && !inSample) {
 						continue
 					}
 					t.Run(fmt.Sprintf("nodes=%d/%s/host=%d/disks=%t", size, change, host, disks), func(t *testing.T) {

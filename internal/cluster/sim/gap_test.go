@@ -10,7 +10,10 @@ import (
 // formMany starts a cluster in which every pair of nodes is likely to share a partition.
 func formMany(t *testing.T, size int) (*World, []*Host) {
 	t.Helper()
-	return form(t, size, func(o *Options) { o.Disks, o.Partitions = true, 128 })
+	return form(t, size, func(o *Options) {
+		o.Disks = true
+		o.Partitions = 128
+	})
 }
 
 // countGaps returns the number of partitions whose owner may lack counts.

@@ -84,7 +84,7 @@ func (w *World) quorumRuns() bool {
 				}
 			}
 		}
-		if n := len(running); 2*n > len(voters) || n > 0 && 2*n == len(voters) && slices.Min(running) == slices.Min(voters) {
+		if n := len(running); 2*n > len(voters) || (n > 0 && 2*n == len(voters) && slices.Min(running) == slices.Min(voters)) {
 			return true
 		}
 	}

@@ -39,7 +39,9 @@ func (w *World) Start(name, zone string) *Host {
 	if name == "" {
 		name = fmt.Sprintf("%c%d", 'a'+w.rand.IntN(26), len(w.hosts))
 	}
-	h.ID, h.Name, h.Zone = ownership.ID(len(w.hosts)), name, zone
+	h.ID = ownership.ID(len(w.hosts))
+	h.Name = name
+	h.Zone = zone
 	h.tables = [2]table{make(table, w.Partitions), make(table, w.Partitions)}
 	h.Restart()
 	return h
@@ -66,7 +68,8 @@ func (h *Host) Restart() {
 	}
 	w.trace("start %s", h.Name)
 	n := newNode(h)
-	h.node, h.refuses = n, false
+	h.node = n
+	h.refuses = false
 	wait := seedTimeout
 	if len(w.hosts) == 1 {
 		wait = 0
@@ -81,7 +84,8 @@ func (h *Host) Kill(refuses bool) {
 		return
 	}
 	h.w.trace("kill %s, refuses %t", h.Name, refuses)
-	h.node, h.refuses = nil, refuses
+	h.node = nil
+	h.refuses = refuses
 	h.endedAt = h.w.now
 	clear(h.tables[ownership.Provisional])
 	for i := range h.tables[ownership.Primary] {
@@ -124,7 +128,8 @@ func (h *Host) canRestart() bool {
 
 // Leave tells the process to leave, and kills it if it has not within grace.
 func (h *Host) Leave(grace time.Duration) {
-	w, n := h.w, h.node
+	w := h.w
+	n := h.node
 	w.trace("%s leaves", h.Name)
 	w.after(0, n, func() { n.step(ownership.Leave{}, nil) })
 	w.after(grace, n, func() { h.Kill(true) })
@@ -132,7 +137,8 @@ func (h *Host) Leave(grace time.Duration) {
 
 // LeaveWithin is Leave for a process that resigns if its handoff takes longer than handoff.
 func (h *Host) LeaveWithin(handoff, grace time.Duration) {
-	w, n := h.w, h.node
+	w := h.w
+	n := h.node
 	h.Leave(grace)
 	w.after(handoff, n, func() {
 		w.trace("%s resigns", h.Name)

@@ -94,7 +94,8 @@ func (w *World) noteEvictions(c *ownership.Config) {
 		if c.Member(h.ID) != nil {
 			h.evicted = false
 		} else if m := before.Member(h.ID); m != nil && m.Status != ownership.Left {
-			if h.evicted = true; h.node != nil {
+			h.evicted = true
+			if h.node != nil {
 				clear(h.node.binding)
 			}
 			w.forgiveLosses()
@@ -116,10 +117,11 @@ func (w *World) checkOneOwner(n *node, partition int) {
 	for _, class := range [...]ownership.Class{ownership.Available, ownership.Escrowed} {
 		for _, h := range w.hosts {
 			other := h.node
-			if other == nil || other == n || !other.owns(ownership.Primary, partition) && !other.owns(ownership.Provisional, partition) {
+			if other == nil || other == n || (!other.owns(ownership.Primary, partition) && !other.owns(ownership.Provisional, partition)) {
 				continue
 			}
-			a, b := n.authority.Decide(partition, class, n.clock()), other.authority.Decide(partition, class, other.clock())
+			a := n.authority.Decide(partition, class, n.clock())
+			b := other.authority.Decide(partition, class, other.clock())
 			if a.Mode == ownership.Full && b.Mode == ownership.Full && a.Scope == b.Scope && a.Write.Version.Chain == b.Write.Version.Chain {
 				w.fail("%s and %s both own partition %d", n.Name, other.Name, partition)
 			}
@@ -136,7 +138,7 @@ func (w *World) checkCall(n *node, partition, key int, d *ownership.Decision) {
 	if w.Exact && class == ownership.Available && (d.Mode != ownership.Full || d.Room(Limit, 0, 0) != Limit) {
 		w.fail("%s does not decide partition %d by the whole limit, without any fault", n.Name, partition)
 	}
-	if d.Mode != ownership.Full || d.UsedUpAt != 0 || w.forked || class == ownership.Available && !w.Exact {
+	if d.Mode != ownership.Full || d.UsedUpAt != 0 || w.forked || (class == ownership.Available && !w.Exact) {
 		return
 	}
 	if has, want := n.tables[d.Scope][partition].copy[key], w.confirmed[partition][key]; has < want {

@@ -26,10 +26,14 @@ func wantMajority(t *testing.T, w *World, hosts ...*Host) {
 func TestBusyNodesScaleDown(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(4) {
-		w, hosts := form(t, 7, func(o *Options) { o.Seed, o.Disks = seed, seed%2 == 0 })
+		w, hosts := form(t, 7, func(o *Options) {
+			o.Seed = seed
+			o.Disks = seed%2 == 0
+		})
 		spend(w, durable, 0, hosts[0])
 		spend(w, conserved, 0, hosts[0])
-		w.Jitter, w.DiskLatency = 20*time.Millisecond, 50*time.Millisecond
+		w.Jitter = 20 * time.Millisecond
+		w.DiskLatency = 50 * time.Millisecond
 		for _, h := range hosts[:5] {
 			h.LeaveWithin(7*time.Second, 10*time.Second)
 		}

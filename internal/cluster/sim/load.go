@@ -72,7 +72,8 @@ func (w *World) Admitted(class ownership.Class, i int) (least, most int64) {
 	key := keyOf(class, i)
 	least = w.admitted[0][key]
 	for _, c := range w.admitted {
-		least, most = min(least, c[key]), max(most, c[key])
+		least = min(least, c[key])
+		most = max(most, c[key])
 	}
 	return least, most
 }

@@ -26,7 +26,10 @@ func TestClustersThatStartedApartMerge(t *testing.T) {
 func TestManyNodesBootstrapAtOnce(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
-		w, first := form(t, 1, func(o *Options) { o.Seed, o.Jitter = seed, 5*time.Millisecond })
+		w, first := form(t, 1, func(o *Options) {
+			o.Seed = seed
+			o.Jitter = 5 * time.Millisecond
+		})
 		first[0].Kill(true)
 		for range 6 {
 			w.Start("", "")

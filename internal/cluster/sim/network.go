@@ -104,9 +104,11 @@ func (w *World) send(p *packet) {
 			s = new(stream)
 			p.from.streams[p.to] = s
 		}
-		scope, version := p.message.Scope, p.message.Version
+		scope := p.message.Scope
+		version := p.message.Version
 		if p.write != nil {
-			scope, version = p.write.Scope, p.write.Version
+			scope = p.write.Scope
+			version = p.write.Version
 		}
 		if broken := s.broken[scope]; version.Chain == broken.Chain && version.Epoch <= broken.Epoch {
 			return

@@ -72,7 +72,8 @@ func (n *node) run(do func()) {
 
 func (n *node) resume() {
 	backlog := n.backlog
-	n.stalled, n.backlog = false, nil
+	n.stalled = false
+	n.backlog = nil
 	for _, do := range backlog {
 		n.run(do)
 	}
@@ -106,7 +107,8 @@ func (n *node) step(e ownership.Event, p *packet) {
 	if len(out.Ops) > 0 && p != nil && !p.from.alive() {
 		w.forgiveLosses() // the sender counted on copies that its crash has destroyed
 	}
-	n.authority, n.refusal = n.machine.Authority(), out.Err
+	n.authority = n.machine.Authority()
+	n.refusal = out.Err
 	for i := range out.Messages {
 		n.send(&out.Messages[i])
 	}
@@ -143,7 +145,7 @@ func (n *node) send(m *ownership.Message) {
 	if to != n.Host {
 		n.sent++
 	}
-	if to == nil || to.node == nil || m.Ordered() && to.Process != m.To {
+	if to == nil || to.node == nil || (m.Ordered() && to.Process != m.To) {
 		return
 	}
 	p := &packet{from: n, to: to.node, message: *m}
@@ -162,7 +164,8 @@ func (n *node) send(m *ownership.Message) {
 }
 
 func (n *node) setTimer(wake ownership.Time) {
-	if n.wake = wake; wake >= n.timer {
+	n.wake = wake
+	if wake >= n.timer {
 		return
 	}
 	n.timer = wake
@@ -170,7 +173,8 @@ func (n *node) setTimer(wake ownership.Time) {
 		if n.timer != wake {
 			return
 		}
-		if n.timer = ownership.Never; n.clock() >= n.wake {
+		n.timer = ownership.Never
+		if n.clock() >= n.wake {
 			n.step(ownership.Tick{}, nil)
 		} else {
 			n.setTimer(n.wake)
@@ -186,7 +190,8 @@ func buildRing(request ownership.Place, partitions int) ownership.Placed {
 		var highest uint64
 		for _, name := range request.Names {
 			if score := xxhash.Sum64String(strconv.Itoa(p) + name); score >= highest {
-				homes[p], highest = name, score
+				homes[p] = name
+				highest = score
 			}
 		}
 	}

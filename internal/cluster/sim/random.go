@@ -36,7 +36,9 @@ func Random(seed uint64, trace io.Writer) *World {
 	w := NewWorld(o)
 	w.Form(pick(r, []int{2, 3, 3, 3, 4, 4, 5, 5, 6}), pick(r, [][]string{nil, {"east", "west"}})...)
 	if !o.Exact {
-		w.Latency, w.Jitter, w.DiskLatency = ms(1, 1, 5, 20), ms(1, 1, 10, 60), ms(1, 20, 200)
+		w.Latency = ms(1, 1, 5, 20)
+		w.Jitter = ms(1, 1, 10, 60)
+		w.DiskLatency = ms(1, 20, 200)
 		w.Loss = pick(r, []float64{0, 0, 0.02, 0.2})
 	}
 	w.Load(faultsFor+time.Second, 10*time.Millisecond)

@@ -43,7 +43,9 @@ func TestASeedIsOneRun(t *testing.T) {
 	count := testkit.Pick(2, 12)
 	for seed := range uint64(count) {
 		var first, second strings.Builder
-		a, b, untraced := Random(seed, &first), Random(seed, &second), Random(seed, nil)
+		a := Random(seed, &first)
+		b := Random(seed, &second)
+		untraced := Random(seed, nil)
 		if a.digest != b.digest || a.digest != untraced.digest || first.String() != second.String() {
 			t.Errorf("seed %d has different runs", seed)
 		}

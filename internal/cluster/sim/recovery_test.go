@@ -80,7 +80,9 @@ func TestFailover(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()
 			w, hosts := form(t, c.size, func(o *Options) {
-				o.Disks, o.Latency, o.Timing.Deadline = true, c.roundTrip/2, c.deadline
+				o.Disks = true
+				o.Latency = c.roundTrip / 2
+				o.Timing.Deadline = c.deadline
 			})
 			spend(w, available, 0, hosts[1])
 			hosts[0].Kill(false)
@@ -229,8 +231,12 @@ func TestARestartUnderANewNameFreesTheOld(t *testing.T) {
 func TestJoinsAreExactOnSlowDisks(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
-		w, _ := form(t, 3, func(o *Options) { o.Disks, o.Seed = true, seed })
-		w.DiskLatency, w.Exact = 300*time.Millisecond, true
+		w, _ := form(t, 3, func(o *Options) {
+			o.Disks = true
+			o.Seed = seed
+		})
+		w.DiskLatency = 300 * time.Millisecond
+		w.Exact = true
 		w.Load(3*time.Second, 5*time.Millisecond)
 		w.Start("", "")
 		w.Recover()
@@ -347,7 +353,8 @@ func TestIdleMessagesPerNode(t *testing.T) {
 		}
 		w.Run(4 * time.Second)
 		for _, h := range hosts {
-			mean, busiest = mean+h.node.sent, max(busiest, h.node.sent)
+			mean = mean + h.node.sent
+			busiest = max(busiest, h.node.sent)
 		}
 		return mean / len(hosts) / 4, busiest / 4
 	}

@@ -42,7 +42,10 @@ func TestARestartedClusterWaitsForSuccessors(t *testing.T) {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {
 			t.Parallel()
 			// A simulated node ends as soon as it has left, so only a fast disk records that.
-			w, hosts := form(t, 2, func(o *Options) { o.Disks, o.DiskLatency = true, 0 })
+			w, hosts := form(t, 2, func(o *Options) {
+				o.Disks = true
+				o.DiskLatency = 0
+			})
 			spend(w, durable, 0, hosts[0])
 			leave := func(h *Host) {
 				h.Leave(5 * time.Second)
@@ -80,7 +83,10 @@ func TestARestartedClusterWaitsForSuccessors(t *testing.T) {
 // of one, but theirs is the real cluster.
 func TestANodeThatRestartsAloneEvictsOnlyByForce(t *testing.T) {
 	t.Parallel()
-	w, hosts := form(t, 3, func(o *Options) { o.Disks, o.DiskLatency = true, 0 })
+	w, hosts := form(t, 3, func(o *Options) {
+		o.Disks = true
+		o.DiskLatency = 0
+	})
 	hosts[2].Leave(5 * time.Second)
 	w.Run(6 * time.Second)
 	w.Split(hosts[2])

@@ -12,7 +12,10 @@ import (
 
 func TestSafetyWhileStraysAreOnTheirWay(t *testing.T) {
 	t.Parallel()
-	w, hosts := form(t, 5, func(o *Options) { o.Disks, o.Partitions = true, 100 })
+	w, hosts := form(t, 5, func(o *Options) {
+		o.Disks = true
+		o.Partitions = 100
+	})
 	spend(w, durable, 0, hosts[0])
 	w.Split(hosts[3:]...)
 	w.Run(time.Second)

@@ -75,7 +75,10 @@ func TestShiftingSplits(t *testing.T) {
 	t.Parallel()
 	var highest int64
 	for seed := *firstSeed; seed < *firstSeed+testkit.Pick(3, *seeds/10) && (seed < 4 || !testing.Short()); seed++ {
-		w, hosts := form(t, 3+int(seed%5), func(o *Options) { o.Seed, o.Partitions = seed, 8 })
+		w, hosts := form(t, 3+int(seed%5), func(o *Options) {
+			o.Seed = seed
+			o.Partitions = 8
+		})
 		for range 8 {
 			var side []*Host
 			for _, h := range hosts {
@@ -95,7 +98,8 @@ func TestShiftingSplits(t *testing.T) {
 		}
 		w.Recover()
 		_, most := w.Admitted(available, 0)
-		if highest = max(highest, most); most > 3*Limit {
+		highest = max(highest, most)
+		if most > 3*Limit {
 			t.Errorf("seed %d: admitted %d of %d", seed, most, Limit)
 		}
 		wantAdmitted(t, w, conserved, 0, 0, Limit)
@@ -202,7 +206,10 @@ func TestTwoGroupsThatOnlyOneNodeConnects(t *testing.T) {
 
 func TestTakingTheNamesOfMembersThatAreCutOff(t *testing.T) {
 	t.Parallel()
-	w, hosts := form(t, 5, func(o *Options) { o.Disks, o.Partitions = true, 100 })
+	w, hosts := form(t, 5, func(o *Options) {
+		o.Disks = true
+		o.Partitions = 100
+	})
 	w.Split(hosts[3:]...)
 	w.Run(time.Second)
 	spend(w, conserved, 0, hosts[3:]...)

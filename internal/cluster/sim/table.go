@@ -73,9 +73,11 @@ func (h *Host) apply(op ownership.Op, attached *counters) {
 	e := &h.tables[op.Scope][op.Partition]
 	switch op.Kind {
 	case ownership.OpOpen:
-		e.copy, e.copyHeader = e.stray, &op.Copy
+		e.copy = e.stray
+		e.copyHeader = &op.Copy
 	case ownership.OpInstall:
-		e.copy, e.copyHeader = *attached, &op.Copy
+		e.copy = *attached
+		e.copyHeader = &op.Copy
 	case ownership.OpMerge:
 		e.copy.merge(*attached)
 	case ownership.OpLabel:
@@ -85,9 +87,11 @@ func (h *Host) apply(op ownership.Op, attached *counters) {
 		e.strayHeader = &op.Stray
 		fallthrough
 	case ownership.OpDrop:
-		e.copy, e.copyHeader = counters{}, nil
+		e.copy = counters{}
+		e.copyHeader = nil
 	case ownership.OpDiscard:
-		e.stray, e.strayHeader = counters{}, nil
+		e.stray = counters{}
+		e.strayHeader = nil
 	case ownership.OpImport:
 		from := &h.tables[1-op.Scope][op.Partition]
 		e.stray.merge(from.copy)

@@ -79,7 +79,8 @@ func (w *World) Run(d time.Duration) {
 	for atOnce := 0; w.err == nil && len(w.queue) > 0 && w.queue[0].at <= end; atOnce++ {
 		e := heap.Pop(&w.queue).(*event)
 		if e.at > w.now {
-			w.now, atOnce = e.at, 0
+			w.now = e.at
+			atOnce = 0
 		} else if atOnce > 1000*len(w.hosts)*w.Partitions {
 			w.fail("events keep coming and no time passes")
 		}
@@ -136,7 +137,7 @@ func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q *queue) Push(e any)   { *q = append(*q, e.(*event)) }
 
 func (q queue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
+	return q[i].at < q[j].at || (q[i].at == q[j].at && q[i].seq < q[j].seq)
 }
 
 func (q *queue) Pop() any {

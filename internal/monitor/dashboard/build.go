@@ -28,7 +28,8 @@ func (s *Service) Report(ctx context.Context, w Window) *Report {
 	// This is s.origin, unless the wall clock has been set since.
 	origin := wall.Round(0).Add(-now).Round(time.Second)
 
-	step, end := ticks(w.step), max(s.completeUntil(now), 0)
+	step := ticks(w.step)
+	end := max(s.completeUntil(now), 0)
 	c := chart{table: s.history.table, first: end - end%step - ticks(w.length), step: step, steps: int(w.length / w.step)}
 	c.findGaps()
 	return &Report{
@@ -60,9 +61,15 @@ func (s *Service) listMembers(now time.Duration, origin time.Time) []Member {
 			m.Zone = last.Zone
 		}
 		if h := &c.health; c.reporting(now) {
-			m.Reporting, m.Started = true, origin.Add(h.Started+c.ahead).Round(time.Second).UnixMilli()
-			m.Keys, m.ChecksPerSecond, m.Listeners = h.Keys, h.ChecksPerSecond, h.Listeners
-			m.HandoffsIn, m.HandoffsOut, m.PendingIn, m.PendingOut = h.HandoffsIn, h.HandoffsOut, h.PendingIn, h.PendingOut
+			m.Reporting = true
+			m.Started = origin.Add(h.Started + c.ahead).Round(time.Second).UnixMilli()
+			m.Keys = h.Keys
+			m.ChecksPerSecond = h.ChecksPerSecond
+			m.Listeners = h.Listeners
+			m.HandoffsIn = h.HandoffsIn
+			m.HandoffsOut = h.HandoffsOut
+			m.PendingIn = h.PendingIn
+			m.PendingOut = h.PendingOut
 		}
 		if m.State == stateDown {
 			m.ServedBy = s.servedBy(name, now)

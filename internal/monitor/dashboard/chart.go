@@ -45,7 +45,8 @@ func (c *chart) series(kind metrics.Kind, policyName string) Series {
 	of := func(outcome string) []uint64 {
 		return c.counts(metrics.Key{Kind: kind, Policy: policyName, Name: outcome})
 	}
-	admitted, shadow := of(metrics.ResultAllowed), of(metrics.ResultShadowDenied)
+	admitted := of(metrics.ResultAllowed)
+	shadow := of(metrics.ResultShadowDenied)
 	for i, n := range shadow {
 		admitted[i] += n
 	}
@@ -131,7 +132,8 @@ func (c *chart) latency() Latency {
 		}
 		buckets[i].counts = []uint64{checks}
 	}
-	l.WindowP50, l.WindowP99 = quantile(buckets, 0, 0.5), quantile(buckets, 0, 0.99)
+	l.WindowP50 = quantile(buckets, 0, 0.5)
+	l.WindowP99 = quantile(buckets, 0, 0.99)
 	return l
 }
 

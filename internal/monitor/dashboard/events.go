@@ -66,7 +66,10 @@ func newEventLog() *eventLog { return &eventLog{Members: make(map[string]*seen)}
 
 // replace takes over the log of a node whose timeline is behind this one's by ahead.
 func (l *eventLog) replace(other *eventLog, now, ahead time.Duration) {
-	l.Entries, l.Members, l.Moved, l.copied = other.Entries, other.Members, other.Moved, now
+	l.Entries = other.Entries
+	l.Members = other.Members
+	l.Moved = other.Moved
+	l.copied = now
 	for i := range l.Entries {
 		l.Entries[i].At += ahead
 	}
@@ -78,7 +81,8 @@ func (l *eventLog) add(now time.Duration, severity, member, format string, args 
 }
 
 func (l *eventLog) observe(now time.Duration, self string, contacts map[string]*contact) {
-	first, pending := len(l.Members) == 0, false
+	first := len(l.Members) == 0
+	pending := false
 	for _, name := range slices.Sorted(maps.Keys(contacts)) {
 		c := contacts[name]
 		if first && name != self { // it was there before this node
@@ -88,7 +92,7 @@ func (l *eventLog) observe(now time.Duration, self string, contacts map[string]*
 		if m := l.Members[name]; m != nil && m.Incarnation == c.Incarnation && c.process != 0 {
 			l.observeHealth(now, name, m, c)
 		}
-		pending = pending || c.reporting(now) && c.health.PendingIn+c.health.PendingOut > 0
+		pending = pending || (c.reporting(now) && c.health.PendingIn+c.health.PendingOut > 0)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Members)) {
 		if contacts[name] == nil && now-l.copied > connectWithin {
@@ -105,7 +109,8 @@ func (l *eventLog) observe(now time.Duration, self string, contacts map[string]*
 }
 
 func (l *eventLog) observeState(now time.Duration, name string, c *contact) {
-	m, state := l.Members[name], c.state(now)
+	m := l.Members[name]
+	state := c.state(now)
 	switch {
 	case state == stateJoining, m == nil && state == stateLeaving:
 		return
@@ -117,7 +122,8 @@ func (l *eventLog) observeState(now time.Duration, name string, c *contact) {
 		return // its first answer will tell whether it has restarted
 	case m.restarted(c):
 		l.add(now, severityInfo, name, "%s restarted.", name)
-		m.State, m.Process = stateActive, 0
+		m.State = stateActive
+		m.Process = 0
 	case m.State == stateLeaving:
 		return
 	case m.State == stateDown && state == stateActive:
@@ -126,20 +132,27 @@ func (l *eventLog) observeState(now time.Duration, name string, c *contact) {
 	if state == stateDown && m.State != stateDown {
 		l.add(now, severityWarning, name, "%s is down.", name)
 	}
-	m.Incarnation, m.Role, m.State = c.Incarnation, c.Role, state
+	m.Incarnation = c.Incarnation
+	m.Role = c.Role
+	m.State = state
 }
 
 func (l *eventLog) observeHealth(now time.Duration, name string, m *seen, c *contact) {
 	h := &c.health
 	if m.Process != c.process {
-		m.Process, m.Zone, m.HandoffsIn, m.Reloads = c.process, h.Zone, 0, Reloads{}
+		m.Process = c.process
+		m.Zone = h.Zone
+		m.HandoffsIn = 0
+		m.Reloads = Reloads{}
 		if now-(h.Started+c.ahead) > outdatedAfter { // what it has counted is not news
-			m.HandoffsIn, m.Reloads = h.HandoffsIn, h.Reloads
+			m.HandoffsIn = h.HandoffsIn
+			m.Reloads = h.Reloads
 		}
 	}
 	if h.HandoffsIn > m.HandoffsIn {
 		l.Moved += h.HandoffsIn - m.HandoffsIn
-		l.lastMove, m.HandoffsIn = now, h.HandoffsIn
+		l.lastMove = now
+		m.HandoffsIn = h.HandoffsIn
 	}
 	if h.Reloads.Refused > m.Reloads.Refused {
 		m.Reloads.Refused = h.Reloads.Refused

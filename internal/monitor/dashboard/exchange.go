@@ -119,7 +119,8 @@ func (s *Service) collect(ctx context.Context) {
 		}
 		began := s.now()
 		s.round(ctx, began)
-		if pause = roundEvery - (s.now() - began); began-s.started < roundEvery {
+		pause = roundEvery - (s.now() - began)
+		if began-s.started < roundEvery {
 			pause = minRoundGap
 		}
 	}
@@ -128,7 +129,8 @@ func (s *Service) collect(ctx context.Context) {
 // refresh waits, for a little longer than updateTimeout at most, until the history is current.
 func (s *Service) refresh(ctx context.Context) {
 	s.mu.Lock()
-	current, done := s.now()-s.lastRound < minRoundGap, s.roundDone
+	current := s.now()-s.lastRound < minRoundGap
+	done := s.roundDone
 	if !current {
 		select {
 		case s.wake <- struct{}{}:
@@ -165,7 +167,8 @@ func (s *Service) round(ctx context.Context, began time.Duration) {
 	default:
 	}
 	close(s.roundDone)
-	s.lastRound, s.roundDone = began, make(chan struct{})
+	s.lastRound = began
+	s.roundDone = make(chan struct{})
 }
 
 // fetchAll asks every member, this node included, for an update.
@@ -190,7 +193,8 @@ func (s *Service) fetch(ctx context.Context, name string, c *contact, q updateRe
 	asked := s.now()
 	body, _ := json.Marshal(q) // numbers cannot fail
 	body, err := s.calls.Call(ctx, name, serviceUpdate, body, updateTimeout)
-	now, u := s.now(), new(update)
+	now := s.now()
+	u := new(update)
 	if now-asked > tickLength/2 {
 		return // this process was paused, so the age of the answer is unknown
 	}
@@ -215,11 +219,16 @@ func (s *Service) fetch(ctx context.Context, name string, c *contact, q updateRe
 // back than those is never replaced.
 func (s *Service) copyOlderHistory(ctx context.Context) bool {
 	s.mu.Lock()
-	now, own := s.now(), s.history.lineage
-	name, oldest, donor := "", own.Began, contact{}
+	now := s.now()
+	own := s.history.lineage
+	name := ""
+	oldest := own.Began
+	donor := contact{}
 	for id, c := range s.contacts {
 		if began := c.lineage.Began + c.ahead; c.reporting(now) && c.failures == 0 && c.lineage.ID != 0 && c.lineage.ID != own.ID && began < oldest {
-			name, oldest, donor = id, began, *c
+			name = id
+			oldest = began
+			donor = *c
 		}
 	}
 	s.mu.Unlock()

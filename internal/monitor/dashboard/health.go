@@ -52,7 +52,8 @@ const (
 )
 
 func healthOf(n *murmurate.Node, reloads Reloads) health {
-	s, r := n.Status(), n.Readiness()
+	s := n.Status()
+	r := n.Readiness()
 	h := health{
 		Keys: n.Keys(), Reloads: reloads, Faults: make(map[fault]string), TakenOver: (*node.Node)(n).TakenOver(),
 		HandoffsIn: s.HandoffsIn, HandoffsOut: s.HandoffsOut, PendingIn: s.PendingIn, PendingOut: s.PendingOut,

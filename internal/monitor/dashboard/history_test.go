@@ -59,11 +59,13 @@ func TestWindowsCoverTheLastHour(t *testing.T) {
 func TestLatencyOfTheWindowWeighsEachCheck(t *testing.T) {
 	fast := metrics.Key{Kind: metrics.Latency, UpTo: 100 * time.Microsecond}
 	slow := metrics.Key{Kind: metrics.Latency, Above: fast.UpTo, UpTo: 200 * time.Microsecond}
-	own, h := newRecorder(0), newHistory(0)
+	own := newRecorder(0)
+	h := newHistory(0)
 	own.record(1, map[metrics.Key]uint64{fast: 980})
 	own.record(2, map[metrics.Key]uint64{fast: 980, slow: 20})
 	u := own.update(0)
-	u.Process, u.Now = 1, 2*tickLength
+	u.Process = 1
+	u.Now = 2 * tickLength
 	h.add(&u, u.Now)
 	l := (&chart{table: h.table, step: 1, steps: 2}).latency()
 	if *l.WindowP50 != 51.02 || *l.WindowP99 != 150 || *l.P99[1] != 199 {
@@ -75,7 +77,9 @@ func TestLatencyOfTheWindowWeighsEachCheck(t *testing.T) {
 func TestEachRecordIsAddedOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		own, h, ahead := newRecorder(0), newHistory(0), time.Duration(random.Int64N(int64(time.Hour)))-time.Hour/2
+		own := newRecorder(0)
+		h := newHistory(0)
+		ahead := time.Duration(random.Int64N(int64(time.Hour))) - time.Hour/2
 		h.table.end = ticks(ahead) - 1
 		var total uint64
 		for end := tick(1); end <= 200; end++ {
@@ -85,7 +89,8 @@ func TestEachRecordIsAddedOnce(t *testing.T) {
 				continue
 			}
 			u := own.update(h.cursors[1].Next - tick(random.IntN(5)))
-			u.Process, u.Now = 1, end.duration()
+			u.Process = 1
+			u.Now = end.duration()
 			for range 1 + random.IntN(2) {
 				h.add(&u, u.Now+ahead+time.Duration(random.Int64N(int64(updateTimeout))))
 			}
@@ -121,7 +126,8 @@ func TestBounds(t *testing.T) {
 		t.Errorf("%d columns, and a total of %d", len(h.table.columns), got)
 	}
 	h.add(&update{Process: 1}, 0)
-	if h.expire(kept + tickLength); len(h.table.columns)+len(h.cursors) > 0 {
+	h.expire(kept + tickLength)
+	if len(h.table.columns)+len(h.cursors) > 0 {
 		t.Errorf("%d columns and %d cursors are left", len(h.table.columns), len(h.cursors))
 	}
 	l := newEventLog()
@@ -137,7 +143,8 @@ func TestProblemsNameTheMembers(t *testing.T) {
 	contacts := make(map[string]*contact)
 	for i := range 6 {
 		c := &contact{process: 1, health: health{Faults: map[fault]string{faultAlmostFull: "", "of a later release": "x"}}}
-		c.State, c.Reachable = cluster.StateActive, true
+		c.State = cluster.StateActive
+		c.Reachable = true
 		contacts[fmt.Sprint("n", i)] = c
 	}
 	contacts["n4"].health.Faults[faultDisk] = "no space left"

@@ -46,12 +46,20 @@ type contact struct {
 }
 
 func (c *contact) answered(u *update, now time.Duration) {
-	c.process, c.health, c.lineage, c.heard, c.ahead = u.Process, u.Health, u.Lineage, now, now-u.Now
-	c.failures, c.refusals = 0, 0
+	c.process = u.Process
+	c.health = u.Health
+	c.lineage = u.Lineage
+	c.heard = now
+	c.ahead = now - u.Now
+	c.failures = 0
+	c.refusals = 0
 	c.alive(now)
 }
 
-func (c *contact) alive(now time.Duration) { c.upUntil, c.reached = now+downAfter, true }
+func (c *contact) alive(now time.Duration) {
+	c.upUntil = now + downAfter
+	c.reached = true
+}
 
 func (c *contact) worthAsking() bool { return c.refusals < maxRefusals && !c.saidGoodbye }
 
@@ -99,7 +107,8 @@ func (s *Service) followMembers(now time.Duration) {
 		}
 		c.MemberStatus, contacts[m.ID] = m, c
 	}
-	s.contacts, s.lastLook = contacts, now
+	s.contacts = contacts
+	s.lastLook = now
 }
 
 // observe takes in this node's own update and the membership, and logs what has changed. The
@@ -109,7 +118,8 @@ func (s *Service) observe(now time.Duration) {
 	self := s.options.Node.Name()
 	if c := s.contacts[self]; c != nil {
 		u := s.own.update(s.history.cursors[s.process].Next)
-		u.Process, u.Now = s.process, now
+		u.Process = s.process
+		u.Now = now
 		s.history.add(&u, now)
 		c.answered(&u, now)
 	}

@@ -82,7 +82,8 @@ var explanations = []struct {
 
 // problems explains the faults of the members.
 func problems(contacts map[string]*contact, now time.Duration) []Problem {
-	members, details := make(map[fault][]string), make(map[fault]string)
+	members := make(map[fault][]string)
+	details := make(map[fault]string)
 	for _, name := range slices.Sorted(maps.Keys(contacts)) {
 		for f, detail := range faultsOf(contacts[name], now) {
 			members[f] = append(members[f], name)
@@ -121,9 +122,11 @@ func expand(text string, names []string) string {
 		return strings.NewReplacer("NODES", names[0], "{is|are}", "is", "{has|have}", "has", "{it|them}", "it").Replace(text)
 	}
 	const maxNamed = 4
-	named, last := names[:len(names)-1], names[len(names)-1]
+	named := names[:len(names)-1]
+	last := names[len(names)-1]
 	if len(names) > maxNamed {
-		named, last = names[:maxNamed-1], fmt.Sprintf("%d others", len(names)-maxNamed+1)
+		named = names[:maxNamed-1]
+		last = fmt.Sprintf("%d others", len(names)-maxNamed+1)
 	}
 	return strings.NewReplacer("NODES", strings.Join(named, ", ")+" and "+last, "{is|are}", "are", "{has|have}", "have", "{it|them}", "them").Replace(text)
 }

@@ -118,7 +118,9 @@ func (s *Service) sample() {
 		s.own.record(end, s.options.Tap.Counters())
 	}
 	h := healthOf(s.options.Node, s.options.Reloads())
-	h.Zone, h.Listeners, h.Started = s.options.Zone, s.options.Listeners, s.started
+	h.Zone = s.options.Zone
+	h.Listeners = s.options.Listeners
+	h.Started = s.started
 	_, cutOff := h.Faults[faultNoMajority]
 	if !s.wasCutOff { // a throttled node often loses its lease for a moment
 		delete(h.Faults, faultNoMajority)

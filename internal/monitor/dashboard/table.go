@@ -84,10 +84,12 @@ func (t *table) sum(c *column, first, end tick) (n uint64) {
 	if c == nil {
 		return 0
 	}
-	first, end = max(first, t.end-t.length), min(end, t.end)
+	first = max(first, t.end-t.length)
+	end = min(end, t.end)
 	for i := t.index(first); first < end; first++ {
 		n += uint64(c.counts[i])
-		if i++; i == t.length {
+		i++
+		if i == t.length {
 			i = 0
 		}
 	}

@@ -92,7 +92,7 @@ func (s *policySeries) collect(ch sink, now time.Duration) {
 				n += counts[i][source].Load()
 			}
 			basic := source == limiter.SourceOwner && (result == ResultAllowed || result == ResultDenied)
-			if n > 0 || basic || complete && slices.Contains(usual[result], source) {
+			if n > 0 || basic || (complete && slices.Contains(usual[result], source)) {
 				ch.counter(decisionsDesc, n, s.name, result, source.String())
 			}
 		}

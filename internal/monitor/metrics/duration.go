@@ -59,7 +59,8 @@ func (m *Metrics) CheckDuration(took time.Duration, checks int) {
 	for i < len(durationBounds) && took > durationBounds[i] {
 		i++
 	}
-	counts, n := m.durations.counts.local(), uint64(max(checks, 0))
+	counts := m.durations.counts.local()
+	n := uint64(max(checks, 0))
 	counts.buckets[i].Add(n)
 	counts.nanoseconds.Add(uint64(max(took, 0)) * n)
 }

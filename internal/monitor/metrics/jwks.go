@@ -21,7 +21,8 @@ func (jwks) Describe(ch chan<- *prometheus.Desc) { jwksDescs.describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (j jwks) Collect(metrics chan<- prometheus.Metric) {
-	ch, s := sink(metrics), j()
+	ch := sink(metrics)
+	s := j()
 	ch.counter(jwksFetchesDesc, s.Succeeded, "ok")
 	ch.counter(jwksFetchesDesc, s.Failed, "failed")
 	ch.flag(jwksFailingDesc, s.Failing)

@@ -45,7 +45,7 @@ func (q *quotaUse) current(now time.Duration) float64 {
 // exceededBy reports whether a use is higher than the current one, or as high for longer.
 func (q *quotaUse) exceededBy(ratio float64, now, ends time.Duration) bool {
 	current := q.current(now)
-	return !q.seen.Load() || ratio > current || ratio == current && ends > time.Duration(q.ends.Load())+periodSlack
+	return !q.seen.Load() || ratio > current || (ratio == current && ends > time.Duration(q.ends.Load())+periodSlack)
 }
 
 func (q *quotaUse) see(ratio float64, now, ends time.Duration) {
@@ -88,7 +88,8 @@ func (m *Metrics) Denied(policyName, limitName string) {
 // QuotaUsed takes in how much of a quota one key has used, 0 to 1, and the
 // time until its period ends.
 func (m *Metrics) QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration) {
-	q, now := &m.policies.findLimit(policyName, limitName).quota, m.clock.coarse()
+	q := &m.policies.findLimit(policyName, limitName).quota
+	now := m.clock.coarse()
 	if now+periodSlack >= time.Duration(q.ends.Load()) { // the period may have ended
 		now = m.clock.now()
 	}

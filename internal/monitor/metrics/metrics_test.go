@@ -129,7 +129,11 @@ func TestAddPoliciesKeepsCounts(t *testing.T) {
 
 func TestGaugesAreReadOnEachScrape(t *testing.T) {
 	t.Parallel()
-	keys, states, without, unheeded, overrides := 7, map[string]int{"active": 3, "leaving": 0}, uint64(5), uint64(2), 4
+	keys := 7
+	states := map[string]int{"active": 3, "leaving": 0}
+	without := uint64(5)
+	unheeded := uint64(2)
+	overrides := 4
 	m := New(Options{
 		Keys: func() int { return keys }, Members: func() map[string]int { return states }, WithoutAddress: func() uint64 { return without },
 		Unheeded: func() uint64 { return unheeded }, Overrides: func() int { return overrides },
@@ -137,7 +141,11 @@ func TestGaugesAreReadOnEachScrape(t *testing.T) {
 	wantLines(t, scrape(t, m), `murmurate_keys 7`, `murmurate_requests_without_address_total 5`, `murmurate_unheeded_client_addresses_total 2`,
 		`murmurate_overrides 4`, `murmurate_cluster_members{state="active"} 3`, `murmurate_cluster_members{state="leaving"} 0`)
 
-	keys, states, without, unheeded, overrides = 8, map[string]int{"active": 2}, 6, 3, 0
+	keys = 8
+	states = map[string]int{"active": 2}
+	without = 6
+	unheeded = 3
+	overrides = 0
 	text := scrape(t, m)
 	wantLines(t, text, `murmurate_keys 8`, `murmurate_requests_without_address_total 6`, `murmurate_unheeded_client_addresses_total 3`,
 		`murmurate_overrides 0`, `murmurate_cluster_members{state="active"} 2`)
@@ -159,7 +167,8 @@ func TestReloadIsReadOnEachScrape(t *testing.T) {
 
 func TestNodesDoNotShareMetrics(t *testing.T) {
 	t.Parallel()
-	a, b := New(Options{Policies: []string{"api"}}), New(Options{Policies: []string{"api"}})
+	a := New(Options{Policies: []string{"api"}})
+	b := New(Options{Policies: []string{"api"}})
 	a.Decision("api", ResultAllowed, limiter.SourceOwner)
 	wantLines(t, scrape(t, b), `murmurate_decisions_total{policy="api",result="allowed",source="owner"} 0`)
 }

@@ -190,7 +190,8 @@ func (p *policies) set(names []string) {
 // recountLimits frees the places of the limits of dropped policies. If none is left, all
 // limits start again, so that names which are no longer configured make room.
 func (p *policies) recountLimits() {
-	all, n := p.all(), 0
+	all := p.all()
+	n := 0
 	for _, series := range all {
 		n += len(series.limits.Load().byName)
 	}

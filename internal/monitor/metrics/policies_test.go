@@ -26,7 +26,8 @@ func sum(text, prefix string) (total float64, series int) {
 		if strings.HasPrefix(line, prefix) {
 			var value float64
 			fmt.Sscan(line[strings.LastIndexByte(line, ' '):], &value)
-			total, series = total+value, series+1
+			total = total + value
+			series = series + 1
 		}
 	}
 	return total, series
@@ -166,7 +167,8 @@ func TestRecentKeys(t *testing.T) {
 		if got := r.count(3 * keyPeriod); got != 0 {
 			t.Errorf("%v of %v keys are left after a minute", got, n)
 		}
-		if r.add(1, 4*keyPeriod); r.count(4*keyPeriod) != 1 {
+		r.add(1, 4*keyPeriod)
+		if r.count(4*keyPeriod) != 1 {
 			t.Errorf("old keys have come back: %v", r.count(4*keyPeriod))
 		}
 	}

@@ -57,7 +57,8 @@ func (r *recentKeys) count(now time.Duration) float64 {
 		for _, s := range live {
 			rank = max(rank, s.ranks[i].Load())
 		}
-		if sum += 1 / float64(uint64(1)<<rank); rank == 0 {
+		sum += 1 / float64(uint64(1)<<rank)
+		if rank == 0 {
 			empty++
 		}
 	}

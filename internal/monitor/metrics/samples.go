@@ -26,7 +26,8 @@ func (samples) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (read samples) Collect(ch chan<- prometheus.Metric) {
 	for _, s := range read() {
-		kind, labels := prometheus.GaugeValue, prometheus.Labels{}
+		kind := prometheus.GaugeValue
+		labels := prometheus.Labels{}
 		if s.Counter {
 			kind = prometheus.CounterValue
 		}

@@ -60,7 +60,8 @@ func (t *Tap) Counters() map[Key]uint64 {
 	}
 	bucket := Key{Kind: Latency}
 	for i := range len(durationBounds) + 1 {
-		bucket.Above, bucket.UpTo = bucket.UpTo, durationBounds[min(i, len(durationBounds)-1)]
+		bucket.Above = bucket.UpTo
+		bucket.UpTo = durationBounds[min(i, len(durationBounds)-1)]
 		var n uint64
 		for counts := range t.metrics.durations.counts.all {
 			n += counts.buckets[i].Load()

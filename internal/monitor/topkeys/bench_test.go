@@ -9,11 +9,13 @@ import (
 
 // BenchmarkRecordKey runs one caller on each processor that -cpu names.
 func BenchmarkRecordKey(b *testing.B) {
-	ranks, next := make([]int32, 1<<18), zipf(rand.New(rand.NewPCG(1, 1)), 1, 1_000_000)
+	ranks := make([]int32, 1<<18)
+	next := zipf(rand.New(rand.NewPCG(1, 1)), 1, 1_000_000)
 	for i := range ranks {
 		ranks[i] = int32(next())
 	}
-	zipfKey, newKey := func(i int) int { return int(ranks[i&(len(ranks)-1)]) }, func(i int) int { return i }
+	zipfKey := func(i int) int { return int(ranks[i&(len(ranks)-1)]) }
+	newKey := func(i int) int { return i }
 	for _, c := range []struct {
 		name     string
 		settings Settings
@@ -77,7 +79,8 @@ func BenchmarkMemory(b *testing.B) {
 	for name, settings := range map[string]Settings{"fingerprints": on, "revealed": revealing} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				before, c := heap(), newCluster(settings)
+				before := heap()
+				c := newCluster(settings)
 				b.ReportMetric(heap()-before, "MB-idle")
 				for i := range 62 * 2 * capacity {
 					if i%(2*capacity) == 0 {

@@ -50,9 +50,12 @@ func (r *Recorder) Report(q Query, askAll func(request []byte) []Reply) Report {
 			report.Missing = append(report.Missing, Missing{reply.Node, missing})
 			continue
 		}
-		checks, denials = append(checks, &part.Checks), append(denials, &part.Denials)
+		checks = append(checks, &part.Checks)
+		denials = append(denials, &part.Denials)
 	}
-	report.Nodes, report.Busiest, report.Denied = len(checks), list(checks, q, false), list(denials, q, true)
+	report.Nodes = len(checks)
+	report.Busiest = list(checks, q, false)
+	report.Denied = list(denials, q, true)
 	return report
 }
 

@@ -76,7 +76,8 @@ func (r *Recorder) RecordKey(c Check) {
 	if !r.enabled.Load() {
 		return
 	}
-	id, now := identity{Fingerprint: c.Fingerprint, Policy: c.Policy}, r.now.Load()
+	id := identity{Fingerprint: c.Fingerprint, Policy: c.Policy}
+	now := r.now.Load()
 	r.checks.add(&id, &c, now, &r.reveal)
 	if c.Denied {
 		id.Shadow = c.Shadow
@@ -133,7 +134,8 @@ func (r *Recorder) summarize(q request, now time.Time) response {
 	var checks, denials []*summary
 	first := r.firstWithin(q.Window, now)
 	for _, s := range r.history[first:] {
-		checks, denials = append(checks, s.checks), append(denials, s.denials)
+		checks = append(checks, s.checks)
+		denials = append(denials, s.denials)
 	}
 	part := response{
 		Checks:  *merge(append(checks, r.checks.summarize(false)), q.Policy),

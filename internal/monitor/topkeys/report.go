@@ -95,7 +95,8 @@ func list(parts []*summary, q Query, denials bool) List {
 		}
 		if denials {
 			k.Limit, k.Blocked, k.Shadow = e.Limit, e.Limit == "", e.Shadow
-			k.FirstDenied, k.LastDenied = time.Unix(e.First, 0).UTC(), time.Unix(e.Last, 0).UTC()
+			k.FirstDenied = time.Unix(e.First, 0).UTC()
+			k.LastDenied = time.Unix(e.Last, 0).UTC()
 		}
 	}
 	return l

@@ -51,18 +51,21 @@ type slot struct {
 // add counts c under id, at the Unix time now. reveal is read under the lock, so that no key
 // is stored after forgetKeys has passed.
 func (s *sketch) add(id *identity, c *Check, now int64, reveal *atomic.Bool) {
-	b, tag := &s[id.Fingerprint.Hi>>(64-bucketBits)], byte(id.Fingerprint.Hi)
+	b := &s[id.Fingerprint.Hi>>(64-bucketBits)]
+	tag := byte(id.Fingerprint.Hi)
 	b.mu.Lock()
 	i := b.find(tag, id)
 	if i < 0 {
 		i = b.victim()
-		b.floor, b.tags[i] = b.counts[i], tag
+		b.floor = b.counts[i]
+		b.tags[i] = tag
 		b.slots[i].reset(id, b.floor, c.InlineName, now)
 	}
 	b.counts[i]++
 	b.lowest &^= 1 << i
 	slot := &b.slots[i]
-	slot.limit, slot.last = c.Limit, now
+	slot.limit = c.Limit
+	slot.last = now
 	if reveal.Load() && len(slot.text) == int(slot.nameBytes) {
 		slot.setKey(c.Key)
 	}
@@ -98,7 +101,10 @@ func (b *bucket) victim() int {
 }
 
 func (s *slot) reset(id *identity, inherited uint32, inlineName string, now int64) {
-	s.id, s.inherited, s.first, s.truncated = *id, inherited, now, false
+	s.id = *id
+	s.inherited = inherited
+	s.first = now
+	s.truncated = false
 	s.text, s.nameBytes = s.text[:0], uint8(len(inlineName)) // a valid name has at most 64 bytes
 	if inlineName != "" {
 		s.text = append(s.text, inlineName...)
@@ -107,7 +113,8 @@ func (s *slot) reset(id *identity, inherited uint32, inlineName string, now int6
 
 // setKey copies key, cut at the start of a character if it is too long.
 func (s *slot) setKey(key string) {
-	if s.truncated = len(key) > MaxKeyBytes; s.truncated {
+	s.truncated = len(key) > MaxKeyBytes
+	if s.truncated {
 		end := MaxKeyBytes
 		for end > MaxKeyBytes-utf8.UTFMax && !utf8.RuneStart(key[end]) {
 			end--
@@ -125,7 +132,10 @@ func (s *sketch) summarize(reset bool) *summary {
 		b.mu.Lock()
 		b.appendTo(sum)
 		if reset {
-			b.floor, b.lowest, b.counts, b.slots = 0, 0, [ways]uint32{}, [ways]slot{}
+			b.floor = 0
+			b.lowest = 0
+			b.counts = [ways]uint32{}
+			b.slots = [ways]slot{}
 		}
 		b.mu.Unlock()
 	}
@@ -169,7 +179,8 @@ func (s *sketch) forgetKeys() {
 		for j := range b.slots {
 			slot := &b.slots[j]
 			clear(slot.text[slot.nameBytes:cap(slot.text)])
-			slot.text, slot.truncated = slot.text[:slot.nameBytes], false
+			slot.text = slot.text[:slot.nameBytes]
+			slot.truncated = false
 		}
 		b.mu.Unlock()
 	}

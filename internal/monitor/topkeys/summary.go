@@ -67,7 +67,8 @@ func merge(parts []*summary, policyName string) *summary {
 			}
 			at, seen := index[e.identity]
 			if !seen {
-				at, index[e.identity] = len(sum.Entries), len(sum.Entries)
+				at = len(sum.Entries)
+				index[e.identity] = len(sum.Entries)
 				sum.Entries = append(sum.Entries, entry{identity: e.identity, First: e.First})
 			}
 			sum.Entries[at].absorb(e)
@@ -106,11 +107,13 @@ func (e *entry) absorb(other *entry) {
 	e.Error += other.Error
 	e.InlineName = other.InlineName
 	if other.Key != "" {
-		e.Key, e.Truncated = other.Key, other.Truncated
+		e.Key = other.Key
+		e.Truncated = other.Truncated
 	}
 	e.First = min(e.First, other.First)
 	if other.Last >= e.Last {
-		e.Last, e.Limit = other.Last, other.Limit
+		e.Last = other.Last
+		e.Limit = other.Limit
 	}
 }
 
@@ -123,7 +126,8 @@ func (s *summary) trim(n, extra int) {
 	if extra > 0 {
 		n += min(extra, promote(s.Entries, n))
 	}
-	kept, dropped := slices.Clone(s.Entries[:n]), s.Entries[n:]
+	kept := slices.Clone(s.Entries[:n])
+	dropped := s.Entries[n:]
 
 	floors := make(map[string]uint64) // only for policies with entries, which bounds its size
 	for i := range kept {
@@ -142,7 +146,8 @@ func (s *summary) trim(n, extra int) {
 	for i := range dropped {
 		raise(dropped[i].Policy, dropped[i].Count+dropped[i].Error)
 	}
-	s.Entries, s.Floors = kept, floors
+	s.Entries = kept
+	s.Floors = floors
 }
 
 // promote reorders sorted[from:] by the rank that each entry has within its policy, and
@@ -178,6 +183,7 @@ func highestFirst(a, b entry) int {
 // forgetKeys drops the revealed keys and keeps the counts.
 func (s *summary) forgetKeys() {
 	for i := range s.Entries {
-		s.Entries[i].Key, s.Entries[i].Truncated = "", false
+		s.Entries[i].Key = ""
+		s.Entries[i].Truncated = false
 	}
 }

@@ -94,7 +94,7 @@ func (e exact) verify(t *testing.T, l List, policyName string) {
 		if n := e[id]; n < k.Count || n > k.Count+k.Error || k.Error > l.Total || listed[id] {
 			t.Errorf("%+v: the true count is %d; listed before: %v", k, n, listed[id])
 		}
-		if policyName != "" && k.Policy != policyName || i > 0 && k.Count > l.Keys[i-1].Count {
+		if (policyName != "" && k.Policy != policyName) || (i > 0 && k.Count > l.Keys[i-1].Count) {
 			t.Errorf("%+v does not belong in row %d of policy %q", k, i, policyName)
 		}
 		listed[id] = true
@@ -117,20 +117,24 @@ func TestBoundsHoldAcrossNodesAndSlices(t *testing.T) {
 	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		c := newCluster(slices.Repeat([]Settings{on}, 1+random.IntN(3))...)
-		policies, buckets := []int{1, 3, 600}[seed%3], []int{2, 40, 256, 30}[seed%4]
+		policies := []int{1, 3, 600}[seed%3]
+		buckets := []int{2, 40, 256, 30}[seed%4]
 		minutes := 1 + random.IntN(4)
 		window := 1 + random.IntN(minutes)
-		checks, denials := exact{}, exact{}
+		checks := exact{}
+		denials := exact{}
 		for minute := range minutes {
 			if minute > 0 {
 				c.pass(1)
 			}
-			keys, offset := 10<<random.IntN(10), random.IntN(30)
+			keys := 10 << random.IntN(10)
+			offset := random.IntN(30)
 			for range 4000 {
 				n := offset + random.IntN(1+random.IntN(keys))
 				ch := check(fmt.Sprint("p", n%policies), n)
 				ch.Fingerprint.Hi = ch.Fingerprint.Hi<<8>>8 | uint64(n%buckets)<<56
-				ch.Denied, ch.Shadow = random.IntN(3) == 0, random.IntN(4) == 0
+				ch.Denied = random.IntN(3) == 0
+				ch.Shadow = random.IntN(4) == 0
 				c.nodes[random.IntN(1+random.IntN(len(c.nodes)))].RecordKey(ch)
 				if minute >= minutes-1-window {
 					checks[identity{ch.Fingerprint, ch.Policy, false}]++
@@ -153,7 +157,8 @@ func TestBoundsHoldAcrossNodesAndSlices(t *testing.T) {
 
 // zipf draws ranks below n. That of math/rand needs an exponent above 1.
 func zipf(random *rand.Rand, exponent float64, n int) func() int {
-	cumulative, sum := make([]float64, n), 0.0
+	cumulative := make([]float64, n)
+	sum := 0.0
 	for i := range cumulative {
 		sum += math.Exp(-exponent * math.Log(float64(i+1)))
 		cumulative[i] = sum
@@ -176,7 +181,9 @@ func TestZipfTop20(t *testing.T) {
 	}
 	for _, s := range streams {
 		random := rand.New(rand.NewPCG(20, uint64(s.keys)))
-		next, c, counts := zipf(random, s.exponent, s.keys), newCluster(on, on, on), make([]int, s.keys)
+		next := zipf(random, s.exponent, s.keys)
+		c := newCluster(on, on, on)
+		counts := make([]int, s.keys)
 		for i := range s.checks {
 			if i > 0 && i%(s.checks/3) == 0 {
 				c.pass(1)
@@ -186,7 +193,8 @@ func TestZipfTop20(t *testing.T) {
 			c.nodes[random.IntN(3)].RecordKey(check("api", n))
 		}
 		sorted := slices.Sorted(slices.Values(counts[:1000]))
-		twentieth, worst := sorted[len(sorted)-20], uint64(0)
+		twentieth := sorted[len(sorted)-20]
+		worst := uint64(0)
 		keys := c.report(t, 0, Query{Limit: 20, Window: DefaultWindow}).Busiest.Keys
 		for _, k := range keys {
 			subject, _ := limiter.ParseSubject(k.Fingerprint)
@@ -266,7 +274,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	long := strings.Repeat("é", 500)
 	for i := range 20_000 {
 		ch := denial(i, "minute")
-		ch.Policy, ch.Key = fmt.Sprint("p", i), "a"+long
+		ch.Policy = fmt.Sprint("p", i)
+		ch.Key = "a" + long
 		c.nodes[0].RecordKey(ch)
 	}
 	c.pass(1)
@@ -281,7 +290,8 @@ func TestMemoryIsBounded(t *testing.T) {
 
 func TestCallersMemoryIsNotKept(t *testing.T) {
 	t.Parallel()
-	c, buffer := newCluster(revealing), []byte("namekey")
+	c := newCluster(revealing)
+	buffer := []byte("namekey")
 	text := unsafe.String(&buffer[0], len(buffer))
 	c.nodes[0].RecordKey(Check{Policy: "inline", InlineName: text[:4], Key: text[4:], Fingerprint: fingerprint(1)})
 	clear(buffer)
@@ -321,7 +331,7 @@ func TestConfigure(t *testing.T) {
 		t.Helper()
 		report := c.report(t, 0, everything)
 		for _, l := range []List{report.Busiest, report.Denied} {
-			if l.Total != count || count > 0 && l.Keys[0].Key != key {
+			if l.Total != count || (count > 0 && l.Keys[0].Key != key) {
 				t.Errorf("%s: got %+v, want %d of key %q", when, l, count, key)
 			}
 		}
@@ -358,7 +368,8 @@ func TestMembersWithoutAnAnswerAreNamed(t *testing.T) {
 
 func TestNoCheckIsLostBetweenSlices(t *testing.T) {
 	t.Parallel()
-	c, want := newCluster(revealing), exact{}
+	c := newCluster(revealing)
+	want := exact{}
 	var callers sync.WaitGroup
 	for range 4 {
 		for i := range 5000 {
@@ -379,7 +390,8 @@ func TestNoCheckIsLostBetweenSlices(t *testing.T) {
 }
 
 func TestNewKeysAllocateNothing(t *testing.T) {
-	r, n := NewRecorder(revealing, epoch), 0
+	r := NewRecorder(revealing, epoch)
+	n := 0
 	record := func() {
 		n++
 		r.RecordKey(Check{Policy: "inline", InlineName: "own", Fingerprint: fingerprint(n), Key: "user:42", Denied: true})

@@ -49,7 +49,7 @@ func (e environment) exporter(name string) string {
 
 func (e environment) disabled() bool {
 	exporters := strings.ToLower(e.get("OTEL_TRACES_EXPORTER"))
-	return strings.EqualFold(e.get("OTEL_SDK_DISABLED"), "true") || exporters != "" && !strings.Contains(exporters, "otlp")
+	return strings.EqualFold(e.get("OTEL_SDK_DISABLED"), "true") || (exporters != "" && !strings.Contains(exporters, "otlp"))
 }
 
 // collector reads the variables. A non-empty endpoint replaces theirs.
@@ -84,7 +84,7 @@ func (e environment) url(endpoint string) (*url.URL, error) {
 		return nil, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL is grpc, which is not supported: set tracing.endpoint to the collector's HTTP port, usually 4318")
 	}
 	u, err := url.Parse(cmp.Or(endpoint, e.exporter("ENDPOINT")))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return nil, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL, such as http://collector:4318")
 	}
 	if whole := endpoint == "" && e.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") != ""; !whole && !strings.HasSuffix(u.Path, tracesPath) {
@@ -96,12 +96,14 @@ func (e environment) url(endpoint string) (*url.URL, error) {
 func (e environment) header() (http.Header, error) {
 	header := make(http.Header)
 	for pair := range strings.SplitSeq(e.exporter("HEADERS"), ",") {
-		if pair = strings.TrimSpace(pair); pair == "" {
+		pair = strings.TrimSpace(pair)
+		if pair == "" {
 			continue
 		}
 		name, encoded, ok := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(strings.TrimSpace(encoded))
-		if name = strings.TrimSpace(name); !ok || err != nil || name == "" || strings.ContainsAny(name, ": ") {
+		name = strings.TrimSpace(name)
+		if !ok || err != nil || name == "" || strings.ContainsAny(name, ": ") {
 			return nil, errors.New("OTEL_EXPORTER_OTLP_HEADERS must be NAME=VALUE pairs between commas, with percent-encoded values")
 		}
 		header.Set(name, value)
@@ -116,7 +118,8 @@ func (e environment) tls() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
 		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %s has no PEM certificate", file)
 		}
 	}

@@ -47,9 +47,12 @@ func (t *Tracer) Handler(api http.Handler) http.Handler {
 // end describes the request by the semantic conventions for HTTP servers, without
 // url.path, and ends its span.
 func end(span trace.Span, r *http.Request, status int, decisions *tally) {
-	method, name, scheme := r.Method, r.Method, "http"
+	method := r.Method
+	name := r.Method
+	scheme := "http"
 	if !knownMethod(method) {
-		method, name = "_OTHER", "HTTP"
+		method = "_OTHER"
+		name = "HTTP"
 	}
 	if r.TLS != nil {
 		scheme = "https"

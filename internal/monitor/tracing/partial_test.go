@@ -58,7 +58,8 @@ func TestPartialSuccessIsLoggedAndNotRetried(t *testing.T) {
 func TestRepeatedPartialSuccessIsLoggedOnceAMinute(t *testing.T) {
 	var out bytes.Buffer
 	var l partialLog
-	log, began := slog.New(slog.NewTextHandler(&out, nil)), time.Now()
+	log := slog.New(slog.NewTextHandler(&out, nil))
+	began := time.Now()
 	for i := range 13 {
 		now := began.Add(time.Duration(i) * 5 * time.Second)
 		l.add(log, "c", partialSuccess{message: "deprecated"}, now)

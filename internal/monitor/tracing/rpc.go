@@ -36,7 +36,8 @@ func EndRPC(ctx context.Context, code uint32) {
 	if code >= uint32(len(rpcStatuses)) {
 		code = rpcUnknown
 	}
-	span, status := trace.SpanFromContext(ctx), rpcStatuses[code]
+	span := trace.SpanFromContext(ctx)
+	status := rpcStatuses[code]
 	attributes := append(make([]attribute.KeyValue, 0, 7), attribute.String("rpc.status_code", status.name))
 	if status.serverError {
 		span.SetStatus(codes.Error, "")

@@ -38,7 +38,7 @@ type Tracer struct {
 // Start returns a tracer, or nil if tracing is off. It does not contact the collector.
 func Start(ctx context.Context, o Options) (*Tracer, error) {
 	env := environment(o.Env)
-	if env.disabled() || o.Endpoint == "" && env.exporter("ENDPOINT") == "" {
+	if env.disabled() || (o.Endpoint == "" && env.exporter("ENDPOINT") == "") {
 		return nil, nil
 	}
 	to, err := env.collector(o.Endpoint)

@@ -88,7 +88,7 @@ func TestEnvironment(t *testing.T) {
 			got = tracer.client.to.url.String()
 			tracer.Close(t.Context())
 		}
-		if err == nil && got != test.want || !strings.Contains(got, test.want) || strings.Contains(got, "hunter2") {
+		if (err == nil && got != test.want) || !strings.Contains(got, test.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%q with %s: got %s, want %s", test.endpoint, test.env, got, test.want)
 		}
 	}
@@ -171,7 +171,8 @@ func TestFailedExports(t *testing.T) {
 
 func TestStalledCollectorBlocksNothing(t *testing.T) {
 	var stalled atomic.Int32
-	arrived, left := make(chan struct{}, 100), make(chan struct{}, 100)
+	arrived := make(chan struct{}, 100)
+	left := make(chan struct{}, 100)
 	url := serve(t, func(_ http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		stalled.Add(1)

@@ -71,7 +71,8 @@ func (c *coordinator) findOwners(ctx context.Context) (*owners, error) {
 	if c.permanent(err) {
 		return nil, err
 	}
-	found, missing := new(owners), ring.Partitions
+	found := new(owners)
+	missing := ring.Partitions
 	var reasons []string
 	if err != nil {
 		reasons = append(reasons, err.Error())
@@ -146,7 +147,8 @@ func (c *coordinator) ask(ctx context.Context, name string, q *request) (r *resp
 // arrived, and the first error by name, preferring one that rules out a retry.
 func (c *coordinator) askAll(ctx context.Context, requests map[string]*request) (map[string]*response, error) {
 	names := slices.Sorted(maps.Keys(requests))
-	results, errs := make([]*response, len(names)), make([]error, len(names))
+	results := make([]*response, len(names))
+	errs := make([]error, len(names))
 	var all sync.WaitGroup
 	for i, name := range names {
 		all.Go(func() { results[i], errs[i] = c.ask(ctx, name, requests[name]) })
@@ -158,7 +160,7 @@ func (c *coordinator) askAll(ctx context.Context, requests map[string]*request) 
 		if results[i] != nil {
 			responses[name] = results[i]
 		}
-		if first == nil || c.permanent(errs[i]) && !c.permanent(first) {
+		if first == nil || (c.permanent(errs[i]) && !c.permanent(first)) {
 			first = errs[i]
 		}
 	}
@@ -183,7 +185,8 @@ func (c *coordinator) pullOverrides(ctx context.Context) error {
 				if err != nil {
 					return err
 				}
-				after, more = r.UpTo, r.UpTo < r.Head
+				after = r.UpTo
+				more = r.UpTo < r.Head
 			}
 		}
 		return nil

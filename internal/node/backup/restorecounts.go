@@ -37,7 +37,8 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, summary backu
 		for rest := sorted; len(rest) > 0 && failed == nil; {
 			batch := r.firstBatch(rest)
 			rest = rest[len(batch):]
-			if failed = r.restoreBatch(ctx, batch, to); failed == nil {
+			failed = r.restoreBatch(ctx, batch, to)
+			if failed == nil {
 				progress()
 			}
 		}
@@ -89,7 +90,8 @@ func (r *restorer) movesToCurrentResets() moves {
 }
 
 func (r *restorer) restoreBatch(ctx context.Context, batch []backupfile.Entry, to moves) error {
-	now, size := r.node.Clock.Now().Wall, len(batch)
+	now := r.node.Clock.Now().Wall
+	size := len(batch)
 	batch = slices.DeleteFunc(batch, func(c backupfile.Entry) bool { return r.retention.KeptUntil(toLedger(c)) <= now })
 	raised, err := r.raise(ctx, batch, to)
 	if err != nil {
@@ -107,7 +109,8 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 	raised := make(map[int]bool) // by index in counts, over all attempts
 	for _, store := range [...]bool{true, false} {
 		err := r.retry(ctx, func() error {
-			requests, sources := make(map[string]*request), make(map[string][]int)
+			requests := make(map[string]*request)
+			sources := make(map[string][]int)
 			for i, c := range counts {
 				if r.storage.stores(c.ID.Tag) != store {
 					continue

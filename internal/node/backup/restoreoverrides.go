@@ -27,7 +27,8 @@ func (r *restorer) restoreOverrides(ctx context.Context, progress func()) error 
 	if err := r.set(append(overrides, resets...)); err != nil {
 		return err
 	}
-	r.report.Overrides.Restored, r.report.PolicyResets.Restored = int64(len(overrides)), int64(len(resets))
+	r.report.Overrides.Restored = int64(len(overrides))
+	r.report.PolicyResets.Restored = int64(len(resets))
 	if err := r.pushOverrides(ctx); err != nil {
 		return err
 	}
@@ -67,8 +68,11 @@ func (r *restorer) missingResets() (records []overrides.Override, carry moves) {
 
 // missingOverrides returns the backup's overrides that have not expired, and whose keys have none.
 func (r *restorer) missingOverrides() (records []overrides.Override) {
-	wall, now := r.node.Clock.Now().Wall, time.Now()
-	set, unknown, different := r.node.Policies(), make(map[string]bool), 0
+	wall := r.node.Clock.Now().Wall
+	now := time.Now()
+	set := r.node.Policies()
+	unknown := make(map[string]bool)
+	different := 0
 	for _, o := range r.manifest.Overrides {
 		policyName, occupant := r.node.Index.Occupant(o.Subject, o.Value)
 		switch {
@@ -76,7 +80,8 @@ func (r *restorer) missingOverrides() (records []overrides.Override) {
 			r.report.Overrides.Expired++
 			continue
 		case occupant != nil:
-			if r.report.Overrides.Kept++; !occupant.Equals(o.Value) {
+			r.report.Overrides.Kept++
+			if !occupant.Equals(o.Value) {
 				different++
 			}
 		case o.Expires == 0:

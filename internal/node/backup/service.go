@@ -57,7 +57,9 @@ type Service struct {
 func (s *Service) Start(n Node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.node, s.open, s.restoring = n, true, make(chan struct{}, 1)
+	s.node = n
+	s.open = true
+	s.restoring = make(chan struct{}, 1)
 }
 
 // Close refuses further work, and waits for the requests that this node is serving.
@@ -141,7 +143,8 @@ func (s *Service) serve(q *request) *response {
 	switch q.Op {
 	case opPartitions:
 		var trouble error
-		if r.Partitions, trouble = n.Owner.QuotaPartitions(); trouble != nil {
+		r.Partitions, trouble = n.Owner.QuotaPartitions()
+		if trouble != nil {
 			r.Trouble = trouble.Error()
 		}
 	case opReadCounts:
@@ -159,7 +162,8 @@ func (s *Service) serve(q *request) *response {
 		err = fmt.Errorf("unknown backup operation %q: upgrade this node", q.Op)
 	}
 	if err != nil {
-		r.Error, r.Full = err.Error(), errors.Is(err, limiter.ErrFull)
+		r.Error = err.Error()
+		r.Full = errors.Is(err, limiter.ErrFull)
 	}
 	return r
 }

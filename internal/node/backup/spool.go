@@ -32,7 +32,8 @@ type spool struct {
 }
 
 func (s *spool) Write(b []byte) (n int, err error) {
-	if s.size += int64(len(b)); s.size > spoolMemory && s.file == nil && s.noFile == nil {
+	s.size += int64(len(b))
+	if s.size > spoolMemory && s.file == nil && s.noFile == nil {
 		err = s.moveToFile()
 	}
 	switch {
@@ -61,7 +62,8 @@ func (s *spool) reserve(n int) bool {
 
 func (s *spool) moveToFile() error {
 	inMemory := s.reader()
-	if s.file, s.noFile = os.CreateTemp(s.dir, "murmurate-restore-*"); s.file == nil {
+	s.file, s.noFile = os.CreateTemp(s.dir, "murmurate-restore-*")
+	if s.file == nil {
 		return nil
 	}
 	_ = os.Remove(s.file.Name()) // so that a crash leaves nothing; on Windows, close removes it

@@ -40,7 +40,8 @@ func (s *Service) verify(in io.Reader) (backupfile.Summary, error) {
 	var identity uint64
 	summary, err := backupfile.Scan(in, backupfile.Visitor{
 		Header: func(h backupfile.Header) {
-			if identity = h.Identity; h.Created.Before(v.began) {
+			identity = h.Identity
+			if h.Created.Before(v.began) {
 				v.began = h.Created
 			}
 		},
@@ -122,7 +123,7 @@ type storedLimit struct {
 }
 
 func (e *storedEffect) impossible() bool {
-	return e.Unlimited && e.Blocked || len(e.Limits) > limiter.MaxCharges || slices.ContainsFunc(e.Limits, func(l storedLimit) bool {
+	return (e.Unlimited && e.Blocked) || len(e.Limits) > limiter.MaxCharges || slices.ContainsFunc(e.Limits, func(l storedLimit) bool {
 		return min(l.Count, l.Burst) < 0 || max(l.Count, l.Burst) > limiter.MaxCount || l.Period <= 0 || l.Period > limiter.MaxPeriod
 	})
 }

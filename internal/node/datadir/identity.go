@@ -62,7 +62,7 @@ func (d *Dir) GuardIdentity(key Key) error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: reading its identity record: %w", d.path, err)
 	}
-	mistake := key.Rotating || stored.Rotated && !key.Pinned
+	mistake := key.Rotating || (stored.Rotated && !key.Pinned)
 	// With Stranded set the key changed before this start, and Trouble reports that.
 	if !mistake || key.matches(stored) || stored.Stranded != nil || !d.hasFingerprints() {
 		return nil

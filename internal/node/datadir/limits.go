@@ -53,7 +53,8 @@ func limitsOf(set *policy.Set) (all []knownLimit) {
 		add := func(limits []limiter.Limit) {
 			for _, l := range limits {
 				own := p.LimitNamed(l.Name)
-				l.Name, l.Counter = own.Name, own.Counter
+				l.Name = own.Name
+				l.Counter = own.Counter
 				if i, seen := index[l.Tag()]; seen {
 					all[i].limit.Durable = all[i].limit.Durable || l.Durable
 					continue
@@ -79,7 +80,8 @@ func limitsOf(set *policy.Set) (all []knownLimit) {
 // CheckLimits warns about each durable limit whose counts set does not read, and that was in
 // force at the previous call, or in the node's previous run. It must not run twice at once.
 func (d *Dir) CheckLimits(set *policy.Set, log *slog.Logger) {
-	now, byPolicy := limitsOf(set), make(map[string][]knownLimit)
+	now := limitsOf(set)
+	byPolicy := make(map[string][]knownLimit)
 	for _, l := range now {
 		byPolicy[l.Policy] = append(byPolicy[l.Policy], l)
 	}
@@ -141,7 +143,8 @@ func (old *knownLimit) fix(now, before []knownLimit) string {
 	}
 	for _, l := range now {
 		isNew := !slices.ContainsFunc(before, func(b knownLimit) bool { return b.Policy == l.Policy && b.Tag == l.Tag })
-		if l.limit.Counter = old.Counter; isNew && l.limit.Tag() == old.Tag {
+		l.limit.Counter = old.Counter
+		if isNew && l.limit.Tag() == old.Tag {
 			return fmt.Sprintf("if it is now called %s, add `counter: %s` to that limit", l.limit.Name, old.Counter)
 		}
 	}
@@ -163,7 +166,8 @@ func (d *Dir) storedLimits(now []knownLimit, log *slog.Logger) []byte {
 	}
 	var guessed []knownLimit
 	for _, l := range now {
-		if l.limit.Counter = l.Policy; unknown[l.limit.Tag()] {
+		l.limit.Counter = l.Policy
+		if unknown[l.limit.Tag()] {
 			delete(unknown, l.limit.Tag())
 			guessed = append(guessed, knownLimit{Policy: l.Policy, Key: l.Key, Name: l.Policy, Counter: l.Policy, Tag: l.limit.Tag(), Kind: l.Kind, Period: l.Period})
 		}

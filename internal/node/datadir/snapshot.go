@@ -43,7 +43,8 @@ func (d *Dir) LoadSnapshot(table *limiter.Table, maxKeys int, identity uint64) (
 	if d.journal == nil {
 		return nil
 	}
-	d.table, d.identity = table, identity
+	d.table = table
+	d.identity = identity
 	path := filepath.Join(d.path, snapshotName)
 	defer func() { _ = os.Remove(path + tempSuffix) }() // or the next start does
 	found, err := d.claimSnapshot(path)
@@ -104,7 +105,8 @@ func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err erro
 	// Times in a state are relative to the stop. Depositing it as of then makes the
 	// downtime count, and works because the table has not seen a later time yet.
 	stop := limiter.Instant{Mono: now.Mono - int64(down), Wall: now.Wall}
-	before, dropped := d.table.Len(), 0
+	before := d.table.Len()
+	dropped := 0
 	var state []byte
 	for r.left > 0 {
 		p, saved, err := r.next()
@@ -211,7 +213,8 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 	if d.table == nil || d.table.Empty() {
 		return nil
 	}
-	path, now := filepath.Join(d.path, snapshotName), d.clock.Now()
+	path := filepath.Join(d.path, snapshotName)
+	now := d.clock.Now()
 	h := header{Identity: d.identity, SystemTime: time.Now().UnixNano(), WindowTime: now.Wall}
 	var w *snapshotWriter
 	defer func() {
@@ -241,7 +244,8 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 			return err
 		}
 		if w == nil {
-			if w, err = createSnapshot(path+tempSuffix, h); err != nil {
+			w, err = createSnapshot(path+tempSuffix, h)
+			if err != nil {
 				return err
 			}
 		} else if bounded && time.Now().After(cutoff) {

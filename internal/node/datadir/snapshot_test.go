@@ -142,7 +142,8 @@ func withCooldown() *limiter.Call {
 
 func withHold(op limiter.Op, id uint64) *limiter.Call {
 	call := callOf(op, 5, bucket, 5)
-	call.Hold, call.Lapse = limiter.HoldID{Lo: id}, time.Second
+	call.Hold = limiter.HoldID{Lo: id}
+	call.Lapse = time.Second
 	return call
 }
 
@@ -158,7 +159,8 @@ func spendRecorded(r *run) {
 	r.do(withCooldown())
 	r.do(withCooldown())
 	acquire := callOf(limiter.Acquire, 4, slots, 1)
-	acquire.Lease, acquire.TTL = limiter.LeaseID{Lo: 1}, 20*time.Minute
+	acquire.Lease = limiter.LeaseID{Lo: 1}
+	acquire.TTL = 20 * time.Minute
 	r.do(acquire)
 	r.do(withHold(limiter.Hold, 1))
 	r.do(withHold(limiter.Hold, 2))
@@ -281,7 +283,8 @@ func TestUnusableSnapshotIsSkipped(t *testing.T) {
 
 		// These have the right checksum.
 		with := func(at int, b byte) []byte {
-			content, sum := slices.Clone(good[:len(good)-4]), newChecksum()
+			content := slices.Clone(good[:len(good)-4])
+			sum := newChecksum()
 			content[at] = b
 			sum.Write(content)
 			return binary.LittleEndian.AppendUint32(content, sum.Sum32())

@@ -57,7 +57,7 @@ func TestDiskFailsAtStop(t *testing.T) {
 			}
 			r = beginDefault(t, dir)
 			r.wantLeft(1, durableDay, 50)
-			if left := r.left(1, ordinaryDay); left != 20 && (err == nil || left != 60) || strings.Contains(r.logged.String(), "ERROR") {
+			if left := r.left(1, ordinaryDay); (left != 20 && (err == nil || left != 60)) || strings.Contains(r.logged.String(), "ERROR") {
 				t.Errorf("call %d: %d left after %v; log:\n%s", n, left, err, &r.logged)
 			}
 			r.crash()

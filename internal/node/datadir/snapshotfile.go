@@ -58,7 +58,8 @@ func createSnapshot(path string, h header) (*snapshotWriter, error) {
 	w := &snapshotWriter{file: file, sum: newChecksum()}
 	// Positional writes are the ones that package diskfault can fail in tests.
 	w.buf = bufio.NewWriterSize(io.MultiWriter(io.NewOffsetWriter(file, 0), w.sum), bufferBytes)
-	h.Magic, h.Version = [len(snapshotMagic)]byte([]byte(snapshotMagic)), snapshotVersion
+	h.Magic = [len(snapshotMagic)]byte([]byte(snapshotMagic))
+	h.Version = snapshotVersion
 	_ = binary.Write(w.buf, binary.LittleEndian, h) // buf keeps the error
 	return w, nil
 }
@@ -109,7 +110,8 @@ func verifySnapshot(file *os.File) (*snapshotReader, error) {
 	case r.Version < 1 || r.Version > snapshotVersion:
 		return nil, fmt.Errorf("the file has format version %d, and this release reads versions 1 to %d", r.Version, snapshotVersion)
 	}
-	sum, stored := newChecksum(), make([]byte, crc32.Size)
+	sum := newChecksum()
+	stored := make([]byte, crc32.Size)
 	if _, err := io.Copy(sum, io.NewSectionReader(file, 0, size)); err != nil {
 		return nil, err
 	}
@@ -128,7 +130,8 @@ func (r *snapshotReader) next() (partition int, state []byte, err error) {
 	if err := binary.Read(r.buf, binary.LittleEndian, &h); err != nil {
 		return 0, nil, errors.Join(errDamaged, err)
 	}
-	if r.left -= int64(binary.Size(h)) + int64(h.Length); r.left < 0 {
+	r.left -= int64(binary.Size(h)) + int64(h.Length)
+	if r.left < 0 {
 		return 0, nil, errDamaged
 	}
 	r.state = append(r.state[:0], make([]byte, h.Length)...)

@@ -48,7 +48,8 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	if err := e.resolve(c, &r); err != nil {
 		return a, d, err
 	}
-	if a.TTL, err = leaseTTL(&r, c.applied); err != nil {
+	a.TTL, err = leaseTTL(&r, c.applied)
+	if err != nil {
 		return a, d, err
 	}
 	e.resolveAtOwners(ctx, c, &r)
@@ -61,10 +62,12 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	if r.ID == "" {
 		a.Lease = token.RandomID[limiter.LeaseID]()
 	} else { // every attempt gets the same lease
-		a.Lease, sent = limiter.LeaseID(c.id), e.options.Clock.Now()
+		a.Lease = limiter.LeaseID(c.id)
+		sent = e.options.Clock.Now()
 	}
 	for _, p := range c.counted {
-		p.call.Lease, p.call.TTL = a.Lease, a.TTL
+		p.call.Lease = a.Lease
+		p.call.TTL = a.TTL
 		e.options.Router.IssueTicket(&p.call) // the refund below needs it
 	}
 	a.Asks = c.buildAsks()

@@ -53,7 +53,7 @@ func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups
 
 		// An unused key gets the form that the policy will build from requests, which comes last.
 		isBuilt := a.Target.Attributes == nil && len(own.Key) > 0
-		if best == nil || form.evidence() > best.evidence() || best.evidence() == neverUsed && isBuilt {
+		if best == nil || form.evidence() > best.evidence() || (best.evidence() == neverUsed && isBuilt) {
 			best = form
 		}
 	}
@@ -161,7 +161,7 @@ func (e *Engine) chooseLimits(t *policy.Target, form *adjusted) {
 		case !l.Durable || !uncertain:
 		case last != durable.UnknownCount:
 			l.Count = last
-		case byTier || supplied && t.Attributes == nil:
+		case byTier || (supplied && t.Attributes == nil):
 			form.guessed |= 1 << i
 		}
 	}

@@ -80,12 +80,15 @@ func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcom
 	var former formerKeys
 	matched := false
 	for i := range outcomes {
-		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
+		r := &b.requests[i]
+		c := &b.checks[i]
+		o := &outcomes[i]
 		if r.Peek {
 			e.notePeek(r)
 		}
 		c.action = actionOf(r)
-		if o.Err = e.resolve(c, r); o.Err == nil && r.Attributes != nil {
+		o.Err = e.resolve(c, r)
+		if o.Err == nil && r.Attributes != nil {
 			former.add(e, c.applied)
 			matched = true
 		}
@@ -105,10 +108,15 @@ func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcom
 
 // prepare builds the calls of the valid requests, and finishes the checks that need none.
 func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome) {
-	b.single, b.multiple, b.jobs = b.single[:0], b.multiple[:0], b.jobs[:0]
+	b.single = b.single[:0]
+	b.multiple = b.multiple[:0]
+	b.jobs = b.jobs[:0]
 	for i := range outcomes {
-		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
-		if c.deadline = deadline; o.Err == nil {
+		r := &b.requests[i]
+		c := &b.checks[i]
+		o := &outcomes[i]
+		c.deadline = deadline
+		if o.Err == nil {
 			o.Err = e.prepare(c, r)
 		}
 		switch {
@@ -142,7 +150,8 @@ func (b *batch) allocateLimits(outcomes []policy.Outcome) {
 	limits := make([]policy.LimitResult, total)
 	for k, i := range b.single {
 		if d, n := &outcomes[i].Decision, len(b.jobs[k].Results); cap(d.Limits) < n {
-			d.Limits, limits = limits[:0:n], limits[n:]
+			d.Limits = limits[:0:n]
+			limits = limits[n:]
 		}
 	}
 }
@@ -156,13 +165,15 @@ func (b *batch) fallBack(ctx context.Context, e *Engine) {
 			continue
 		}
 		p := b.checks[i].counted[0]
-		if p.err = b.jobs[k].Err; !p.usesDurableShare() {
+		p.err = b.jobs[k].Err
+		if !p.usesDurableShare() {
 			e.fallBack(ctx, p)
 			continue
 		}
 		at := slices.IndexFunc(byKey, func(same []*part) bool { return same[0].call.Subject == p.call.Subject })
 		if at < 0 {
-			at, byKey = len(byKey), append(byKey, nil)
+			at = len(byKey)
+			byKey = append(byKey, nil)
 		}
 		byKey[at] = append(byKey[at], p)
 	}
@@ -181,7 +192,9 @@ func (b *batch) decideMultiple(ctx context.Context, e *Engine, outcomes []policy
 	var waiting []func()
 	began := time.Now()
 	for _, i := range b.multiple {
-		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
+		r := &b.requests[i]
+		c := &b.checks[i]
+		o := &outcomes[i]
 		asks := c.buildAsks()
 		decide := func() {
 			e.routeTogether(ctx, c, asks)

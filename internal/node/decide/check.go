@@ -37,10 +37,12 @@ func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (d policy.
 // decision's source.
 func (e *Engine) Preview(ctx context.Context, r policy.Request) (d policy.Decision) {
 	if r.Peek && r.Receipt { // the cost is charged at settlement, so one free unit is enough
-		r.Cost, r.Costs = 1, nil
+		r.Cost = 1
+		r.Costs = nil
 	}
 	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), waiting: true}
-	r.Peek, r.Receipt = true, false
+	r.Peek = true
+	r.Receipt = false
 	_ = e.run(ctx, a, &r, &d)
 	return d
 }
@@ -73,7 +75,7 @@ func (a action) chargesNow() bool {
 
 // isLookup reports whether r only selects counters, and so needs no price.
 func (a action) isLookup(r *policy.Request) bool {
-	return a.op == limiter.Reset || a.op == limiter.Pause || a.waiting && a.op == limiter.Peek && !r.Receipt
+	return a.op == limiter.Reset || a.op == limiter.Pause || (a.waiting && a.op == limiter.Peek && !r.Receipt)
 }
 
 // check is the state of one request while it is decided. The request is passed beside it,
@@ -129,7 +131,8 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 	var weight int
 	timed := e.details != nil && c.asksAdmission(r)
 	if timed {
-		if weight = c.sampler.next(e); weight > 0 {
+		weight = c.sampler.next(e)
+		if weight > 0 {
 			began = e.Stopwatch()
 		}
 		c.unsampled = weight == 0
@@ -199,12 +202,17 @@ func (c *check) dependsOnCounters() bool {
 // policy.ErrInput, only if r asks for a receipt that would be too long.
 func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	n := len(c.applied)
-	c.parts, c.counted = slices.Grow(c.parts[:0], n)[:n], c.counted[:0]
-	c.receipt, c.id = nil, limiter.CallID{}
+	c.parts = slices.Grow(c.parts[:0], n)[:n]
+	c.counted = c.counted[:0]
+	c.receipt = nil
+	c.id = limiter.CallID{}
 	blocked := false
 	for i := range c.parts {
-		p, a := &c.parts[i], &c.applied[i]
-		p.applied, p.err, p.cancelled = a, nil, false
+		p := &c.parts[i]
+		a := &c.applied[i]
+		p.applied = a
+		p.err = nil
+		p.cancelled = false
 		p.counts = isCounted(a) || c.op == limiter.Reset
 		if p.counts {
 			p.fingerprint = e.fingerprint(a, c.byFingerprint)
@@ -212,12 +220,14 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 			continue
 		}
 		if a.CooldownOnly {
-			p.results, c.bans = c.bans[0], c.bans[1:]
+			p.results = c.bans[0]
+			c.bans = c.bans[1:]
 		}
-		blocked = blocked || (a.Blocked || a.CooldownOnly) && !a.Plan.Policy().Shadow
+		blocked = blocked || ((a.Blocked || a.CooldownOnly) && !a.Plan.Policy().Shadow)
 	}
 	if r.Receipt {
-		if c.receipt, err = e.newReceipt(c, r); err != nil {
+		c.receipt, err = e.newReceipt(c, r)
+		if err != nil {
 			return err
 		}
 		c.recordPeek(r)
@@ -249,7 +259,8 @@ func (e *Engine) route(ctx context.Context, c *check) {
 		return
 	}
 	p := c.counted[0] // one call needs no transaction, and so no allocation
-	if p.err = e.send(ctx, c.deadline, p); p.err != nil {
+	p.err = e.send(ctx, c.deadline, p)
+	if p.err != nil {
 		e.fallBack(ctx, p)
 	}
 }

@@ -54,7 +54,8 @@ func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, er
 			} else if err != nil {
 				return nil, err
 			}
-			if b.actual[i][j] = c.Units; actual.named {
+			b.actual[i][j] = c.Units
+			if actual.named {
 				named = append(named, c)
 			}
 		}
@@ -101,10 +102,12 @@ func settledCost(p *receipt.Part, i int, costs policy.Costs, policies *policy.Se
 	if p.Costs == nil {
 		c = policies.LimitCost(p.Policy, &p.Limits[i])
 	} else {
-		c.Name, c.Unit = p.Costs[i].Name, p.Costs[i].Unit
+		c.Name = p.Costs[i].Name
+		c.Unit = p.Costs[i].Unit
 	}
 	var given bool
-	if c.Units, given = costs.Of(c); !given {
+	c.Units, given = costs.Of(c)
+	if !given {
 		c.Units = p.Estimate(i)
 	}
 	return c

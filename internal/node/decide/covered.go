@@ -56,7 +56,8 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 // keepBans applies the first of peeks to the covering policies of c, and returns the rest.
 func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []limiter.Job {
 	all := c.applied
-	c.applied, c.bans = all[:0], nil
+	c.applied = all[:0]
+	c.bans = nil
 	for _, a := range all {
 		if !a.CooldownOnly {
 			c.applied = append(c.applied, a)
@@ -65,7 +66,8 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		if peek := &peeks[0]; peek.Err != nil {
 			e.warnings.banUnknown(ctx, a.Plan.Namespace(), peek.Err)
 		} else if slices.ContainsFunc(peek.Results, func(r limiter.Result) bool { return r.Cooling }) {
-			c.applied, c.bans = append(c.applied, a), append(c.bans, peek.Results)
+			c.applied = append(c.applied, a)
+			c.bans = append(c.bans, peek.Results)
 		}
 		peeks = peeks[1:]
 	}

@@ -35,24 +35,31 @@ func (e *Engine) Execute(ctx context.Context, all []Execution) {
 		r.results = slices.Grow(r.results[:0], len(chunk))[:len(chunk)]
 		jobs := r.jobs[:len(chunk)]
 		for i := range chunk {
-			x, j := &chunk[i], &jobs[i]
+			x := &chunk[i]
+			j := &jobs[i]
 			x.Program.Runner = e.options.Runner
 			r.calls[i] = countercall.Execute(x.Tag, &x.Program)
-			j.Call, j.Results, j.Err = &r.calls[i], r.results[i:i+1], ErrClosed
+			j.Call = &r.calls[i]
+			j.Results = r.results[i : i+1]
+			j.Err = ErrClosed
 		}
 		e.sendRound(ctx, time.Time{}, jobs)
 		for i := range chunk {
-			x, j := &chunk[i], &jobs[i]
-			if x.Err = j.Err; x.Err != nil && !errors.Is(x.Err, errors.ErrUnsupported) {
+			x := &chunk[i]
+			j := &jobs[i]
+			x.Err = j.Err
+			if x.Err != nil && !errors.Is(x.Err, errors.ErrUnsupported) {
 				x.Err = e.countLocally(ctx, j)
 			}
-			x.Source, j.Call.Program = j.Results[0].Source, nil
+			x.Source = j.Results[0].Source
+			j.Call.Program = nil
 		}
 	}
 }
 
 // ExecuteOnCopy runs a program on this node's copy of the values, without asking their owner.
 func (e *Engine) ExecuteOnCopy(x *Execution) {
-	x.Program.Runner, x.Source = e.options.Runner, limiter.SourceShare
+	x.Program.Runner = e.options.Runner
+	x.Source = limiter.SourceShare
 	x.Err = e.options.Share.Do(new(countercall.Execute(x.Tag, &x.Program)), make([]limiter.Result, 1), false)
 }

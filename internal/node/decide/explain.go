@@ -8,7 +8,9 @@ import (
 func (e *Engine) Explain(r policy.Request) []policy.Explanation {
 	byFingerprint := r.Peek && e.resolveFingerprint(&r) == nil // Check reports the error
 	o := *e.options.Overrides.MatchOptions(byFingerprint)
-	o.Key, o.DefaultKey, o.Cost = r.Key, r.DefaultKey, r.Cost
+	o.Key = r.Key
+	o.DefaultKey = r.DefaultKey
+	o.Cost = r.Cost
 	if r.Costs != nil {
 		o.Costs = *r.Costs
 	}

@@ -19,7 +19,8 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	view := testkit.Value(base.AloneView("old"))
 	diskless := new(durableshare.Share)
 	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
-	old, down := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"}), errors.New("down")
+	old := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"})
+	down := errors.New("down")
 	for _, row := range []struct {
 		err  error
 		mode policy.Unreachable
@@ -34,7 +35,8 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	} {
 		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
 		p.call.Charges = []limiter.Charge{{Limit: &limiter.Limit{Soft: true, Durable: true}, Cost: 1}}
-		if e.applyFailureMode(t.Context(), p); p.results[0].Source != row.want {
+		e.applyFailureMode(t.Context(), p)
+		if p.results[0].Source != row.want {
 			t.Errorf("%v with mode %v: got %v, want %v", row.err, row.mode, p.results[0].Source, row.want)
 		}
 	}

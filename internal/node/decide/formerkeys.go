@@ -26,7 +26,8 @@ func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 			former := *a
 			former.Key = a.FormerKey
 			p := newPart(limiter.Peek, a, e.counterSubject(new(policy.Request), &former, false))
-			f.applied, f.peeks = append(f.applied, a), append(f.peeks, limiter.Job{Call: &p.call, Results: p.results})
+			f.applied = append(f.applied, a)
+			f.peeks = append(f.peeks, limiter.Job{Call: &p.call, Results: p.results})
 		}
 	}
 }

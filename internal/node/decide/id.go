@@ -29,7 +29,8 @@ func (e *Engine) setCallID(c *check, r *policy.Request) {
 	for i := range c.applied {
 		if a := &c.applied[i]; !a.Exempt && !a.Unlimited && !a.CooldownOnly {
 			s := e.counterSubject(r, a, c.byFingerprint)
-			scope.Hi, scope.Lo = scope.Hi+s.Hi, scope.Lo+s.Lo
+			scope.Hi = scope.Hi + s.Hi
+			scope.Lo = scope.Lo + s.Lo
 		}
 	}
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, scope.Hi), scope.Lo)

@@ -65,7 +65,7 @@ func (l *lateOwners) late(owner string, now time.Time) bool {
 	}
 	r.expires.Store(new(now.Add(lateMemory)))
 	r.lead = min(r.lead+1, maxLead)
-	r.slow = r.slow || r.lead >= slowLead && now.Sub(r.first) >= slowAfter
+	r.slow = r.slow || (r.lead >= slowLead && now.Sub(r.first) >= slowAfter)
 	if fresh {
 		l.replace(owner, r, now)
 	}
@@ -126,9 +126,9 @@ func (e *Engine) SlowOwners() []string { return e.late.slow(time.Now()) }
 func (e *Engine) noteLate(ctx context.Context, err error) {
 	failure, ok := errors.AsType[*cluster.UnreachableError](err)
 	refused, answered := errors.AsType[*transport.RefusedError](err)
-	late := errors.Is(err, transport.ErrDeadline) || answered && refused.Code == transport.CodeLate
+	late := errors.Is(err, transport.ErrDeadline) || (answered && refused.Code == transport.CodeLate)
 	end, limited := ctx.Deadline()
-	callersOwn := ctx.Err() != nil || limited && !time.Now().Before(end)
+	callersOwn := ctx.Err() != nil || (limited && !time.Now().Before(end))
 	if ok && late && !callersOwn && e.late.late(failure.Member, time.Now()) {
 		e.warnings.slowOwner(failure.Member)
 	}

@@ -31,7 +31,8 @@ func TestLateOwners(t *testing.T) {
 		var l lateOwners
 		now := time.Unix(0, 0)
 		for _, answer := range row.answers {
-			if now = now.Add(row.every); answer == 'L' {
+			now = now.Add(row.every)
+			if answer == 'L' {
 				l.late("n2", now)
 			} else {
 				l.timely("n2", now)
@@ -45,7 +46,8 @@ func TestLateOwners(t *testing.T) {
 		if got := l.slow(now); got != nil {
 			t.Errorf("%s: %v are still slow after a quiet time", name, got)
 		}
-		if l.timely("n3", now); l.byID.Load() != nil {
+		l.timely("n3", now)
+		if l.byID.Load() != nil {
 			t.Errorf("%s: checks have not returned to the fast path", name)
 		}
 	}

@@ -63,7 +63,8 @@ func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time
 	var refused map[limiter.Subject]bool
 	for len(commands) > 0 {
 		n := r.group(commands, refused)
-		if e.runRound(ctx, o, deadline, r, commands[:n]); n == len(commands) {
+		e.runRound(ctx, o, deadline, r, commands[:n])
+		if n == len(commands) {
 			return
 		}
 		for i := range commands[:n] {
@@ -102,7 +103,8 @@ func (r *round) group(commands []Command, refused map[limiter.Subject]bool) int 
 	for i := range commands {
 		key := commands[i].Key
 		if refused != nil && refused[key] {
-			commands[i].Result, commands[i].Err = counter.Result{NeedsProgram: true}, nil
+			commands[i].Result = counter.Result{NeedsProgram: true}
+			commands[i].Err = nil
 			continue
 		}
 		slot := uint8(key.Hi)
@@ -138,7 +140,9 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		}
 		r.calls[k] = countercall.New(o, key, r.ops[from:])
 		j := &jobs[k]
-		j.Call, j.Results, j.Err = &r.calls[k], r.results[from:len(r.ops)], ErrClosed
+		j.Call = &r.calls[k]
+		j.Results = r.results[from:len(r.ops)]
+		j.Err = ErrClosed
 	}
 	e.sendRound(ctx, deadline, jobs)
 	for k := range jobs {
@@ -148,7 +152,9 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		}
 		for n, i := range r.indexes[k] {
 			c := &commands[i]
-			c.Result, c.Source, c.Err = countercall.Result(&j.Results[n]), j.Results[n].Source, j.Err
+			c.Result = countercall.Result(&j.Results[n])
+			c.Source = j.Results[n].Source
+			c.Err = j.Err
 		}
 	}
 }

@@ -60,7 +60,9 @@ func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 		c := topkeys.Check{Policy: d.Label, Fingerprint: d.Fingerprint, Key: d.Key}
 		if d.Outcome == Denied || d.Outcome == ShadowDenied {
 			o.Denied(d.Label, d.Limit)
-			c.Denied, c.Shadow, c.Limit = true, d.Outcome == ShadowDenied, d.Limit
+			c.Denied = true
+			c.Shadow = d.Outcome == ShadowDenied
+			c.Limit = d.Limit
 		}
 		if e.keys != nil && d.Fingerprint != (limiter.Subject{}) {
 			e.keys.RecordKey(c)

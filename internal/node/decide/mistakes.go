@@ -34,7 +34,8 @@ type mistakes struct {
 func newMistakes(o *Options) *mistakes {
 	m := &mistakes{log: o.Logger, missingCosts: make(map[string]bool)}
 	m.observer, _ = o.Observer.(MissingKeyObserver)
-	m.missingKeys.Interval, m.spellings.lines.Interval = mistakeInterval, mistakeInterval
+	m.missingKeys.Interval = mistakeInterval
+	m.spellings.lines.Interval = mistakeInterval
 	m.estimates.Interval = mistakeInterval
 	m.unknownModels.Interval = mistakeInterval
 	m.ignoredUsage.Interval = mistakeInterval
@@ -113,7 +114,8 @@ func (m *mistakes) missingCost(policyName, limit string) {
 		return
 	}
 	m.mu.Lock()
-	reported, m.missingCosts[policyName] = m.missingCosts[policyName], true
+	reported = m.missingCosts[policyName]
+	m.missingCosts[policyName] = true
 	m.mu.Unlock()
 	if !reported {
 		m.log.Warn("a check gave no cost for a limit of tokens, bytes or money, so its real usage is not counted: "+

@@ -22,7 +22,8 @@ func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 		e.checks.CheckOutcome(string(outcomeOf(d)))
 	}
 	for i := range c.parts {
-		p, own := &c.parts[i], d
+		p := &c.parts[i]
+		own := d
 		if len(c.parts) > 1 {
 			own = &c.decisions[i]
 		}
@@ -129,7 +130,8 @@ func (e *Engine) recordKey(r *policy.Request, p *part, d *policy.Decision) {
 		c.Fingerprint = e.fingerprint(a, false)
 	}
 	if i := denyingLimit(d); i >= 0 {
-		c.Denied, c.Shadow = true, d.Shadow
+		c.Denied = true
+		c.Shadow = d.Shadow
 		if !a.Blocked {
 			c.Limit = a.Plan.Policy().Limits[i].Name
 		}

@@ -65,7 +65,9 @@ func TestEachCheckIsRecordedOnce(t *testing.T) {
 			t.Errorf("%+v: heard %q, want %q", request, r.heard, want)
 		}
 	}
-	ctx, both, one := t.Context(), policy.Request{Key: "k", Attributes: anyRequest{}}, policy.Request{Policy: "api", Key: "k"}
+	ctx := t.Context()
+	both := policy.Request{Key: "k", Attributes: anyRequest{}}
+	one := policy.Request{Policy: "api", Key: "k"}
 	expect(ctx, both, "allowed", "api", "trial")
 	expect(ctx, both, "shadow_denied", "api", "trial!")
 	expect(ctx, both, "denied", "api!", "trial!")

@@ -54,8 +54,12 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	}
 	call := &p.call
 	*call = limiter.Call{}
-	call.Op, call.Subject, call.Charges = c.op, subject, charges
-	call.ID, call.Patient, call.Conserve = c.id, c.waiting, conserves(p.applied, r)
+	call.Op = c.op
+	call.Subject = subject
+	call.Charges = charges
+	call.ID = c.id
+	call.Patient = c.waiting
+	call.Conserve = conserves(p.applied, r)
 	if c.receipt != nil && (c.chargesNow() || c.id != limiter.CallID{}) {
 		call.Receipt = c.receipt.ID
 	}
@@ -65,7 +69,8 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	if c.op == limiter.Pause {
 		call.TTL = r.TTL
 	}
-	if p.mode = failureMode(p.applied, r); p.mode == policy.Local && p.applied.Plan.Durable() {
+	p.mode = failureMode(p.applied, r)
+	if p.mode == policy.Local && p.applied.Plan.Durable() {
 		p.mode = durableDefault(call)
 	}
 	call.Unpooled = p.mode == policy.Allow || p.mode == policy.Deny

@@ -11,7 +11,8 @@ import (
 // A call and its settlement are conserved if the request says so, or else the policy.
 func TestCallsCarryConserve(t *testing.T) {
 	t.Parallel()
-	available, conserve := policy.Available, policy.Conserve
+	available := policy.Available
+	conserve := policy.Conserve
 	var p part // reused, as it is in the pool
 	for _, row := range []struct {
 		policy  policy.Cut

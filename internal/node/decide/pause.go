@@ -15,7 +15,11 @@ func (e *Engine) Pause(ctx context.Context, r policy.Request, length time.Durati
 		return d, err
 	}
 	// r may be the request of a check. Only what selects its counters matters.
-	r.Peek, r.Receipt, r.ID, r.Cost, r.Costs = true, false, "", 0, nil
+	r.Peek = true
+	r.Receipt = false
+	r.ID = ""
+	r.Cost = 0
+	r.Costs = nil
 	r.TTL = min(length, limiter.MaxPause)
 	err = e.run(ctx, action{op: limiter.Pause}, &r, &d)
 	return d, err

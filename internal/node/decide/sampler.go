@@ -28,14 +28,16 @@ func (s *sampler) next(engine *Engine) (weight int) {
 		s.skipped++
 		return 0
 	}
-	weight, s.skipped = s.skipped+1, 0
+	weight = s.skipped + 1
+	s.skipped = 0
 	return weight
 }
 
 // record counts a timed check that began at now.
 func (s *sampler) record(now time.Duration) {
 	if now-s.second >= time.Second {
-		s.second, s.count = now, 0
+		s.second = now
+		s.count = 0
 	}
 	s.count++
 }

@@ -200,8 +200,9 @@ func allRepeated(parts []settlement) (repeated bool) {
 // logCappedDebt warns about each bucket that a settlement has taken to the debt cap.
 func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 	for i, c := range s.call.Charges {
-		l, r := c.Limit, &s.results[i]
-		if c.Cost <= s.call.Charged || l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket {
+		l := c.Limit
+		r := &s.results[i]
+		if c.Cost <= s.call.Charged || (l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket) {
 			continue
 		}
 		maxDebt := cmp.Or(e.options.MaxDebt, l.DefaultMaxDebt())
@@ -272,7 +273,8 @@ func settlementError(parts []settlement) error {
 	for i := range parts {
 		name := parts[i].part.Policy
 		if err := parts[i].err; err != nil {
-			failed, causes = append(failed, name), append(causes, err)
+			failed = append(failed, name)
+			causes = append(causes, err)
 		} else {
 			done = append(done, name)
 		}

@@ -162,7 +162,7 @@ func (u *usageCosts) split(p *receipt.Part, quote *policy.Quote) policy.Costs {
 	for _, item := range quote.Items {
 		_, given := u.costs[item.Name]
 		takesUsage = takesUsage || tokenusage.IsKind(item.Name)
-		awaitsCost = awaitsCost || !given && item.Name != limiter.Requests.String()
+		awaitsCost = awaitsCost || (!given && item.Name != limiter.Requests.String())
 		if !given && !tokenusage.IsKind(item.Name) && strings.Contains(item.Name, "cache") {
 			u.misnamed = append(u.misnamed, item.Name)
 		}
@@ -231,7 +231,7 @@ func unpricedCosts(quote *policy.Quote, costs, given policy.Costs) (names []stri
 // the check gave an amount.
 func isPriceOfEstimates(quote *policy.Quote, c policy.LimitCost) bool {
 	price, err := quote.Settle(c, estimatesOf(quote))
-	return c.Units == 0 || err == nil && price == c.Units
+	return c.Units == 0 || (err == nil && price == c.Units)
 }
 
 func estimatesOf(quote *policy.Quote) policy.Costs {

@@ -36,7 +36,7 @@ func (s *spellings) watches(r *policy.Request, p *policy.Policy) bool {
 		return false
 	}
 	const most = int64(len(s.recent))
-	return s.sawRequest.Load() || s.keyed.Load() < most && s.keyed.Add(1) <= most
+	return s.sawRequest.Load() || (s.keyed.Load() < most && s.keyed.Add(1) <= most)
 }
 
 var spellingSeed = maphash.MakeSeed()

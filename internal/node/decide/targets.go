@@ -33,9 +33,11 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 	for i, key := range keys {
 		l := &lookups[i]
 		byKey := policy.Target{Policy: t.Policy, Key: key, Tier: t.Tier}
-		l.request, l.shown = byKey.Request(), t.Attributes == nil
+		l.request = byKey.Request()
+		l.shown = t.Attributes == nil
 		if t.Attributes != nil && i == 0 {
-			l.request, l.shown = t.Request(), true
+			l.request = t.Request()
+			l.shown = true
 		}
 		if err := e.resolveFingerprint(&l.request); err != nil {
 			return nil, err
@@ -78,7 +80,8 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 // peekEach peeks at each of applied, all at once. The decisions are valid despite an error.
 func (e *Engine) peekEach(ctx context.Context, applied []policy.Applied) ([]policy.Decision, error) {
 	deadline := e.useFormerKeys(ctx, applied)
-	decisions, errs := make([]policy.Decision, len(applied)), make([]error, len(applied))
+	decisions := make([]policy.Decision, len(applied))
+	errs := make([]error, len(applied))
 	InParallel(len(applied), func(i int) {
 		r := &policy.Request{Peek: true}
 		c := &check{action: action{op: limiter.Peek, byFingerprint: true}, deadline: deadline, applied: applied[i : i+1]}
@@ -207,7 +210,8 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 			if own == nil {
 				continue
 			}
-			limit.Name, limit.Counter = own.Name, own.Counter
+			limit.Name = own.Name
+			limit.Counter = own.Counter
 			if tag := limit.Tag(); !seen[tag] {
 				seen[tag] = true
 				others = append(others, limit)

@@ -22,7 +22,8 @@ func (e *Engine) observeBatch(ctx context.Context, began time.Duration, rs []pol
 	if e.details == nil {
 		return
 	}
-	took, checks := e.Stopwatch()-began, 0
+	took := e.Stopwatch() - began
+	checks := 0
 	for i := range rs {
 		if err := outcomes[i].Err; isCheck(&rs[i]) && (err == nil || e.observeFailure(ctx, err)) {
 			checks++

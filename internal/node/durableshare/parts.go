@@ -60,7 +60,8 @@ func partOf(call *limiter.Call, durable bool) part {
 
 // join fills the results of the whole call. The durable part says whether it is a repeat.
 func (p *parts) join(results []limiter.Result) {
-	durable, rest := p.durable.results, p.rest.results
+	durable := p.durable.results
+	rest := p.rest.results
 	lead := durable[0]
 	for i, c := range p.whole.Charges {
 		from := &rest

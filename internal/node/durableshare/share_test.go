@@ -77,7 +77,8 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 		if err := s.Do(t.Context(), nil, call, results); err != nil || !results[0].Allowed || results[0].Remaining != want {
 			t.Fatalf("got %+v, %v; want %d left", results[0], err, want)
 		}
-		if s, err = Open(o); err != nil || s.Pending() != i+1 {
+		s, err = Open(o)
+		if err != nil || s.Pending() != i+1 {
 			t.Fatalf("reopened with %d pending entries, %v; want %d", s.Pending(), err, i+1)
 		}
 	}
@@ -94,14 +95,16 @@ func TestSoftLifetimeLimit(t *testing.T) {
 	call, results := clustertest.Take(limiter.Subject{Lo: 1}, limiter.Limit{
 		Algorithm: limiter.Quota, Count: 2, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Lifetime, Durable: true, Soft: true,
 	})
-	call.Charges[0].Cost, call.TTL = 5, time.Hour
+	call.Charges[0].Cost = 5
+	call.TTL = time.Hour
 	var s *Share
 	for i, step := range []struct {
 		op      limiter.Op
 		allowed bool
 	}{{limiter.Take, true}, {limiter.Take, true}, {limiter.Pause, false}, {limiter.Take, false}} {
 		var err error
-		if s, err = Open(o); err != nil {
+		s, err = Open(o)
+		if err != nil {
 			t.Fatal(err)
 		}
 		s.nextBatch() // which sweeps

@@ -41,7 +41,8 @@ func Resolve(identityKey, secret string) (k Key, err error) {
 		return Key{Fingerprints: raw[:cluster.IdentityKeyBytes], Tokens: raw[cluster.IdentityKeyBytes:]}, nil
 	}
 	text := cmp.Or(identityKey, secret, Development)
-	if k.Fingerprints, err = transport.DeriveKey(text, "identity", cluster.IdentityKeyBytes); err != nil {
+	k.Fingerprints, err = transport.DeriveKey(text, "identity", cluster.IdentityKeyBytes)
+	if err != nil {
 		return Key{}, err
 	}
 	k.Tokens, err = transport.DeriveKey(text, "token", token.KeyBytes)

@@ -101,7 +101,8 @@ func (t *Tracker) Phase(ctx context.Context) Phase {
 func (t *Tracker) SetSingleOwner(databases uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.own.listens, t.own.singleOwner = true, databases
+	t.own.listens = true
+	t.own.singleOwner = databases
 }
 
 // Exchange takes the notes of the other live members by name, and returns this node's.
@@ -144,10 +145,11 @@ func (t *Tracker) followUpgrade(others map[string]string) {
 		until = 0
 	}
 	t.setUntil(until)
-	if t.Mixed() || othersMixed && !t.othersMixed {
+	if t.Mixed() || (othersMixed && !t.othersMixed) {
 		t.pauseBegan = time.Now()
 	}
-	if t.othersMixed = othersMixed; othersMixed {
+	t.othersMixed = othersMixed
+	if othersMixed {
 		t.upgrade.Store(&upgrade{resume: t.pauseBegan.Add(maxPause), until: Unknown})
 	} else {
 		t.upgrade.Store(&upgrade{resume: t.pauseBegan.Add(minPause), until: until})

@@ -19,7 +19,8 @@ type member struct {
 
 // start starts a member whose last counter ends after life, or that has none if life is 0.
 func start(until int64, life time.Duration) *member {
-	m, end := &member{saved: until}, time.Now().Add(life).UnixMilli()
+	m := &member{saved: until}
+	end := time.Now().Add(life).UnixMilli()
 	if life == 0 {
 		end = 0
 	}
@@ -54,7 +55,8 @@ func (m *member) expect(t *testing.T, want Phase, wait time.Duration) {
 
 func TestNewClusterDoesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := start(0, time.Hour), start(0, time.Hour)
+		a := start(0, time.Hour)
+		b := start(0, time.Hour)
 		a.SetSingleOwner(0)
 		a.sees(b)
 		a.expect(t, Settled, 0)
@@ -66,7 +68,8 @@ func TestNewClusterDoesNothing(t *testing.T) {
 
 func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := start(0, time.Minute), start(0, time.Hour)
+		a := start(0, time.Minute)
+		b := start(0, time.Hour)
 		a.sees(b, old)
 		b.sees(a, old)
 		a.expect(t, Mixed, 0)
@@ -76,7 +79,8 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 		a.expect(t, Moving, 200*time.Millisecond)
 		synctest.Wait()
 
-		restarted, joined := start(a.saved, 0), start(0, 0)
+		restarted := start(a.saved, 0)
+		joined := start(0, 0)
 		joined.sees(a)
 		time.Sleep(time.Hour)
 		for _, m := range []*member{a, restarted, joined} {
@@ -85,7 +89,8 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		a.expect(t, Settled, 0)
-		if a.sees(b); a.saved != 0 || a.scans != 1 {
+		a.sees(b)
+		if a.saved != 0 || a.scans != 1 {
 			t.Errorf("saved %d, after %d scans", a.saved, a.scans)
 		}
 	})
@@ -93,7 +98,8 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 
 func TestHungMemberCausesOnePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, hung := start(0, 0), start(0, 0)
+		a := start(0, 0)
+		hung := start(0, 0)
 		hung.sees(a, old)
 		a.sees(hung, old)
 		a.sees(hung)
@@ -124,7 +130,9 @@ func TestNoteEncoding(t *testing.T) {
 
 func TestDifferentSettingsAreLoggedOnce(t *testing.T) {
 	var log testkit.Log
-	a, b, noListener := start(0, 0), start(0, 0), start(0, 0)
+	a := start(0, 0)
+	b := start(0, 0)
+	noListener := start(0, 0)
 	a.SetSingleOwner(1 << 3)
 	b.SetSingleOwner(0)
 	for range 3 {

@@ -60,7 +60,8 @@ func (k *Keeper) send(ctx context.Context, op limiter.Op, h *holding) []route.As
 		}
 		switch p.share {
 		case "":
-			routed, indexes = append(routed, asks[i]), append(indexes, i)
+			routed = append(routed, asks[i])
+			indexes = append(indexes, i)
 		case k.name:
 			asks[i].Err = k.share.Do(asks[i].Call, asks[i].Results, false)
 		default:
@@ -106,7 +107,7 @@ func (k *Keeper) releaseSlots(ctx context.Context, h *holding) (retry bool, err 
 		}
 		retry = retry || h.parts[i].missedOwner(&ask)
 	}
-	return retry || err != nil && !errors.Is(err, errElsewhere), err
+	return retry || (err != nil && !errors.Is(err, errElsewhere)), err
 }
 
 // missedOwner reports whether a share has answered for slots that may be at their owner. That

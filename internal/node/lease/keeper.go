@@ -146,7 +146,8 @@ func (k *Keeper) releaseSoon(h *holding) {
 // process renews or releases a lease that is due.
 func (k *Keeper) process(l *lease) {
 	k.mu.Lock()
-	state, lapses := l.state, l.lapses
+	state := l.state
+	lapses := l.lapses
 	k.mu.Unlock()
 	switch state {
 	case leaseHeld:
@@ -202,7 +203,8 @@ func (k *Keeper) end(l *lease, why error) bool {
 
 // finish marks l as ended and notifies its holder. The caller holds mu.
 func (l *lease) finish(why error) {
-	l.state, l.err = leaseEnded, why
+	l.state = leaseEnded
+	l.err = why
 	close(l.done)
 }
 
@@ -230,7 +232,8 @@ func (k *Keeper) Close(ctx context.Context) error {
 	all := k.due
 	k.due = nil
 	for _, l := range all {
-		if l.index = notInHeap; l.state == leaseHeld {
+		l.index = notInHeap
+		if l.state == leaseHeld {
 			l.finish(decide.ErrClosed)
 		}
 	}

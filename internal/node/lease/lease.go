@@ -63,7 +63,8 @@ func (h leaseHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
 
 func (h leaseHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
+	h[i].index = i
+	h[j].index = j
 }
 
 func (h *leaseHeap) Push(x any) {
@@ -76,6 +77,7 @@ func (h *leaseHeap) Pop() any {
 	old := *h
 	l := old[len(old)-1]
 	old[len(old)-1] = nil
-	*h, l.index = old[:len(old)-1], notInHeap
+	*h = old[:len(old)-1]
+	l.index = notInHeap
 	return l
 }

@@ -119,7 +119,8 @@ func decodeHolding(b []byte) (h *holding, ok bool) {
 		for range n {
 			l := &limiter.Limit{Algorithm: limiter.Concurrency}
 			c := limiter.Charge{Limit: l, Tag: d.Uint64(), Cost: 1}
-			l.Count, l.Period = int64(d.Uvarint()), time.Duration(d.Uvarint())
+			l.Count = int64(d.Uvarint())
+			l.Period = time.Duration(d.Uvarint())
 			p.charges, p.names = append(p.charges, c), append(p.names, string(d.Short()))
 			if l.Validate() != nil {
 				return nil, false

@@ -97,7 +97,7 @@ func FuzzLeaseToken(f *testing.F) {
 		if !ok || !sameHolding(h, again) {
 			t.Errorf("%+v became %+v", shown(h), again)
 		}
-		if len(h.encode()) > len(payload) || len(payload) == len(h.encode()) && !bytes.Equal(payload, h.encode()) {
+		if len(h.encode()) > len(payload) || (len(payload) == len(h.encode()) && !bytes.Equal(payload, h.encode())) {
 			t.Errorf("%x is written as %x", payload, h.encode())
 		}
 	})

@@ -73,7 +73,8 @@ func (ix *Index) Compile(policies func() *policy.Set) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	ix.set = policies()
-	old, snap := ix.all, (*snapshot)(nil)
+	old := ix.all
+	snap := (*snapshot)(nil)
 	ix.all = make(map[limiter.Subject]*Entry, len(old))
 	ix.names = make(map[overrideName][]*Entry, len(old))
 	for _, r := range old {

@@ -32,7 +32,7 @@ func (ix *Index) Lookup(set *policy.Set, t *policy.Target) ([]*Entry, error) {
 	// The overrides of a policy that is gone can still be read and removed.
 	s, isFingerprint := limiter.ParseSubject(t.Key)
 	switch {
-	case t.Attributes != nil || t.Network.IsValid() && t.Key != "":
+	case t.Attributes != nil || (t.Network.IsValid() && t.Key != ""):
 		return nil, err
 	case t.Network.IsValid():
 		s = networkSubject(ix.identity, t.Policy, t.Network)
@@ -174,7 +174,8 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 		switch other := ix.byRecordSubject(s); {
 		case len(found) > 0:
 			r := cmp.Or(Base(found), found[0])
-			p.Subject, p.network = r.Subject(), r.value.Network
+			p.Subject = r.Subject()
+			p.network = r.value.Network
 		case other != nil && other.value.Reset != "":
 			return nil, &policy.InputError{Field: "key", Detail: fmt.Sprintf("%v identifies the reset of a policy, not a key", s)}
 		case other != nil && other.Override.Layer:
@@ -192,7 +193,8 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 		}
 	}
 	if layer {
-		if p.Beneath = Base(found); p.Beneath != nil {
+		p.Beneath = Base(found)
+		if p.Beneath != nil {
 			p.Subject = p.Beneath.Subject()
 		}
 	}

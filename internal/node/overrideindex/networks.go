@@ -69,7 +69,8 @@ func (s networkSizes) add(size networkSize, n int) networkSizes {
 	if !found {
 		s = slices.Insert(s, i, sizeCount{size: size})
 	}
-	if s[i].overrides += n; s[i].overrides == 0 {
+	s[i].overrides += n
+	if s[i].overrides == 0 {
 		s = slices.Delete(s, i, i+1)
 	}
 	return s

@@ -65,7 +65,7 @@ func (ix *Index) Occupant(s limiter.Subject, value []byte) (policyName string, o
 		}
 	}
 	for _, r := range append(candidates, ix.find(v.Policy, []limiter.Subject{s})...) {
-		if r.Override.Layer == o.Layer || o.Layer && r.value.Created > v.Created {
+		if r.Override.Layer == o.Layer || (o.Layer && r.value.Created > v.Created) {
 			return v.Policy, r
 		}
 	}
@@ -75,6 +75,7 @@ func (ix *Index) Occupant(s limiter.Subject, value []byte) (policyName string, o
 // Equals reports whether an encoded value equals r's, ignoring the note and the creation time.
 func (r *Entry) Equals(value []byte) bool {
 	v, _, _ := decodeOverride(value)
-	v.Note, v.Created = r.value.Note, r.value.Created
+	v.Note = r.value.Note
+	v.Created = r.value.Created
 	return reflect.DeepEqual(v, r.value)
 }

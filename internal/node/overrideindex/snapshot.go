@@ -81,7 +81,8 @@ func newSnapshot(identity cluster.Identity, byPolicy map[string]*policyOverrides
 	t.byKeyOrFingerprint.Override = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, true).compiled }
 	for _, keys := range byPolicy {
 		if len(keys.sizes) > 0 {
-			t.byKey.NetworkOverride, t.byKeyOrFingerprint.NetworkOverride = t.findByAddress, t.findByAddress
+			t.byKey.NetworkOverride = t.findByAddress
+			t.byKeyOrFingerprint.NetworkOverride = t.findByAddress
 			break
 		}
 	}

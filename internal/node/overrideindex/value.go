@@ -90,7 +90,7 @@ func effectOf(o *policy.Override) effect {
 
 // isExtended reports whether release 0.2 cannot express v.
 func isExtended(v limitValue) bool {
-	return v.extensions != extensions{} || v.Calendar >= limiter.Lifetime || v.Calendar == limiter.Week && v.Anchor != 0
+	return v.extensions != extensions{} || v.Calendar >= limiter.Lifetime || (v.Calendar == limiter.Week && v.Anchor != 0)
 }
 
 // limitValue is the JSON form of a limiter.Limit. Enums have the same numbers as in the peer
@@ -129,7 +129,8 @@ func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte,
 		v.Settings = &settings{Explicit: o.Explicit, Inherited: o.Inherited}
 	}
 	if o.Layer {
-		v.Layer, v.effect = new(v.effect), effectOf(flatten(p.policy, o, base))
+		v.Layer = new(v.effect)
+		v.effect = effectOf(flatten(p.policy, o, base))
 	}
 	return json.Marshal(&v)
 }

@@ -20,7 +20,8 @@ func TestCallAll(t *testing.T) {
 			})
 		}
 		nodes := c.Nodes()
-		caller, owner := nodes[0], nodes[1]
+		caller := nodes[0]
+		owner := nodes[1]
 		c.Start("plain", testcluster.NodeOptions{Role: cluster.RoleClient})
 		offer(caller)
 		offer(owner)
@@ -37,7 +38,7 @@ func TestCallAll(t *testing.T) {
 			}
 			for _, r := range replies {
 				want := failing[r.Member]
-				if !errors.Is(r.Err, want) || want == nil && string(r.Body) != "hello "+caller.Name()+" from "+r.Member {
+				if !errors.Is(r.Err, want) || (want == nil && string(r.Body) != "hello "+caller.Name()+" from "+r.Member) {
 					t.Errorf("%s: %q, %v; want error %v", r.Member, r.Body, r.Err, want)
 				}
 			}

@@ -57,7 +57,8 @@ func (i interceptor) Receive(from string, parcel []byte) []byte {
 	if len(rest) < len(jobID{}) {
 		return result(nil, errMalformed)
 	}
-	id, rest := jobID(rest), rest[len(jobID{}):]
+	id := jobID(rest)
+	rest = rest[len(jobID{}):]
 	if len(rest) == 0 {
 		return i.exchange.poll(id)
 	}
@@ -110,7 +111,8 @@ func (x *Exchange) startJob(id jobID, service string, run func() []byte) []byte 
 		answer := run()
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		j.answer, j.finished = answer, time.Now()
+		j.answer = answer
+		j.finished = time.Now()
 	})
 	return answer(statusRunning, nil)
 }

@@ -38,9 +38,14 @@ func sample() *Receipt {
 func priced() *Receipt {
 	r := sample()
 	p := &r.Parts[0]
-	p.Limits[0].Unit, p.Limits[0].UnitName = limiter.Custom, "images"
+	p.Limits[0].Unit = limiter.Custom
+	p.Limits[0].UnitName = "images"
 	l := &p.Limits[1]
-	l.Unit, l.UnitName, l.Soft, l.NotifyAt, l.StartsAt = limiter.Money, "usd", true, limiter.Thresholds{80, 1000}, 9*time.Hour
+	l.Unit = limiter.Money
+	l.UnitName = "usd"
+	l.Soft = true
+	l.NotifyAt = limiter.Thresholds{80, 1000}
+	l.StartsAt = 9 * time.Hour
 	p.Quote = &policy.Quote{Per: 1e6, Items: []policy.QuoteItem{{Name: "input", Price: 150_000, Units: 700}, {Name: "audio", Price: policy.NoPrice}}}
 	p.Client = Client{Fingerprint: limiter.Subject{Hi: 9, Lo: 8}, Key: strings.Repeat("ü", 512)}
 	return r
@@ -63,7 +68,8 @@ func TestOpenReturnsWhatWasSigned(t *testing.T) {
 
 func TestOpenRefuses(t *testing.T) {
 	t.Parallel()
-	r, s := sample(), signer("key")
+	r := sample()
+	s := signer("key")
 	good, err := s.Sign(r)
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +130,11 @@ func TestWhatFitsAReceipt(t *testing.T) {
 		t.Errorf("300 policies: %v", err)
 	}
 	local := part.Limits[0]
-	local.Algorithm, local.Burst, local.Align, local.Calendar, local.Zone = limiter.FixedWindow, 0, limiter.AlignCalendar, limiter.Day, time.Local
+	local.Algorithm = limiter.FixedWindow
+	local.Burst = 0
+	local.Align = limiter.AlignCalendar
+	local.Calendar = limiter.Day
+	local.Zone = time.Local
 	r.Parts = []Part{{Limits: []limiter.Limit{local}}}
 	if _, err := signer("key").Sign(r); err == nil || !strings.Contains(err.Error(), "time zone") {
 		t.Errorf("the zone of this machine: %v", err)

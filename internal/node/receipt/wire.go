@@ -45,7 +45,8 @@ func (r *Receipt) encode() ([]byte, error) {
 	b = append(b, byte(len(r.Parts)))
 	for i := range r.Parts {
 		var err error
-		if b, err = r.Parts[i].append(b); err != nil {
+		b, err = r.Parts[i].append(b)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +84,8 @@ func (p *Part) append(b []byte) ([]byte, error) {
 			b = codec.AppendShort(b, p.Limits[i].UnitName)
 		}
 		start := len(b)
-		if b, err = transport.AppendLimit(b, &p.Limits[i]); err != nil {
+		b, err = transport.AppendLimit(b, &p.Limits[i])
+		if err != nil {
 			return nil, err
 		}
 		if i == 0 && p.Recorded {
@@ -135,7 +137,8 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 		return nil, false
 	}
 	r := new(Receipt)
-	r.ID.Hi, r.ID.Lo = d.Uint64(), d.Uint64()
+	r.ID.Hi = d.Uint64()
+	r.ID.Lo = d.Uint64()
 	expires, flagged := d.Flagged()
 	r.Expires = time.UnixMilli(int64(expires))
 	r.HasFingerprints = flagged
@@ -152,17 +155,21 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 
 // readPart decodes one part into p. It sets d.Bad if the part is invalid.
 func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
-	p.Subject.Hi, p.Subject.Lo = d.Uint64(), d.Uint64()
+	p.Subject.Hi = d.Uint64()
+	p.Subject.Lo = d.Uint64()
 	place := d.Uint8()
 	p.Place = Place(place &^ (flagShadow | flagConserve | flagCosts | flagQuote | flagClient))
-	p.Shadow, p.Conserve = place&flagShadow != 0, place&flagConserve != 0
+	p.Shadow = place&flagShadow != 0
+	p.Conserve = place&flagConserve != 0
 	charged, inline := d.Flagged()
-	p.Charged, p.Inline = int64(charged), inline
+	p.Charged = int64(charged)
+	p.Inline = inline
 	p.Policy = string(d.Short())
 	n := int(d.Uint8())
 	d.Bad = d.Bad || p.Place > Share || p.Charged < 0 || n < 1 || n > limiter.MaxCharges
 	for !d.Bad && len(p.Limits) < n {
-		name, unit := string(d.Short()), limiter.Unit(d.Uint8())
+		name := string(d.Short())
+		unit := limiter.Unit(d.Uint8())
 		var unitName string
 		if hasName(unit) {
 			unitName = string(d.Short())
@@ -172,7 +179,10 @@ func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 		if ok && len(p.Limits) == 0 {
 			p.Recorded = hasFlaggedCount(d.Rest)
 		}
-		l.Name, l.Unit, l.UnitName, d.Rest = name, unit, unitName, rest
+		l.Name = name
+		l.Unit = unit
+		l.UnitName = unitName
+		d.Rest = rest
 		d.Bad = d.Bad || !ok || l.Validate() != nil
 		p.Limits = append(p.Limits, l)
 	}

@@ -80,7 +80,7 @@ func (p *Publisher) Wait(ctx context.Context) error { return p.callback.wait(ctx
 
 // WantsKeys reports whether any receiver has opted in to keys.
 func (p *Publisher) WantsKeys() bool {
-	return p.o.CallbackKeys || p.o.Webhook != nil && p.o.Webhook.ThresholdKeys()
+	return p.o.CallbackKeys || (p.o.Webhook != nil && p.o.Webhook.ThresholdKeys())
 }
 
 // eachReceiver yields the receivers that take events at present.

@@ -90,7 +90,8 @@ func TestPromptClientGetsPastStalledOnes(t *testing.T) {
 		}{{mib, mib / 16, 0}, {mib, mib, transferGrace}, {mib / 16, mib, transferGrace}, {mib / 16, mib / 16, transferGrace}} {
 			crowd(b, 1000, c.stalled)
 			for range 3 {
-				h, began := b.Hold(nil), time.Now()
+				h := b.Hold(nil)
+				began := time.Now()
 				if !h.Take(t.Context(), c.prompt) || time.Since(began) > c.within || b.Usage()[1].Bytes > b.transfers.ceiling() {
 					t.Errorf("%+v: waited %v, usage %+v", c, time.Since(began), b.Usage()[1])
 				}
@@ -110,7 +111,8 @@ func TestPromptClientsWaitForEachOther(t *testing.T) {
 				h := b.Hold(func() {})
 				defer h.Release()
 				taken := h.Take(t.Context(), mib)
-				if time.Sleep(transferGrace / 2); !taken || !h.Run() {
+				time.Sleep(transferGrace / 2)
+				if !taken || !h.Run() {
 					t.Error("a prompt client was dropped")
 				}
 			})
@@ -121,7 +123,8 @@ func TestPromptClientsWaitForEachOther(t *testing.T) {
 
 func TestTakeEndsWithItsContext(t *testing.T) {
 	bubble(t, func(t *testing.T, b *Budget) {
-		others, began := stall(b, 10*mib), time.Now()
+		others := stall(b, 10*mib)
+		began := time.Now()
 		defer others.Release()
 		others.Run()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -134,7 +137,8 @@ func TestTakeEndsWithItsContext(t *testing.T) {
 
 func TestHoldLargerThanThePoolEvictsNothing(t *testing.T) {
 	bubble(t, func(t *testing.T, b *Budget) {
-		other, h := stall(b, mib), b.Hold(nil)
+		other := stall(b, mib)
+		h := b.Hold(nil)
 		defer other.Release()
 		defer h.Release()
 		if h.Grow(13*mib) || !other.Await() {
@@ -189,7 +193,8 @@ func TestFloodOfConnectionsSparesAServedOne(t *testing.T) {
 			release <- c.Release
 			defer c.Release()
 		}
-		if synctest.Wait(); closed.Load() != 86 {
+		synctest.Wait()
+		if closed.Load() != 86 {
 			t.Errorf("%d connections were closed, want all but the 15 that fit", closed.Load())
 		}
 	})
@@ -229,7 +234,8 @@ func TestClientThatDoesNotReadHoldsNoWorkAndIsEvicted(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		w := httptest.NewRecorder()
-		if post(w); w.Body.String() != text {
+		post(w)
+		if w.Body.String() != text {
 			t.Errorf("the response has %d bytes", w.Body.Len())
 		}
 		stall(b, 12*mib).Release() // evicts the rest

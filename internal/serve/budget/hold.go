@@ -49,7 +49,8 @@ func (h *Hold) Grow(n int) bool {
 	p := h.pool
 	p.mu.Lock()
 	defer p.unlock(p.dropped)
-	if p.add(h, int64(n)); n < 0 {
+	p.add(h, int64(n))
+	if n < 0 {
 		p.serveLine()
 	}
 	return h.state != evicted && (n <= 0 || p.shed(h))
@@ -83,7 +84,8 @@ func (h *Hold) Release() {
 	p := h.pool
 	p.mu.Lock()
 	defer p.unlock(p.dropped)
-	if p.add(h, -h.bytes); h.work > 0 {
+	p.add(h, -h.bytes)
+	if h.work > 0 {
 		p.budget.work.finish(h)
 	}
 	p.serveLine()

@@ -56,8 +56,11 @@ func (b *Budget) Handler(next http.Handler, uploadPath string) http.Handler {
 		}
 		x := &exchange{ResponseWriter: w, request: *r, body: r.Body, upload: r.URL.Path == uploadPath}
 		x.request.Body = x // in a copy, because net/http inspects the original
-		x.ctx, x.multiplexed = r.Context(), r.ProtoMajor > 1
-		x.hold.pool, x.hold.interrupt, x.hold.state = &b.transfers, x.interrupt, running
+		x.ctx = r.Context()
+		x.multiplexed = r.ProtoMajor > 1
+		x.hold.pool = &b.transfers
+		x.hold.interrupt = x.interrupt
+		x.hold.state = running
 		defer x.end()
 		if x.multiplexed {
 			x.overhead = streamBytes + headSize(r)
@@ -107,7 +110,7 @@ func (x *exchange) Read(p []byte) (n int, err error) {
 	if x.hold.Await() {
 		n, x.err = x.body.Read(p)
 	}
-	if !x.count(n) || x.err != nil && !x.endBody() {
+	if !x.count(n) || (x.err != nil && !x.endBody()) {
 		x.err = ErrFull
 		SkipBody(x, &x.request)
 	}
@@ -118,7 +121,8 @@ func (x *exchange) Read(p []byte) (n int, err error) {
 // memory for the announced length at once, so that bodies do not wait for each other half read.
 func (x *exchange) count(n int) bool {
 	before := x.read
-	if x.read += n; x.upload && before/ProgressBytes != x.read/ProgressBytes {
+	x.read += n
+	if x.upload && before/ProgressBytes != x.read/ProgressBytes {
 		x.hold.Progress()
 	}
 	expected := max(x.read, int(min(x.request.ContentLength, maxBodyBytes)))
@@ -218,8 +222,10 @@ func (x *exchange) interrupt() {
 	if x.ended { // the ResponseWriter must not be used any more
 		return
 	}
-	control, longAgo := http.NewResponseController(x.ResponseWriter), time.Unix(1, 0)
-	if _ = control.SetReadDeadline(longAgo); x.writing {
+	control := http.NewResponseController(x.ResponseWriter)
+	longAgo := time.Unix(1, 0)
+	_ = control.SetReadDeadline(longAgo)
+	if x.writing {
 		_ = control.SetWriteDeadline(longAgo)
 	}
 }

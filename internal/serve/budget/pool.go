@@ -49,7 +49,8 @@ func (p *pool) usage() Usage {
 // unlock is mu.Unlock, and logs if anything has been dropped since p.dropped was before.
 func (p *pool) unlock(before uint64) {
 	dropped := p.dropped > before
-	if p.mu.Unlock(); dropped {
+	p.mu.Unlock()
+	if dropped {
 		p.budget.warn(p)
 	}
 }
@@ -64,7 +65,8 @@ func (p *pool) add(h *Hold, n int64) {
 		h.Progress()
 	}
 	p.bytes[h.state] += n
-	if h.bytes += n; h.bytes == 0 {
+	h.bytes += n
+	if h.bytes == 0 {
 		last := len(p.holds) - 1
 		p.holds[h.index] = p.holds[last]
 		p.holds[h.index].index = h.index
@@ -84,7 +86,8 @@ func (p *pool) move(h *Hold, to state) bool {
 }
 
 func (p *pool) evict(h *Hold) {
-	if p.dropped++; h.state == awaiting {
+	p.dropped++
+	if h.state == awaiting {
 		go h.interrupt()
 	}
 	p.move(h, evicted)
@@ -145,15 +148,18 @@ func (p *pool) stalest(spare time.Duration) (victim *Hold) {
 	var highest float64
 	var sampled, spared int64
 	p.sample(awaiting, func(h *Hold) {
-		waited, served := max(now-h.since.Load(), 0), h.served.Load()
+		waited := max(now-h.since.Load(), 0)
+		served := h.served.Load()
 		rank := float64(waited) * math.Sqrt(float64(max(h.bytes, 0)))
 		if served {
 			rank /= servedDiscount
 		}
-		if sampled += h.bytes; !served && waited < int64(spare) {
+		sampled += h.bytes
+		if !served && waited < int64(spare) {
 			spared += h.bytes
 		} else if rank >= highest {
-			victim, highest = h, rank
+			victim = h
+			highest = rank
 		}
 	})
 	if victim != nil && victim.served.Load() && spared > sampled/4 {

@@ -33,7 +33,8 @@ func (h *Hold) TakePart(ctx context.Context, n, whole int) bool {
 	p := h.pool
 	p.mu.Lock()
 	before := p.dropped
-	h.want, h.size = int64(n), max(h.bytes+int64(n), int64(whole))
+	h.want = int64(n)
+	h.size = max(h.bytes+int64(n), int64(whole))
 	if h.state == evicted || h.bytes+h.want > p.limit-p.limit/8 {
 		p.dropped++
 		p.unlock(before)
@@ -115,6 +116,7 @@ func (l *line) remove(h *Hold, granted bool) {
 	if h.answer != nil {
 		h.answer <- granted
 		i := slices.Index(l.waiting, h)
-		h.answer, l.waiting = nil, slices.Delete(l.waiting, i, i+1)
+		h.answer = nil
+		l.waiting = slices.Delete(l.waiting, i, i+1)
 	}
 }

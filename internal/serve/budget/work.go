@@ -20,16 +20,19 @@ type workQueue struct {
 // as Run. It reports false if the hold is evicted or ctx ends first. The owner must call Release
 // in either case, and before it waits for its client again.
 func (h *Hold) Work(ctx context.Context, size int) bool {
-	p, q := h.pool, &h.pool.budget.work
+	p := h.pool
+	q := &h.pool.budget.work
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.move(h, queued) {
 		return false
 	}
 	turn := make(chan struct{})
-	h.work, h.turn = min(int64(size)*expansion, q.limit-q.limit/4), turn
+	h.work = min(int64(size)*expansion, q.limit-q.limit/4)
+	h.turn = turn
 	q.waiting = append(q.waiting, h)
-	if q.advance(); h.turn != nil {
+	q.advance()
+	if h.turn != nil {
 		p.mu.Unlock()
 		select {
 		case <-turn:
@@ -46,11 +49,12 @@ func (h *Hold) Work(ctx context.Context, size int) bool {
 func (q *workQueue) advance() {
 	for i := 0; i < len(q.waiting); {
 		h := q.waiting[i]
-		if q.used+h.work > q.limit || i > 0 && q.overtaking+h.work > q.limit/4 {
+		if q.used+h.work > q.limit || (i > 0 && q.overtaking+h.work > q.limit/4) {
 			i++
 			continue
 		}
-		if h.overtook = i > 0; h.overtook {
+		h.overtook = i > 0
+		if h.overtook {
 			q.overtaking += h.work
 		}
 		q.used += h.work
@@ -62,7 +66,8 @@ func (q *workQueue) advance() {
 func (q *workQueue) remove(i int) {
 	h := q.waiting[i]
 	close(h.turn)
-	h.turn, q.waiting = nil, slices.Delete(q.waiting, i, i+1)
+	h.turn = nil
+	q.waiting = slices.Delete(q.waiting, i, i+1)
 }
 
 // cancel takes h out of the queue, if it is there.
@@ -76,7 +81,8 @@ func (q *workQueue) cancel(h *Hold) {
 
 // finish frees what h was given.
 func (q *workQueue) finish(h *Hold) {
-	if q.used -= h.work; h.overtook {
+	q.used -= h.work
+	if h.overtook {
 		q.overtaking -= h.work
 	}
 	h.work = 0

@@ -111,9 +111,11 @@ func (l *Limiter) oldest() (oldest *Slot, graceEnd time.Duration) {
 	seen := 0
 	for slot := range l.slots {
 		if end := time.Duration(slot.graceEnd.Load()); oldest == nil || end < graceEnd {
-			oldest, graceEnd = slot, end
+			oldest = slot
+			graceEnd = end
 		}
-		if seen++; seen == candidates {
+		seen++
+		if seen == candidates {
 			break
 		}
 	}

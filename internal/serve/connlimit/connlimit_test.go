@@ -37,7 +37,10 @@ func serve(t *testing.T, log io.Writer, fast bool) (dial func() net.Conn) {
 	})
 	logger := slog.New(slog.NewTextHandler(log, nil))
 	patient := httpapi.NewServer(handler, logger) // so that only the limiter closes connections
-	patient.ReadHeaderTimeout, patient.ReadTimeout, patient.WriteTimeout, patient.IdleTimeout = time.Hour, time.Hour, time.Hour, time.Hour
+	patient.ReadHeaderTimeout = time.Hour
+	patient.ReadTimeout = time.Hour
+	patient.WriteTimeout = time.Hour
+	patient.IdleTimeout = time.Hour
 	server := fastserve.New(listener, fastserve.Options{
 		HTTP: patient, Limiter: connlimit.New(limit, logger),
 		Hot: func(string, bool) bool { return fast },

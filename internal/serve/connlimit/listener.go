@@ -66,9 +66,11 @@ func (l *Listener) add(c *conn) (surplus *conn) {
 	surplus, oldest, seen := c, c.lastWrite.Load()-int64(activeGrace), 0
 	for other := range l.conns {
 		if last := other.lastWrite.Load(); last <= oldest {
-			surplus, oldest = other, last
+			surplus = other
+			oldest = last
 		}
-		if seen++; seen == candidates {
+		seen++
+		if seen == candidates {
 			break
 		}
 	}

@@ -38,8 +38,10 @@ func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
 		}
 	}
 
-	idleClient, idle := dial(), <-accepted
-	_, busy := dial(), <-accepted
+	idleClient := dial()
+	idle := <-accepted
+	_ = dial()
+	busy := <-accepted
 	idle.lastWrite.Store(int64(time.Hour))
 	busy.lastWrite.Store(int64(time.Hour))
 	expectClosed("surplus", dial())
@@ -47,7 +49,8 @@ func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
 	idle.lastWrite.Store(-int64(time.Minute))
 	busy.lastWrite.Store(-int64(time.Hour))
 	busy.Write([]byte("reply"))
-	_, next := dial(), <-accepted
+	_ = dial()
+	next := <-accepted
 	expectClosed("idle", idleClient)
 	if open, dropped := l.Stats(); open != 2 || dropped != 2 {
 		t.Errorf("%d open and %d dropped, want 2 and 2", open, dropped)

@@ -54,7 +54,8 @@ func hotRequests(tb testing.TB) []hotRequest {
 	const check = `{"policy":"api","key":"user:42"}`
 	app := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	byHeader := httpapi.Middleware(s.node, httpapi.ByHeader("X-Api-Key"))(app)
-	byAddress, api := s.Middleware()(app), s.Handler()
+	byAddress := s.Middleware()(app)
+	api := s.Handler()
 	call := (&wire.Call{Op: wire.Check, Request: policy.Request{Policy: "api", Key: "user:42"}}).Encode()
 	calls := make([][]byte, 100)
 	for i := range calls {
@@ -80,7 +81,8 @@ func hotRequests(tb testing.TB) []hotRequest {
 func (h *hotRequest) start(tb testing.TB) (serve func()) {
 	tb.Helper()
 	w := &headOnly{header: http.Header{}}
-	content, body := []byte(h.body), new(bytes.Reader)
+	content := []byte(h.body)
+	body := new(bytes.Reader)
 	r := httptest.NewRequest(http.MethodPost, h.path, strings.NewReader(h.body))
 	r.Body = io.NopCloser(body)
 	r.Header.Set("X-Api-Key", "secret")
@@ -92,7 +94,8 @@ func (h *hotRequest) start(tb testing.TB) (serve func()) {
 		h.handler.ServeHTTP(w, r)
 	}
 	serve() // uses up a limit of 1
-	if serve(); w.status != h.status {
+	serve()
+	if w.status != h.status {
 		tb.Fatalf("status %d, want %d", w.status, h.status)
 	}
 	return serve
@@ -105,7 +108,8 @@ func TestAllocationsPerRequest(t *testing.T) {
 	for _, h := range hotRequests(t) {
 		t.Run(h.name, func(t *testing.T) {
 			// The count includes the node's background work, which can only add to it.
-			serve, got := h.start(t), math.Inf(1)
+			serve := h.start(t)
+			got := math.Inf(1)
 			for range 5 {
 				got = min(got, testing.AllocsPerRun(20, serve))
 			}

@@ -90,7 +90,8 @@ func (c *certificates) grpcClientCAExpiry() time.Time {
 
 // serverTLS prepares the certificates of cfg for the listeners.
 func serverTLS(cfg *config.Config) (*httpsConfig, error) {
-	p, grpcCA := cfg.ServerPEM(), cfg.GRPCClientCA()
+	p := cfg.ServerPEM()
+	grpcCA := cfg.GRPCClientCA()
 	certificate, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
 		return nil, fmt.Errorf("http.tls: %w", err)
@@ -101,10 +102,12 @@ func serverTLS(cfg *config.Config) (*httpsConfig, error) {
 		NextProtos:   []string{"h2", "http/1.1"}, // net/http adds them only to the configuration that it is given
 	}
 	c := &httpsConfig{expiry: certexpiry.Chain(p.Cert), clientCAExpiry: certexpiry.Bundle(p.CA), grpcClientCAExpiry: certexpiry.Bundle(grpcCA)}
-	if c.tls, err = withClientCA(base, "http.tls.client_ca", p.CA); err != nil {
+	c.tls, err = withClientCA(base, "http.tls.client_ca", p.CA)
+	if err != nil {
 		return nil, err
 	}
-	if c.grpc, err = withClientCA(c.tls, "grpc.client_ca", grpcCA); err != nil {
+	c.grpc, err = withClientCA(c.tls, "grpc.client_ca", grpcCA)
+	if err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -117,7 +120,8 @@ func withClientCA(base *tls.Config, setting string, authorities []byte) (*tls.Co
 		return base, nil
 	}
 	c := base.Clone()
-	c.ClientCAs, c.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
+	c.ClientCAs = x509.NewCertPool()
+	c.ClientAuth = tls.RequireAndVerifyClientCert
 	if !c.ClientCAs.AppendCertsFromPEM(authorities) {
 		return nil, fmt.Errorf("%s: holds no certificate in PEM form", setting)
 	}

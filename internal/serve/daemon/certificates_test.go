@@ -25,7 +25,8 @@ type pems struct {
 
 func newPEMs(t *testing.T, serial int64) *pems {
 	p := &pems{t: t, dir: t.TempDir()}
-	p.cert, p.key = filepath.Join(p.dir, "tls.crt"), filepath.Join(p.dir, "tls.key")
+	p.cert = filepath.Join(p.dir, "tls.crt")
+	p.key = filepath.Join(p.dir, "tls.key")
 	p.issue(serial, time.Hour)
 	return p
 }
@@ -34,7 +35,8 @@ func newPEMs(t *testing.T, serial int64) *pems {
 func (p *pems) issue(serial int64, expiresIn time.Duration) {
 	p.t.Helper()
 	p.own, p.trusted = selfSigned(p.t, p.cert, p.key, func(c *x509.Certificate) {
-		c.SerialNumber, c.NotAfter = big.NewInt(serial), time.Now().Add(expiresIn)
+		c.SerialNumber = big.NewInt(serial)
+		c.NotAfter = time.Now().Add(expiresIn)
 	})
 }
 
@@ -119,7 +121,9 @@ func TestRenewedServerSpeaksHTTP2(t *testing.T) {
 
 func TestClientAuthorityIsReplaced(t *testing.T) {
 	t.Parallel()
-	p, old, next := newPEMs(t, 1), newPEMs(t, 2), newPEMs(t, 3)
+	p := newPEMs(t, 1)
+	old := newPEMs(t, 2)
+	next := newPEMs(t, 3)
 	text := func(ca string) string {
 		return onePolicy + "http: {tls: {" + p.settings() + ", client_ca: " + ca + "}}\n"
 	}

@@ -35,7 +35,8 @@ func TestDashboardShowsThreeServers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if servers = append(servers, s); i < 2 {
+		servers = append(servers, s)
+		if i < 2 {
 			t.Cleanup(func() { s.Close() })
 		}
 		for range 10 {

@@ -156,7 +156,8 @@ func TestStopTakesInWhoIsQueued(t *testing.T) {
 	addr := l.Addr().String()
 	conns := make([]net.Conn, queued)
 	for i := range conns {
-		if conns[i], err = net.DialTimeout("tcp", addr, patience); err != nil {
+		conns[i], err = net.DialTimeout("tcp", addr, patience)
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = conns[i].Close() }()

@@ -124,7 +124,8 @@ func TestReloadReturnsErrorsAndKeepsPoliciesFromCode(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t, perHour(1))
 	var err error
-	if o.Policies, err = policy.NewSet(policy.Default()); err != nil {
+	o.Policies, err = policy.NewSet(policy.Default())
+	if err != nil {
 		t.Fatal(err)
 	}
 	s := startWith(t, o)
@@ -208,7 +209,8 @@ func TestShutdownDelayKeepsAQuietNodeServing(t *testing.T) {
 	t.Parallel()
 	const delay = 2 * time.Second
 	s := startTestServer(t, "  shutdown_delay: "+delay.String())
-	client, began := newTestClient(t, nil), time.Now()
+	client := newTestClient(t, nil)
+	began := time.Now()
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close() }()
 	testkit.Eventually(t, "the node is not ready", func() bool { return !s.Readiness().Ready })

@@ -30,13 +30,15 @@ func (s *Server) listen(ctx context.Context) (err error) {
 	if s.options.NoListen && len(s.services) == 0 {
 		return nil
 	}
-	if s.certificates, err = newCertificates(s.cfg); err != nil {
+	s.certificates, err = newCertificates(s.cfg)
+	if err != nil {
 		return err
 	}
 	if err := s.bindServices(ctx); err != nil || s.options.NoListen {
 		return err
 	}
-	if s.http, err = s.newEndpoint(ctx, s.cfg.HTTP.Listen, "http.listen or --http"); err != nil {
+	s.http, err = s.newEndpoint(ctx, s.cfg.HTTP.Listen, "http.listen or --http")
+	if err != nil {
 		return err
 	}
 	s.admin = s.http

@@ -93,7 +93,8 @@ func (f *front) samples() (samples []metrics.Sample) {
 
 // run starts serve, which accepts connections on l until stop or until shutdown is called.
 func (f *front) run(l *listener, serve func() error, shutdown func(context.Context) error) {
-	f.listeners, f.shutdowns = append(f.listeners, l), append(f.shutdowns, shutdown)
+	f.listeners = append(f.listeners, l)
+	f.shutdowns = append(f.shutdowns, shutdown)
 	f.running.Go(func() {
 		if err := serve(); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			select {

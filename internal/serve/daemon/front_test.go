@@ -73,7 +73,8 @@ func TestListenerAnswersAsTheHandlerDoes(t *testing.T) {
 	)
 	reference := httptest.NewServer(startTestServer(t, config).Handler())
 	defer reference.Close()
-	slow, fast := dialTest(t, reference.Listener.Addr()), dialTest(t, startTestServer(t, config).http.Addr())
+	slow := dialTest(t, reference.Listener.Addr())
+	fast := dialTest(t, startTestServer(t, config).http.Addr())
 	times := regexp.MustCompile(`\d{5,}`)
 	for _, request := range []string{
 		rawPost("/v1/check", body, ""), rawPost("/v1/check", "{", token), rawPost("/v1/check?x=1", body, token),

@@ -32,8 +32,10 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 	})
 	tap := s.metrics.NewTap()
 	o.Observer = &observer{Metrics: s.metrics, Tap: tap, Recorder: s.top, Receiver: s.webhook}
-	o.OnThreshold, o.ThresholdKeys = s.options.OnThreshold, s.options.ThresholdKeys
-	if s.node, err = murmurate.Start(ctx, o); err != nil {
+	o.OnThreshold = s.options.OnThreshold
+	o.ThresholdKeys = s.options.ThresholdKeys
+	s.node, err = murmurate.Start(ctx, o)
+	if err != nil {
 		return err
 	}
 	s.activity = dashboard.Start(dashboard.Options{

@@ -93,7 +93,8 @@ func TestMetricsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, quoted := string(content), regexp.MustCompile("`([a-z_]+)`")
+	page := string(content)
+	quoted := regexp.MustCompile("`([a-z_]+)`")
 	told := make(map[string]metricForm)
 	for _, m := range pageMetric.FindAllStringSubmatch(page, -1) {
 		told[m[1]] = metricForm{m[2], labelNames(quoted, m[3])}

@@ -145,7 +145,8 @@ func (f *reloader) renew(next *config.Config) error {
 	var server *httpsConfig
 	if f.certificates != nil && next.ServerPEM().Cert != nil {
 		var err error
-		if server, err = serverTLS(next); err != nil {
+		server, err = serverTLS(next)
+		if err != nil {
 			return err
 		}
 	}

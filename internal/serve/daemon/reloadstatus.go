@@ -61,7 +61,8 @@ func withoutValues(f config.Fault) config.Fault {
 	if f.Path == "" { // a syntax or read error, which starts with its kind
 		f.Detail = strings.TrimSpace(leadingWords.FindString(f.Detail))
 	} else {
-		f.Path, f.Detail = settingPath.FindString(f.Path), "invalid"
+		f.Path = settingPath.FindString(f.Path)
+		f.Detail = "invalid"
 	}
 	f.Detail += "; see the log"
 	return f
@@ -82,7 +83,8 @@ func (r *reloads) activity() dashboard.Reloads {
 func (r *reloads) condition() httpapi.Condition {
 	c := httpapi.Condition{Name: "config", OK: true}
 	if fault := r.last.Load().fault; fault != "" {
-		c.OK, c.Detail = false, "the configuration was not reloaded: "+fault
+		c.OK = false
+		c.Detail = "the configuration was not reloaded: " + fault
 	}
 	return c
 }

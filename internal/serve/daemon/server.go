@@ -141,7 +141,8 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 // open starts the parts. Listeners come before the node, so that an address in use is found
 // before other nodes hear of this one, and so that /livez answers while it joins.
 func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
-	if s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP); err != nil {
+	s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP)
+	if err != nil {
 		return err
 	}
 	policies, err := s.policies(cfg)

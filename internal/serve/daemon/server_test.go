@@ -180,7 +180,8 @@ func TestConfiguredHeaders(t *testing.T) {
 				got = append(got, name)
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%q: got %q, want %q", settings, got, want)
 		}
 	}
@@ -196,10 +197,12 @@ func TestConfiguredRetryAfter(t *testing.T) {
 		}
 		var denied *http.Response
 		for range 2 {
-			if request.Body, err = request.GetBody(); err != nil {
+			request.Body, err = request.GetBody()
+			if err != nil {
 				t.Fatal(err)
 			}
-			if denied, err = newTestClient(t, nil).Do(request); err != nil {
+			denied, err = newTestClient(t, nil).Do(request)
+			if err != nil {
 				t.Fatal(err)
 			}
 			if err := denied.Body.Close(); err != nil {
@@ -241,7 +244,8 @@ func TestDrainingNodeAnswers(t *testing.T) {
 func TestHTTPSWithClientCertificates(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	certFile := filepath.Join(dir, "cert.pem")
+	keyFile := filepath.Join(dir, "key.pem")
 	certificate, pool := selfSigned(t, certFile, keyFile)
 	d := startTestServer(t, "  tls: {cert: "+certFile+", key: "+keyFile+", client_ca: "+certFile+"}\n")
 	if !strings.HasPrefix(d.URL(), "https://") {

@@ -44,7 +44,8 @@ func (s *Server) openServices() (err error) {
 		if v.address == "" {
 			continue
 		}
-		if v.Service, err = listeners.Open(v.name, s.cfg, s.log); err != nil {
+		v.Service, err = listeners.Open(v.name, s.cfg, s.log)
+		if err != nil {
 			return err
 		}
 		s.services = append(s.services, v)
@@ -59,7 +60,8 @@ func (s *Server) openServices() (err error) {
 // bindServices binds their addresses. Clients wait in the kernel's queue until startServices.
 func (s *Server) bindServices(ctx context.Context) (err error) {
 	for _, v := range s.services {
-		if v.socket, err = bind(ctx, string(v.name), v.address, fmt.Sprintf("%[1]s.listen or --%[1]s", v.name)); err != nil {
+		v.socket, err = bind(ctx, string(v.name), v.address, fmt.Sprintf("%[1]s.listen or --%[1]s", v.name))
+		if err != nil {
 			return err
 		}
 		if v.name != listeners.GRPC || s.cfg.GRPC.ClientCA == "" {

@@ -62,7 +62,8 @@ func evictFrom(node *murmurate.Node) func(id string, force bool) error {
 
 // Readiness reports whether the node should be sent requests, as GET /readyz does.
 func (s *Server) Readiness() httpapi.Readiness {
-	node, draining := s.node.Readiness(), s.draining.Load()
+	node := s.node.Readiness()
+	draining := s.draining.Load()
 	r := httpapi.Readiness{Ready: node.Ready && !draining, Alone: node.Alone}
 	for _, c := range node.Conditions {
 		r.Conditions = append(r.Conditions, httpapi.Condition(c))
@@ -73,7 +74,8 @@ func (s *Server) Readiness() httpapi.Readiness {
 	r.Conditions = append(r.Conditions, s.reloads.condition())
 	if s.rules != nil {
 		c, ready := s.rules.Readiness()
-		r.Conditions, r.Ready = append(r.Conditions, c), r.Ready && ready
+		r.Conditions = append(r.Conditions, c)
+		r.Ready = r.Ready && ready
 	}
 	return r
 }

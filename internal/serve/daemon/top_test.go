@@ -263,7 +263,8 @@ func TestTopOfThreeNodes(t *testing.T) {
 	})
 
 	const checks = 36_000 // enough keys to overflow each node's sketch
-	zipf, counts := rand.NewZipf(rand.New(rand.NewPCG(20, 3)), 1.01, 1, 1_000_000), make(map[string]uint64)
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(20, 3)), 1.01, 1, 1_000_000)
+	counts := make(map[string]uint64)
 	batch := make([]policy.Request, 500)
 	for i := range checks / len(batch) {
 		for j := range batch {
@@ -277,13 +278,15 @@ func TestTopOfThreeNodes(t *testing.T) {
 		if r.Busiest.Total != checks || len(r.Busiest.Keys) != 20 {
 			t.Fatalf("%d keys of %d checks, without %v", len(r.Busiest.Keys), r.Busiest.Total, r.Missing)
 		}
-		listed, least := make(map[string]bool), uint64(checks)
+		listed := make(map[string]bool)
+		least := uint64(checks)
 		for _, k := range r.Busiest.Keys {
 			n := counts[k.Key]
 			if n < k.Count || n > k.Count+k.Error {
 				t.Errorf("%+v: the true count is %d", k, n)
 			}
-			listed[k.Key], least = true, min(least, n)
+			listed[k.Key] = true
+			least = min(least, n)
 		}
 		for key, n := range counts {
 			if !listed[key] && n > least {

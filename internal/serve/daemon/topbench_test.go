@@ -25,7 +25,8 @@ func BenchmarkTopCost(b *testing.B) {
 	const round = 200
 	ample := limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1_000_000, Period: time.Second}
 	scarce := limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: time.Hour}
-	zipf, fresh := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.01, 1, 1_000_000), 0
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.01, 1, 1_000_000)
+	fresh := 0
 	for _, c := range []struct {
 		name  string
 		limit limiter.Limit
@@ -61,7 +62,8 @@ func BenchmarkTopCost(b *testing.B) {
 
 			var recording, handlers, loopbacks []float64
 			for b.Loop() {
-				loopbacks, handlers = append(loopbacks, timed(overLoopback)), append(handlers, timed(handler))
+				loopbacks = append(loopbacks, timed(overLoopback))
+				handlers = append(handlers, timed(handler))
 				timed(checkOff) // so that both servers hold as many keys
 				timed(checkOff)
 				timed(check) // and are equally warm

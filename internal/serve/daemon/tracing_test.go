@@ -110,8 +110,10 @@ func TestTracingOffAddsNoWrapper(t *testing.T) {
 		"by a wrong variable": {"OTEL_EXPORTER_OTLP_ENDPOINT=" + url, "OTEL_EXPORTER_OTLP_PROTOCOL=grpc"},
 	} {
 		o := testOptions(t, "")
-		o.Env, o.NoListen = env, true
-		s, api := startWith(t, o), http.NewServeMux()
+		o.Env = env
+		o.NoListen = true
+		s := startWith(t, o)
+		api := http.NewServeMux()
 		if _, bare := s.apiNode().(topNode); !bare || s.traced(api) != http.Handler(api) {
 			t.Errorf("off %s: the node or the API is wrapped", name)
 		}
@@ -156,7 +158,8 @@ func BenchmarkTracing(b *testing.B) {
 				h = s.apis[0].Handler()
 			}
 			text := strings.NewReader(body)
-			w, r := reusedWriter{make(http.Header)}, httptest.NewRequest(http.MethodPost, "/v1/check", text)
+			w := reusedWriter{make(http.Header)}
+			r := httptest.NewRequest(http.MethodPost, "/v1/check", text)
 			b.ReportAllocs()
 			for b.Loop() {
 				text.Reset(body)

@@ -48,7 +48,8 @@ func BenchmarkShouldRateLimit(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	server, empty := envoy.New(envoy.Options{Engine: (*node.Node)(n).Engine()}), grpc.NewServer()
+	server := envoy.New(envoy.Options{Engine: (*node.Node)(n).Engine()})
+	empty := grpc.NewServer()
 	defer server.Close()
 	defer empty.Stop()
 	server.SetRules(set)

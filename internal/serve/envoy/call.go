@@ -77,7 +77,8 @@ func (d *descriptor) counted() bool { return d.treatment >= byCounter }
 func (d *descriptor) denies() bool { return d.over && !d.rule.Shadow }
 
 func (s *Server) shouldRateLimit(ctx context.Context, request *rls.RateLimitRequest) (*rls.RateLimitResponse, error) {
-	began, set := s.engine.Stopwatch(), s.rules.Load()
+	began := s.engine.Stopwatch()
+	set := s.rules.Load()
 	c := calls.Get().(*call)
 	defer c.release()
 	c.engine, c.settings, c.request, c.domain = s.engine, s.settings.Load(), request, set.domain(request.GetDomain())

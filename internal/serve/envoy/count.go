@@ -74,7 +74,8 @@ func (c *call) addToCounters(ctx context.Context, deadline time.Time) error {
 			continue
 		}
 		command := &commands[0]
-		if commands = commands[1:]; command.Err != nil {
+		commands = commands[1:]
+		if command.Err != nil {
 			err = cmp.Or(err, command.Err)
 			d.setResult(false, 0, d.window.rest(c.engine.Now()), limiter.SourceFailOpen)
 			continue
@@ -109,6 +110,8 @@ func (d *descriptor) setResult(over bool, remaining int64, reset time.Duration, 
 	if over {
 		remaining = 0
 	}
-	d.over, d.reset, d.source = over && !d.refund, wholeSeconds(reset), source
+	d.over = over && !d.refund
+	d.reset = wholeSeconds(reset)
+	d.source = source
 	d.remaining = uint32(min(max(remaining, 0), math.MaxUint32))
 }

@@ -137,7 +137,8 @@ func eachField(data []byte, rest proto.Message, take func(protowire.Number, []by
 			return errMalformed
 		}
 		field := data[:size]
-		if data = data[size:]; kind == protowire.BytesType {
+		data = data[size:]
+		if kind == protowire.BytesType {
 			_, _, tagSize := protowire.ConsumeTag(field)
 			if value, _ := protowire.ConsumeBytes(field[tagSize:]); take(number, value) {
 				continue
@@ -170,14 +171,17 @@ func checkJSONCounts(body []byte) error {
 		case '[':
 			depth++
 		case '{':
-			switch depth++; depth {
+			depth++
+			switch depth {
 			case descriptorDepth:
-				descriptors, entries = descriptors+1, 0
+				descriptors = descriptors + 1
+				entries = 0
 			case entryDepth:
 				entries++
 			}
 		case ']', '}':
-			if depth--; depth < entryDepth-1 && entries > maxEntries {
+			depth--
+			if depth < entryDepth-1 && entries > maxEntries {
 				return tooManyEntries(descriptors-1, entries)
 			}
 		}

@@ -55,7 +55,8 @@ func TestValuesThatAreNotUTF8AreCountedAsBytes(t *testing.T) {
 
 func TestCallsThatCannotBeDecodedAreCountedAndLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, log := new(events), new(bytes.Buffer)
+		e := new(events)
+		log := new(bytes.Buffer)
 		s := serve(t, testnode.Start(t, murmurate.Options{Observer: e}), envoy.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
 		s.load(twoLimits)
 		for name, call := range map[string]func(){
@@ -74,7 +75,8 @@ func TestCallsThatCannotBeDecodedAreCountedAndLogged(t *testing.T) {
 			e.list = nil
 			log.Reset()
 			call()
-			if synctest.Wait(); len(e.list) != 2 || !strings.Contains(log.String(), "cannot decode") || strings.Contains(log.String(), "secret") {
+			synctest.Wait()
+			if len(e.list) != 2 || !strings.Contains(log.String(), "cannot decode") || strings.Contains(log.String(), "secret") {
 				t.Errorf("%s: events %q, log %q", name, e.list, log)
 			}
 		}
@@ -140,7 +142,8 @@ func TestStalledCallsStayWithinTheBudget(t *testing.T) {
 			t.Errorf("after the calls have timed out: %+v", u)
 		}
 		s.server.Close()
-		if synctest.Wait(); b.Usage()[0].Bytes != 0 {
+		synctest.Wait()
+		if b.Usage()[0].Bytes != 0 {
 			t.Errorf("after Close: %+v", b.Usage())
 		}
 	})

@@ -62,7 +62,8 @@ func (h health) List(context.Context, *healthpb.HealthListRequest) (*healthpb.He
 func (h health) Watch(r *healthpb.HealthCheckRequest, stream healthpb.Health_WatchServer) error {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
-	draining, sent := h.server.draining, healthpb.HealthCheckResponse_UNKNOWN
+	draining := h.server.draining
+	sent := healthpb.HealthCheckResponse_UNKNOWN
 	for stopping := false; ; {
 		if current := h.status(r.GetService()); current.GetStatus() != sent {
 			if err := stream.Send(current); err != nil {

@@ -81,7 +81,8 @@ func compile(o rules.Options, files ...string) (*rules.Set, error) {
 	configs := make([]rules.Config, len(files))
 	for i, file := range files {
 		var err error
-		if configs[i], err = rules.Parse(fmt.Sprintf("%d.yaml", i), []byte(file)); err != nil {
+		configs[i], err = rules.Parse(fmt.Sprintf("%d.yaml", i), []byte(file))
+		if err != nil {
 			return nil, err
 		}
 	}

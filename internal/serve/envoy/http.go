@@ -64,7 +64,8 @@ func (s *Server) ServeJSON(w http.ResponseWriter, r *http.Request) {
 
 // admitHTTP reports whether r may be decided, and answers it if not.
 func (s *Server) admitHTTP(w http.ResponseWriter, r *http.Request) bool {
-	set, tokens := s.settings.Load(), []string{token.Bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")}
+	set := s.settings.Load()
+	tokens := []string{token.Bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")}
 	if err := set.verify(tokens...); err != nil {
 		s.logDenial(r.RemoteAddr, err)
 		budget.SkipBody(w, r)

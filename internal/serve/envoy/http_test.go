@@ -20,7 +20,8 @@ const jsonRequest = `{"domain": "d", "descriptors": [{"entries": [{"key": "a", "
 // part of the answer.
 func (s *service) post(body io.Reader, code int, text string, headers ...string) *httptest.ResponseRecorder {
 	s.t.Helper()
-	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(s.t.Context(), http.MethodPost, "/json", body)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(s.t.Context(), http.MethodPost, "/json", body)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}

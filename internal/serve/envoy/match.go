@@ -60,10 +60,12 @@ func (c *call) match() error {
 // lookUp gives d the limit of its rule, if it has one.
 func (c *call) lookUp(d *descriptor, wire *common.RateLimitDescriptor) {
 	var rule *rules.Rule
-	switch rule, c.text = rules.Match(c.domain.rules, wire.GetEntries(), c.text[:0]); {
+	rule, c.text = rules.Match(c.domain.rules, wire.GetEntries(), c.text[:0])
+	switch {
 	case rule == nil:
 	case rule.Unlimited:
-		d.treatment, d.rule = unlimited, rule
+		d.treatment = unlimited
+		d.rule = rule
 	default:
 		d.rule, d.amount, d.window = rule, rule.RequestsPerUnit, c.settings.window(rule.Unit, rule.Units())
 		c.prepare(d, wire)
@@ -72,7 +74,8 @@ func (c *call) lookUp(d *descriptor, wire *common.RateLimitDescriptor) {
 
 // override gives d the limit that came with it, or returns what is wrong with that.
 func (c *call) override(d *descriptor, wire *common.RateLimitDescriptor) (problem string) {
-	limit, units := wire.GetLimit(), uint32(1)
+	limit := wire.GetLimit()
+	units := uint32(1)
 	if m := limit.GetUnitMultiplier(); m != nil {
 		units = m.GetValue()
 	}
@@ -85,7 +88,9 @@ func (c *call) override(d *descriptor, wire *common.RateLimitDescriptor) (proble
 	case units > unit.MaxMultiplier():
 		return "the window is longer than 366 days: lower unit_multiplier"
 	default:
-		d.rule, d.amount, d.window = overrideRule, limit.GetRequestsPerUnit(), c.settings.window(unit, units)
+		d.rule = overrideRule
+		d.amount = limit.GetRequestsPerUnit()
+		d.window = c.settings.window(unit, units)
 	}
 	c.text = rules.AppendKey(c.domain.rules, wire.GetEntries(), c.text[:0])
 	c.prepare(d, wire)
@@ -96,13 +101,16 @@ func (c *call) override(d *descriptor, wire *common.RateLimitDescriptor) (proble
 // its counter.
 func (c *call) prepare(d *descriptor, wire *common.RateLimitDescriptor) {
 	namespace := counterNamespace
-	if d.treatment = byCounter; d.rule.Limit != nil || c.settings.AllOrNothing {
-		d.treatment, namespace = byLimiter, limiterNamespace
+	d.treatment = byCounter
+	if d.rule.Limit != nil || c.settings.AllOrNothing {
+		d.treatment = byLimiter
+		namespace = limiterNamespace
 	}
 	c.text = binary.AppendUvarint(c.text, d.window.id())
 	d.key = c.engine.Key(namespace, string(c.text))
 
-	d.cost, d.refund = int64(max(c.request.GetHitsAddend(), 1)), wire.GetIsNegativeHits()
+	d.cost = int64(max(c.request.GetHitsAddend(), 1))
+	d.refund = wire.GetIsNegativeHits()
 	if own := wire.GetHitsAddend(); own != nil {
 		d.cost = int64(min(own.GetValue(), math.MaxInt64))
 	}

@@ -48,7 +48,8 @@ func (l meteredListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, disconnect := l.server.budget, func() { _ = socket.Close() }
+	b := l.server.budget
+	disconnect := func() { _ = socket.Close() }
 	return &meteredSocket{socket, b.Connect(l.server.connBytes, disconnect), b.Hold(disconnect)}, nil
 }
 
@@ -111,7 +112,8 @@ func (m *meter) Read(p []byte) (int, error) {
 	if m.streams == nil {
 		return n, err
 	}
-	if m.in.scan(p[:n], m.received); !m.settle() {
+	m.in.scan(p[:n], m.received)
+	if !m.settle() {
 		return 0, budget.ErrFull
 	}
 	return n, err
@@ -122,7 +124,8 @@ func (m *meter) received(f frame) {
 	size := frameBytes
 	switch {
 	case f.kind == headersFrame && f.stream > m.lastID:
-		m.lastID, size = f.stream, streamBytes+headersFactor*f.length
+		m.lastID = f.stream
+		size = streamBytes + headersFactor*f.length
 	case !open:
 		return
 	case f.kind == resetFrame:
@@ -142,9 +145,11 @@ func (m *meter) received(f frame) {
 func (m *meter) Write(p []byte) (int, error) {
 	m.mu.Lock()
 	before := len(m.streams)
-	if m.out.scan(p, m.sent); len(m.streams) < before {
+	m.out.scan(p, m.sent)
+	if len(m.streams) < before {
 		m.memory.Served(time.Now())
-		if m.settle(); m.counted > 0 {
+		m.settle()
+		if m.counted > 0 {
 			m.hold.Progress()
 		}
 	}
@@ -159,7 +164,8 @@ func (m *meter) sent(f frame) {
 		s.answered = true
 		m.streams[f.stream] = s
 	case f.kind == resetFrame, f.kind == headersFrame && f.flags&endStreamFlag != 0:
-		if m.end(f.stream); !s.answered {
+		m.end(f.stream)
+		if !s.answered {
 			m.server.failedCalls.Add(1)
 		}
 	}
@@ -204,10 +210,13 @@ type frameScanner struct {
 func (s *frameScanner) scan(data []byte, visit func(frame)) {
 	for len(data) > s.skip {
 		n := copy(s.header[s.filled:], data[s.skip:])
-		data, s.skip = data[s.skip+n:], 0
-		if s.filled += n; s.filled == frameHeaderSize {
+		data = data[s.skip+n:]
+		s.skip = 0
+		s.filled += n
+		if s.filled == frameHeaderSize {
 			h := s.header[:]
-			s.skip, s.filled = int(binary.BigEndian.Uint32(h)>>8), 0
+			s.skip = int(binary.BigEndian.Uint32(h) >> 8)
+			s.filled = 0
 			visit(frame{length: s.skip, kind: h[3], flags: h[4], stream: binary.BigEndian.Uint32(h[5:]) &^ (1 << 31)})
 		}
 	}

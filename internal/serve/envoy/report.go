@@ -15,7 +15,8 @@ import (
 // report tells the metrics, the dashboard, the top keys and the span about a request. Labels come
 // only from the configuration.
 func (c *call) report(ctx context.Context, began time.Duration, over bool) {
-	denied, outcome := over && !c.settings.ShadowMode, decide.Allowed
+	denied := over && !c.settings.ShadowMode
+	outcome := decide.Allowed
 	for i := range c.descriptors {
 		d := &c.descriptors[i]
 		if !d.counted() {
@@ -28,9 +29,11 @@ func (c *call) report(ctx context.Context, began time.Duration, over bool) {
 		}
 		switch {
 		case denied && d.denies():
-			decision.Outcome, outcome = decide.Denied, decide.Denied
+			decision.Outcome = decide.Denied
+			outcome = decide.Denied
 		case d.over:
-			if decision.Outcome = decide.ShadowDenied; !denied {
+			decision.Outcome = decide.ShadowDenied
+			if !denied {
 				outcome = decide.ShadowDenied
 			}
 		}

@@ -22,7 +22,8 @@ func (c *call) overLimit() bool {
 	for i := range c.descriptors {
 		switch d := &c.descriptors[i]; {
 		case c.isQuota(d):
-			quotaOver, quotaLeft = quotaOver || d.denies(), quotaLeft || !d.denies()
+			quotaOver = quotaOver || d.denies()
+			quotaLeft = quotaLeft || !d.denies()
 		case d.denies():
 			return true
 		}
@@ -75,12 +76,16 @@ func (s *descriptorStatus) fill(d *descriptor) {
 	if !d.counted() {
 		return
 	}
-	s.limit.Name, s.limit.RequestsPerUnit, s.limit.Unit = d.rule.Name, d.amount, wireUnits[d.window.unit]
+	s.limit.Name = d.rule.Name
+	s.limit.RequestsPerUnit = d.amount
+	s.limit.Unit = wireUnits[d.window.unit]
 	if d.window.units > 1 {
 		s.limit.UnitMultiplier = wrapperspb.UInt32(d.window.units)
 	}
 	s.reset.Seconds = d.reset
-	s.status.CurrentLimit, s.status.LimitRemaining, s.status.DurationUntilReset = &s.limit, d.remaining, &s.reset
+	s.status.CurrentLimit = &s.limit
+	s.status.LimitRemaining = d.remaining
+	s.status.DurationUntilReset = &s.reset
 }
 
 // headers describes the last ordinary descriptor that is over its limit, or else the first with
@@ -89,7 +94,7 @@ func (c *call) headers() []*core.HeaderValue {
 	var shown *descriptor
 	for i := range c.descriptors {
 		d := &c.descriptors[i]
-		if d.counted() && (shown == nil || d.remaining < shown.remaining || d.denies() && !c.isQuota(d)) {
+		if d.counted() && (shown == nil || d.remaining < shown.remaining || (d.denies() && !c.isQuota(d))) {
 			shown = d
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // retryAfter returns the Retry-After header of a denied request. A retry needs room in every
 // ordinary descriptor, and in one of the quotas if there are any.
 func (c *call) retryAfter() *core.HeaderValue {
-	ordinary, quota := int64(0), int64(math.MaxInt64)
+	ordinary := int64(0)
+	quota := int64(math.MaxInt64)
 	for i := range c.descriptors {
 		if d := &c.descriptors[i]; c.isQuota(d) {
 			quota = min(quota, d.wait())
@@ -28,7 +29,7 @@ func (c *call) retryAfter() *core.HeaderValue {
 // for a denied request too, so this request may have used up one that allowed it.
 func (d *descriptor) wait() int64 {
 	usedUp := d.treatment == byCounter && !d.refund && int64(d.remaining) < d.cost
-	if d.rule.Shadow || !d.over && !usedUp {
+	if d.rule.Shadow || (!d.over && !usedUp) {
 		return 0
 	}
 	return d.reset

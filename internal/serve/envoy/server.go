@@ -77,7 +77,8 @@ func New(o Options) *Server {
 
 	security := insecure.NewCredentials()
 	if o.TLS != nil {
-		security, s.connBytes = credentials.NewTLS(o.TLS), plainBytes+tlsBytes
+		security = credentials.NewTLS(o.TLS)
+		s.connBytes = plainBytes + tlsBytes
 	}
 	options := []grpc.ServerOption{
 		grpc.Creds(meteredCredentials{security, s}),

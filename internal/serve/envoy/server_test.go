@@ -115,7 +115,8 @@ func (s *service) begin(conn *grpc.ClientConn) grpc.ClientStream {
 
 func TestShutdownWaitsForCallsUntilItsDeadline(t *testing.T) {
 	run(t, envoy.Settings{}, twoLimits, func(t *testing.T, s *service) {
-		slow, stalled := s.begin(s.conn), s.begin(s.conn)
+		slow := s.begin(s.conn)
+		stalled := s.begin(s.conn)
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
@@ -140,7 +141,8 @@ func TestConnectionsOutlastTheListener(t *testing.T) {
 		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{Request: func() { requests.Add(1) }})
 		s.load(twoLimits)
 		s.expectHealth(serving)
-		if _ = s.listener.Close(); <-s.served == nil {
+		_ = s.listener.Close()
+		if <-s.served == nil {
 			t.Error("Serve hid the listener's error")
 		}
 		s.expect("OK: OK 1/2", desc("a=1"))

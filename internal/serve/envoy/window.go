@@ -63,7 +63,8 @@ func (w window) expiry() counter.Expiry {
 func (w window) limit(amount uint32) *limiter.Limit {
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: int64(amount), Period: w.length()}
 	if w.calendar {
-		l.Align, l.Calendar = limiter.AlignCalendar, limiter.Month
+		l.Align = limiter.AlignCalendar
+		l.Calendar = limiter.Month
 	}
 	return l
 }

@@ -63,7 +63,8 @@ func (c *conn) serve() {
 	defer cancel()
 	c.ctx.Context, c.ctx.cancel, c.ctx.conn = ctx, cancel, c
 	c.request.init(&c.ctx, c.socket.RemoteAddr().String(), c.tls)
-	c.in.from, c.in.memory = c.stream, &c.memory
+	c.in.from = c.stream
+	c.in.memory = &c.memory
 
 	defer c.flush()
 	defer c.recoverPanic()
@@ -88,7 +89,8 @@ func (c *conn) handshake() bool {
 		return false
 	}
 	c.tls = new(secure.ConnectionState())
-	if c.http2 = c.tls.NegotiatedProtocol == "h2"; c.http2 {
+	c.http2 = c.tls.NegotiatedProtocol == "h2"
+	if c.http2 {
 		c.memory.connection.Grow(http2Bytes)
 	}
 	return !c.http2
@@ -110,9 +112,11 @@ func (c *conn) serveRequest(start time.Time) bool {
 		scanned = c.scanHead(start)
 		head = c.bufferedHead()
 	}
-	r, headSize := &c.request, len(head)
+	r := &c.request
+	headSize := len(head)
 	hot := head != nil && r.parse(head) && r.ContentLength <= maxBody
-	chunked, size := r.ContentLength < 0, headSize+int(r.ContentLength)
+	chunked := r.ContentLength < 0
+	size := headSize + int(r.ContentLength)
 	c.memory.keepHead(&r.head)
 	pending := chunked || len(c.in.bytes()) < size
 	hot = hot && c.server.opts.Hot(r.URL.Path, pending)
@@ -166,13 +170,15 @@ func (c *conn) serveFast(body []byte, size int) bool {
 		return c.refuse(outOfMemory)
 	}
 	defer c.server.turns.done(size)
-	r, w := &c.request, &c.response
+	r := &c.request
+	w := &c.response
 	r.setBody(body)
 	c.afterPost = r.Method == http.MethodPost
 	w.begin(&r.Request)
 	c.callHandler()
 	r.body.Reset(nil) // or an idle connection would keep the buffer alive
-	if c.in.discard(size); counted {
+	c.in.discard(size)
+	if counted {
 		c.memory.endRequest()
 	}
 	return w.finish(time.Now(), c.server.closing.Load())

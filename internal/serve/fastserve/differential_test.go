@@ -273,7 +273,8 @@ func TestTransferEncodingInHTTP10ClosesTheConnection(t *testing.T) {
 				}
 			})
 			synctest.Test(t, func(t *testing.T) {
-				s, server := newSite(t), httpapi.NewServer(http.HandlerFunc(echo), slog.New(slog.DiscardHandler))
+				s := newSite(t)
+				server := httpapi.NewServer(http.HandlerFunc(echo), slog.New(slog.DiscardHandler))
 				go server.Serve(s.listener)
 				defer server.Close()
 				if got, closed := s.converse([]string{sent}, true); strings.Count(got, " 200 OK") != 1 || closed != 0 {
@@ -293,7 +294,8 @@ var fragments = []string{
 
 func mutate(random *rand.Rand, text string) string {
 	at := random.IntN(len(text) + 1)
-	before, after := text[:at], text[at:]
+	before := text[:at]
+	after := text[at:]
 	fragment := fragments[random.IntN(len(fragments))]
 	switch random.IntN(4) {
 	case 0:
@@ -317,8 +319,10 @@ func shortConversations() (short []string) {
 
 func TestSameAnswersToMutatedRequests(t *testing.T) {
 	t.Parallel()
-	random, seeds := rand.New(rand.NewPCG(22, 1)), shortConversations()
-	rounds, fast := testkit.Pick(200, 1500), 0
+	random := rand.New(rand.NewPCG(22, 1))
+	seeds := shortConversations()
+	rounds := testkit.Pick(200, 1500)
+	fast := 0
 	for range rounds {
 		sent := seeds[random.IntN(len(seeds))] + seeds[random.IntN(len(seeds))]
 		for range 1 + random.IntN(3) {

@@ -85,7 +85,7 @@ func startWithin(t *testing.T, h http.Handler, config *tls.Config, b *budget.Bud
 		}), log),
 		TLS: config, Limiter: connlimit.New(10_000, log), Budget: b,
 		Hot: func(path string, bodyPending bool) bool {
-			return strings.HasPrefix(path, "/v1/check") || strings.HasPrefix(path, "/gateway") && !bodyPending
+			return strings.HasPrefix(path, "/v1/check") || (strings.HasPrefix(path, "/gateway") && !bodyPending)
 		},
 	})
 	go s.server.Serve()
@@ -123,11 +123,14 @@ func (s *site) send(text string) net.Conn {
 // the server sends until it closes the connection, and when that was. Unless the client stalls,
 // it ends its own stream after the last piece.
 func (s *site) converse(pieces []string, stall bool) (answers string, closed time.Duration) {
-	c, began, done := s.send(""), time.Now(), make(chan struct{})
+	c := s.send("")
+	began := time.Now()
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		all, _ := io.ReadAll(c)
-		answers, closed = string(all), time.Since(began)
+		answers = string(all)
+		closed = time.Since(began)
 	}()
 	for _, piece := range pieces {
 		io.WriteString(c, piece)
@@ -142,7 +145,8 @@ func (s *site) converse(pieces []string, stall bool) (answers string, closed tim
 
 // echo answers with all that it can see of the request. The query changes how it answers.
 func echo(w http.ResponseWriter, r *http.Request) {
-	query, h := r.URL.Query(), w.Header()
+	query := r.URL.Query()
+	h := w.Header()
 	var body []byte
 	var err error
 	if !query.Has("unread") {

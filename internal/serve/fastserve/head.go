@@ -35,8 +35,11 @@ func (h *parsedHead) parse(head []byte) bool {
 		return false
 	}
 	text, ends := string(p.text), p.ends // one allocation for all strings
-	h.raw, h.headers = append(h.raw[:0], head...), h.headers[:0]
-	h.method, h.target, h.protocol = text[:ends[0]], text[ends[0]:ends[1]], text[ends[1]:ends[2]]
+	h.raw = append(h.raw[:0], head...)
+	h.headers = h.headers[:0]
+	h.method = text[:ends[0]]
+	h.target = text[ends[0]:ends[1]]
+	h.protocol = text[ends[1]:ends[2]]
 	for i := 3; i < len(ends); i++ {
 		h.headers = append(h.headers, text[ends[i-1]:ends[i]])
 	}
@@ -61,7 +64,8 @@ func (p *parser) parse(head []byte) bool {
 	if len(head) > maxHead || h.Read(p.reader) != nil || p.reader.Buffered() > 0 {
 		return false
 	}
-	p.text, p.ends = p.text[:0], p.ends[:0]
+	p.text = p.text[:0]
+	p.ends = p.ends[:0]
 	p.add(h.Method())
 	p.add(h.RequestURI())
 	p.add(h.Protocol())

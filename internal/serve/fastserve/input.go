@@ -34,10 +34,12 @@ func (in *input) bytes() []byte { return in.buf[in.start:in.end] }
 
 // discard consumes n bytes.
 func (in *input) discard(n int) {
-	if in.start += n; in.start < in.end {
+	in.start += n
+	if in.start < in.end {
 		return
 	}
-	in.start, in.end = 0, 0
+	in.start = 0
+	in.end = 0
 	in.giveBack()
 }
 
@@ -47,7 +49,8 @@ func (in *input) giveBack() {
 		size := len(*in.borrowed)
 		in.memory.request.Grow(-size)
 		spareBuffers[bits.Len(uint(size))].Put(in.borrowed)
-		in.buf, in.borrowed = in.kept, nil
+		in.buf = in.kept
+		in.borrowed = nil
 	}
 }
 
@@ -93,7 +96,8 @@ func (in *input) makeRoom(n int) error {
 	}
 	in.start, in.end = 0, copy(*larger, rest)
 	in.giveBack()
-	in.buf, in.borrowed = *larger, larger
+	in.buf = *larger
+	in.borrowed = larger
 	return nil
 }
 

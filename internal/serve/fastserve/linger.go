@@ -36,7 +36,8 @@ func (c *conn) linger() {
 	c.slot.Idle(now)
 	_ = c.closeWrite()
 	c.setReadDeadline(now.Add(lingerTime))
-	if c.idle.Store(true); !c.server.closing.Load() {
+	c.idle.Store(true)
+	if !c.server.closing.Load() {
 		_, _ = io.CopyN(io.Discard, c.socket, lingerBytes)
 	}
 }

@@ -22,7 +22,8 @@ var refuseBody = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 // Clients such as Python's urllib read no answer until they have sent the whole request.
 func TestAClientThatSendsFirstGetsItsRefusal(t *testing.T) {
 	t.Parallel()
-	l, log := testkit.Listen(t), slog.New(slog.DiscardHandler)
+	l := testkit.Listen(t)
+	log := slog.New(slog.DiscardHandler)
 	s := New(l, Options{HTTP: httpapi.NewServer(refuseBody, log), Limiter: connlimit.New(10, log), Hot: func(string, bool) bool { return true }})
 	go s.Serve()
 	defer s.Close()
@@ -43,7 +44,8 @@ func TestARefusedBodyIsDiscardedWithinBounds(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"slow": 100 * time.Millisecond, "fast": 0} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, began := start(t, refuseBody).send(head), time.Now()
+				c := start(t, refuseBody).send(head)
+				began := time.Now()
 				answers := bufio.NewReader(c)
 				readResponse(t, answers)
 				if _, err := answers.ReadByte(); err != io.EOF || time.Since(began) >= lingerTime {
@@ -54,7 +56,8 @@ func TestARefusedBodyIsDiscardedWithinBounds(t *testing.T) {
 					if _, err := c.Write(piece); err != nil {
 						break
 					}
-					if sent += len(piece); sent > 2*lingerBytes || time.Since(began) > 2*lingerTime {
+					sent += len(piece)
+					if sent > 2*lingerBytes || time.Since(began) > 2*lingerTime {
 						t.Fatalf("the connection is open after %d bytes and %v", sent, time.Since(began))
 					}
 				}

@@ -86,7 +86,8 @@ func (l *loan) Read(p []byte) (int, error) {
 func (l *loan) readRequest(p []byte) (int, error) {
 	m := &l.owner.memory
 	n, err := l.scanner.next(p)
-	if l.read += n; l.read >= budget.ProgressBytes {
+	l.read += n
+	if l.read >= budget.ProgressBytes {
 		l.read = 0
 		m.request.Progress()
 		m.connection.Served(time.Now())
@@ -106,7 +107,8 @@ func (l *loan) Write(p []byte) (int, error) {
 	m.request.Grow(len(p))
 	m.request.Await()
 	n, err := l.Conn.Write(p)
-	if m.request.Grow(-len(p)); l.received.Load() {
+	m.request.Grow(-len(p))
+	if l.received.Load() {
 		m.request.Run()
 		m.connection.Served(time.Now())
 	}

@@ -46,14 +46,16 @@ type memory struct {
 // init waits for room for a new connection.
 func (m *memory) init(ctx context.Context, b *budget.Budget, socket net.Conn, secure bool) {
 	m.ctx, m.cancel = context.WithCancel(ctx)
-	size, disconnect := connBytes, func() {
+	size := connBytes
+	disconnect := func() {
 		m.cancel()
 		_ = socket.Close()
 	}
 	if secure {
 		size += tlsBytes
 	}
-	m.connection, m.request = b.Connect(size, disconnect), b.Hold(disconnect)
+	m.connection = b.Connect(size, disconnect)
+	m.request = b.Hold(disconnect)
 }
 
 func (m *memory) release() {

@@ -41,7 +41,8 @@ func TestStalledClientsStayWithinTheBudget(t *testing.T) {
 				}), ""), nil, b)
 				var conns []net.Conn
 				for b.Usage()[1].Dropped < 3 {
-					if conns = append(conns, s.send(sent)); len(conns) > 100 {
+					conns = append(conns, s.send(sent))
+					if len(conns) > 100 {
 						t.Fatalf("nothing is dropped: %+v", b.Usage())
 					}
 					time.Sleep(50 * time.Millisecond)
@@ -71,7 +72,8 @@ func TestFullBudgetRefusesOnlyLargeRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(50<<20, slog.New(slog.DiscardHandler))
-		s, others := startWithin(t, http.HandlerFunc(echo), nil, b), b.Hold(nil)
+		s := startWithin(t, http.HandlerFunc(echo), nil, b)
+		others := b.Hold(nil)
 		others.Run()
 		others.Grow(10 << 20)
 		if got, _ := s.converse([]string{post("/v1/check", strings.Repeat(" ", 20<<10))}, false); got != outOfMemory {

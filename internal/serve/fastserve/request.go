@@ -38,7 +38,9 @@ func (r *request) parse(head []byte) bool {
 		return false
 	}
 	r.Request = *r.blank
-	r.Method, r.RequestURI, r.Proto = h.method, h.target, h.protocol
+	r.Method = h.method
+	r.RequestURI = h.target
+	r.Proto = h.protocol
 	switch r.Proto {
 	case "HTTP/1.1":
 		r.ProtoMinor = 1
@@ -111,7 +113,7 @@ func (r *request) addHeader(name, value string) bool {
 		r.ContentLength = int64(n)
 	case "Connection":
 		r.Close = is(value, "close")
-		if earlier != nil || !r.Close && !is(value, "keep-alive") {
+		if earlier != nil || (!r.Close && !is(value, "keep-alive")) {
 			return false
 		}
 	case "Transfer-Encoding":
@@ -134,7 +136,8 @@ func (r *request) addHeader(name, value string) bool {
 func is(value, word string) bool { return len(value) == len(word) && strings.EqualFold(value, word) }
 
 func (r *request) setBody(b []byte) {
-	if r.body.Reset(b); r.ContentLength != 0 {
+	r.body.Reset(b)
+	if r.ContentLength != 0 {
 		r.Body = &r.body
 	}
 }

@@ -196,7 +196,8 @@ func (*response) EnableFullDuplex() error { return nil }
 // finish completes the response, and reports whether the connection stays open.
 func (w *response) finish(now time.Time, closing bool) bool {
 	w.WriteHeader(http.StatusOK)
-	b, body := w.out.wire, w.out.body
+	b := w.out.wire
+	body := w.out.body
 	if now.Unix() != w.finished.Unix() {
 		w.date = now.UTC().AppendFormat(w.date[:0], http.TimeFormat)
 	}
@@ -213,7 +214,7 @@ func (w *response) finish(now time.Time, closing bool) bool {
 	}
 	sendsBody := w.bodyAllowed() && !w.head
 	unknownLength := sendsBody && w.length < 0
-	w.close = w.close || closing || unknownLength && !w.http11
+	w.close = w.close || closing || (unknownLength && !w.http11)
 	switch {
 	case w.hasConnection:
 	case w.close && w.http11:
@@ -229,7 +230,8 @@ func (w *response) finish(now time.Time, closing bool) bool {
 	default:
 		b = append(b, "\r\n"...)
 	}
-	w.out.wire, w.out.complete = b, len(b)
+	w.out.wire = b
+	w.out.complete = len(b)
 	truncated := sendsBody && len(body) < w.length
 	return !w.close && !truncated
 }
@@ -254,7 +256,9 @@ func (w *response) unsent() int {
 func (w *response) sendTo(client io.Writer) error {
 	out := w.out
 	_, err := client.Write(out.wire[:out.complete])
-	w.out, out.wire, out.complete = nil, out.wire[:0], 0
+	w.out = nil
+	out.wire = out.wire[:0]
+	out.complete = 0
 	if cap(out.wire) <= maxPooled {
 		outputs.Put(out)
 	}

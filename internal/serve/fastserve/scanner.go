@@ -112,7 +112,7 @@ func (s *scanner) scanned() []byte { return s.in.bytes()[:s.offset-s.parser.Buff
 // silently, but a proxy in front of it may have used that one.
 func (s *scanner) checkFraming() (refusal string) {
 	r := s.request
-	if r == nil || r.ProtoAtLeast(1, 1) && r.TransferEncoding == nil {
+	if r == nil || (r.ProtoAtLeast(1, 1) && r.TransferEncoding == nil) {
 		return ""
 	}
 	head := textproto.NewReader(bufio.NewReader(bytes.NewReader(s.scanned())))
@@ -131,7 +131,8 @@ func (s *scanner) checkFraming() (refusal string) {
 func (s *scanner) decodeBody() (body []byte, ok bool) {
 	for s.err == nil && len(s.scanned()) <= maxBody {
 		before := cap(body)
-		if body = slices.Grow(body, bytes.MinRead); cap(body) > max(before, budget.Small) && !s.take(cap(body)-before) {
+		body = slices.Grow(body, bytes.MinRead)
+		if cap(body) > max(before, budget.Small) && !s.take(cap(body)-before) {
 			return nil, false
 		}
 		var n int

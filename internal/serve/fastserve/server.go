@@ -65,7 +65,8 @@ func New(l net.Listener, o Options) *Server {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))
 	o.HTTP.Handler = o.Limiter.Handler(o.HTTP.Handler)
-	o.HTTP.ConnState, o.HTTP.ConnContext = lentConnState, lentConnContext
+	o.HTTP.ConnState = lentConnState
+	o.HTTP.ConnContext = lentConnContext
 	// By default an HTTP/2 connection may have 1 MiB in each of these before a handler sees any.
 	o.HTTP.HTTP2 = &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 128 << 10}
 	return s

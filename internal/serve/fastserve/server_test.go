@@ -73,7 +73,9 @@ func TestShutdownFinishesRequestsAndClosesIdleConnections(t *testing.T) {
 			s := start(t, waitASecond(make(chan error, 2)))
 			idle := s.send(request)
 			readResponse(t, idle)
-			busy, began, done := s.send(request), time.Now(), make(chan error)
+			busy := s.send(request)
+			began := time.Now()
+			done := make(chan error)
 			go func() { done <- s.server.Shutdown(t.Context()) }()
 			if _, err := io.ReadAll(idle); err != nil || time.Since(began) != 0 {
 				t.Errorf("%q: the idle connection ended after %v with %v", request, time.Since(began), err)
@@ -125,7 +127,8 @@ func TestClientThatDoesNotReadIsDropped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, maxUnsent)) }))
-		c, began := s.send(""), time.Now()
+		c := s.send("")
+		began := time.Now()
 		for err := error(nil); err == nil; {
 			_, err = io.WriteString(c, strings.Repeat(get, 100))
 		}
@@ -181,7 +184,8 @@ func TestTLS(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pairs, roots := []tls.Certificate{pair}, x509.NewCertPool()
+		pairs := []tls.Certificate{pair}
+		roots := x509.NewCertPool()
 		roots.AddCert(pair.Leaf)
 		s := startTLS(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintln(w, r.Proto, len(r.TLS.VerifiedChains), r.RemoteAddr)
@@ -201,7 +205,8 @@ func TestTLS(t *testing.T) {
 				body, _ := io.ReadAll(response.Body)
 				response.Body.Close()
 				synctest.Wait()
-				if answers[string(body)] = true; !strings.HasPrefix(string(body), proto+" 1 ") || len(answers) > 1 {
+				answers[string(body)] = true
+				if !strings.HasPrefix(string(body), proto+" 1 ") || len(answers) > 1 {
 					t.Errorf("%s: want one verified connection of %s, got %v", path, proto, answers)
 				}
 			}

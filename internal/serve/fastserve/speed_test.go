@@ -49,7 +49,8 @@ func connect(t testing.TB, kind string) (roundTrip func()) {
 		go s.Serve()
 		t.Cleanup(func() { s.Close() })
 	}
-	c, answer := dial(t, l), make([]byte, 1024)
+	c := dial(t, l)
+	answer := make([]byte, 1024)
 	return func() {
 		c.Write(ordinary)
 		if n, err := c.Read(answer); !bytes.HasSuffix(answer[:n], allowed) {

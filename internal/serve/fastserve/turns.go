@@ -107,7 +107,8 @@ func (t *turns) next(left int64) bool {
 		left -= t.queue[0].cost
 		t.queue[0].ready <- struct{}{}
 	}
-	if t.running = len(t.queue) > 0; !t.running {
+	t.running = len(t.queue) > 0
+	if !t.running {
 		t.left.Store(left)
 	}
 	return t.running

@@ -40,11 +40,13 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 	}()
 	flood := make(chan struct{})
 	handler := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		if <-flood; served.Add(1) == sendAt {
+		<-flood
+		if served.Add(1) == sendAt {
 			io.WriteString(sender, "x")
 		}
 	})
-	l, log := testkit.Listen(t), slog.New(slog.DiscardHandler)
+	l := testkit.Listen(t)
+	log := slog.New(slog.DiscardHandler)
 	s := New(l, Options{HTTP: httpapi.NewServer(handler, log), Limiter: connlimit.New(clients, log), Hot: func(string, bool) bool { return true }})
 	go s.Serve()
 	defer s.Close()

@@ -85,6 +85,7 @@ func (x *watchContext) end() {
 func (x *watchContext) swap(next watchState) (previous watchState) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	previous, x.state = x.state, next
+	previous = x.state
+	x.state = next
 	return previous
 }

@@ -73,7 +73,8 @@ func ClientAddress(c *config.HTTP) (*httpapi.ClientAddress, error) {
 
 // JWT translates http.jwt. cfg is from config.Load.
 func JWT(cfg *config.Config) jwtclaims.Options {
-	c, files := &cfg.HTTP.JWT, cfg.JWTFiles()
+	c := &cfg.HTTP.JWT
+	files := cfg.JWTFiles()
 	var issuers []jwtclaims.Issuer
 	for i, issuer := range c.Issuers {
 		issuers = append(issuers, jwtclaims.Issuer{

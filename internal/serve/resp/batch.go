@@ -83,13 +83,17 @@ func newBatch(c *conn) *batch {
 		return b
 	}
 	b := batches.Get().(*batch)
-	b.conn, b.engine, b.early.RESP3 = c, c.server.options.Engine, c.resp3
+	b.conn = c
+	b.engine = c.server.options.Engine
+	b.early.RESP3 = c.resp3
 	return b
 }
 
 func (b *batch) release() {
 	if max(cap(b.ops), cap(b.pending), cap(b.tasks.keys)) <= 4*batchOps && cap(b.out.Buf) <= 4*batchBytes {
-		b.conn, b.engine, b.out.Buf = nil, nil, b.out.Buf[:0]
+		b.conn = nil
+		b.engine = nil
+		b.out.Buf = b.out.Buf[:0]
 		batches.Put(b)
 	}
 }
@@ -108,7 +112,8 @@ func (b *batch) suspend() {
 
 // translate answers a command, or makes it pending.
 func (b *batch) translate(cmd *command, args []string, text string) {
-	b.command, b.text = cmd, text
+	b.command = cmd
+	b.text = text
 	waiting := len(b.pending)
 	var f protocol.Failure
 	switch {
@@ -134,11 +139,14 @@ func (b *batch) answered(cmd *command, f protocol.Failure) {
 
 // add makes the current command an operation if it can be one, and otherwise a task.
 func (b *batch) add(args []string) protocol.Failure {
-	cmd, c := b.command, &b.call
+	cmd := b.command
+	c := &b.call
 	keys, _ := cmd.keys(args) // only those of scripts can be invalid
-	switch c.command = cmd; {
+	c.command = cmd
+	switch {
 	case len(keys) == 0:
-		c.out, c.now = &b.early, time.Now().UnixNano()
+		c.out = &b.early
+		c.now = time.Now().UnixNano()
 		return cmd.run(c, args)
 	case cmd.flags&inProgram != 0:
 		return b.addTask(keys, task{})
@@ -148,20 +156,25 @@ func (b *batch) add(args []string) protocol.Failure {
 	c.Command = &b.ops[n]
 	f := cmd.run(c, args)
 	if f == "" {
-		c.Key, c.Op.MaxLife = b.conn.subject(keys[0]), b.conn.server.maxLife.Load()
+		c.Key = b.conn.subject(keys[0])
+		c.Op.MaxLife = b.conn.server.maxLife.Load()
 		c.Op.Database = counter.DatabaseOf(b.conn.database)
 		if len(b.tasks.list) > 0 && b.tasks.use(c.Key) {
 			f = needsValue // an operation would overtake that task
 		}
 	}
 	if f != "" {
-		if b.ops = b.ops[:n]; f == needsValue {
+		b.ops = b.ops[:n]
+		if f == needsValue {
 			return b.addTask(keys, task{})
 		}
 		return f
 	}
 	p := b.later(byCounter)
-	p.key, p.index, p.reply, p.interval = keys[0], n, c.reply, c.interval
+	p.key = keys[0]
+	p.index = n
+	p.reply = c.reply
+	p.interval = c.interval
 	return ""
 }
 
@@ -185,8 +198,12 @@ func (b *batch) addEach(args []string) protocol.Failure {
 func (b *batch) later(r route) *pending {
 	b.pending = append(b.pending, pending{})
 	p := &b.pending[len(b.pending)-1]
-	p.command, p.text, p.route, p.earlyEnd = b.command, b.text, r, len(b.early.Buf)
-	p.resp3, p.database = b.early.RESP3, uint8(b.conn.database)
+	p.command = b.command
+	p.text = b.text
+	p.route = r
+	p.earlyEnd = len(b.early.Buf)
+	p.resp3 = b.early.RESP3
+	p.database = uint8(b.conn.database)
 	return p
 }
 
@@ -215,13 +232,20 @@ func (b *batch) send(ops []decide.Command) {
 
 // discard forgets the commands that have not been answered into out.
 func (b *batch) discard() {
-	b.ops, b.pending, b.early.Buf = b.ops[:0], b.pending[:0], b.early.Buf[:0]
+	b.ops = b.ops[:0]
+	b.pending = b.pending[:0]
+	b.early.Buf = b.early.Buf[:0]
 	b.checks.reset()
 	if len(b.tasks.list) > 0 {
 		b.tasks.reset()
 		b.hold(0)
 	}
-	b.written, b.copied, b.took, b.reported, b.atomic, b.starved = 0, 0, 0, 0, false, false
+	b.written = 0
+	b.copied = 0
+	b.took = 0
+	b.reported = 0
+	b.atomic = false
+	b.starved = false
 }
 
 // hold sets the memory that is counted for the replies of programs.

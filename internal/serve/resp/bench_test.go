@@ -52,7 +52,8 @@ func serveReplay(n *murmurate.Node, socket *replay) {
 func BenchmarkIncrex(b *testing.B) {
 	for _, depth := range []int{1, 32} {
 		b.Run(fmt.Sprint("pipeline=", depth), func(b *testing.B) {
-			node, left := testnode.Start(b, murmurate.Options{}), b.N
+			node := testnode.Start(b, murmurate.Options{})
+			left := b.N
 			b.ReportAllocs()
 			b.ResetTimer()
 			serveReplay(node, &replay{input: increxPipeline(depth), again: func() bool { left -= depth; return left > -depth }})
@@ -64,9 +65,12 @@ func BenchmarkIncrex(b *testing.B) {
 func BenchmarkEvalsha(b *testing.B) {
 	for _, depth := range []int{1, 32} {
 		b.Run(fmt.Sprint("pipeline=", depth), func(b *testing.B) {
-			node, l, left := testnode.Start(b, murmurate.Options{}), newPipes(), b.N
+			node := testnode.Start(b, murmurate.Options{})
+			l := newPipes()
+			left := b.N
 			serve(b, node, l, Options{})
-			sha, input := l.dial(b).load(fixedWindow), ""
+			sha := l.dial(b).load(fixedWindow)
+			input := ""
 			for i := range depth {
 				input += encode("EVALSHA", sha, "1", fmt.Sprintf("customer:%012d", i), "60000")
 			}
@@ -79,7 +83,8 @@ func BenchmarkEvalsha(b *testing.B) {
 
 func TestPipelineTakesOneWriteAndNoAllocation(t *testing.T) {
 	const pipelines = 200
-	node, input := testnode.Start(t, murmurate.Options{}), increxPipeline(32)
+	node := testnode.Start(t, murmurate.Options{})
+	input := increxPipeline(32)
 	var socket *replay
 	allocations := testing.AllocsPerRun(1, func() {
 		left := pipelines

@@ -46,7 +46,8 @@ const needsValue protocol.Failure = "needs a value"
 
 // apply ends a handler with an operation on its key.
 func (c *call) apply(op counter.Op, reply replyFunc) protocol.Failure {
-	c.Op, c.reply = op, reply
+	c.Op = op
+	c.reply = reply
 	if c.value == nil {
 		return ""
 	}
@@ -67,16 +68,19 @@ func (c *call) applyToValue() protocol.Failure {
 		state.End = math.MaxInt64 // the table decides when such a value ends
 	}
 	c.before = *v
-	switch state, c.Result = c.Op.Apply(state, c.now); {
+	state, c.Result = c.Op.Apply(state, c.now)
+	switch {
 	case !c.Result.Applied || c.Op.Kind == counter.Get:
 		return c.reply(c)
 	case c.Op.Kind == counter.Expire && c.Result.TTL != counter.Missing:
-		v.Expires, v.End = state.Expires, state.End
+		v.Expires = state.Expires
+		v.End = state.End
 	default:
 		*v = keyspace.FromCounter(state)
 	}
 	if v.Kind != keyspace.Missing && !v.Expires {
-		if v.End = c.before.End; c.before.Expires {
+		v.End = c.before.End
+		if c.before.Expires {
 			v.End = 0
 		}
 	}

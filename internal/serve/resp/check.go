@@ -24,7 +24,8 @@ type checks struct {
 
 func (c *checks) reset() {
 	clear(c.requests)
-	c.requests, c.answered = c.requests[:0], 0
+	c.requests = c.requests[:0]
+	c.answered = 0
 }
 
 // next returns the first request that has not been answered, with its outcome.
@@ -35,7 +36,8 @@ func (c *checks) next(s *Server) (*policy.Request, *policy.Outcome) {
 		c.unanswered = c.outcomes
 	}
 	outcome := &c.unanswered[0]
-	c.answered, c.unanswered = c.answered+1, c.unanswered[1:]
+	c.answered = c.answered + 1
+	c.unanswered = c.unanswered[1:]
 	return &rest[0], outcome
 }
 
@@ -63,7 +65,8 @@ func check(b *batch, args []string) protocol.Failure {
 		if !ok || cost < 0 {
 			return "ERR cost: must be an integer, 0 or more"
 		}
-		r.Cost, r.Peek = max(cost, 1), cost == 0
+		r.Cost = max(cost, 1)
+		r.Peek = cost == 0
 	}
 	b.checks.requests = append(b.checks.requests, r)
 	b.later(byPolicy)
@@ -73,14 +76,18 @@ func check(b *batch, args []string) protocol.Failure {
 func (b *batch) writeCheck() protocol.Failure {
 	r, outcome := b.checks.next(b.conn.server)
 	// After any other error, d is the decision of the policy's failure mode.
-	d, err := &outcome.Decision, outcome.Err
+	d := &outcome.Decision
+	err := outcome.Err
 	if errors.Is(err, policy.ErrInput) {
 		return protocol.Failure("ERR " + err.Error())
 	}
-	limited, retry, delay := int64(0), int64(-1), int64(0)
+	limited := int64(0)
+	retry := int64(-1)
+	delay := int64(0)
 	switch {
 	case !d.Allowed:
-		if limited = 1; d.RetryAfter != limiter.Never {
+		limited = 1
+		if d.RetryAfter != limiter.Never {
 			retry = roundUp(d.RetryAfter, time.Second)
 		}
 	case !r.Peek:

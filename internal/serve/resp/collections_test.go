@@ -68,7 +68,8 @@ func TestLargeLogSurvivesHandoffsAndCrashes(t *testing.T) {
 		}
 		for _, end := range []func(string){crash, c.Stop} {
 			for i := range 3 {
-				victim, p := fmt.Sprint("n", i+1), connect(fmt.Sprint("n", (i+1)%3+1))
+				victim := fmt.Sprint("n", i+1)
+				p := connect(fmt.Sprint("n", (i+1)%3+1))
 				use(p)
 				end(victim)
 				time.Sleep(3 * time.Second)

@@ -159,7 +159,7 @@ func fromDatatype(d datatype.Command) command {
 
 // accepts reports whether the number of args fits the command's arity.
 func (cmd *command) accepts(args []string) bool {
-	return len(args) == cmd.arity || cmd.arity < 0 && len(args) >= -cmd.arity
+	return len(args) == cmd.arity || (cmd.arity < 0 && len(args) >= -cmd.arity)
 }
 
 // keys returns the keys among args, or the first if the command has a join.
@@ -208,7 +208,8 @@ func lookup(name string) *command {
 // dispatch handles one command. text is the command as it was sent. It reports false, and does
 // nothing, if the command must begin a new batch.
 func (b *batch) dispatch(args []string, text string) (handled bool) {
-	c, cmd := b.conn, b.command
+	c := b.conn
+	cmd := b.command
 	if cmd == nil || !protocol.Is(args[0], cmd.name) { // most clients repeat one command
 		cmd = lookup(args[0])
 	}
@@ -245,7 +246,8 @@ func (b *batch) reject(cmd *command, f protocol.Failure) {
 		f = discarded(f)
 	} else if c.tx.open {
 		c.endTransaction()
-		c.tx.open, c.tx.failed = true, true
+		c.tx.open = true
+		c.tx.failed = true
 	} else if cmd.name == "watch" {
 		c.watched.refused = true
 	}

@@ -99,18 +99,22 @@ func TestThrottleFollowsRedisCell(t *testing.T) {
 		var denied int
 		for i := range 3000 {
 			if i%40 == 0 {
-				burst, count, period = random.Int64N(12)-1, 1+random.Int64N(30), 1+random.Int64N(20)
+				burst = random.Int64N(12) - 1
+				count = 1 + random.Int64N(30)
+				period = 1 + random.Int64N(20)
 			}
 			interval := time.Duration(period) * time.Second / time.Duration(count)
 			time.Sleep([]time.Duration{0, 0, 500 * time.Microsecond, interval, time.Duration(random.Int64N(int64(2 * interval)))}[random.IntN(5)])
 			quantity := []int64{1, 1, 1, 2, 0, -1, burst + 1, burst + 2}[random.IntN(8)]
 
-			now, capacity := time.Now(), burst+1
+			now := time.Now()
+			capacity := burst + 1
 			if arrival.Before(now) {
 				arrival = now
 			}
 			next := arrival.Add(time.Duration(quantity) * interval)
-			limited, retry := 0, int64(-1)
+			limited := 0
+			retry := int64(-1)
 			if allowAt := next.Add(-time.Duration(capacity) * interval); allowAt.After(now) {
 				limited = 1
 				denied++
@@ -140,7 +144,7 @@ func TestMultiply(t *testing.T) {
 		for _, b := range edges {
 			want := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))
 			got, exact := multiply(a, b)
-			if exact != want.IsInt64() || exact && got != want.Int64() || big.NewInt(got).Sign() != want.Sign() {
+			if exact != want.IsInt64() || (exact && got != want.Int64()) || big.NewInt(got).Sign() != want.Sign() {
 				t.Errorf("multiply(%d, %d) = %d, %t", a, b, got, exact)
 			}
 		}
@@ -157,7 +161,8 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node, l := testnode.Start(t, murmurate.Options{Policies: policies}), newPipes()
+		node := testnode.Start(t, murmurate.Options{Policies: policies})
+		l := newPipes()
 		serve(t, node, l, Options{})
 		p := l.dial(t)
 		p.expect("MURMURATE.CHECK api k", "*6 :0 :3 :2 :-1 :2 :0")
@@ -181,9 +186,11 @@ func TestPipelinedChecksKeepTheOrderOfEachKey(t *testing.T) {
 	l := newPipes()
 	s := serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
 	s.options.CheckAll = func(_ context.Context, _ []policy.Outcome, rs []policy.Request) []policy.Outcome {
-		outcomes, keys := make([]policy.Outcome, len(rs)), ""
+		outcomes := make([]policy.Outcome, len(rs))
+		keys := ""
 		for i, r := range rs {
-			outcomes[i].Decision.Allowed, outcomes[i].Decision.Remaining = true, r.Cost
+			outcomes[i].Decision.Allowed = true
+			outcomes[i].Decision.Remaining = r.Cost
 			keys += r.Key
 		}
 		groups = append(groups, keys)
@@ -271,7 +278,8 @@ func (d *decisions) Denied(_, limit string)                           { d.add("d
 
 func TestReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, l := &decisions{seen: map[string]int{}}, newPipes()
+		d := &decisions{seen: map[string]int{}}
+		l := newPipes()
 		serve(t, testnode.Start(t, murmurate.Options{Observer: d}), l, Options{Hooks: Hooks{
 			Request: func() { d.add("requests", 1) },
 			Commands: func(name, n, failed int) {
@@ -299,7 +307,8 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range CommandNames()[1:] {
-		if name = "`" + strings.ToUpper(name); !strings.Contains(string(page), name+"`") && !strings.Contains(string(page), name+" ") {
+		name = "`" + strings.ToUpper(name)
+		if !strings.Contains(string(page), name+"`") && !strings.Contains(string(page), name+" ") {
 			t.Errorf("docs/reference/redis.md lacks %s`", name)
 		}
 	}

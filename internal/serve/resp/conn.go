@@ -68,7 +68,8 @@ func newConn(s *Server, socket net.Conn) *conn {
 		c.cancel()
 		abort(socket)
 	}
-	c.memory, c.transfer = s.options.Budget.Connect(size, disconnect), s.options.Budget.Hold(disconnect)
+	c.memory = s.options.Budget.Connect(size, disconnect)
+	c.transfer = s.options.Budget.Hold(disconnect)
 	return c
 }
 
@@ -84,7 +85,8 @@ func (c *conn) start() {
 		timer := time.AfterFunc(stallTimeout, func() { abort(secure) })
 		err := secure.HandshakeContext(c.server.ctx)
 		timer.Stop()
-		if c.closing = err != nil; c.closing && !errors.Is(err, io.EOF) && !c.draining.Load() {
+		c.closing = err != nil
+		if c.closing && !errors.Is(err, io.EOF) && !c.draining.Load() {
 			c.warn("TLS handshake with a Redis client failed", "error", err)
 		}
 	}
@@ -131,11 +133,13 @@ func (c *conn) execute(b *batch) (more bool) {
 		if c.tx.open && len(b.pending) > 0 && !b.run() {
 			return true
 		}
-		if more = b.full(); more {
+		more = b.full()
+		if more {
 			break
 		}
 		args, size, err := parse(in[c.parsed:], b.args[:0], c.limits())
-		if b.args = args; err != nil {
+		b.args = args
+		if err != nil {
 			c.refuse(b, err)
 			break
 		}
@@ -145,7 +149,8 @@ func (c *conn) execute(b *batch) (more bool) {
 		text := in[c.parsed : c.parsed+size]
 		c.parsed += size
 		if len(args) > 0 {
-			c.blankLines, c.commandBy = 0, time.Time{}
+			c.blankLines = 0
+			c.commandBy = time.Time{}
 			if !b.dispatch(args, text) {
 				c.parsed -= size
 				more = true
@@ -164,7 +169,8 @@ func (c *conn) abandon() {
 		c.suspended.flushTally()
 		c.suspended.discard()
 	}
-	c.closing, c.suspended = true, nil
+	c.closing = true
+	c.suspended = nil
 }
 
 // refuse answers with a last error.
@@ -188,7 +194,8 @@ func (c *conn) await() {
 			c.authBy = time.Now().Add(authTimeout)
 		}
 		if deadline.IsZero() || c.authBy.Before(deadline) {
-			deadline, reason = c.authBy, errAuthTimeout
+			deadline = c.authBy
+			reason = errAuthTimeout
 		}
 	}
 	// A pool may leave a WATCH open for ever, and that must not hold up a shutdown.
@@ -231,10 +238,11 @@ func (c *conn) read(deadline time.Time) error {
 			return nil
 		}
 		n, err := c.socket.Read(c.in[len(c.in):cap(c.in)])
-		if c.in = c.in[:len(c.in)+n]; n > 0 {
+		c.in = c.in[:len(c.in)+n]
+		if n > 0 {
 			return nil
 		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) || !deadline.IsZero() && !time.Now().Before(deadline) {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || (!deadline.IsZero() && !time.Now().Before(deadline)) {
 			return err
 		}
 		c.deadline = longAgo
@@ -243,8 +251,10 @@ func (c *conn) read(deadline time.Time) error {
 
 // makeRoom drops the executed input and fits the buffer to the client's needs.
 func (c *conn) makeRoom() bool {
-	size, filled := cap(c.in), len(c.in) == cap(c.in)
-	c.in, c.parsed = c.in[:copy(c.in, c.in[c.parsed:])], 0
+	size := cap(c.in)
+	filled := len(c.in) == cap(c.in)
+	c.in = c.in[:copy(c.in, c.in[c.parsed:])]
+	c.parsed = 0
 	switch {
 	case len(c.in) == size && size >= anonymous.bytes:
 		return c.resize(trusted.bytes) // at once, so that long commands do not wait for each other half read
@@ -257,7 +267,7 @@ func (c *conn) makeRoom() bool {
 }
 
 func (c *conn) resize(size int) bool {
-	if more := size - cap(c.in); more < 0 || size <= pipelineReadSize && c.held.Load() > freeBytes/2 {
+	if more := size - cap(c.in); more < 0 || (size <= pipelineReadSize && c.held.Load() > freeBytes/2) {
 		// A client that holds much for other reasons is not made to wait for an ordinary buffer.
 		c.hold(more)
 	} else if !c.take(more) {
@@ -286,7 +296,8 @@ func (c *conn) closeIfAtRest() (more bool) {
 	if c.tx.open {
 		return false
 	}
-	if c.closing = now.After(c.drainBy); c.closing || c.parsed < len(c.in) {
+	c.closing = now.After(c.drainBy)
+	if c.closing || c.parsed < len(c.in) {
 		return false
 	}
 	if c.watched.active() {

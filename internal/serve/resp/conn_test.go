@@ -69,7 +69,8 @@ func TestStalledClientsAreClosedAndIdleOnesAreNot(t *testing.T) {
 		idle.expectNext(":1")
 		idle.expect("multi; incr k", "+OK; +QUEUED")
 
-		slow, began := l.dial(t), time.Now()
+		slow := l.dial(t)
+		began := time.Now()
 		slow.write("*1\r\n$100\r\n")
 		for range 9 {
 			time.Sleep(time.Second)
@@ -110,7 +111,8 @@ func TestClientThatDoesNotRead(t *testing.T) {
 			for range 200 {
 				p.write(chunk)
 			}
-			reply, n := p.read(), 0
+			reply := p.read()
+			n := 0
 			for ; reply[0] == '$'; reply = p.read() {
 				n++
 			}
@@ -150,7 +152,9 @@ func TestClientThatDoesNotRead(t *testing.T) {
 
 func TestDrain(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, s *Server, l *pipes, idle *peer) {
-		inTransaction, inCommand, inPipeline := l.dial(t), l.dial(t), l.dial(t)
+		inTransaction := l.dial(t)
+		inCommand := l.dial(t)
+		inPipeline := l.dial(t)
 		inTransaction.expect("multi; incr t", "+OK; +QUEUED")
 		inCommand.write("incr")
 		synctest.Wait()
@@ -192,7 +196,9 @@ func TestShutdownEndsAnOpenTransactionAtItsDeadline(t *testing.T) {
 // Over TCP, clients that never pause must have seen the reply to each command that was counted.
 func TestShutdownAnswersWhatItCounted(t *testing.T) {
 	t.Parallel()
-	node, l, other := testnode.Start(t, murmurate.Options{}), testkit.Listen(t), testkit.Listen(t)
+	node := testnode.Start(t, murmurate.Options{})
+	l := testkit.Listen(t)
+	other := testkit.Listen(t)
 	s := serve(t, node, l, Options{})
 	serve(t, node, other, Options{})
 	const clients, depth = 8, 50

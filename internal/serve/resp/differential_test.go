@@ -221,13 +221,14 @@ func sameReply(got, want string, tolerance int64) bool {
 		}
 		g, _ := strconv.ParseInt(got[1:], 10, 64)
 		w, _ := strconv.ParseInt(want[1:], 10, 64)
-		return g == w || min(g, w) > 1000 && max(g, w) < counter.MaxExpiry && max(g-w, w-g) <= tolerance
+		return g == w || (min(g, w) > 1000 && max(g, w) < counter.MaxExpiry && max(g-w, w-g) <= tolerance)
 	})
 }
 
 func TestSameRepliesAsRedis(t *testing.T) {
 	t.Parallel()
-	redis, nodes := startRedis(t), startCluster(t)
+	redis := startRedis(t)
+	nodes := startCluster(t)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compare(t, seed, redis, nodes) })
 	}
@@ -236,7 +237,9 @@ func TestSameRepliesAsRedis(t *testing.T) {
 func compare(t *testing.T, seed int, redis string, nodes []string) {
 	began := time.Now()
 	g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), prefix: fmt.Sprint(seed, ":"), epoch: began.Unix()}
-	if g.values, g.tagged = seed%3 != 0, seed%3 == 1; g.tagged {
+	g.values = seed%3 != 0
+	g.tagged = seed%3 == 1
+	if g.tagged {
 		g.prefix = "{" + g.prefix + "}"
 	}
 	var peers []*peer // Redis is the first
@@ -253,17 +256,21 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 				}
 			}
 		}
-		commands, node := g.pipeline(), peers[1+g.IntN(len(nodes))]
-		text, unit := "", time.Second
+		commands := g.pipeline()
+		node := peers[1+g.IntN(len(nodes))]
+		text := ""
+		unit := time.Second
 		for _, args := range commands {
-			if text += encode(args...); slices.ContainsFunc(args, repliesInMilliseconds) {
+			text += encode(args...)
+			if slices.ContainsFunc(args, repliesInMilliseconds) {
 				unit = time.Millisecond
 			}
 		}
 		peers[0].write(text)
 		node.write(text)
 		for _, args := range commands {
-			got, want := node.read(), peers[0].read()
+			got := node.read()
+			want := peers[0].read()
 			history = append(history, fmt.Sprintf("%q: %s", args, want))
 			if !sameReply(got, want, int64(time.Since(began)/unit)+1) {
 				t.Fatalf("got %s; Redis says:\n%s", got, strings.Join(history[max(len(history)-20, 0):], "\n"))
@@ -274,7 +281,8 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 
 func TestInlineCommandsAsInRedis(t *testing.T) {
 	t.Parallel()
-	redis, l := startRedis(t), testkit.Listen(t)
+	redis := startRedis(t)
+	l := testkit.Listen(t)
 	serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
 	for _, input := range []string{
 		"PING\n", "\r\n  \r\n*0\r\n*-1\r\nping\r\n", "echo\ta  \r\n", `echo a"b c"` + "\r\n", `echo "\x41\n\q\xZ1\""` + "\n",
@@ -283,7 +291,8 @@ func TestInlineCommandsAsInRedis(t *testing.T) {
 		"client getname\r\n", "client setname\r\n", "client setname 'a b'\r\n", "client setinfo a b\r\n", "client setinfo LIB-VER 'a b'\r\n",
 		"client maint_notifications on\r\n", "config get save\r\n", "config get\r\n", "role\r\n", "auth a\r\n", "quit\r\n", "reset\r\n", "info cluster\r\n",
 	} {
-		ours, theirs := dial(t, l.Addr().String()), dial(t, redis)
+		ours := dial(t, l.Addr().String())
+		theirs := dial(t, redis)
 		ours.write(input)
 		theirs.write(input)
 		if got, want := ours.read(), theirs.read(); got != want {

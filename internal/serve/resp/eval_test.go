@@ -77,7 +77,9 @@ func TestStoppedScriptsLeaveNoWrites(t *testing.T) {
 
 func TestOnlySlowScriptsWaitForASlowOne(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, s *Server, l *pipes, p *peer) {
-		run, waiting, began := "evalsha "+p.load(readThenWrite), l.dial(t), time.Now()
+		run := "evalsha " + p.load(readThenWrite)
+		waiting := l.dial(t)
+		began := time.Now()
 		s.runner().turn <- struct{}{}
 		waiting.write(run + " 1 k" + slow + "\nincr k\n")
 		synctest.Wait()
@@ -122,7 +124,8 @@ func TestScriptsAndIncrementsAreExactAcrossNodes(t *testing.T) {
 func TestLongScriptsReachEveryOwner(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t)
-	a, b := dial(t, nodes[0]), dial(t, nodes[1])
+	a := dial(t, nodes[0])
+	b := dial(t, nodes[1])
 	source := `return redis.call("INCRBY", KEYS[1], #"` + strings.Repeat("x", 200<<10) + `")`
 	sha := a.load(source)
 	for i := range 12 {
@@ -137,7 +140,8 @@ func TestLongScriptsReachEveryOwner(t *testing.T) {
 func TestHiddenErrorsAreLoggedAndCounted(t *testing.T) {
 	var log strings.Builder
 	bubble(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *Server, _ *pipes, p *peer) {
-		if p.do("client maint_notifications on; command docs; cluster nodes"); log.Len() > 0 {
+		p.do("client maint_notifications on; command docs; cluster nodes")
+		if log.Len() > 0 {
 			t.Errorf("a handshake logged %s", &log)
 		}
 		p.do("dump secret; DUMP secret; json.get secret; secret:1; rename secret secret2")
@@ -164,7 +168,8 @@ func TestHiddenErrorsAreLoggedAndCounted(t *testing.T) {
 
 func TestProgramsAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, l := &decisions{seen: map[string]int{}}, newPipes()
+		d := &decisions{seen: map[string]int{}}
+		l := newPipes()
 		serve(t, testnode.Start(t, murmurate.Options{Observer: d}), l, Options{})
 		p := l.dial(t)
 		run := "evalsha " + p.load(anyCommand) + " 1 k "

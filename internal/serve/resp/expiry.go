@@ -35,7 +35,7 @@ func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, protocol.Fai
 		return counter.Expiry{}, protocol.ErrInteger
 	}
 	ms, ok := multiply(n, u.millis)
-	if !ok || u.when == counter.After && ms > counter.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli() {
+	if !ok || (u.when == counter.After && ms > counter.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli()) {
 		return counter.Expiry{}, errExpireTime(cmd)
 	}
 	return counter.Expiry{When: u.when, Millis: ms}, ""
@@ -137,7 +137,8 @@ func getex(c *call, args []string) protocol.Failure {
 	var expiry expiryOption
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
 		var ok bool
-		if rest, ok = expiry.read(rest, "persist"); !ok {
+		rest, ok = expiry.read(rest, "persist")
+		if !ok {
 			return protocol.ErrSyntax
 		}
 	}

@@ -35,14 +35,14 @@ func FuzzParse(f *testing.F) {
 	limits := &clientLimits{args: 8, bytes: 128}
 	f.Fuzz(func(t *testing.T, in string) {
 		want, err := strconv.ParseInt(in, 10, 64)
-		if got, ok := protocol.ParseInt(in); ok != (err == nil && strconv.FormatInt(want, 10) == in) || ok && got != want {
+		if got, ok := protocol.ParseInt(in); ok != (err == nil && strconv.FormatInt(want, 10) == in) || (ok && got != want) {
 			t.Fatalf("parseInt returned %d, %t", got, ok)
 		}
 		args, size, err := parse(in, nil, limits)
 		switch {
 		case err != nil:
 			return
-		case size > limits.bytes || len(args) > limits.args || size == 0 && len(in) >= limits.bytes:
+		case size > limits.bytes || len(args) > limits.args || (size == 0 && len(in) >= limits.bytes):
 			t.Fatalf("%d arguments in %d bytes exceed the limits", len(args), size)
 		case size == 0:
 			return
@@ -83,7 +83,8 @@ func FuzzCommands(f *testing.F) {
 		var commands, replies int
 		for rest := in[:c.parsed]; rest != ""; {
 			args, size, _ := parse(rest, nil, &trusted)
-			commands, rest = commands+min(len(args), 1), rest[size:]
+			commands = commands + min(len(args), 1)
+			rest = rest[size:]
 		}
 		for r := bufio.NewReader(bytes.NewReader(out)); ; replies++ {
 			reply := readReply(r)
@@ -113,7 +114,8 @@ func FuzzProgram(f *testing.F) {
 		}
 		for rest := p.Reply; len(rest) > 0; {
 			var ok bool
-			if _, _, rest, ok = cutRecord(rest); !ok {
+			_, _, rest, ok = cutRecord(rest)
+			if !ok {
 				t.Fatalf("malformed reply %q", p.Reply)
 			}
 		}

@@ -69,7 +69,8 @@ func (g *generator) onValue() []string {
 
 // script returns an EVAL that calls random commands, and returns their replies.
 func (g *generator) script() []string {
-	keys, source := []string{g.key()}, g.pick("", "", "redis.setresp(3) ")+"local r = {}\n"
+	keys := []string{g.key()}
+	source := g.pick("", "", "redis.setresp(3) ") + "local r = {}\n"
 	if g.tagged {
 		for _, name := range keyNames {
 			keys = append(keys, g.prefix+name)
@@ -95,5 +96,5 @@ func (g *generator) script() []string {
 // hasForeignKey reports whether damage to a command has put another word in the place of a key.
 func (g *generator) hasForeignKey(cmd *command, args []string) bool {
 	return cmd.flags&(reads|writes) != 0 && len(args) > 1 &&
-		(!strings.HasPrefix(args[1], g.prefix) || cmd.join != nil && args[len(args)-1] == "nonsense")
+		(!strings.HasPrefix(args[1], g.prefix) || (cmd.join != nil && args[len(args)-1] == "nonsense"))
 }

@@ -25,7 +25,8 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 const patience = time.Minute
 
 func serve(t testing.TB, n *murmurate.Node, l net.Listener, o Options) *Server {
-	o.Engine, o.CheckAll = (*node.Node)(n).Engine(), n.CheckAllInto
+	o.Engine = (*node.Node)(n).Engine()
+	o.CheckAll = n.CheckAllInto
 	s := New(o)
 	served := make(chan error)
 	go func() { served <- s.Serve(l) }()

@@ -31,7 +31,8 @@ type host struct {
 
 func (h *host) Call(out *protocol.Writer, args []string) (bytesScanned int) {
 	from := len(out.Buf)
-	h.scanned, h.slots = 0, h.slots[:0]
+	h.scanned = 0
+	h.slots = h.slots[:0]
 	if f := h.call(out, args); f != "" {
 		out.Buf = out.Buf[:from]
 		out.Fail(f)
@@ -75,7 +76,8 @@ func (h *host) call(out *protocol.Writer, args []string) protocol.Failure {
 
 // callEach runs a command with a join.
 func (h *host) callEach(out *protocol.Writer, cmd *command, args []string) protocol.Failure {
-	from, width := len(out.Buf), cmd.keyStep()
+	from := len(out.Buf)
+	width := cmd.keyStep()
 	switch {
 	case (len(args)-1)%width != 0:
 		return protocol.ErrArity(cmd.name)
@@ -116,7 +118,8 @@ func (h *host) resolve(args []string, step int) bool {
 // notify adds a notice, unless it is a repetition.
 func (h *host) notify(kind record, content string) {
 	if n := len(h.notices); n < maxNotices {
-		if h.notices = appendRecord(h.notices, kind, content); bytes.Contains(h.notices[:n], h.notices[n:]) {
+		h.notices = appendRecord(h.notices, kind, content)
+		if bytes.Contains(h.notices[:n], h.notices[n:]) {
 			h.notices = h.notices[:n]
 		}
 	}

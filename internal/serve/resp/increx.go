@@ -22,17 +22,23 @@ func increx(c *call, args []string) protocol.Failure {
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
 		switch option, hasValue := rest[0], len(rest) > 1; {
 		case protocol.Is(option, "ubound") && hasValue && high == nil:
-			high, rest = &rest[1], rest[1:]
+			high = &rest[1]
+			rest = rest[1:]
 		case protocol.Is(option, "lbound") && hasValue && low == nil:
-			low, rest = &rest[1], rest[1:]
+			low = &rest[1]
+			rest = rest[1:]
 		case protocol.Is(option, "byint") && hasValue && by == nil:
-			by, rest = &rest[1], rest[1:]
-			if op.Value, ok = protocol.ParseInt(*by); !ok {
+			by = &rest[1]
+			rest = rest[1:]
+			op.Value, ok = protocol.ParseInt(*by)
+			if !ok {
 				return "ERR Increment is not an integer or out of range"
 			}
 		case protocol.Is(option, "byfloat") && hasValue && by == nil:
-			by, rest = &rest[1], rest[1:]
-			if float.by, ok = datatype.ParseLongDouble(*by); !ok {
+			by = &rest[1]
+			rest = rest[1:]
+			float.by, ok = datatype.ParseLongDouble(*by)
+			if !ok {
 				return "ERR Increment is not a valid float"
 			}
 			if float.by.IsInf() {
@@ -66,7 +72,8 @@ func increx(c *call, args []string) protocol.Failure {
 	if op.Flags&counter.IfNoExpiry != 0 && !expiry.given {
 		return "ERR ENX flag requires an expiration"
 	}
-	switch op.Expiry, f = expiry.resolve(c.command, counter.Expiry{}, forever); {
+	op.Expiry, f = expiry.resolve(c.command, counter.Expiry{}, forever)
+	switch {
 	case f != "":
 		return f
 	case float.by != nil:
@@ -80,12 +87,14 @@ const errBounds protocol.Failure = "ERR LBOUND can't be greater than UBOUND"
 func setBounds(op *counter.Op, low, high *string) protocol.Failure {
 	var ok bool
 	if low != nil {
-		if op.Min, ok = protocol.ParseInt(*low); !ok {
+		op.Min, ok = protocol.ParseInt(*low)
+		if !ok {
 			return "ERR LBOUND is not an integer or out of range"
 		}
 	}
 	if high != nil {
-		if op.Max, ok = protocol.ParseInt(*high); !ok {
+		op.Max, ok = protocol.ParseInt(*high)
+		if !ok {
 			return "ERR UBOUND is not an integer or out of range"
 		}
 	}
@@ -99,7 +108,8 @@ func setBounds(op *counter.Op, low, high *string) protocol.Failure {
 }
 
 func replyIncrex(c *call) protocol.Failure {
-	op, r := &c.Op, &c.Result
+	op := &c.Op
+	r := &c.Result
 	if !r.Applied && op.Flags&counter.Saturate != 0 {
 		return "ERR applied increment would overflow"
 	}
@@ -120,13 +130,17 @@ var (
 
 func (n *floatIncrement) setBounds(low, high *string) protocol.Failure {
 	var ok bool
-	if n.low = minFloat; low != nil {
-		if n.low, ok = datatype.ParseLongDouble(*low); !ok {
+	n.low = minFloat
+	if low != nil {
+		n.low, ok = datatype.ParseLongDouble(*low)
+		if !ok {
 			return "ERR LBOUND is not a valid float"
 		}
 	}
-	if n.high = maxFloat; high != nil {
-		if n.high, ok = datatype.ParseLongDouble(*high); !ok {
+	n.high = maxFloat
+	if high != nil {
+		n.high, ok = datatype.ParseLongDouble(*high)
+		if !ok {
 			return "ERR UBOUND is not a valid float"
 		}
 	}
@@ -155,7 +169,8 @@ func (n *floatIncrement) apply(c *call, op counter.Op) protocol.Failure {
 		return "ERR value cannot be Infinity"
 	}
 	sum, exact := n.addClamped(old)
-	if c.denied = !exact; c.denied && op.Flags&counter.Saturate == 0 {
+	c.denied = !exact
+	if c.denied && op.Flags&counter.Saturate == 0 {
 		writeFloats(c.out, datatype.FormatLongDouble(old), "0")
 		return ""
 	}
@@ -183,7 +198,8 @@ func (n *floatIncrement) addClamped(old *big.Float) (sum *big.Float, exact bool)
 }
 
 func writeFloats(w *protocol.Writer, value, applied string) {
-	if w.Array(2); w.RESP3 {
+	w.Array(2)
+	if w.RESP3 {
 		w.Raw("," + value + "\r\n," + applied + "\r\n")
 	} else {
 		w.Bulk(value, applied)

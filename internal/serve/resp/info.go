@@ -103,7 +103,8 @@ func config(b *batch, args []string) protocol.Failure {
 
 // describeCommands handles COMMAND.
 func describeCommands(b *batch, args []string) protocol.Failure {
-	w, all := &b.early, CommandNames()[1:]
+	w := &b.early
+	all := CommandNames()[1:]
 	switch {
 	case len(args) == 1, protocol.Is(args[1], "info") && len(args) == 2:
 		describe(w, all)

@@ -60,7 +60,9 @@ type machine struct {
 
 // load reads the header of p.
 func (m *machine) load(p *keyspace.Program, scripts *scriptcache.Cache) {
-	m.program, m.scripts, m.body = p, scripts, bodyReader{codec.Reader{Rest: p.Body}}
+	m.program = p
+	m.scripts = scripts
+	m.body = bodyReader{codec.Reader{Rest: p.Body}}
 	m.atomic, m.room = m.body.flag(), m.body.number(keyspace.MaxReplyBytes)
 	for range m.body.count() {
 		if s, source := scripts.Get(m.body.text()), m.body.text(); s != nil {
@@ -80,7 +82,10 @@ func (m *machine) compile() {
 }
 
 func (m *machine) release() {
-	m.program, m.scripts, m.body, m.out.Buf = nil, nil, bodyReader{}, nil
+	m.program = nil
+	m.scripts = nil
+	m.body = bodyReader{}
+	m.out.Buf = nil
 	m.attached, m.sources, m.initial, m.saved = nil, nil, emptied(m.initial), emptied(m.saved)
 	machines.Put(m)
 }
@@ -98,14 +103,20 @@ const (
 
 // run runs the program, quickly if deadline is zero. If it reports false, nothing has changed.
 func (m *machine) run(deadline time.Time) (finished bool) {
-	p, body := m.program, m.body
-	m.quick, m.work, m.grown, m.out.Buf = deadline.IsZero(), 0, 0, p.Reply
+	p := m.program
+	body := m.body
+	m.quick = deadline.IsZero()
+	m.work = 0
+	m.grown = 0
+	m.out.Buf = p.Reply
 	if m.atomic {
 		m.initial = append(m.initial[:0], p.Values...)
 	}
-	end, kept := completed, len(p.Reply)
+	end := completed
+	kept := len(p.Reply)
 	for end == completed && len(body.Rest) > 0 {
-		if end = m.step(&body); end == completed && !m.atomic {
+		end = m.step(&body)
+		if end == completed && !m.atomic {
 			kept = len(m.out.Buf)
 		}
 		if end == completed && !m.quick && len(body.Rest) > 0 && (!m.atomic || time.Now().After(deadline)) {
@@ -134,11 +145,15 @@ func (m *machine) step(body *bodyReader) progress {
 	if cmd == nil {
 		return malformed
 	}
-	if m.work += m.estimate(cmd); m.quick && m.work > quickWork {
+	m.work += m.estimate(cmd)
+	if m.quick && m.work > quickWork {
 		return outOfTime
 	}
-	start, end, kind := len(m.out.Buf), completed, recordReply
-	m.out.Buf, m.host.notices = appendRecord(m.out.Buf, kind, ""), m.host.notices[:0]
+	start := len(m.out.Buf)
+	end := completed
+	kind := recordReply
+	m.out.Buf = appendRecord(m.out.Buf, kind, "")
+	m.host.notices = m.host.notices[:0]
 	if cmd.flags&scripted != 0 {
 		end = m.evaluate(cmd, keys)
 	} else if f := m.invoke(&m.out, cmd, m.args, m.slots); f == datatype.ErrRangeTooLarge {
@@ -171,13 +186,15 @@ func (m *machine) read(body *bodyReader) (cmd *command, keys []string) {
 	}
 	for range body.count() {
 		if slot := body.number(len(m.program.Values) - 1); !body.Bad {
-			m.slots, m.saved = append(m.slots, slot), append(m.saved, m.program.Values[slot])
+			m.slots = append(m.slots, slot)
+			m.saved = append(m.saved, m.program.Values[slot])
 		}
 	}
 	if body.Bad || len(m.args) == 0 {
 		return nil, nil
 	}
-	if cmd = byName[m.args[0]]; cmd == nil || cmd.run == nil && cmd.flags&scripted == 0 || !cmd.accepts(m.args) {
+	cmd = byName[m.args[0]]
+	if cmd == nil || (cmd.run == nil && cmd.flags&scripted == 0) || !cmd.accepts(m.args) {
 		return nil, nil
 	}
 	if keys, f := cmd.keys(m.args); f == "" && len(keys) == len(m.slots) {
@@ -200,7 +217,7 @@ func (m *machine) estimate(cmd *command) int {
 
 func arithmeticWork(cmd *command, args []string) int {
 	if strings.HasSuffix(cmd.name, "byfloat") ||
-		cmd.name == "increx" && slices.ContainsFunc(args, func(arg string) bool { return protocol.Is(arg, "byfloat") }) {
+		(cmd.name == "increx" && slices.ContainsFunc(args, func(arg string) bool { return protocol.Is(arg, "byfloat") })) {
 		return floatWork
 	}
 	return 0
@@ -217,7 +234,8 @@ func (m *machine) undo() {
 func (m *machine) invoke(out *protocol.Writer, cmd *command, args []string, slots []int) protocol.Failure {
 	m.call = call{command: cmd, out: out, now: m.program.Now, Command: &m.op}
 	if len(slots) > 0 {
-		m.call.value, m.call.target = &m.program.Values[slots[0]], &m.program.Values[slots[len(slots)-1]]
+		m.call.value = &m.program.Values[slots[0]]
+		m.call.target = &m.program.Values[slots[len(slots)-1]]
 	}
 	f := cmd.run(&m.call, args)
 	if datatype.IsRefusedWrite(f) {
@@ -233,7 +251,9 @@ func (m *machine) evaluate(cmd *command, keys []string) progress {
 		return scriptMissing
 	}
 	h := &m.host
-	h.machine, h.keys, h.readOnly = m, keys, cmd.flags&reads != 0 || s.ReadOnly()
+	h.machine = m
+	h.keys = keys
+	h.readOnly = cmd.flags&reads != 0 || s.ReadOnly()
 	switch s.Run(&m.out, h, keys, m.args[3+len(keys):], m.quick) {
 	case script.TooSlow:
 		return outOfTime

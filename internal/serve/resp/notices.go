@@ -54,7 +54,8 @@ var probes = []string{"cluster", "sentinel", "module"}
 
 // noteUnsupported counts and logs a command that cannot run.
 func (c *conn) noteUnsupported(name string, args ...any) {
-	if name = c.server.refused.add(name); !slices.Contains(probes, name) {
+	name = c.server.refused.add(name)
+	if !slices.Contains(probes, name) {
 		c.warnAbout(name, "a Redis client used an unsupported command; its rate limits may not work", append(args, "command", name)...)
 	}
 }

@@ -66,7 +66,8 @@ func (c *conn) send(b *batch) (relieved bool) {
 func (c *conn) closeWith(f protocol.Failure) {
 	c.closing = true
 	var w protocol.Writer
-	if w.Fail(f); !c.enqueue(w.Buf) {
+	w.Fail(f)
+	if !c.enqueue(w.Buf) {
 		_ = c.socket.SetWriteDeadline(time.Now().Add(overflowTimeout))
 		_, _ = c.socket.Write(w.Buf)
 	}
@@ -140,6 +141,7 @@ func (c *conn) flush(err error) {
 		abort(c.socket)
 	}
 	_ = c.socket.SetWriteDeadline(time.Time{})
-	o.queueing, o.queue = false, nil
+	o.queueing = false
+	o.queue = nil
 	o.flushing.Done()
 }

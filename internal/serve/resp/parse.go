@@ -67,7 +67,8 @@ func parseArray(in string, args []string, limits *clientLimits) ([]string, int, 
 			return args, 0, protocolError("expected '$', got '" + in[at:at+1] + "'")
 		}
 		length, n, ok := parseHeader(in[at:])
-		switch at += n; {
+		at += n
+		switch {
 		case !ok || length < 0:
 			return args, 0, errBulkLength
 		case length > int64(limits.bytes-at-2):
@@ -80,7 +81,8 @@ func parseArray(in string, args []string, limits *clientLimits) ([]string, int, 
 		if in[end] != '\r' || in[end+1] != '\n' {
 			return args, 0, errBulkLength
 		}
-		args, at = append(args, in[at:end]), end+2
+		args = append(args, in[at:end])
+		at = end + 2
 	}
 	return args, at, nil
 }
@@ -114,7 +116,8 @@ func parseInline(in string, args []string, limits *clientLimits) ([]string, int,
 		return args, 0, nil
 	}
 	for rest := line; ; {
-		if rest = strings.TrimLeft(rest, spaces); rest == "" {
+		rest = strings.TrimLeft(rest, spaces)
+		if rest == "" {
 			return args, len(line) + 1, nil
 		}
 		if len(args) == limits.args {
@@ -125,12 +128,14 @@ func parseInline(in string, args []string, limits *clientLimits) ([]string, int,
 			end = len(rest)
 		}
 		word := rest[:end]
-		if rest = rest[end:]; rest != "" && (rest[0] == '"' || rest[0] == '\'') {
+		rest = rest[end:]
+		if rest != "" && (rest[0] == '"' || rest[0] == '\'') {
 			quoted, after, ok := unquote(rest)
 			if !ok {
 				return args, 0, errQuotes
 			}
-			word, rest = word+quoted, after
+			word = word + quoted
+			rest = after
 		}
 		args = append(args, word)
 	}

@@ -91,7 +91,8 @@ func cutRecord(b []byte) (kind record, content, rest []byte, ok bool) {
 	if len(b) < recordHeader {
 		return 0, nil, nil, false
 	}
-	size, rest := binary.LittleEndian.Uint32(b[1:]), b[recordHeader:]
+	size := binary.LittleEndian.Uint32(b[1:])
+	rest = b[recordHeader:]
 	if size > uint32(len(rest)) {
 		return 0, nil, nil, false
 	}

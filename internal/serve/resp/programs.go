@@ -44,7 +44,8 @@ type round struct {
 // The size of a reply is unknown until its command has run. So the programs share a small amount
 // of room, and one that needs more changes nothing. It runs again when it is the first in line.
 func (b *batch) runRound(from int) {
-	c, r := b.conn, &b.round
+	c := b.conn
+	r := &b.round
 	r.ready = append(r.ready[:0], from)
 	if first := b.task(from); first.needsRoom {
 		b.starved = b.starved || b.held > trusted.unread || !c.transfer.Take(c.ctx, keyspace.MaxReplyBytes)
@@ -70,13 +71,19 @@ func (b *batch) runRound(from int) {
 
 // runPrograms runs the tasks that are ready. Each program gets spare bytes of extra room.
 func (b *batch) runPrograms(spare int) {
-	s, r, size := b.conn.server, &b.round, 0
+	s := b.conn.server
+	r := &b.round
+	size := 0
 	began := b.engine.Stopwatch()
-	r.executions, r.firsts = slices.Grow(r.executions[:0], len(r.ready)), r.firsts[:0]
+	r.executions = slices.Grow(r.executions[:0], len(r.ready))
+	r.firsts = r.firsts[:0]
 	for _, i := range r.ready {
-		n, first := len(r.executions), b.task(i)
+		n := len(r.executions)
+		first := b.task(i)
 		e := &r.executions[:n+1][n]
-		switch e.Err, e.Source = nil, limiter.SourceOwner; {
+		e.Err = nil
+		e.Source = limiter.SourceOwner
+		switch {
 		case b.conn.ctx.Err() != nil: // slow scripts must not delay Close
 			b.fail(first, b.conn.failureOf(b.conn.ctx.Err()))
 		case !b.build(&e.Program, i, spare):
@@ -90,9 +97,11 @@ func (b *batch) runPrograms(spare int) {
 			b.receive(first, e)
 		default:
 			e.Tag = first.keys[0].Lo
-			r.executions, r.firsts = r.executions[:n+1], append(r.firsts, i)
+			r.executions = r.executions[:n+1]
+			r.firsts = append(r.firsts, i)
 		}
-		if size += len(e.Program.Body); size > roundBytes {
+		size += len(e.Program.Body)
+		if size > roundBytes {
 			break
 		}
 	}
@@ -121,7 +130,9 @@ func (b *batch) keepLocal(first int) {
 
 // runHere runs a program that has no keys, and so no owner.
 func (s *Server) runHere(p *keyspace.Program) {
-	p.Now, p.Values, p.Status = time.Now().UnixNano(), p.Values[:0], keyspace.Done
+	p.Now = time.Now().UnixNano()
+	p.Values = p.Values[:0]
+	p.Status = keyspace.Done
 	if r := s.runner(); !r.Run(p, 0) && !r.Run(p, decide.MinCountWait) {
 		p.Status = keyspace.Busy
 	}
@@ -130,7 +141,9 @@ func (s *Server) runHere(p *keyspace.Program) {
 // build makes p the program that begins with b.pending[first]. It reports false if that is too large.
 func (b *batch) build(p *keyspace.Program, first, spare int) bool {
 	members := b.members(first)
-	p.Keys, p.Reply, p.MaxLife = p.Keys[:0], p.Reply[:0], b.conn.server.maxLife.Load()
+	p.Keys = p.Keys[:0]
+	p.Reply = p.Reply[:0]
+	p.MaxLife = b.conn.server.maxLife.Load()
 	p.Control = keyspace.Control{Database: counter.DatabaseOf(int(b.pending[first].database))}
 	if b.atomic && len(b.task(first).keys) > 0 {
 		p.Keys = append(p.Keys, b.conn.watched.keys...)
@@ -143,7 +156,8 @@ func (b *batch) build(p *keyspace.Program, first, spare int) bool {
 		p.Body = appendNumber(p.Body, 0)
 	}
 	for _, i := range members {
-		if b.appendCommand(p, i); len(p.Body) > keyspace.MaxBodyBytes || len(p.Keys) > keyspace.MaxKeys {
+		b.appendCommand(p, i)
+		if len(p.Body) > keyspace.MaxBodyBytes || len(p.Keys) > keyspace.MaxKeys {
 			return false
 		}
 	}
@@ -153,9 +167,11 @@ func (b *batch) build(p *keyspace.Program, first, spare int) bool {
 // members returns the tasks of the program that begins with b.pending[first]. In a transaction,
 // those are all with its tag. Otherwise they are few enough for a quick run.
 func (b *batch) members(first int) []int {
-	r, t := &b.round, b.task(first)
+	r := &b.round
+	t := b.task(first)
 	r.members = append(r.members[:0], first)
-	size, alone := len(b.pending[first].text), t.alone || t.needsRoom || t.needsSource
+	size := len(b.pending[first].text)
+	alone := t.alone || t.needsRoom || t.needsSource
 	for ; t.next != 0; t = b.task(t.next) {
 		size += len(b.pending[t.next].text)
 		if !b.atomic && (alone || t.local != b.task(t.next).local || len(r.members) == programTasks || size > programBytes) {
@@ -180,13 +196,15 @@ func (b *batch) appendSources(body []byte, members []int) []byte {
 
 // appendCommand adds b.pending[i] to a program. The owner needs the names of keys only for scripts.
 func (b *batch) appendCommand(program *keyspace.Program, i int) {
-	p, t := &b.pending[i], b.task(i)
+	p := &b.pending[i]
+	t := b.task(i)
 	if p.command.join == nil {
 		b.args, _, _ = parse(p.text, b.args[:0], &trusted)
 	} else {
 		b.args = append(b.args[:0], "", "", p.text)[:1+p.command.keyStep()]
 	}
-	if b.args[0] = p.command.name; t.sha != "" {
+	b.args[0] = p.command.name
+	if t.sha != "" {
 		b.args[1] = t.sha
 	} else {
 		clear(b.args[1:][:len(t.keys)])
@@ -199,7 +217,8 @@ func (b *batch) appendCommand(program *keyspace.Program, i int) {
 	for _, key := range t.keys {
 		slot := slices.Index(program.Keys, key.Hi)
 		if slot < 0 {
-			slot, program.Keys = len(program.Keys), append(program.Keys, key.Hi)
+			slot = len(program.Keys)
+			program.Keys = append(program.Keys, key.Hi)
 		}
 		body = appendNumber(body, slot)
 	}
@@ -233,7 +252,8 @@ func (b *batch) receive(first *task, e *decide.Execution) {
 
 // readRecords returns an error if sending first again would be of no use.
 func (b *batch) readRecords(first *task, e *decide.Execution) protocol.Failure {
-	latest, next := first, first
+	latest := first
+	next := first
 	for kind, content, rest, ok := cutRecord(e.Program.Reply); ok; kind, content, rest, ok = cutRecord(rest) {
 		switch {
 		case kind >= recordUnsupported:
@@ -248,7 +268,9 @@ func (b *batch) readRecords(first *task, e *decide.Execution) protocol.Failure {
 		case kind == recordNeedsRoom:
 			return errTooLarge
 		case len(content) > 0:
-			next.reply, next.denied, next.decidedBy = b.tasks.keep(content), kind == recordDenial, e.Source
+			next.reply = b.tasks.keep(content)
+			next.denied = kind == recordDenial
+			next.decidedBy = e.Source
 			latest, next = next, b.complete(next)
 		}
 	}

@@ -141,7 +141,9 @@ func TestValuesLiveWhileTheyAreUsed(t *testing.T) {
 
 func TestOwnerWithoutARunner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, l, newRunner := testcluster.New(t, testcluster.Options{}), newPipes(), keyspace.NewRunner
+		c := testcluster.New(t, testcluster.Options{})
+		l := newPipes()
+		newRunner := keyspace.NewRunner
 		serve(t, c.Start("server", testcluster.NodeOptions{}).Node, l, Options{})
 		keyspace.NewRunner = nil
 		defer func() { keyspace.NewRunner = newRunner }()

@@ -26,8 +26,11 @@ func (b *batch) reply() (finished bool) {
 			b.suspend()
 			return false
 		}
-		b.out.Buf, b.out.RESP3, b.copied = append(b.out.Buf, b.early.Buf[b.copied:p.earlyEnd]...), p.resp3, p.earlyEnd
-		from, first := len(b.out.Buf), b.written
+		b.out.Buf = append(b.out.Buf, b.early.Buf[b.copied:p.earlyEnd]...)
+		b.out.RESP3 = p.resp3
+		b.copied = p.earlyEnd
+		from := len(b.out.Buf)
+		first := b.written
 		f := b.writeNext()
 		for b.pending[b.written-1].continued {
 			f = cmp.Or(f, b.writeNext())
@@ -66,7 +69,10 @@ func (b *batch) writeResult(p *pending, op *decide.Command) (f protocol.Failure)
 	if op.Err != nil {
 		f = b.conn.failureOf(op.Err)
 	} else {
-		c.out, c.Command, c.interval, c.denied = &b.out, op, p.interval, false
+		c.out = &b.out
+		c.Command = op
+		c.interval = p.interval
+		c.denied = false
 		f = p.reply(c)
 	}
 	b.report(p, op.Key, op.Source, outcomeOf(f != "", c.denied))
@@ -87,7 +93,8 @@ func (b *batch) writeTask(p *pending, t *task) protocol.Failure {
 		b.conn.noteScriptError(t)
 	}
 	b.tasks.unwritten -= len(t.reply)
-	b.out.Buf, t.reply = append(b.out.Buf, t.reply...), nil
+	b.out.Buf = append(b.out.Buf, t.reply...)
+	t.reply = nil
 	return t.failure
 }
 
@@ -143,7 +150,8 @@ func (b *batch) count(cmd *command, failed bool) {
 		b.flushTally()
 		b.tally.name = cmd.index
 	}
-	if b.tally.n++; failed {
+	b.tally.n++
+	if failed {
 		b.tally.failed++
 	}
 }

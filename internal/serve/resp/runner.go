@@ -37,7 +37,8 @@ func (r *runner) Run(p *keyspace.Program, within time.Duration) (finished bool) 
 	deadline := time.Now().Add(within)
 	// A program that only had to be compiled does not wait for slow ones. Another call may have
 	// compiled its scripts since the quick run.
-	if m.compile(); len(m.attached) > 0 && m.run(time.Time{}) {
+	m.compile()
+	if len(m.attached) > 0 && m.run(time.Time{}) {
 		return true
 	}
 	select {

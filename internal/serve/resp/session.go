@@ -56,7 +56,8 @@ func (c *conn) logIn(password string) protocol.Failure {
 		c.warn("rejected a Redis client's password: it must be one of http.check_tokens or http.auth_tokens")
 		return "WRONGPASS invalid username-password pair or user is disabled."
 	}
-	c.password, c.authenticated = given, true
+	c.password = given
+	c.authenticated = true
 	return ""
 }
 
@@ -78,13 +79,15 @@ func auth(b *batch, args []string) protocol.Failure {
 // hello handles HELLO [version [AUTH user password] [SETNAME name]].
 func hello(b *batch, args []string) protocol.Failure {
 	c := b.conn
-	version, name := int64(2), c.name
+	version := int64(2)
+	name := c.name
 	if c.resp3 {
 		version = 3
 	}
 	if len(args) > 1 {
 		var ok bool
-		if version, ok = protocol.ParseInt(args[1]); !ok {
+		version, ok = protocol.ParseInt(args[1])
+		if !ok {
 			return "ERR Protocol version is not an integer or out of range"
 		}
 		if version != 2 && version != 3 {
@@ -95,7 +98,8 @@ func hello(b *batch, args []string) protocol.Failure {
 	for rest := args[min(2, len(args)):]; len(rest) > 0; {
 		switch {
 		case protocol.Is(rest[0], "auth") && len(rest) >= 3:
-			password, rest = &rest[2], rest[3:]
+			password = &rest[2]
+			rest = rest[3:]
 		case protocol.Is(rest[0], "setname") && len(rest) >= 2:
 			if f := setName(&name, "Client names", rest[1]); f != "" {
 				return f
@@ -115,7 +119,9 @@ func hello(b *batch, args []string) protocol.Failure {
 			"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	}
 	w := &b.early
-	c.name, c.resp3, w.RESP3 = name, version == 3, version == 3
+	c.name = name
+	c.resp3 = version == 3
+	w.RESP3 = version == 3
 	w.Pairs(7)
 	w.Bulk("server", "redis", "version", redisVersion, "proto")
 	w.Integer(version)
@@ -147,7 +153,8 @@ func quit(b *batch, _ []string) protocol.Failure {
 func reset(b *batch, _ []string) protocol.Failure {
 	c := b.conn
 	c.endTransaction()
-	c.session, b.early.RESP3 = session{libName: c.libName, libVersion: c.libVersion}, false
+	c.session = session{libName: c.libName, libVersion: c.libVersion}
+	b.early.RESP3 = false
 	c.checkToken()
 	b.early.Raw("+RESET\r\n")
 	return ""
@@ -191,7 +198,9 @@ var clientArity = map[string]int{
 }
 
 func client(b *batch, args []string) protocol.Failure {
-	c, w, sub := b.conn, &b.early, strings.ToLower(protocol.Clip(args[1]))
+	c := b.conn
+	w := &b.early
+	sub := strings.ToLower(protocol.Clip(args[1]))
 	switch arity, known := clientArity[sub]; {
 	case sub == "tracking" || sub == "caching":
 		return errUnsupported("CLIENT "+strings.ToUpper(sub), "turn off client-side caching")

@@ -13,7 +13,8 @@ import (
 // increment handles INCR and INCRBY, or with sign -1 DECR and DECRBY.
 func increment(sign int64) handler {
 	return func(c *call, args []string) protocol.Failure {
-		by, ok := int64(1), true
+		by := int64(1)
+		ok := true
 		if len(args) == 3 {
 			by, ok = protocol.ParseInt(args[2])
 		}
@@ -72,12 +73,15 @@ func set(c *call, args []string) protocol.Failure {
 		case protocol.Is(option, "get"):
 			withGet = true
 		case compares(option) && len(rest) > 1 && condition == 0 && (comparison == "" || strings.EqualFold(comparison, option)):
-			comparison, operand, rest = option, rest[1], rest[1:]
+			comparison = option
+			operand = rest[1]
+			rest = rest[1:]
 		case comparesDigests(option):
 			return errDigests
 		default:
 			var ok bool
-			if rest, ok = expiry.read(rest, "keepttl"); !ok {
+			rest, ok = expiry.read(rest, "keepttl")
+			if !ok {
 				return protocol.ErrSyntax
 			}
 		}
@@ -149,7 +153,8 @@ func (c *call) store(text string, op counter.Op, reply replyFunc) protocol.Failu
 	}
 	f := c.apply(op, reply)
 	if f == "" && c.Result.Applied && c.value.Kind != keyspace.Missing {
-		c.value.Kind, c.value.Data = next.Kind, next.Data
+		c.value.Kind = next.Kind
+		c.value.Data = next.Data
 	}
 	return f
 }

@@ -49,7 +49,11 @@ type tasks struct {
 }
 
 func (ts *tasks) reset() {
-	ts.list, ts.keys, ts.replies, ts.unwritten, ts.indexed = emptied(ts.list), ts.keys[:0], ts.replies[:0], 0, 0
+	ts.list = emptied(ts.list)
+	ts.keys = ts.keys[:0]
+	ts.replies = ts.replies[:0]
+	ts.unwritten = 0
+	ts.indexed = 0
 	clear(ts.used)
 }
 
@@ -68,7 +72,8 @@ func (ts *tasks) use(key limiter.Subject) bool {
 // assign makes t the task of p. Its keys are the last n of ts.keys.
 func (ts *tasks) assign(p *pending, t task, n int) {
 	t.keys = ts.keys[len(ts.keys)-n:]
-	p.route, p.index = byProgram, len(ts.list)
+	p.route = byProgram
+	p.index = len(ts.list)
 	ts.list = append(ts.list, t)
 }
 
@@ -79,7 +84,8 @@ func (ts *tasks) refuse(p *pending, f protocol.Failure) {
 
 // keep returns a copy of a reply.
 func (ts *tasks) keep(reply []byte) []byte {
-	if ts.unwritten += len(reply); len(ts.replies)+len(reply) > readSize {
+	ts.unwritten += len(reply)
+	if len(ts.replies)+len(reply) > readSize {
 		return slices.Clone(reply)
 	}
 	ts.replies = append(ts.replies, reply...)
@@ -95,13 +101,15 @@ const (
 
 // addTask makes the current command a task.
 func (b *batch) addTask(keys []string, t task) protocol.Failure {
-	c, subjects := b.conn, b.tasks.keys
+	c := b.conn
+	subjects := b.tasks.keys
 	for _, key := range keys {
 		if c.server.keys.Upgrading(c.database, key) {
 			return c.logged(errUpgrading)
 		}
 		subject := c.subject(key)
-		if subjects = append(subjects, subject); subject.Lo != subjects[len(b.tasks.keys)].Lo {
+		subjects = append(subjects, subject)
+		if subject.Lo != subjects[len(b.tasks.keys)].Lo {
 			return c.logged(errCrossSlot)
 		}
 	}
@@ -124,7 +132,7 @@ func (b *batch) reroute(all bool) {
 		switch op := &b.ops[p.index]; {
 		case all && b.conn.server.keys.Upgrading(int(p.database), p.key):
 			b.tasks.refuse(p, b.conn.logged(errUpgrading))
-		case all || op.Result.NeedsProgram && op.Err == nil:
+		case all || (op.Result.NeedsProgram && op.Err == nil):
 			b.tasks.keys = append(b.tasks.keys, op.Key)
 			b.tasks.assign(p, task{}, 1)
 		}
@@ -143,7 +151,8 @@ func (b *batch) linkTasks() {
 	for i := range b.pending {
 		if t := b.task(i); t != nil && len(t.keys) > 0 {
 			if previous := ts.latest[t.keys[0].Lo]; previous != nil {
-				previous.next, t.blocked = i, true
+				previous.next = i
+				t.blocked = true
 			}
 			ts.latest[t.keys[0].Lo] = t
 		}
@@ -161,7 +170,8 @@ func (b *batch) task(i int) *task {
 
 // complete marks t as done, and returns the next task with its tag, or nil.
 func (b *batch) complete(t *task) *task {
-	if t.done = true; t.next == 0 {
+	t.done = true
+	if t.next == 0 {
 		return nil
 	}
 	next := b.task(t.next)

@@ -20,11 +20,14 @@ func throttle(c *call, args []string) protocol.Failure {
 	numbers := [4]int64{3: 1}
 	for i, arg := range args[2:] {
 		var err error
-		if numbers[i], err = strconv.ParseInt(arg, 10, 64); err != nil {
+		numbers[i], err = strconv.ParseInt(arg, 10, 64)
+		if err != nil {
 			return errCell + "Couldn't parse as integer: " + protocol.Failure(protocol.Clip(arg))
 		}
 	}
-	burst, count, quantity := numbers[0], numbers[1], numbers[3]
+	burst := numbers[0]
+	count := numbers[1]
+	quantity := numbers[3]
 	period, periodFits := multiply(numbers[2], int64(time.Second))
 	if count == 0 || period/count == 0 {
 		return errCell + "Zero rates are not supported"
@@ -43,10 +46,15 @@ func throttle(c *call, args []string) protocol.Failure {
 const maxRefill = int64(200 * 365 * 24 * time.Hour)
 
 func replyThrottle(c *call) protocol.Failure {
-	interval, cost, tolerance, debt := c.interval, c.Op.Value, c.Op.Max, c.Result.Value
-	limited, retry := int64(0), int64(-1)
+	interval := c.interval
+	cost := c.Op.Value
+	tolerance := c.Op.Max
+	debt := c.Result.Value
+	limited := int64(0)
+	retry := int64(-1)
 	if !c.Result.Applied {
-		limited, c.denied = 1, true
+		limited = 1
+		c.denied = true
 		if cost <= tolerance {
 			retry = cellSeconds(debt - (tolerance - cost))
 		}
@@ -64,8 +72,9 @@ func cellSeconds(ns int64) int64 { return (ns/int64(time.Millisecond) + 999) / 1
 
 // multiply returns a×b, or the end of int64 that the product passes.
 func multiply(a, b int64) (product int64, exact bool) {
-	switch product = a * b; {
-	case b == 0 || product/b == a && (a != math.MinInt64 || b != -1):
+	product = a * b
+	switch {
+	case b == 0 || (product/b == a && (a != math.MinInt64 || b != -1)):
 		return product, true
 	case (a < 0) != (b < 0):
 		return math.MinInt64, false

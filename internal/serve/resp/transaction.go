@@ -70,7 +70,9 @@ func (b *batch) queue(cmd *command, args []string, text string) {
 			ops = 16 * len(args) // for the memory of the reply
 		}
 		size := 2*len(text) + ops*queuedOpBytes // the text is copied by EXEC
-		tx.commands, tx.ops, tx.held = tx.commands+1, tx.ops+ops, tx.held+size
+		tx.commands = tx.commands + 1
+		tx.ops = tx.ops + ops
+		tx.held = tx.held + size
 		switch allowed := b.conn.hold(size); {
 		case tx.ops > maxQueued:
 			b.reject(cmd, errQueueFull)
@@ -155,7 +157,8 @@ func (b *batch) sendAtomically() bool {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(i, j int) int {
-		x, y := b.ops[i].Key, b.ops[j].Key
+		x := b.ops[i].Key
+		y := b.ops[j].Key
 		return cmp.Or(cmp.Compare(x.Hi, y.Hi), cmp.Compare(x.Lo, y.Lo), i-j)
 	})
 	steps := make([]decide.Command, 0, len(order))
@@ -178,8 +181,11 @@ func (b *batch) sendAtomically() bool {
 	}
 	b.send(steps)
 	for n, i := range order {
-		op, step := &b.ops[i], &steps[stepOf[n]]
-		op.Result, op.Source, op.Err = step.Result, step.Source, step.Err
+		op := &b.ops[i]
+		step := &steps[stepOf[n]]
+		op.Result = step.Result
+		op.Source = step.Source
+		op.Err = step.Err
 		if isPlainAdd(&op.Op) && op.Result.Applied {
 			op.Result.Value = op.Result.Before + op.Op.Value
 			step.Result.Before = op.Result.Value

@@ -30,7 +30,8 @@ func serveAll(t *testing.T, c *testcluster.Cluster) (listeners []*pipes) {
 func TestWatchAndFlushFollowRedis(t *testing.T) {
 	l := testkit.Listen(t)
 	serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
-	ours, theirs := dial(t, l.Addr().String()), dial(t, redistest.Start(t))
+	ours := dial(t, l.Addr().String())
+	theirs := dial(t, redistest.Start(t))
 	for _, before := range []string{"ping", "set k 5", "set k text", "zadd k 1 a", "set k text; del k"} {
 		for _, between := range []string{
 			"get k; ttl k; zcard k", "incr k", "incr k | decr k", "set k 7 | del k", "set k x | del k", "del k", "expire k 100",

@@ -13,7 +13,8 @@ type totals struct{ delivered, dropped, expired, failures uint64 }
 func (s *Sender) Samples() []metrics.Sample {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, oldest := time.Now(), time.Duration(0)
+	now := time.Now()
+	oldest := time.Duration(0)
 	for _, d := range s.pending {
 		oldest = max(oldest, now.Sub(d.message.Timestamp))
 	}

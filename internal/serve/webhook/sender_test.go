@@ -57,7 +57,8 @@ func (r *receiver) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, errors.New("connection refused")
 	}
 	w := httptest.NewRecorder()
-	if handler(w, request); request.Context().Err() != nil {
+	handler(w, request)
+	if request.Context().Err() != nil {
 		return nil, request.Context().Err()
 	}
 	r.mu.Lock()

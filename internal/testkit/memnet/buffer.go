@@ -19,8 +19,10 @@ func (b *buffer) add(p []byte) {
 // take moves up to len(p) bytes from the front of b into p, and returns their number.
 func (b *buffer) take(p []byte) int {
 	n := copy(p, b.bytes[b.start:])
-	if b.start += n; b.start == len(b.bytes) {
-		b.bytes, b.start = b.bytes[:0], 0
+	b.start += n
+	if b.start == len(b.bytes) {
+		b.bytes = b.bytes[:0]
+		b.start = 0
 	}
 	return n
 }

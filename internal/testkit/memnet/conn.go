@@ -27,7 +27,8 @@ type conn struct {
 
 // connect creates a stream from a host to a listener. The caller holds n.mu.
 func (n *Network) connect(from *Host, to *listener, owner *Transport) (near, far *conn) {
-	there, back := newFlow(n, from.addr, to.host.addr), newFlow(n, to.host.addr, from.addr)
+	there := newFlow(n, from.addr, to.host.addr)
+	back := newFlow(n, to.host.addr, from.addr)
 	there.back, back.back = back, there
 	s := &stream{}
 	near = &conn{stream: s, host: from, owner: owner, local: netip.AddrPortFrom(from.addr, from.nextPort()), remote: to.addr, in: back, out: there}

@@ -68,7 +68,8 @@ func (d *pendingDial) try() (*conn, dialWait, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	there, back := link{d.from.addr, d.to.Addr()}, link{d.to.Addr(), d.from.addr}
+	there := link{d.from.addr, d.to.Addr()}
+	back := link{d.to.Addr(), d.from.addr}
 	switch {
 	case d.from.crashed:
 		return nil, dialWait{}, net.ErrClosed

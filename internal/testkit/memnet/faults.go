@@ -52,7 +52,8 @@ func (n *Network) cut(links ...link) {
 func (n *Network) Reject(a, b netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults.rejected[link{a, b}], n.faults.rejected[link{b, a}] = true, true
+	n.faults.rejected[link{a, b}] = true
+	n.faults.rejected[link{b, a}] = true
 	for s := range n.streams {
 		for _, f := range s.flows() {
 			if n.faults.rejected[link{f.from, f.to}] {
@@ -77,7 +78,8 @@ func (n *Network) Heal() {
 func (n *Network) Delay(base, jitter time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults.base, n.faults.jitter = base, jitter
+	n.faults.base = base
+	n.faults.jitter = jitter
 }
 
 // Loss sets the probability, from 0 to 1, that a packet is lost or that a write to a stream must

@@ -53,7 +53,8 @@ func TestJitterKeepsStreamsInOrder(t *testing.T) {
 // came.
 func sendMany(t *testing.T, n *memnet.Network, count int) []string {
 	t.Helper()
-	from, to := gossip(t, n, 1), gossip(t, n, 2)
+	from := gossip(t, n, 1)
+	to := gossip(t, n, 2)
 	for i := range count {
 		if _, err := from.WriteTo([]byte(strconv.Itoa(i)), at(2)); err != nil {
 			t.Fatal(err)
@@ -132,7 +133,8 @@ func TestSameSeedGivesSameFaults(t *testing.T) {
 func TestPacketsInFlightAreLostInACut(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		n.Delay(time.Second, 0)
-		from, to := gossip(t, n, 1), gossip(t, n, 2)
+		from := gossip(t, n, 1)
+		to := gossip(t, n, 2)
 		if _, err := from.WriteTo([]byte("x"), at(2)); err != nil {
 			t.Fatal(err)
 		}
@@ -241,7 +243,8 @@ func TestPausedHostKeepsPackets(t *testing.T) {
 			inBubble(t, func(t *testing.T, n *memnet.Network) {
 				h := n.Host(addr(paused))
 				h.Pause()
-				from, to := gossip(t, n, 1), gossip(t, n, 2)
+				from := gossip(t, n, 1)
+				to := gossip(t, n, 2)
 				for i := range 2000 {
 					if _, err := from.WriteTo([]byte(strconv.Itoa(i)), at(2)); err != nil {
 						t.Fatal(err)
@@ -311,7 +314,8 @@ func TestCrashResetArrivesAfterTheHeal(t *testing.T) {
 
 func TestCrashedHostSendsNoPackets(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
-		from, to := gossip(t, n, 1), gossip(t, n, 2)
+		from := gossip(t, n, 1)
+		to := gossip(t, n, 2)
 		n.Host(addr(1)).Crash()
 		if _, err := from.WriteTo([]byte("x"), at(2)); err != nil {
 			t.Fatal(err)
@@ -327,7 +331,8 @@ func TestCrashedHostSendsNoPackets(t *testing.T) {
 func TestCrashOfAPausedHost(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
-		from, to := gossip(t, n, 3), gossip(t, n, 1)
+		from := gossip(t, n, 3)
+		to := gossip(t, n, 1)
 		write(t, b, "before")
 		for _, host := range []byte{2, 3} {
 			n.Host(addr(host)).Pause()

@@ -63,7 +63,8 @@ func (f *flow) write(p []byte) (n int, err error) {
 		sent, err := f.send(p[n:])
 		until := f.writer.deadline
 		f.network.mu.Unlock()
-		if n += sent; err != nil || n == len(p) {
+		n += sent
+		if err != nil || n == len(p) {
 			return n, err
 		}
 		f.writer.sleep(until)
@@ -169,7 +170,8 @@ func (f *flow) reroute(now time.Time) {
 		if at.Before(f.last) {
 			at = f.last
 		}
-		f.inFlight[i].at, f.last = at, at
+		f.inFlight[i].at = at
+		f.last = at
 	}
 	f.reader.wake()
 }
@@ -243,7 +245,9 @@ func (f *flow) reset() {
 // closeRead closes the reading end and discards unread bytes.
 func (f *flow) closeRead() {
 	f.readClosed = true
-	f.arrived, f.inFlight, f.unread = buffer{}, nil, 0
+	f.arrived = buffer{}
+	f.inFlight = nil
+	f.unread = 0
 	f.readErr = io.EOF
 	f.reader.wake()
 	f.writer.wake()

@@ -14,7 +14,8 @@ import (
 
 func TestTransportHasPacketsAndStreams(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
-		one, two := gossip(t, n, 1), gossip(t, n, 2)
+		one := gossip(t, n, 1)
+		two := gossip(t, n, 2)
 		ip, p, err := two.FinalAdvertiseAddr("ignored", 1)
 		if err != nil || ip.String() != addr(2).String() || p != port {
 			t.Errorf("advertises %v:%d, %v", ip, p, err)
@@ -43,7 +44,8 @@ func TestTransportHasPacketsAndStreams(t *testing.T) {
 
 func TestShutdownEndsStreamsAndDials(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
-		one, two := gossip(t, n, 1), gossip(t, n, 2)
+		one := gossip(t, n, 1)
+		two := gossip(t, n, 2)
 		dialled, err := one.DialTimeout(at(2), time.Second)
 		if err != nil {
 			t.Fatal(err)

@@ -47,7 +47,8 @@ func pair(t *testing.T, n *memnet.Network) (near, far net.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if far, err = l.Accept(); err != nil {
+	far, err = l.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -109,8 +109,11 @@ func (h *Host) crash(off bool) {
 		return
 	}
 	paused := h.paused
-	h.crashed, h.paused, h.held = true, false, nil
-	if h.off = off; off {
+	h.crashed = true
+	h.paused = false
+	h.held = nil
+	h.off = off
+	if off {
 		n.reroute() // holds back the resets below
 	}
 	h.dropUnsent(time.Now())

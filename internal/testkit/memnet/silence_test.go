@@ -74,7 +74,8 @@ func TestRejectResetsAndRefusesUntilHeal(t *testing.T) {
 
 func TestRejectLosesPackets(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
-		one, two := gossip(t, n, 1), gossip(t, n, 2)
+		one := gossip(t, n, 1)
+		two := gossip(t, n, 2)
 		n.Reject(addr(1), addr(2))
 		one.WriteTo([]byte("lost"), at(2))
 		n.Heal()

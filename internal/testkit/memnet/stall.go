@@ -46,7 +46,9 @@ func (h *Host) Stall(d time.Duration) {
 func (h *Host) Throttle(stopped, period time.Duration) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
-	h.schedule.start, h.schedule.stopped, h.schedule.period = time.Now(), stopped, period
+	h.schedule.start = time.Now()
+	h.schedule.stopped = stopped
+	h.schedule.period = period
 }
 
 // nextRunTime returns the first time at or after t at which the programs at addr run. The caller
@@ -83,7 +85,8 @@ func (f *flow) dropUnsent(now time.Time) {
 		f.unread -= len(s.bytes)
 		end = s.end
 	}
-	f.inFlight, f.last = f.inFlight[:i], now
+	f.inFlight = f.inFlight[:i]
+	f.last = now
 	if i > 0 {
 		f.last = f.inFlight[i-1].at
 	}

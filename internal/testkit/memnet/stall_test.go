@@ -27,7 +27,8 @@ func TestStallDefersInputAndOutput(t *testing.T) {
 
 func TestStallDefersPackets(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
-		one, two := gossip(t, n, 1), gossip(t, n, 2)
+		one := gossip(t, n, 1)
+		two := gossip(t, n, 2)
 		n.Host(addr(2)).Stall(time.Second)
 		one.WriteTo([]byte("in"), at(2))
 		two.WriteTo([]byte("out"), at(1))

@@ -45,7 +45,8 @@ func New(t *testing.T, config string) *Server {
 // Write replaces a file, and returns its path.
 func (s *Server) Write(name, text string) string {
 	s.t.Helper()
-	file, next := filepath.Join(s.dir, name), filepath.Join(s.dir, "next")
+	file := filepath.Join(s.dir, name)
+	next := filepath.Join(s.dir, "next")
 	testkit.Must(s.t, os.MkdirAll(filepath.Dir(file), 0o700))
 	testkit.Must(s.t, os.WriteFile(next, []byte(text), 0o600))
 	testkit.Must(s.t, os.Rename(next, file))
@@ -79,7 +80,9 @@ func (s *Server) NewCertificate(group, caSetting string) *tls.Config {
 	cert, key := testkit.SelfSigned(s.t)
 	if _, set := s.Options.Settings[group+".cert"]; !set { // a running server reads the map
 		file := filepath.Join(s.dir, "cert.pem")
-		s.Options.Settings[group+".cert"], s.Options.Settings[group+".key"], s.Options.Settings[group+"."+caSetting] = file, file, file
+		s.Options.Settings[group+".cert"] = file
+		s.Options.Settings[group+".key"] = file
+		s.Options.Settings[group+"."+caSetting] = file
 	}
 	s.Write("cert.pem", string(cert)+string(key))
 	pair, err := tls.X509KeyPair(cert, key)
@@ -94,7 +97,8 @@ func (s *Server) NewCertificate(group, caSetting string) *tls.Config {
 
 // Get returns the body of a page of the HTTP API.
 func (s *Server) Get(path string) string {
-	r, w := httptest.NewRequestWithContext(s.t.Context(), http.MethodGet, path, nil), httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(s.t.Context(), http.MethodGet, path, nil)
+	w := httptest.NewRecorder()
 	r.Header.Set("Authorization", "Bearer "+AdminToken)
 	s.Handler().ServeHTTP(w, r)
 	return w.Body.String()

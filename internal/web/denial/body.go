@@ -81,7 +81,8 @@ func compileBody(body, contentType string) (template, error) {
 		return nil, err
 	}
 	if isJSON(contentType) {
-		if t, err = t.asJSON(); err != nil {
+		t, err = t.asJSON()
+		if err != nil {
 			return nil, fmt.Errorf("%w; a placeholder must be a whole value or inside a string, and other text needs content_type: text/plain", err)
 		}
 	}

@@ -20,10 +20,12 @@ type Response struct {
 func Compile(body, contentType string, headers []Header, fault func(field, format string, args ...any)) *Response {
 	r := new(Response)
 	var err error
-	if r.contentType, err = contentTypeOf(body, contentType); err != nil {
+	r.contentType, err = contentTypeOf(body, contentType)
+	if err != nil {
 		fault("content_type", "%v", err)
 	}
-	if r.body, err = compileBody(body, r.contentType); err != nil {
+	r.body, err = compileBody(body, r.contentType)
+	if err != nil {
 		fault("body", "%v", err)
 	}
 	size := 0

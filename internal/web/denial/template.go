@@ -34,7 +34,8 @@ func parse(text string) (template, error) {
 			start++
 		}
 		if rest, ok := strings.CutPrefix(text[start:], literalBraces); ok {
-			t, text = append(t, part{text: text[:start+2]}), rest
+			t = append(t, part{text: text[:start+2]})
+			text = rest
 			continue
 		}
 		name, rest, closed := strings.Cut(text[start+2:], "}}")
@@ -46,14 +47,16 @@ func parse(text string) (template, error) {
 			return nil, fmt.Errorf("unknown placeholder %.40q: use one of %s, or write %s for literal braces",
 				"{{"+name+"}}", placeholderNames(), literalBraces)
 		}
-		t, text = append(t, part{text: text[:start], placeholder: &placeholders[i]}), rest
+		t = append(t, part{text: text[:start], placeholder: &placeholders[i]})
+		text = rest
 	}
 }
 
 // asJSON returns t as a JSON template, or an error if some values would make it invalid JSON.
 func (t template) asJSON() (template, error) {
 	t = slices.Clone(t)
-	inString, escaped := false, false
+	inString := false
+	escaped := false
 	for i := range t {
 		for _, c := range []byte(t[i].text) {
 			if c == '"' && !escaped {

@@ -53,11 +53,14 @@ func (p *placeholder) escaped(v *Values) string {
 		before := len(out)
 		switch {
 		case isPlain(s[0]):
-			out, s = append(out, s[0]), s[1:]
+			out = append(out, s[0])
+			s = s[1:]
 		case len(s) >= 3 && s[0] == '%' && isHex(s[1]) && isHex(s[2]):
-			out, s = append(out, s[:3]...), s[3:]
+			out = append(out, s[:3]...)
+			s = s[3:]
 		default:
-			out, s = fmt.Appendf(out, "%%%02X", s[0]), s[1:]
+			out = fmt.Appendf(out, "%%%02X", s[0])
+			s = s[1:]
 		}
 		if len(out) > p.longest {
 			return string(out[:before])
@@ -67,7 +70,7 @@ func (p *placeholder) escaped(v *Values) string {
 }
 
 func isPlain(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("-._~/:@", c) >= 0
+	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || strings.IndexByte("-._~/:@", c) >= 0
 }
 
 func isHex(c byte) bool { return strings.IndexByte("0123456789abcdefABCDEF", c) >= 0 }

@@ -60,7 +60,8 @@ const maxValues = 256
 // otherwise encoded. [ReadBodyField] must not be called for such a request.
 func BodyEncoded(h http.Header) bool {
 	for _, coding := range h["Content-Encoding"] {
-		if coding = strings.TrimSpace(coding); coding != "" && !strings.EqualFold(coding, "identity") {
+		coding = strings.TrimSpace(coding)
+		if coding != "" && !strings.EqualFold(coding, "identity") {
 			return true
 		}
 	}

@@ -126,7 +126,8 @@ func Unescape(s string) string {
 		c := s[i]
 		if c == '%' && i+2 < len(s) {
 			if decoded, err := strconv.ParseUint(s[i+1:i+3], 16, 8); err == nil {
-				c, i = byte(decoded), i+2
+				c = byte(decoded)
+				i = i + 2
 			}
 		}
 		b = append(b, c)
@@ -163,7 +164,9 @@ func NormalScheme(value string) string {
 	if end <= 0 || !isScheme(value[:end]) {
 		return value
 	}
-	first, tail, rest := value[:1], value[1:end], strings.TrimLeft(value[end:], " \t")
+	first := value[:1]
+	tail := value[1:end]
+	rest := strings.TrimLeft(value[end:], " \t")
 	if 'A' <= value[0] && value[0] <= 'Z' && strings.ToLower(tail) == tail && value[end:len(value)-len(rest)] == " " {
 		return value
 	}

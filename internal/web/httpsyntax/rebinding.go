@@ -23,7 +23,7 @@ func Rebound(r *http.Request) bool { return r.TLS == nil && fromBrowser(r.Header
 // drop Referer and replace User-Agent. It cannot drop Accept-Language, or add Sec-Fetch-Mode.
 // Node.js sends both of those.
 func fromBrowser(h http.Header) bool {
-	if h["Origin"] != nil || h["Sec-Fetch-Site"] != nil || h["Referer"] != nil || h["Accept-Language"] != nil && h["Sec-Fetch-Mode"] == nil {
+	if h["Origin"] != nil || h["Sec-Fetch-Site"] != nil || h["Referer"] != nil || (h["Accept-Language"] != nil && h["Sec-Fetch-Mode"] == nil) {
 		return true
 	}
 	agent := h["User-Agent"]

@@ -142,17 +142,21 @@ func unescape(s []byte) string {
 	var out []byte
 	for {
 		plain, rest, escaped := bytes.Cut(s, []byte(`\`))
-		if out = append(out, plain...); !escaped {
+		out = append(out, plain...)
+		if !escaped {
 			return string(out)
 		}
 		if rest[0] != 'u' {
-			out, s = append(out, "\"\\/\b\f\n\r\t"[strings.IndexByte(`"\/bfnrt`, rest[0])]), rest[1:]
+			out = append(out, "\"\\/\b\f\n\r\t"[strings.IndexByte(`"\/bfnrt`, rest[0])])
+			s = rest[1:]
 			continue
 		}
 		r := hexRune(rest[1:5])
-		if s = rest[5:]; bytes.HasPrefix(s, []byte(`\u`)) {
+		s = rest[5:]
+		if bytes.HasPrefix(s, []byte(`\u`)) {
 			if pair := utf16.DecodeRune(r, hexRune(s[2:6])); pair != utf8.RuneError {
-				r, s = pair, s[6:]
+				r = pair
+				s = s[6:]
 			}
 		}
 		if utf16.IsSurrogate(r) {

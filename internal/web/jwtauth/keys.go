@@ -85,7 +85,8 @@ func parseBlock(block *pem.Block) (public any, err error) {
 		public, err = x509.ParsePKCS1PublicKey(block.Bytes)
 	case "CERTIFICATE":
 		var certificate *x509.Certificate
-		if certificate, err = x509.ParseCertificate(block.Bytes); err == nil {
+		certificate, err = x509.ParseCertificate(block.Bytes)
+		if err == nil {
 			public = certificate.PublicKey
 		}
 	default:

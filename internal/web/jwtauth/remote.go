@@ -32,7 +32,7 @@ const (
 func CheckURL(address string) error {
 	u, err := url.Parse(address)
 	switch {
-	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
 		return errors.New("must be a URL such as https://login.example.com/.well-known/jwks.json")
 	case u.User != nil:
 		return errors.New("must not contain a user name or password")
@@ -44,7 +44,7 @@ func CheckURL(address string) error {
 
 func isLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && addr.Unmap().IsLoopback()
+	return strings.EqualFold(host, "localhost") || (err == nil && addr.Unmap().IsLoopback())
 }
 
 // Remote is a key set that is fetched from a URL in the background. It keeps the
@@ -133,7 +133,8 @@ func (r *Remote) run(ctx context.Context) {
 		if err == nil {
 			retry = minRetry
 		} else {
-			pause, retry = retry, min(2*retry, maxRetry)
+			pause = retry
+			retry = min(2*retry, maxRetry)
 		}
 		select {
 		case <-ctx.Done():
@@ -158,7 +159,8 @@ func (r *Remote) begin() {
 func (r *Remote) finish(succeeded, closed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.current, r.closed = succeeded, closed
+	r.current = succeeded
+	r.closed = closed
 	switch {
 	case closed:
 	case succeeded:
@@ -187,7 +189,8 @@ func (r *Remote) refresh(patience time.Duration) bool {
 		r.begin()
 		r.wake <- struct{}{} // finish has emptied it
 	}
-	pending, current := r.pending, r.current
+	pending := r.pending
+	current := r.current
 	r.mu.Unlock()
 	if pending == nil {
 		return current

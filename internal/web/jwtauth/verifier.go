@@ -74,7 +74,7 @@ func (v *Verifier) remoteKeys() *keySet {
 func (v *Verifier) checkWithRefresh(text string, patience time.Duration) (*entry, error) {
 	keys := v.remoteKeys()
 	e, token, err := v.check(text, keys)
-	if v.Remote == nil || !errors.Is(err, errUnknownKey) && !errors.Is(err, errSignature) || !v.keyMayBeNew(token, keys) {
+	if v.Remote == nil || (!errors.Is(err, errUnknownKey) && !errors.Is(err, errSignature)) || !v.keyMayBeNew(token, keys) {
 		return e, err
 	}
 	current := v.Remote.refresh(patience)
@@ -132,13 +132,14 @@ func (v *Verifier) check(text string, remote *keySet) (_ *entry, token *jwt.Toke
 	if err != nil {
 		return nil, token, err
 	}
-	e.by, e.keys = v, remote
+	e.by = v
+	e.keys = remote
 	return e, token, nil
 }
 
 // accepts reports whether any key, fetched or not, could have the given algorithm.
 func (v *Verifier) accepts(algorithm string) bool {
-	if v.Unverified || v.Remote != nil && !slices.Contains(hmacAlgorithms, algorithm) {
+	if v.Unverified || (v.Remote != nil && !slices.Contains(hmacAlgorithms, algorithm)) {
 		return slices.Contains(algorithms, algorithm)
 	}
 	return slices.ContainsFunc(v.Keys, func(k Key) bool { return k.fits(algorithm, "") })
@@ -147,7 +148,8 @@ func (v *Verifier) accepts(algorithm string) bool {
 // candidates returns the keys that may have signed token.
 func (v *Verifier) candidates(token *jwt.Token, remote *keySet) (any, error) {
 	var set jwt.VerificationKeySet
-	algorithm, id := token.Method.Alg(), keyID(token)
+	algorithm := token.Method.Alg()
+	id := keyID(token)
 	for _, keys := range [][]Key{v.Keys, remote.list()} {
 		for i := range keys {
 			if keys[i].fits(algorithm, id) {

@@ -113,7 +113,8 @@ func TestUnverifiedSkipsOnlyTheSignature(t *testing.T) {
 func TestDatesOfACachedToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		v, start := withSecret(), time.Now()
+		v := withSecret()
+		start := time.Now()
 		v.Leeway = 30 * time.Second
 		token := sign("HS256", secret, "", fmt.Sprintf(`{"nbf":%d,"exp":%d.5}`, start.Unix()+100, start.Unix()+200))
 		for _, step := range []struct {
@@ -137,7 +138,8 @@ func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 	}
 	e := new(entry)
 	for i := range 3 * generationSize {
-		if c.put(sum(i), e); c.get(sum(0)) == nil {
+		c.put(sum(i), e)
+		if c.get(sum(0)) == nil {
 			t.Fatalf("the token in use was dropped after %d others", i)
 		}
 	}
@@ -172,7 +174,8 @@ func BenchmarkVerify(b *testing.B) {
 		cached          bool
 	}{{"cached", "RS256", rsaKey, true}, {"first/RS256", "RS256", rsaKey, false}, {"first/ES256", "ES256", p256Key, false}} {
 		b.Run(tt.name, func(b *testing.B) {
-			v, text := &Verifier{Keys: testkit.Value(ParsePEM(pemOf(tt.key)))}, sign(tt.algorithm, tt.key, "", payload)
+			v := &Verifier{Keys: testkit.Value(ParsePEM(pemOf(tt.key)))}
+			text := sign(tt.algorithm, tt.key, "", payload)
 			b.ReportAllocs()
 			for b.Loop() {
 				if !tt.cached {

@@ -75,7 +75,8 @@ func (b *Batcher) Submit(messages ...*Pending) {
 	defer b.mu.Unlock()
 	if b.closed {
 		for _, p := range messages {
-			p.state, p.Err = answered, ErrClosed
+			p.state = answered
+			p.Err = ErrClosed
 			close(p.Done)
 		}
 		return
@@ -92,7 +93,8 @@ func (b *Batcher) Abandon(p *Pending) (wasSent, done bool) {
 	if p.state == answered {
 		return true, true
 	}
-	wasSent, p.state = p.state == sent, abandoned
+	wasSent = p.state == sent
+	p.state = abandoned
 	return wasSent, false
 }
 
@@ -100,7 +102,8 @@ func (b *Batcher) Abandon(p *Pending) (wasSent, done bool) {
 func (b *Batcher) dispatch() {
 	for b.busy < lanes && len(b.queue) > 0 && !b.gathering {
 		if b.woken {
-			b.woken, b.gathering = false, true
+			b.woken = false
+			b.gathering = true
 			b.senders.Go(b.gather)
 			return
 		}
@@ -134,7 +137,8 @@ func (b *Batcher) take(n int) []*Pending {
 		if p.state == abandoned {
 			continue
 		}
-		if size += len(p.Message); size > batchBytes && len(batch) > 0 {
+		size += len(p.Message)
+		if size > batchBytes && len(batch) > 0 {
 			break
 		}
 		p.state, batch = sent, append(batch, p)
@@ -159,7 +163,8 @@ func (b *Batcher) send(batch []*Pending) {
 	var orphans []*Pending
 	b.mu.Lock()
 	for i, p := range batch {
-		if p.Err = err; err == nil {
+		p.Err = err
+		if err == nil {
 			p.Reply = replies[i]
 		}
 		if p.state == abandoned && p.Orphan != nil && err == nil {

@@ -39,7 +39,8 @@ func (a *attempt) health() health {
 // setHealth records the result of a request or probe. The caller holds mu.
 func (p *Pool) setHealth(e *endpoint, result *attempt) {
 	before := e.health
-	switch e.health = result.health(); {
+	e.health = result.health()
+	switch {
 	case before < failing && e.health >= failing:
 		p.options.Logger.Warn("rate limiter node failed", "address", e.name, "error", result.err)
 	case before >= failing && e.health < failing:
@@ -71,7 +72,8 @@ func (p *Pool) probe(e *endpoint) {
 	for {
 		p.mu.Lock()
 		pause := e.backoff
-		if e.probing = e.health != healthy && !e.removed; !e.probing {
+		e.probing = e.health != healthy && !e.removed
+		if !e.probing {
 			p.mu.Unlock()
 			return
 		}

@@ -131,13 +131,15 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 		done := make(chan struct{})
 		timer := time.AfterFunc(patience, func() {
 			defer close(done)
-			if response, later = p.try(both, deadline, r, append(slices.Clip(tried), e)); response != nil {
+			response, later = p.try(both, deadline, r, append(slices.Clip(tried), e))
+			if response != nil {
 				cancel(errTimeout)
 			}
 		})
 		result = e.send(both, r, 0)
 		p.finish(ctx, e, &result)
-		if hedged = !timer.Stop(); hedged {
+		hedged = !timer.Stop()
+		if hedged {
 			if result.err == nil {
 				cancel(nil)
 			}
@@ -185,7 +187,8 @@ func (p *Pool) pick(tried []*endpoint) (best *endpoint, spares int) {
 		return nil, 0
 	}
 	p.turn++
-	best.inFlight, best.picked = best.inFlight+1, p.turn
+	best.inFlight = best.inFlight + 1
+	best.picked = p.turn
 	return best, max(spares-1, 0)
 }
 
@@ -197,7 +200,8 @@ func (p *Pool) finish(ctx context.Context, e *endpoint, result *attempt) {
 	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errTimeout) {
 		return // the caller left, which says nothing about the endpoint
 	}
-	if p.setHealth(e, result); e.health == healthy {
+	p.setHealth(e, result)
+	if e.health == healthy {
 		e.backoff = 0
 	}
 }
@@ -209,7 +213,8 @@ func (p *Pool) awaitRecovery(ctx context.Context) error {
 	p.mu.Lock()
 	latest := slices.MaxFunc(p.endpoints, func(a, b *endpoint) int { return a.hungSince.Compare(b.hungSince) })
 	usable := slices.ContainsFunc(p.endpoints, func(e *endpoint) bool { return e.health != hung })
-	grace, recovered := time.Until(latest.hungSince.Add(p.options.Timeout/10)), p.recovered
+	grace := time.Until(latest.hungSince.Add(p.options.Timeout / 10))
+	recovered := p.recovered
 	p.mu.Unlock()
 	if usable {
 		return nil

@@ -29,7 +29,8 @@ func TestNameStandsForAllItsAddresses(t *testing.T) {
 		t.Skip("needs several loopback addresses")
 	}
 	t.Parallel()
-	servers, port := make(map[string]*httptest.Server), "0"
+	servers := make(map[string]*httptest.Server)
+	port := "0"
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ip+":"+port)
 		if err != nil {
@@ -96,16 +97,20 @@ func TestBatcher(t *testing.T) {
 			return p
 		}
 		began := time.Now()
-		if <-submit("alone").Done; time.Since(began) != 0 {
+		<-submit("alone").Done
+		if time.Since(began) != 0 {
 			t.Errorf("a lone message took %v", time.Since(began))
 		}
 		submit("slow")
 		submit("slow")
-		first, left, last := submit("first"), submit("left"), submit("last")
+		first := submit("first")
+		left := submit("left")
+		last := submit("last")
 		if sent, done := b.Abandon(left); sent || done {
 			t.Errorf("a queued message: sent %v, done %v", sent, done)
 		}
-		if <-last.Done; time.Since(began) != stall || string(first.Reply) != "first" || string(last.Reply) != "last" {
+		<-last.Done
+		if time.Since(began) != stall || string(first.Reply) != "first" || string(last.Reply) != "last" {
 			t.Errorf("behind slow batches: %q and %q after %v", first.Reply, last.Reply, time.Since(began))
 		}
 		b.Submit(&Pending{Message: make([]byte, batchBytes+1)}, &Pending{Message: []byte("small")})
@@ -137,7 +142,8 @@ func TestBatcherDividesACrowdAmongItsLanes(t *testing.T) {
 			for len(sizes) > 0 {
 				got = append(got, <-sizes)
 			}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("%d messages left at once in batches of %v, want %v", len(crowd), got, want)
 			}
 			time.Sleep(stall)

@@ -60,7 +60,8 @@ func (p *Pool) setAddresses(s *server, ips []netip.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endpoints = slices.DeleteFunc(p.endpoints, func(e *endpoint) bool {
-		if e.removed = e.server == s && !slices.Contains(ips, e.ip); e.removed {
+		e.removed = e.server == s && !slices.Contains(ips, e.ip)
+		if e.removed {
 			e.client.CloseIdleConnections() // also those that become idle later
 		}
 		return e.removed

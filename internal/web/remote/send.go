@@ -96,7 +96,8 @@ func (e *endpoint) send(ctx context.Context, r *Request, patience time.Duration)
 	}
 	a := attempt{response: &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.server.url.Redacted()}, closing: response.Close}
 	unread, err := r.Accept(a.response)
-	a.err, a.uncertain = err, err != nil && !unread
+	a.err = err
+	a.uncertain = err != nil && !unread
 	return a
 }
 

@@ -46,7 +46,8 @@ func EncodeBatch(calls [][]byte) []byte {
 // DecodeBatch splits a batch into encoded calls, which alias data.
 func DecodeBatch(data []byte) (calls [][]byte, err error) {
 	c := reader(data)
-	if c.messages(&calls); !c.in.Done() {
+	c.messages(&calls)
+	if !c.in.Done() {
 		return nil, ErrMalformed
 	}
 	return calls, nil

@@ -29,7 +29,8 @@ const anchorRange = 32
 func (c *coder) calendar(l *policy.LimitResult) {
 	limit, windowed := l.Definition()
 	windowed = windowed && limit.Algorithm.Windowed()
-	if c.flags(&windowed); !windowed {
+	c.flags(&windowed)
+	if !windowed {
 		return
 	}
 	w := windows{limit.Algorithm, limit.Align, limit.Calendar, limit.Period, limit.Anchor + int(limit.StartsAt/time.Minute)*anchorRange, ""}
@@ -41,7 +42,8 @@ func (c *coder) calendar(l *policy.LimitResult) {
 	number(c, &w.calendar)
 	number(c, &w.period)
 	number(c, &w.anchor)
-	if c.texts(&w.zone); c.reading {
+	c.texts(&w.zone)
+	if c.reading {
 		*l = w.template()
 	}
 }
@@ -61,7 +63,8 @@ func (w windows) template() policy.LimitResult {
 		return cached.(policy.LimitResult)
 	}
 	limit := limiter.Limit{Algorithm: w.algorithm, Align: w.align, Calendar: w.calendar, Period: w.period}
-	limit.Anchor, limit.StartsAt = w.anchor%anchorRange, time.Duration(w.anchor/anchorRange)*time.Minute
+	limit.Anchor = w.anchor % anchorRange
+	limit.StartsAt = time.Duration(w.anchor/anchorRange) * time.Minute
 	if w.zone != "" {
 		limit.Zone, _ = time.LoadLocation(w.zone)
 	}

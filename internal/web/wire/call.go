@@ -57,7 +57,7 @@ type Call struct {
 
 // Idempotent reports whether executing the call twice has the effect of executing it once.
 func (call *Call) Idempotent() bool {
-	return call.Op >= Settle || call.Request.ID != "" || call.Op == Check && call.Request.Peek
+	return call.Op >= Settle || call.Request.ID != "" || (call.Op == Check && call.Request.Peek)
 }
 
 // Encode returns the encoded call. An inline limit must be valid.
@@ -96,7 +96,8 @@ func (call *Call) code(c *coder) error {
 	if l := r.Limit; l != nil && (l.Unit == limiter.Money || l.Soft || l.NotifyAt[0] != 0 || l.StartsAt != 0) {
 		op |= withSettings
 	}
-	if number(c, &op); c.reading {
+	number(c, &op)
+	if c.reading {
 		call.Op = op &^ (withID | withSettings)
 	}
 	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
@@ -107,7 +108,8 @@ func (call *Call) code(c *coder) error {
 		c.costs(r.Costs)
 	}
 	if optional(c, &r.OnUnreachable) {
-		if number(c, r.OnUnreachable); *r.OnUnreachable > policy.Share {
+		number(c, r.OnUnreachable)
+		if *r.OnUnreachable > policy.Share {
 			c.in.Fail()
 		}
 	}
@@ -158,7 +160,8 @@ func (c *coder) costs(costs *policy.Costs) {
 	for _, name := range list(c, &names, maxItems) {
 		cost := (*costs)[name]
 		c.texts(&name)
-		if c.int(&cost); c.reading {
+		c.int(&cost)
+		if c.reading {
 			(*costs)[name] = cost
 		}
 	}
@@ -183,7 +186,8 @@ func (c *coder) limit(l *limiter.Limit) *policy.LimitSpec {
 func (c *coder) settings(s *policy.LimitSpec) {
 	for _, name := range laterSettings {
 		value := s.Get(name)
-		if c.texts(&value); c.reading && value != "" && s.Set(name, value) != nil {
+		c.texts(&value)
+		if c.reading && value != "" && s.Set(name, value) != nil {
 			c.in.Fail()
 		}
 	}

@@ -23,7 +23,7 @@ func TestValuesAreCountedWhileDecoding(t *testing.T) {
 		for _, e := range call.Snapshot.entries {
 			kept += len(e.values)
 		}
-		if refused := errors.Is(err, policy.ErrInput) && strings.Contains(err.Error(), "too many"); refused != c.refused || !refused && err != nil || kept > 16_384 {
+		if refused := errors.Is(err, policy.ErrInput) && strings.Contains(err.Error(), "too many"); refused != c.refused || (!refused && err != nil) || kept > 16_384 {
 			t.Errorf("%+v: %d values decoded, error %v", c, kept, err)
 		}
 	}

@@ -30,8 +30,10 @@ func (c *coder) int(v *int64) {
 // number codes an integer of any type. A value that the type cannot hold is malformed.
 func number[T ~uint8 | ~int | time.Duration](c *coder, v *T) {
 	n := int64(*v)
-	if c.int(&n); c.reading {
-		if *v = T(n); int64(*v) != n {
+	c.int(&n)
+	if c.reading {
+		*v = T(n)
+		if int64(*v) != n {
 			c.in.Fail()
 		}
 	}
@@ -78,7 +80,8 @@ func (c *coder) texts(vs ...*string) {
 // elements. Each element must take at least one byte.
 func list[T any](c *coder, v *[]T, limit int) []T {
 	n := len(*v)
-	switch number(c, &n); {
+	number(c, &n)
+	switch {
 	case !c.reading || n == 0:
 	case n < 0 || n > limit || n > len(c.in.Rest):
 		c.tooMany = n > limit && n <= len(c.in.Rest)
@@ -92,7 +95,8 @@ func list[T any](c *coder, v *[]T, limit int) []T {
 // optional codes whether a pointer is set, and reports it.
 func optional[T any](c *coder, v **T) bool {
 	set := *v != nil
-	if c.flags(&set); set && c.reading {
+	c.flags(&set)
+	if set && c.reading {
 		*v = new(T)
 	}
 	return set

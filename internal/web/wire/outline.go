@@ -41,7 +41,8 @@ func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
 			Anchors: p.Anchors, Prices: p.Prices,
 		}
 		if p.OnUnreachable == policy.Share {
-			public[i].OnUnreachable, public[i].Share = policy.Local, true
+			public[i].OnUnreachable = policy.Local
+			public[i].Share = true
 		}
 		for _, tier := range p.Tiers.Sets {
 			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits), Unlimited: tier.Unlimited})
@@ -91,7 +92,8 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 		}
 	}
 	var err error
-	if o.Set, err = policy.NewSet(policies...); err != nil {
+	o.Set, err = policy.NewSet(policies...)
+	if err != nil {
 		o.Set, err = policy.NewSet(slices.DeleteFunc(policies, func(p policy.Policy) bool { return p.Validate() != nil })...)
 	}
 	return o, err
@@ -118,7 +120,8 @@ func replaceSecrets(m *policy.Match, value, regex string) {
 // them by a secret. A node may index its policies by such a field and then reads it of every
 // request, while the outline cannot.
 func sharedSecrets(policies []policy.Policy) (shared []Lookup) {
-	uses, secret := make(map[Lookup]int), make(map[Lookup]bool)
+	uses := make(map[Lookup]int)
+	secret := make(map[Lookup]bool)
 	note := func(l Lookup, value string) {
 		if value != "" {
 			uses[l]++
@@ -148,7 +151,8 @@ func sharedSecrets(policies []policy.Policy) (shared []Lookup) {
 
 // Record adds to s what the outline's policies read of r.
 func (o *Outline) Record(s *Snapshot, r policy.Request) {
-	if r.Attributes = s; r.Policy == "" {
+	r.Attributes = s
+	if r.Policy == "" {
 		s.Add(o.always)
 	}
 	var room [2]policy.Applied

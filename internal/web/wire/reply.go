@@ -102,9 +102,11 @@ func (c *coder) spills(d *policy.Decision) {
 }
 
 func (c *coder) failure(err *error, maybeCharged *bool) {
-	failed, lapsed := *err != nil, errors.Is(*err, policy.ErrLapsed)
+	failed := *err != nil
+	lapsed := errors.Is(*err, policy.ErrLapsed)
 	input, invalid := errors.AsType[*policy.InputError](*err)
-	switch c.flags(&failed, &lapsed, &invalid, maybeCharged); {
+	c.flags(&failed, &lapsed, &invalid, maybeCharged)
+	switch {
 	case invalid:
 		if c.reading {
 			input = new(policy.InputError)
@@ -143,7 +145,8 @@ func (c *coder) decision(d *policy.Decision) {
 	c.int(&d.Cost)
 	c.flags(&d.Shadow)
 	number(c, &d.OnUnreachable)
-	if number(c, &d.DenyStatus); c.reading && d.DenyStatus != 0 && (d.DenyStatus < 400 || d.DenyStatus > 599) {
+	number(c, &d.DenyStatus)
+	if c.reading && d.DenyStatus != 0 && (d.DenyStatus < 400 || d.DenyStatus > 599) {
 		c.in.Fail() // net/http panics on some statuses
 	}
 	for i := range list(c, &d.Limits, maxLimits) {

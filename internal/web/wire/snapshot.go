@@ -88,7 +88,8 @@ func (s *Snapshot) Missing() []Lookup { return s.missing }
 func (s *Snapshot) code(c *coder) {
 	c.texts(&s.method, &s.host, &s.path)
 	addr := s.addr.AsSlice()
-	if c.bytes(&addr); c.reading {
+	c.bytes(&addr)
+	if c.reading {
 		s.addr, _ = netip.AddrFromSlice(addr) // the zero Addr if there is none
 	}
 	left := maxValues

@@ -54,7 +54,8 @@ func TestDecisionsArriveWhole(t *testing.T) {
 
 func TestRequestsArriveWhole(t *testing.T) {
 	t.Parallel()
-	sent, got := Call{Op: Acquire, Token: "t"}, Call{}
+	sent := Call{Op: Acquire, Token: "t"}
+	got := Call{}
 	fill(reflect.ValueOf(&sent.Request).Elem(), new(int64), map[string]bool{"Attributes": true, "Limit": true, "Isolated": true})
 	sent.Request.Limit = &limiter.Limit{Name: "l", Algorithm: limiter.TokenBucket, Count: 3, Burst: 9, Period: 1500 * time.Microsecond, Unit: limiter.Bytes}
 	if err := got.Decode(sent.Encode()); err != nil || !reflect.DeepEqual(got, sent) {
@@ -85,7 +86,9 @@ func TestWindowsArriveWhole(t *testing.T) {
 		if err := got.Decode(sent.Append(nil)); err != nil {
 			t.Fatal(err)
 		}
-		want, have, now := &sent.Decision.Limits[0], &got.Decision.Limits[0], time.Now()
+		want := &sent.Decision.Limits[0]
+		have := &got.Decision.Limits[0]
+		now := time.Now()
 		wantEnd, _ := want.Resets(now)
 		if end, _ := have.Resets(now); !end.Equal(wantEnd) || have.Aligned() != want.Aligned() || have.Zone.String() != want.Zone.String() {
 			t.Errorf("%+v: resets at %v in %v, want %v in %v", spec, end, have.Zone, wantEnd, want.Zone)
@@ -120,7 +123,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add((&Reply{Grant: policy.Grant{Decision: policy.NewPlan(&set.Policies()[0]).Decide(1, make([]limiter.Result, 1))}}).Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = DecodeBatch(data)
-		_, _ = new(Answer).Decode(data), new(Reply).Decode(data)
+		_ = new(Answer).Decode(data)
+		_ = new(Reply).Decode(data)
 		var first, second Call
 		if first.Decode(data) != nil {
 			return
@@ -139,7 +143,8 @@ func TestLaterSettingsOfInlineLimits(t *testing.T) {
 		{Algorithm: limiter.FixedWindow, Count: 5, Period: time.Minute, Soft: true},
 		{Algorithm: limiter.FixedWindow, Count: 5, Period: 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Day, StartsAt: 9 * time.Hour},
 	} {
-		sent, got := Call{Op: Check, Request: policy.Request{Key: "k", ID: "i", Limit: &limit}}, Call{}
+		sent := Call{Op: Check, Request: policy.Request{Key: "k", ID: "i", Limit: &limit}}
+		got := Call{}
 		if err := got.Decode(sent.Encode()); err != nil || !reflect.DeepEqual(got, sent) {
 			t.Errorf("%v\n got %+v\nwant %+v", err, got.Request.Limit, limit)
 		}

@@ -84,7 +84,7 @@ func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error)
 	}
 	p = page{kind: native.Uint16(header[8:]), count: int(native.Uint16(header[10:]))}
 	overflow = uint64(native.Uint32(header[12:]))
-	if native.Uint64(header[:]) != id || p.kind != branchPage && p.kind != leafPage || overflow >= pages-id {
+	if native.Uint64(header[:]) != id || (p.kind != branchPage && p.kind != leafPage) || overflow >= pages-id {
 		return page{}, 0, fmt.Errorf("page %d has an invalid header", id)
 	}
 	p.bytes = make([]byte, (1+overflow)*pageBytes)
@@ -129,7 +129,9 @@ func leafElement(b []byte) (element, error) {
 	if len(b) < elementBytes {
 		return element{}, errTruncated
 	}
-	flags, offset, keyLength := native.Uint32(b), uint64(native.Uint32(b[4:])), uint64(native.Uint32(b[8:]))
+	flags := native.Uint32(b)
+	offset := uint64(native.Uint32(b[4:]))
+	keyLength := uint64(native.Uint32(b[8:]))
 	if flags > bucketFlag {
 		return element{}, errFlags
 	}

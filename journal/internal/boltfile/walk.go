@@ -71,7 +71,8 @@ func (w *walker) readMeta() (newest meta, ok bool) {
 			continue
 		}
 		if !ok || m.transaction > newest.transaction {
-			newest, ok = m, true
+			newest = m
+			ok = true
 		}
 	}
 	return newest, ok
@@ -136,7 +137,7 @@ func (w *walker) elements(p *page, least, below []byte) []element {
 		case err != nil:
 		case len(e.key) == 0:
 			err = errors.New("an entry has no key")
-		case bytes.Compare(e.key, least) < 0 || below != nil && bytes.Compare(e.key, below) >= 0:
+		case bytes.Compare(e.key, least) < 0 || (below != nil && bytes.Compare(e.key, below) >= 0):
 			err = errors.New("an entry is out of order")
 		case len(all) > 0 && bytes.Equal(e.key, all[len(all)-1].key):
 			err = errors.New("an entry is duplicated")

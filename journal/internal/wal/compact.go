@@ -70,7 +70,9 @@ func (l *Log) compactIfDue() {
 		err := l.compact(nil)
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.running, l.failedAt = false, 0; err != nil && l.ctx.Err() == nil {
+		l.running = false
+		l.failedAt = 0
+		if err != nil && l.ctx.Err() == nil {
 			_, l.failedAt = l.sizes()
 			l.logger.Warn("cannot compact the data directory, so it grows; free some space or repair the disk", "dir", l.dir.Name(), "error", err)
 		}
@@ -117,7 +119,8 @@ func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 		return err
 	}
 	l.mu.Lock()
-	l.files, l.damaged = slices.Replace(l.files, 0, len(sealed), base), false
+	l.files = slices.Replace(l.files, 0, len(sealed), base)
+	l.damaged = false
 	l.mu.Unlock()
 
 	l.reading.Lock()
@@ -151,7 +154,8 @@ func (l *Log) rotate() (sealed []file, err error) {
 	if err == nil {
 		sealed = slices.Clone(l.files)
 		l.files, l.active, f = append(l.files, next), f, l.active
-		l.allocated, l.torn = minExtension, false
+		l.allocated = minExtension
+		l.torn = false
 	}
 	l.mu.Unlock()
 	return sealed, errors.Join(err, f.Close())
@@ -165,7 +169,8 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 	var name []byte // the bucket and key, which are not always stored alike
 	scan := func(f file, visit func(id [2]uint64, e *entry) error) error {
 		_, err := f.scanIn(l.dir, func(e *entry) error {
-			if read++; read%pauseEvery == 0 {
+			read++
+			if read%pauseEvery == 0 {
 				if err := l.ctx.Err(); err != nil {
 					return err
 				}
@@ -222,7 +227,8 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 			return err
 		}
 		base.size += int64(len(e.buf))
-		e.buf, e.start.offset = e.buf[:0], base.size
+		e.buf = e.buf[:0]
+		e.start.offset = base.size
 		return syncData(f)
 	}
 	e.add(formatRecord())

@@ -64,13 +64,16 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		}
 		length := bodyBytes(position{f.number, offset}, header)
 		if length == 0 || offset+headerBytes+length > f.size {
-			if offset++; header[0] != 0 {
+			offset++
+			if header[0] != 0 {
 				unreadable++
 			}
 			_, _ = in.Discard(1) // it is buffered
 			continue
 		}
-		e.offset, e.size, e.sum = offset, le.Uint32(header[4:]), le.Uint32(header[8:])
+		e.offset = offset
+		e.size = le.Uint32(header[4:])
+		e.sum = le.Uint32(header[8:])
 		_, _ = in.Discard(headerBytes)
 		e.body = slices.Grow(e.body[:0], int(length))[:length]
 		if _, err := io.ReadFull(in, e.body); err != nil {

@@ -88,10 +88,12 @@ func Created(path string) (bool, error) {
 // cannot be read, apart from a torn commit. It is found again at every Open until [Log.Compact].
 func Open(path string, logger *slog.Logger) (l *Log, damage, err error) {
 	l = &Log{logger: logger}
-	if l.dir, err = os.OpenRoot(path); err != nil {
+	l.dir, err = os.OpenRoot(path)
+	if err != nil {
 		return nil, nil, err
 	}
-	if damage, err = l.recover(); err == nil {
+	damage, err = l.recover()
+	if err == nil {
 		l.active, err = l.dir.OpenFile(l.last().name(), os.O_RDWR|os.O_CREATE, 0o600)
 	}
 	if err == nil { // the previous process may have been killed between a write and its sync
@@ -159,7 +161,9 @@ func (l *Log) ReplayAll(buckets []string, visit func(Record)) error {
 	l.reading.RLock()
 	defer l.reading.RUnlock()
 	l.mu.Lock()
-	files, closed, reported := slices.Clone(l.files), l.active == nil, l.damaged
+	files := slices.Clone(l.files)
+	closed := l.active == nil
+	reported := l.damaged
 	l.mu.Unlock()
 	if closed {
 		return ErrClosed

@@ -40,7 +40,8 @@ func contents(t testing.TB, l *Log) map[string]string {
 	t.Helper()
 	all := make(map[string]string)
 	testkit.Must(t, l.Replay(bucket, func(key, value []byte) {
-		if all[string(key)] = string(value); value == nil {
+		all[string(key)] = string(value)
+		if value == nil {
 			delete(all, string(key))
 		}
 	}))
@@ -50,7 +51,9 @@ func contents(t testing.TB, l *Log) map[string]string {
 // A log agrees with a map through changes, deletions, background compactions and restarts.
 func TestLogAgreesWithAMap(t *testing.T) {
 	t.Parallel()
-	random, dir, want := rand.New(rand.NewPCG(1, 1)), create(t), make(map[string]string)
+	random := rand.New(rand.NewPCG(1, 1))
+	dir := create(t)
+	want := make(map[string]string)
 	l, _ := open(t, dir)
 	for step := range 300 {
 		var records []Record
@@ -141,7 +144,7 @@ func TestAFlippedBitCostsOneRecordAndIsReported(t *testing.T) {
 					t.Errorf("byte %d of %s: %s has %q", at, name, key, value)
 				}
 			}
-			if lost := len(want) - len(got); lost > 1 || lost == 1 && damage == nil {
+			if lost := len(want) - len(got); lost > 1 || (lost == 1 && damage == nil) {
 				t.Errorf("byte %d of %s: %d records are lost; reported: %v", at, name, lost, damage)
 			}
 			testkit.Must(t, l.Close())
@@ -164,7 +167,8 @@ func TestATornCommitIsDroppedWhole(t *testing.T) {
 		testkit.Must(t, l.Append(slices.Values([]Record{record("new", "1")})))
 		testkit.Must(t, l.Close())
 		want["new"] = "1"
-		if l, damage = open(t, l.dir.Name()); damage != nil || !maps.Equal(contents(t, l), want) {
+		l, damage = open(t, l.dir.Name())
+		if damage != nil || !maps.Equal(contents(t, l), want) {
 			t.Errorf("cut to %d, and appended to: %v; damage: %v", length, contents(t, l), damage)
 		}
 		testkit.Must(t, l.Close())
@@ -198,7 +202,8 @@ func TestMissingAndForeignFilesAreDamage(t *testing.T) {
 			}
 			testkit.Must(t, l.Compact(nil))
 			testkit.Must(t, l.Close())
-			if _, damage = open(t, l.dir.Name()); damage != nil {
+			_, damage = open(t, l.dir.Name())
+			if damage != nil {
 				t.Errorf("%s %s: after a compaction: %v", name, what, damage)
 			}
 		}
@@ -207,7 +212,8 @@ func TestMissingAndForeignFilesAreDamage(t *testing.T) {
 
 func TestALaterFormatIsRefused(t *testing.T) {
 	t.Parallel()
-	dir, e := create(t), encoder{start: position{file: 1}}
+	dir := create(t)
+	e := encoder{start: position{file: 1}}
 	e.add(Record{Key: []byte(formatKey), Value: []byte("5")})
 	e.finish()
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "00000001.base"), e.buf, 0o600))

@@ -71,7 +71,8 @@ type encoder struct {
 
 // add appends a record to the commit.
 func (e *encoder) add(r Record) {
-	at, b := len(e.buf), e.buf
+	at := len(e.buf)
+	b := e.buf
 	b = append(b, make([]byte, headerBytes)...)
 	if bytes.Equal(r.Bucket, commonBucket) {
 		b = append(b, shortName...)
@@ -89,7 +90,9 @@ func (e *encoder) add(r Record) {
 		size |= flagFirst
 	}
 	le.PutUint32(b[at+8:], uint32(xxhash.Sum64(body)))
-	e.buf, e.newest, e.begun = b, at, true
+	e.buf = b
+	e.newest = at
+	e.begun = true
 	e.setSize(size)
 }
 

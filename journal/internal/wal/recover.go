@@ -50,11 +50,13 @@ func (l *Log) recover() (damage, err error) {
 	}
 	next := files[0].number
 	for i := range files {
-		f, last := &files[i], i == len(files)-1
+		f := &files[i]
+		last := i == len(files)-1
 		if f.number != next {
 			damage = errors.Join(damage, fmt.Errorf("%s is missing", file{number: next, ext: extSegment}.name()))
 		}
-		if next = f.number; f.ext == extSegment {
+		next = f.number
+		if f.ext == extSegment {
 			next++
 		}
 		found, err := f.examine(l.dir)
@@ -65,8 +67,10 @@ func (l *Log) recover() (damage, err error) {
 			damage = errors.Join(damage, fmt.Errorf("the end of %s is missing", f.name()))
 		}
 		if last {
-			l.allocated, l.torn, f.size = f.size, found.end < found.used || found.unreadable > 0, found.end
-		} else if found.end < found.used || found.unreadable > 0 || f.ext == extBase && found.end == 0 {
+			l.allocated = f.size
+			l.torn = found.end < found.used || found.unreadable > 0
+			f.size = found.end
+		} else if found.end < found.used || found.unreadable > 0 || (f.ext == extBase && found.end == 0) {
 			found.gap = cmp.Or(found.gap, &found.intact)
 		}
 		if found.gap != nil && (!last || *found.gap < found.end) {
@@ -95,7 +99,8 @@ type findings struct {
 func (f file) examine(dir *os.Root) (found findings, err error) {
 	if f.ext == extSegment {
 		hasTail, err := f.endsWithZeros(dir)
-		if found.cut = !hasTail; err != nil {
+		found.cut = !hasTail
+		if err != nil {
 			return found, err
 		}
 	}
@@ -104,7 +109,8 @@ func (f file) examine(dir *os.Root) (found findings, err error) {
 	}
 	whole := false // whether the current commit has had all its records so far
 	found.unreadable, err = f.scanIn(dir, func(e *entry) error {
-		if found.used = e.end(); !e.intact() {
+		found.used = e.end()
+		if !e.intact() {
 			return nil
 		}
 		namesFormat := len(e.Bucket) == 0 && string(e.Key) == formatKey
@@ -112,13 +118,17 @@ func (f file) examine(dir *os.Root) (found findings, err error) {
 			return fmt.Errorf("%s has data format %q; run the release that wrote it, or a later one", f.name(), e.Value)
 		}
 		if e.offset != found.intact {
-			whole, found.gap = false, cmp.Or(found.gap, new(found.intact))
+			whole = false
+			found.gap = cmp.Or(found.gap, new(found.intact))
 		}
-		if found.intact = e.end(); e.size&flagFirst != 0 {
-			whole, found.end = true, e.offset
+		found.intact = e.end()
+		if e.size&flagFirst != 0 {
+			whole = true
+			found.end = e.offset
 		}
 		if whole && e.size&flagLast != 0 {
-			whole, found.end = false, found.intact
+			whole = false
+			found.end = found.intact
 		}
 		return nil
 	})

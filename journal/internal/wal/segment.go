@@ -75,13 +75,15 @@ func (f file) endsWithZeros(dir *os.Root) (bool, error) {
 // commit writes and syncs the records of e after the last commit.
 func (l *Log) commit(e *encoder) (err error) {
 	e.finish()
-	end, ahead := e.start.offset+int64(len(e.buf)), min(max(2*int64(len(e.buf)), minExtension), maxExtension)
+	end := e.start.offset + int64(len(e.buf))
+	ahead := min(max(2*int64(len(e.buf)), minExtension), maxExtension)
 	if cap(e.buf) <= maxIdleBuffer {
 		l.buf = e.buf
 	}
 	// Only a commit that is larger than the last ones needs two syncs. The second tail is room for Close.
 	if l.allocated < end+2*tailBytes {
-		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead); err != nil {
+		l.allocated, err = writeZeros(l.active, l.allocated, end+ahead)
+		if err != nil {
 			return err
 		}
 		if err := syncData(l.active); err != nil {
@@ -93,7 +95,8 @@ func (l *Log) commit(e *encoder) (err error) {
 	}
 	if l.allocated < end+ahead*3/4 {
 		spare := min(max(commitsPerExtension*int64(len(e.buf)), minExtension), maxSpare)
-		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+spare); err != nil {
+		l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+spare)
+		if err != nil {
 			return err
 		}
 	}
@@ -111,7 +114,8 @@ func (l *Log) rollBack() error {
 		return nil
 	}
 	end, err := writeZeros(l.active, l.last().size, l.allocated)
-	if l.allocated = max(l.allocated, end); err != nil && end < l.allocated {
+	l.allocated = max(l.allocated, end)
+	if err != nil && end < l.allocated {
 		return err
 	}
 	if err := l.active.Sync(); err != nil {

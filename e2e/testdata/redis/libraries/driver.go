@@ -64,7 +64,8 @@ func main() {
 		for i := range results {
 			running.Go(func() {
 				var err error
-				if results[i], err = libraries[name](context.Background(), key, limit, time.Duration(seconds)*time.Second); err != nil {
+				results[i], err = libraries[name](context.Background(), key, limit, time.Duration(seconds)*time.Second)
+				if err != nil {
 					results[i] = err.Error()
 				}
 			})

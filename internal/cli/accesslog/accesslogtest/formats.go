@@ -187,7 +187,8 @@ func iis(r *accesslog.Record) string {
 func cloudFront(r *accesslog.Record) string {
 	const special = " <>\"#%{}|\\^~[]`'"
 	path, query := splitTarget(r)
-	path, query = encode(path, special, "%"), encode(query, special, "%")
+	path = encode(path, special, "%")
+	query = encode(query, special, "%")
 	return fmt.Sprintf("%s\tFRA2-C1\t512\t%s\t%s\td1.cloudfront.net\t%s\t%03d\t%s\t%s\t%s\t%.3f\t%s",
 		r.Time.UTC().Format("2006-01-02\t15:04:05"), r.Addr, cmp.Or(r.Method, "-"), cmp.Or(path, "-"), r.Status,
 		encode(agent(r), special, "%"), cmp.Or(query, "-"), host(r), r.Duration.Seconds(), encode(header(r, "X-Forwarded-For"), " ", `\x`))
@@ -195,7 +196,8 @@ func cloudFront(r *accesslog.Record) string {
 
 // splitTarget leaves the "?" of an empty query with the path, so that it is not lost.
 func splitTarget(r *accesslog.Record) (path, query string) {
-	if path, query, _ = strings.Cut(r.Target, "?"); query == "" {
+	path, query, _ = strings.Cut(r.Target, "?")
+	if query == "" {
 		return r.Target, ""
 	}
 	return path, query

@@ -49,7 +49,7 @@ func (c *check) seen() audit.Attempt {
 
 	// A share can deliver its claim after a restart, and an intent can charge a policy that has a share.
 	mayShare := slices.ContainsFunc(c.parts, func(p *part) bool { return p.key.shares })
-	mayCountLater := c.usesShare() || len(c.parts) > 1 && mayShare
+	mayCountLater := c.usesShare() || (len(c.parts) > 1 && mayShare)
 	switch {
 	case c.admitted && c.usesShare():
 		seen.Outcome = audit.Shared

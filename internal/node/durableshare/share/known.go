@@ -30,7 +30,7 @@ type count struct {
 }
 
 func (c count) expired(now limiter.Instant) bool {
-	return c.end <= now.Wall || c.end == limiter.LifetimeEnd && now.Wall-c.heardAt > lifetimeMemory
+	return c.end <= now.Wall || (c.end == limiter.LifetimeEnd && now.Wall-c.heardAt > lifetimeMemory)
 }
 
 // usageOf returns the count that a result shows.
@@ -100,7 +100,7 @@ func (m *Machine) hear(now limiter.Instant, subject limiter.Subject, c *limiter.
 	switch {
 	case heard.units <= c.Limit.Count/2:
 		m.dropCount(id)
-	case stored || renews && !c.Limit.Soft:
+	case stored || (renews && !c.Limit.Soft):
 		m.saveCount(id, heard)
 	default:
 		if k.newer == nil || len(k.newer) >= maxHeard {

@@ -34,7 +34,7 @@ func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain durab
 	if need > shares {
 		parts = chain.Spend(cost, room)
 	}
-	fits := need <= shares || isFirst && need <= rest
+	fits := need <= shares || (isFirst && need <= rest)
 	allowed := fits && !cooling && cost <= limiter.MaxCount
 	if allowed {
 		wait = 0

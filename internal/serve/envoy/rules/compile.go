@@ -62,7 +62,8 @@ func (c *compiler) errorf(line int, format string, args ...any) {
 
 func (c *compiler) add(config *Config) {
 	c.warnings.add(config.Warnings...)
-	c.source, c.domain = config.Source, c.domains[config.Domain]
+	c.source = config.Source
+	c.domain = c.domains[config.Domain]
 	switch {
 	case config.Domain == "":
 		c.errorf(config.Line, "config file cannot have empty domain: set domain to the name that Envoy sends")
@@ -86,9 +87,11 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 	for i := 0; i < len(descriptors) && !c.stopped(); i++ {
 		d := &descriptors[i]
 		c.descriptors++
-		composite, shown := d.Key, d.Key
+		composite := d.Key
+		shown := d.Key
 		if d.Value != "" {
-			composite, shown = d.Key+"_"+d.Value, d.Key+"_"+c.show(d.Value)
+			composite = d.Key + "_" + d.Value
+			shown = d.Key + "_" + c.show(d.Value)
 		}
 		label := printable(prefix+shown, MaxLabel)
 		switch {

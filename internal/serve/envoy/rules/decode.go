@@ -17,7 +17,8 @@ func (p *parser) root(n *yaml.Node, config *Config) {
 	for key, value := range pairs(n) {
 		switch key.Value {
 		case "domain":
-			config.Domain, config.Line = p.text(key, value), key.Line
+			config.Domain = p.text(key, value)
+			config.Line = key.Line
 		case "descriptors":
 			config.Descriptors = p.descriptors(value)
 		default:
@@ -82,9 +83,11 @@ func (p *parser) rateLimit(field, n *yaml.Node, l *RateLimit) *RateLimit {
 	for key, value := range pairs(n) {
 		switch key.Value {
 		case "unit":
-			l.Unit, l.UnitLine = p.text(key, value), key.Line
+			l.Unit = p.text(key, value)
+			l.UnitLine = key.Line
 		case "requests_per_unit":
-			l.RequestsPerUnit, hasAmount = p.number(key, value), !isNull(value)
+			l.RequestsPerUnit = p.number(key, value)
+			hasAmount = !isNull(value)
 		case "unit_multiplier":
 			l.UnitMultiplier = p.multiplier(key, value)
 		case "unlimited":
@@ -206,7 +209,7 @@ func (p *parser) mismatch(n *yaml.Node, what, want string) {
 // scalar returns the value of a scalar node, or nil after an error.
 func (p *parser) scalar(n *yaml.Node) any {
 	value, err := scalar(n)
-	if s, ok := value.(string); err != nil || ok && !utf8.ValidString(s) {
+	if s, ok := value.(string); err != nil || (ok && !utf8.ValidString(s)) {
 		p.errorf(n, "error loading config file: the tag %s does not fit its value: remove the tag", p.show(n.Tag))
 		return nil
 	}

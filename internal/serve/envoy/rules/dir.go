@@ -65,7 +65,8 @@ func (s *snapshot) walk(dir string) {
 		return
 	}
 	for _, entry := range entries {
-		if s.entries++; s.exceeded() {
+		s.entries++
+		if s.exceeded() {
 			return
 		}
 		switch name, path := entry.Name(), filepath.Join(dir, entry.Name()); {
@@ -87,7 +88,7 @@ var leftoverExtensions = []string{".bak", ".orig", ".rej", ".swp", ".swo", ".tmp
 
 // isLeftover recognizes the files that editors and patch leave beside the original.
 func isLeftover(name string) bool {
-	return strings.HasSuffix(name, "~") || strings.HasPrefix(name, "#") && strings.HasSuffix(name, "#") ||
+	return strings.HasSuffix(name, "~") || (strings.HasPrefix(name, "#") && strings.HasSuffix(name, "#")) ||
 		strings.Contains(name, "___jb_") || slices.Contains(leftoverExtensions, strings.ToLower(filepath.Ext(name)))
 }
 

@@ -50,12 +50,14 @@ func (p *parser) checkFields(n *yaml.Node) {
 		case places[key.Value] == "":
 			p.errorf(key, "config error, unknown key '%s': %s", p.show(key.Value), advice(key.Value))
 		case i < 0:
-			keys, values = append(keys, key), append(values, value)
+			keys = append(keys, key)
+			values = append(values, value)
 		default:
 			if isOwnKey(n, keys[i]) {
 				p.warnf(keys[i], "%s is overridden by line %d: keep one of them, or move << to the top of the map", key.Value, key.Line)
 			}
-			keys[i], values[i] = key, value
+			keys[i] = key
+			values[i] = value
 		}
 	}
 	for i, key := range keys {

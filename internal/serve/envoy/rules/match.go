@@ -19,10 +19,12 @@ func Match[E Entry](d *Domain, entries []E, dst []byte) (*Rule, []byte) {
 	dst = appendHead(dst, d, len(entries))
 	n := &d.root
 	for _, entry := range entries {
-		key, value := entry.GetKey(), entry.GetValue()
+		key := entry.GetKey()
+		value := entry.GetValue()
 		end := len(dst)
 		dst = append(append(append(dst, key...), '_'), value...) // scratch space
-		if n = n.child(key, dst[end:]); n == nil {
+		n = n.child(key, dst[end:])
+		if n == nil {
 			return nil, dst[:start]
 		}
 		if n.shared != "" {

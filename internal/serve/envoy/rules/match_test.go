@@ -100,7 +100,8 @@ func TestCounterNames(t *testing.T) {
 
 func TestMatchDoesNotAllocate(t *testing.T) {
 	d := mustLoad(t, tree).Domain("d")
-	descriptor, buffer := entries("file=/x/"+strings.Repeat("1", 100)+"/y user=ann"), make([]byte, 0, 256)
+	descriptor := entries("file=/x/" + strings.Repeat("1", 100) + "/y user=ann")
+	buffer := make([]byte, 0, 256)
 	if n := testing.AllocsPerRun(10, func() { Match(d, descriptor, buffer) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -121,7 +122,8 @@ func BenchmarkMatch(b *testing.B) {
 	d := mustLoad(b, tree).Domain("d")
 	for _, text := range []string{"user=abc", "plan=basic path=/orders", "file=/x/1/y2 user=ann"} {
 		b.Run(text, func(b *testing.B) {
-			descriptor, buffer := entries(text), make([]byte, 0, 256)
+			descriptor := entries(text)
+			buffer := make([]byte, 0, 256)
 			b.ReportAllocs()
 			for b.Loop() {
 				Match(d, descriptor, buffer)

@@ -51,7 +51,8 @@ func (p *parser) parse(data []byte) Config {
 	if _, ok := m.measure(root, 0); !ok || !p.is(yaml.MappingNode, root, "the file", "a map with domain and descriptors") {
 		return config
 	}
-	if p.checkFields(root); len(p.errors) == 0 {
+	p.checkFields(root)
+	if len(p.errors) == 0 {
 		p.root(root, &config)
 	}
 	config.Warnings = p.warnings

@@ -70,7 +70,8 @@ func TestInvalidUnitMultipliers(t *testing.T) {
 		withDescriptor("key: k, unit_multiplier: 2, rate_limit: {unit: day}"):         "put it inside rate_limit",
 	} {
 		_, err := load(text)
-		if wantError(t, err, "f.yaml:3: ", want); strings.Contains(err.Error(), "\n") {
+		wantError(t, err, "f.yaml:3: ", want)
+		if strings.Contains(err.Error(), "\n") {
 			t.Errorf("more than one error: %v", err)
 		}
 	}
@@ -167,7 +168,7 @@ func TestWarnings(t *testing.T) {
 		withLimit("unit: day, requests_per_unit: 1_000"):               "",
 	} {
 		got := mustLoad(t, text).Warnings()
-		if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || !strings.HasPrefix(got[0].String(), want)) {
+		if (want == "" && len(got) > 0) || (want != "" && (len(got) != 1 || !strings.HasPrefix(got[0].String(), want))) {
 			t.Errorf("%s\ngives %v, want %q", text, got, want)
 		}
 	}

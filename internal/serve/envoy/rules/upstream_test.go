@@ -34,7 +34,8 @@ func TestUpstreamFilesFollowTheirIndex(t *testing.T) {
 		if len(cells) != 6 || !strings.HasSuffix(cells[1], ".yaml ") {
 			continue
 		}
-		name, verdict := strings.TrimSpace(cells[1]), strings.TrimSpace(cells[3])
+		name := strings.TrimSpace(cells[1])
+		verdict := strings.TrimSpace(cells[3])
 		_, phrase, _ := strings.Cut(cells[4], "`")
 		phrases[name], _, _ = strings.Cut(phrase, "`")
 		t.Run(name, func(t *testing.T) {

@@ -36,7 +36,7 @@ func (w *Watch) Load(o Options) (*Set, error) {
 		s.warnings.addf(w.dir, 0, "has no rule files, so nothing is limited")
 	}
 	set, err := s.compile(o)
-	w.hadFiles = w.hadFiles || err == nil && len(s.files) > 0
+	w.hadFiles = w.hadFiles || (err == nil && len(s.files) > 0)
 	return set, err
 }
 
@@ -45,7 +45,8 @@ func (w *Watch) Load(o Options) (*Set, error) {
 func (w *Watch) readAtRest() *snapshot {
 	for range readings {
 		s := readDir(w.dir, true)
-		if w.seen = readDir(w.dir, false); s.equal(w.seen) {
+		w.seen = readDir(w.dir, false)
+		if s.equal(w.seen) {
 			w.loaded = w.seen
 			return s
 		}

@@ -141,7 +141,8 @@ func TestUpdatesInProgress(t *testing.T) {
 		t.Errorf("an empty directory gives the warnings %v", set.Warnings())
 	}
 	for _, part := range []string{"", "domain: o"} {
-		if write(t, file, part); w.Changed() {
+		write(t, file, part)
+		if w.Changed() {
 			t.Fatalf("reported the half-written %q", part)
 		}
 	}
@@ -149,7 +150,8 @@ func TestUpdatesInProgress(t *testing.T) {
 	wantChange(t, w)
 	wantDomains(t, w, "one")
 
-	if testkit.Must(t, os.Rename(dir, dir+".old")); w.Changed() {
+	testkit.Must(t, os.Rename(dir, dir+".old"))
+	if w.Changed() {
 		t.Fatal("reported a directory that was missing at one look")
 	}
 	testkit.Must(t, os.Rename(dir+".old", dir))

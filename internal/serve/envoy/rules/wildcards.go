@@ -25,7 +25,8 @@ type wildcards struct {
 func (w *wildcards) add(pattern string, n *node) {
 	for {
 		text, rest, starred := strings.Cut(pattern, "*")
-		w, pattern = w.extend(text), strings.TrimLeft(rest, "*")
+		w = w.extend(text)
+		pattern = strings.TrimLeft(rest, "*")
 		switch {
 		case !starred:
 			w.closed = earlier(w.closed, n)
@@ -46,10 +47,12 @@ func (w *wildcards) extend(text string) *wildcards {
 		i := strings.IndexByte(w.firsts, text[0])
 		if i < 0 {
 			leaf := &wildcards{text: text}
-			w.children, w.firsts = append(w.children, leaf), w.firsts+text[:1]
+			w.children = append(w.children, leaf)
+			w.firsts = w.firsts + text[:1]
 			return leaf
 		}
-		child, common := w.children[i], 1
+		child := w.children[i]
+		common := 1
 		for common < min(len(text), len(child.text)) && text[common] == child.text[common] {
 			common++
 		}
@@ -57,14 +60,15 @@ func (w *wildcards) extend(text string) *wildcards {
 			child.text = child.text[common:]
 			w.children[i] = &wildcards{text: text[:common], children: []*wildcards{child}, firsts: child.text[:1]}
 		}
-		w, text = w.children[i], text[common:]
+		w = w.children[i]
+		text = text[common:]
 	}
 	return w
 }
 
 // earlier returns the descriptor that comes first in the configuration. Either may be nil.
 func earlier(a, b *node) *node {
-	if a == nil || b != nil && b.order < a.order {
+	if a == nil || (b != nil && b.order < a.order) {
 		return b
 	}
 	return a
@@ -95,7 +99,8 @@ func (w *wildcards) matchStart(text []byte, tried map[*wildcards]bool) (found *n
 		}
 		var ok bool
 		w = w.children[i]
-		if text, ok = bytes.CutPrefix(text, []byte(w.text)); !ok {
+		text, ok = bytes.CutPrefix(text, []byte(w.text))
+		if !ok {
 			return found
 		}
 	}
@@ -108,7 +113,8 @@ func (w *wildcards) matchAnywhere(text []byte, tried map[*wildcards]bool) (found
 		if first < 0 {
 			return nil
 		}
-		if text = text[first:]; only.children == nil && only.closed == nil {
+		text = text[first:]
+		if only.children == nil && only.closed == nil {
 			return w.matchStart(text, tried) // a * follows, so later occurrences add nothing
 		}
 	}

@@ -30,7 +30,8 @@ func TestFirstWildcardAgreesWithRegexp(t *testing.T) {
 			references = append(references, regexp.MustCompile("^"+strings.ReplaceAll(pattern, "*", ".*")+"$"))
 		}
 		for range 30 {
-			text, got := word("aaabbbc*", 11), -1
+			text := word("aaabbbc*", 11)
+			got := -1
 			if n := w.match([]byte(text)); n != nil {
 				got = n.order
 			}
@@ -75,7 +76,7 @@ func TestManyWildcardsInOneList(t *testing.T) {
 		d := manyWildcards(t, shape, n)
 		for i := range n + 1 {
 			value := strings.ReplaceAll(fmt.Sprintf(shape, i), "*", "x")
-			if rule, _ := Match(d, []entry{{"k", value}}, nil); (rule == nil) != (i == n) || rule != nil && rule.RequestsPerUnit != uint32(i) {
+			if rule, _ := Match(d, []entry{{"k", value}}, nil); (rule == nil) != (i == n) || (rule != nil && rule.RequestsPerUnit != uint32(i)) {
 				t.Fatalf("%s matches %+v", value, rule)
 			}
 		}
@@ -129,7 +130,8 @@ func BenchmarkManyWildcards(b *testing.B) {
 	for _, shape := range routeShapes {
 		for _, n := range []int{10, 50_000} {
 			b.Run(fmt.Sprintf("%s/%d", strings.ReplaceAll(shape, "/", "_"), n), func(b *testing.B) {
-				d, buffer := manyWildcards(b, shape, n), make([]byte, 0, 256)
+				d := manyWildcards(b, shape, n)
+				buffer := make([]byte, 0, 256)
 				last := []entry{{"k", strings.ReplaceAll(fmt.Sprintf(shape, n-1), "*", "orders")}}
 				b.ReportAllocs()
 				for b.Loop() {

@@ -36,11 +36,13 @@ type measurer struct {
 func (m *measurer) measure(n *yaml.Node, depth int) (e extent, ok bool) {
 	e = extent{values: 1 + len(n.Value)/bytesPerValue}
 	if n.Kind == yaml.AliasNode {
-		if e, ok = m.anchors[n.Alias]; !ok {
+		e, ok = m.anchors[n.Alias]
+		if !ok {
 			m.errorf(n, "the alias *%s is inside its own anchor: write the value out", m.show(n.Value))
 			return e, false
 		}
-		if m.aliased += e.values; m.aliased > maxAliased {
+		m.aliased += e.values
+		if m.aliased > maxAliased {
 			m.errorf(n, "aliases add more than %d values to this file: use fewer or smaller aliases", maxAliased)
 			return e, false
 		}
@@ -59,7 +61,8 @@ func (m *measurer) measure(n *yaml.Node, depth int) (e extent, ok bool) {
 			m.errorf(child, "<< merges a map or a list of maps: write <<: *name or <<: [*a, *b]")
 			return e, false
 		}
-		e.values, e.depth = e.values+c.values, max(e.depth, c.depth+1)
+		e.values = e.values + c.values
+		e.depth = max(e.depth, c.depth+1)
 	}
 	if n.Anchor != "" {
 		m.anchors[n] = e
@@ -93,7 +96,8 @@ func pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 
 func yieldPairs(n *yaml.Node, yield func(key, value *yaml.Node) bool) bool {
 	for i := 0; i < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
+		key := n.Content[i]
+		value := n.Content[i+1]
 		if !isMerge(key) {
 			if !yield(target(key), target(value)) {
 				return false

@@ -37,7 +37,7 @@ func v2Accepts(value any) bool {
 	switch value := value.(type) {
 	case map[any]any:
 		for key, child := range value {
-			if name, _ := key.(string); places[name] == "" || name != "metadata" && !v2Accepts(child) {
+			if name, _ := key.(string); places[name] == "" || (name != "metadata" && !v2Accepts(child)) {
 				return false
 			}
 		}

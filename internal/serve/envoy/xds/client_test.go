@@ -107,7 +107,8 @@ func (b *breakable) Accept() (net.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil {
-		if b.conns = append(b.conns, conn); b.broken {
+		b.conns = append(b.conns, conn)
+		if b.broken {
 			conn.Close()
 		}
 	}
@@ -136,7 +137,9 @@ type subscriber struct {
 
 func subscribe(t *testing.T, o Options) *subscriber {
 	s := new(subscriber)
-	o.NodeID, o.Apply, o.Log = nodeID, s.set.Store, slog.New(slog.NewTextHandler(&s.log, nil))
+	o.NodeID = nodeID
+	o.Apply = s.set.Store
+	o.Log = slog.New(slog.NewTextHandler(&s.log, nil))
 	var err error
 	s.Client, err = New(o)
 	testkit.Must(t, err)
@@ -205,11 +208,13 @@ func TestAcceptRejectAndWithdraw(t *testing.T) {
 	}
 
 	p.publish(t, "3", config("a", confv3.RateLimitUnit_HOUR, 30))
-	if p.await(t, "3", false); s.amount() != 30 {
+	p.await(t, "3", false)
+	if s.amount() != 30 {
 		t.Errorf("the limit is %d, want 30", s.amount())
 	}
 	p.publish(t, "4")
-	if p.await(t, "4", false); !s.set.Load().Empty() {
+	p.await(t, "4", false)
+	if !s.set.Load().Empty() {
 		t.Error("withdrawn rules stay")
 	}
 	s.stop()
@@ -249,7 +254,10 @@ func TestReconnect(t *testing.T) {
 
 func TestMutualTLS(t *testing.T) {
 	identity := func(name string) ([]tls.Certificate, *x509.CertPool) {
-		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{name}, nil })
+		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) {
+			c.DNSNames = []string{name}
+			c.IPAddresses = nil
+		})
 		pair, err := tls.X509KeyPair(cert, key)
 		testkit.Must(t, err)
 		pool := x509.NewCertPool()
@@ -272,7 +280,8 @@ func TestMutualTLS(t *testing.T) {
 			var current atomic.Pointer[tls.Config]
 			current.Store(wrong)
 			s := subscribe(t, Options{Address: p.address, TLS: current.Load})
-			if s.awaitPauses(t, 2); s.amount() != 0 {
+			s.awaitPauses(t, 2)
+			if s.amount() != 0 {
 				t.Error("received rules")
 			}
 			current.Store(&tls.Config{Certificates: clientCert, RootCAs: serverCA, ServerName: "gateway.example"})

@@ -29,7 +29,8 @@ func pack(t testing.TB, messages ...proto.Message) []*anypb.Any {
 	resources := make([]*anypb.Any, len(messages))
 	for i, m := range messages {
 		var err error
-		if resources[i], err = anypb.New(m); err != nil {
+		resources[i], err = anypb.New(m)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -53,7 +53,8 @@ func (c *Client) subscribe(ctx context.Context) error {
 			Node: c.node, TypeUrl: typeURL, VersionInfo: request.GetVersionInfo(), ResponseNonce: response.GetNonce(),
 		}
 		if err = c.accept(ctx, response); err == nil {
-			request.VersionInfo, rejected = response.GetVersionInfo(), ""
+			request.VersionInfo = response.GetVersionInfo()
+			rejected = ""
 			continue
 		}
 		request.ErrorDetail = status.New(codes.InvalidArgument, err.Error()).Proto()
@@ -85,7 +86,8 @@ func (c *Client) accept(ctx context.Context, response *discoveryv3.DiscoveryResp
 	c.options.Apply(set)
 	c.update(func(s *Status) {
 		s.Accepted++
-		s.Version, s.Rejection = version(response), nil
+		s.Version = version(response)
+		s.Rejection = nil
 	})
 	c.logSampled(ctx, slog.LevelInfo, "xDS rules applied", "version", version(response), "domains", len(set.Domains()), "rules", set.Len())
 	if !slices.Equal(set.Warnings(), c.warnings) {

@@ -29,12 +29,14 @@ type key struct {
 // do returns the reply to a command, and checks the contract of [Command].
 func (k *key) do(args ...string) string {
 	k.t.Helper()
-	c, out, before := lookup(args[0]), protocol.Writer{RESP3: k.resp3}, k.Value
+	c := lookup(args[0])
+	out := protocol.Writer{RESP3: k.resp3}
+	before := k.Value
 	fail := protocol.ErrArity(c.Name)
-	if args := withKey(args); len(args) == c.Arity || c.Arity < 0 && len(args) >= -c.Arity {
+	if args := withKey(args); len(args) == c.Arity || (c.Arity < 0 && len(args) >= -c.Arity) {
 		fail = c.Run(&k.Value, args, &out)
 	}
-	if (fail != "" || !c.Writes) && k.Value != before || (fail == "") == (len(out.Buf) == 0) {
+	if ((fail != "" || !c.Writes) && k.Value != before) || (fail == "") == (len(out.Buf) == 0) {
 		k.t.Fatalf("%.40q: error %q and reply %.99q; %.99q became %.99q", args, fail, out.Buf, before.Data, k.Data)
 	}
 	if fail != "" {
@@ -102,7 +104,8 @@ func TestEncoding(t *testing.T) {
 			"\x3f\xff\xff\xff\xff\xff\xff\xffy" + "\x80\x00\x00\x00\x00\x00\x00\x00z" + "\xbf\xf8\x00\x00\x00\x00\x00\x00x"},
 	} {
 		k := key{t: t}
-		if k.run(command); k.Value != want {
+		k.run(command)
+		if k.Value != want {
 			t.Errorf("%s: got %#v, want %#v", command, k.Value, want)
 		}
 	}
@@ -118,18 +121,22 @@ func TestLifeOfAValue(t *testing.T) {
 	} {
 		k := key{t: t}
 		k.run(c.create)
-		k.Expires, k.End = true, 7
+		k.Expires = true
+		k.End = 7
 		data := unsafe.StringData(k.Data)
-		if k.run(c.keep); unsafe.StringData(k.Data) != data {
+		k.run(c.keep)
+		if unsafe.StringData(k.Data) != data {
 			t.Errorf("%s copied the value", c.keep)
 		}
-		if k.run(c.change); !k.Expires || k.End != 7 {
+		k.run(c.change)
+		if !k.Expires || k.End != 7 {
 			t.Errorf("%s changed the expiry", c.change)
 		}
 		if c.empty == "" {
 			continue
 		}
-		if k.run(c.empty); k.Value != (keyspace.Value{}) {
+		k.run(c.empty)
+		if k.Value != (keyspace.Value{}) {
 			t.Errorf("%s left %+v", c.empty, k.Value)
 		}
 	}
@@ -137,7 +144,8 @@ func TestLifeOfAValue(t *testing.T) {
 
 func TestSizeLimits(t *testing.T) {
 	for command, overhead := range map[string]int{"append ": 0, "lpush ": 4, "sadd ": 4, "hset a ": 9, "hsetnx a ": 9, "zadd 1 ": 12} {
-		k, largest := key{t: t}, command+strings.Repeat("x", keyspace.MaxValueBytes)
+		k := key{t: t}
+		largest := command + strings.Repeat("x", keyspace.MaxValueBytes)
 		if got := k.run(largest + "x"); !strings.Contains(got, "limit of 512 KiB") {
 			t.Errorf("%swith a byte too many: %s", command, got)
 		}
@@ -199,10 +207,13 @@ func prepare(t testing.TB, command string, n int) func() {
 	k.run(map[byte]string{
 		'h': numbered("hset", " %d 1", n), 'l': numbered("rpush", " %d", n), 'z': numbered("zadd", " %d %[1]d", n),
 	}[command[0]])
-	args, start := withKey(strings.Fields(command)), k.Value
-	run, out := lookup(args[0]).Run, new(protocol.Writer)
+	args := withKey(strings.Fields(command))
+	start := k.Value
+	run := lookup(args[0]).Run
+	out := new(protocol.Writer)
 	return func() {
-		k.Value, out.Buf = start, out.Buf[:0]
+		k.Value = start
+		out.Buf = out.Buf[:0]
 		if fail := run(&k.Value, args, out); fail != "" {
 			t.Fatal(fail)
 		}

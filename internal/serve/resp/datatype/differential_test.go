@@ -126,9 +126,11 @@ func (k *twin) compare(args ...string) {
 		return // this Redis has another long double
 	}
 	before := k.Value
-	got, want := k.do(args...), k.redis.Do(withKey(args)...)
+	got := k.do(args...)
+	want := k.redis.Do(withKey(args)...)
 	if args[0] == "smembers" { // whose order is unspecified
-		got, want = sortBulks(got), sortBulks(want)
+		got = sortBulks(got)
+		want = sortBulks(want)
 	}
 	if got != want {
 		k.t.Fatalf("%.40q on %.200q:\n       got %.400q\nRedis says %.400q", args, Text(&before), got, want)
@@ -176,7 +178,8 @@ func TestSameRepliesAsRedis(t *testing.T) {
 					k.compare(k.command(forms[kinds[k.IntN(len(kinds))]]...)...)
 				}
 				before := k.Value
-				if k.compare(k.command(forms[kind]...)...); k.Value != before {
+				k.compare(k.command(forms[kind]...)...)
+				if k.Value != before {
 					k.compare(strings.Fields(contents[k.Kind])...)
 				}
 			}

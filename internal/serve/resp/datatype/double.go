@@ -46,7 +46,8 @@ func parseScore(s string) (float64, bool) {
 // parseBound reads one end of a range of scores. Redis reads it as a C string, which may be empty,
 // begin with spaces or be out of range.
 func parseBound(s string) (float64, bool) {
-	if s, _, _ = strings.Cut(s, "\x00"); s == "" {
+	s, _, _ = strings.Cut(s, "\x00")
+	if s == "" {
 		return 0, true
 	}
 	return parseDouble(strings.TrimLeft(s, " \t\n\v\f\r"))

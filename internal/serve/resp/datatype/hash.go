@@ -27,7 +27,8 @@ func hmget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fail
 	out.Array(len(args) - 2)
 	for _, m := range s.findAll(make([]match, 0, few), args[2:], 1) {
 		// The size of the hash is no bound, since a field can be named many times.
-		if s.writeValue(out, m.at); len(out.Buf)-start > keyspace.MaxReplyBytes {
+		s.writeValue(out, m.at)
+		if len(out.Buf)-start > keyspace.MaxReplyBytes {
 			out.Buf = out.Buf[:start]
 			return errReplyTooLarge
 		}
@@ -143,7 +144,8 @@ func hsetnx(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fai
 
 // findNumber returns the index and the value of a field, or -1 and "0".
 func (s *sequence) findNumber(field string) (at int, value string) {
-	if at = s.Find(field); at < 0 {
+	at = s.Find(field)
+	if at < 0 {
 		return at, "0"
 	}
 	return at, s.Text(at + 1)

@@ -70,14 +70,16 @@ func pop(d direction) handler {
 
 // openItem returns the items of v, and the index that arg names, or -1.
 func openItem(v *keyspace.Value, arg string) (s sequence, at int, fail protocol.Failure) {
-	if fail = s.open(v, keyspace.List); s.Len() == 0 {
+	fail = s.open(v, keyspace.List)
+	if s.Len() == 0 {
 		return s, -1, fail
 	}
 	i, ok := protocol.ParseInt(arg)
 	if !ok {
 		return s, -1, protocol.ErrInteger
 	}
-	if i = absolute(i, s.Len()); i < 0 || i >= int64(s.Len()) {
+	i = absolute(i, s.Len())
+	if i < 0 || i >= int64(s.Len()) {
 		return s, -1, ""
 	}
 	return s, int(i), ""
@@ -148,10 +150,12 @@ func lrem(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 	}
 	d := forward
 	if most < 0 {
-		d, most = backward, -most
+		d = backward
+		most = -most
 	}
 	// Count first, so that the edits are in order and take one allocation.
-	found, searched := 0, 0
+	found := 0
+	searched := 0
 	for ; searched < s.Len() && (most == 0 || int64(found) < most); searched++ {
 		if s.Text(s.all().index(d, searched)) == args[3] {
 			found++

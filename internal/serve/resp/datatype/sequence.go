@@ -69,7 +69,8 @@ func (s *sequence) findAll(matches []match, args []string, step int) []match {
 	}
 	firsts := make(map[string]int, n)
 	for i := n - 1; i >= 0; i-- {
-		firsts[args[i*step]], matches[i].at = i, -1
+		firsts[args[i*step]] = i
+		matches[i].at = -1
 	}
 	if s.IsLarge() {
 		for name, first := range firsts {

@@ -111,7 +111,9 @@ func (o *rangeOptions) parse(args []string) protocol.Failure {
 			if !ok1 || !ok2 {
 				return protocol.ErrInteger
 			}
-			o.offset, o.count, args = offset, count, args[2:]
+			o.offset = offset
+			o.count = count
+			args = args[2:]
 		case protocol.Is(arg, "rev") && o.general && o.direction == forward:
 			o.direction = backward
 		case protocol.Is(arg, "byscore") && o.general && o.by == byRank:

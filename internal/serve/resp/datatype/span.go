@@ -50,7 +50,8 @@ func (s *sequence) ranks(d direction, start, stop string) (span, protocol.Failur
 	if !ok1 || !ok2 {
 		return span{}, protocol.ErrInteger
 	}
-	first, last = max(absolute(first, s.Len()), 0), min(absolute(last, s.Len()), int64(s.Len()))
+	first = max(absolute(first, s.Len()), 0)
+	last = min(absolute(last, s.Len()), int64(s.Len()))
 	if first > last {
 		return span{}, ""
 	}
@@ -108,7 +109,7 @@ func (s *sequence) memberBound(bound string, upper bool) (int, bool) {
 	}
 	return sort.Search(s.Len(), func(i int) bool {
 		member := s.Text(i)
-		return member > bound[1:] || member == bound[1:] && exclusive == upper
+		return member > bound[1:] || (member == bound[1:] && exclusive == upper)
 	}), true
 }
 
@@ -124,7 +125,8 @@ const (
 // openRange returns the elements of v, and those from args[2] to args[3].
 func openRange(v *keyspace.Value, kind keyspace.Kind, by bounds, d direction, args []string) (s sequence, r span, fail protocol.Failure) {
 	badValue := s.open(v, kind)
-	low, high := args[2], args[3]
+	low := args[2]
+	high := args[3]
 	if d == backward {
 		low, high = high, low
 	}
@@ -142,7 +144,8 @@ func openRange(v *keyspace.Value, kind keyspace.Kind, by bounds, d direction, ar
 // take removes args[2] elements from one end of v, or else one. It returns the old elements, and
 // the span that it removed.
 func take(v *keyspace.Value, kind keyspace.Kind, d direction, args []string) (s sequence, r span, fail protocol.Failure) {
-	count, ok := int64(1), true
+	count := int64(1)
+	ok := true
 	if len(args) > 2 {
 		count, ok = protocol.ParseInt(args[2])
 	}
@@ -151,7 +154,8 @@ func take(v *keyspace.Value, kind keyspace.Kind, d direction, args []string) (s 
 	}
 	fail = s.open(v, kind)
 	r = s.all().limit(d, 0, count)
-	if fail = cmp.Or(fail, s.check(r)); fail != "" {
+	fail = cmp.Or(fail, s.check(r))
+	if fail != "" {
 		return s, r, fail
 	}
 	fail = s.store(v, remove(r))

@@ -20,11 +20,15 @@ func Text(v *keyspace.Value) string {
 func SetText(v *keyspace.Value, s string) protocol.Failure {
 	switch n, ok := protocol.ParseInt(s); {
 	case ok:
-		v.Kind, v.Int, v.Data = keyspace.Integer, n, ""
+		v.Kind = keyspace.Integer
+		v.Int = n
+		v.Data = ""
 	case len(s) > keyspace.MaxValueBytes:
 		return errTooLarge
 	case v.Kind != keyspace.String || v.Data != s:
-		v.Kind, v.Int, v.Data = keyspace.String, 0, strings.Clone(s)
+		v.Kind = keyspace.String
+		v.Int = 0
+		v.Data = strings.Clone(s)
 	}
 	return ""
 }
@@ -70,8 +74,9 @@ func getrange(v *keyspace.Value, args []string, out *protocol.Writer) protocol.F
 		return fail
 	}
 	// Unlike in LRANGE, an end before the first byte means the first byte.
-	first, last := max(absolute(start, len(text)), 0), min(max(absolute(end, len(text)), 0), int64(len(text)-1))
-	if first > last || end < start && start < 0 {
+	first := max(absolute(start, len(text)), 0)
+	last := min(max(absolute(end, len(text)), 0), int64(len(text)-1))
+	if first > last || (end < start && start < 0) {
 		out.Bulk("")
 	} else {
 		out.Bulk(text[first : last+1])

@@ -42,7 +42,7 @@ func (o *addOptions) parse(args []string) (pairs []string, fail protocol.Failure
 		fail = protocol.ErrSyntax
 	case o.nx && o.xx:
 		fail = "ERR XX and NX options at the same time are not compatible"
-	case o.nx && (o.gt || o.lt) || o.gt && o.lt:
+	case (o.nx && (o.gt || o.lt)) || (o.gt && o.lt):
 		fail = "ERR GT, LT, and/or NX options at the same time are not compatible"
 	case o.incr && len(args) > 2:
 		fail = "ERR INCR option supports a single increment-element pair"
@@ -106,17 +106,19 @@ func zadd(preset addOptions) handler {
 func (o *addOptions) accept(s *sequence, matches []match, additions []addition) (count int64) {
 	for i, m := range matches {
 		score := additions[i].score
-		old, exists := additions[m.first].score, additions[m.first].accepted
+		old := additions[m.first].score
+		exists := additions[m.first].accepted
 		if !exists && m.at >= 0 {
-			old, exists = s.score(m.at), true
+			old = s.score(m.at)
+			exists = true
 		}
 		if exists && o.incr {
 			score += old
 		}
-		if !exists && o.xx || exists && (o.nx || o.gt && score <= old || o.lt && score >= old) {
+		if (!exists && o.xx) || (exists && (o.nx || (o.gt && score <= old) || (o.lt && score >= old))) {
 			continue
 		}
-		if !exists || o.ch && score != old {
+		if !exists || (o.ch && score != old) {
 			count++
 		}
 		additions[m.first] = addition{score, true}

@@ -43,7 +43,8 @@ func TestSubjects(t *testing.T) {
 
 func TestUpgradeMovesCounters(t *testing.T) {
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
-		ctx, m := t.Context(), newMap(n, 1)
+		ctx := t.Context()
+		m := newMap(n, 1)
 		cases := []struct {
 			database int
 			key      string
@@ -63,7 +64,8 @@ func TestUpgradeMovesCounters(t *testing.T) {
 		}
 		m.layout.Exchange(oldMember)
 		for _, c := range cases {
-			subject, set := m.Subject(ctx, c.database, c.key), counter.Op{Kind: counter.Set, Value: c.value}
+			subject := m.Subject(ctx, c.database, c.key)
+			set := counter.Op{Kind: counter.Set, Value: c.value}
 			if subject != m.engine.Key(m.namespaces[c.database], c.key) || !m.Upgrading(c.database, c.key) || m.Upgrading(0, "untagged") {
 				t.Errorf("%s is not where release 0.2 has it", c.key)
 			}
@@ -81,7 +83,8 @@ func TestUpgradeMovesCounters(t *testing.T) {
 			if got := do(counter.Get); got.Value != c.want || got.TTL != c.ttl {
 				t.Errorf("%s is %+v, want %d with TTL %d", c.key, got, c.want, c.ttl)
 			}
-			if do(counter.Delete); do(counter.Get).Existed {
+			do(counter.Delete)
+			if do(counter.Get).Existed {
 				t.Errorf("%s came back after it was deleted", c.key)
 			}
 		}
@@ -91,7 +94,8 @@ func TestUpgradeMovesCounters(t *testing.T) {
 // Only one node knows of the old counters. The others learn of them by gossip, even after it has gone.
 func TestParallelMovesAreExact(t *testing.T) {
 	testcluster.Run(t, 1, func(t *testing.T, c *testcluster.Cluster) {
-		ctx, first := t.Context(), newMap(c.Node("n1").Node)
+		ctx := t.Context()
+		first := newMap(c.Node("n1").Node)
 		steps := map[string]int64{"{a}up": 1, "{b}up": 3, "{c}down": -1, "{d}down": -3}
 		for key := range steps {
 			testkit.Value(first.count(ctx, first.engine.Key("redis/0", key), counter.Op{Kind: counter.Set, Value: 1000}))

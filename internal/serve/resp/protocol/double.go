@@ -24,7 +24,8 @@ func AppendDouble(b []byte, f float64) []byte {
 		return append(b, "nan"...)
 	}
 	if math.Signbit(f) {
-		b, f = append(b, '-'), -f
+		b = append(b, '-')
+		f = -f
 	}
 	if math.IsInf(f, 0) {
 		return append(b, "inf"...)
@@ -40,16 +41,18 @@ func AppendDouble(b []byte, f float64) []byte {
 	if 0 <= scale && scale <= len(zeros) {
 		return append(append(b, digits...), zeros[:scale]...)
 	}
-	if scale < 0 && (scale >= -6 || -2 <= point && point <= 4) {
+	if scale < 0 && (scale >= -6 || (-2 <= point && point <= 4)) {
 		if point <= 0 {
 			return append(append(append(b, "0."...), zeros[:-point]...), digits...)
 		}
 		return append(append(append(b, digits[:point]...), '.'), digits[point:]...)
 	}
-	if b = append(b, digits[0]); len(digits) > 1 {
+	b = append(b, digits[0])
+	if len(digits) > 1 {
 		b = append(append(b, '.'), digits[1:]...)
 	}
-	if b = append(b, 'e'); point > 0 {
+	b = append(b, 'e')
+	if point > 0 {
 		b = append(b, '+')
 	}
 	return strconv.AppendInt(b, int64(point-1), 10)
@@ -62,7 +65,8 @@ func grisu2(f float64) (n uint64, scale int) {
 	exp = max(exp-53, -1074)
 	mantissa := uint64(math.Ldexp(f, -exp))
 	shift := bits.LeadingZeros64(mantissa)
-	mantissa, exp = mantissa<<shift, exp-shift
+	mantissa = mantissa << shift
+	exp = exp - shift
 
 	// Numbers that are less than halfway to a neighbor of f read back as f.
 	above := uint64(1) << (shift - 1)
@@ -72,21 +76,29 @@ func grisu2(f float64) (n uint64, scale int) {
 	}
 	p := powerFor(exp)
 	high := p.times(mantissa+above) - 1
-	width, target := high-p.times(mantissa-below)-1, high-p.times(mantissa)
+	width := high - p.times(mantissa-below) - 1
+	target := high - p.times(mantissa)
 
 	// Cut high, a fixed-point number, to the fewest digits that lose no more than width.
 	unit := uint64(1) << -(exp + p.binary + 64)
-	n, lost, scale := high/unit, high%unit, -p.decimal
+	n = high / unit
+	lost := high % unit
+	scale = -p.decimal
 	for lost > width {
-		lost, width, target = lost*10, width*10, target*10
-		n, lost, scale = n*10+lost/unit, lost%unit, scale-1
+		lost = lost * 10
+		width = width * 10
+		target = target * 10
+		n = n*10 + lost/unit
+		lost = lost % unit
+		scale = scale - 1
 	}
 	for scale >= -p.decimal && lost+n%10*unit <= width {
 		n, lost, unit, scale = n/10, lost+n%10*unit, unit*10, scale+1
 	}
 	// Lower the last digit while that comes closer to f.
 	for lost < target && width-lost >= unit && target-lost > unit/2 {
-		n, lost = n-1, lost+unit
+		n = n - 1
+		lost = lost + unit
 	}
 	return n, scale
 }

@@ -18,7 +18,8 @@ func (m *machine) checkArg(ok bool, i int, problem string) {
 	}
 	callee := m.site(1).operand(0)
 	if callee.kind == "method" {
-		if i--; i == 0 {
+		i--
+		if i == 0 {
 			m.fail("calling '%s' on bad self (%s)", callee.name, problem)
 		}
 	}

@@ -73,14 +73,16 @@ func (m *machine) Done() <-chan struct{} {
 }
 
 func (m *machine) spend(steps int) {
-	if m.steps -= steps; m.steps < 0 {
+	m.steps -= steps
+	if m.steps < 0 {
 		m.stop(errSteps)
 	}
 }
 
 // allocate charges for memory, and for the time to fill it.
 func (m *machine) allocate(bytes int) {
-	if m.memory -= bytes; m.memory < 0 {
+	m.memory -= bytes
+	if m.memory < 0 {
 		m.stop(errMemory)
 	}
 	m.spend(bytes / bytesPerStep)

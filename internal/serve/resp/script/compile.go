@@ -29,7 +29,8 @@ const (
 func Compile(source string) (compiled *Script, failure protocol.Failure) {
 	defer func() {
 		if problem := recover(); problem != nil {
-			compiled, failure = nil, protocol.Failure(fmt.Sprint("ERR Error compiling script (new function): ", problem))
+			compiled = nil
+			failure = protocol.Failure(fmt.Sprint("ERR Error compiling script (new function): ", problem))
 		}
 	}()
 	checkLimit(1, len(source), maxSourceBytes, "bytes")
@@ -98,7 +99,8 @@ func cutShebang(source string) (body string, readOnly bool, failure protocol.Fai
 
 // parseChunk counts the tokens before it parses them, since the parser has no limits.
 func parseChunk(source string) []ast.Stmt {
-	scanner, lexer := parse.NewScanner(strings.NewReader(source), ""), new(parse.Lexer)
+	scanner := parse.NewScanner(strings.NewReader(source), "")
+	lexer := new(parse.Lexer)
 	for count := 1; ; count++ {
 		token, err := scanner.Scan(lexer)
 		if err != nil || token.Type == parse.EOF {
@@ -109,7 +111,8 @@ func parseChunk(source string) []ast.Stmt {
 	chunk, err := parse.Parse(strings.NewReader(source), "")
 	if problem, ok := errors.AsType[*parse.Error](err); ok {
 		if problem.Pos.Line == parse.EOF {
-			problem.Pos.Line, problem.Token = 1+strings.Count(source, "\n"), "<eof>"
+			problem.Pos.Line = 1 + strings.Count(source, "\n")
+			problem.Token = "<eof>"
 		}
 		reject(problem.Pos.Line, problem.Message+" near '"+protocol.Clip(problem.Token)+"'")
 	} else if err != nil {
@@ -137,7 +140,8 @@ func link(f *lua.FunctionProto, constants []value) int {
 	}
 	f.IsVarArg &^= lua.VarArgNeedsArg                                                       // Lua 5.0's table of arguments
 	f.Code, f.DbgSourcePositions = slices.Clone(f.Code), slices.Clone(f.DbgSourcePositions) // drops spare capacity
-	f.DbgLocals, f.DbgCalls = nil, nil
+	f.DbgLocals = nil
+	f.DbgCalls = nil
 	size := 1024 + 12*len(f.Code) + slotBytes*len(f.Constants)
 	for _, inner := range f.FunctionPrototypes {
 		size += link(inner, constants)

@@ -23,14 +23,16 @@ var luaQuoter = strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", "\\\n", "\r", `\
 
 func stringFormat(m *machine) value {
 	var b strings.Builder
-	format, arg := m.textArg(1), 1
+	format := m.textArg(1)
+	arg := 1
 	for {
 		literal, rest, found := strings.Cut(format, "%")
 		m.write(&b, literal)
 		if !found {
 			return lua.LString(b.String())
 		}
-		if format, found = strings.CutPrefix(rest, "%"); found {
+		format, found = strings.CutPrefix(rest, "%")
+		if found {
 			m.write(&b, "%")
 			continue
 		}
@@ -49,10 +51,12 @@ func (m *machine) cutDirective(s string) (d directive, rest string) {
 	if len(d.flags) > 5 {
 		m.fail("invalid format (repeated flags)")
 	}
-	if d.width, rest = cutDigits(rest, 2); byteAt(rest, 0) == '.' {
+	d.width, rest = cutDigits(rest, 2)
+	if byteAt(rest, 0) == '.' {
 		d.precision, rest = cutDigits(rest[1:], 2)
 	}
-	if d.verb = byteAt(rest, 0); isDigit(d.verb) {
+	d.verb = byteAt(rest, 0)
+	if isDigit(d.verb) {
 		m.fail("invalid format (width or precision too long)")
 	}
 	return d, rest[min(1, len(rest)):]
@@ -61,7 +65,8 @@ func (m *machine) cutDirective(s string) (d directive, rest string) {
 // cutDigits reads a number of at most limit digits, which is 0 if there are none.
 func cutDigits(s string, limit int) (n int, rest string) {
 	for ; limit > 0 && isDigit(byteAt(s, 0)); limit-- {
-		n, s = n*10+int(s[0]-'0'), s[1:]
+		n = n*10 + int(s[0]-'0')
+		s = s[1:]
 	}
 	return n, s
 }
@@ -144,7 +149,8 @@ func (d directive) integer(prefix string, n uint64, base int) string {
 }
 
 func (d directive) float(n float64) string {
-	sign, size := d.sign(math.Signbit(n)), math.Abs(n)
+	sign := d.sign(math.Signbit(n))
+	size := math.Abs(n)
 	if d.precision < 0 {
 		d.precision = 6
 	}

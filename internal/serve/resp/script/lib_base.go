@@ -9,7 +9,8 @@ import (
 )
 
 func baseLibrary() library {
-	next, nextItem := builtin(baseNext), builtin(baseNextItem)
+	next := builtin(baseNext)
+	nextItem := builtin(baseNextItem)
 	return library{
 		"_VERSION":     lua.LString("Lua 5.1"),
 		"assert":       builtin(baseAssert),
@@ -120,7 +121,7 @@ func baseGetMetatable(m *machine) value {
 func baseSetMetatable(m *machine) value {
 	t := m.tableArg()
 	meta, ok := m.arg(2).(*table)
-	m.checkArg(ok || m.argCount() > 1 && m.arg(2) == lua.LNil, 2, "nil or table expected")
+	m.checkArg(ok || (m.argCount() > 1 && m.arg(2) == lua.LNil), 2, "nil or table expected")
 	if metamethod("__metatable", t) != nil {
 		m.fail("cannot change a protected metatable")
 	}
@@ -130,12 +131,14 @@ func baseSetMetatable(m *machine) value {
 }
 
 func baseNext(m *machine) int {
-	t, previous := m.tableArg(), m.arg(2)
+	t := m.tableArg()
+	previous := m.arg(2)
 	m.spend(4)
 	m.scan(previous)
 	position := arrayIndex(previous, len(t.array))
 	if position < 0 && previous != lua.LNil {
-		if position = t.find(previous); position < 0 {
+		position = t.find(previous)
+		if position < 0 {
 			m.failOperation("invalid key to 'next'")
 		}
 		position += len(t.array)
@@ -204,7 +207,8 @@ func baseToString(m *machine) value {
 
 func baseUnpack(m *machine) int {
 	t := m.tableArg()
-	first, last := m.intArgOr(2, 1), m.intArgOr(3, t.length())
+	first := m.intArgOr(2, 1)
+	last := m.intArgOr(3, t.length())
 	count := max(last-first+1, 0)
 	if count > maxResults-m.argCount() {
 		m.fail("too many results to unpack")

@@ -48,12 +48,14 @@ func (m *machine) bitsArg(i int) uint32 {
 
 func bitToHex(m *machine) value {
 	m.spend(numberSteps)
-	digits, count := fmt.Sprintf("%08x", m.bitsArg(1)), int64(8)
+	digits := fmt.Sprintf("%08x", m.bitsArg(1))
+	count := int64(8)
 	if m.argCount() > 1 {
 		count = int64(int32(m.bitsArg(2)))
 	}
 	if count < 0 {
-		digits, count = strings.ToUpper(digits), -count
+		digits = strings.ToUpper(digits)
+		count = -count
 	}
 	return lua.LString(digits[8-min(count, 8):])
 }

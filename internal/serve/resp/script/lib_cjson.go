@@ -94,13 +94,15 @@ func (m *machine) writeJSONTable(b *strings.Builder, t *table, depth int) {
 
 // jsonArraySize returns the highest key if all the keys are positive integers, and otherwise 0.
 func (m *machine) jsonArraySize(t *table) int {
-	size, count := 0, 0
+	size := 0
+	count := 0
 	for key := range m.pairs(t, 0) {
 		i := arrayIndex(key, math.MaxInt32)
 		if i < 0 {
 			return 0
 		}
-		size, count = max(size, i+1), count+1
+		size = max(size, i+1)
+		count = count + 1
 	}
 	if size > max(10, 2*count) {
 		m.failEncode(t, "excessively sparse array")

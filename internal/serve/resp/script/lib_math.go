@@ -90,7 +90,8 @@ func (m *machine) power(base, exponent float64) float64 {
 		return result
 	}
 	const precision = 128
-	product, square := big.NewFloat(1).SetPrec(precision), big.NewFloat(base).SetPrec(precision)
+	product := big.NewFloat(1).SetPrec(precision)
+	square := big.NewFloat(base).SetPrec(precision)
 	for n := int(math.Abs(exponent)); n > 0; n /= 2 {
 		m.spend(20)
 		if n%2 == 1 {
@@ -126,9 +127,11 @@ func mathRandom(m *machine) value {
 	case 0:
 		return lua.LNumber(fraction)
 	case 1:
-		low, high = 1, bound(1)
+		low = 1
+		high = bound(1)
 	case 2:
-		low, high = bound(1), bound(2)
+		low = bound(1)
+		high = bound(2)
 	default:
 		m.fail("wrong number of arguments")
 	}

@@ -39,7 +39,8 @@ func absolute(s string, position int) int {
 }
 
 func substring(s string, first, last int) string {
-	first, last = max(absolute(s, first), 1), min(absolute(s, last), len(s))
+	first = max(absolute(s, first), 1)
+	last = min(absolute(s, last), len(s))
 	if first > last {
 		return ""
 	}
@@ -65,7 +66,8 @@ func switchCase(b []byte, from, to byte) {
 }
 
 func stringByte(m *machine) int {
-	s, first := m.textArg(1), m.intArgOr(2, 1)
+	s := m.textArg(1)
+	first := m.intArgOr(2, 1)
 	s = substring(s, first, m.intArgOr(3, first))
 	if len(s) > maxResults-m.argCount() {
 		m.fail("stack overflow (string slice too long)")
@@ -89,14 +91,16 @@ func stringChar(m *machine) value {
 }
 
 func stringRepeat(m *machine) value {
-	s, count := m.textArg(1), max(m.intArg(2), 0)
+	s := m.textArg(1)
+	count := max(m.intArg(2), 0)
 	m.allocate(int(min(int64(len(s))*int64(count), maxMemory+1)))
 	return lua.LString(strings.Repeat(s, count))
 }
 
 // stringSearch is string.find or string.match.
 func stringSearch(m *machine, find bool) int {
-	s, pattern := m.textArg(1), m.textArg(2)
+	s := m.textArg(1)
+	pattern := m.textArg(2)
 	from := min(max(absolute(s, m.intArgOr(3, 1))-1, 0), len(s))
 	p := m.newMatcher(s, pattern)
 	if find && (lua.LVAsBool(m.arg(4)) || !strings.ContainsAny(p.pattern, "^$*+?.([%-")) {
@@ -127,7 +131,8 @@ func (m *machine) indexOf(s, part string) int {
 			return -1
 		}
 		m.spend(1 + (skipped+len(part))/bytesPerStep)
-		if i += skipped; strings.HasPrefix(s[i:], part) {
+		i += skipped
+		if strings.HasPrefix(s[i:], part) {
 			return i
 		}
 	}
@@ -135,7 +140,8 @@ func (m *machine) indexOf(s, part string) int {
 
 func stringMatches(m *machine) value {
 	m.allocate(3 * objectBytes)
-	p, from := m.newMatcher(m.textArg(1), m.textArg(2)), 0
+	p := m.newMatcher(m.textArg(1), m.textArg(2))
+	from := 0
 	return builtin(func(m *machine) int {
 		if !p.search(from) {
 			return 0
@@ -146,7 +152,8 @@ func stringMatches(m *machine) value {
 }
 
 func stringReplace(m *machine) int {
-	p, with := m.newMatcher(m.textArg(1), m.textArg(2)), m.arg(3)
+	p := m.newMatcher(m.textArg(1), m.textArg(2))
+	with := m.arg(3)
 	p.pattern, p.anchored = strings.CutPrefix(p.pattern, "^")
 	limit := m.intArgOr(4, len(p.text)+1)
 	if p.anchored {
@@ -155,7 +162,8 @@ func stringReplace(m *machine) int {
 	template, isText := m.toText(with)
 	m.checkArg(isText || with.Type() == lua.LTTable || with.Type() == lua.LTFunction, 3, "string/function/table expected")
 	var b strings.Builder
-	count, copied := 0, 0
+	count := 0
+	copied := 0
 	for from := 0; count < limit && p.search(from); count++ {
 		m.write(&b, p.text[copied:p.start])
 		if isText {
@@ -163,7 +171,8 @@ func stringReplace(m *machine) int {
 		} else {
 			m.write(&b, p.replacement(with))
 		}
-		copied, from = p.end, max(p.end, p.start+1)
+		copied = p.end
+		from = max(p.end, p.start+1)
 	}
 	m.write(&b, p.text[copied:])
 	return m.push(lua.LString(b.String()), lua.LNumber(count))

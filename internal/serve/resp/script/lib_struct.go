@@ -33,7 +33,8 @@ func (m *machine) structFields(format string) iter.Seq[structField] {
 		f := structField{alignment: 1}
 		for byteAt(format, 0) != 0 {
 			m.spend(4)
-			f.kind, format = format[0], format[1:]
+			f.kind = format[0]
+			format = format[1:]
 			var known bool
 			f.size, known = fieldSizes[f.kind]
 			if strings.IndexByte("iIc!", f.kind) >= 0 && isDigit(byteAt(format, 0)) {
@@ -44,7 +45,8 @@ func (m *machine) structFields(format string) iter.Seq[structField] {
 			case f.kind == '<' || f.kind == '>':
 				f.bigEndian = f.kind == '>'
 			case f.kind == '!':
-				if f.alignment = f.size; bits.OnesCount(uint(f.size)) != 1 {
+				f.alignment = f.size
+				if bits.OnesCount(uint(f.size)) != 1 {
 					m.fail("alignment %d is not a power of 2", f.size)
 				}
 			case !known:
@@ -111,7 +113,8 @@ func (f structField) decode(data string) lua.LNumber {
 
 func structPack(m *machine) value {
 	var b strings.Builder
-	format, arg := m.textArg(1), 1
+	format := m.textArg(1)
+	arg := 1
 	m.push(lua.LNil) // Redis reports a missing argument as nil
 	for f := range m.structFields(format) {
 		m.write(&b, strings.Repeat("\x00", f.padding(b.Len())))
@@ -134,7 +137,9 @@ func structPack(m *machine) value {
 }
 
 func structUnpack(m *machine) int {
-	format, data, offset := m.textArg(1), m.textArg(2), m.intArgOr(3, 1)-1
+	format := m.textArg(1)
+	data := m.textArg(2)
+	offset := m.intArgOr(3, 1) - 1
 	m.checkArg(offset != -1, 3, "offset must be 1 or greater")
 	count := 0
 	for f := range m.structFields(format) {
@@ -154,7 +159,8 @@ func structUnpack(m *machine) int {
 		case 'c':
 			count += m.push(lua.LString(rest[:f.size]))
 		case 's':
-			if f.size = m.indexOf(rest, "\x00") + 1; f.size == 0 {
+			f.size = m.indexOf(rest, "\x00") + 1
+			if f.size == 0 {
 				m.fail("unfinished string in data")
 			}
 			count += m.push(lua.LString(rest[:f.size-1]))

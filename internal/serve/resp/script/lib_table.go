@@ -41,7 +41,8 @@ func tableConcat(m *machine) value {
 }
 
 func tableForEach(m *machine) int {
-	t, visit := m.tableArg(), m.functionArg(2)
+	t := m.tableArg()
+	visit := m.functionArg(2)
 	for key, v := range m.pairs(t, 0) {
 		if result := m.call(visit, key, v); result != lua.LNil {
 			return m.push(result)
@@ -51,7 +52,8 @@ func tableForEach(m *machine) int {
 }
 
 func tableForEachItem(m *machine) int {
-	t, visit := m.tableArg(), m.functionArg(2)
+	t := m.tableArg()
+	visit := m.functionArg(2)
 	for i := range t.length() {
 		if result := m.call(visit, lua.LNumber(i+1), t.at(i+1)); result != lua.LNil {
 			return m.push(result)

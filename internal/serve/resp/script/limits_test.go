@@ -60,7 +60,7 @@ func TestRunLimits(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := mustCompile(t, "return {pcall(function() "+c.source+" end)}")
-			if got, outcome := evaluate(t, s, true); outcome == Finished || outcome == TooSlow && got != "" {
+			if got, outcome := evaluate(t, s, true); outcome == Finished || (outcome == TooSlow && got != "") {
 				t.Errorf("quick run: %.200q, outcome %d", got, outcome)
 			}
 			var before, after runtime.MemStats

@@ -57,7 +57,7 @@ var machines = sync.Pool{New: func() any {
 
 // release returns m to the pool, unless its stacks may be damaged or refer to much garbage.
 func (m *machine) release() {
-	if m.stopped != "" && m.stopped != errSteps || maxMemory-m.memory > 1<<20 || len(m.threads) > 4 {
+	if (m.stopped != "" && m.stopped != errSteps) || maxMemory-m.memory > 1<<20 || len(m.threads) > 4 {
 		return
 	}
 	m.run = run{}

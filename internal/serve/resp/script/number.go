@@ -82,7 +82,7 @@ func (m *machine) toNumber(v value) (float64, bool) {
 	case lua.LString:
 		m.spend(numberSteps + len(v))
 		n, ok := parseNumber(string(v))
-		if size := math.Abs(n); ok && (len(v) > 24 || size > 1e30 || size < 1e-30 && strings.ContainsAny(string(v), "eE")) {
+		if size := math.Abs(n); ok && (len(v) > 24 || size > 1e30 || (size < 1e-30 && strings.ContainsAny(string(v), "eE"))) {
 			m.spend(2000) // strconv may have needed arbitrary precision
 		}
 		return n, ok

@@ -103,7 +103,9 @@ func (m *machine) failIndex(hops int, object value) value {
 }
 
 func setIndex(m *machine) int {
-	object, key, v := m.arg(1), m.arg(2), m.arg(3)
+	object := m.arg(1)
+	key := m.arg(2)
+	v := m.arg(3)
 	for hops := range maxMetaChain {
 		m.scan(key)
 		t, isTable := object.(*table)
@@ -137,7 +139,8 @@ func callObject(m *machine) int {
 
 func arithmetic(event string, compute func(m *machine, a, b float64) float64) value {
 	return function(func(m *machine) value {
-		left, right := m.arg(1), m.arg(2)
+		left := m.arg(1)
+		right := m.arg(2)
 		a, leftOK := m.toNumber(left)
 		b, rightOK := m.toNumber(right)
 		if leftOK && rightOK {
@@ -179,13 +182,15 @@ func length(m *machine) value {
 func concat(m *machine) value {
 	last := m.argCount()
 	for last > 1 {
-		parts, size := make([]string, 0, 8), 0
+		parts := make([]string, 0, 8)
+		size := 0
 		for i := last; i > 0; i-- {
 			s, ok := m.toText(m.arg(i))
 			if !ok {
 				break
 			}
-			parts, size = append(parts, s), min(size+len(s), maxMemory)
+			parts = append(parts, s)
+			size = min(size+len(s), maxMemory)
 		}
 		if len(parts) > 1 {
 			m.allocate(size + len(parts))
@@ -195,7 +200,8 @@ func concat(m *machine) value {
 			continue
 		}
 		last--
-		left, right := m.arg(last), m.arg(last+1)
+		left := m.arg(last)
+		right := m.arg(last + 1)
 		switch handler := metamethod("__concat", left, right); {
 		case handler != nil:
 			m.state.Replace(last, m.call(handler, left, right))
@@ -233,10 +239,10 @@ func (m *machine) less(a, b value, orEqual bool) bool {
 	}
 	switch x := a.(type) {
 	case lua.LNumber:
-		return x < b.(lua.LNumber) || orEqual && a == b
+		return x < b.(lua.LNumber) || (orEqual && a == b)
 	case lua.LString:
 		m.scan(a)
-		return x < b.(lua.LString) || orEqual && a == b
+		return x < b.(lua.LString) || (orEqual && a == b)
 	}
 	if orEqual {
 		if result, ok := m.compareBy("__le", a, b); ok {
@@ -262,7 +268,8 @@ func tableOf(m *machine) value {
 
 // setItems continues a constructor. It takes the table, the number of items so far, and more items.
 func setItems(m *machine) value {
-	t, done := m.tableArg(), m.intArg(2)
+	t := m.tableArg()
+	done := m.intArg(2)
 	for i := range m.argCount() - 2 {
 		if v := m.arg(i + 3); done+i < len(t.array) {
 			t.array[done+i] = v

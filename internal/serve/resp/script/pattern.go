@@ -89,7 +89,8 @@ func (p *matcher) match(at int, pattern string, depth int) bool {
 		case strings.HasPrefix(pattern, "%f"):
 			at, pattern = p.frontier(at, pattern[2:])
 		case len(pattern) > 1 && pattern[0] == '%' && isDigit(pattern[1]):
-			at, pattern = p.backReference(at, int(pattern[1])-'1'), pattern[2:]
+			at = p.backReference(at, int(pattern[1])-'1')
+			pattern = pattern[2:]
 		default:
 			class, rest := p.cutClass(pattern)
 			if rest != "" && strings.ContainsAny(rest[:1], "?*+-") {
@@ -98,7 +99,8 @@ func (p *matcher) match(at int, pattern string, depth int) bool {
 			if !p.accepts(at, class) {
 				return false
 			}
-			at, pattern = at+1, rest
+			at = at + 1
+			pattern = rest
 		}
 	}
 	return false
@@ -136,7 +138,8 @@ func (p *matcher) openCapture(at int, rest string, depth int) bool {
 	}
 	p.captures = append(p.captures, capture{at, unfinished})
 	if after, ok := strings.CutPrefix(rest, ")"); ok {
-		p.captures[count].end, rest = positionOnly, after
+		p.captures[count].end = positionOnly
+		rest = after
 	}
 	if p.match(at, rest, depth) {
 		return true
@@ -173,7 +176,8 @@ func (p *matcher) balanced(at int, pattern string) (next int, rest string) {
 		p.m.spend(1)
 		switch p.text[i] {
 		case pattern[1]:
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				return i + 1, pattern[2:]
 			}
 		case pattern[0]:
@@ -211,7 +215,8 @@ func (p *matcher) cutClass(pattern string) (class, rest string) {
 	size := 1
 	switch pattern[0] {
 	case '%':
-		if size++; size > len(pattern) {
+		size++
+		if size > len(pattern) {
 			p.m.fail("malformed pattern (ends with '%%')")
 		}
 	case '[':
@@ -255,11 +260,14 @@ func inSet(char byte, set string) bool {
 	for set != "" && !found {
 		switch {
 		case len(set) > 1 && set[0] == '%':
-			found, set = inClass(char, set[1]), set[2:]
+			found = inClass(char, set[1])
+			set = set[2:]
 		case len(set) > 2 && set[1] == '-':
-			found, set = set[0] <= char && char <= set[2], set[3:]
+			found = set[0] <= char && char <= set[2]
+			set = set[3:]
 		default:
-			found, set = set[0] == char, set[1:]
+			found = set[0] == char
+			set = set[1:]
 		}
 	}
 	return found != negated
@@ -288,7 +296,7 @@ func inClass(char, name byte) bool {
 	case 'w':
 		found = letter || isDigit(char)
 	case 'x':
-		found = isDigit(char) || letter && lower <= 'f'
+		found = isDigit(char) || (letter && lower <= 'f')
 	case 'z':
 		found = char == 0
 	default:

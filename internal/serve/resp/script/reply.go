@@ -17,7 +17,8 @@ func (m *machine) readReply() value {
 	m.spend(4)
 	in := &m.hostOut
 	end := bytes.IndexByte(in.Buf, '\r')
-	kind, line := in.Buf[0], in.Buf[1:end]
+	kind := in.Buf[0]
+	line := in.Buf[1:end]
 	in.Buf = in.Buf[end+2:]
 	switch kind {
 	case '+':
@@ -92,7 +93,7 @@ func (m *machine) writeReply(v value, depth int) {
 		if depth == maxNesting {
 			m.stop(errReplyDepth)
 		}
-		if len(v.entries) == 0 || !m.writeScalar(v) && !m.writeCollection(v, depth+1) {
+		if len(v.entries) == 0 || (!m.writeScalar(v) && !m.writeCollection(v, depth+1)) {
 			m.writeArray(v.array, depth+1)
 		}
 	default:
@@ -136,7 +137,8 @@ func (m *machine) writeScalar(t *table) bool {
 		return true
 	}
 	if text, ok := m.replyText(t, "big_number"); ok {
-		if text = oneLine.Replace(text); m.out.RESP3 {
+		text = oneLine.Replace(text)
+		if m.out.RESP3 {
 			m.out.Raw("(" + text + "\r\n")
 		} else {
 			m.out.Bulk(text)
@@ -165,7 +167,8 @@ func (m *machine) writeVerbatim(t *table) bool {
 func (m *machine) writeCollection(t *table, depth int) bool {
 	members, isMap := t.field("map").(*table)
 	if !isMap {
-		if members, _ = t.field("set").(*table); members == nil {
+		members, _ = t.field("set").(*table)
+		if members == nil {
 			return false
 		}
 	}

@@ -200,7 +200,8 @@ func (r *rewriter) loopBody(stmts []ast.Stmt) []ast.Stmt {
 }
 
 func (r *rewriter) forValue(e ast.Expr, role lua.LString) ast.Expr {
-	if e = r.expression(e); r.isNumber(e) {
+	e = r.expression(e)
+	if r.isNumber(e) {
 		return e
 	}
 	return r.invoke(opForValue, nil, e, r.constant(role))

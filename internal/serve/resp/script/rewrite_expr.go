@@ -86,7 +86,7 @@ func (r *rewriter) single(e ast.Expr) ast.Expr {
 // charged makes a rewritten expression that may have many values pay for each.
 func (r *rewriter) charged(e ast.Expr) ast.Expr {
 	call, isCall := e.(*ast.FuncCallExpr)
-	if dots, isDots := e.(*ast.Comma3Expr); isDots && !dots.AdjustRet || isCall && !call.AdjustRet {
+	if dots, isDots := e.(*ast.Comma3Expr); (isDots && !dots.AdjustRet) || (isCall && !call.AdjustRet) {
 		call = r.invoke(opValues, nil, e)
 		call.AdjustRet = false
 		return call
@@ -153,12 +153,14 @@ func (r *rewriter) expression(expr ast.Expr) ast.Expr {
 			return call
 		}
 		// The interpreter compares anything with a number correctly, and in constant time.
-		e.Lhs, e.Rhs = call.Args[0], call.Args[1]
+		e.Lhs = call.Args[0]
+		e.Rhs = call.Args[1]
 		e.SetLine(call.Line())
 	case *ast.StringConcatOpExpr:
 		var operands []ast.Expr
 		for more := true; more; e, more = expr.(*ast.StringConcatOpExpr) {
-			operands, expr = append(operands, e.Lhs), e.Rhs
+			operands = append(operands, e.Lhs)
+			expr = e.Rhs
 		}
 		return r.operation(opConcat, append(operands, expr)...)
 	}
@@ -198,7 +200,8 @@ func (r *rewriter) closure(e *ast.FunctionExpr) ast.Expr {
 	e.ParList.Names = r.declare(e.ParList.Names...)
 	e.Stmts = r.statements(e.Stmts)
 	r.endScope(r.enclosing)
-	r.enclosing, r.line = outer, e.LastLine()
+	r.enclosing = outer
+	r.line = e.LastLine()
 	e.SetLastLine(0)
 	return r.invoke(opClosure, nil, e)
 }
@@ -206,10 +209,13 @@ func (r *rewriter) closure(e *ast.FunctionExpr) ast.Expr {
 // constructor builds a table by a chain of calls, since one call can take only so many arguments.
 func (r *rewriter) constructor(fields []*ast.Field) ast.Expr {
 	const maxArgs = 40
-	call, items, keyed := r.invoke(opNewTable, nil), 0, false
+	call := r.invoke(opNewTable, nil)
+	items := 0
+	keyed := false
 	for i, field := range fields {
 		if keyed != (field.Key != nil) || len(call.Args) >= maxArgs {
-			if keyed = field.Key != nil; keyed {
+			keyed = field.Key != nil
+			if keyed {
 				call = r.invoke(opSetPairs, nil, call)
 			} else {
 				call = r.invoke(opSetItems, nil, call, r.constant(lua.LNumber(items)))

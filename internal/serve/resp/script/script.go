@@ -64,9 +64,11 @@ func (s *Script) Run(out *protocol.Writer, host Host, keys, args []string, quick
 	if quick && m.stopped == errSteps {
 		return TooSlow
 	}
-	text, outcome := m.stopped, Stopped
+	text := m.stopped
+	outcome := Stopped
 	if text == "" {
-		text, outcome = errorText(m.thrown), Finished
+		text = errorText(m.thrown)
+		outcome = Finished
 	}
 	if m.thrownLine > 0 {
 		text += fmt.Sprintf(" script: %s, on @user_script:%d.", s.sha, m.thrownLine)

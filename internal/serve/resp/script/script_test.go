@@ -82,7 +82,8 @@ return {units, spare, tostring(-1), tostring(full - at)}`
 func BenchmarkRun(b *testing.B) {
 	for name, source := range map[string]string{"empty": "", "fixed window": fixedWindow, "cell rate": cellRate} {
 		b.Run(name, func(b *testing.B) {
-			s, out := mustCompile(b, source), new(protocol.Writer)
+			s := mustCompile(b, source)
+			out := new(protocol.Writer)
 			b.ReportAllocs()
 			for b.Loop() {
 				out.Buf = out.Buf[:0]

@@ -79,7 +79,8 @@ func (t *table) add(key, v value) {
 
 // length returns an index that has a value and is followed by nil, or 0.
 func (t *table) length() int {
-	low, high := 0, len(t.array)
+	low := 0
+	high := len(t.array)
 	if high == 0 || t.array[high-1] != lua.LNil {
 		return high
 	}
@@ -149,7 +150,8 @@ func (m *machine) extend(t *table, v value) {
 		if i < 0 || t.entries[i].value == lua.LNil {
 			return
 		}
-		v, t.entries[i].value = t.entries[i].value, lua.LNil
+		v = t.entries[i].value
+		t.entries[i].value = lua.LNil
 	}
 }
 

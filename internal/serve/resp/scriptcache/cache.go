@@ -94,7 +94,8 @@ func (c *Cache) add(source string) (*entry, protocol.Failure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := &entry{script: s}
-	c.bySHA[s.SHA()], c.bySource[s.Source()] = e, e
+	c.bySHA[s.SHA()] = e
+	c.bySource[s.Source()] = e
 	c.trial.push(e)
 	c.trim(&c.trial, trialBytes, inUse)
 	c.trim(&c.kept, keptBytes, 1)
@@ -134,7 +135,8 @@ func (c *Cache) clear() {
 	defer c.mu.Unlock()
 	clear(c.bySHA)
 	clear(c.bySource)
-	c.trial, c.kept = queue{}, queue{}
+	c.trial = queue{}
+	c.kept = queue{}
 }
 
 type queue struct {

@@ -65,7 +65,8 @@ func TestLoadedScriptsAreBounded(t *testing.T) {
 	c := New()
 	c.Load(t.Context(), "return 1")
 	for i := range 1000 {
-		if c.Load(t.Context(), large(i)); i%50 == 0 && c.Get(sha("return 1")) == nil {
+		c.Load(t.Context(), large(i))
+		if i%50 == 0 && c.Get(sha("return 1")) == nil {
 			t.Fatalf("a script in use was dropped after %d others", i)
 		}
 	}
@@ -91,7 +92,8 @@ func TestMembersShareScripts(t *testing.T) {
 		if client.Find(ctx, sha(large(1))) != nil {
 			t.Error("a script survived the flush")
 		}
-		if a.Load(ctx, large(1)); b.Get(sha(large(1))) == nil {
+		a.Load(ctx, large(1))
+		if b.Get(sha(large(1))) == nil {
 			t.Error("a script was not sent again after the flush")
 		}
 	})
@@ -114,7 +116,9 @@ func TestUnusedScriptSurvivesRollingRestart(t *testing.T) {
 
 func TestHungMemberAndUnknownScriptsCostLittle(t *testing.T) {
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		ctx, a, b := t.Context(), serve(c.Node("n1")), serve(c.Node("n3"))
+		ctx := t.Context()
+		a := serve(c.Node("n1"))
+		b := serve(c.Node("n3"))
 		time.Sleep(time.Second)
 		c.Delay(time.Millisecond, 0)
 		c.Pause("n2")

@@ -14,11 +14,14 @@ const findWithin = 250 * time.Millisecond
 // Find is [Cache.Get] for EVALSHA and SCRIPT EXISTS. It marks the script as in use. If this node
 // lacks it, Find asks the other owners, unless many searches have just failed.
 func (c *Cache) Find(ctx context.Context, sha string) *script.Script {
-	s, calls := c.lookUp(c.bySHA, sha).use(inUse), c.calls.Load()
+	s := c.lookUp(c.bySHA, sha).use(inUse)
+	calls := c.calls.Load()
 	if s != nil || calls == nil || len(sha) != shaBytes || c.searches.spent() {
 		return s
 	}
-	began, owners, request := time.Now(), calls.Owners(), []byte(sha)
+	began := time.Now()
+	owners := calls.Owners()
+	request := []byte(sha)
 	lists := make(chan []byte, len(owners))
 	search, cancel := context.WithCancel(ctx)
 	defer cancel()
