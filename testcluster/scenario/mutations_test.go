@@ -142,7 +142,8 @@ const mutantRuns = "-test.count=5"
 // build makes the test binary of a package from the overlay.
 func build(t *testing.T, binary, overlay, dir string) {
 	t.Helper()
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-s", "-overlay", overlay, "-o", binary, filepath.Join(root, dir))
+	// Without the tag "invariants", because a test must notice the mutation by its effect.
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags=full", "-vet=off", "-ldflags=-s", "-overlay", overlay, "-o", binary, filepath.Join(root, dir))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the mutation does not compile: %v\n%s", err, out)
 	}
