@@ -28,7 +28,7 @@ func TestSubjectSeparatesNamespaceAndKey(t *testing.T) {
 	}
 }
 
-// scenario 52: crafted keys collided with a victim's.
+// The fault to prevent: crafted keys collided with a victim's.
 func TestSubjectsDifferAsTheirInputsDo(t *testing.T) {
 	t.Parallel()
 	id := identity(t, "0123456789abcdef")

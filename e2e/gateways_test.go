@@ -213,7 +213,7 @@ func written(t *testing.T, config string) string {
 	return file
 }
 
-// scenario 46: nginx's auth_request turned the limiter's 429 into 500.
+// The fault to prevent: nginx's auth_request turned the limiter's 429 into 500.
 func TestGateways(t *testing.T) {
 	t.Parallel()
 	for _, g := range gateways {

@@ -155,7 +155,7 @@ func TestCostZeroIsReportedAsZero(t *testing.T) {
 
 // A refused request must not have reached the node: nothing can be charged.
 //
-// scenario 55: odd numbers and keys crashed the server.
+// The fault to prevent: odd numbers and keys crashed the server.
 func TestCheckRefusals(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("k", policy.MaxKeyBytes+1)

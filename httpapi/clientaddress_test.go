@@ -79,7 +79,7 @@ func TestClientAddressTestdata(t *testing.T) {
 	}
 }
 
-// scenario 41: all IPv4 addresses that arrive mapped into IPv6 shared one
+// The fault to prevent: all IPv4 addresses that arrive mapped into IPv6 shared one
 // bucket, that of their /64.
 func TestMappedAddressHasItsOwnKey(t *testing.T) {
 	t.Parallel()
@@ -105,7 +105,7 @@ func TestMappedAddressHasItsOwnKey(t *testing.T) {
 	}
 }
 
-// scenario 42: a client that rotates the addresses of its /64 escaped.
+// The fault to prevent: a client that rotates the addresses of its /64 escaped.
 func TestAddressesOfOneNetworkShareAKey(t *testing.T) {
 	t.Parallel()
 	direct := newAddress(t, ClientAddressOptions{})
@@ -131,7 +131,7 @@ func TestAddressesOfOneNetworkShareAKey(t *testing.T) {
 	}
 }
 
-// scenario 43: a client that forges the header chose its own bucket, and
+// The fault to prevent: a client that forges the header chose its own bucket, and
 // without trusted proxies all clients shared the proxy's.
 func TestForgedHeaderDoesNotChooseTheKey(t *testing.T) {
 	t.Parallel()
@@ -155,7 +155,7 @@ func TestForgedHeaderDoesNotChooseTheKey(t *testing.T) {
 	}
 }
 
-// scenario 44: a port in the forwarded address made a bucket for every
+// The fault to prevent: a port in the forwarded address made a bucket for every
 // connection.
 func TestPortDoesNotMakeAKey(t *testing.T) {
 	t.Parallel()

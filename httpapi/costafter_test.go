@@ -41,7 +41,7 @@ func failures(status int, _ http.Header, _ int64, _ time.Duration) int64 {
 	return 0
 }
 
-// scenario 47: a policy for failed logins counts no successful ones, and of
+// A policy for failed logins counts no successful ones, and of
 // many attempts at one time no more can fail than the limit has units.
 func TestOnlyFailuresAreCounted(t *testing.T) {
 	t.Parallel()
@@ -116,7 +116,7 @@ func TestCostsThatAreKnownAfterwards(t *testing.T) {
 	}
 }
 
-// scenario 34: a request that is charged afterwards is denied where nothing
+// A request that is charged afterwards is denied where nothing
 // is left, and the debt of those before it is waited for.
 func TestWithoutEstimate(t *testing.T) {
 	t.Parallel()
@@ -145,7 +145,7 @@ func TestWithoutEstimate(t *testing.T) {
 	})
 }
 
-// scenario 37: the first look is at the cost, too.
+// The first look is at the cost, too.
 func TestPeekWithoutEstimateUsesTheCost(t *testing.T) {
 	t.Parallel()
 	node := alone(t, bucket("api", 10))

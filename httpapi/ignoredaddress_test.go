@@ -51,7 +51,7 @@ func TestIgnoredForwardedAddresses(t *testing.T) {
 	}
 }
 
-// scenario 54: one log line per request filled the disk.
+// The fault to prevent: one log line per request filled the disk.
 func TestIgnoredForwardedAddressesAreLoggedOnceAMinute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

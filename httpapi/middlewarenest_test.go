@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// scenario 40: the fields are sent once, for the limits of all middlewares
+// The fields are sent once, for the limits of all middlewares
 // that the request came through.
 func TestNestedMiddlewares(t *testing.T) {
 	t.Parallel()
@@ -48,7 +48,7 @@ func TestNestedMiddlewares(t *testing.T) {
 	})
 }
 
-// scenario 40: two counters of one policy are shown as one, the one closer to
+// Two counters of one policy are shown as one, the one closer to
 // denying.
 func TestNestedMiddlewaresOfOnePolicy(t *testing.T) {
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestNestedMiddlewaresOfOnePolicy(t *testing.T) {
 	})
 }
 
-// scenario 40: what the application writes about limits of its own stays as
+// What the application writes about limits of its own stays as
 // it is, and what was there before ours is replaced.
 func TestRateLimitHeadersOfOtherLayers(t *testing.T) {
 	t.Parallel()
@@ -85,7 +85,7 @@ func TestRateLimitHeadersOfOtherLayers(t *testing.T) {
 	}
 }
 
-// scenario 49: middlewares on one policy share a counter only if they tell
+// Middlewares on one policy share a counter only if they tell
 // requests apart in the same way, whatever clients send.
 func TestMiddlewaresOfOneNameDoNotShare(t *testing.T) {
 	t.Parallel()
@@ -113,7 +113,7 @@ func TestMiddlewaresOfOneNameDoNotShare(t *testing.T) {
 	}
 }
 
-// scenario 49: two policies of one name are an error.
+// Two policies of one name are an error.
 func TestPoliciesOfOneName(t *testing.T) {
 	t.Parallel()
 	if _, err := policy.NewSet(bucket("api", 1), bucket("api", 2)); err == nil {

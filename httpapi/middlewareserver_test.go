@@ -43,7 +43,7 @@ func get(t *testing.T, s *httptest.Server) *http.Response {
 	return answer
 }
 
-// scenario 40: a hijacked, a flushed, a streamed and an HTTP/2 answer work as
+// A hijacked, a flushed, a streamed and an HTTP/2 answer work as
 // without the middleware, and carry the fields once.
 func TestHijack(t *testing.T) {
 	t.Parallel()
@@ -151,7 +151,7 @@ func TestDenialOverHTTP2(t *testing.T) {
 	}
 }
 
-// scenario 48: a request is decided before its body is there.
+// A request is decided before its body is there.
 func TestSlowBody(t *testing.T) {
 	t.Parallel()
 	reached := make(chan struct{}, 1)

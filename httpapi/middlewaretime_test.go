@@ -25,7 +25,7 @@ func seconds(t *testing.T, w *httptest.ResponseRecorder, name string) time.Durat
 	return time.Duration(n) * time.Second
 }
 
-// scenario 4: a client that sleeps exactly Retry-After passes, whatever the
+// A client that sleeps exactly Retry-After passes, whatever the
 // algorithm, and at the time that it is told for the first time.
 func TestClientThatSleepsRetryAfterPasses(t *testing.T) {
 	t.Parallel()
@@ -63,7 +63,7 @@ func TestClientThatSleepsRetryAfterPasses(t *testing.T) {
 	}
 }
 
-// scenario 39: a denial tells of the window that it falls into, and a value
+// A denial tells of the window that it falls into, and a value
 // of 0 is sent as one.
 func TestDenialHasFreshHeaders(t *testing.T) {
 	t.Parallel()

@@ -57,7 +57,7 @@ func runSteps(t *testing.T, fields httpapi.Fields, steps []fieldStep) {
 
 var everyDialect = httpapi.Fields{Dialects: []httpapi.Dialect{httpapi.IETF, httpapi.Legacy, httpapi.X}}
 
-// scenario 39: denied requests got the reset time of a previous window, or no
+// The fault to prevent: denied requests got the reset time of a previous window, or no
 // field when its value was 0.
 func TestDenialsReportTheCurrentWindow(t *testing.T) {
 	t.Parallel()
@@ -85,7 +85,7 @@ func TestDenialsReportTheCurrentWindow(t *testing.T) {
 	})
 }
 
-// scenario 5: Retry-After was the whole window instead of the rest of it.
+// The fault to prevent: Retry-After was the whole window instead of the rest of it.
 func TestRetryAfterIsTheRestOfTheWindow(t *testing.T) {
 	t.Parallel()
 	retryAfter := func(value string) map[string]string { return map[string]string{"Retry-After": value} }

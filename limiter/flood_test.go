@@ -16,7 +16,7 @@ import (
 //
 // With E2E_LONG set, the test is 50 times as large and also checks latency and memory.
 //
-// scenario 50: a flood of new keys evicted everybody's counters.
+// The fault to prevent: a flood of new keys evicted everybody's counters.
 func TestFlood(t *testing.T) {
 	scale := 50
 	if os.Getenv("E2E_LONG") != "" {

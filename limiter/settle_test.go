@@ -160,7 +160,7 @@ func TestRefundMakesLaterChargesDrainSooner(t *testing.T) {
 	}
 }
 
-// scenario 36: settling a reset, denied or unknown charge refunds nothing, but an extra cost is
+// Settling a reset, denied or unknown charge refunds nothing, but an extra cost is
 // still charged.
 func TestSettleWithoutOpenCharge(t *testing.T) {
 	t.Parallel()

@@ -246,7 +246,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
-// scenario 53: removing expired counters must not block all calls.
+// Removing expired counters must not block all calls.
 func TestSweepIsBounded(t *testing.T) {
 	t.Parallel()
 	const n = 20_000

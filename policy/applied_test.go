@@ -145,7 +145,7 @@ func TestCosts(t *testing.T) {
 	}
 }
 
-// scenario 63: an exempt request is reported as exempt.
+// An exempt request is reported as exempt.
 func TestExemptions(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, Policy{

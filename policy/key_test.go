@@ -39,7 +39,7 @@ func TestJoinKey(t *testing.T) {
 	}
 }
 
-// scenario 32: where one part ends and the next begins is part of the key.
+// Where one part ends and the next begins is part of the key.
 func TestJoinedPartsDoNotRunTogether(t *testing.T) {
 	t.Parallel()
 	seen := make(map[string][]string)

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// scenario 45: however a path is written, it is one path.
+// However a path is written, it is one path.
 func TestNormalPath(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ why, path, want string }{

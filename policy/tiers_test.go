@@ -116,7 +116,6 @@ func TestTiersAndOverrides(t *testing.T) {
 		{"no tier", request{header: key("k")}, "", Applied{Key: "header:x-api-key=k"}, []int64{10, 1000}, ""},
 		{"a tier", request{header: fields{"X-Plan": "pro"}}, "k", Applied{Key: "k", Tier: "pro"}, []int64{100, 1000}, ""},
 		{"a tier in another case", request{header: fields{"X-Plan": "Pro"}}, "k", Applied{Key: "k", Tier: "Pro"}, []int64{10, 5000}, ""},
-		// scenario 64
 		{"an unknown tier", request{header: fields{"X-Plan": "gold"}}, "k", Applied{Key: "k", UnknownTier: true}, []int64{10, 1000}, ""},
 		{"unlimited", request{header: key("partner-1")}, "", Applied{Key: "header:x-api-key=partner-1", Unlimited: true}, []int64{10, 1000}, "overrides[0]"},
 		{"unlimited by a given key", request{}, "partner-1", Applied{Key: "partner-1", Unlimited: true}, []int64{10, 1000}, "overrides[0]"},

@@ -74,7 +74,7 @@ func TestSetCertificatesFailsWithoutTLS(t *testing.T) {
 	}
 }
 
-// scenario 57: broken TLS between peers silently admitted everything.
+// The fault to prevent: broken TLS between peers silently admitted everything.
 func TestUntrustedPeerCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log

@@ -45,7 +45,7 @@ func footprintOf(n *testcluster.Node, m *observe.Metrics) footprint {
 // I14: nodes that join and leave, each under a name of its own, leave nothing behind
 // on the one that stays. E2E_CYCLES says how many; e2e/long/churn has 1,000.
 //
-// scenario 27: joins and leaves left members, timers and series behind.
+// The fault to prevent: joins and leaves left members, timers and series behind.
 func TestChurnLeavesNothingBehind(t *testing.T) {
 	testkit.FullOnly(t)
 	if race.Enabled {

@@ -222,7 +222,7 @@ func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 	}
 }
 
-// scenario 29 of the faults that other limiters shipped: two nodes on one
+// Two nodes on one
 // host became one, because peers were told apart by their address.
 func TestNodesOnOneHostAreDistinct(t *testing.T) {
 	testkit.FullOnly(t)

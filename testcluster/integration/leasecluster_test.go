@@ -119,7 +119,7 @@ func TestWaitersOnEveryNodeGetSlots(t *testing.T) {
 // Whoever is killed renews no more: the slot is back a TTL after the last
 // renewal, to the millisecond.
 //
-// scenario 38: slots leaked after a crash.
+// The fault to prevent: slots leaked after a crash.
 func TestKilledHolder(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()

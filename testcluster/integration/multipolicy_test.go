@@ -64,7 +64,7 @@ func siteRules() []policy.Policy {
 	}
 }
 
-// scenario 33: a request that its narrow limit denies leaves the broad one as
+// A request that its narrow limit denies leaves the broad one as
 // it was, also when the two counters have different owners.
 func TestPoliciesOfARequestChargeAllOrNone(t *testing.T) {
 	testkit.FullOnly(t)

@@ -230,7 +230,7 @@ func TestStartAndCloseDoNotLeak(t *testing.T) {
 	}
 }
 
-// scenario 24: an owner out of reach is in the log, once and without a key,
+// An owner out of reach is in the log, once and without a key,
 // and in the metrics.
 func TestLogNamesTheOutageOnceAndNoKey(t *testing.T) {
 	t.Parallel()

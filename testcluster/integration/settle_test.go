@@ -58,7 +58,7 @@ func named(name string, limits ...limiter.Limit) policy.Policy {
 
 func tokens(count int64) policy.Policy { return named("tokens", hourly(count)) }
 
-// scenario 35: the real number is charged, once for each receipt, whichever
+// The real number is charged, once for each receipt, whichever
 // node it reaches, at one time with others.
 func TestAReceiptIsSettledOnce(t *testing.T) {
 	testkit.FullOnly(t)
@@ -247,7 +247,7 @@ func TestWhichChecksGetAReceipt(t *testing.T) {
 			{"at the default cost", policy.Request{Policy: "tokens", Key: "b"}, true, limiter.SourceOwner, 6},
 			{"for a limit of its own", policy.Request{Key: "c", Limit: &limit, Cost: 6}, true, limiter.SourceOwner, 6},
 			{"only looks now", policy.Request{Policy: "tokens", Key: "d", Peek: true}, true, limiter.SourceOwner, 6},
-			{"denied", policy.Request{Policy: "tokens", Key: "e", Cost: 11}, false, 0, 0}, // scenario 37
+			{"denied", policy.Request{Policy: "tokens", Key: "e", Cost: 11}, false, 0, 0},
 			{"denied at a look", policy.Request{Policy: "tokens", Key: "e", Cost: 11, Peek: true}, false, 0, 0},
 			{"denied in shadow", policy.Request{Policy: "shadow", Key: "f", Cost: 11}, true, limiter.SourceFailOpen, 0},
 			{"observed only", policy.Request{Policy: "shadow", Key: "g", Cost: 6}, true, limiter.SourceOwner, 6},
@@ -302,7 +302,7 @@ func TestReceiptsThatAreRefused(t *testing.T) {
 	})
 }
 
-// scenario 6: what is given back after the window has rolled over changes
+// What is given back after the window has rolled over changes
 // nothing, and what was charged too little counts in the window of now.
 func TestSettlingAfterTheWindow(t *testing.T) {
 	lone(t, func(t *testing.T, n *murmurate.Node) {

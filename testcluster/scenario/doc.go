@@ -5,7 +5,7 @@
 // A file is a sequence of commands, one per line. The expected output follows
 // an arrow:
 //
-//	# scenario 24: a decision says where it came from
+//	# A decision says where it came from
 //	policy api token_bucket 90/1h
 //	nodes 3
 //	key k owner=3                # k stands for a key that n3 owns

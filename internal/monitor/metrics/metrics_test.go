@@ -90,7 +90,7 @@ func TestDecision(t *testing.T) {
 	)
 }
 
-// scenario 51: a label for each key filled the metrics system.
+// The fault to prevent: a label for each key filled the metrics system.
 func TestSeriesAreBoundedWhateverIsPassedIn(t *testing.T) {
 	t.Parallel()
 	m := New(Options{Policies: []string{"api"}, Forwards: []string{"ok"}})
