@@ -137,7 +137,10 @@ func (l *lab) start(env []string, command ...string) (process, error) {
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	l.cleanups = append(l.cleanups, func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // Wait reports the kill
+	l.cleanups = append(l.cleanups, func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // reports the kill
+	})
 	return process(cmd.Process.Pid), nil
 }
 

@@ -56,7 +56,8 @@ func (l *lab) take() error {
 	uniform := make([]limiter.Subject, takesPerRun)
 	for range 3 * l.rounds {
 		for i := range uniform {
-			hot[i], uniform[i] = keys[0], keys[random.IntN(manyKeys)]
+			hot[i] = keys[0]
+			uniform[i] = keys[random.IntN(manyKeys)]
 		}
 		one := nanosPer(takesPerRun, func() { takeEach(hot) })
 		many := nanosPer(takesPerRun, func() { takeEach(uniform) })

@@ -79,13 +79,16 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 			switch {
 			case x.err != nil:
 				if inTime && round < maxRepeats && x.call.Idempotent() && errors.Is(x.err, ErrUncertain) {
-					x.resent, again = true, append(again, x)
+					x.resent = true
+					again = append(again, x)
 				}
 			case x.call.Request.ID != "" && x.reply.Unsupported():
 				if x.resent {
 					x.err = &unavailableError{errNoIDs, true}
 				} else { // an older node has refused the ID, and charged nothing
-					x.call.Request.ID, x.named, again = "", false, append(again, x)
+					x.call.Request.ID = ""
+					x.named = false
+					again = append(again, x)
 				}
 			case len(x.reply.Missing) == 0:
 			case round == maxRounds || x.call.Snapshot == nil:

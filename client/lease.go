@@ -106,7 +106,9 @@ func (l *lease) renew(ttl time.Duration, renewed time.Time) error {
 		cancel()
 		switch {
 		case err == nil:
-			renewed, next, failure = now, now.Add(ttl/3), nil
+			renewed = now
+			next = now.Add(ttl / 3)
+			failure = nil
 		case errors.Is(err, policy.ErrLapsed):
 			return err
 		default:

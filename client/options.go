@@ -57,7 +57,8 @@ const (
 
 // validate fills in the defaults and returns the base URLs.
 func (o *Options) validate() ([]*url.URL, error) {
-	o.Timeout, o.Logger = cmp.Or(o.Timeout, DefaultTimeout), cmp.Or(o.Logger, slog.Default())
+	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	switch {
 	case len(o.Addresses) == 0:
 		return nil, errors.New("client: Addresses is empty: give at least one, such as http://127.0.0.1:7380")

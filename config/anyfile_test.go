@@ -114,7 +114,8 @@ func anyLimit(r *rapid.T, name string) map[string]any {
 	case "token_bucket", "leaky_bucket":
 		limit["burst"] = rapid.SampledFrom([]any{2, "5k"}).Draw(r, "burst")
 	case "quota":
-		limit["durable"], limit["unit"] = false, rapid.SampledFrom(limiter.UnitNames()).Draw(r, "unit")
+		limit["durable"] = false
+		limit["unit"] = rapid.SampledFrom(limiter.UnitNames()).Draw(r, "unit")
 	case "fixed_window":
 		if period == "month" {
 			limit["anchor"] = 31

@@ -55,8 +55,9 @@ func FuzzLoad(f *testing.F) {
 			return // a secret was hidden
 		}
 		again, err := load(readDocument("FILE", printed.Bytes()), Source{}, newFiles())
-		c.PoliciesDir = ""                // the policies are there
-		if c.warnings = nil; err == nil { // which have other lines now
+		c.PoliciesDir = "" // the policies are there
+		c.warnings = nil   // they have other line numbers now
+		if err == nil {
 			again.warnings = nil
 		}
 		if err != nil || !reflect.DeepEqual(again, c) {

@@ -143,7 +143,10 @@ func (v *validator) ruleSource() {
 		return
 	}
 	const unused = "has no effect, because the Envoy service is off: set grpc.listen or --grpc"
-	switch on, files, xds := v.GRPC.Listen != "", v.GRPC.DomainsDir != "", v.GRPC.XDS.Address != ""; {
+	on := v.GRPC.Listen != ""
+	files := v.GRPC.DomainsDir != ""
+	xds := v.GRPC.XDS.Address != ""
+	switch {
 	case files && xds:
 		v.report("grpc.xds.address", "cannot be combined with grpc.domains_dir: remove one of the two")
 	case on && !files && !xds:

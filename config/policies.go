@@ -131,7 +131,8 @@ func (b *builder) build(written *Policy) policy.Policy {
 		}
 	}
 	if status := written.DenyStatus; status != nil {
-		if p.DenyStatus = *status; *status == 0 { // which would be the default
+		p.DenyStatus = *status
+		if *status == 0 { // which would be the default
 			b.fault("deny_status", "must be an HTTP status from 400 to 599, got 0")
 		}
 	}
@@ -311,7 +312,8 @@ func (b *builder) cost(written *Cost) policy.Cost {
 func (b *builder) prices(written *Prices) policy.Prices {
 	prices := policy.Prices{By: written.By, Default: written.Default, Sets: written.Sets}
 	if written.Per != nil {
-		if prices.Per = *written.Per; prices.Per == 0 { // which would be the default
+		prices.Per = *written.Per
+		if prices.Per == 0 { // which would be the default
 			b.fault("prices.per", "must be at least 1, got 0")
 		}
 	} else if _, named := b.origin.doc.find(b.path + ".prices.per"); named { // the default could multiply every price

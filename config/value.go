@@ -26,7 +26,8 @@ func (s *schema) parse(written string) (value any, err error) {
 			value, err = parseDuration(written)
 		}
 	case amount:
-		value, err = written, nil // decodePrices parses it
+		value = written // decodePrices parses it
+		err = nil
 	case ratio:
 		value, err = parseRatio(written)
 	default:

@@ -41,7 +41,8 @@ func (d *describedRequest) configure(client *ClientAddress, jwt *tokenSource, c 
 	d.readers.jwt = jwt
 	always := []string{"Content-Type"} // identifies a gRPC call
 	if d.ip.IsValid() {
-		d.address, d.request.RemoteAddr = &ClientAddress{prefixes: client.prefixes}, d.ip.String()
+		d.address = &ClientAddress{prefixes: client.prefixes}
+		d.request.RemoteAddr = d.ip.String()
 	} else {
 		always = append(always, client.header.name)
 	}

@@ -49,8 +49,9 @@ func TestDialectsTogether(t *testing.T) {
 				}
 			}
 			f := newHeaderWriter(Fields{Dialects: tt.dialects})
-			got, limits := make(http.Header), slices.Clone(limits) // writeLimits sets their paces
-			for range 2 {                                          // with parameters that are new, and used again
+			got := make(http.Header)
+			limits := slices.Clone(limits) // writeLimits sets their paces
+			for range 2 {                  // with parameters that are new, and used again
 				f.writeLimits(got, limits)
 				if !maps.EqualFunc(got, want, slices.Equal) {
 					t.Errorf("\n got %q\nwant %q", got, want)

@@ -204,7 +204,8 @@ func FuzzDecodeBatch(f *testing.F) {
 			t.Fatalf("%q: %+v", item, items)
 		}
 		alone, aloneErr := decodeCheck(item)
-		alone.Limit, items[1].Limit = nil, nil // compared by pointer otherwise
+		alone.Limit = nil // compared by pointer otherwise
+		items[1].Limit = nil
 		alone.Attributes = nil
 		items[1].Attributes = nil
 		if (aloneErr == nil) != (items[1].err == nil) || (aloneErr == nil && alone != items[1].checkRequest) {

@@ -50,7 +50,8 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
 		f.name = shortName(d.Limits, i)
 		f.unit = quotaUnit(l.Unit)
-		f.algorithm, f.isQuota = l.Algorithm, l.Algorithm == limiter.Quota && !l.Paused()
+		f.algorithm = l.Algorithm
+		f.isQuota = l.Algorithm == limiter.Quota && !l.Paused()
 		f.quota = l.Limit
 		f.window = l.Window
 		f.burst = burstOf(l.Algorithm, l.Limit, l.Capacity)

@@ -70,7 +70,8 @@ func TestMiddlewareLimitsConcurrency(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				node, app := alone(t, atOnce("api", 2), hourly), &slow{takes: 10 * time.Second} // of three TTLs
+				node := alone(t, atOnce("api", 2), hourly)
+				app := &slow{takes: 10 * time.Second} // of three TTLs
 				h := httpapi.Middleware(node, byKey, test.opts...)(app)
 				got := several(10, func(int) int { return status(t.Context(), h, "k") })
 				if fmt.Sprint(got) != fmt.Sprint(test.want) || app.most.Load() != 2 {

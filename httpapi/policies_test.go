@@ -97,7 +97,8 @@ func TestShownLimitsReadBack(t *testing.T) {
 		if limit.Zone.String() != again.Zone.String() {
 			t.Errorf("%s: zone %v became %v", text.Rate, limit.Zone, again.Zone)
 		}
-		limit.Zone, again.Zone = nil, nil // compared by name: every look-up makes its own
+		limit.Zone = nil // compared by name: every look-up makes its own
+		again.Zone = nil
 		if limit != again {
 			t.Errorf("%s: shown as %+v, read back as %+v, want %+v", text.Rate, shown, again, limit)
 		}

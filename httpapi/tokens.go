@@ -34,7 +34,9 @@ func (s *tokenSet) roleOf(text string) role {
 		return roleNone
 	}
 	given := token.Hash(text)
-	switch admin, check := s.admin.Contains(&given), s.check.Contains(&given); {
+	admin := s.admin.Contains(&given)
+	check := s.check.Contains(&given)
+	switch {
 	case admin:
 		return roleAdmin
 	case check:

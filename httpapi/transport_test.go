@@ -319,7 +319,8 @@ func TestTransportWaitsForItsOwnLimit(t *testing.T) {
 		if waited := time.Since(begin); waited != 20*time.Second {
 			t.Errorf("waited for %v", waited)
 		}
-		own.next["other.example"], other.script = time.Now().Add(15*time.Second), []string{"429 6"}
+		own.next["other.example"] = time.Now().Add(15 * time.Second)
+		other.script = []string{"429 6"}
 		if answer, err := transport.RoundTrip(request(t, "question")); err != nil || answer.StatusCode != http.StatusTooManyRequests {
 			t.Errorf("15 s and 6 s are more than 20 s: got %v, %v", answer, err)
 		}

@@ -15,7 +15,8 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 	o.Key = r.Key
 	o.DefaultKey = r.DefaultKey
 	o.Cost = r.Cost
-	o.FormerKey, o.Costs = r.FormerKey, r.costs()
+	o.FormerKey = r.FormerKey
+	o.Costs = r.costs()
 	o.onlyReads = r.Peek && !r.Receipt && len(o.Costs) == 0
 	if err := o.validate(); err != nil {
 		return buf, err

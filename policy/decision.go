@@ -168,7 +168,10 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 		r.Name = p.names[i]
 		r.Capacity = l.Capacity()
 		r.Window = WindowOf(l)
-		r.Algorithm, r.Unit, r.Zone, r.limit = l.Algorithm, l.Counts(), l.Zone, l
+		r.Algorithm = l.Algorithm
+		r.Unit = l.Counts()
+		r.Zone = l.Zone
+		r.limit = l
 		r.Shadow = d.Shadow
 		r.Soft = l.Soft
 		r.Lifetime = false

@@ -67,7 +67,8 @@ func (k keyBuilder) build(v *view, lenient bool) (key, former string, err error)
 		v.fellBack = v.fellBack || fellBack
 		switch {
 		case fellBack && entry[0].kind != KeyGlobal && v.choice == chooseNone && v.isPreflight():
-			v.ambiguous, v.missing = true, 0 // ambiguous, so that a block of its address still holds
+			v.ambiguous = true // ambiguous, so that a block of its address still holds
+			v.missing = 0
 			return preflightKey(v), "", nil
 		case value != "":
 			formerValue = v.formerValue(s, value)

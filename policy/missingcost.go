@@ -26,7 +26,8 @@ func (p *Policy) meteredLimits() (metered []meteredLimit) {
 		m := meteredLimit{index: i, cost: p.limitCost(l), attr: p.Cost.Attr}
 		fixed := p.Cost.Default > 0 || len(p.Cost.ByMethod) > 0
 		if named := p.Cost.named(m.cost); named != nil {
-			m.attr, fixed = named.Attr, named.Default != nil && *named.Default > 0
+			m.attr = named.Attr
+			fixed = named.Default != nil && *named.Default > 0
 		}
 		if !fixed {
 			metered = append(metered, m)

@@ -42,7 +42,10 @@ func editDistance(a, b string) int {
 				row[j] = min(row[j], before[j-2]+1)
 			}
 		}
-		before, last, row = last, row, before
+		spare := before
+		before = last
+		last = row
+		row = spare
 	}
 	return last[len(b)]
 }

@@ -119,7 +119,9 @@ func (r *rules) compileOverrides(p *Policy, report reportFunc) {
 		written := o.Key
 		field := "key"
 		if o.KeyPrefix != "" {
-			table, written, field = t.prefixes, o.KeyPrefix, "key_prefix"
+			table = t.prefixes
+			written = o.KeyPrefix
+			field = "key_prefix"
 		}
 		spellings := r.key.spellings(written, o.Key != "")
 		for _, key := range r.equivalentKeys(written, o.Key != "")[len(spellings):] {

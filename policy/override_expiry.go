@@ -93,7 +93,8 @@ func (a *Applied) canPass(c *CompiledOverride, charges []limiter.Charge) bool {
 // carriedWait returns how long the counter that gave r still denies charge if c takes over,
 // or 0 if that is not known. current is its wait under the limit in force.
 func (a *Applied) carriedWait(c *CompiledOverride, current time.Duration, charge *limiter.Charge, r *limiter.Result) time.Duration {
-	before, after := charge.Limit, a.limitUnder(c, charge.Limit)
+	before := charge.Limit
+	after := a.limitUnder(c, charge.Limit)
 	if a.Blocked || after == nil || after.Tag() != charge.Tag {
 		return 0 // the counter was not read, or another one takes over
 	}

@@ -41,7 +41,8 @@ func (c *CompiledOverride) over(lower *CompiledOverride) *CompiledOverride {
 		both.fillFrom(lower)
 	}
 	if !lower.expires.IsZero() && (c.expires.IsZero() || !lower.expires.After(c.expires)) {
-		both.expires, both.successor = lower.expires, c.over(lower.successor)
+		both.expires = lower.expires
+		both.successor = c.over(lower.successor)
 	}
 	if c.combinations.added.Add(1)%maxCombinations == 0 {
 		c.combinations.byLower.Clear()
@@ -67,7 +68,9 @@ func (c *CompiledOverride) fillFrom(lower *CompiledOverride) {
 		}
 		plans[tier] = c.rules.newPlan(plan.policy, limits)
 	}
-	c.plans, c.effect.Limits, c.effect.Unlimited = plans, slices.Concat(c.effect.Limits, lower.effect.Limits), lower.effect.Unlimited
+	c.plans = plans
+	c.effect.Limits = slices.Concat(c.effect.Limits, lower.effect.Limits)
+	c.effect.Unlimited = lower.effect.Unlimited
 }
 
 // limitsOver returns the limits of a tier while the layer c is on top of lower, which

@@ -160,8 +160,9 @@ func (p *pathPattern) match(path string, kept *captures) bool { return p.matchOf
 // at most the segments of p times those of path, because only the last ** is ever
 // extended.
 func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bool {
-	i, again := 0, -1 // again: the segment after the last **
-	var retry string  // the rest of the path at which that segment was last tried
+	i := 0
+	again := -1      // the segment after the last **
+	var retry string // the rest of the path at which that segment was last tried
 	for rest := path; ; {
 		segment, after := nextSegment(rest)
 		switch {

@@ -68,7 +68,9 @@ func (p *Prices) spellingWarnings() (warnings []Warning) {
 			if editDistance(lower(name), lower(other)) > 1 || withoutDigits(name) == withoutDigits(other) || firstWith(name, other) >= 0 {
 				continue
 			}
-			if at, earlier := firstWith(name, name), firstWith(other, other); earlier < at {
+			at := firstWith(name, name)
+			earlier := firstWith(other, other)
+			if earlier < at {
 				warnings = append(warnings, Warning{indexed("prices.sets", at) + ".costs." + name, fmt.Sprintf(
 					"looks like %q of set %q: spell them alike, or price both in one set if they are different costs", other, clip(p.Sets[earlier].Name))})
 			}

@@ -170,7 +170,8 @@ var perWord = regexp.MustCompile(`(?i) (per|every) `)
 
 // splitRate separates the count of a rate from its period.
 func splitRate(s string) (count, period string, ok bool) {
-	if count, ok = strings.CutSuffix(s, "r/m"); ok { // nginx has no months
+	count, ok = strings.CutSuffix(s, "r/m")
+	if ok { // nginx has no months
 		return count, "min", true
 	}
 	count, period, ok = strings.Cut(s, "/")

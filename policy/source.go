@@ -84,7 +84,8 @@ func parseAddressSource(written string) (source, error) {
 	ipv6, _ := strconv.Atoi(second)
 	switch {
 	case !both && ipv4 > 32 && ipv4 <= 128:
-		ipv4, ipv6 = 0, ipv4
+		ipv6 = ipv4
+		ipv4 = 0
 	case ipv4 < 1 || ipv4 > 32 || (both && (ipv6 < 1 || ipv6 > 128)):
 		return source{}, fmt.Errorf("write ip/24 for IPv4 networks (1 to 32 bits), ip/48 for IPv6 networks (33 to 128), or ip/24/48 for both, not %q", clip("ip/"+written))
 	}

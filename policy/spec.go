@@ -354,7 +354,8 @@ func (r *specParser) validate() {
 			continue
 		}
 		if r.spec.Rate != "" && (field == "count" || field == "period") {
-			field, detail = "rate", "the "+field+" "+detail
+			detail = "the " + field + " " + detail
+			field = "rate"
 		}
 		r.report(field, "%s", detail)
 	}

@@ -34,7 +34,8 @@ func SpecOf(l *limiter.Limit) LimitSpec {
 	var percents []string
 	for _, percent := range l.NotifyAt {
 		if percent != 0 {
-			percents, s.NotifyAt = append(percents, strconv.Itoa(int(percent))+"%"), &percents
+			percents = append(percents, strconv.Itoa(int(percent))+"%")
+			s.NotifyAt = &percents
 		}
 	}
 	if l.Algorithm.Windowed() && int(l.Align) < len(alignNames) {

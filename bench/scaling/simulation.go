@@ -69,7 +69,8 @@ func simulate(of setting) (outcome, error) {
 		return outcome{}, s.err
 	}
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // to be repeated, not to be secret
-	keys, charges := rand.NewZipf(random, 1.1, 1, uint64(of.keys-1)), []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1}}
+	keys := rand.NewZipf(random, 1.1, 1, uint64(of.keys-1))
+	charges := []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1}}
 	for _, lasts := range []time.Duration{warmUp, of.lasts} {
 		s.outcome = outcome{received: make([]int, of.nodes), excess: s.excess}
 		for end := s.now + int64(lasts); s.now < end; {

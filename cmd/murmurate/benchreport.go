@@ -107,7 +107,8 @@ func (r *benchReport) text(w *strings.Builder) {
 	}
 	times := [][]string{nil, nil}
 	for _, p := range percentiles {
-		times[0], times[1] = append(times[0], strings.ToUpper(p.name)), append(times[1], fmt.Sprintf("%.3fms", r.LatencyMS[p.name]))
+		times[0] = append(times[0], strings.ToUpper(p.name))
+		times[1] = append(times[1], fmt.Sprintf("%.3fms", r.LatencyMS[p.name]))
 	}
 	sources := [][]string{{"SOURCE", "CHECKS"}}
 	for _, source := range slices.Sorted(maps.Keys(r.Sources)) {

@@ -163,7 +163,8 @@ func explainPolicy(e *policy.Explanation) explainedPolicy {
 	}
 	p.setCosts(a)
 	if q := a.Quote(); q != nil && q.Set != "" {
-		p.PriceSet, p.prices = q.Set, pricesText(q)
+		p.PriceSet = q.Set
+		p.prices = pricesText(q)
 	}
 	p.cooldown = cooldownText(a.Plan.Policy().Cooldown)
 	for i, l := range a.Plan.Policy().Limits {
@@ -184,7 +185,8 @@ func (p *explainedPolicy) setCosts(a *policy.Applied) {
 	shown := make(map[string]string)
 	for i, c := range a.LimitCosts() {
 		l := &a.Plan.Policy().Limits[i]
-		p.Costs[l.Name], shown[cmp.Or(l.Name, p.Policy)] = c.Units, unit(l.UnitLabel()).format(c.Units)
+		p.Costs[l.Name] = c.Units
+		shown[cmp.Or(l.Name, p.Policy)] = unit(l.UnitLabel()).format(c.Units)
 		if l.Unit == limiter.Money {
 			p.Amounts[l.Name] = policy.Amount(c.Units)
 		}

@@ -46,7 +46,8 @@ func (f *requestFlags) parse(method, target string) (*typedRequest, error) {
 	r.request.Body = io.NopCloser(strings.NewReader(f.data))
 	r.request.ContentLength = int64(len(f.data))
 	if parts := absoluteURL.FindStringSubmatch(path); parts != nil {
-		r.request.Host, r.path = parts[1], cmp.Or(parts[2], "/")
+		r.request.Host = parts[1]
+		r.path = cmp.Or(parts[2], "/")
 	} else if !strings.HasPrefix(path, "/") && path != "*" {
 		return nil, usagef("URL must be a path such as /login, or a full URL such as https://example.com/login")
 	}

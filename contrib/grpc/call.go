@@ -53,7 +53,8 @@ func (c *call) run(ctx context.Context, limited http.Handler, method string) err
 
 func serveAdmitted(w http.ResponseWriter, r *http.Request) {
 	c := r.Context().Value(callKey{}).(*call)
-	c.admitted, c.watched = true, w != http.ResponseWriter(c)
+	c.admitted = true
+	c.watched = w != http.ResponseWriter(c)
 	if c.handle == nil {
 		return
 	}

@@ -190,7 +190,10 @@ func TestCostAfter(t *testing.T) {
 
 func TestPanicReleasesTheSlot(t *testing.T) {
 	bothKinds(t, oneAtATime(), nil, func(t *testing.T, call func(string) reply) {
-		if a, b, c := call("panic").Code(), call("hi").Code(), call("hi").Code(); a != codes.Internal || b != codes.OK || c != codes.OK {
+		a := call("panic").Code()
+		b := call("hi").Code()
+		c := call("hi").Code()
+		if a != codes.Internal || b != codes.OK || c != codes.OK {
 			t.Errorf("got %v, %v, %v", a, b, c)
 		}
 	})
@@ -269,7 +272,10 @@ func TestRemoteClient(t *testing.T) {
 	c := remote(t, testnode.WithPolicies(t, perMethod, oneAtATime()))
 	wait := httpapi.WithConcurrency(30 * time.Second)
 	conn := serve(t, murmurategrpc.UnaryServerInterceptor(c, byKey, wait), murmurategrpc.StreamServerInterceptor(c, byKey, wait))
-	if a, b, c := invoke(t.Context(), conn, "Say", "panic"), invoke(t.Context(), conn, "Say", "hi"), chat(t, conn, "hi"); a.Code() != codes.Internal || b.Code() != codes.OK || c.Code() != codes.OK {
+	a := invoke(t.Context(), conn, "Say", "panic")
+	b := invoke(t.Context(), conn, "Say", "hi")
+	c := chat(t, conn, "hi")
+	if a.Code() != codes.Internal || b.Code() != codes.OK || c.Code() != codes.OK {
 		t.Errorf("got %v, %v, %v", a, b, c)
 	}
 	if r := invoke(t.Context(), conn, "Say", "hi"); r.Code() != codes.ResourceExhausted || r.retryDelay() < 50*time.Minute {

@@ -196,7 +196,8 @@ func (r *reader) readBlock() error {
 	if size > maxBlockBytes {
 		return r.damaged("the length")
 	}
-	r.kind, r.content = head[0], slices.Grow(r.content[:0], int(size))[:size]
+	r.kind = head[0]
+	r.content = slices.Grow(r.content[:0], int(size))[:size]
 	if err := r.read(r.content); err != nil {
 		return err
 	}

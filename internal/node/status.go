@@ -45,7 +45,8 @@ func (n *Node) Status() Status {
 		s.ReplicaKeys = n.tables.Replicas.Len()
 	}
 	share := n.share.Status()
-	s.OnShare, s.PendingUsage = share.InUse, share.Pending+n.durableShare.Pending()
+	s.OnShare = share.InUse
+	s.PendingUsage = share.Pending + n.durableShare.Pending()
 	s.DiskErrors, s.DiskFailing = n.data.DiskStatus()
 	if n.certificates != nil {
 		s.PeerCertificateExpiry, s.PeerCAExpiry = n.certificates.Expiry()

@@ -62,7 +62,8 @@ func newTables(o tableOptions) *tables {
 
 // maxKeys returns the size of each table, and logs how it relates to the memory limit.
 func (o *tableOptions) maxKeys(memory resources.Memory) int {
-	keys, derived := o.MaxKeys, memory.DefaultMaxKeys(o.DataDir)
+	keys := o.MaxKeys
+	derived := memory.DefaultMaxKeys(o.DataDir)
 	if keys == 0 || keys == derived { // config.Load has already filled in the default
 		keys = derived
 		if o.Stored > keys {

@@ -228,7 +228,8 @@ func shortestWait(enough func(*big.Int) bool) time.Duration {
 	if enough(new(big.Int)) {
 		return 0
 	}
-	low, high := int64(0), int64(math.MaxInt64) // low is too short; high is assumed to be enough
+	low := int64(0)              // too short
+	high := int64(math.MaxInt64) // assumed to be enough
 	for high-1 > low {
 		middle := low + int64(uint64(high-low)/2)
 		if enough(big.NewInt(middle)) {

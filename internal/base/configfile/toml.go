@@ -104,7 +104,8 @@ func (r *tomlReader) open(root *Node, header *unstable.Node) *Node {
 	if header.Kind != unstable.ArrayTable {
 		return n
 	}
-	n.Kind, n.Children = List, append(n.Children, Node{Kind: Map, Line: r.lines.at(0)})
+	n.Kind = List
+	n.Children = append(n.Children, Node{Kind: Map, Line: r.lines.at(0)})
 	return &n.Children[len(n.Children)-1]
 }
 

@@ -64,7 +64,8 @@ func splittable(data []byte) bool {
 // nextBatch returns the whole list items at the start of data that fit in size
 // bytes, and their indentation. If there are none it returns one line and -1.
 func nextBatch(data []byte, size int) (text []byte, indent int) {
-	end, offset := 0, 0 // of the last whole item, and of the current line
+	end := 0    // of the last whole item
+	offset := 0 // of the current line
 	for line := range bytes.Lines(data) {
 		content := bytes.TrimLeft(line, " ")
 		depth := len(line) - len(content)

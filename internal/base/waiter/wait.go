@@ -208,7 +208,8 @@ func queueOf(applied []policy.Applied) queueKey {
 	policies := make([]string, len(applied))
 	keys := make([]string, len(applied))
 	for i := range applied {
-		policies[i], keys[i] = applied[i].Plan.Policy().Name, applied[i].Key
+		policies[i] = applied[i].Plan.Policy().Name
+		keys[i] = applied[i].Key
 	}
 	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00")}
 }

@@ -36,7 +36,10 @@ func (t *template) parseApache(s string) error {
 		if match == nil || !strings.HasPrefix(s, match[0]) {
 			return fmt.Errorf("%s does not start with a directive such as %%h or %%{User-Agent}i; write %%%% for a percent sign", quote(s))
 		}
-		if written, argument, letter := match[0], match[1], match[2]; letter == "t" {
+		written := match[0]
+		argument := match[1]
+		letter := match[2]
+		if letter == "t" {
 			t.addApacheTime(written, argument)
 		} else {
 			t.add(apacheNamed(written, argument, letter))

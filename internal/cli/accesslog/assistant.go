@@ -67,7 +67,8 @@ func (a *assistant) parse(p *parser) {
 			return
 		}
 		r := p.record
-		r.Headers, r.Attrs = a.keep(r.Headers), a.keep(r.Attrs)
+		r.Headers = a.keep(r.Headers)
+		r.Attrs = a.keep(r.Attrs)
 		a.records = append(a.records, r)
 		a.formats = append(a.formats, p.format)
 	}

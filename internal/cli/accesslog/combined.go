@@ -150,6 +150,7 @@ func (p *parser) setExtra(f *field, value string) {
 	chosen := p.chosen
 	p.set(f, value)
 	for _, r := range [...]role{roleTime, roleDate, roleIP, roleStatus} {
-		p.values[r], p.chosen[r] = values[r], chosen[r]
+		p.values[r] = values[r]
+		p.chosen[r] = chosen[r]
 	}
 }

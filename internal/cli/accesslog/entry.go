@@ -43,7 +43,8 @@ func (e *entry) reset() {
 	e.unit = 0
 	e.times.location = e.location
 	e.cloudFront = false
-	e.headerNames, e.indexed = nil, 0 // clearing a large map would slow every later line
+	e.headerNames = nil // clearing a large map would slow every later line
+	e.indexed = 0
 }
 
 // set passes on the value of a field. Logs write "-" for a missing value.

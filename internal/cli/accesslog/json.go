@@ -60,7 +60,8 @@ func (p *parser) finishEvent() error {
 
 // parseMessage reads the line that an event carries.
 func (p *parser) parseMessage() error {
-	text, hasLevel := p.values[roleMessage], p.has(roleLevel)
+	text := p.values[roleMessage]
+	hasLevel := p.has(roleLevel)
 	text, complete := strings.CutSuffix(text, "\n")
 	if p.has(roleStream) {
 		var err error
@@ -89,17 +90,22 @@ func (p *parser) parseMessage() error {
 
 func (p *parser) jsonObject(s string, i int, parent *field, depth int) (int, bool) {
 	for expected := &parent.first; ; {
-		if i = skipJSONSpace(s, i+1); i < len(s) && s[i] == '}' { // no keys, or a trailing comma
+		i = skipJSONSpace(s, i+1)
+		if i < len(s) && s[i] == '}' { // no keys, or a trailing comma
 			return i + 1, true
 		}
 		var ok bool
 		f := *expected
 		if f != nil && strings.HasPrefix(s[i:], f.literal) {
 			i += len(f.literal)
-		} else if f, i, ok = p.jsonKey(s, i, parent); !ok {
-			return i, false
-		} else if f.literal != "" {
-			*expected = f
+		} else {
+			f, i, ok = p.jsonKey(s, i, parent)
+			if !ok {
+				return i, false
+			}
+			if f.literal != "" {
+				*expected = f
+			}
 		}
 		expected = &f.next
 		i, ok = p.jsonValue(s, skipJSONSpace(s, i), f, depth)

@@ -154,7 +154,8 @@ func (l *lineReader) fill() {
 		case bytes.IndexByte(l.buf[old:], '\n') >= 0:
 			l.newline = '\n'
 		case (l.err != nil || len(l.buf) >= blockSize) && bytes.Count(l.buf, []byte{'\r'}) > 1:
-			l.newline, old = '\r', 0 // as some spreadsheets on macOS write
+			l.newline = '\r' // as some spreadsheets on macOS write
+			old = 0
 		default:
 			return
 		}

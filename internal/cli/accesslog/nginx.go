@@ -53,7 +53,8 @@ func (t *template) parseNginx(s string) error {
 		v := nginxNamed("$"+name, name)
 		if n := len(t.variables) - 1; n >= 0 && t.variables[n].name == "is_args" && t.variables[n].after == "" &&
 			(v.name == "args" || v.name == "query_string") {
-			v.lead, t.variables = '?', t.variables[:n] // together they are Apache's %q
+			v.lead = '?' // together they are Apache's %q
+			t.variables = t.variables[:n]
 		}
 		t.add(v)
 		s = s[at[1]:]

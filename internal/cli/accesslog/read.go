@@ -22,10 +22,12 @@ const openArray = "a JSON array is not closed, so the file may be truncated"
 // keeps a block of the log in memory, so clone those that you keep.
 func Read(r io.Reader, o Options, visit func(*Record) error) (Summary, error) {
 	if o.LogFormat != nil {
-		o.Format, o.Fields = Custom, o.LogFormat.resolve(o.Fields)
+		o.Format = Custom
+		o.Fields = o.LogFormat.resolve(o.Fields)
 	}
 	rd := reader{options: o, names: newNames(o.Fields, o.LogFormat), visit: visit}
-	rd.assistant.options, rd.assistant.names = o, newNames(o.Fields, o.LogFormat)
+	rd.assistant.options = o
+	rd.assistant.names = newNames(o.Fields, o.LogFormat)
 	source := &errorReader{Reader: r}
 	err := unpack(source, 0, rd.readText)
 	s := &rd.summary

@@ -54,7 +54,8 @@ func (t *template) addStrftime(v variable, format string) {
 	for {
 		text, rest, _ := strings.Cut(format, "%")
 		t.addText(text)
-		if rest = strings.TrimLeft(rest, "-_0^#EO"); rest == "" { // flags change only padding and case
+		rest = strings.TrimLeft(rest, "-_0^#EO") // flags change only padding and case
+		if rest == "" {
 			return
 		}
 		if short, ok := strftimeShorthands[rest[0]]; ok {
@@ -80,7 +81,8 @@ func (t *template) chooseClock() (name string, err error) {
 		written := ""
 		for _, v := range t.variables {
 			if v.piece != noPiece && v.atEnd == atEnd {
-				has[v.piece], written = true, cmp.Or(written, v.written)
+				has[v.piece] = true
+				written = cmp.Or(written, v.written)
 			}
 		}
 		if missing := missingPiece(has); missing != "" {

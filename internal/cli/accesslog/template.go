@@ -63,7 +63,9 @@ func (f *LogFormat) compile(d definition, fields []Mapping) (*template, error) {
 	}
 	t := &template{raw: d.raw, clock: -1}
 	var err error
-	switch nginx, apache := len(nginxVariable.FindAllString(text, -1)), len(apacheVariable.FindAllString(text, -1)); {
+	nginx := len(nginxVariable.FindAllString(text, -1))
+	apache := len(apacheVariable.FindAllString(text, -1))
+	switch {
 	case otherServers.MatchString(text):
 		err = errors.New("only the formats of nginx and Apache can be given; the default formats of Envoy and HAProxy, and JSON, are detected")
 	case nginx+apache == 0:

@@ -36,11 +36,16 @@ func (p *parser) unwrap(s string) (string, error) {
 				p.heroku.source = herokuSourceOf(s[:len(s)-len(message)])
 				rest = message
 			}
-		} else if rest, ok = cutPrefix(s); !ok {
-			return s, nil
-		} else if header := s[:len(s)-len(rest)]; s[0] == '<' && strings.Contains(header, ">1 ") { // RFC 5424
-			p.prefixTime, _ = cutWord(skipWords(header, 1))
-			p.heroku.source = herokuSourceOf(header)
+		} else {
+			rest, ok = cutPrefix(s)
+			if !ok {
+				return s, nil
+			}
+			header := s[:len(s)-len(rest)]
+			if s[0] == '<' && strings.Contains(header, ">1 ") { // RFC 5424
+				p.prefixTime, _ = cutWord(skipWords(header, 1))
+				p.heroku.source = herokuSourceOf(header)
+			}
 		}
 		s = rest
 	}

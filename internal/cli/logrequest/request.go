@@ -56,7 +56,9 @@ func (r *Request) Headers() []string {
 
 // Set makes r describe record, which must not change while r is read.
 func (r *Request) Set(record *accesslog.Record) {
-	r.record, r.addr, r.ipKey = record, record.Addr.Unmap().WithZone(""), ""
+	r.record = record
+	r.addr = record.Addr.Unmap().WithZone("")
+	r.ipKey = ""
 	var absolute bool
 	if !strings.HasPrefix(record.Target, "/") {
 		_, r.path, r.query, absolute = httpsyntax.SplitURL(record.Target)
@@ -69,7 +71,8 @@ func (r *Request) Set(record *accesslog.Record) {
 		return
 	}
 	if lines := appendValues(r.proxied.Header[r.forwarding][:0], record.Headers, r.forwarding); len(lines) > 0 {
-		r.proxied.Header[r.forwarding], r.proxied.RemoteAddr = lines, r.addr.String()
+		r.proxied.Header[r.forwarding] = lines
+		r.proxied.RemoteAddr = r.addr.String()
 		r.addr, _ = r.client.Of(&r.proxied)
 	}
 }

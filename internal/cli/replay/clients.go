@@ -164,7 +164,8 @@ func (t *clientTable) record(c *client, key string, like *denialRecord) *denialR
 	t.records[last] = append(t.records[last], *like)
 	n := len(t.records[last])
 	r := &t.records[last][n-1]
-	r.next, c.denials = c.denials, uint32(last*recordChunk+n) // 2^32 records would take 200 GB
+	r.next = c.denials
+	c.denials = uint32(last*recordChunk + n) // 2^32 records would take 200 GB
 	return r
 }
 

@@ -260,7 +260,8 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 	}
 	replayed := make(map[string]int64)
 	for _, p := range testkit.Value(r.Report(0)).Policies {
-		replayed[p.Name+" allowed"], replayed[p.Name+" denied"] = p.Admitted, p.Denied-p.Invalid
+		replayed[p.Name+" allowed"] = p.Admitted
+		replayed[p.Name+" denied"] = p.Denied - p.Invalid
 		for _, l := range p.Limits {
 			if l.Admitted == 0 || (l.Denied == 0 && !strings.HasSuffix(l.Definition, "soft")) {
 				t.Errorf("the traffic does not exercise %+v", l)

@@ -160,7 +160,8 @@ func (s *side) countClients(t *clientTable, clients []clientID, at int64, refuse
 		c := t.get(id.hash)
 		increment(&c.requests[s.index])
 		c.refused = [sides]bool{c.refused[0] || refused[0], c.refused[1] || refused[1]}
-		enforced, shadow := false, false // whether the request is counted as such
+		enforced := false // whether the request is counted as enforced
+		shadow := false   // whether it is counted as in shadow
 		for _, d := range s.outcome.denials {
 			if d.client != i {
 				continue

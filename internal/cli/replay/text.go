@@ -125,10 +125,12 @@ func (r *Report) writeTimeline(w *strings.Builder) {
 		denied := width(p.Denied)
 		row := []string{t.label(p.Time), number(p.Admitted), number(p.Denied), "", "", strings.Repeat("#", denied) + strings.Repeat(".", width(p.Requests())-denied)}
 		if r.HasShadow() {
-			rows[0][3], row[3] = "SHADOW", number(p.ShadowDenied)
+			rows[0][3] = "SHADOW"
+			row[3] = number(p.ShadowDenied)
 		}
 		if r.Against != nil {
-			rows[0][4], row[4] = "DENIED BY --against", number(p.AgainstDenied)
+			rows[0][4] = "DENIED BY --against"
+			row[4] = number(p.AgainstDenied)
 		}
 		rows = append(rows, row)
 	}

@@ -66,7 +66,8 @@ func randomLog(seed uint64) (rs records) {
 
 func suggested(t testing.TB, rs records, o Options) *Result {
 	t.Helper()
-	o.Spare, o.HTTP = cmp.Or(o.Spare, 99*onePercent), cmp.Or(o.HTTP, &config.Default().HTTP)
+	o.Spare = cmp.Or(o.Spare, 99*onePercent)
+	o.HTTP = cmp.Or(o.HTTP, &config.Default().HTTP)
 	if o.Key == nil {
 		o.Key = []string{"ip"}
 	}

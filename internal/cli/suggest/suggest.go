@@ -139,7 +139,8 @@ func (r *Result) collect(log Log, request *logrequest.Request, addresses *logreq
 		routes := routeSet(0)
 		for i := range applied {
 			if a := &applied[i]; !a.Exempt {
-				key, routes = a.Key, routes|1<<index[a.Plan.Policy().Name]
+				key = a.Key
+				routes = routes | 1<<index[a.Plan.Policy().Name]
 			}
 		}
 		coverage.add(key)
@@ -198,7 +199,9 @@ func (r *Result) fit(t *traffic) {
 		route := &t.routes[i]
 		p.Limit = limits[i].export()
 		p.Denied = denied[i]
-		p.Requests, p.Clients, p.Use = route.requests, route.clients, route.use.percentiles(route.clients)
+		p.Requests = route.requests
+		p.Clients = route.clients
+		p.Use = route.use.percentiles(route.clients)
 		if p.Requests == 0 {
 			continue
 		}

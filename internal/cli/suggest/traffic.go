@@ -105,7 +105,9 @@ func copyByClient(to, from []event) {
 	}
 	position := 0
 	for _, c := range clients {
-		next[c], position = position, position+next[c]
+		count := next[c]
+		next[c] = position
+		position += count
 	}
 	for _, e := range from {
 		i := next[e.client()]

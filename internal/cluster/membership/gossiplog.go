@@ -61,10 +61,12 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 	if !g.to.Enabled(context.Background(), level) {
 		return len(line), nil
 	}
-	message, key := text, constantPrefix(text)
+	message := text
+	key := constantPrefix(text)
 	for _, p := range gossipExplanations {
 		if strings.Contains(strings.ToLower(text), p.fragment) {
-			message, key = p.explanation, p.explanation+senderHost(text)
+			message = p.explanation
+			key = p.explanation + senderHost(text)
 			break
 		}
 	}

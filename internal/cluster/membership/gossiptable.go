@@ -156,7 +156,9 @@ func currentBoots(boots []boot) map[string]boot {
 // outranks reports whether b rather than o represents their ID. A boot that is still joining
 // loses, so that a new node with a name in use disrupts nothing. Otherwise the newer one wins.
 func (b boot) outranks(o boot) bool {
-	if bj, oj := b.State == base.StateJoining, o.State == base.StateJoining; bj != oj {
+	bj := b.State == base.StateJoining
+	oj := o.State == base.StateJoining
+	if bj != oj {
 		return oj
 	}
 	return b.Incarnation > o.Incarnation

@@ -56,7 +56,9 @@ func (m *Membership) checkNameConflict(now time.Time, boots []boot) bool {
 	r := &m.conflict
 	if r.probed != rival.name {
 		r.endProbe()
-		r.probed, r.since, r.probe = rival.name, now, m.o.Connect(rival.Member)
+		r.probed = rival.name
+		r.since = now
+		r.probe = m.o.Connect(rival.Member)
 	}
 	switch {
 	case r.probe.Reachable():

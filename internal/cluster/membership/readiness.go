@@ -109,7 +109,8 @@ func (m *Membership) peersCondition() Condition {
 		c.Detail += "; no seed has accepted this node: " + trouble
 	}
 	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {
-		c.OK, c.Detail = false, strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")
+		c.OK = false
+		c.Detail = strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")
 	}
 	return c
 }

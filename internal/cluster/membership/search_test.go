@@ -95,7 +95,8 @@ func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		counter := &dialCounter{addr: gossipAt(host(2)).String()}
 		n1 := c.start("n1", 1, nil, func(o *Options) {
-			counter.Transport, o.Transport = o.Transport, counter
+			counter.Transport = o.Transport
+			o.Transport = counter
 		})
 		n2 := c.start("n2", 2, seedsOn(1))
 		n3 := c.start("n3", 3, seedsOn(1))

@@ -69,9 +69,11 @@ func (r *record) toUpdate(subject limiter.Subject, now time.Time) update {
 	s := update{subject: subject, version: r.version, value: r.value}
 	switch {
 	case !r.inForce():
-		s.ended, s.age = true, max(0, now.Sub(r.ended))
+		s.ended = true
+		s.age = max(0, now.Sub(r.ended))
 	case !r.expires.IsZero():
-		if s.left = r.expires.Sub(now); s.left <= 0 { // expired, but not yet swept
+		s.left = r.expires.Sub(now)
+		if s.left <= 0 { // expired, but not yet swept
 			s.ended = true
 			s.age = -s.left
 			s.left = 0

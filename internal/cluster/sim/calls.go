@@ -48,7 +48,8 @@ func (n *node) call(partition, key int, units int64, deadline time.Duration) {
 			w.after(retryAfter, n, func() { n.call(partition, key, units, deadline) })
 			return
 		}
-		at, d = n, n.authority.Fallback(partition, class)
+		at = n
+		d = n.authority.Fallback(partition, class)
 	}
 	w.checkCall(at, partition, key, &d)
 	var used int64
@@ -56,7 +57,8 @@ func (n *node) call(partition, key int, units int64, deadline time.Duration) {
 		used = at.tables[d.Scope][partition].copy[key]
 	}
 	if d.Mode == ownership.Share && class == ownership.Available && !d.Pooled {
-		at, d = n, n.authority.Fallback(partition, class)
+		at = n
+		d = n.authority.Fallback(partition, class)
 		w.checkCall(at, partition, key, &d)
 	}
 	units = min(units, d.Room(limitOf(key), used, at.spent[partition][key]))

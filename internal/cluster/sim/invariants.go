@@ -141,7 +141,9 @@ func (w *World) checkCall(n *node, partition, key int, d *ownership.Decision) {
 	if d.Mode != ownership.Full || d.UsedUpAt != 0 || w.forked || (class == ownership.Available && !w.Exact) {
 		return
 	}
-	if has, want := n.tables[d.Scope][partition].copy[key], w.confirmed[partition][key]; has < want {
+	has := n.tables[d.Scope][partition].copy[key]
+	want := w.confirmed[partition][key]
+	if has < want {
 		w.fail("%s decides key %d of partition %d from %d, but %d were confirmed", n.Name, key, partition, has, want)
 	}
 	active := 0

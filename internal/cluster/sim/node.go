@@ -52,7 +52,8 @@ func newNode(h *Host) *node {
 	if err != nil {
 		panic(err) // the simulator's own options are wrong
 	}
-	n.machine, n.authority = m, m.Authority()
+	n.machine = m
+	n.authority = m.Authority()
 	return n
 }
 

@@ -153,7 +153,8 @@ func (w *World) restartAfter(h *Host, d time.Duration, keepDisk bool) {
 // sameSide gives a new host the cut links of another.
 func (w *World) sameSide(h, like *Host) {
 	for _, other := range w.hosts {
-		h.cutFrom[other], other.cutFrom[h] = like.cutFrom[other], other.cutFrom[like]
+		h.cutFrom[other] = like.cutFrom[other]
+		other.cutFrom[h] = other.cutFrom[like]
 	}
 	delete(h.cutFrom, h)
 }

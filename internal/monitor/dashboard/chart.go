@@ -123,7 +123,8 @@ func (c *chart) latency() Latency {
 	slices.SortFunc(buckets, func(a, b bucket) int { return cmp.Compare(a.above, b.above) })
 	l := Latency{P50: make([]*float64, c.steps), P99: make([]*float64, c.steps)}
 	for i := range c.steps {
-		l.P50[i], l.P99[i] = quantile(buckets, i, 0.5), quantile(buckets, i, 0.99)
+		l.P50[i] = quantile(buckets, i, 0.5)
+		l.P99[i] = quantile(buckets, i, 0.99)
 	}
 	for i := range buckets { // the window as one step
 		var checks uint64

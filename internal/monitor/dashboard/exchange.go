@@ -51,7 +51,8 @@ type update struct {
 
 func (s *Service) encodeUpdate(first tick) ([]byte, error) {
 	u := s.own.update(first)
-	u.Process, u.Now = s.process, s.now()
+	u.Process = s.process
+	u.Now = s.now()
 	return json.Marshal(u)
 }
 

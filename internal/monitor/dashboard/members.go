@@ -105,7 +105,8 @@ func (s *Service) followMembers(now time.Duration) {
 		case now-s.lastLook > downAfter && c.upUntil > s.lastLook: // this process was paused
 			c.upUntil = now + downAfter
 		}
-		c.MemberStatus, contacts[m.ID] = m, c
+		c.MemberStatus = m
+		contacts[m.ID] = c
 	}
 	s.contacts = contacts
 	s.lastLook = now

@@ -86,7 +86,8 @@ func (p *policies) find(name string) *policySeries {
 	case p.listenerLabels.Load() < maxListenerLabels:
 		return p.addListenerLabel(name)
 	default:
-		name, s = overflow, slots.get(overflow)
+		name = overflow
+		s = slots.get(overflow)
 	}
 	if series := s.series.Load(); series != nil {
 		return series

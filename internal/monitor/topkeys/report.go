@@ -94,7 +94,9 @@ func list(parts []*summary, q Query, denials bool) List {
 			Key: e.Key, KeyTruncated: e.Truncated, Count: e.Count, Error: e.Error,
 		}
 		if denials {
-			k.Limit, k.Blocked, k.Shadow = e.Limit, e.Limit == "", e.Shadow
+			k.Limit = e.Limit
+			k.Blocked = e.Limit == ""
+			k.Shadow = e.Shadow
 			k.FirstDenied = time.Unix(e.First, 0).UTC()
 			k.LastDenied = time.Unix(e.Last, 0).UTC()
 		}

@@ -105,7 +105,8 @@ func (s *slot) reset(id *identity, inherited uint32, inlineName string, now int6
 	s.inherited = inherited
 	s.first = now
 	s.truncated = false
-	s.text, s.nameBytes = s.text[:0], uint8(len(inlineName)) // a valid name has at most 64 bytes
+	s.text = s.text[:0]
+	s.nameBytes = uint8(len(inlineName)) // a valid name has at most 64 bytes
 	if inlineName != "" {
 		s.text = append(s.text, inlineName...)
 	}

@@ -123,7 +123,9 @@ func (e environment) tls() (*tls.Config, error) {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %s has no PEM certificate", file)
 		}
 	}
-	if cert, key := e.exporter("CLIENT_CERTIFICATE"), e.exporter("CLIENT_KEY"); cert != "" || key != "" {
+	cert := e.exporter("CLIENT_CERTIFICATE")
+	key := e.exporter("CLIENT_KEY")
+	if cert != "" || key != "" {
 		pair, err := tls.LoadX509KeyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and OTEL_EXPORTER_OTLP_CLIENT_KEY: %w", err)

@@ -49,7 +49,8 @@ func (r *restorer) set(records []overrides.Override) error {
 // missingResets returns the records of the backup's resets that are later than the
 // cluster's, and where the cluster's counts must go to outlive them.
 func (r *restorer) missingResets() (records []overrides.Override, carry moves) {
-	index, limits := r.node.Index, r.quotaLimits()
+	index := r.node.Index
+	limits := r.quotaLimits()
 	current := index.Resets()
 	carry = newMoves()
 	for _, p := range r.manifest.Policies {

@@ -121,7 +121,8 @@ func decodeHolding(b []byte) (h *holding, ok bool) {
 			c := limiter.Charge{Limit: l, Tag: d.Uint64(), Cost: 1}
 			l.Count = int64(d.Uvarint())
 			l.Period = time.Duration(d.Uvarint())
-			p.charges, p.names = append(p.charges, c), append(p.names, string(d.Short()))
+			p.charges = append(p.charges, c)
+			p.names = append(p.names, string(d.Short()))
 			if l.Validate() != nil {
 				return nil, false
 			}

@@ -111,7 +111,8 @@ func (ix *Index) selectKey(set *policy.Set, t *policy.Target, keys []string) (se
 		selected.subjects = []limiter.Subject{s}
 	case addrErr == nil && len(applied[0].Plan.Policy().Key) == 0:
 		// Checks may pass addresses as keys, so each address keeps its own override.
-		selected.subjects, selected.covers = selected.subjects[:1], selected.subjects[1:]
+		selected.covers = selected.subjects[1:]
+		selected.subjects = selected.subjects[:1]
 	default:
 		slices.Reverse(selected.subjects)
 	}

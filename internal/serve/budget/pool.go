@@ -61,7 +61,8 @@ func (p *pool) add(h *Hold, n int64) {
 		return
 	}
 	if h.bytes == 0 {
-		h.index, p.holds = len(p.holds), append(p.holds, h)
+		h.index = len(p.holds)
+		p.holds = append(p.holds, h)
 		h.Progress()
 	}
 	p.bytes[h.state] += n
@@ -70,7 +71,8 @@ func (p *pool) add(h *Hold, n int64) {
 		last := len(p.holds) - 1
 		p.holds[h.index] = p.holds[last]
 		p.holds[h.index].index = h.index
-		p.holds[last], p.holds = nil, p.holds[:last]
+		p.holds[last] = nil
+		p.holds = p.holds[:last]
 	}
 }
 

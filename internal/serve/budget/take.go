@@ -46,7 +46,8 @@ func (h *Hold) TakePart(ctx context.Context, n, whole int) bool {
 		return true
 	}
 	answer := make(chan bool, 1)
-	h.answer, p.line.waiting = answer, append(p.line.waiting, h)
+	h.answer = answer
+	p.line.waiting = append(p.line.waiting, h)
 	p.serveLine()
 	p.unlock(before)
 

@@ -63,7 +63,9 @@ func (l *Listener) add(c *conn) (surplus *conn) {
 		l.log.Warn("connection limit reached: closing idle or new connections; raise the open file limit (ulimit -n) to allow more",
 			"address", l.Addr().String(), "limit", l.limit)
 	}
-	surplus, oldest, seen := c, c.lastWrite.Load()-int64(activeGrace), 0
+	surplus = c
+	oldest := c.lastWrite.Load() - int64(activeGrace)
+	seen := 0
 	for other := range l.conns {
 		if last := other.lastWrite.Load(); last <= oldest {
 			surplus = other

@@ -106,7 +106,9 @@ func TestServerWarnsOfAnOpenListener(t *testing.T) {
 		{"0.0.0.0:0", "", []string{"a-long-enough-token"}, 0},
 	} {
 		o := testOptions(t, "")
-		o.Settings["http.listen"], o.Settings["http.admin_listen"], o.Settings["http.check_tokens"] = c.listen, c.admin, c.checkTokens
+		o.Settings["http.listen"] = c.listen
+		o.Settings["http.admin_listen"] = c.admin
+		o.Settings["http.check_tokens"] = c.checkTokens
 		o.Settings["http.auth_tokens"] = "the-long-admin-token"
 		var log strings.Builder
 		o.LogOutput = &log

@@ -26,7 +26,8 @@ func TestDashboardShowsThreeServers(t *testing.T) {
 	var servers []*Server
 	for i := range 3 {
 		o := testOptions(t, perHour(100))
-		o.Settings["node.name"], o.Settings["node.zone"] = fmt.Sprint("n", i), fmt.Sprint("z", i)
+		o.Settings["node.name"] = fmt.Sprint("n", i)
+		o.Settings["node.zone"] = fmt.Sprint("z", i)
 		o.Settings["node.data_dir"] = t.TempDir() // so that the node stays a member when it crashes
 		if i > 0 {
 			o.Settings["cluster.join"] = []string{servers[0].Node().GossipAddr().String()}

@@ -44,7 +44,8 @@ func perHour(n int) string {
 func TestHandlerServesTheWholeAPI(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t, "http: {auth_tokens: ["+adminToken+"]}\n"+perHour(5))
-	o.NoListen, o.Profiler = true, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	o.NoListen = true
+	o.Profiler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	s := startWith(t, o)
 	if s.URL() != "" || s.AdminURL() != "" {
 		t.Errorf("listening on %q and %q", s.URL(), s.AdminURL())

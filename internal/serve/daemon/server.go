@@ -117,7 +117,8 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 		reloadRequests: make(chan reloadRequest), reloaderDone: make(chan struct{}),
 		failed: make(chan error, 1), stopping: make(chan struct{}), arrived: make(chan struct{}, 1),
 	}
-	s.drain, s.close = sync.OnceValue(s.runDrain), sync.OnceValue(s.runClose)
+	s.drain = sync.OnceValue(s.runDrain)
+	s.close = sync.OnceValue(s.runClose)
 	s.level.Set(logLevel(cfg.Log))
 	if s.log == nil {
 		s.log = newLogger(o.LogOutput, cfg.Log, &s.level)

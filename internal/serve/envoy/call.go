@@ -81,7 +81,10 @@ func (s *Server) shouldRateLimit(ctx context.Context, request *rls.RateLimitRequ
 	set := s.rules.Load()
 	c := calls.Get().(*call)
 	defer c.release()
-	c.engine, c.settings, c.request, c.domain = s.engine, s.settings.Load(), request, set.domain(request.GetDomain())
+	c.engine = s.engine
+	c.settings = s.settings.Load()
+	c.request = request
+	c.domain = set.domain(request.GetDomain())
 
 	if err := c.decide(ctx, set != nil); err != nil {
 		c.reportFailure(ctx, began)

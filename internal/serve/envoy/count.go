@@ -29,7 +29,9 @@ func (c *call) count(ctx context.Context) error {
 		deadline = deadline.Add(-time.Until(deadline) / replyShare)
 	}
 	var err error
-	switch counters, limits := c.has(byCounter), c.has(byLimiter); {
+	counters := c.has(byCounter)
+	limits := c.has(byLimiter)
+	switch {
 	case counters && limits: // at once, so that a silent owner in one does not take the other's time
 		done := make(chan error, 1)
 		go func(deadline time.Time) { done <- c.takeLimits(ctx, deadline) }(deadline)

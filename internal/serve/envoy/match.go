@@ -67,7 +67,9 @@ func (c *call) lookUp(d *descriptor, wire *common.RateLimitDescriptor) {
 		d.treatment = unlimited
 		d.rule = rule
 	default:
-		d.rule, d.amount, d.window = rule, rule.RequestsPerUnit, c.settings.window(rule.Unit, rule.Units())
+		d.rule = rule
+		d.amount = rule.RequestsPerUnit
+		d.window = c.settings.window(rule.Unit, rule.Units())
 		c.prepare(d, wire)
 	}
 }

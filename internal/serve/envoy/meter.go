@@ -138,7 +138,8 @@ func (m *meter) received(f frame) {
 	default:
 		return
 	}
-	s.bytes, m.bytes = s.bytes+size, m.bytes+size
+	s.bytes += size
+	m.bytes += size
 	m.streams[f.stream] = s
 }
 

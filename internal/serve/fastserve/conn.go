@@ -61,7 +61,9 @@ func (c *conn) serve() {
 	}
 	ctx, cancel := context.WithCancel(context.WithValue(c.server.ctx, http.LocalAddrContextKey, c.socket.LocalAddr()))
 	defer cancel()
-	c.ctx.Context, c.ctx.cancel, c.ctx.conn = ctx, cancel, c
+	c.ctx.Context = ctx
+	c.ctx.cancel = cancel
+	c.ctx.conn = c
 	c.request.init(&c.ctx, c.socket.RemoteAddr().String(), c.tls)
 	c.in.from = c.stream
 	c.in.memory = &c.memory

@@ -158,7 +158,9 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	if query.Has("length") {
 		h.Set("Content-Length", "4")
 	}
-	h["X-Values"], h["X-None"], h["Bad Name"] = query["value"], nil, []string{"x"}
+	h["X-Values"] = query["value"]
+	h["X-None"] = nil
+	h["Bad Name"] = []string{"x"}
 	if status, _ := strconv.Atoi(query.Get("status")); status >= 200 && status <= 999 {
 		w.WriteHeader(status)
 		h.Set("X-Late", "not sent")

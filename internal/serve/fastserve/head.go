@@ -34,7 +34,8 @@ func (h *parsedHead) parse(head []byte) bool {
 	if !p.parse(head) {
 		return false
 	}
-	text, ends := string(p.text), p.ends // one allocation for all strings
+	text := string(p.text) // one allocation for all strings
+	ends := p.ends
 	h.raw = append(h.raw[:0], head...)
 	h.headers = h.headers[:0]
 	h.method = text[:ends[0]]

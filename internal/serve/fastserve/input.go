@@ -72,7 +72,8 @@ func (in *input) fillTo(n int) error {
 func (in *input) makeRoom(n int) error {
 	rest := in.bytes()
 	if 2*len(rest) < len(in.buf) {
-		in.start, in.end = 0, copy(in.buf, rest)
+		in.start = 0
+		in.end = copy(in.buf, rest)
 		return nil
 	}
 	size := max(2*len(in.buf), minBuffer)
@@ -84,7 +85,9 @@ func (in *input) makeRoom(n int) error {
 			return budget.ErrFull
 		}
 		in.kept = make([]byte, size)
-		in.buf, in.start, in.end = in.kept, 0, copy(in.kept, rest)
+		in.buf = in.kept
+		in.start = 0
+		in.end = copy(in.kept, rest)
 		return nil
 	}
 	if !in.memory.request.Take(in.memory.ctx, size) {
@@ -94,7 +97,8 @@ func (in *input) makeRoom(n int) error {
 	if !ok {
 		larger = new(make([]byte, size))
 	}
-	in.start, in.end = 0, copy(*larger, rest)
+	in.start = 0
+	in.end = copy(*larger, rest)
 	in.giveBack()
 	in.buf = *larger
 	in.borrowed = larger

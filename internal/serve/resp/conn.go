@@ -156,8 +156,11 @@ func (c *conn) execute(b *batch) (more bool) {
 				more = true
 				break
 			}
-		} else if c.blankLines++; c.blankLines > maxBlankLines {
-			c.refuse(b, protocolError("too many empty requests"))
+		} else {
+			c.blankLines++
+			if c.blankLines > maxBlankLines {
+				c.refuse(b, protocolError("too many empty requests"))
+			}
 		}
 	}
 	return !b.run() || more

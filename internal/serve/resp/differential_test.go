@@ -214,7 +214,8 @@ func repliesInMilliseconds(name string) bool {
 // sameReply allows the integers of a reply to differ by tolerance if they are times to live. The
 // generator's counters are below 1,000 or far beyond its expiries, which are over an hour.
 func sameReply(got, want string, tolerance int64) bool {
-	got, want = serverDetails.ReplaceAllString(got, ""), serverDetails.ReplaceAllString(want, "")
+	got = serverDetails.ReplaceAllString(got, "")
+	want = serverDetails.ReplaceAllString(want, "")
 	return slices.EqualFunc(strings.Split(got, " "), strings.Split(want, " "), func(got, want string) bool {
 		if !strings.HasPrefix(got, ":") || !strings.HasPrefix(want, ":") {
 			return got == want

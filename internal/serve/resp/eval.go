@@ -67,7 +67,9 @@ func (b *batch) addScript(s *script.Script, keys []string) protocol.Failure {
 
 // manageScripts handles SCRIPT.
 func manageScripts(b *batch, args []string) protocol.Failure {
-	c, w, scripts := b.conn, &b.early, b.conn.server.runner().scripts
+	c := b.conn
+	w := &b.early
+	scripts := b.conn.server.runner().scripts
 	switch sub := strings.ToLower(protocol.Clip(args[1])); {
 	case sub == "load" && len(args) != 3, sub == "exists" && len(args) < 3, sub == "kill" && len(args) != 2:
 		return protocol.ErrArity("script|" + sub)

@@ -77,7 +77,8 @@ func (o *expiryOption) read(args []string, keyword string) (rest []string, ok bo
 		return args, false
 	}
 	if next.timed() {
-		args, next.time = args[1:], args[1]
+		next.time = args[1]
+		args = args[1:]
 	}
 	ok = !o.given || o.unit == next.unit
 	*o = next

@@ -20,7 +20,9 @@ func increx(c *call, args []string) protocol.Failure {
 		ok            bool
 	)
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
-		switch option, hasValue := rest[0], len(rest) > 1; {
+		option := rest[0]
+		hasValue := len(rest) > 1
+		switch {
 		case protocol.Is(option, "ubound") && hasValue && high == nil:
 			high = &rest[1]
 			rest = rest[1:]

@@ -90,7 +90,9 @@ func rename(c *call, _ []string) protocol.Failure {
 	if c.value.Kind == keyspace.Missing {
 		return errNoKey
 	}
-	*c.value, *c.target = keyspace.Value{}, *c.value // in this order, as both can be one key
+	moved := *c.value
+	*c.value = keyspace.Value{} // first, because source and target can be one key
+	*c.target = moved
 	c.out.OK()
 	return ""
 }
@@ -101,7 +103,9 @@ func renamenx(c *call, _ []string) protocol.Failure {
 	}
 	free := c.target.Kind == keyspace.Missing
 	if free {
-		*c.value, *c.target = keyspace.Value{}, *c.value
+		moved := *c.value
+		*c.value = keyspace.Value{}
+		*c.target = moved
 	}
 	c.out.Flag(free)
 	return ""

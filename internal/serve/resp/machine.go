@@ -63,9 +63,12 @@ func (m *machine) load(p *keyspace.Program, scripts *scriptcache.Cache) {
 	m.program = p
 	m.scripts = scripts
 	m.body = bodyReader{codec.Reader{Rest: p.Body}}
-	m.atomic, m.room = m.body.flag(), m.body.number(keyspace.MaxReplyBytes)
+	m.atomic = m.body.flag()
+	m.room = m.body.number(keyspace.MaxReplyBytes)
 	for range m.body.count() {
-		if s, source := scripts.Get(m.body.text()), m.body.text(); s != nil {
+		s := scripts.Get(m.body.text())
+		source := m.body.text()
+		if s != nil {
 			m.attached = append(m.attached, s)
 		} else {
 			m.sources = append(m.sources, source)
@@ -86,7 +89,10 @@ func (m *machine) release() {
 	m.scripts = nil
 	m.body = bodyReader{}
 	m.out.Buf = nil
-	m.attached, m.sources, m.initial, m.saved = nil, nil, emptied(m.initial), emptied(m.saved)
+	m.attached = nil
+	m.sources = nil
+	m.initial = emptied(m.initial)
+	m.saved = emptied(m.saved)
 	machines.Put(m)
 }
 
@@ -180,7 +186,10 @@ func (m *machine) step(body *bodyReader) progress {
 
 // read makes the next command the current one. It returns nil if this version cannot run it.
 func (m *machine) read(body *bodyReader) (cmd *command, keys []string) {
-	m.out.RESP3, m.args, m.slots, m.saved = body.flag(), m.args[:0], m.slots[:0], emptied(m.saved)
+	m.out.RESP3 = body.flag()
+	m.args = m.args[:0]
+	m.slots = m.slots[:0]
+	m.saved = emptied(m.saved)
 	for range body.count() {
 		m.args = append(m.args, body.text())
 	}

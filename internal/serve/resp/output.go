@@ -127,7 +127,8 @@ func (c *conn) flush(err error) {
 	defer o.mu.Unlock()
 	for err == nil && len(o.queue) > 0 {
 		replies := o.queue[0]
-		o.queue[0], o.queue = nil, o.queue[1:]
+		o.queue[0] = nil
+		o.queue = o.queue[1:]
 		_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
 		o.mu.Unlock()
 		_, err = c.socket.Write(replies)

@@ -90,7 +90,9 @@ func parseArray(in string, args []string, limits *clientLimits) ([]string, int, 
 // parseHeader reads a line such as "$12\r\n". size is 0 if the line is incomplete.
 func parseHeader(in string) (n int64, size int, ok bool) {
 	if len(in) > 4 { // nearly all lengths have one or two digits
-		switch first, second := in[1]-'0', in[2]-'0'; {
+		first := in[1] - '0'
+		second := in[2] - '0'
+		switch {
 		case first <= 9 && in[2:4] == "\r\n":
 			return int64(first), 4, true
 		case 1 <= first && first <= 9 && second <= 9 && in[3:5] == "\r\n":

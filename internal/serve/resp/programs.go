@@ -188,7 +188,8 @@ func (b *batch) appendSources(body []byte, members []int) []byte {
 	seen := map[string]bool{}
 	for _, i := range members {
 		if t := b.task(i); t.sha != "" && !seen[t.sha] && len(sources) <= keyspace.MaxBodyBytes {
-			seen[t.sha], sources = true, appendText(appendText(sources, t.sha), t.source)
+			seen[t.sha] = true
+			sources = appendText(appendText(sources, t.sha), t.source)
 		}
 	}
 	return append(appendNumber(body, len(seen)), sources...)
@@ -271,7 +272,8 @@ func (b *batch) readRecords(first *task, e *decide.Execution) protocol.Failure {
 			next.reply = b.tasks.keep(content)
 			next.denied = kind == recordDenial
 			next.decidedBy = e.Source
-			latest, next = next, b.complete(next)
+			latest = next
+			next = b.complete(next)
 		}
 	}
 	if !first.done {

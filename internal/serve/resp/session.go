@@ -35,7 +35,8 @@ func (c *conn) subject(key string) limiter.Subject {
 // checkToken applies a change of the server's tokens.
 func (c *conn) checkToken() {
 	if tokens := c.server.tokens.Load(); tokens != c.tokens {
-		c.tokens, c.authenticated = tokens, tokens.admits(&c.password)
+		c.tokens = tokens
+		c.authenticated = tokens.admits(&c.password)
 	}
 	if c.authenticated {
 		c.authBy = time.Time{}

@@ -18,7 +18,8 @@ func SplitURL(url string) (host, path, query string, ok bool) {
 	rest, _, _ = strings.Cut(rest, "#")
 	host, query, _ = strings.Cut(rest, "?")
 	if slash := strings.IndexAny(host, `/\`); slash >= 0 {
-		host, path = host[:slash], host[slash:]
+		path = host[slash:]
+		host = host[:slash]
 	}
 	return host[strings.LastIndexByte(host, '@')+1:], path, query, true
 }

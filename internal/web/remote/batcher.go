@@ -141,7 +141,8 @@ func (b *Batcher) take(n int) []*Pending {
 		if size > batchBytes && len(batch) > 0 {
 			break
 		}
-		p.state, batch = sent, append(batch, p)
+		p.state = sent
+		batch = append(batch, p)
 	}
 	return batch
 }

@@ -69,7 +69,9 @@ func (s *snapshot) walk(dir string) {
 		if s.exceeded() {
 			return
 		}
-		switch name, path := entry.Name(), filepath.Join(dir, entry.Name()); {
+		name := entry.Name()
+		path := filepath.Join(dir, entry.Name())
+		switch {
 		case strings.HasPrefix(name, ".") || name == "lost+found":
 			// Kubernetes keeps the versions of a ConfigMap in ..data and its like.
 		case entry.IsDir():

@@ -93,7 +93,10 @@ func grisu2(f float64) (n uint64, scale int) {
 		scale = scale - 1
 	}
 	for scale >= -p.decimal && lost+n%10*unit <= width {
-		n, lost, unit, scale = n/10, lost+n%10*unit, unit*10, scale+1
+		lost += (n % 10) * unit
+		n /= 10
+		unit *= 10
+		scale++
 	}
 	// Lower the last digit while that comes closer to f.
 	for lost < target && width-lost >= unit && target-lost > unit/2 {

@@ -138,8 +138,9 @@ func link(f *lua.FunctionProto, constants []value) int {
 			f.Code[i] = uint32(lua.OP_MOVE)<<opcodeShift | instruction&(1<<opcodeShift-1)
 		}
 	}
-	f.IsVarArg &^= lua.VarArgNeedsArg                                                       // Lua 5.0's table of arguments
-	f.Code, f.DbgSourcePositions = slices.Clone(f.Code), slices.Clone(f.DbgSourcePositions) // drops spare capacity
+	f.IsVarArg &^= lua.VarArgNeedsArg // Lua 5.0's table of arguments
+	f.Code = slices.Clone(f.Code)     // drops spare capacity
+	f.DbgSourcePositions = slices.Clone(f.DbgSourcePositions)
 	f.DbgLocals = nil
 	f.DbgCalls = nil
 	size := 1024 + 12*len(f.Code) + slotBytes*len(f.Constants)

@@ -36,7 +36,8 @@ func mathLibrary() library {
 		"min":    extreme(func(a, b float64) bool { return a < b }),
 		"random": function(mathRandom),
 		"randomseed": builtin(func(m *machine) int {
-			m.random, m.seeded = uint64(truncate(m.numberArg(1)))<<16|0x330E, true // POSIX srand48
+			m.random = uint64(truncate(m.numberArg(1)))<<16 | 0x330E
+			m.seeded = true // POSIX srand48
 			return 0
 		}),
 	}
@@ -117,7 +118,8 @@ func mathRemainder(m *machine) value {
 // mathRandom uses POSIX lrand48, so that a seed gives the same numbers as in Redis.
 func mathRandom(m *machine) value {
 	if !m.seeded {
-		m.random, m.seeded = rand.Uint64(), true //nolint:gosec // math.random is not for secrets
+		m.random = rand.Uint64() //nolint:gosec // math.random is not for secrets
+		m.seeded = true
 	}
 	m.random = (m.random*0x5DEECE66D + 0xB) % (1 << 48)
 	fraction := float64((m.random>>17)%math.MaxInt32) / math.MaxInt32

@@ -112,7 +112,9 @@ func (r *rewriter) statement(stmt ast.Stmt) ast.Stmt {
 	case *ast.DoBlockStmt:
 		s.Stmts = r.block(s.Stmts)
 	case *ast.IfStmt:
-		s.Condition, s.Then, s.Else = r.expression(s.Condition), r.block(s.Then), r.block(s.Else)
+		s.Condition = r.expression(s.Condition)
+		s.Then = r.block(s.Then)
+		s.Else = r.block(s.Else)
 	case *ast.ReturnStmt:
 		s.Exprs = r.expressions(s.Exprs)
 		if last := len(s.Exprs) - 1; last > 0 {
@@ -166,21 +168,27 @@ func (r *rewriter) loop(stmt ast.Stmt) ast.Stmt {
 	case *ast.WhileStmt:
 		// The condition moves into the body, because it too may begin with a jump.
 		test := &ast.IfStmt{Condition: r.expression(s.Condition), Else: []ast.Stmt{&ast.BreakStmt{}}}
-		s.Condition, s.Stmts = &ast.TrueExpr{}, slices.Insert(r.loopBody(s.Stmts), 1, ast.Stmt(test))
+		s.Condition = &ast.TrueExpr{}
+		s.Stmts = slices.Insert(r.loopBody(s.Stmts), 1, ast.Stmt(test))
 	case *ast.RepeatStmt:
-		s.Stmts, s.Condition = r.loopBody(s.Stmts), r.expression(s.Condition)
+		s.Stmts = r.loopBody(s.Stmts)
+		s.Condition = r.expression(s.Condition)
 	case *ast.NumberForStmt:
 		if s.Step == nil {
 			s.Step = &ast.NumberExpr{Value: "1"}
 		}
-		s.Init, s.Limit, s.Step = r.forValue(s.Init, "initial value"), r.forValue(s.Limit, "limit"), r.forValue(s.Step, "step")
-		s.Name, s.Stmts = r.declare(s.Name)[0], r.statements(s.Stmts)
+		s.Init = r.forValue(s.Init, "initial value")
+		s.Limit = r.forValue(s.Limit, "limit")
+		s.Step = r.forValue(s.Step, "step")
+		s.Name = r.declare(s.Name)[0]
+		s.Stmts = r.statements(s.Stmts)
 	case *ast.GenericForStmt:
 		// gopher-lua does not set the missing ones of these three values to nil.
 		start := &ast.LocalAssignStmt{Names: []string{"next", "state", "key"}, Exprs: r.expressions(s.Exprs)}
 		s.Exprs = []ast.Expr{ident("next"), ident("state"), ident("key")}
 		r.mark(s, site{line: r.line, isCall: true, operands: []variable{{name: "(for generator)"}}})
-		s.Names, s.Stmts = r.declare(s.Names...), r.loopBody(s.Stmts)
+		s.Names = r.declare(s.Names...)
+		s.Stmts = r.loopBody(s.Stmts)
 		stmt = do(start, s)
 	}
 	if r.functions == functions {

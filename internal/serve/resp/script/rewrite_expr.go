@@ -15,7 +15,8 @@ func (r *rewriter) constant(v value) ast.Expr {
 	position, ok := r.positions[v]
 	if !ok {
 		position = len(r.constants)
-		r.positions[v], r.constants = position, append(r.constants, v)
+		r.positions[v] = position
+		r.constants = append(r.constants, v)
 		checkLimit(r.line, len(r.constants), maxConstants, "different constants")
 	}
 	return &ast.StringExpr{Value: strconv.Itoa(position)}
@@ -134,7 +135,8 @@ func (r *rewriter) expression(expr ast.Expr) ast.Expr {
 	case *ast.FuncCallExpr:
 		r.call(e)
 	case *ast.LogicalOpExpr:
-		e.Lhs, e.Rhs = r.single(e.Lhs), r.single(e.Rhs)
+		e.Lhs = r.single(e.Lhs)
+		e.Rhs = r.single(e.Rhs)
 	case *ast.UnaryNotOpExpr:
 		e.Expr = r.single(e.Expr)
 	case *ast.UnaryLenOpExpr:

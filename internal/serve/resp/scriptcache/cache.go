@@ -151,7 +151,8 @@ func (q *queue) push(e *entry) {
 
 func (q *queue) pop() *entry {
 	e := q.entries[0]
-	q.entries[0], q.entries = nil, q.entries[1:]
+	q.entries[0] = nil
+	q.entries = q.entries[1:]
 	q.bytes -= e.script.Size() + entryBytes
 	return e
 }

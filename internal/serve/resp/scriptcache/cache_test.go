@@ -78,7 +78,8 @@ func TestLoadedScriptsAreBounded(t *testing.T) {
 func TestMembersShareScripts(t *testing.T) {
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		ctx := t.Context()
-		a, b := serve(c.Node("n1")), serve(c.Node("n2")) // n3 has no cache, like release 0.2
+		a := serve(c.Node("n1"))
+		b := serve(c.Node("n2")) // n3 has no cache, like release 0.2
 		client := serve(c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient}))
 		time.Sleep(5 * time.Second)
 		a.Load(ctx, large(1))
