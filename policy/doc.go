@@ -1,6 +1,9 @@
 // Package policy decides which limits apply to a request, and builds the decision from
 // their results.
 //
+// Applications need [Policy] and [NewSet] to define limits, and [Request] and [Decision] to check
+// them. [Applied] and [Plan] are for the node, which takes the steps below.
+//
 // A [Policy] selects requests, builds a key for each, and lists limits. [NewSet]
 // validates policies and compiles them into a [Set]. A check then has three steps:
 //
