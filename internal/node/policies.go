@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-var errNoPolicies = errors.New("murmurate: the policies must not be nil; policy.NewSet() holds the built-in one")
+var errNoPolicies = errors.New("murmurate: the policies must not be nil; use policy.NewSet() for the built-in policy")
 
 // Policies returns the policies in force.
 func (n *Node) Policies() *policy.Set { return n.policies.Load() }

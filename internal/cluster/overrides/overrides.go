@@ -22,7 +22,7 @@ const MaxOverrides = 10_000
 // Errors returned when an override cannot be set.
 var (
 	// ErrOverridesFull means that the change would exceed MaxOverrides.
-	ErrOverridesFull = fmt.Errorf("%w: %d overrides that were set at run time are in force, and there can be no more: remove some, let them expire, or move lasting ones to the configuration", resources.ErrOverridesFull, MaxOverrides)
+	ErrOverridesFull = fmt.Errorf("%w: %d overrides that were set at run time are in force, which is the maximum: remove some, let them expire, or move lasting ones to the configuration", resources.ErrOverridesFull, MaxOverrides)
 	// ErrOverridesClosed means that Close has been called.
 	ErrOverridesClosed = errors.New("the overrides are closed")
 	errValueTooLong    = fmt.Errorf("an override takes at most %d bytes", MaxOverrideBytes)

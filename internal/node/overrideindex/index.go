@@ -89,7 +89,7 @@ func (ix *Index) Compile(policies func() *policy.Set) {
 func (ix *Index) newEntry(record *overrides.Override) *Entry {
 	r, err := Decode(record)
 	if err != nil {
-		ix.log.Warn("an override cannot be read, and has no effect on this node: is it of a later version?",
+		ix.log.Warn("an override cannot be read, and has no effect on this node; a later release may have written it",
 			"subject", record.Subject, "policy", r.value.Policy, "set_on", record.Node, "error", err)
 	}
 	r.compile(ix.set)

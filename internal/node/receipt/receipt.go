@@ -14,11 +14,11 @@ import (
 // Errors of a receipt, matched with errors.Is.
 var (
 	// ErrInvalid means that the receipt is malformed or was not signed by this cluster.
-	ErrInvalid = errors.New("is not a receipt that this cluster has made, or not all of it")
+	ErrInvalid = errors.New("is not a receipt that this cluster has made, or is incomplete")
 	// ErrExpired means that the receipt is older than limiter.ReceiptLife.
-	ErrExpired = fmt.Errorf("has expired: a charge can be settled for %v, and now stays what was estimated", limiter.ReceiptLife)
+	ErrExpired = fmt.Errorf("has expired: a charge can be settled for %v, so its estimated cost is now final", limiter.ReceiptLife)
 	// ErrTooLong means that the receipt does not fit into a token.
-	ErrTooLong = errors.New("would be too long: so many limits apply that they need receipts of their own, policy by policy")
+	ErrTooLong = errors.New("would be too long: too many limits apply, so check each policy separately with its own receipt")
 )
 
 // Place says where a charge was counted. The values are encoded in receipts, so new ones must be

@@ -75,7 +75,7 @@ func bind(ctx context.Context, protocol, addr, change string) (*listener, error)
 	}
 	tcp, ok := l.(*net.TCPListener)
 	if !ok {
-		return nil, errors.Join(fmt.Errorf("the %s address %s is not one of TCP", protocol, addr), l.Close())
+		return nil, errors.Join(fmt.Errorf("the %s address %s is not a TCP address", protocol, addr), l.Close())
 	}
 	return &listener{TCPListener: tcp}, nil
 }
