@@ -78,7 +78,7 @@ func isSameFile(path string, stream io.Writer) bool {
 func (sh *shell) backupToFile(ctx context.Context, node *client, path string) (backupfile.Summary, error) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the temporary file
 	defer stop()
-	file, err := createAtomic(path)
+	file, err := createOutput(path)
 	if err != nil {
 		return backupfile.Summary{}, err
 	}

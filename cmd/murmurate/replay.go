@@ -132,7 +132,7 @@ func checkHTMLPath(path string, inputs []logSource) error {
 	case info.Size() > 0 && !isHTML(path):
 		return usagef("--html %s exists and is not an HTML file: name another file, or delete it first", printable(path))
 	}
-	file, err := createAtomic(path)
+	file, err := createOutput(path)
 	if err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
@@ -155,7 +155,7 @@ func isHTML(path string) bool {
 }
 
 func writeHTML(path string, report *replay.Report) error {
-	file, err := createAtomic(path)
+	file, err := createOutput(path)
 	if err == nil {
 		defer file.Discard()
 		w := bufio.NewWriter(file)

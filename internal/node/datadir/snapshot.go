@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
@@ -66,7 +67,10 @@ func (d *Dir) claimSnapshot(path string) (found bool, err error) {
 		d.setStale(false)
 		return false, nil
 	}
-	err = renameDurably(d.path, path, path+tempSuffix)
+	err = os.Rename(path, path+tempSuffix)
+	if err == nil {
+		err = dirsync.Sync(os.Open, d.path)
+	}
 	d.setStale(err != nil)
 	if err == nil && wasStale {
 		err = errStale
@@ -218,9 +222,8 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 	h := header{Identity: d.identity, SystemTime: time.Now().UnixNano(), WindowTime: now.Wall}
 	var w *snapshotWriter
 	defer func() {
-		if w != nil && err != nil {
-			_ = w.file.Close()               // the error that matters is err
-			_ = os.Remove(path + tempSuffix) // or the next start does
+		if w != nil {
+			w.file.Discard()
 		}
 	}()
 	deadline, bounded := ctx.Deadline()
@@ -244,7 +247,7 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 			return err
 		}
 		if w == nil {
-			w, err = createSnapshot(path+tempSuffix, h)
+			w, err = createSnapshot(path, h)
 			if err != nil {
 				return err
 			}
@@ -259,10 +262,10 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 	if w == nil {
 		return nil
 	}
-	if err := errors.Join(w.finish(), w.file.Close()); err != nil {
+	if err := w.commit(); err != nil {
 		return err
 	}
-	if err := renameDurably(d.path, path+tempSuffix, path); err != nil {
+	if err := dirsync.Sync(os.Open, d.path); err != nil {
 		return err
 	}
 	d.setStale(false)

@@ -10,7 +10,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/atomicfile"
 )
 
 // A snapshot file is a header, one record for each partition that has any state, and
@@ -45,13 +45,14 @@ func newChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagno
 
 // snapshotWriter writes a snapshot file. After an error, every method returns it.
 type snapshotWriter struct {
-	file *os.File
+	file *atomicfile.File
 	buf  *bufio.Writer
 	sum  hash.Hash32
 }
 
+// createSnapshot begins a snapshot, which appears at path when it is committed.
 func createSnapshot(path string, h header) (*snapshotWriter, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) //nolint:gosec // the operator named the directory
+	file, err := atomicfile.Create(path, path+tempSuffix)
 	if err != nil {
 		return nil, err
 	}
@@ -70,14 +71,14 @@ func (w *snapshotWriter) add(partition int, state []byte) error {
 	return err
 }
 
-// finish writes the checksum and syncs the file.
-func (w *snapshotWriter) finish() error {
+// commit writes the checksum, syncs the file and gives it its final name.
+func (w *snapshotWriter) commit() error {
 	_ = w.buf.Flush()                                           // buf keeps the error
 	_ = binary.Write(w.buf, binary.LittleEndian, w.sum.Sum32()) // likewise
 	if err := w.buf.Flush(); err != nil {
 		return err
 	}
-	return w.file.Sync()
+	return w.file.Commit()
 }
 
 // snapshotReader reads a snapshot file whose checksum is right.
@@ -137,12 +138,4 @@ func (r *snapshotReader) next() (partition int, state []byte, err error) {
 	r.state = append(r.state[:0], make([]byte, h.Length)...)
 	_, err = io.ReadFull(r.buf, r.state)
 	return int(h.Partition), r.state, err
-}
-
-// renameDurably renames a file in dir and syncs dir.
-func renameDurably(dir, from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return dirsync.Sync(os.Open, dir)
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -119,15 +120,17 @@ func writeFile(path string, pending []*delivery) error {
 		}
 		return nil
 	}
-	draft := path + ".tmp"
-	file, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) //nolint:gosec // the operator named the directory
+
+	file, err := atomicfile.Create(path, path+".tmp")
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(writeMessages(file, pending), file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(draft))
+	defer file.Discard()
+
+	if err := writeMessages(file, pending); err != nil {
+		return err
 	}
-	return os.Rename(draft, path)
+	return file.Commit()
 }
 
 func writeMessages(w io.Writer, pending []*delivery) error {

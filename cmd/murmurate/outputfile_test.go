@@ -20,11 +20,11 @@ func TestReplacesOnlyOnCommit(t *testing.T) {
 		entries = 2
 	}
 	for _, want := range []string{"old", "new"} {
-		f, err := createAtomic(name)
+		f, err := createOutput(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.WriteString("new")
+		f.Write([]byte("new"))
 		if want == "new" {
 			if err := f.Commit(); err != nil {
 				t.Fatal(err)
@@ -43,7 +43,7 @@ func TestReplacesOnlyOnCommit(t *testing.T) {
 
 func TestRefusesADirectoryAndAMissingOne(t *testing.T) {
 	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), "missing", "file")} {
-		if _, err := createAtomic(path); err == nil {
+		if _, err := createOutput(path); err == nil {
 			t.Errorf("%s was accepted", path)
 		}
 	}
