@@ -87,7 +87,7 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()
 	forbidden := parseRules(separate)
 	modules := parseRules(thirdPartyRules)
-	imports := packageImports(t)
+	imports := packageImports(t, ".")
 	for _, name := range slices.Concat(strings.Fields(layers), slices.Collect(maps.Keys(forbidden)), slices.Collect(maps.Keys(modules))) {
 		if _, err := os.Stat(name); err != nil {
 			t.Errorf("a rule names %s, which does not exist", name)
@@ -112,6 +112,24 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 				if within(dir, from) && within(imported, others...) {
 					t.Errorf("%s imports %s, but must stay separate from it", dir, imported)
 				}
+			}
+		}
+	}
+}
+
+// A reader must be able to copy an example into another module, where Go refuses to import our
+// internal packages.
+func TestExamplesImportOnlyPublicPackages(t *testing.T) {
+	t.Parallel()
+	examples := packageImports(t, "examples")
+	if len(examples) == 0 {
+		t.Fatal("found no examples")
+	}
+	for dir, paths := range examples {
+		for _, imported := range paths {
+			internal := slices.Contains(strings.Split(imported, "/"), "internal")
+			if internal || within(imported, module+"/examples") {
+				t.Errorf("%s imports %s, so it cannot be copied out on its own", dir, imported)
 			}
 		}
 	}
@@ -174,12 +192,12 @@ func parseRules(text string) map[string][]string {
 	return rules
 }
 
-// packageImports returns what the non-test files of every package import,
-// except in the directories that are not part of the product.
-func packageImports(t *testing.T) map[string][]string {
+// packageImports returns what the non-test files of every package below root import,
+// except in the subdirectories that are not part of the product.
+func packageImports(t *testing.T, root string) map[string][]string {
 	t.Helper()
 	found := make(map[string][]string)
-	for _, file := range goFiles(t, ".") {
+	for _, file := range goFiles(t, root) {
 		dir := path.Dir(filepath.ToSlash(file))
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
 		if err != nil {

@@ -4,15 +4,17 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"log"
 	"net/http"
+	"os"
+	"strings"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -23,7 +25,8 @@ const (
 )
 
 func main() {
-	nodes := demo.Nodes()
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
 	limits, err := client.New(client.Options{Addresses: nodes, FailureMode: client.FailClosed})
 	if err != nil {
 		log.Fatal(err)
@@ -41,7 +44,7 @@ func main() {
 		mux.Handle("POST "+path, readBody(limit(chat(path))))
 	}
 
-	if err := demo.Serve(mux, limits.Close); err != nil {
+	if err := listenAndServe(mux, limits); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -3,16 +3,17 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -21,6 +22,9 @@ const (
 	openAIPath    = "/v1/chat/completions"
 	anthropicPath = "/v1/messages"
 )
+
+// providerURL is by default the address that the guide gives to examples/mockprovider.
+var providerURL = cmp.Or(os.Getenv("PROVIDER_URL"), "http://127.0.0.1:9000")
 
 var provider = &http.Client{Timeout: 5 * time.Minute}
 
@@ -62,7 +66,7 @@ func restrict(path string, body []byte) ([]byte, error) {
 
 // complete sends a call to the provider. Add your provider's key and other headers here.
 func complete(ctx context.Context, path string, call []byte) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, demo.Provider()+path, bytes.NewReader(call))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, providerURL+path, bytes.NewReader(call))
 	if err != nil {
 		return nil, err
 	}

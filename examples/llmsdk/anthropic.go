@@ -7,11 +7,10 @@ import (
 	"github.com/anthropics/anthropic-sdk-go/v2"
 	"github.com/anthropics/anthropic-sdk-go/v2/option"
 
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/policy"
 )
 
-var claude = anthropic.NewClient(option.WithoutEnvironmentDefaults(), option.WithBaseURL(demo.Provider()), option.WithAPIKey("unused"))
+var claude = anthropic.NewClient(option.WithoutEnvironmentDefaults(), option.WithBaseURL(providerURL), option.WithAPIKey("unused"))
 
 func messageParams(j job) anthropic.MessageNewParams {
 	return anthropic.MessageNewParams{

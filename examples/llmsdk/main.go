@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"os"
+	"strings"
 
 	"github.com/anthropics/anthropic-sdk-go/v2"
 	"github.com/openai/openai-go/v3"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -21,6 +22,9 @@ const (
 	maxTokens = 1000
 	system    = "Repeat what the user says, and do not add anything."
 )
+
+// providerURL is by default the address that the guide gives to examples/mockprovider.
+var providerURL = cmp.Or(os.Getenv("PROVIDER_URL"), "http://127.0.0.1:9000")
 
 // job is one prompt of a team.
 type job struct{ team, model, prompt string }
@@ -38,7 +42,9 @@ func main() {
 }
 
 func run(ctx context.Context, team, prompt string) error {
-	limits, err := client.New(client.Options{Addresses: demo.Nodes(), FailureMode: client.FailClosed})
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
+	limits, err := client.New(client.Options{Addresses: nodes, FailureMode: client.FailClosed})
 	if err != nil {
 		return err
 	}

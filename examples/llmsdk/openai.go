@@ -8,11 +8,10 @@ import (
 	"github.com/openai/openai-go/v3/option"
 	"github.com/openai/openai-go/v3/responses"
 
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/policy"
 )
 
-var gpt = openai.NewClient(option.WithBaseURL(demo.Provider()+"/v1"), option.WithAPIKey("unused"))
+var gpt = openai.NewClient(option.WithBaseURL(providerURL+"/v1"), option.WithAPIKey("unused"))
 
 func chatParams(j job) openai.ChatCompletionNewParams {
 	return openai.ChatCompletionNewParams{

@@ -3,18 +3,21 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"log"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 )
 
 func main() {
-	limits, err := client.New(client.Options{Addresses: demo.Nodes()})
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
+	limits, err := client.New(client.Options{Addresses: nodes})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -33,7 +36,7 @@ func main() {
 	mux.HandleFunc("POST /login", login)
 	site := limit(mux)
 
-	if err := demo.Serve(site, limits.Close); err != nil {
+	if err := listenAndServe(site, limits); err != nil {
 		log.Fatal(err)
 	}
 }

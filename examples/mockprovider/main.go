@@ -2,14 +2,16 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log"
 	"math"
+	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
-
-	"github.com/murmurate/murmurate/examples/internal/demo"
 )
 
 func main() {
@@ -18,9 +20,16 @@ func main() {
 	mux.Handle("POST /v1/responses", new(responsesAPI))
 	mux.Handle("POST /v1/messages", new(messagesAPI))
 	mux.Handle("GET /v1/items", new(items))
-	if err := demo.Serve(mux); err != nil {
+
+	address := "127.0.0.1:" + cmp.Or(os.Getenv("PORT"), "8080")
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", address)
+	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println("serving on", listener.Addr())
+
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	log.Fatal(server.Serve(listener))
 }
 
 // items refuses all calls for two seconds, beginning with the third. It prints each status.
@@ -33,7 +42,8 @@ type items struct {
 func (s *items) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls++; s.calls == 3 {
+	s.calls++
+	if s.calls == 3 {
 		s.resume = time.Now().Add(2 * time.Second)
 	}
 	status := http.StatusOK

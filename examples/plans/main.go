@@ -2,12 +2,14 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"log"
 	"net/http"
+	"os"
+	"strings"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 )
 
@@ -18,7 +20,8 @@ var accounts = map[string]map[string]string{
 }
 
 func main() {
-	nodes := demo.Nodes()
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
 	limits, err := client.New(client.Options{Addresses: nodes, RetryChecks: true})
 	if err != nil {
 		log.Fatal(err)
@@ -30,7 +33,7 @@ func main() {
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/{resource}", authenticate(limit(http.HandlerFunc(serve))))
 
-	if err := demo.Serve(mux, limits.Close); err != nil {
+	if err := listenAndServe(mux, limits); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -3,14 +3,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,7 +26,9 @@ type checker interface {
 
 func main() {
 	ctx := context.Background()
-	limits, err := client.New(client.Options{Addresses: demo.Nodes()})
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
+	limits, err := client.New(client.Options{Addresses: nodes})
 	if err != nil {
 		log.Fatal(err)
 	}

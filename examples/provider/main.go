@@ -3,18 +3,25 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
 	"net/http"
+	"os"
+	"strings"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 )
 
+// providerURL is by default the address that the guide gives to examples/mockprovider.
+var providerURL = cmp.Or(os.Getenv("PROVIDER_URL"), "http://127.0.0.1:9000")
+
 func main() {
-	if err := run(context.Background(), demo.Nodes()); err != nil {
+	servers := cmp.Or(os.Getenv("MURMURATE_SERVER"), "http://127.0.0.1:7380")
+	nodes := strings.Split(servers, ",")
+	if err := run(context.Background(), nodes); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -32,7 +39,7 @@ func run(ctx context.Context, nodes []string) error {
 	}}
 
 	for range 2 {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, demo.Provider()+"/v1/items", nil)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, providerURL+"/v1/items", nil)
 		if err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/examples/internal/demo"
 	"github.com/murmurate/murmurate/httpapi"
 )
 
@@ -44,7 +43,7 @@ func main() {
 		byHome[home].ServeHTTP(w, r)
 	})
 
-	if err := demo.Serve(site, clusters["eu"].Close, clusters["us"].Close); err != nil {
+	if err := listenAndServe(site, clusters["eu"], clusters["us"]); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -3,28 +3,36 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/murmurate/murmurate/examples/internal/demo"
 )
 
 // signingKey is webhook.secret, without "whsec_" and decoded from base64.
 const signingKey = "example-only-do-not-deploy-this"
 
 func main() {
-	if err := demo.Serve(http.HandlerFunc(receive)); err != nil {
+	address := "127.0.0.1:" + cmp.Or(os.Getenv("PORT"), "8080")
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", address)
+	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println("serving on", listener.Addr())
+
+	server := &http.Server{Handler: http.HandlerFunc(receive), ReadHeaderTimeout: 5 * time.Second}
+	log.Fatal(server.Serve(listener))
 }
 
 func receive(w http.ResponseWriter, r *http.Request) {
