@@ -10,18 +10,18 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: {fetch-depth: 0} # e2e builds an earlier release
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version-file: go.mod}
-      - uses: mamba-org/setup-micromamba@v2 # for the test programs that Ubuntu lacks
+      - uses: mamba-org/setup-micromamba@v3 # for the test programs that Ubuntu lacks
       # Root installs packages and creates network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with: {go-version: "1.26", check-latest: true} # as in release.yml
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -14,7 +14,7 @@ jobs:
       contents: write # the GitHub release
       packages: write # the image
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: {fetch-depth: 0, persist-credentials: false}
       - name: Compare the tag with VERSION
         run: |
@@ -22,15 +22,15 @@ jobs:
             echo "The tag is $GITHUB_REF_NAME, but VERSION has $(cat VERSION). See Releasing in CONTRIBUTING.md."
             exit 1
           fi
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         # The newest patch release has the standard library's security fixes.
         with: {go-version: "1.26", check-latest: true, cache: false}
       # GoReleaser's hooks build the npm packages and the wheels.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: {node-version: 22}
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
-      - uses: goreleaser/goreleaser-action@v6
+      - uses: goreleaser/goreleaser-action@v7
         with: {version: v2.11.2, args: release --clean}
         env:
           GITHUB_TOKEN: ${{ github.token }}
