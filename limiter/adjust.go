@@ -13,20 +13,23 @@ func (c *Call) isAdjustment() bool {
 
 // adjust adds the Units of changes to the call's counters. It changes nothing if it returns ErrFull.
 func (s *shard) adjust(now Instant, call *Call, results []Result, changes []durable.Change) error {
-	// A standby gets the ordinary counters before the ledger's record. After a failover between
-	// the two, only the table knows that they have the adjustment.
+	// The ledger recognizes a repeated adjustment, but a standby gets the ordinary counters before
+	// the ledger's record. After a failover between the two, only the call's ID in the table keeps a
+	// repeat from changing those counters again.
 	if call.ID != (CallID{}) && s.findID(now, call) == nil {
 		if err := s.adjustOrdinary(now, call, results, changes); err != nil {
 			return err
 		}
 		s.putID(newIDRecord(now, call))
 	}
+
 	s.adjustPinned(now, call, results, changes)
 	return nil
 }
 
 // adjustOrdinary changes the limits that are not durable.
 func (s *shard) adjustOrdinary(now Instant, call *Call, results []Result, changes []durable.Change) error {
+	// Only added units can need new entries, so make room for a call that has just those as its costs.
 	added := *call
 	added.Charges = slices.Clone(call.Charges)
 	for i := range added.Charges {
@@ -34,12 +37,14 @@ func (s *shard) adjustOrdinary(now Instant, call *Call, results []Result, change
 			c.Cost = max(changes[i].Units, 0)
 		}
 	}
+
 	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if slices.ContainsFunc(added.Charges, func(c Charge) bool { return c.changesCounter() }) {
 		if err := s.makeRoom(now, &added, 0); err != nil {
 			return err
 		}
 	}
+
 	for i, c := range added.Charges {
 		switch {
 		case c.changesCounter():
@@ -51,6 +56,7 @@ func (s *shard) adjustOrdinary(now Instant, call *Call, results []Result, change
 			s.refundNewest(now, call.Subject, &c)
 		}
 	}
+
 	s.peek(now, call, results) // gives new counters their expiry
 	return nil
 }

@@ -6,44 +6,55 @@ import "time"
 // drains at count units per period. The debt is stored as whole units and a fraction, so it
 // stays valid when the count or burst changes. The period cannot change, because it is part
 // of the counter's identity.
+//
+// The arithmetic uses scaled debts, which are units multiplied by the period in ns. A bucket
+// drains count/period units per ns, so its scaled debt falls by exactly count per ns:
+//
+//	scaled debt of n units = n * period
+//	drained in d ns        = d * count
+//	time to drain a debt   = debt / count
+//
+// For example, at 3 per second one unit is a debt of 10^9. It drains by 3 per ns, and is gone
+// after 333,333,334 ns. Only that duration is rounded. The state is not, so frequent calls
+// accumulate no error.
 type bucket struct {
 	spent    int64 // whole units owed at last
 	fraction int64 // partial unit owed, in units of 1/period
 	last     int64 // Instant.Mono of the last charge
 }
 
-// debtAt returns the debt at now, in units of 1/period. Exactly count such units drain per
-// nanosecond, so there is no rounding error for frequent calls to accumulate.
+// debtAt returns the scaled debt that is left at now.
 func (b bucket) debtAt(now int64, t params) uint128 {
 	if now <= b.last {
 		return b.owed(t)
 	}
-	return b.owed(t).sub(mul128(uint64(now-b.last), t.count))
+	drained := mul128(uint64(now-b.last), t.count)
+	return b.owed(t).sub(drained)
 }
 
-// owed returns the debt at b.last, in units of 1/period.
+// owed returns the scaled debt at b.last.
 func (b bucket) owed(t params) uint128 {
 	return mul128(uint64(b.spent), t.period).add(uint128{lo: uint64(b.fraction)})
 }
 
-// bucketWithDebt returns the bucket that has the given debt at last.
+// bucketWithDebt returns the bucket that has the given scaled debt at last.
 func bucketWithDebt(debt uint128, last int64, t params) bucket {
 	spent, fraction := debt.quoRem(t.period)
-	return bucket{int64(min(spent, maxSpent)), int64(fraction), last}
+	return bucket{spent: int64(min(spent, maxSpent)), fraction: int64(fraction), last: last}
 }
 
 // bucketOf interprets s as the state of a bucket.
-func bucketOf(s state) bucket { return bucket{s.a, s.b, s.c} }
+func bucketOf(s state) bucket { return bucket{spent: s.a, fraction: s.b, last: s.c} }
 
-func (b bucket) state() state { return state{b.spent, b.fraction, b.last} }
+func (b bucket) state() state { return state{a: b.spent, b: b.fraction, c: b.last} }
 
-// reduce subtracts debt, in units of 1/period, from b.
+// reduce subtracts a scaled debt from b, as of b.last.
 func (b bucket) reduce(debt uint128, t params) bucket {
 	return bucketWithDebt(b.owed(t).sub(debt), b.last, t)
 }
 
 // evaluate admits q if the debt plus its cost fits the capacity, and writes the result to
-// r. It returns the updated bucket and the debt before the call, in units of 1/period.
+// r. It returns the updated bucket and the scaled debt before the call.
 func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before uint128) {
 	debt := b.debtAt(q.now.Mono, t)
 	before = debt
@@ -55,7 +66,8 @@ func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before u
 	case q.units() > t.capacity:
 		r.RetryAfter = Never
 	case wanted.exceeds(full):
-		r.RetryAfter = wanted.sub(full).durationUp(t.count)
+		excess := wanted.sub(full)
+		r.RetryAfter = excess.durationUp(t.count)
 	default:
 		r.Allowed = true
 		if q.charges() {
@@ -67,6 +79,8 @@ func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before u
 	if r.Allowed && q.charges() {
 		b = bucket{spent: int64(spent), fraction: int64(fraction), last: q.now.Mono}
 	}
+
+	// A unit that has only partly drained is not available yet.
 	used := spent
 	if fraction > 0 {
 		used++
@@ -85,8 +99,11 @@ func nextUnit(debt uint128, remaining uint64, t params) time.Duration {
 	if debt.isZero() {
 		return 0
 	}
-	// With any debt, remaining < capacity, so the subtraction cannot underflow.
-	return debt.sub(mul128(t.capacity-remaining-1, t.period)).durationUp(t.count)
+
+	// The debt must drain until it leaves room for remaining+1 units. With any debt,
+	// remaining < capacity, so the subtraction cannot underflow.
+	target := mul128(t.capacity-remaining-1, t.period)
+	return debt.sub(target).durationUp(t.count)
 }
 
 // RefillTime returns how long l takes to refill the given units at its steady rate, rounded up.

@@ -27,8 +27,11 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 	case Lifetime:
 		return minClock, LifetimeEnd
 	default:
+		// Finding the date of a day that starts at 06:00 is like finding it on a clock that is six
+		// hours slow. So subtract the shift first, and add it to the bounds again.
 		shift := int64(l.timeOfDay())
-		from, to := dateBounds(latestLocalTime(wall, zone)-shift, l.Calendar, l.Anchor)
+		local := latestLocalTime(wall, zone) - shift
+		from, to := dateBounds(local, l.Calendar, l.Anchor)
 		return firstInstantAt(from+shift, zone), firstInstantAt(to+shift, zone)
 	}
 }
@@ -43,7 +46,10 @@ func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
 	s := zoneSpanAt(wall, zone)
 	start = epochStart(wall+s.offset, length) - s.offset
 	end = start + length
-	for start < s.start { // spans may follow each other with the same offset
+
+	// Shorten the window at each side where the offset changes. The edge of a span need not be such
+	// a place, because adjacent spans may have the same offset.
+	for start < s.start {
 		before := zoneSpanAt(s.start-1, zone)
 		if before.offset != s.offset {
 			start = s.start
@@ -71,6 +77,8 @@ func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 	t := time.Unix(0, wall).In(zone)
 	_, seconds := t.Zone()
 	s := zoneSpan{offset: int64(seconds) * int64(time.Second), start: math.MinInt64, end: math.MaxInt64}
+
+	// A bound beyond the clock's range counts as no bound, because UnixNano could overflow.
 	start, end := t.ZoneBounds()
 	if !start.IsZero() && start.Unix() > minClock/int64(time.Second) {
 		s.start = start.UnixNano()
@@ -78,6 +86,7 @@ func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 	if !end.IsZero() && end.Unix() < maxClock/int64(time.Second) {
 		s.end = end.UnixNano()
 	}
+
 	if s.end <= wall {
 		// For a zone defined by a rule, ZoneBounds ends the year's last span after 365
 		// days, even on the last day of a leap year.
@@ -94,6 +103,9 @@ func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 func latestLocalTime(wall int64, zone *time.Location) int64 {
 	s := zoneSpanAt(wall, zone)
 	latest := wall + s.offset
+
+	// An earlier span may have ended at a later local time. Two offsets differ by less than
+	// 2*maxOffset, so older spans cannot have.
 	for s.start > wall-2*maxOffset {
 		end := s.start
 		s = zoneSpanAt(end-1, zone)
@@ -107,6 +119,8 @@ func firstInstantAt(local int64, zone *time.Location) int64 {
 	at := local - maxOffset // no clock is this far ahead
 	for {
 		s := zoneSpanAt(at, zone)
+
+		// If the zone skips local, this span begins after it, and at stays at the span's start.
 		at = max(at, local-s.offset)
 		if at < s.end {
 			return at
@@ -118,10 +132,14 @@ func firstInstantAt(local int64, zone *time.Location) int64 {
 // dateBounds returns the start and end, as local times, of the day, week, month, quarter or year
 // that contains local.
 func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
-	year, month, day := time.Unix(0, local).UTC().Date()
+	date := time.Unix(0, local).UTC()
+	year, month, day := date.Date()
+
 	switch c {
 	case Week:
-		first := day - (int(time.Unix(0, local).UTC().Weekday())+7-min(max(anchor, 1), 7))%7
+		firstWeekday := min(max(anchor, 1), 7) // Sunday is 7 here and 0 in package time, which is equal modulo 7
+		daysIntoWeek := (int(date.Weekday()) + 7 - firstWeekday) % 7
+		first := day - daysIntoWeek
 		return midnight(year, month, first), midnight(year, month, first+7)
 	case Month:
 		if day < anchorDay(year, month, anchor) {
@@ -130,7 +148,7 @@ func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 		return midnight(year, month, anchorDay(year, month, anchor)),
 			midnight(year, month+1, anchorDay(year, month+1, anchor))
 	case Quarter:
-		first := month - (month-time.January)%3
+		first := month - (month-time.January)%3 // January, April, July or October
 		if month == first && day < anchorDay(year, first, anchor) {
 			first -= 3
 		}
@@ -151,6 +169,7 @@ func midnight(year int, month time.Month, day int) int64 {
 // anchorDay returns the day on which a monthly window starts: anchor, or the last day of a
 // shorter month. month may lie in the previous or the next year.
 func anchorDay(year int, month time.Month, anchor int) int {
+	// Day 0 of a month is the last day of the month before.
 	lastDay := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
 	return min(max(anchor, 1), lastDay)
 }

@@ -38,7 +38,11 @@ func (m *tableClock) advance(now, shardTime Instant) Instant {
 func advanceClock(now, shardTime int64, tableTime *atomic.Int64) int64 {
 	seen := tableTime.Load()
 	now = max(now, shardTime, seen)
-	for now-seen > maxClockLag && !tableTime.CompareAndSwap(seen, now) {
+
+	for now-seen > maxClockLag {
+		if tableTime.CompareAndSwap(seen, now) {
+			break
+		}
 		seen = tableTime.Load()
 	}
 	return now
@@ -49,6 +53,9 @@ func advanceClock(now, shardTime int64, tableTime *atomic.Int64) int64 {
 // that is not after now.Mono. Counters stay in their current windows.
 func (t *Table) SetBack(now Instant) {
 	now = now.clamp()
+
+	// All shards are locked at once. Otherwise a call on a shard that still has the later time would
+	// write that to the table's clock again.
 	for i := range t.shards {
 		t.shards[i].mu.Lock()
 	}

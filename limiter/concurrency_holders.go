@@ -52,6 +52,7 @@ func (s *shard) liveHolders(now Instant, id counterKey) []holder {
 	if s.holders == nil {
 		return nil
 	}
+
 	holders := s.holders.byCounter[id]
 	expired := 0
 	for expired < len(holders) && holders[expired].expires <= now.Mono {
@@ -60,6 +61,7 @@ func (s *shard) liveHolders(now Instant, id counterKey) []holder {
 	if expired == 0 {
 		return holders
 	}
+
 	s.budget.release(expired)
 	return s.setHolders(id, slices.Delete(holders, 0, expired))
 }
@@ -85,21 +87,28 @@ func (s *shard) dropHolders(id counterKey) {
 	}
 }
 
+// smallHolderList is the capacity up to which a list of holders is never shrunk.
+const smallHolderList = 16
+
 // setHolders stores and returns a counter's holders. It reallocates a list that uses less
 // than a quarter of its capacity.
 func (s *shard) setHolders(id counterKey, holders []holder) []holder {
-	const little = 16
 	s.countHolders(id, holders)
-	switch {
-	case len(holders) == 0:
+
+	if len(holders) == 0 {
 		delete(s.holders.byCounter, id)
 		if len(s.holders.byCounter) == 0 {
 			s.holders = nil
 		}
 		return nil
-	case cap(holders) > little && len(holders) < cap(holders)/4:
-		holders = append(make([]holder, 0, 2*len(holders)), holders...)
 	}
+
+	if cap(holders) > smallHolderList && len(holders) < cap(holders)/4 {
+		smaller := make([]holder, len(holders), 2*len(holders))
+		copy(smaller, holders)
+		holders = smaller
+	}
+
 	if s.holders == nil {
 		s.holders = &holderStore{byCounter: make(map[counterKey][]holder)}
 	}
@@ -114,10 +123,11 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 // countHolders updates the entry counts by origin before a counter's holders are replaced.
 // The old list may have been overwritten, so only its length is read.
 func (s *shard) countHolders(id counterKey, holders []holder) {
-	if b := s.holders; b != nil {
-		_, inline := b.inline[id]
-		s.budget.entries[holderOrigin(inline)].Add(-int64(len(b.byCounter[id])))
-		delete(b.inline, id)
+	if store := s.holders; store != nil {
+		_, wasInline := store.inline[id]
+		before := len(store.byCounter[id])
+		s.budget.entries[holderOrigin(wasInline)].Add(-int64(before))
+		delete(store.inline, id)
 	}
 	if len(holders) > 0 {
 		s.budget.entries[holderOrigin(holders[0].inline)].Add(int64(len(holders)))
@@ -138,18 +148,34 @@ func (s *shard) sweepHolders(now Instant) (dropped int) {
 	if s.holders == nil {
 		return 0
 	}
+
 	visited := 0
 	for id, holders := range s.holders.byCounter {
-		dropped += len(holders) - len(s.liveHolders(now, id))
+		live := s.liveHolders(now, id)
+		dropped += len(holders) - len(live)
 		visited++
 		if visited == maxVisit {
 			break
 		}
 	}
-	if b := s.holders; b != nil && b.peak > maxVisit && len(b.byCounter) < b.peak/4 {
-		fresh := make(map[counterKey][]holder, len(b.byCounter)) // maps never shrink
-		maps.Copy(fresh, b.byCounter)
-		s.holders = &holderStore{byCounter: fresh, inline: maps.Collect(maps.All(b.inline)), peak: len(fresh)}
+
+	// The store is nil again if its last holder has just expired.
+	if s.holders != nil && s.holders.sparse() {
+		s.holders = s.holders.compacted()
 	}
 	return dropped
+}
+
+// sparse reports whether the store has been large, and has lost most of its lists since.
+func (b *holderStore) sparse() bool { return b.peak > maxVisit && len(b.byCounter) < b.peak/4 }
+
+// compacted returns a copy of b in new maps, because a map never gives memory back.
+func (b *holderStore) compacted() *holderStore {
+	byCounter := make(map[counterKey][]holder, len(b.byCounter))
+	maps.Copy(byCounter, b.byCounter)
+	return &holderStore{
+		byCounter: byCounter,
+		inline:    maps.Collect(maps.All(b.inline)),
+		peak:      len(byCounter),
+	}
 }

@@ -25,6 +25,15 @@ const (
 	oneOffense   = maxShortfall + 1
 )
 
+// cooldownEnd returns the Instant.Mono at which the cooldown or pause with the state s ends.
+func (s state) cooldownEnd() int64 { return s.a + s.b }
+
+// offenses returns the number of earlier offenses that the cooldown with the state s remembers.
+func (s state) offenses() int64 { return s.c / oneOffense }
+
+// shortfall returns how many units must be refunded to end the cooldown with the state s.
+func (s state) shortfall() int64 { return s.c % oneOffense }
+
 // cooldownLeft returns the time left in c's cooldown, or 0 if none is active. It extends
 // the stored duration if c's is longer.
 func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Duration {
@@ -32,14 +41,16 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 	if i < 0 {
 		return 0
 	}
+
 	e := s.slots.at(i)
 	began := e.state.a
 	longest := time.Duration(e.state.b)
 	age := time.Duration(now.Mono - began)
-	length := c.cooldownAfter(e.state.c / oneOffense)
+	length := c.cooldownAfter(e.state.offenses())
 	if age >= longest || age >= length {
 		return 0
 	}
+
 	if length > longest && !c.CooldownOnly {
 		e.state.b = int64(length)
 		e.expires = expiry(began, length+c.forgetAfter())
@@ -73,6 +84,7 @@ func (r *Result) denyFor(left time.Duration) {
 	r.Contended = false
 	r.Cooling = true
 	r.Delay = 0
+
 	if r.RetryAfter != Never {
 		r.RetryAfter = max(r.RetryAfter, left)
 	}
@@ -91,6 +103,7 @@ func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
 	if call.Patient || !call.HasCooldowns() || s.pauseLeft(now, call.Subject) > 0 {
 		return
 	}
+
 	active := s.inCooldown(now, call)
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -133,6 +146,8 @@ func (s *shard) inCooldown(now Instant, call *Call) bool {
 
 // triggersCooldown reports whether r is a denial that starts a cooldown for c.
 func (c *Charge) triggersCooldown(r *Result) bool {
+	// A contended call may pass as soon as another is canceled, and a cost above the capacity is
+	// denied whatever the usage. Neither shows that the key has used up its limit.
 	return c.Cooldown > 0 && c.Cost > 0 && !r.Allowed && !r.Contended && r.RetryAfter != Never
 }
 
@@ -146,13 +161,23 @@ func (s *shard) startCooldown(now Instant, subject Subject, c *Charge, r *Result
 		}
 		i = s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin)
 	}
+
 	e := s.slots.at(i)
-	if !r.Cooling {
-		e.state.c = c.offensesAt(now, e.state)*oneOffense + min(c.Cost-r.Remaining, maxShortfall)
+
+	// A denial during the cooldown only restarts it. The offenses and the shortfall stay those of
+	// the first denial.
+	newOffense := !r.Cooling
+	if newOffense {
+		shortfall := min(c.Cost-r.Remaining, maxShortfall)
+		e.state.c = c.offensesAt(now, e.state)*oneOffense + shortfall
 	}
-	length := c.cooldownAfter(e.state.c / oneOffense)
-	e.state.a, e.state.b, e.expires = now.Mono, int64(length), expiry(now.Mono, length+c.forgetAfter())
-	if !r.Cooling {
+
+	length := c.cooldownAfter(e.state.offenses())
+	e.state.a = now.Mono
+	e.state.b = int64(length)
+	e.expires = expiry(now.Mono, length+c.forgetAfter())
+
+	if newOffense {
 		s.keepChargesOpen(now, c.counterOf(subject), length)
 	}
 	s.markDirty(e)
@@ -165,6 +190,7 @@ func (s *shard) keepChargesOpen(now Instant, counter counterKey, d time.Duration
 	if s.receipts == nil {
 		return
 	}
+
 	open := s.receipts.open[counter]
 	for i := range open {
 		if o := &open[i]; o.until > now.Mono {
@@ -183,18 +209,22 @@ func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 	if i < 0 {
 		return
 	}
+
 	e := s.slots.at(i)
 	age := s.clock.Mono - e.state.a
 	if age >= e.state.b { // it has ended, and its offense stands
 		return
 	}
+
 	s.markDirty(e)
 	switch {
-	case units < e.state.c%oneOffense:
+	case units < e.state.shortfall():
 		e.state.c -= units
-	case e.state.c >= oneOffense:
+	case e.state.offenses() > 0:
+		// End the cooldown now, but keep the slot for the earlier offenses. offensesAt counts an ended
+		// cooldown as one more, so subtract one here.
 		e.state.b = age
-		e.state.c = e.state.c - oneOffense
+		e.state.c -= oneOffense
 	default:
 		s.remove(i)
 	}

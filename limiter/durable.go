@@ -28,6 +28,7 @@ func (t *Table) Window(id CounterID) Window {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	at := s.slots.find(slotKeyOf(id.Subject, id.Tag), id.Algorithm)
 	if at < 0 || !id.Algorithm.Windowed() {
 		return Window{}
@@ -42,6 +43,7 @@ func (t *Table) Rewind(id CounterID, w Window) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	at := s.slots.find(slotKeyOf(id.Subject, id.Tag), id.Algorithm)
 	if at < 0 || !id.Algorithm.Windowed() {
 		return
@@ -60,26 +62,48 @@ func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {
 		return nil
 	}
+
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := slotKeyOf(id.Subject, id.Tag)
-	at := s.slots.find(key, id.Algorithm)
-	if at < 0 {
-		if !s.slots.hasRoom(1) {
-			s.rebuild(now, 1)
-		}
-		if !s.budget.reserve(1) {
-			return ErrFull
-		}
-		at = s.insert(key, id.Algorithm, OriginPolicy)
+
+	e, err := s.findOrAddWindow(now, id)
+	if err != nil {
+		return err
 	}
-	if e := s.slots.at(at); e.state.a == 0 || w.End > e.state.b || (w.End == e.state.b && w.Used > e.state.a) {
+
+	current := Window{Used: e.state.a, End: e.state.b}
+	sameWindow := w.End == current.End
+	isAhead := w.End > current.End || (sameWindow && w.Used > current.Used)
+	expires := expiry(now.Mono, time.Duration(w.End-now.Wall))
+
+	switch {
+	case current.Used == 0 || isAhead:
 		e.state = e.state.withWindow(min(w.Used, maxSpent), w.End)
-		e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
+		e.expires = expires
 		s.markDirty(e)
-	} else if w.End == e.state.b { // the clock may have been set back
-		e.expires = max(e.expires, expiry(now.Mono, time.Duration(w.End-now.Wall)))
+	case sameWindow:
+		// If the clock was set back, the window lasts longer than the counter's expiry allows for.
+		e.expires = max(e.expires, expires)
 	}
 	return nil
+}
+
+// findOrAddWindow returns the slot of a policy's windowed counter. It adds an unused one if there
+// is none, or returns ErrFull.
+func (s *shard) findOrAddWindow(now Instant, id CounterID) (*slot, error) {
+	key := slotKeyOf(id.Subject, id.Tag)
+	at := s.slots.find(key, id.Algorithm)
+	if at >= 0 {
+		return s.slots.at(at), nil
+	}
+
+	if !s.slots.hasRoom(1) {
+		s.rebuild(now, 1)
+	}
+	if !s.budget.reserve(1) {
+		return nil, ErrFull
+	}
+	at = s.insert(key, id.Algorithm, OriginPolicy)
+	return s.slots.at(at), nil
 }

@@ -25,10 +25,12 @@ func (e *Escalation) valid() bool {
 
 // cooldownAfter returns the length of c's cooldown after that many earlier offenses.
 func (c *Charge) cooldownAfter(offenses int64) time.Duration {
-	if e := c.Escalation; e != nil && offenses > 0 && len(e.Then) > 0 {
-		return e.Then[min(offenses, int64(len(e.Then)))-1]
+	e := c.Escalation
+	if e == nil || offenses <= 0 || len(e.Then) == 0 {
+		return c.Cooldown
 	}
-	return c.Cooldown
+	step := min(offenses, int64(len(e.Then))) // the last one repeats
+	return e.Then[step-1]
 }
 
 // forgetAfter returns how long c's cooldown is remembered after its end.
@@ -41,9 +43,14 @@ func (c *Charge) forgetAfter() time.Duration {
 
 // offensesAt returns how many offenses still count at now, given the last cooldown, which has ended.
 func (c *Charge) offensesAt(now Instant, last state) int64 {
-	earlier := last.c / oneOffense
+	if last == (state{}) { // the slot is new
+		return 0
+	}
+
+	earlier := last.offenses()
+	age := time.Duration(now.Mono - last.a)
 	length := min(time.Duration(last.b), c.cooldownAfter(earlier))
-	if last == (state{}) || time.Duration(now.Mono-last.a) >= length+c.forgetAfter() {
+	if age >= length+c.forgetAfter() {
 		return 0
 	}
 	return min(earlier+1, MaxEscalations)

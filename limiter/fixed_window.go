@@ -15,6 +15,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 	if now >= end {
 		used = 0
 	}
+
 	*r = Result{Limit: q.limit.Count}
 	switch {
 	case q.units() > t.count && !q.limit.Soft:
@@ -24,6 +25,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 	default:
 		r.Allowed = true
 		if q.charges() {
+			// The first charge opens a window.
 			if used == 0 {
 				end = q.limit.windowEnd(now)
 			}
@@ -31,6 +33,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 			s = s.withWindow(int64(used), end)
 		}
 	}
+
 	r.Remaining = remaining(t.count, used)
 	r.Excess = remaining(used, t.count)
 	if used > 0 {
@@ -49,7 +52,7 @@ func (s state) withWindow(used, end int64) state {
 	if end != s.b {
 		s.c = 0
 	}
-	return state{used, end, s.c}
+	return state{a: used, b: end, c: s.c}
 }
 
 // windowEnd returns the end of the window that contains wall, or that a first charge at
@@ -70,7 +73,7 @@ func (l *Limit) windowEnd(wall int64) int64 {
 // epochStart rounds wall down to a multiple of period.
 func epochStart(wall, period int64) int64 {
 	elapsed := wall % period
-	if elapsed < 0 {
+	if elapsed < 0 { // wall is before 1970, where % gives a negative remainder
 		elapsed += period
 	}
 	return wall - elapsed

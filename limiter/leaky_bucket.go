@@ -5,9 +5,12 @@ package limiter
 // call for c units is admitted if level+c-1 <= burst, with a delay of (level+c-1)/rate.
 func leakyBucket(s state, q *request, r *Result) state {
 	t := q.limit.params()
-	next, level := bucket{s.a, s.b, s.c}.evaluate(q, t, r)
+	next, level := bucketOf(s).evaluate(q, t, r)
+
 	if r.Allowed && q.cost > 0 {
-		r.Delay = level.add(mul128(uint64(q.cost-1), t.period)).durationUp(t.count)
+		// The call may proceed when its last unit reaches the head of the queue.
+		ownUnitsAhead := mul128(uint64(q.cost-1), t.period)
+		r.Delay = level.add(ownUnitsAhead).durationUp(t.count)
 	}
-	return state{next.spent, next.fraction, next.last}
+	return next.state()
 }

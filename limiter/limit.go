@@ -162,9 +162,13 @@ type Limit struct {
 	// Concurrency.
 	Unit Unit
 	// Durable makes the counter survive a crash: a charge is on disk before the call is
-	// answered. It requires FixedWindow or Quota, and a node with a data directory. A
-	// durable limit is never divided into shares. Other counters, including a Quota without
-	// this flag, are saved only at a graceful shutdown.
+	// answered. It requires FixedWindow or Quota, and a node with a data directory. Other
+	// counters, including a Quota without this flag, are saved only at a graceful shutdown.
+	//
+	// While the key's owner is unreachable, a check of a hard durable limit is denied by default.
+	// With on_unreachable: share, a node instead admits checks from its share of what the key has
+	// left, writes them to its own disk, and charges the owner later. That is the default if all
+	// durable limits of the policy are Soft, unless it has on_cut: conserve.
 	Durable bool
 	// Counter takes the place of Name in the counter's identity. Set it to the former
 	// name of a limit that is renamed, to keep its counts.
@@ -222,6 +226,7 @@ func (l *Limit) Validate() error {
 			errs = append(errs, err)
 		}
 	}
+
 	check(l.Algorithm.known(), errAlgorithm)
 	check(l.Count >= 0 && l.Count <= MaxCount, errCount)
 	check(l.Algorithm != SlidingLog || l.Count <= MaxLogCount, errLogCount)
@@ -231,22 +236,33 @@ func (l *Limit) Validate() error {
 	} else {
 		check(l.Period >= MinPeriod && l.Period <= MaxPeriod, errPeriod)
 	}
+
 	check(l.Burst >= 0 && l.Burst <= MaxCount, errBurst)
 	check(l.Burst == 0 || l.Algorithm.isBucket(), errNoBurst)
+
 	check(l.Align == AlignEpoch || (l.Algorithm.Windowed() && l.Align <= AlignFirst), errAlign)
-	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Quarter, errCalendar)
+	calendarSuitsAlign := (l.Align == AlignCalendar) == (l.Calendar != 0)
+	check(calendarSuitsAlign && l.Calendar <= Quarter, errCalendar)
 	check(l.Calendar != Lifetime || l.Algorithm == Quota, errLifetime)
 	check(l.Zone == nil || l.Align == AlignCalendar, errZone)
+
 	if l.Calendar == Week {
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
-	} else {
-		check(l.Anchor == 0 || (l.Anchor >= 1 && l.Anchor <= 31 && (l.Calendar == Month || l.Calendar == Quarter)), errAnchor)
+	} else if l.Anchor != 0 {
+		countsMonths := l.Calendar == Month || l.Calendar == Quarter
+		check(countsMonths && l.Anchor >= 1 && l.Anchor <= 31, errAnchor)
 	}
-	check(l.StartsAt == 0 || (l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar != Lifetime), errStartsAt)
+	if l.StartsAt != 0 {
+		countsDays := l.Calendar >= Day && l.Calendar != Lifetime
+		isMinuteOfDay := l.StartsAt == l.timeOfDay().Truncate(time.Minute)
+		check(countsDays && isMinuteOfDay, errStartsAt)
+	}
+
 	check(l.Unit <= Custom && l.Unit != ConcurrentRequests, errUnit)
 	check(l.hasValidUnitName(), errUnitName)
 	check(l.Unit != Money || l.Algorithm != SlidingLog, errMoney)
 	check(l.Unit == Requests || l.Algorithm != Concurrency, errNoUnit)
+
 	check(!l.Durable || l.Algorithm.Windowed(), errDurable)
 	check(!l.Soft || l.Algorithm.Windowed(), errSoft)
 	if l.NotifyAt != (Thresholds{}) {
@@ -276,19 +292,21 @@ func (l *Limit) Capacity() int64 {
 }
 
 // Tag returns a hash that identifies l among the limits of a subject. It covers Counter or
-// Name, the algorithm, the period and any currency. It excludes Count, Burst and the TTL of a
-// [Concurrency] limit, so changing those keeps the counter.
+// Name, the algorithm, the period, Calendar and any currency. It excludes Count, Burst and the
+// TTL of a [Concurrency] limit, so changing those keeps the counter.
 func (l *Limit) Tag() uint64 {
 	period := l.Period
 	if l.Algorithm == Concurrency || l.Calendar == Lifetime {
 		period = 0
 	}
+
 	var b [128]byte
 	buf := append(b[:0], byte(l.Algorithm), byte(l.Calendar))
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(period))
 	buf = append(buf, cmp.Or(l.Counter, l.Name)...)
 	if l.Unit == Money {
-		buf = append(append(buf, 0), l.UnitName...)
+		buf = append(buf, 0) // separates the name from the currency
+		buf = append(buf, l.UnitName...)
 	}
 	return xxhash.Sum64(buf)
 }

@@ -3,7 +3,16 @@ package limiter
 import "time"
 
 // This file lets one bucket be checked under different limits, and settled under earlier ones.
-// "A bucket whose limit changes" in DESIGN.md explains the rules.
+// "A bucket whose limit changes" in DESIGN.md explains the rules. The comments use these terms:
+//
+//   - The whole debt is what the slot stores. It drains at the slot's [pace].
+//   - The visible debt is the part of it that counts against the limit of a call. Suppose that a key
+//     has spent 1,000 units, and its limit is lowered to 10 per minute. That limit sees a debt of
+//     10, so the key waits 6 seconds and not 99 minutes. The higher limit still sees the whole debt.
+//   - A late call completes an earlier one, as a settlement does. It carries the limit of that
+//     call, which is outdated if a check has used a lower one since.
+//
+// All debts are scaled; see [bucket].
 
 // rateUnchanged reports whether the bucket at e was last charged and last checked with l's count.
 func (e *slot) rateUnchanged(l *Limit) bool {
@@ -17,15 +26,23 @@ func (e *slot) visibleBucket(t params) bucket {
 	b := bucketOf(e.state)
 	owed := b.owed(t)
 	ceiling := mul128(t.capacity, t.period)
-	if !owed.exceeds(ceiling) || e.pace.rate() == 0 || t.count == 0 {
+	if !owed.exceeds(ceiling) {
 		return b
 	}
+	if e.pace.rate() == 0 || t.count == 0 {
+		return b // there are no two rates to compare
+	}
+
 	if e.pace&overdrawn != 0 {
+		// The debt is beyond the capacity because it was really charged, so capping it would forgive it.
 		if paceOf(t.count) >= e.pace.rate() {
 			return b
 		}
-		if scaled := mul128(uint64(owed.durationUp(e.pace.count())), t.count); scaled.exceeds(ceiling) {
-			ceiling = scaled.atMost(owed)
+
+		wait := owed.durationUp(e.pace.count())
+		debtOfSameWait := mul128(uint64(wait), t.count)
+		if debtOfSameWait.exceeds(ceiling) {
+			ceiling = debtOfSameWait.atMost(owed)
 		}
 	}
 	return bucketWithDebt(ceiling, b.last, t)
@@ -46,16 +63,26 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
 		s.estimatePace(e, q, t)
 	}
-	if q.lowPriority && e.pace == paceOf(t.count) && bucketOf(e.state).owed(t).exceeds(mul128(t.capacity, t.period)) {
-		e.pace |= overdrawn // by calls of a higher priority
+
+	// A tier of low priority has the same count and a smaller burst. It looks like a lowered limit,
+	// but must see all that the calls of higher priorities have spent.
+	if q.lowPriority && e.pace == paceOf(t.count) {
+		capacity := mul128(t.capacity, t.period)
+		if bucketOf(e.state).owed(t).exceeds(capacity) {
+			e.pace |= overdrawn
+		}
 	}
+
 	seen := e.visibleBucket(t).state()
 	if q.late || t.count == 0 || e.pace.rate() == 0 {
 		return seen
 	}
+
+	// Record how this check's limit compares with the pace, so that a late call can tell whether its
+	// own limit is outdated.
 	var flags slotFlags
 	switch p := paceOf(t.count); {
-	case seen != e.state:
+	case seen != e.state: // the limit sees only a part of the debt
 		flags = lowered
 		if e.flags&lowered == 0 {
 			s.rebaseCharges(e, bucketOf(e.state).last, t)
@@ -67,6 +94,7 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 		e.pace = p
 		s.markDirty(e)
 	}
+
 	if e.flags&(lowered|raised) != flags {
 		e.flags = e.flags&^(lowered|raised) | flags
 		s.markDirty(e)
@@ -84,10 +112,16 @@ func (s *shard) estimatePace(e *slot, q *request, t params) {
 	if e.expires == 0 || !owed.exceeds(capacity) { // the slot is new, or fits t
 		return
 	}
-	switch life := e.expires.remaining(b.last); {
+
+	life := e.expires.remaining(b.last)
+	switch {
 	case life > 0 && owed.durationUp(t.count) > time.Duration(life):
-		e.pace = paceOf(min(uint64(owed.durationUp(uint64(life))), MaxCount))
-	case owed.sub(capacity).durationUp(t.count)/2 > s.maxDebt(q.limit): // a check under t has delayed the expiry
+		// The expiry was set to when the debt would have drained, so the count was about debt/life.
+		count := uint64(owed.durationUp(uint64(life)))
+		e.pace = paceOf(min(count, MaxCount))
+	case owed.sub(capacity).durationUp(t.count)/2 > s.maxDebt(q.limit):
+		// A check under t has already delayed the expiry, which therefore says nothing about the
+		// former count. Assume that the debt would have drained in one period.
 		e.pace = paceOf(min(uint64(b.spent), MaxCount))
 	default:
 		return
@@ -104,54 +138,67 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 	}
 }
 
-// storeBucket updates the bucket at e from seen, the result of visibleBucket, to next. If a
-// lowered limit has capped the debt in seen, the change applies to both the capped and the full
-// debt.
+// storeBucket updates the bucket at e from seen, the result of visibleBucket, to next. If seen is
+// only a part of the debt, the change applies to both the visible and the whole debt.
 func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
-	part := next.debtAt(now, t)
 	capacity := mul128(t.capacity, t.period)
-	whole := part
 	fast := t.withPaceIfFaster(e.pace)
+
+	visible := next.debtAt(now, t)
+	whole := visible
 	if seen.state() != e.state {
-		whole = bucketOf(e.state).debtAt(now, fast).add(part).sub(seen.debtAt(now, t))
+		wholeBefore := bucketOf(e.state).debtAt(now, fast)
+		visibleBefore := seen.debtAt(now, t)
+		whole = wholeBefore.add(visible).sub(visibleBefore) // add first, because sub stops at 0
 	}
+
 	switch {
-	case !whole.exceeds(part):
+	case !whole.exceeds(visible):
+		// The usual case: nothing is hidden from t, so this is an ordinary bucket of that limit.
 		if paceOf(t.count) < e.pace.rate() {
 			s.rebaseCharges(e, now, t)
 		}
 		e.state = next.state()
 		e.pace = paceOf(t.count)
-		e.flags = e.flags &^ (lowered | raised)
-		if part.exceeds(capacity) {
+		e.flags &^= lowered | raised
+		if visible.exceeds(capacity) {
 			e.pace |= overdrawn
 		}
-		return
-	case !part.exceeds(capacity):
-		// Date the state back to when the lower limit was empty. Both debts follow from there.
-		back, _ := capacity.sub(part).quoRem(t.count)
-		back = min(back, uint64(now-minClock))
-		e.state = bucketWithDebt(whole.add(mul128(back, fast.count)), now-int64(back), t).state()
+
+	case !visible.exceeds(capacity):
+		// One state must hold both debts. visibleBucket assumes that the lower limit had no tokens at
+		// the state's time. So date the state back by the time in which that limit refills the tokens
+		// that it has now, and add what the whole debt drains in that time.
+		refillTime, _ := capacity.sub(visible).quoRem(t.count)
+		refillTime = min(refillTime, uint64(now-minClock))
+		wholeThen := whole.add(mul128(refillTime, fast.count))
+		e.state = bucketWithDebt(wholeThen, now-int64(refillTime), t).state()
+		e.keepUntilDrained(now, t)
+
 	default:
-		// The lower limit is overdrawn, and its debt decides how long the whole takes to drain.
+		// The lower limit is overdrawn. Lower the pace, so that both debts end together.
 		s.rebaseCharges(e, now, t)
-		e.setDebt(whole, now, part.durationUp(t.count), fast)
+		e.setDebt(whole, now, visible.durationUp(t.count), fast)
+		e.keepUntilDrained(now, t)
 	}
-	e.keepUntilDrained(now, t)
 }
 
 // setDebt sets the debt of the bucket at e as of since, and marks the bucket as overdrawn. It
 // picks the drain rate (e.pace) that clears the debt within d, but at most t's rate. That rate
 // is rounded up, and the debt with it.
 func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
+	// A scaled debt divided by a time is a count. durationUp only serves to round the quotient up.
 	count := min(uint64(debt.durationUp(uint64(d))), t.count)
 	p := paceOf(count)
 	if p.count() < count && p < paceOf(t.count) {
-		p++
+		p++ // paceOf has rounded down
 	}
+
+	// At the rounded rate the debt would end too early, so raise it to what drains in d.
 	if rounded := mul128(uint64(d), p.count()); rounded.exceeds(debt) {
 		debt = rounded
 	}
+
 	e.state = bucketWithDebt(debt, since, t).state()
 	e.pace = p | overdrawn
 }
@@ -160,7 +207,8 @@ func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 // rate, e.pace.
 func (e *slot) keepUntilDrained(now int64, t params) {
 	t = t.withPace(e.pace)
-	e.expires = max(e.expires, expiry(now, bucketOf(e.state).debtAt(now, t).durationUp(t.count)))
+	drainTime := bucketOf(e.state).debtAt(now, t).durationUp(t.count)
+	e.expires = max(e.expires, expiry(now, drainTime))
 }
 
 // chargeLate adds q's cost to the bucket at e. q's limit, whose parameters are t, may be outdated.
@@ -170,19 +218,27 @@ func (s *shard) chargeLate(e *slot, q *request, t params) {
 		e.chargeOutdated(now, t, q.cost)
 		return
 	}
+
 	seen := e.visibleBucket(t)
-	was := e.pace & overdrawn
-	s.storeBucket(e, now, t, seen, bucketOf(forceCharge(seen.state(), q, q.cost)))
-	if !seen.debtAt(now, t).isZero() { // the debt may be that of a limit with a smaller burst
-		e.pace |= was
+	wasOverdrawn := e.pace & overdrawn
+	next := bucketOf(forceCharge(seen.state(), q, q.cost))
+	s.storeBucket(e, now, t, seen, next)
+
+	// storeBucket clears the flag if the debt fits t. But a limit with a smaller burst may be the one
+	// that is overdrawn, so keep the flag unless the earlier debt has drained.
+	if !seen.debtAt(now, t).isZero() {
+		e.pace |= wasOverdrawn
 	}
 }
 
 // outdated reports whether the latest check of the bucket at e had a lower limit than t.
 func (e *slot) outdated(t params) bool {
 	if e.flags&lowered != 0 {
+		// The latest check saw only a part of the debt, so a limit that sees all of it is higher.
 		return e.visibleBucket(t).state() == e.state
 	}
+
+	// Unless the latest check had a raised limit, the pace is that check's count.
 	return e.flags&raised == 0 && e.pace.rate() != 0 && paceOf(t.count) > e.pace.rate()
 }
 
@@ -190,20 +246,34 @@ func (e *slot) outdated(t params) bool {
 // since been lowered. Only those units drain at t's rate.
 func (e *slot) chargeOutdated(now int64, t params, units int64) {
 	b := bucketOf(e.state)
-	own := t.withPace(e.pace)
-	debt := b.debtAt(now, own)
+	stored := t.withPace(e.pace)
+	debt := b.debtAt(now, stored)
+	added := mul128(uint64(min(units, maxSpent)), t.period)
+
+	// A lowered limit has been refilling since b.last, and would lose those tokens if the state got a
+	// later time. So keep that time, and add what drains between then and now.
 	since := now
-	if e.flags&lowered != 0 { // the lower limit refills from b.last on
+	if e.flags&lowered != 0 {
 		since = min(b.last, now)
 	}
-	added := mul128(uint64(min(units, maxSpent)), t.period)
-	total := debt.add(added).add(mul128(uint64(now-since), max(t.count, own.count)))
-	if t.count > own.count {
-		drain := uint128{lo: uint64(now - since)}.add(uint128{lo: uint64(debt.durationUp(own.count))}).add(uint128{lo: uint64(added.durationUp(t.count))})
-		e.setDebt(total, since, drain.durationUp(1), t)
-	} else if e.state = bucketWithDebt(total, since, t).state(); total.exceeds(mul128(t.capacity, t.period)) {
-		e.pace |= overdrawn
+	elapsed := uint64(now - since)
+	drained := mul128(elapsed, max(t.count, stored.count))
+	total := debt.add(added).add(drained)
+
+	if t.count > stored.count {
+		// The earlier debt and the added units each take the time of their own rate. The sum of
+		// the times can exceed 64 bits.
+		drainTime := uint128{lo: elapsed}
+		drainTime = drainTime.add(uint128{lo: uint64(debt.durationUp(stored.count))})
+		drainTime = drainTime.add(uint128{lo: uint64(added.durationUp(t.count))})
+		e.setDebt(total, since, drainTime.durationUp(1), t)
+	} else {
+		e.state = bucketWithDebt(total, since, t).state()
+		if total.exceeds(mul128(t.capacity, t.period)) {
+			e.pace |= overdrawn
+		}
 	}
+
 	e.keepUntilDrained(now, t)
 }
 
@@ -211,13 +281,20 @@ func (e *slot) chargeOutdated(now int64, t params, units int64) {
 // t, a lowered limit, capped the bucket's debt (see visibleBucket). Otherwise t may be outdated,
 // and its count is not used.
 func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial bool) {
-	switch b, seen := bucketOf(e.state), e.visibleBucket(t); {
-	case partial && seen != b:
-		s.storeBucket(e, now, t, seen, bucketWithDebt(seen.debtAt(now, t).sub(debt), now, t))
-	case e.flags&lowered != 0: // the lower limit refills from b.last on
-		e.state = b.reduce(debt, t).state()
+	whole := bucketOf(e.state)
+	seen := e.visibleBucket(t)
+
+	switch {
+	case partial && seen != whole:
+		// The charge was added to both the visible and the whole debt, so it comes off both.
+		left := seen.debtAt(now, t).sub(debt)
+		s.storeBucket(e, now, t, seen, bucketWithDebt(left, now, t))
+	case e.flags&lowered != 0:
+		// Keep the state's time, since which the lower limit has been refilling.
+		e.state = whole.reduce(debt, t).state()
 	default:
-		e.state = bucketWithDebt(b.debtAt(now, t.withPace(e.pace)).sub(debt), now, t).state()
+		left := whole.debtAt(now, t.withPace(e.pace)).sub(debt)
+		e.state = bucketWithDebt(left, now, t).state()
 	}
 }
 
@@ -228,14 +305,17 @@ func (s *shard) rebaseCharges(e *slot, until int64, t params) {
 	if s.receipts == nil {
 		return
 	}
+
 	open := s.receipts.open[e.counter()]
 	for i := range open {
 		o := &open[i]
 		position := bucketOf(o.position)
 		last := max(position.last, until)
-		o.position = bucketWithDebt(position.debtAt(last, t.withPace(e.pace)), last, t).state()
+		left := position.debtAt(last, t.withPace(e.pace))
+		o.position = bucketWithDebt(left, last, t).state()
 		o.partial = false
 	}
+
 	if len(open) > 0 {
 		s.changes.addList(e.counter())
 	}

@@ -62,7 +62,10 @@ func (t *Table) Entries(o Origin) int { return int(t.budget.entries[o&Origin(ori
 // the number of counters. It locks one shard at a time. Durable counters must not be purged, so
 // it does nothing for [OriginPolicy].
 func (t *Table) Purge(o Origin) (counters int) {
-	for i := 0; o != OriginPolicy && i < len(t.shards); i++ {
+	if o == OriginPolicy {
+		return 0
+	}
+	for i := range t.shards {
 		counters += t.shards[i].purge(o)
 	}
 	return counters
@@ -72,11 +75,13 @@ func (t *Table) Purge(o Origin) (counters int) {
 func (s *shard) purge(o Origin) (counters int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for i := range s.slots.len() {
 		e := s.slots.at(i)
 		if !s.slots.full(i) || e.origin() != o {
 			continue
 		}
+
 		if e.algorithm&cooldownBit == 0 {
 			counters++
 		}
@@ -87,6 +92,8 @@ func (s *shard) purge(o Origin) (counters int) {
 		s.markDirty(e)
 		s.remove(i)
 	}
+
+	// Holders and settled receipts record only whether their limit is inline.
 	if s.holders != nil && o == OriginInline {
 		for id := range s.holders.inline {
 			counters++
@@ -97,6 +104,7 @@ func (s *shard) purge(o Origin) (counters int) {
 	if s.receipts != nil && o == OriginInline {
 		s.dropGenerations(func(g *generation) bool { return g.inline })
 	}
+
 	if o == OriginRedis {
 		counters += s.purgeValues()
 	}

@@ -5,6 +5,10 @@ import "math/bits"
 // pace is a 16-bit summary of the limit that last charged a bucket: its count, rounded down
 // to ten significant bits, and the overdrawn flag. Higher counts have higher values. Zero
 // means that the count is unknown, as in a state from an earlier release.
+//
+// The count is stored like a floating-point number: six bits of exponent above nine bits of
+// fraction, with an implied leading one. A count below 1,024 is its own pace, and a larger one
+// is rounded down by less than 0.2%.
 type pace uint16
 
 const (
@@ -18,6 +22,8 @@ const (
 // paceOf compresses a limit's count to the 16-bit form that a bucket stores, rounding down.
 func paceOf(count uint64) pace {
 	shift := max(bits.Len64(count)-1-paceFraction, 0)
+
+	// The leading one of count>>shift carries into the exponent, which becomes shift+1.
 	return pace(shift<<paceFraction) + pace(count>>shift)
 }
 
@@ -40,4 +46,6 @@ func (t params) withPace(p pace) params {
 }
 
 // withPaceIfFaster is like withPace, but never lowers the count.
-func (t params) withPaceIfFaster(p pace) params { return t.withPace(max(p.rate(), paceOf(t.count))) }
+func (t params) withPaceIfFaster(p pace) params {
+	return t.withPace(max(p.rate(), paceOf(t.count)))
+}

@@ -10,7 +10,7 @@ const MaxPause = time.Hour
 const (
 	pauseAlgorithm = TokenBucket | cooldownBit
 	// pauseMark is the upper half of the key's hi. It tells a merge that a slot may be a pause.
-	pauseMark = 0x70617573
+	pauseMark = 0x70617573 // "paus" in ASCII
 )
 
 // pauseKey returns the key of the subject's pause.
@@ -23,7 +23,9 @@ func (t *Table) Paused(now Instant, subject Subject) time.Duration {
 	s := t.shardOf(subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.pauseLeft(t.advance(s, now.clamp()), subject)
+
+	now = t.advance(s, now.clamp())
+	return s.pauseLeft(now, subject)
 }
 
 // hasPauses reports whether any subject of the shard may be paused.
@@ -32,7 +34,7 @@ func (s *shard) hasPauses(now Instant) bool { return now.Mono < s.pausedUntil }
 // trackPause updates s.pausedUntil if e is a pause.
 func (s *shard) trackPause(e *slot) {
 	if e.algorithm == pauseAlgorithm && e.id.hi>>32 == pauseMark {
-		s.pausedUntil = max(s.pausedUntil, e.state.a+e.state.b)
+		s.pausedUntil = max(s.pausedUntil, e.state.cooldownEnd())
 	}
 }
 
@@ -51,7 +53,7 @@ func (s *shard) pauseLeft(now Instant, subject Subject) time.Duration {
 		return 0
 	}
 	e := s.slots.at(i)
-	return time.Duration(max(e.state.a+e.state.b-now.Mono, 0))
+	return time.Duration(max(e.state.cooldownEnd()-now.Mono, 0))
 }
 
 // pause starts or lengthens the subject's pause, and then peeks.
@@ -70,6 +72,7 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 		s.trackPause(e)
 		s.markDirty(e)
 	}
+
 	s.peek(now, call, results)
 	return nil
 }
@@ -77,7 +80,11 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 // applyPause turns r into a denial if the call's subject is paused, unless the call completes
 // one that was already admitted.
 func (s *shard) applyPause(now Instant, call *Call, r *Result) {
-	if left := s.pauseLeft(now, call.Subject); left > 0 && (call.Op.asksAdmission() || call.Op == Peek || call.Op == Pause) {
+	left := s.pauseLeft(now, call.Subject)
+	if left == 0 {
+		return
+	}
+	if call.Op.asksAdmission() || call.Op == Peek || call.Op == Pause {
 		r.denyFor(left)
 	}
 }

@@ -7,6 +7,7 @@ func (s *shard) refund(now Instant, call *Call, results []Result) {
 		admitAll(results)
 		return
 	}
+
 	s.peek(now, call, results) // trims the logs
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.changesCounter() {
@@ -14,6 +15,7 @@ func (s *shard) refund(now Instant, call *Call, results []Result) {
 			s.refundNewest(now, call.Subject, c)
 		}
 	}
+
 	s.releaseLease(now, call, results)
 	admitAll(results)
 }
@@ -27,21 +29,28 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	e := s.slots.at(i)
 	t := c.Limit.params()
 	units := min(c.Cost, maxSpent)
+
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		s.refundBucket(e, now.Mono, t, mul128(uint64(units), t.period), e.flags&lowered != 0)
+		debt := mul128(uint64(units), t.period)
+		partial := e.flags&lowered != 0
+		s.refundBucket(e, now.Mono, t, debt, partial)
 	case SlidingWindow:
+		// What the current window lacks comes out of the previous one.
 		period := int64(t.period)
-		w := slidingState{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, period), period)
-		w = w.reduce(max(units-w.current, 0), w.start-period, period).reduce(units, w.start, period)
-		e.state = state{w.start, w.current, w.previous}
+		w := slidingStateOf(e.state).at(epochStart(now.Wall, period), period)
+		fromPrevious := max(units-w.current, 0)
+		w = w.reduce(fromPrevious, w.start-period, period)
+		w = w.reduce(units, w.start, period)
+		e.state = w.state()
 	case SlidingLog:
 		s.refundNewestOfLog(e, units)
 	default:
-		if now.Wall < e.state.b {
+		if windowEnd := e.state.b; now.Wall < windowEnd {
 			e.state.a -= min(units, e.state.a)
 		}
 	}
+
 	s.markDirty(e)
 	if e.unused() {
 		s.remove(i)
@@ -53,9 +62,12 @@ func (s *shard) refundOpenCharge(now Instant, subject Subject, c *Charge, at int
 	counter := c.counterOf(subject)
 	list := s.receipts.open[counter]
 	refund := s.refundCharge(now, subject, c, &list[at], units)
+
+	// The later charges are now that much closer to draining. If their positions stayed, they would
+	// seem refundable for too long, and their refunds would remove the units of other calls.
 	if later := list[at+1:]; len(later) > 0 && !refund.isZero() {
 		refund.subtractFromAll(later)
-		recordEdit(s.changes, counter, chargeRefunded{list[at].id, refund})
+		recordEdit(s.changes, counter, chargeRefunded{receipt: list[at].id, bucketRefund: refund})
 	}
 }
 
@@ -70,27 +82,36 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 	e := s.slots.at(i)
 	t := c.Limit.params()
 	units = min(units, o.cost)
+
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
+		// If the limit has changed, assume the faster rate, so that no unit is refunded after it has
+		// drained. A position within the visible debt of a lowered limit drains at that limit's rate.
 		partial := o.partial && e.flags&lowered != 0
 		drain := t.withPaceIfFaster(e.pace)
 		if partial {
 			drain = t
 		}
-		debt := mul128(uint64(units), t.period).atMost(bucketOf(o.position).debtAt(now.Mono, drain))
+
+		undrained := bucketOf(o.position).debtAt(now.Mono, drain)
+		debt := mul128(uint64(units), t.period).atMost(undrained)
 		refund = refundOf(debt, t)
 		s.refundBucket(e, now.Mono, t, debt, partial)
 	case SlidingWindow:
-		w := slidingState{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, int64(t.period)), int64(t.period))
-		w = w.reduce(units, o.position.a, int64(t.period))
-		e.state = state{w.start, w.current, w.previous}
+		period := int64(t.period)
+		w := slidingStateOf(e.state).at(epochStart(now.Wall, period), period)
+		chargedIn := slidingStateOf(o.position).start
+		e.state = w.reduce(units, chargedIn, period).state()
 	case SlidingLog:
 		s.refundLogEntry(e, o, units)
 	default:
-		if o.position.b == e.state.b && now.Wall < e.state.b {
+		windowEnd := e.state.b
+		sameWindow := o.position.b == windowEnd
+		if sameWindow && now.Wall < windowEnd {
 			e.state.a -= min(units, e.state.a)
 		}
 	}
+
 	s.markDirty(e)
 	if e.unused() {
 		s.remove(i)
@@ -102,17 +123,19 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 // subtracted from thousands of positions without a division for each.
 type bucketRefund struct{ units, fraction, period int64 }
 
+// refundOf converts a scaled debt to a bucketRefund.
 func refundOf(debt uint128, t params) bucketRefund {
 	b := bucketWithDebt(debt, 0, t)
-	return bucketRefund{b.spent, b.fraction, int64(t.period)}
+	return bucketRefund{units: b.spent, fraction: b.fraction, period: int64(t.period)}
 }
 
 func (r bucketRefund) isZero() bool { return r.units == 0 && r.fraction == 0 }
 
+// subtractFrom subtracts r from a bucket's state, and stops at 0.
 func (r bucketRefund) subtractFrom(position *state) {
 	units := position.a - r.units
 	fraction := position.b - r.fraction
-	if fraction < 0 {
+	if fraction < 0 { // borrow a unit
 		units--
 		fraction += r.period
 	}

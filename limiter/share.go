@@ -17,8 +17,9 @@ func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
 // keeps the exact rate as k*Count units per n periods, capped at 146 years. That can exceed
 // [MaxPeriod], so do not validate a part.
 //
-// For a durable limit ok is always false, because it must not be exceeded even while its
-// owner is unreachable. Any other soft limit admits everything, so each part is the whole.
+// For a durable limit ok is always false: a node divides what the key has left of such a limit,
+// which l alone does not tell (see [Limit.Durable]). Any other soft limit admits everything, so
+// each part is the whole.
 //
 // Each part of a leaky bucket has one unit in service, so p parts can admit Burst+p units
 // at once. Their long-term rate stays within Count.
@@ -35,20 +36,27 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	case k >= n:
 		return part, l.Capacity() > 0
 	}
+
 	part.Count = scaleDown(l.Count, k, n)
 	if !l.Algorithm.isBucket() {
 		return part, part.Count > 0
 	}
+
 	burst := l.Burst
 	if l.Algorithm == TokenBucket {
 		burst = l.Capacity()
 	}
 	part.Burst = scaleDown(burst, k, n)
-	switch {
-	case l.Count <= 0 || (part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1)):
+
+	// A token bucket needs room for a token. A leaky bucket works without a queue, if it has a count.
+	tooSmall := part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1)
+	if l.Count <= 0 || tooSmall {
 		return part, false
-	case part.Count < 1:
-		part.Count = l.Count * int64(k) // less than n
+	}
+
+	if part.Count < 1 {
+		// For example, a third of 2 per second is 2 per 3 seconds.
+		part.Count = l.Count * int64(k) // cannot overflow: it is less than n
 		part.Period = stretchPeriod(l.Period, n)
 	}
 	return part, true

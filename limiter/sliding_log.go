@@ -8,24 +8,30 @@ import "time"
 func (s *logSlab) slidingLog(g callLog, q *request, r *Result) {
 	t := q.limit.params()
 	now := q.now.Mono
-	*r = Result{Limit: q.limit.Count}
 	used := uint64(g.units + q.held)
+
+	*r = Result{Limit: q.limit.Count}
 	switch {
 	case q.units() > t.count:
 		r.RetryAfter = Never
 	case used+q.units() > t.count:
-		r.RetryAfter = s.waitFor(g, int64(used+q.units()-t.count), now, t)
-		r.Contended = uint64(g.units)+q.units() <= t.count
+		excess := used + q.units() - t.count
+		r.RetryAfter = s.waitFor(g, int64(excess), now, t)
+		r.Contended = uint64(g.units)+q.units() <= t.count // the call would fit without the held units
 	default:
 		r.Allowed = true
 	}
+
 	r.Remaining = remaining(t.count, used)
 	switch {
 	case t.count == 0:
 		r.NextUnit = Never
 	case used > 0:
-		r.NextUnit = s.waitFor(g, int64(used-t.count+1+uint64(r.Remaining)), now, t)
+		// One unit must leave the log, after any by which the log exceeds its count.
+		mustLeave := remaining(used, t.count) + 1
+		r.NextUnit = s.waitFor(g, mustLeave, now, t)
 	}
+
 	switch {
 	case q.held > 0:
 		r.ResetAfter = time.Duration(t.period)

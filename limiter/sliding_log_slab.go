@@ -87,6 +87,7 @@ func (s *logSlab) freeBlock(h blockRef) {
 // push appends units to g and returns the updated log. Charges at the same instant share an
 // entry, which saturates well above MaxLogCount.
 func (s *logSlab) push(g callLog, at, units int64) callLog {
+	// An open charge finds its entry by its time, so no two entries may have the same.
 	if g.newest != 0 && s.newestAt(g) == at {
 		entry := &s.block(g.newest).units[g.end-1]
 		units = min(units, math.MaxUint16-int64(*entry))
@@ -94,6 +95,7 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 		g.units += units
 		return g
 	}
+
 	units = min(units, math.MaxUint16)
 	g.units += units
 	if s.needsBlock(g, at) {
@@ -108,6 +110,7 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 		g.newest = h
 		g.end = 0
 	}
+
 	b := s.block(g.newest)
 	b.at[g.end] = at
 	b.units[g.end] = uint16(units)
@@ -128,12 +131,14 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 		if g.first < last {
 			break
 		}
+
 		next := b.next
 		s.freeBlock(g.oldest)
 		freed++
 		g.oldest = next
 		g.first = 0
 	}
+
 	if g.oldest == 0 {
 		return callLog{}, freed
 	}
@@ -146,8 +151,11 @@ func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
 	if g.units <= units {
 		return g, 0
 	}
+
 	oldestKept := s.timeOfUnit(g, g.units-units+1)
 	g, freed = s.trim(g, oldestKept-1)
+
+	// The rest of the surplus is a part of the entry that is now the oldest.
 	s.block(g.oldest).units[g.first] -= uint16(g.units - units)
 	g.units = units
 	return g, freed
@@ -155,8 +163,9 @@ func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
 
 // logPlace is the place of an entry in a log, or the end of the log if block is 0.
 type logPlace struct {
-	block, previous blockRef
-	index           uint8
+	block    blockRef
+	previous blockRef // the block before it in the log, or 0
+	index    uint8    // within block
 }
 
 // next returns the place that follows p in g.
@@ -171,6 +180,8 @@ func (s *logSlab) next(g callLog, p logPlace) logPlace {
 // seek returns the place of the first entry that is not older than at.
 func (s *logSlab) seek(g callLog, at int64) logPlace {
 	p := logPlace{block: g.oldest, index: g.first}
+
+	// Skip the blocks whose last entry is too old, and then search within one block.
 	for p.block != 0 && s.block(p.block).at[g.endIn(p.block)-1] < at {
 		p = logPlace{block: s.block(p.block).next, previous: p.block}
 	}
@@ -187,6 +198,7 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	if p.block == 0 || s.block(p.block).at[p.index] != at {
 		return g, 0
 	}
+
 	entry := &s.block(p.block).units[p.index]
 	units = min(units, int64(*entry))
 	*entry -= uint16(units)
@@ -206,12 +218,14 @@ func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
 		to.units[gap.index] = from.units[p.index]
 		gap = p
 	}
+
+	// The gap is now the last place of the newest block.
 	g.end--
 	switch {
-	case g.units == 0:
+	case g.units == 0: // it was the log's only entry
 		s.freeBlock(g.newest)
 		return callLog{}, 1
-	case g.end == 0:
+	case g.end == 0: // it was the block's only entry
 		s.freeBlock(g.newest)
 		g.newest = gap.previous
 		g.end = blockEntries
@@ -259,8 +273,13 @@ func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
 // used returns the number of blocks in use.
 func (s *logSlab) used() int { return len(s.blocks) - s.unused }
 
+// minSparseBlocks is the size up to which a slab is never compacted.
+const minSparseBlocks = 64
+
 // sparse reports whether enough of the slab is free to make compacting it worthwhile.
-func (s *logSlab) sparse() bool { return len(s.blocks) > 64 && s.unused > len(s.blocks)/4*3 }
+func (s *logSlab) sparse() bool {
+	return len(s.blocks) > minSparseBlocks && s.unused > len(s.blocks)/4*3
+}
 
 // copyTo copies g to another slab, and returns the copy.
 func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {

@@ -22,18 +22,22 @@ func (c *Call) SpillChains() []durable.Chain {
 	return nil
 }
 
+// findChains implements SpillChains. A chain lists indexes of c.Charges, in the order in which they are spent.
 func (c *Call) findChains() (chains []durable.Chain) {
-	next := make([]int, len(c.Charges))
+	next := make([]int, len(c.Charges)) // the charge that each one spills to, or -1
 	isTarget := make([]bool, len(c.Charges))
 	for i := range c.Charges {
 		next[i] = -1
 
 		// With one way into each limit, no chain can lead into a cycle.
-		if to := slices.IndexFunc(c.Charges, c.Charges[i].spillsTo); to >= 0 && !isTarget[to] {
+		to := slices.IndexFunc(c.Charges, c.Charges[i].spillsTo)
+		if to >= 0 && !isTarget[to] {
 			next[i] = to
 			isTarget[to] = true
 		}
 	}
+
+	// A chain begins at a limit that spills, and that no other limit spills to.
 	for first := range next {
 		if isTarget[first] || next[first] < 0 {
 			continue
@@ -47,7 +51,8 @@ func (c *Call) findChains() (chains []durable.Chain) {
 	return chains
 }
 
-// spillsTo reports whether c's SpillTo is the counter of other. Names do not reach an owner, but tags cover them.
+// spillsTo reports whether c's SpillTo is the counter of other. A forwarded call does not carry
+// the names of its limits. So spillsTo tests whether that name would give other the tag that it has.
 func (c *Charge) spillsTo(other Charge) bool {
 	if c.Limit.SpillTo == "" || !c.isPinned() || !other.isPinned() {
 		return false
@@ -59,27 +64,32 @@ func (c *Charge) spillsTo(other Charge) bool {
 
 // runSpilling is runPinned for a call with chains.
 func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []durable.Chain, results []Result, attempt durable.Attempt) error {
-	before := make([]state, len(call.Charges))
+	usedBefore := make([]int64, len(call.Charges))
 	room := func(i int) int64 {
 		l := call.Charges[i].Limit
-		return durable.Room(l.Count, before[i].a, l.Soft)
+		return durable.Room(l.Count, usedBefore[i], l.Soft)
 	}
+
+	// Decide a copy of the call, in which the first limit of each chain has the room of all.
 	pooled := *call
 	pooled.Charges = slices.Clone(call.Charges)
 	for _, chain := range chains {
 		for _, i := range chain {
-			if call.Op != Reset {
-				before[i] = s.openWindow(now, call.Subject, &call.Charges[i])
+			if call.Op != Reset { // a reset is about to clear the usage
+				usedBefore[i] = s.openWindow(now, call.Subject, &call.Charges[i]).a
 			}
 		}
-		poolChain(pooled.Charges, chain, before[chain[0]].a, room)
+		poolChain(pooled.Charges, chain, usedBefore[chain[0]], room)
 	}
 	if err := s.runPinned(now, partition, &pooled, results, attempt); err != nil {
 		return err
 	}
+
+	// Move what each first limit had no room for to the later ones.
 	for _, chain := range chains {
 		first := chain[0]
-		charged := s.openWindow(now, call.Subject, &call.Charges[first]).a - before[first].a
+		usedAfter := s.openWindow(now, call.Subject, &call.Charges[first]).a
+		charged := usedAfter - usedBefore[first]
 		if charged > room(first) {
 			s.moveOverflow(now, call, chain, chain.Spend(charged, room))
 		}
@@ -101,6 +111,8 @@ func (s *shard) openWindow(now Instant, subject Subject, c *Charge) state {
 func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i int) int64) {
 	first := chain[0]
 	pool := *charges[first].Limit
+
+	// If the first limit is already exceeded, its excess must not use up the room of the others.
 	pool.Count = max(pool.Count, used)
 	for _, i := range chain[1:] {
 		c := &charges[i]
@@ -112,16 +124,19 @@ func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i in
 		*c = Charge{Limit: &idle, Tag: c.Tag, Origin: c.Origin}
 	}
 
-	// Only a cost above its configured maximum is this high, and soft credits must not be charged with it.
+	// A cost above MaxCount stands for one above the configured maximum. It must be denied, and a
+	// soft pool would charge it instead.
 	pool.Soft = pool.Soft && charges[first].Cost <= MaxCount
 	charges[first].Limit = &pool
 }
 
-// moveOverflow moves the parts of a chain's later limits out of its first, which has been charged them all.
+// moveOverflow divides a charge that the first limit of a chain has taken in full. It charges each
+// later limit its element of parts, and refunds their sum to the first.
 func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts []int64) {
 	if !s.slots.hasRoom(len(chain)) {
 		s.rebuild(now, len(chain))
 	}
+
 	overflow := call.Charges[chain[0]]
 	overflow.Cost = 0
 	for place := 1; place < len(chain); place++ {
@@ -130,6 +145,7 @@ func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts
 		if c.Cost == 0 {
 			continue
 		}
+
 		if s.find(call.Subject, &c) < 0 {
 			s.budget.add(1) // the call is admitted, so a full table does not stop it
 		}
@@ -139,7 +155,8 @@ func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts
 	s.refundNewest(now, call.Subject, &overflow)
 }
 
-// describeChain gives each limit of a chain its own numbers, and the verdict of the pool.
+// describeChain gives each limit of a chain a result with its own usage. Whether the call is
+// admitted, and when to retry it, is the same in all of them.
 func (s *shard) describeChain(now Instant, call *Call, chain durable.Chain, results []Result) {
 	pool := results[chain[0]]
 	for _, i := range chain {
@@ -155,6 +172,8 @@ func (s *shard) describeChain(now Instant, call *Call, chain durable.Chain, resu
 	if pool.Allowed || pool.Contended || pool.Repeated {
 		return
 	}
+
+	// The pool's wait assumes the window of the first limit, but another limit may reset earlier.
 	wait := waitForRoom(call, chain, results)
 	cooldown := s.cooldownLeft(now, call.Subject, &call.Charges[chain[0]])
 	pause := s.pauseLeft(now, call.Subject)
@@ -176,6 +195,8 @@ func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duratio
 	if cost > MaxCount {
 		return Never
 	}
+
+	// The room grows only when a limit resets, so try those times in order.
 	waits := []time.Duration{0}
 	for _, i := range chain {
 		if call.Charges[i].Limit.Calendar != Lifetime {
@@ -183,6 +204,7 @@ func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duratio
 		}
 	}
 	slices.Sort(waits)
+
 	for _, wait := range waits {
 		var room int64
 		for _, i := range chain {

@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"math"
-	"slices"
 	"time"
 )
 
@@ -22,9 +21,22 @@ type Thresholds [8]uint16
 // maxPercent is the highest threshold of a soft limit.
 const maxPercent = 1000
 
+// valid reports whether t is ascending, has only zeros after its end, and stays within the range
+// of a soft or a hard limit.
 func (t *Thresholds) valid(soft bool) bool {
+	highest := uint16(100)
+	if soft {
+		highest = maxPercent
+	}
+
 	for i, percent := range t {
-		if percent > maxPercent || (percent > 100 && !soft) || (i > 0 && percent != 0 && (t[i-1] == 0 || percent <= t[i-1])) {
+		if percent > highest {
+			return false
+		}
+		if i == 0 || percent == 0 {
+			continue
+		}
+		if previous := t[i-1]; previous == 0 || percent <= previous {
 			return false
 		}
 	}
@@ -36,7 +48,7 @@ func (t *Thresholds) between(from, to int64) (bits uint8, highest int64) {
 	highest = from
 	for i, percent := range t {
 		if p := int64(percent); p > from && p <= to {
-			bits = bits | 1<<i
+			bits |= 1 << i
 			highest = p
 		}
 	}
@@ -76,21 +88,39 @@ type reports struct {
 
 // countRank compresses l's count to a positive number of 42 bits, keeping the order of counts
 // that differ by a billionth or more.
-func (l *Limit) countRank() int64 { return int64(math.Float64bits(float64(l.params().count+1)) >> 21) }
+func (l *Limit) countRank() int64 {
+	// The bits of positive floats are ordered like their values. The shift keeps the exponent and
+	// 31 bits of the fraction. Adding 1 gives a count of 0 a positive rank too.
+	count := float64(l.params().count + 1)
+	return int64(math.Float64bits(count) >> reportsTopShift)
+}
+
+// The layout of packed reports, from the lowest bit: lowered (1 bit), highest (10), atTop (10) and top (42).
+const (
+	reportsLoweredBit   = 1
+	reportsHighestShift = 1
+	reportsAtTopShift   = 11
+	reportsTopShift     = 21
+	reportsPercentMask  = 1<<10 - 1
+)
 
 // pack returns r as the word c of a state. Of two records of a window, the larger has seen more.
 // The layout is stored and replicated, and must not change.
 func (r reports) pack() int64 {
-	word := r.top<<21 | r.atTop<<11 | r.highest<<1
+	word := r.top<<reportsTopShift | r.atTop<<reportsAtTopShift | r.highest<<reportsHighestShift
 	if r.lowered {
-		word |= 1
+		word |= reportsLoweredBit
 	}
 	return word
 }
 
 func unpackReports(word int64) reports {
-	const percentMask = 1<<10 - 1
-	return reports{top: word >> 21, atTop: word >> 11 & percentMask, highest: word >> 1 & percentMask, lowered: word&1 != 0}
+	return reports{
+		top:     word >> reportsTopShift,
+		atTop:   (word >> reportsAtTopShift) & reportsPercentMask,
+		highest: (word >> reportsHighestShift) & reportsPercentMask,
+		lowered: word&reportsLoweredBit != 0,
+	}
 }
 
 // notifyingWindow returns c's counter if it has thresholds and an open window, or else nil.
@@ -120,22 +150,25 @@ func (s *shard) armThresholds(now Instant, call *Call) {
 		if e == nil {
 			continue
 		}
-		if known, rank := unpackReports(e.state.c), c.Limit.countRank(); rank > known.top {
-			reached := c.Limit.percentUsed(e.state.a)
-			if known.top == 0 {
-				known.highest = reached
-			}
-			s.setReports(e, reports{top: rank, atTop: min(known.highest, reached), highest: known.highest})
+
+		known := unpackReports(e.state.c)
+		rank := c.Limit.countRank()
+		if rank <= known.top {
+			continue
 		}
+
+		reached := c.Limit.percentUsed(e.state.a)
+		if known.top == 0 {
+			// The window has no record, as after a restore. Assume that what it has reached was reported.
+			known.highest = reached
+		}
+		s.setReports(e, reports{top: rank, atTop: min(known.highest, reached), highest: known.highest})
 	}
 }
 
 // reportThresholds runs after a call, and sets Crossed in its results.
 func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
-	// The results of an admitted hold, or of a contended call, are replaced by those of the next step.
-	quiet := call.Quiet || call.Purpose != ForCheck ||
-		slices.ContainsFunc(results, func(r Result) bool { return (r.Repeated && call.Op != Settle) || r.Contended }) ||
-		(call.Op == Hold && !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }))
+	mayReport := call.mayReportThresholds(results)
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		r := &results[i]
@@ -143,12 +176,16 @@ func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 		if e == nil {
 			continue
 		}
+
 		known := unpackReports(e.state.c)
 		known.top = max(known.top, c.Limit.countRank()) // the call may have opened the window
-		if !quiet {
-			r.Crossed = known.report(c.Limit, c.percentReached(e.state.a, r), call.isLate())
+		if mayReport {
+			reached := c.percentReached(e.state.a, r)
+			r.Crossed = known.report(c.Limit, reached, call.isLate())
 		}
-		if r.Crossed != 0 && r.Allowed && c.Cooldown > 0 { // a cooldown hides the usage that the report is about
+
+		// A cooldown may have overwritten the usage in r, which the report is about.
+		if r.Crossed != 0 && r.Allowed && c.Cooldown > 0 {
 			r.Remaining = remaining(c.Limit.params().count, uint64(e.state.a))
 			r.ResetAfter = time.Duration(e.state.b - now.Wall)
 		}
@@ -156,13 +193,40 @@ func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 	}
 }
 
+// mayReportThresholds reports whether these results of c can carry thresholds. Each threshold is
+// reported only once, so it would be lost in a result that the caller discards.
+func (c *Call) mayReportThresholds(results []Result) bool {
+	if c.Quiet || c.Purpose != ForCheck {
+		return false
+	}
+
+	admitted := true
+	for i := range results {
+		r := &results[i]
+		if r.Contended { // the results of the next attempt replace these
+			return false
+		}
+		if r.Repeated && c.Op != Settle {
+			return false
+		}
+		admitted = admitted && r.Allowed
+	}
+
+	// The results of an admitted hold are replaced by those of its confirmation.
+	return c.Op != Hold || !admitted
+}
+
 // percentReached returns the percentage up to which c reports thresholds, given its result and
 // the usage after the call.
 func (c *Charge) percentReached(used int64, r *Result) int64 {
 	l := c.Limit
-	switch count := int64(l.params().count); {
-	case !r.Allowed && !l.Soft && c.Cost <= max(count/10, 1) && used+max(c.Cost, 1) > count:
-		return 100
+	count := int64(l.params().count)
+	smallCost := c.Cost <= max(count/10, 1)
+	lacksRoom := !l.Soft && used+max(c.Cost, 1) > count
+
+	switch {
+	case !r.Allowed && smallCost && lacksRoom:
+		return 100 // the limit is as good as used up; see [Thresholds]
 	case r.Cooling: // r may not show the usage, so a later call reports it
 		return 0
 	default:
@@ -180,7 +244,9 @@ func (r *reports) report(l *Limit, percent int64, late bool) (crossed uint8) {
 	case !lower:
 		crossed, r.atTop = l.NotifyAt.between(r.atTop, percent)
 		r.highest = max(r.highest, r.atTop)
-	case r.lowered: // otherwise l is from before a top-up
+	case r.lowered:
+		// The lower count is in force. Otherwise this is a late call with the count from before a
+		// top-up, and its percentage would be too high.
 		crossed, r.highest = l.NotifyAt.between(r.highest, percent)
 	}
 	return crossed

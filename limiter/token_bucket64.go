@@ -5,9 +5,14 @@ import (
 	"time"
 )
 
+// maxDebtBits bounds the products in takeTokens64, so that their sums cannot overflow.
+const maxDebtBits = 61
+
 // takeTokens64 is a version of tokenBucket that takes half the time, for a take whose
 // arithmetic fits in 64 bits, as with 500,000 per hour. If it cannot handle the call, it
 // returns false and leaves s and r unchanged.
+//
+// Debts are scaled as in [bucket], whose spent, fraction and last are s.a, s.b and s.c.
 func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	l := c.Limit
 	count := uint64(l.Count)
@@ -17,33 +22,53 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	if capacity == 0 {
 		capacity = count
 	}
-	if bound := mul128(count|capacity|uint64(s.a), period); bound.hi|bound.lo>>61 != 0 ||
-		l.Period < MinPeriod || count == 0 || cost == 0 || cost > capacity {
+
+	// The OR of three numbers is at least the largest, so one multiplication bounds all three
+	// products. A negative number has become a huge one, and fails this test too.
+	largest := mul128(count|capacity|uint64(s.a), period)
+	if largest.hi|(largest.lo>>maxDebtBits) != 0 {
 		return false
 	}
-	debt := uint64(s.a)*period + uint64(s.b) // as bucket.debtAt
-	if debt > capacity*period {
-		return false // the burst was lowered; see slot.visibleBucket
+	if l.Period < MinPeriod || count == 0 || cost == 0 || cost > capacity {
+		return false
 	}
-	if overflow, drained := bits.Mul64(uint64(max(mono-s.c, 0)), count); overflow != 0 {
+
+	debt := uint64(s.a)*period + uint64(s.b)
+	if debt > capacity*period {
+		return false // the bucket is overdrawn, or its burst was lowered; see slot.visibleBucket
+	}
+
+	elapsed := uint64(max(mono-s.c, 0))
+	overflow, drained := bits.Mul64(elapsed, count)
+	if overflow != 0 {
 		debt = 0
 	} else {
 		debt -= min(debt, drained)
 	}
+
+	// drainTime is debt/count, rounded up.
 	drainTime := func(debt uint64) time.Duration { return time.Duration((debt + count - 1) / count) }
 
 	*r = Result{}
-	used := capacity
-	if bound := (capacity - cost) * period; debt <= bound {
+	var used uint64                          // the debt in whole units, rounded up
+	admissible := (capacity - cost) * period // the largest debt that leaves room for the cost
+	if debt <= admissible {
 		debt += cost * period
 		s.a = int64(debt / period)
 		s.b = int64(debt % period)
 		s.c = mono
 		r.Allowed = true
 		used = uint64(s.a + min(s.b, 1))
-	} else if r.RetryAfter = drainTime(debt - bound); cost > 1 {
-		used = min((debt+period-1)/period, capacity)
+	} else {
+		r.RetryAfter = drainTime(debt - admissible)
+
+		// If a single unit is denied, none is left. That saves the usual denial a division.
+		used = capacity
+		if cost > 1 {
+			used = min((debt+period-1)/period, capacity)
+		}
 	}
+
 	r.Limit = int64(count)
 	r.Remaining = int64(capacity - used)
 	r.ResetAfter = drainTime(debt)

@@ -25,9 +25,16 @@ const (
 // maxUnitName bounds [Limit.UnitName], in bytes.
 const maxUnitName = 64
 
-var unitNames = [...]string{Requests: "requests", Bytes: "bytes", Tokens: "tokens", ConcurrentRequests: "concurrent-requests", Money: "money", Custom: "custom"}
+var unitNames = [...]string{
+	Requests:           "requests",
+	Bytes:              "bytes",
+	Tokens:             "tokens",
+	ConcurrentRequests: "concurrent-requests",
+	Money:              "money",
+	Custom:             "custom",
+}
 
-// ParseUnit returns the unit with the given configuration name.
+// ParseUnit returns the unit with the given configuration name, which must be one of [UnitNames].
 func ParseUnit(name string) (Unit, bool) {
 	for u, n := range UnitNames() {
 		if n == name {
@@ -73,7 +80,8 @@ func (l *Limit) UnitLabel() string {
 func (l *Limit) hasValidUnitName() bool {
 	switch l.Unit {
 	case Money:
-		return len(l.UnitName) == 3 && !strings.ContainsFunc(l.UnitName, func(c rune) bool { return c < 'a' || c > 'z' })
+		notLowerCase := func(c rune) bool { return c < 'a' || c > 'z' }
+		return len(l.UnitName) == 3 && !strings.ContainsFunc(l.UnitName, notLowerCase)
 	case Custom:
 		return l.UnitName != "" && len(l.UnitName) <= maxUnitName
 	default:

@@ -18,14 +18,22 @@ func (t *Table) LastCounterEnd(o Origin) (end int64) {
 func (s *shard) lastCounterEnd(o Origin) (end int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for i := range s.slots.len() {
-		if e := s.slots.at(i); s.slots.full(i) && e.origin() == o && e.algorithm == counterAlgorithm && isCounter(&e.state) {
-			c := unpackCounter(e.state)
-			if lastUse, kept := c.LastUse(s.clock.Wall); kept {
-				c.End = lastUse + counter.DefaultMaxLife // or an upgrade from 0.2 would never end
-			}
-			end = max(end, c.End)
+		e := s.slots.at(i)
+		if !s.slots.full(i) || e.origin() != o {
+			continue
 		}
+		if e.algorithm != counterAlgorithm || !isCounter(&e.state) {
+			continue
+		}
+
+		c := unpackCounter(e.state)
+		if lastUse, kept := c.LastUse(s.clock.Wall); kept {
+			// The counter has no expiry. Give it one here, or an upgrade from 0.2 would wait for it forever.
+			c.End = lastUse + counter.DefaultMaxLife
+		}
+		end = max(end, c.End)
 	}
 	return end
 }

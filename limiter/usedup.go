@@ -5,12 +5,17 @@ package limiter
 // must not be after now.
 func (l *Limit) UsedUp(since, now Instant, cost int64) (r Result) {
 	equivalent := *l
-	if l.Algorithm == SlidingLog || l.Algorithm == Concurrency { // nothing counts for more than a period
+	if l.Algorithm == SlidingLog || l.Algorithm == Concurrency {
+		// evaluate does not handle these. They free all that was spent at since after one period, just
+		// as a window does that began then.
 		equivalent.Algorithm = FixedWindow
 		equivalent.Align = AlignFirst
 	}
+
 	takeAll := request{now: since.clamp(), limit: &equivalent, cost: l.Capacity(), take: true}
+	usedUp := evaluate(state{}, &takeAll, &r)
+
 	peek := request{now: now.clamp(), limit: &equivalent, cost: max(cost, 0)}
-	evaluate(evaluate(state{}, &takeAll, &r), &peek, &r)
+	evaluate(usedUp, &peek, &r)
 	return r
 }

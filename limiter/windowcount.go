@@ -24,20 +24,29 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 	if !t.partitions.exists(partition) {
 		return nil, ErrElsewhere
 	}
+
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if !t.partitions.isOpen(uint(partition)) {
 		return nil, ErrElsewhere
 	}
+
 	var counts []WindowCount
 	for i := range s.slots.len() {
 		if !s.slots.full(i) {
 			continue
 		}
-		if e := s.slots.at(i); e.algorithm == Quota && e.state.a > 0 && e.state.b > now.Wall && t.partitions.of(e.id.lo) == uint(partition) {
+		e := s.slots.at(i)
+		if e.algorithm != Quota || t.partitions.of(e.id.lo) != uint(partition) {
+			continue
+		}
+
+		w := Window{Used: e.state.a, End: e.state.b}
+		if w.Used > 0 && w.End > now.Wall {
 			id := CounterID{Subject: Subject{Hi: e.id.hi, Lo: e.id.lo}, Algorithm: Quota}
-			counts = append(counts, WindowCount{id, Window{Used: e.state.a, End: e.state.b}})
+			counts = append(counts, WindowCount{ID: id, Window: w})
 		}
 	}
 	return counts, nil
@@ -51,6 +60,7 @@ func (t *Table) Raise(now Instant, id CounterID, w Window) (raised bool, err err
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {
 		return false, nil
 	}
+
 	w = Window{Used: min(w.Used, maxSpent), End: min(w.End, maxClock)}
 	raised, err = t.raise(now, id, w)
 	if errors.Is(err, ErrFull) && t.reclaim(now) {
@@ -64,24 +74,20 @@ func (t *Table) raise(now Instant, id CounterID, w Window) (bool, error) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if !t.partitions.isOpen(t.partitions.of(id.Subject.Lo)) {
 		return false, ErrElsewhere
 	}
-	key := slotKeyOf(id.Subject, id.Tag)
-	at := s.slots.find(key, id.Algorithm)
-	if at < 0 {
-		if !s.slots.hasRoom(1) {
-			s.rebuild(now, 1)
-		}
-		if !s.budget.reserve(1) {
-			return false, ErrFull
-		}
-		at = s.insert(key, id.Algorithm, OriginPolicy)
+	e, err := s.findOrAddWindow(now, id)
+	if err != nil {
+		return false, err
 	}
-	e := s.slots.at(at)
-	if e.state.b > now.Wall && e.state.a >= w.Used {
+
+	current := Window{Used: e.state.a, End: e.state.b}
+	if current.End > now.Wall && current.Used >= w.Used {
 		return false, nil
 	}
+
 	e.state = state{a: w.Used, b: w.End}
 	e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
 	s.markDirty(e)
