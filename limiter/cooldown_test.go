@@ -185,7 +185,8 @@ func TestCooldownSteps(t *testing.T) {
 				if got.Cooling && got.Allowed {
 					t.Errorf("step %d is admitted in a cooldown", i)
 				}
-				if got.Cooling = false; got != want { // TestTableAgainstOracle checks Cooling
+				got.Cooling = false // TestTableAgainstOracle checks Cooling
+				if got != want {
 					t.Fatalf("step %d:\n got %+v\nwant %+v", i, got, want)
 				}
 			}

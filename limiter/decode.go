@@ -9,6 +9,9 @@ import (
 
 // reader decodes the output of a writer. It bounds every number, so that corrupt input
 // cannot cause an overflow later. After an error it returns zeros.
+//
+// Go evaluates the calls in a composite literal from first to last. So the order of the fields in
+// this file's literals is the order of the encoding, and must match the writer's.
 type reader struct {
 	codec.Reader
 	now int64 // Instant.Mono
@@ -57,7 +60,8 @@ func (r *reader) lo() uint64 {
 	return lo
 }
 
-// age reads an elapsed duration and returns the Instant.Mono at which it began.
+// age reads an elapsed duration and returns the Instant.Mono at which it began, but no earlier
+// than minClock.
 func (r *reader) age(limit int64) int64 { return r.now - min(r.number(limit), r.now-minClock) }
 
 // deadline reads a remaining duration and returns the Instant.Mono at which it ends.
@@ -66,8 +70,13 @@ func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
 // wall reads an Instant.Wall.
 func (r *reader) wall() int64 { return min(max(int64(r.Uint64()), minClock), maxClock) }
 
+func (r *reader) holdID() HoldID       { return HoldID{Hi: r.Uint64(), Lo: r.Uint64()} }
+func (r *reader) leaseID() LeaseID     { return LeaseID{Hi: r.Uint64(), Lo: r.Uint64()} }
+func (r *reader) receiptID() ReceiptID { return ReceiptID{Hi: r.Uint64(), Lo: r.Uint64()} }
+
 // readList reads a count followed by that many elements.
 func readList[T any](r *reader, element func() T) (all []T) {
+	// The count may be corrupt, so it is not used to allocate the list.
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
 		all = append(all, element())
 	}
@@ -82,6 +91,7 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
+
 	p := snapshotPool.Get().(*snapshot)
 	p.values = values
 	for len(r.Rest) > 0 {
@@ -89,32 +99,33 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 		case recordHolds:
 			p.holds = append(p.holds, r.holds())
 		case recordEnded:
-			p.ended = append(p.ended, endedHold{lo: r.lo(), id: HoldID{r.Uint64(), r.Uint64()}, at: r.age(endedHoldRetention)})
+			p.ended = append(p.ended, r.endedHold())
 		case recordHolders:
 			p.holders = append(p.holders, r.holders())
 		case recordCharges:
 			p.charges = append(p.charges, r.charges())
 		case recordSettled:
-			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.Uint64(), r.Uint64()}, inline: r.flagged(), ends: r.deadline(settledRetention)})
+			p.settled = append(p.settled, r.settledCharge())
 		case recordBatch:
-			p.batches = append(p.batches, batchRecord{
-				lo: r.lo(), sequence: r.Uint64(), number: r.Uint64(), charged: r.Uint64(), expires: r.deadline(batchRetention), conserve: r.Uint8() != 0,
-			})
+			p.batches = append(p.batches, r.batchRecord())
 		case recordGone:
-			if id := r.counter(Algorithm(r.Uint8())); id.algorithm == Concurrency {
+			id := r.counter(Algorithm(r.Uint8()))
+			if id.algorithm == Concurrency { // has no slot to delete; see extension.go
 				r.extension(id.slotKey, p)
 			} else {
 				p.deleted = append(p.deleted, id)
 			}
 		case recordEdited:
 			id := r.counter(Algorithm(r.Uint8()))
-			p.edits = append(p.edits, counterEdit{id, r.edit(id.algorithm)})
+			p.edits = append(p.edits, counterEdit{counter: id, listEdit: r.edit(id.algorithm)})
 		case recordChanges:
 			p.incremental = true
 		default:
 			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
 		}
 	}
+
+	// A full state replaces the partition, so an edit in it would have nothing to apply to.
 	hasEdits := len(p.edits) > 0 || slices.ContainsFunc(values, keyedValue.isDelta)
 	if r.Bad || (hasEdits && !p.incremental) {
 		return nil, ErrState
@@ -128,7 +139,8 @@ func (r *reader) counter(a Algorithm) counterKey {
 	if !(a &^ cooldownBit).known() {
 		r.Fail()
 	}
-	return counterKey{slotKey{lo: r.lo(), hi: r.Uint64()}, a}
+	key := slotKey{lo: r.lo(), hi: r.Uint64()}
+	return counterKey{slotKey: key, algorithm: a}
 }
 
 // slot reads a counter or cooldown. It stores the entries of a sliding log in logs.
@@ -136,22 +148,31 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	if a == Concurrency { // stored as holders, never as a slot
 		r.Fail()
 	}
+
 	e := slot{id: r.counter(a).slotKey, algorithm: a}
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	e.expires = tickAfter(r.now, life)
-	e.flags = slotFlags(extras >> 16)
+	e.flags = slotFlags(extras >> extrasFlagsShift)
+
 	if a == SlidingLog {
 		e.state = r.log(logs).state()
 	} else {
 		e.state = r.state(a)
 	}
-	if a == counterAlgorithm && isCounter(&e.state) && e.origin() == OriginPolicy { // from an earlier release
+
+	// Release 0.2 stored no origin, which reads as OriginPolicy. No policy has plain counters.
+	isPlainCounter := a == counterAlgorithm && isCounter(&e.state)
+	if isPlainCounter && e.origin() == OriginPolicy {
 		e.flags |= slotFlags(OriginRedis)
 		r.earlierCounters = true
 	}
+
 	if a&cooldownBit != 0 {
-		e.state.c = int64(uint16(extras))
-	} else if e.pace = pace(extras); e.pace.rate() > paceOf(MaxCount) {
+		e.state.c = int64(uint16(extras)) // the shortfall; the offenses are in an annex
+		return e
+	}
+	e.pace = pace(extras)
+	if e.pace.rate() > paceOf(MaxCount) {
 		r.Fail()
 	}
 	return e
@@ -161,51 +182,86 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 func (r *reader) state(a Algorithm) state {
 	switch a {
 	case TokenBucket, LeakyBucket:
-		return state{r.number(maxSpent), r.number(maxPeriod), r.age(math.MaxInt64)}
+		return bucket{
+			spent:    r.number(maxSpent),
+			fraction: r.number(maxPeriod),
+			last:     r.age(math.MaxInt64),
+		}.state()
 	case SlidingWindow:
-		return state{r.wall(), r.number(maxSpent), r.number(maxSpent)}
-	case SlidingLog:
+		return slidingState{
+			start:    r.wall(),
+			current:  r.number(maxSpent),
+			previous: r.number(maxSpent),
+		}.state()
+	case SlidingLog: // the time of an entry
 		return state{a: r.age(math.MaxInt64)}
 	case FixedWindow, Quota:
-		return state{a: r.number(maxSpent), b: r.wall()}
-	default:
-		return state{a: r.age(math.MaxInt64), b: r.number(int64(MaxCooldown))}
+		used := r.number(maxSpent)
+		end := r.wall()
+		return state{a: used, b: end}
+	default: // a cooldown
+		began := r.age(math.MaxInt64)
+		length := r.number(int64(MaxCooldown))
+		return state{a: began, b: length}
 	}
 }
 
 // log reads a sliding log into logs. Its entries must be in time order.
 func (r *reader) log(logs *logSlab) (g callLog) {
 	latest := int64(minClock)
-	for units := r.number(math.MaxUint16); units > 0; units = r.number(math.MaxUint16) {
+	for {
+		units := r.number(math.MaxUint16)
+		if units == 0 { // the end of the log, or an error
+			return g
+		}
+
 		at := r.age(math.MaxInt64)
 		if at < latest {
 			r.Fail()
+			return g
 		}
 		latest = at
 		g = logs.push(g, at, units)
 	}
-	return g
 }
 
 // holds reads the open holds of one subject.
 func (r *reader) holds() subjectHolds {
 	return subjectHolds{
 		subject: Subject{Lo: r.lo(), Hi: r.Uint64()},
-		open: readList(r, func() hold {
-			h := hold{
-				id:       HoldID{r.Uint64(), r.Uint64()},
-				expires:  r.deadline(int64(MaxLapse)),
-				reserved: int(r.number(3 * MaxCharges)), // a counter, a block and a receipt for each
-				loanRate: refillRate{r.number(MaxCount), r.number(maxPeriod)},
-				units: readList(r, func() heldUnits {
-					return heldUnits{r.Uint64(), Algorithm(r.Uint8()), r.number(math.MaxInt64)}
-				}),
-			}
-			if h.isLoan() && (len(h.units) != 1 || h.units[0].algorithm != TokenBucket) {
-				r.Fail()
-			}
-			return h
-		}),
+		open:    readList(r, r.hold),
+	}
+}
+
+func (r *reader) hold() hold {
+	h := hold{
+		id:       r.holdID(),
+		expires:  r.deadline(int64(MaxLapse)),
+		reserved: int(r.number(3 * MaxCharges)), // a counter, a block and a receipt for each
+		loanRate: refillRate{count: r.number(MaxCount), period: r.number(maxPeriod)},
+		units:    readList(r, r.heldUnits),
+	}
+
+	ofOneTokenBucket := len(h.units) == 1 && h.units[0].algorithm == TokenBucket
+	if h.isLoan() && !ofOneTokenBucket {
+		r.Fail()
+	}
+	return h
+}
+
+func (r *reader) heldUnits() heldUnits {
+	return heldUnits{
+		tag:       r.Uint64(),
+		algorithm: Algorithm(r.Uint8()),
+		cost:      r.number(math.MaxInt64),
+	}
+}
+
+func (r *reader) endedHold() endedHold {
+	return endedHold{
+		lo: r.lo(),
+		id: r.holdID(),
+		at: r.age(endedHoldRetention),
 	}
 }
 
@@ -220,7 +276,11 @@ func (r *reader) holders() limitHolders {
 }
 
 func (r *reader) holder() holder {
-	return holder{lease: LeaseID{r.Uint64(), r.Uint64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
+	return holder{
+		lease:   r.leaseID(),
+		inline:  r.flagged(),
+		expires: r.deadline(maxPeriod),
+	}
 }
 
 // charges reads the open charges of one counter.
@@ -234,5 +294,30 @@ func (r *reader) charges() counterCharges {
 }
 
 func (r *reader) charge(a Algorithm) openCharge {
-	return openCharge{id: ReceiptID{r.Uint64(), r.Uint64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(a)}
+	return openCharge{
+		id:       r.receiptID(),
+		until:    r.deadline(refundableFor(ReceiptLife)),
+		cost:     r.number(math.MaxInt64),
+		position: r.state(a),
+	}
+}
+
+func (r *reader) settledCharge() settledCharge {
+	return settledCharge{
+		lo:     r.lo(),
+		id:     r.receiptID(),
+		inline: r.flagged(),
+		ends:   r.deadline(settledRetention),
+	}
+}
+
+func (r *reader) batchRecord() batchRecord {
+	return batchRecord{
+		lo:       r.lo(),
+		sequence: r.Uint64(),
+		number:   r.Uint64(),
+		charged:  r.Uint64(),
+		expires:  r.deadline(batchRetention),
+		conserve: r.Uint8() != 0,
+	}
 }

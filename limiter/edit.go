@@ -23,12 +23,18 @@ import (
 // shorten it by up to 2.1 ms.
 func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Duration, wall *int64) (keep bool)) ([]byte, error) {
 	values, encoded := keyspace.CutSection(encoded)
-	// At the end of the clock's range, the reader shortens no age.
+
+	// The reader and the writer use the same time, so relative times stay as they are. That time is
+	// maxClock, because a reader shortens any age that would begin before minClock.
 	r := reader{now: maxClock, Reader: codec.Reader{Rest: encoded}}
 	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
-	w := writer{now: r.now, buf: append(append(dst, values...), stateVersion)}
+
+	w := writer{now: r.now, buf: dst}
+	w.buf = append(w.buf, values...)
+	w.byte(stateVersion)
+
 	var c editedCounter
 	for len(r.Rest) > 0 && isCounterRecord(r.Rest[0]) {
 		c.read(&r)
@@ -40,8 +46,9 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 			c.write(&w)
 		}
 	}
+
 	w.buf = append(w.buf, r.Rest...)
-	if len(w.buf) == len(dst)+1 {
+	if len(w.buf) == len(dst)+1 { // only the version byte is left
 		return w.buf[:len(dst)], nil
 	}
 	return w.buf, nil
@@ -64,6 +71,7 @@ func (c *editedCounter) read(r *reader) {
 	key := r.counter(Algorithm(r.Uint8()))
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
+
 	switch key.algorithm {
 	case Concurrency: // has a record of holders instead
 		r.Fail()

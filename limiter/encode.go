@@ -15,21 +15,21 @@ import (
 // The remaining lifetime of a counter may carry extras, which earlier releases read as a
 // part of the duration: see [codec.AppendWithExtras].
 //
-// States are also stored: internal/node/datadir saves them, and edits the counters, which
-// it expects first. Every later release must read version 1.
+// States are also stored: internal/node/datadir saves them, and changes them with [EditCounters],
+// which expects the counters before all other records. Every later release must read version 1.
 const stateVersion = 1
 
 // Record kinds. A counter or cooldown uses its algorithm as its kind.
 const (
-	recordHolds = 0x40 + iota
-	recordEnded
-	recordHolders
-	recordCharges
-	recordSettled
-	recordGone
-	recordChanges // marks the state as incremental; has no body
-	recordBatch
-	recordEdited // only in changes for a peer that is known to read it
+	recordHolds   = 0x40 + iota // the open holds of a subject
+	recordEnded                 // a hold that has ended
+	recordHolders               // the holders of a concurrency limit
+	recordCharges               // the open charges of a counter
+	recordSettled               // a receipt that was settled
+	recordGone                  // a deleted counter, or a part of an extension
+	recordChanges               // marks the state as incremental; has no body
+	recordBatch                 // which calls of a reconciled batch were charged
+	recordEdited                // a listEdit; only in changes for a peer that is known to read it
 )
 
 // slotBytes is the approximate encoded size of a token bucket.
@@ -74,6 +74,7 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	if p.incremental {
 		w.byte(recordChanges)
 	}
+
 	for _, id := range p.deleted {
 		w.byte(recordGone)
 		w.counter(id)
@@ -81,13 +82,12 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	for i := range p.slots {
 		w.slot(&p.slots[i], &p.logs)
 	}
+
 	for i := range p.holds {
 		w.holds(&p.holds[i])
 	}
 	for _, e := range p.ended {
-		w.byte(recordEnded)
-		w.fixed64(e.lo, e.id.Hi, e.id.Lo)
-		w.age(e.at)
+		w.endedHold(e)
 	}
 	for i := range p.holders {
 		w.holders(&p.holders[i])
@@ -96,19 +96,10 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 		w.charges(&p.charges[i])
 	}
 	for _, c := range p.settled {
-		w.byte(recordSettled)
-		w.fixed64(c.lo, c.id.Hi, c.id.Lo)
-		w.buf = codec.AppendFlagged(w.buf, uint64(min(c.ends-w.now, settledRetention)), c.inline)
+		w.settledCharge(c)
 	}
-	for _, b := range p.batches {
-		w.byte(recordBatch)
-		w.fixed64(b.lo, b.sequence, b.number, b.charged)
-		w.deadline(b.expires)
-		if b.conserve {
-			w.byte(1)
-		} else {
-			w.byte(0)
-		}
+	for i := range p.batches {
+		w.batchRecord(&p.batches[i])
 	}
 	for i := range p.ids {
 		w.id(&p.ids[i])
@@ -116,6 +107,7 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	for i := range p.annexes {
 		w.annex(&p.annexes[i])
 	}
+
 	if len(p.edits) > 0 {
 		return appendEdits(w.buf, now, p.edits)
 	}
@@ -131,7 +123,9 @@ func (w *writer) counter(id counterKey) {
 // slot writes the record of a counter or cooldown.
 func (w *writer) slot(e *slot, logs *logSlab) {
 	w.counter(e.counter())
-	w.buf = codec.AppendWithExtras(w.buf, uint64(e.expires.remaining(w.now)), e.extras())
+	life := e.expires.remaining(w.now)
+	w.buf = codec.AppendWithExtras(w.buf, uint64(life), e.extras())
+
 	if e.algorithm == SlidingLog {
 		w.log(loadLog(e.state), logs)
 	} else {
@@ -139,33 +133,38 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 	}
 }
 
+// extrasFlagsShift is the position of a slot's flags in its extras.
+const extrasFlagsShift = 16
+
 // extras returns the bits that are encoded with e's lifetime: its flags, above 16 bits for
 // a bucket's pace or a cooldown's shortfall.
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
 	if e.algorithm&cooldownBit != 0 {
-		low = uint32(e.state.c % oneOffense)
+		low = uint32(e.state.shortfall())
 	}
-	return uint32(e.flags&^dirty)<<16 | low
+	return uint32(e.flags&^dirty)<<extrasFlagsShift | low
 }
 
 // state writes the state of a counter or cooldown, or the position of an open charge.
 func (w *writer) state(a Algorithm, s state) {
 	switch a {
 	case TokenBucket, LeakyBucket:
-		w.number(s.a)
-		w.number(s.b)
-		w.age(s.c)
+		b := bucketOf(s)
+		w.number(b.spent)
+		w.number(b.fraction)
+		w.age(b.last)
 	case SlidingWindow:
-		w.wall(s.a)
-		w.number(s.b)
-		w.number(s.c)
+		window := slidingStateOf(s)
+		w.wall(window.start)
+		w.number(window.current)
+		w.number(window.previous)
 	case SlidingLog: // the time of an entry
 		w.age(s.a)
-	case FixedWindow, Quota:
+	case FixedWindow, Quota: // the units used, and the window's end
 		w.number(s.a)
 		w.wall(s.b)
-	default: // a cooldown
+	default: // a cooldown's start and length
 		w.age(s.a)
 		w.number(s.b)
 	}
@@ -204,6 +203,12 @@ func (w *writer) holds(h *subjectHolds) {
 	}
 }
 
+func (w *writer) endedHold(e endedHold) {
+	w.byte(recordEnded)
+	w.fixed64(e.lo, e.id.Hi, e.id.Lo)
+	w.age(e.at)
+}
+
 // holders writes the record of one concurrency limit's holders.
 func (w *writer) holders(h *limitHolders) {
 	w.byte(recordHolders)
@@ -234,4 +239,22 @@ func (w *writer) charge(a Algorithm, o *openCharge) {
 	w.deadline(o.until)
 	w.number(o.cost)
 	w.state(a, o.position)
+}
+
+func (w *writer) settledCharge(c settledCharge) {
+	w.byte(recordSettled)
+	w.fixed64(c.lo, c.id.Hi, c.id.Lo)
+	left := min(c.ends-w.now, settledRetention) // a reader rejects a longer time
+	w.buf = codec.AppendFlagged(w.buf, uint64(left), c.inline)
+}
+
+func (w *writer) batchRecord(b *batchRecord) {
+	w.byte(recordBatch)
+	w.fixed64(b.lo, b.sequence, b.number, b.charged)
+	w.deadline(b.expires)
+	if b.conserve {
+		w.byte(1)
+	} else {
+		w.byte(0)
+	}
 }

@@ -93,8 +93,9 @@ func FuzzAnyNumbers(f *testing.F) {
 			call.Lapse = limiter.MaxLapse
 			call.Lease.Lo = 1
 			call.TTL = time.Duration(at)
-			call.Hold.Lo = max(uint64(i), 3) - 2                // the first hold and its confirmation share an ID
-			call.Receipt.Lo, call.Charged = uint64(i/2), cost^i // each pair of calls shares a receipt
+			call.Hold.Lo = max(uint64(i), 3) - 2 // the first hold and its confirmation share an ID
+			call.Receipt.Lo = uint64(i / 2)
+			call.Charged = cost ^ i // each pair of calls shares a receipt
 			if err := table.Do(limiter.Instant{Mono: at + i*period, Wall: at ^ i}, call, results); err != nil {
 				continue // unknown algorithm, negative cost or negative TTL
 			}

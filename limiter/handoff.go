@@ -21,6 +21,7 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 	if !t.partitions.exists(partition) {
 		return nil
 	}
+
 	match := t.partitions.matcher(partition)
 	s := t.shard(uint(partition))
 	s.mu.Lock()
@@ -29,6 +30,7 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 	p := s.pack(now, match)
 	after(s, match)
 	s.mu.Unlock()
+
 	p.dropWindows(without)
 	return p.encode(now)
 }
@@ -50,9 +52,13 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	if p.incremental {
 		return ErrState // Deposit needs a full state
 	}
+
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	// If the partition is open here too, either side's count of a key may lose the merge. So a
+	// conserved call counts as charged only if both sides have recorded it.
 	if t.Has(partition) {
 		s.intersectConserved(uint(partition), p)
 	}
@@ -67,10 +73,12 @@ func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Ins
 	if !t.partitions.exists(partition) {
 		return nil, now, ErrState
 	}
+
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
 	s.mu.Unlock()
+
 	p, err := decode(now, state, &t.partitions, uint(partition))
 	if err == nil && p.earlierCounters {
 		t.earlierCounters.Store(true)

@@ -87,7 +87,8 @@ func (m *changeModel) choose(n int64) int64 { return m.rand.Int64N(n) }
 
 func newChangeModel(t *testing.T, seed uint64) *changeModel {
 	m := &changeModel{T: t, rand: rand.New(rand.NewPCG(seed, 0)), oracle: limitertest.NewOracle()}
-	m.table, m.settles = newChangingTable(m.choose(4) == 0), m.choose(4) > 0
+	m.table = newChangingTable(m.choose(4) == 0)
+	m.settles = m.choose(4) > 0
 	m.extras = m.settles && m.choose(2) == 0
 	a := pick(m, limiter.TokenBucket, limiter.LeakyBucket)
 	if seed%20 == 0 { // the oracle is slow

@@ -35,13 +35,18 @@ func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
 		i = s.insert(id.slotKey, SlidingLog, e.origin)
 	}
 	to := s.slots.at(i)
-	to.expires = never // until the logKept that ends these edits, so that no rebuild drops the slot
+
+	// A later edit may rebuild the hash table, which must not drop this slot as expired. The logKept
+	// that follows the log's edits sets the real expiry.
+	to.expires = never
 
 	// An earlier message may have been slower than this one.
+	// Its entries then have later times here, and the log must stay in time order.
 	if log := loadLog(to.state); log.units > 0 {
 		e.at = max(e.at, s.logs.newestAt(log))
 	}
-	s.budget.add(s.pushToLog(to, e.at, e.units))
+	addedBlocks := s.pushToLog(to, e.at, e.units)
+	s.budget.add(addedBlocks)
 	return true
 }
 
@@ -60,6 +65,7 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 		s.refundNewestOfLog(s.slots.at(i), e.units)
 		return true
 	}
+
 	at := s.receipts.indexOf(id, e.receipt)
 	if at < 0 {
 		return false
@@ -68,8 +74,9 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 	return true
 }
 
-// logKept takes the place of a log's slot in a flush. The log keeps only its newest units, and is
-// deleted if that leaves none.
+// logKept ends the edits of a log in a flush, with the units and the expiry that the log has at its
+// owner. A replica does not know the limit's period, so this is how it drops old entries: it keeps
+// only that many of the newest units, and deletes the log if there are none.
 type logKept struct {
 	units   int64
 	expires tick
@@ -97,7 +104,8 @@ type holderAdded holder
 
 func (e holderAdded) apply(s *shard, now Instant, id counterKey) bool {
 	s.budget.add(1)
-	s.setHolders(id, insertHolder(s.liveHolders(now, id), holder(e)))
+	holders := s.liveHolders(now, id)
+	s.setHolders(id, insertHolder(holders, holder(e)))
 	return true
 }
 
@@ -114,13 +122,15 @@ type chargeOpened openCharge
 
 func (e chargeOpened) apply(s *shard, _ Instant, id counterKey) bool {
 	if id.algorithm == SlidingLog {
-		// The charge's entry has just been pushed, and may have got a later time.
+		// The charge's entry has just been pushed, and logPushed may have given it a later time.
+		// The charge needs that same time to find its entry.
 		i := s.slots.find(id.slotKey, SlidingLog)
 		if i < 0 || s.slots.at(i).unused() {
 			return false
 		}
 		e.position.a = s.logs.newestAt(loadLog(s.slots.at(i).state))
 	}
+
 	if s.receipts == nil {
 		s.receipts = newReceiptStore()
 	}
@@ -163,7 +173,8 @@ func (chargesDrained) apply(s *shard, _ Instant, id counterKey) bool {
 // applyEdits applies the edits of an incremental snapshot, after its other contents.
 func (s *shard) applyEdits(now Instant, p *snapshot) {
 	for _, e := range p.edits {
-		if !e.apply(s, now, e.counter) {
+		applied := e.apply(s, now, e.counter)
+		if !applied {
 			p.missed = true
 		}
 	}

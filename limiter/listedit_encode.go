@@ -16,7 +16,8 @@ const (
 	kindChargesDrained
 )
 
-// appendEdits appends the records of edits to b. It has a writer of its own, because that escapes to the heap.
+// appendEdits appends the records of edits to b. A writer that is passed to an interface's method
+// escapes to the heap. Using a separate one here saves that allocation in states without edits.
 func appendEdits(b []byte, now Instant, edits []counterEdit) []byte {
 	w := &writer{now: now.Mono, buf: b}
 	for _, e := range edits {
@@ -79,23 +80,31 @@ func (chargesDrained) write(w *writer, _ Algorithm) { w.byte(kindChargesDrained)
 // edit reads an edit of a counter with the algorithm a. It fails if the counter has no such list.
 func (r *reader) edit(a Algorithm) listEdit {
 	hasCharges := a.known() && a != Concurrency
-	switch kind := r.Uint8(); {
+	kind := r.Uint8()
+
+	switch {
 	case kind == kindLogPushed && a == SlidingLog:
-		return logPushed{at: r.age(math.MaxInt64), units: max(r.number(math.MaxInt64), 1), origin: Origin(r.number(int64(OriginEnvoy)))}
+		return logPushed{
+			at:     r.age(math.MaxInt64),
+			units:  max(r.number(math.MaxInt64), 1), // a log has no empty entries
+			origin: Origin(r.number(int64(OriginEnvoy))),
+		}
 	case kind == kindLogRefunded && a == SlidingLog:
-		return logRefunded{receipt: ReceiptID{r.Uint64(), r.Uint64()}, units: r.number(maxSpent)}
+		return logRefunded{receipt: r.receiptID(), units: r.number(maxSpent)}
 	case kind == kindLogKept && a == SlidingLog:
-		return logKept{units: r.number(maxSpent), expires: tickAfter(r.now, r.number(math.MaxInt64))}
+		units := r.number(maxSpent)
+		life := r.number(math.MaxInt64)
+		return logKept{units: units, expires: tickAfter(r.now, life)}
 	case kind == kindHolderAdded && a == Concurrency:
 		return holderAdded(r.holder())
 	case kind == kindHolderRemoved && a == Concurrency:
-		return holderRemoved{r.Uint64(), r.Uint64()}
+		return holderRemoved(r.leaseID())
 	case kind == kindChargeOpened && hasCharges:
 		return chargeOpened(r.charge(a))
 	case kind == kindChargeClosed && hasCharges:
-		return chargeClosed{r.Uint64(), r.Uint64()}
+		return chargeClosed(r.receiptID())
 	case kind == kindChargeRefunded && a.isBucket():
-		e := chargeRefunded{receipt: ReceiptID{r.Uint64(), r.Uint64()}}
+		e := chargeRefunded{receipt: r.receiptID()}
 		e.period = r.number(maxPeriod)
 		e.units = r.number(maxSpent)
 		e.fraction = r.number(e.period)

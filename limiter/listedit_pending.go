@@ -11,8 +11,9 @@ func recordEdit[E listEdit](c *changes, id counterKey, e E) {
 	if c == nil {
 		return
 	}
+
 	o := c.other()
-	o.edits = append(o.edits, counterEdit{id, e})
+	o.edits = append(o.edits, counterEdit{counter: id, listEdit: e})
 	if len(o.edits) >= maxPendingEdits {
 		c.replaceEdits(func(uint64) bool { return true })
 	}
@@ -45,6 +46,8 @@ func (c *changes) sendsWhole(id counterKey) bool {
 func (c *changes) packEdits(snapshotOf func(lo uint64) *snapshot) {
 	for _, e := range c.others.edits {
 		p := snapshotOf(e.counter.lo)
+
+		// A whole list already includes the edit, which a replica would then apply a second time.
 		if p.takesEdits && !c.sendsWhole(e.counter) {
 			p.edits = append(p.edits, e)
 		} else {
@@ -53,20 +56,24 @@ func (c *changes) packEdits(snapshotOf func(lo uint64) *snapshot) {
 	}
 }
 
-// packChangedLog is packChanged for a log. It follows packEdits.
+// packChangedLog is packChanged for a log. It must be called after packEdits, so that its logKept
+// comes after the log's other edits.
 func (s *shard) packChangedLog(now Instant, id counterKey, p *snapshot) {
+	// A log that is missing or has expired keeps no units, which deletes it in the replica.
 	kept := logKept{expires: tickAt(now.Mono)}
 	if at := s.slots.find(id.slotKey, SlidingLog); at >= 0 {
 		e := s.slots.at(at)
 		e.flags &^= dirty
 		if !e.expires.passed(now.Mono) {
-			kept = logKept{loadLog(e.state).units, e.expires}
+			kept = logKept{units: loadLog(e.state).units, expires: e.expires}
 		}
 	}
+
 	switch {
 	case s.changes.sendsWhole(id):
+		// packOthers adds the whole log.
 	case p.takesEdits:
-		p.edits = append(p.edits, counterEdit{id, kept})
+		p.edits = append(p.edits, counterEdit{counter: id, listEdit: kept})
 	default:
 		s.packLists(now, id, p)
 	}
@@ -80,10 +87,15 @@ func (s *shard) packLists(now Instant, id counterKey, p *snapshot) {
 	}
 	s.packCharges(id, p)
 
-	// An open charge finds its log entry by its time. The two times stay equal only in one message.
+	// An open charge finds its log entry by its time. Each message shifts its times by its own delay,
+	// so the log must travel in the same message as the charges.
 	if id.algorithm == SlidingLog {
 		at := s.slots.find(id.slotKey, SlidingLog)
-		if at < 0 || !s.packSlot(now, s.slots.at(at), p) {
+		packed := false
+		if at >= 0 {
+			packed = s.packSlot(now, s.slots.at(at), p)
+		}
+		if !packed {
 			p.deleted = append(p.deleted, id)
 		}
 	}

@@ -13,22 +13,17 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	for i := range p.slots {
 		s.mergeSlot(now, &p.slots[i], p)
 	}
+
+	// An annex completes a slot, so the slots come first.
 	for i := range p.annexes {
 		s.mergeAnnex(&p.annexes[i])
 	}
+
 	if len(p.holds)+len(p.ended) > 0 {
 		s.mergeHolds(p)
 	}
-	for _, h := range p.holders {
-		var existing []holder
-		if s.holders != nil {
-			existing = s.holders.byCounter[h.counterKey]
-		}
-		if all := unionHolders(existing, h.holders); len(all) > 0 {
-			s.budget.add(len(all) - len(existing))
-			s.setHolders(h.counterKey, all)
-			s.changes.addList(h.counterKey)
-		}
+	for i := range p.holders {
+		s.mergeHolders(&p.holders[i])
 	}
 	if len(p.charges)+len(p.settled) > 0 {
 		s.mergeReceipts(p)
@@ -46,73 +41,134 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 // outlasts it or p is incremental.
 func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	at := s.slots.find(e.id, e.algorithm)
-	switch {
-	case at < 0:
+	if at < 0 {
 		at = s.insert(e.id, e.algorithm, e.origin())
 		s.budget.add(1)
-	case !p.incremental && !s.slots.at(at).expires.passed(now.Mono) && !e.outlasts(s.slots.at(at), now):
-		return
-	case e.algorithm == SlidingLog:
-		s.budget.free(s.slots.at(at).origin(), s.logs.drop(loadLog(s.slots.at(at).state)))
+	} else {
+		// The two copies are never added up, because both may come from one state that was sent twice.
+		existing := s.slots.at(at)
+		replaces := p.incremental || existing.expires.passed(now.Mono) || e.outlasts(existing, now)
+		if !replaces {
+			return
+		}
+		if e.algorithm == SlidingLog {
+			freed := s.logs.drop(loadLog(existing.state))
+			s.budget.free(existing.origin(), freed)
+		}
 	}
+
 	to := s.slots.at(at)
 	if e.algorithm.Windowed() && !p.incremental {
+		// Keep the thresholds that this table has reported in the same window, or it would repeat them.
 		e.state = to.state.withWindow(e.state.a, e.state.b)
 	}
 	to.state = e.state
 	to.expires = e.expires
 	to.pace = e.pace
+	to.flags &^= lowered | raised
+	to.flags |= e.flags & (lowered | raised)
 	s.trackPause(to)
-	to.flags = to.flags&^(lowered|raised) | e.flags&(lowered|raised)
-	s.setOrigin(to, max(to.origin(), e.origin())) // an earlier release drops the origin
+
+	// An earlier release drops the origin, which then reads as 0. The higher one is the real one.
+	s.setOrigin(to, max(to.origin(), e.origin()))
 	s.markDirty(to)
+
 	if e.algorithm == SlidingLog {
-		if s.logs == nil {
-			s.logs = new(logSlab)
-		}
-		s.changes.addList(e.counter())
-		used := s.logs.used()
-		to.state = p.logs.copyTo(loadLog(e.state), s.logs).state()
-		s.budget.add(s.logs.used() - used)
-		s.budget.entries[to.origin()].Add(int64(s.logs.used() - used))
+		s.adoptLog(to, &p.logs)
 	}
+}
+
+// adoptLog copies the entries of the log at e, whose state still refers to blocks of from, into
+// the shard's own slab.
+func (s *shard) adoptLog(e *slot, from *logSlab) {
+	if s.logs == nil {
+		s.logs = new(logSlab)
+	}
+	s.changes.addList(e.counter())
+
+	usedBefore := s.logs.used()
+	e.state = from.copyTo(loadLog(e.state), s.logs).state()
+
+	added := s.logs.used() - usedBefore
+	s.budget.add(added)
+	s.budget.entries[e.origin()].Add(int64(added))
 }
 
 // outlasts reports whether a merge should prefer e to other, a copy of the same counter.
 // The copy that takes longer to reset wins. Higher usage decides a tie, and decides between
 // two open windows, as when each side of a network split has opened its own.
 func (e *slot) outlasts(other *slot, now Instant) bool {
-	a := &e.state
-	b := &other.state
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		debt := cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b))
-		last := cmp.Compare(a.c, b.c)
-		expires := cmp.Compare(e.expires, other.expires) // coarse, and rounded up by each transfer
-		if debt*last >= 0 {                              // debt and time agree on the order, whatever the rate
-			return cmp.Or(debt, last, expires) > 0
+		a := bucketOf(e.state)
+		b := bucketOf(other.state)
+		byDebt := cmp.Or(cmp.Compare(a.spent, b.spent), cmp.Compare(a.fraction, b.fraction))
+		byTime := cmp.Compare(a.last, b.last)
+		byExpiry := cmp.Compare(e.expires, other.expires)
+
+		// A debt that is neither smaller nor older lasts at least as long, whatever the rate.
+		ordersAgree := byDebt*byTime >= 0
+		if ordersAgree {
+			return cmp.Or(byDebt, byTime, byExpiry) > 0
 		}
-		return cmp.Or(expires, debt) > 0
+
+		// Otherwise the answer depends on the limit, which a slot does not store. The expiry reflects
+		// it, but is only the second choice: it is coarse, and each transfer rounds it up.
+		return cmp.Or(byExpiry, byDebt) > 0
+
 	case SlidingWindow:
-		if isCounter(a) && isCounter(b) {
-			return unpackCounter(*a).Outranks(unpackCounter(*b), now.Wall)
+		if isCounter(&e.state) && isCounter(&other.state) { // plain counters are stored under this algorithm
+			return unpackCounter(e.state).Outranks(unpackCounter(other.state), now.Wall)
 		}
-		return cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b), cmp.Compare(a.c, b.c)) > 0
+		a := slidingStateOf(e.state)
+		b := slidingStateOf(other.state)
+		return cmp.Or(
+			cmp.Compare(a.start, b.start),
+			cmp.Compare(a.current, b.current),
+			cmp.Compare(a.previous, b.previous),
+		) > 0
+
 	case SlidingLog:
-		return a.a > b.a
+		return loadLog(e.state).units > loadLog(other.state).units
+
 	case FixedWindow, Quota:
-		if min(a.b, b.b) > now.Wall && a.a != b.a {
-			return a.a > b.a
+		a := Window{Used: e.state.a, End: e.state.b}
+		b := Window{Used: other.state.a, End: other.state.b}
+		byUsage := cmp.Compare(a.Used, b.Used)
+		byEnd := cmp.Compare(a.End, b.End)
+
+		bothOpen := min(a.End, b.End) > now.Wall
+		if bothOpen {
+			return cmp.Or(byUsage, byEnd) > 0
 		}
-		return cmp.Or(cmp.Compare(a.b, b.b), cmp.Compare(a.a, b.a)) > 0
-	default: // a cooldown
-		return a.a+a.b > b.a+b.b
+		return cmp.Or(byEnd, byUsage) > 0
+
+	default:
+		return e.state.cooldownEnd() > other.state.cooldownEnd()
 	}
+}
+
+// mergeHolders adds the holders of h to those that the shard has for the same limit.
+func (s *shard) mergeHolders(h *limitHolders) {
+	var existing []holder
+	if s.holders != nil {
+		existing = s.holders.byCounter[h.counterKey]
+	}
+
+	all := unionHolders(existing, h.holders)
+	if len(all) == 0 {
+		return
+	}
+	s.budget.add(len(all) - len(existing))
+	s.setHolders(h.counterKey, all)
+	s.changes.addList(h.counterKey)
 }
 
 // unionHolders merges two lists into one sorted by expiry. A lease in both keeps its later expiry.
 func unionHolders(existing, more []holder) []holder {
 	all := slices.Concat(existing, more)
+
+	// Sort the latest expiry first, so that it is the one that remains of a duplicate.
 	slices.SortStableFunc(all, func(a, b holder) int { return cmp.Compare(b.expires, a.expires) })
 	known := make(map[LeaseID]struct{}, len(all))
 	all = slices.DeleteFunc(all, func(h holder) bool {
@@ -120,6 +176,7 @@ func unionHolders(existing, more []holder) []holder {
 		known[h.lease] = struct{}{}
 		return duplicate
 	})
+
 	slices.Reverse(all)
 	return all
 }
@@ -130,20 +187,27 @@ func (s *shard) mergeHolds(p *snapshot) {
 		s.holds = newHoldStore()
 	}
 	b := s.holds
+
 	for _, h := range p.ended {
 		if !b.hasEnded(h.id) {
 			b.insertEnded(h)
 			s.changes.addEnded(h)
 		}
 	}
+
 	for _, h := range p.holds {
 		open := b.open[h.subject]
 		for _, one := range h.open {
-			if len(open) < maxSubjectHolds && !b.hasEnded(one.id) && holdIndex(open, one.id) < 0 {
-				open = append(open, one)
-				s.budget.add(one.reserved)
-				s.budget.holds.add(1)
+			if len(open) >= maxSubjectHolds {
+				break
 			}
+			known := b.hasEnded(one.id) || holdIndex(open, one.id) >= 0
+			if known {
+				continue
+			}
+			open = append(open, one)
+			s.budget.add(one.reserved)
+			s.budget.holds.add(1)
 		}
 		s.setHolds(h.subject, open)
 		s.changes.addHolds(h.subject)
@@ -156,11 +220,13 @@ func (s *shard) mergeReceipts(p *snapshot) {
 		s.receipts = newReceiptStore()
 	}
 	b := s.receipts
+
 	for _, c := range p.settled {
 		if !b.hasSettled(c.id, c.lo) {
 			s.addSettled(c)
 		}
 	}
+
 	for _, c := range p.charges {
 		existing := b.open[c.counterKey]
 		all := unionCharges(existing, c.open)
@@ -176,11 +242,14 @@ func unionCharges(existing, more []openCharge) []openCharge {
 	for i := range existing {
 		known[existing[i].id] = struct{}{}
 	}
+
 	for _, o := range more {
 		if _, duplicate := known[o.id]; !duplicate {
 			known[o.id] = struct{}{}
 			existing = append(existing, o)
 		}
 	}
-	return existing[max(len(existing)-maxOpenCharges, 0):]
+
+	surplus := max(len(existing)-maxOpenCharges, 0)
+	return existing[surplus:]
 }

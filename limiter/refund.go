@@ -2,7 +2,9 @@ package limiter
 
 // refund takes the call's costs back out of their counters, and frees the slots of its lease.
 func (s *shard) refund(now Instant, call *Call, results []Result) {
-	if !s.revokeID(now, call) {
+	mayUndo := s.revokeID(now, call)
+	if !mayUndo {
+		// A repeat with the same call ID has been admitted on this charge, so the charge must stay.
 		s.peek(now, call, results)
 		admitAll(results)
 		return

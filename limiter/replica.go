@@ -46,18 +46,24 @@ func (t *Table) Flush(now Instant, f replication.Flush) {
 		t.flushAndClose(now, &f)
 		return
 	}
+
 	buffers := changeBufferPool.Get().(*changeBuffers)
 	defer buffers.recycle()
+
+	// Each word of t.changed has one bit for each of 64 shards.
 	for i := range t.changed {
 		if t.changed[i].Load() == 0 {
 			continue
 		}
+
+		// Take the word's bits, and visit them from the lowest: word&(word-1) clears that one.
 		shards := make([]*shard, 0, 64)
 		for word := t.changed[i].Swap(0); word != 0; word &= word - 1 {
 			at := i*64 + bits.TrailingZeros64(word)
 			t.prefetchShard(at)
 			shards = append(shards, &t.shards[at])
 		}
+
 		for group := range slices.Chunk(shards, shardsPerPrefetch) {
 			prefetchChanged(group)
 			for _, s := range group {
@@ -74,6 +80,7 @@ func (t *Table) CloseChanged(now Instant, partition int, visit func(partition in
 	t.Flush(now, replication.Flush{Visit: visit, Closes: true, Partition: partition})
 }
 
+// flushAndClose closes f.Partition and reports the changes of its shard.
 func (t *Table) flushAndClose(now Instant, f *replication.Flush) {
 	if !t.partitions.exists(f.Partition) {
 		return
@@ -92,6 +99,7 @@ func (t *Table) Track(on bool) {
 	if t.changed == nil {
 		return
 	}
+
 	for i := range t.shards {
 		s := &t.shards[i]
 		s.mu.Lock()
@@ -103,8 +111,11 @@ func (t *Table) Track(on bool) {
 		}
 		s.mu.Unlock()
 	}
-	for i := 0; !on && i < len(t.changed); i++ {
-		t.changed[i].Store(0)
+
+	if !on {
+		for i := range t.changed {
+			t.changed[i].Store(0)
+		}
 	}
 }
 
@@ -122,7 +133,7 @@ type partitionChanges struct {
 // changeBuffers is the memory that one call of Changed reuses across shards.
 type changeBuffers struct {
 	partitions []*partitionChanges
-	used       int
+	used       int // how many of partitions belong to the current shard
 	// states is spare capacity for encoding. Bytes already returned are never overwritten.
 	states []byte
 }
@@ -155,13 +166,17 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 // encode returns the encoding of p. It uses the unused end of r.states, so that many states
 // share one allocation. The caller may retain the result.
 func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
+	const spareRecords = 32 // room for the states that follow
+
+	// The size is only an estimate. If it is too low, append grows the buffer.
 	records := len(p.slots) + len(p.edits)
 	if cap(r.states) < 2*slotBytes*(1+records) {
-		r.states = make([]byte, 0, slotBytes*(32+records))
+		r.states = make([]byte, 0, slotBytes*(spareRecords+records))
 	}
+
 	state := p.append(r.states, now)
 	r.states = state[len(state):]
-	return slices.Clip(state)
+	return slices.Clip(state) // so that appending to it cannot overwrite the next state
 }
 
 // flushChanges passes a shard's pending changes to f.Visit. If f closes a partition, that happens
@@ -170,6 +185,7 @@ func (t *Table) flushChanges(now Instant, s *shard, f *replication.Flush, buffer
 	s.mu.Lock()
 	now = t.advance(s, now)
 	buffers.used = 0
+
 	s.packChanges(now, func(lo uint64) *snapshot {
 		partition := t.partitions.of(lo)
 		for _, p := range buffers.partitions[:buffers.used] { // a shard has few partitions, or few counters
@@ -177,6 +193,7 @@ func (t *Table) flushChanges(now Instant, s *shard, f *replication.Flush, buffer
 				return &p.snapshot
 			}
 		}
+
 		p := buffers.next(partition, t.partitions.isOpen(partition))
 		p.takesEdits = f.TakesEdits != nil && f.TakesEdits(int(partition))
 		p.final = f.Closes && f.Partition == int(partition)
@@ -186,7 +203,9 @@ func (t *Table) flushChanges(now Instant, s *shard, f *replication.Flush, buffer
 		t.partitions.set(uint(f.Partition), false)
 	}
 	s.mu.Unlock()
+
 	for _, p := range buffers.partitions[:buffers.used] {
+		// Updating a replica records changes too, but only the owner of a partition reports them.
 		if p.open && f.Visit != nil {
 			f.Visit(int(p.partition), buffers.encode(&p.snapshot, now))
 		}
@@ -213,17 +232,23 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 		return err
 	}
 	defer p.recycle()
+
 	for _, c := range counters {
-		if c.ID.Algorithm.Windowed() && c.Used > 0 && c.End > now.Wall && t.partitions.of(c.ID.Subject.Lo) == uint(partition) {
+		inUse := c.Used > 0 && c.End > now.Wall
+		inPartition := t.partitions.of(c.ID.Subject.Lo) == uint(partition)
+		if c.ID.Algorithm.Windowed() && inUse && inPartition {
 			p.addWindow(now, c)
 		}
 	}
+
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if t.partitions.isOpen(uint(partition)) {
 		return ErrOpen
 	}
+
 	if p.incremental {
 		s.discardReplaced(p)
 	} else {
@@ -246,11 +271,13 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	if err := call.validate(len(results)); err != nil {
 		return err
 	}
+
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now = t.clock.advance(now.clamp(), s.clock)
-	s.clock = now
+
+	now = t.advance(s, now.clamp())
+
 	if call.Op == Update {
 		s.readCounter(now, call.Subject, results)
 		return nil
@@ -259,6 +286,7 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 		s.readValues(now, call, results)
 		return nil
 	}
+
 	s.expireLoans(call.Subject, now)
 	s.peek(now, call, results)
 	return nil

@@ -61,9 +61,11 @@ func (p *snapshot) dropWindows(counters []CounterID) {
 	if len(counters) == 0 {
 		return
 	}
+
 	dropped := make(map[counterKey]bool, len(counters))
 	for _, id := range counters {
-		dropped[counterKey{slotKeyOf(id.Subject, id.Tag), id.Algorithm}] = id.Algorithm.Windowed()
+		key := counterKey{slotKey: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm}
+		dropped[key] = id.Algorithm.Windowed()
 	}
 	p.slots = slices.DeleteFunc(p.slots, func(e slot) bool { return dropped[e.counter()] })
 }
@@ -71,8 +73,10 @@ func (p *snapshot) dropWindows(counters []CounterID) {
 // addWindow puts a windowed counter into p.
 func (p *snapshot) addWindow(now Instant, c WindowCount) {
 	p.slots = append(p.slots, slot{
-		id: slotKeyOf(c.ID.Subject, c.ID.Tag), algorithm: c.ID.Algorithm,
-		state: state{a: min(c.Used, maxSpent), b: c.End}, expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
+		id:        slotKeyOf(c.ID.Subject, c.ID.Tag),
+		algorithm: c.ID.Algorithm,
+		state:     state{a: min(c.Used, maxSpent), b: c.End},
+		expires:   expiry(now.Mono, time.Duration(c.End-now.Wall)),
 	})
 }
 
@@ -110,6 +114,7 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 			s.packSlot(now, s.slots.at(i), p)
 		}
 	}
+
 	if s.holds != nil {
 		s.packHoldStore(now, match, p)
 	}
@@ -125,6 +130,7 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	}
 	s.packBatches(now, match, p)
 	p.ids = s.liveIDs(now, match)
+
 	s.addBases(match)
 	for key, v := range s.allValues() {
 		if match(key.Lo) && !v.ended(now) {
@@ -139,12 +145,15 @@ func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 	if e.unused() || e.flags&pinned != 0 || e.expires.passed(now.Mono) {
 		return false
 	}
+
 	p.slots = append(p.slots, *e)
 	if needsAnnex(e.algorithm, e.state.c) {
-		p.annexes = append(p.annexes, annex{e.counter(), e.state.b >> annexShift, e.state.c})
+		p.annexes = append(p.annexes, annex{counterKey: e.counter(), b: e.state.b >> annexShift, c: e.state.c})
 	}
 	if e.algorithm == SlidingLog {
-		p.slots[len(p.slots)-1].state = s.logs.copyTo(loadLog(e.state), &p.logs).state()
+		// p is encoded after the shard is unlocked, so it needs its own copy of the entries.
+		packed := &p.slots[len(p.slots)-1]
+		packed.state = s.logs.copyTo(loadLog(e.state), &p.logs).state()
 	}
 	return true
 }
@@ -156,6 +165,7 @@ func (s *shard) packHoldStore(now Instant, match func(lo uint64) bool, p *snapsh
 			s.packHolds(now, subject, p)
 		}
 	}
+
 	s.holds.forgetOld(now.Mono)
 	for _, e := range s.holds.order {
 		if match(e.lo) {
@@ -166,12 +176,14 @@ func (s *shard) packHoldStore(now Instant, match func(lo uint64) bool, p *snapsh
 
 // packHolds adds the subject's open holds to p.
 func (s *shard) packHolds(now Instant, subject Subject, p *snapshot) {
-	p.holds = append(p.holds, subjectHolds{subject, slices.Clone(s.holdsOn(subject, now))})
+	open := slices.Clone(s.holdsOn(subject, now))
+	p.holds = append(p.holds, subjectHolds{subject: subject, open: open})
 }
 
 // packHolders adds the unexpired holders of a concurrency limit to p.
 func (s *shard) packHolders(now Instant, id counterKey, p *snapshot) {
-	p.holders = append(p.holders, limitHolders{id, slices.Clone(s.liveHolders(now, id))})
+	holders := slices.Clone(s.liveHolders(now, id))
+	p.holders = append(p.holders, limitHolders{counterKey: id, holders: holders})
 }
 
 // packReceipts adds the open charges and settled receipts of the subjects that match selects to p.
@@ -190,5 +202,5 @@ func (s *shard) packCharges(id counterKey, p *snapshot) {
 	if s.receipts != nil {
 		open = slices.Clone(s.receipts.open[id])
 	}
-	p.charges = append(p.charges, counterCharges{id, open})
+	p.charges = append(p.charges, counterCharges{counterKey: id, open: open})
 }

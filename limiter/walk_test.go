@@ -188,7 +188,8 @@ func (w *walk) resetIfLowered(l *limiter.Limit) string {
 		return ""
 	}
 	before := w.buckets[l.Name]
-	w.buckets[l.Name], w.holds = *l, nil // a hold would be confirmed under its former limit
+	w.buckets[l.Name] = *l
+	w.holds = nil // a hold would be confirmed under its former limit
 	for hi := uint64(0); hi < 2 && (l.Count < before.Count || l.Capacity() < before.Capacity()); hi++ {
 		if failure := w.compare(callOf(limiter.Reset, limiter.Subject{Hi: hi, Lo: 7}, l, 1)); failure != "" {
 			return failure
