@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // LeaseID identifies a concurrency lease. The caller generates it from 128 random bits. The
@@ -18,8 +20,15 @@ type holder struct {
 }
 
 // holderStore lists the holders of a shard's concurrency limits.
+// Only shard.setHolders stores or deletes a list.
+//
+// Invariants:
+//   - Each list is sorted by expiry, and none is empty. A shard without holders has no store.
+//   - A counter is in inline exactly if the first holder of its list is inline. The whole list
+//     counts toward the entries of that holder's origin.
+//   - peak is at least len(byCounter).
 type holderStore struct {
-	byCounter map[counterKey][]holder // sorted by expiry; no list is empty
+	byCounter map[counterKey][]holder
 	inline    map[counterKey]struct{} // the lists of inline limits
 	peak      int                     // largest len(byCounter) since it was allocated
 }
@@ -117,6 +126,10 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 		addToSet(&s.holders.inline, id)
 	}
 	s.holders.peak = max(s.holders.peak, len(s.holders.byCounter))
+
+	if invariants.Enabled {
+		s.holders.checkInvariants(id)
+	}
 	return holders
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // An encoded state is a version byte followed by records, each beginning with its kind, in
@@ -66,6 +67,10 @@ func (p *snapshot) encode(now Instant) []byte {
 
 // append appends the encoding of p to b.
 func (p *snapshot) append(b []byte, now Instant) []byte {
+	if invariants.Enabled {
+		p.checkInvariants()
+	}
+
 	w := writer{now: now.Mono, buf: b}
 	if len(p.values) > 0 {
 		w.values(p.values)

@@ -16,6 +16,9 @@ type listEdit interface {
 }
 
 // counterEdit is an edit and the counter that it applies to.
+//
+// Invariant: the counter's algorithm has the list that the edit changes. A replica rejects a whole
+// state that has any other edit.
 type counterEdit struct {
 	counter counterKey
 	listEdit

@@ -3,6 +3,8 @@ package limiter
 import (
 	"math"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // blockEntries is the number of entries that makes a logBlock fill one cache line.
@@ -21,6 +23,10 @@ type blockRef uint32
 
 // logSlab stores a shard's sliding logs, which do not fit in slots. The blocks contain no
 // pointers, so the garbage collector does not scan them.
+//
+// Invariants:
+//   - Each block is either in one log or in the free list.
+//   - unused is the length of the free list.
 type logSlab struct {
 	blocks []logBlock
 	free   blockRef // head of the list of free blocks
@@ -29,6 +35,11 @@ type logSlab struct {
 
 // callLog is the state of one sliding log: a chain of blocks from the oldest
 // entry to the newest. The zero value is empty.
+//
+// Invariants:
+//   - units is the sum of the entries, and no entry is empty. A log without units is the zero value.
+//   - The times of the entries strictly increase.
+//   - The chain ends with newest. Each of its blocks has an entry, and there are no gaps between entries.
 type callLog struct {
 	units      int64    // sum over the entries
 	oldest     blockRef // block of the oldest entry
@@ -85,7 +96,8 @@ func (s *logSlab) freeBlock(h blockRef) {
 }
 
 // push appends units to g and returns the updated log. Charges at the same instant share an
-// entry, which saturates well above MaxLogCount.
+// entry, which saturates well above MaxLogCount. units must be positive, and at must not be
+// before the newest entry.
 func (s *logSlab) push(g callLog, at, units int64) callLog {
 	// An open charge finds its entry by its time, so no two entries may have the same.
 	if g.newest != 0 && s.newestAt(g) == at {
@@ -93,6 +105,9 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 		units = min(units, math.MaxUint16-int64(*entry))
 		*entry += uint16(units)
 		g.units += units
+		if invariants.Enabled {
+			g.checkInvariants(s)
+		}
 		return g
 	}
 
@@ -115,6 +130,10 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 	b.at[g.end] = at
 	b.units[g.end] = uint16(units)
 	g.end++
+
+	if invariants.Enabled {
+		g.checkInvariants(s)
+	}
 	return g
 }
 
@@ -142,6 +161,9 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 	if g.oldest == 0 {
 		return callLog{}, freed
 	}
+	if invariants.Enabled {
+		g.checkInvariants(s)
+	}
 	return g, freed
 }
 
@@ -158,6 +180,10 @@ func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
 	// The rest of the surplus is a part of the entry that is now the oldest.
 	s.block(g.oldest).units[g.first] -= uint16(g.units - units)
 	g.units = units
+
+	if invariants.Enabled {
+		g.checkInvariants(s)
+	}
 	return g, freed
 }
 
@@ -204,9 +230,13 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	*entry -= uint16(units)
 	g.units -= units
 	if *entry == 0 {
-		return s.closeGap(g, p)
+		g, freed = s.closeGap(g, p)
 	}
-	return g, 0
+
+	if invariants.Enabled {
+		g.checkInvariants(s)
+	}
+	return g, freed
 }
 
 // closeGap removes the empty entry at gap, by moving each newer one a place back.

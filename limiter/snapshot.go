@@ -8,6 +8,11 @@ import (
 
 // snapshot is the decoded form of a partition's state, used for handoff and replication.
 // Its times refer to the local shard's clock.
+//
+// Invariants:
+//   - Only an incremental snapshot has edits.
+//   - No slot is of a concurrency limit, whose state is in holders.
+//   - The slot of a sliding log refers to blocks of logs, and not of a shard's slab.
 type snapshot struct {
 	incremental bool // has only changes, not the whole partition
 	slots       []slot
