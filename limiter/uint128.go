@@ -64,8 +64,8 @@ func (x uint128) durationUp(d uint64) time.Duration {
 		return 0
 	}
 	quotient, rest := x.quoRem(d)
-	if rest > 0 {
-		quotient++ // cannot wrap: a remainder means that d > 1
+	if rest > 0 && quotient < math.MaxUint64 {
+		quotient++
 	}
 	return time.Duration(min(quotient, math.MaxInt64))
 }

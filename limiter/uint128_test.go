@@ -8,6 +8,10 @@ import (
 func TestUint128(t *testing.T) {
 	t.Parallel()
 	numbers := []uint64{0, 1, 2, 3, 999_999_937, 1 << 32, 1<<50 - 1, 1 << 62, 1<<63 - 1, 1 << 63, 1<<64 - 1}
+
+	// Half the product of these two is 2^64-1 with a remainder, so rounding it up must not wrap to 0.
+	numbers = append(numbers, 31, (1<<65-1)/31)
+
 	asBig := func(x uint128) *big.Int {
 		b := new(big.Int).SetUint64(x.hi)
 		return b.Lsh(b, 64).Add(b, new(big.Int).SetUint64(x.lo))
