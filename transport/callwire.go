@@ -47,13 +47,9 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	if err != nil {
 		return buf, err
 	}
-	if protocol >= protocolV3 {
-		b = appendCooldowns(b, call)
-	}
-	if protocol >= protocolV4 {
-		b = appendLoan(b, &call.Loan)
-	}
-	if protocol >= protocolV4 && call.Conserve {
+	b = appendCooldowns(b, call)
+	b = appendLoan(b, &call.Loan)
+	if call.Conserve {
 		b[0] |= flagConserve
 	}
 	purpose := byte(call.Purpose)
@@ -69,15 +65,15 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	var lowPriority uint64
 	for i := range call.Charges {
 		if call.Charges[i].LowPriority && protocol >= protocolV8 {
-			lowPriority = lowPriority | 1<<i
-			purpose = purpose | flagLowPriority
+			lowPriority |= 1 << i
+			purpose |= flagLowPriority
 		}
 	}
 	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
-	} else if protocol >= protocolV5 && purpose != 0 {
+	} else if purpose != 0 {
 		b = append(b, purpose)
 	}
 	if lowPriority != 0 {
@@ -159,7 +155,7 @@ func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
 }
 
 // requiredProtocol returns the lowest protocol version that can express call, ignoring the
-// optional fields that encodeCall can omit, and what callFeature finds.
+// optional fields that encodeCall can omit, and what callFeature and featureOfV10 find.
 func requiredProtocol(call *limiter.Call) uint8 {
 	if needsTicket(call) {
 		return protocolV10
@@ -167,16 +163,7 @@ func requiredProtocol(call *limiter.Call) uint8 {
 	if call.Program != nil && !call.Program.Optional() {
 		return protocolV10
 	}
-	required := ops.Of(call.Op).Protocol
-	if hasReceipt(call) {
-		return max(required, protocolV3)
-	}
-	for i := range call.Charges {
-		if l := call.Charges[i].Limit; l.Algorithm > limiter.SlidingLog || l.Durable {
-			return max(required, protocolV3)
-		}
-	}
-	return required
+	return ops.Of(call.Op).Protocol
 }
 
 // callBuffer holds one decoded call. It is reused for the next.

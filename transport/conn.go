@@ -75,7 +75,7 @@ func (c *conn) serve() {
 	c.in.beforeWait = c.beforeWait
 	c.peer = peer.ID
 	c.protocol = min(peer.max, maxProtocol)
-	c.feeder = newFeeder(s.options.Feed, c.protocol)
+	c.feeder = feeder{feed: s.options.Feed}
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
 	if err := c.readFrames(); !errors.Is(err, io.EOF) && !s.isClosing() {
@@ -205,9 +205,6 @@ func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
 	}
 	if v.Code == CodeInDoubt && c.protocol < protocolV10 {
 		return Verdict{Code: CodeNotKept}
-	}
-	if v.Code == CodeElsewhere && c.protocol < protocolV4 {
-		return Verdict{Code: CodeNotOwner}
 	}
 	return v
 }

@@ -94,7 +94,7 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 		client:   c,
 		conn:     raw,
 		protocol: protocol,
-		feeder:   newFeeder(c.options.Feed, protocol),
+		feeder:   feeder{feed: c.options.Feed},
 		in:       in,
 		out:      frameWriter{conn: conn, clock: c.clock},
 		wake:     make(chan struct{}, 1),

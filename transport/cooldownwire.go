@@ -9,8 +9,7 @@ import (
 )
 
 // flagCooldowns is set in the op byte if cooldowns follow the charges: the call's flags (uint8),
-// and for each charge a uvarint with the duration in ns above extendBit. A call without
-// cooldowns is encoded as in protocol version 2.
+// and for each charge a uvarint with the duration in ns above extendBit.
 const flagCooldowns = 0x80
 
 // The call's flags.
@@ -32,7 +31,7 @@ const (
 const extendBit = 1
 
 // appendCooldowns appends the call's cooldowns, if it has any, to body, the result of
-// appendCall. An older peer gets the call without them, and still enforces the limits.
+// appendCall.
 func appendCooldowns(body []byte, call *limiter.Call) []byte {
 	if !call.HasCooldowns() {
 		return body

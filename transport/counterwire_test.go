@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"errors"
 	"math"
 	"testing"
 	"time"
@@ -45,18 +44,18 @@ func TestUpdateOnTheWire(t *testing.T) {
 	}
 }
 
-func TestOldPeerIsSentNoUpdate(t *testing.T) {
+func TestUpdateInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	want := counter.Result{Applied: true, Existed: true, Before: math.MinInt64, Value: -1, TTL: counter.NoExpiry}
 	answer := handlerFunc(func(_ *limiter.Call, results []limiter.Result) Code {
 		results[1] = countercall.Answer(want, limiter.SourceOwner)
 		return CodeOK
 	})
-	for _, latest := range []uint8{protocolV5, protocolV6} {
+	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		_, c := pair(t, ServerOptions{Handler: answer}, oldPeer(latest))
 		results := make([]limiter.Result, 2)
 		err := c.Do(t.Context(), time.Now().Add(time.Minute), sampleUpdate(), results)
-		if (latest < protocolV6 && !errors.Is(err, ErrOldPeer)) || (latest >= protocolV6 && (err != nil || countercall.Result(&results[1]) != want)) {
+		if err != nil || countercall.Result(&results[1]) != want {
 			t.Errorf("protocol %d: %+v, %v", latest, results[1], err)
 		}
 	}

@@ -13,9 +13,8 @@ var (
 	// ErrQueueFull means that too many calls or parcels are waiting for this peer. Nothing was
 	// sent.
 	ErrQueueFull = errors.New("transport: the queue to the peer is full")
-	// ErrOldPeer means that the peer's protocol version cannot express the call or parcel.
-	// Nothing was sent.
-	ErrOldPeer = errors.New("transport: the peer runs a version that does not know what it is asked (about several policies at once, a quota, a concurrency limit, a receipt, a plain counter or a parcel); upgrade it")
+	// ErrOldPeer means that the peer's protocol version cannot express the call. Nothing was sent.
+	ErrOldPeer = errors.New("transport: the peer runs a version that does not support this call; finish the upgrade of all nodes")
 	// ErrDeadline means that no reply arrived in time. The call may have been charged, unless it
 	// was still queued; the error then also matches ErrNotSent.
 	ErrDeadline = errors.New("transport: no answer from the peer within the deadline")
@@ -65,10 +64,10 @@ const (
 	// been charged. No other code except CodeOK and CodeInDoubt charges.
 	CodeNotKept
 	// CodeElsewhere means that another node holds the key's counters. RefusedError.Holder is
-	// that node's ID, if it is known. Older peers get CodeNotOwner instead.
+	// that node's ID, if it is known.
 	CodeElsewhere
 	// CodeInDoubt means that a call with a durable limit has failed, but may have been applied.
-	// Older peers get CodeNotKept instead.
+	// Peers of release 0.3 or earlier get CodeNotKept instead.
 	CodeInDoubt
 )
 

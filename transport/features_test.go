@@ -60,7 +60,7 @@ func TestFeaturesSurviveTheWire(t *testing.T) {
 
 func TestOldPeerErrorNamesTheFeature(t *testing.T) {
 	t.Parallel()
-	_, c := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(protocolV6))
+	_, c := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(minProtocol))
 	for name, call := range sampleFeatures() {
 		if _, err := ask(c, time.Minute, call); !errors.Is(err, ErrOldPeer) || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
@@ -90,7 +90,7 @@ func TestOldPeerIsSentNoExcess(t *testing.T) {
 
 func TestOldPeerIsSentNoRepeatedSettlement(t *testing.T) {
 	t.Parallel()
-	for protocol, want := range map[uint8]byte{protocolV6: flagAllowed, protocolV7: flagRepeated} {
+	for protocol, want := range map[uint8]byte{minProtocol: flagAllowed, protocolV7: flagRepeated} {
 		results := []limiter.Result{{Allowed: true, Repeated: true}}
 		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
 		if got := appendResult(nil, &results[0])[0]; got != want {
@@ -105,7 +105,7 @@ func TestOldPeerIsSentNoPriority(t *testing.T) {
 	c := callOf(sampleLimits(t))
 	c.ID = limiter.CallID{Lo: 1}
 	c.Charges[1].LowPriority = true
-	for protocol := uint8(protocolV6); protocol <= maxProtocol; protocol++ {
+	for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
 		body, err := encodeCall(nil, c, protocol)
 		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || space.charges[1].LowPriority != (protocol >= protocolV8) {
 			t.Errorf("protocol %d: %+v (%v)", protocol, space.call.Charges, err)

@@ -22,17 +22,8 @@ type Feed interface {
 
 // feeder exchanges a feed's records with one peer.
 type feeder struct {
-	feed Feed   // nil if there is none or the peer is too old for it
+	feed Feed   // nil if there is none
 	sent uint64 // the number of the last change sent
-}
-
-// newFeeder returns a feeder that sends f's records to one peer. It sends nothing if the peer's
-// protocol version has no feeds.
-func newFeeder(f Feed, protocol uint8) feeder {
-	if protocol < protocolV3 {
-		return feeder{}
-	}
-	return feeder{feed: f}
 }
 
 // append appends frames with the records that were not sent yet. It stops after feedBurst bytes,

@@ -296,31 +296,17 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 	})
 }
 
-// No feed is sent to older peers, and nodes without a feed ignore it.
-func TestFeedNeedsSupportAtBothEnds(t *testing.T) {
+func TestClientWithoutAFeedIgnoresRecords(t *testing.T) {
 	t.Parallel()
-	for protocol := uint8(1); protocol < protocolV3; protocol++ {
-		atServer := holding(1)
-		atClient := holding(2)
-		o := oldPeer(protocol)
-		o.Feed = atClient
-		_, c := pair(t, ServerOptions{Feed: atServer}, o)
-		if _, err := ask(c, time.Minute, call(1, 1)); err != nil {
-			t.Error(err)
-		}
-		if !atServer.has(1) {
-			t.Errorf("a server of version %d was told %v", protocol, atServer.rows)
-		}
-	}
 	_, c := pair(t, ServerOptions{Feed: holding(1)}, ClientOptions{})
 	if _, err := ask(c, time.Minute, call(1, 1)); err != nil {
 		t.Errorf("without a feed: %v", err)
 	}
 }
 
-func TestOldClientsAreSentNoFeed(t *testing.T) {
+func TestFeedInEveryProtocol(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		for protocol := uint8(1); protocol <= protocolV3; protocol++ {
+		for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
 			m := newMemory()
 			startServer(t, ServerOptions{Listener: m, Feed: holding(1)})
 			conn, err := m.dial(t.Context(), "", "")
@@ -333,9 +319,7 @@ func TestOldClientsAreSentNoFeed(t *testing.T) {
 			peer.send(encodeHello(hi))
 			peer.expect(frameHello)
 			peer.send(appendPing(nil, framePing, 0, 1))
-			if protocol == protocolV3 {
-				peer.expect(frameFeed)
-			}
+			peer.expect(frameFeed)
 			peer.expect(framePong)
 		}
 	})

@@ -11,26 +11,22 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// The protocol versions of this package. Both ends use the highest that they share.
-//
-// Version 2 added holds and contended results. Version 3 added concurrency leases, receipts,
-// quotas, durable counters, cooldowns and the feed. Version 4 added parcels, CodeElsewhere,
-// Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
-// counter, and version 7 Refund, call IDs and origins. Version 8 added what callFeature
-// lists, and a result's Excess and Crossed. Version 9 added Execute. Version 10 added Unpooled,
-// Recheck, Tentative, FinalUpTo, Stamp and CodeInDoubt.
+// The protocol versions that this package speaks. Both ends use the highest that they share.
 const (
-	minProtocol, maxProtocol = 1, 10
-
-	protocolV2  = 2
-	protocolV3  = 3
-	protocolV4  = 4
-	protocolV5  = 5
-	protocolV6  = 6
-	protocolV7  = 7
-	protocolV8  = 8
-	protocolV9  = 9
+	// minProtocol is the version of release 0.2, the oldest release from which a rolling upgrade
+	// is supported. A peer that speaks only earlier versions is refused.
+	minProtocol = 6
+	// protocolV7 added Refund, call IDs, origins and a result's Repeated.
+	protocolV7 = 7
+	// protocolV8 added what callFeature lists, LowPriority, and a result's Excess and Crossed.
+	protocolV8 = 8
+	// protocolV9 added Execute. It is the version of release 0.3.
+	protocolV9 = 9
+	// protocolV10 added what featureOfV10 lists, Unpooled, Recheck, Tentative, FinalUpTo, Stamp,
+	// CodeInDoubt, the database of an Update and the Control of an Execute.
 	protocolV10 = 10
+
+	maxProtocol = protocolV10
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

@@ -47,10 +47,10 @@ func (r *refusal) Error() string {
 // is the ID that self expects to reach, or empty for any.
 func checkHello(self Identity, h *hello, wanted string) *refusal {
 	switch {
-	case h.max < minProtocol || h.min > maxProtocol:
-		return &refusal{reason: reasonVersion, detail: fmt.Sprintf(
-			"no common protocol version: %q (version %q) speaks %d to %d, %q (version %q) speaks %d to %d; run versions of the product that are closer together",
-			h.ID, h.Version, h.min, h.max, self.ID, self.Version, minProtocol, maxProtocol)}
+	case h.max < minProtocol:
+		return versionRefusal(self, h, "these versions cannot run together, so stop all older nodes and then upgrade them; see docs/upgrading.md")
+	case h.min > maxProtocol:
+		return versionRefusal(self, h, "run versions of the product that are closer together")
 	case h.Cluster != self.Cluster:
 		return &refusal{reason: reasonCluster, detail: fmt.Sprintf(
 			"%q belongs to another cluster than %q: label, identity key and protocol constants must be the same on all nodes", h.ID, self.ID)}
@@ -67,4 +67,11 @@ func checkHello(self Identity, h *hello, wanted string) *refusal {
 			"%q was looking for %q, but this address belongs to %q now", h.ID, h.wanted, self.ID)}
 	}
 	return nil
+}
+
+// versionRefusal refuses the node that sent h, because it shares no protocol version with self.
+func versionRefusal(self Identity, h *hello, remedy string) *refusal {
+	return &refusal{reason: reasonVersion, detail: fmt.Sprintf(
+		"no common protocol version: %q (version %q) speaks %d to %d, %q (version %q) speaks %d to %d; %s",
+		h.ID, h.Version, h.min, h.max, self.ID, self.Version, minProtocol, maxProtocol, remedy)}
 }

@@ -69,7 +69,7 @@ func TestCheckHello(t *testing.T) {
 	}{
 		{"welcome", "", func(*hello) {}, 0},
 		{"welcome by name", "n2", func(h *hello) { h.wanted = "n1" }, 0},
-		{"newer, but not too new", "", func(h *hello) { h.max = 9 }, 0},
+		{"newer, but not too new", "", func(h *hello) { h.max = maxProtocol + 1 }, 0},
 		{"too new", "", func(h *hello) {
 			h.min = maxProtocol + 1
 			h.max = maxProtocol + 1

@@ -12,8 +12,7 @@ import (
 // unused tokens (uvarint).
 const flagLoan = 0x10
 
-// appendLoan appends l to an encoded call, unless l is zero. An older peer gets the call without
-// it, and lends nothing.
+// appendLoan appends l to an encoded call, unless l is zero.
 func appendLoan(body []byte, l *limiter.Loan) []byte {
 	if *l == (limiter.Loan{}) {
 		return body

@@ -7,8 +7,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A loan and its tokens are exchanged with a peer that supports loans. An older peer gets the
-// call without the loan.
+// A loan and its tokens are exchanged in every protocol version.
 func TestLoansOnTheWire(t *testing.T) {
 	t.Parallel()
 	loan := limiter.Loan{ID: limiter.HoldID{Hi: 1, Lo: 2}, Want: 300, Back: limiter.HoldID{Hi: 4, Lo: 5}, Unused: 6}
@@ -23,11 +22,8 @@ func TestLoansOnTheWire(t *testing.T) {
 		_, c := pair(t, ServerOptions{Handler: lender}, oldPeer(latest))
 		for _, l := range []limiter.Loan{loan, {}} { // the second reuses the buffer of the first
 			asks := call(1, 1)
-			want := limiter.Result{Allowed: true, Remaining: 7}
+			want := limiter.Result{Allowed: true, Lent: int32(l.Want), Remaining: 7}
 			asks.Loan = l
-			if latest >= protocolV4 {
-				want.Lent = int32(l.Want)
-			}
 			if got, err := ask(c, time.Minute, asks); err != nil || got != want {
 				t.Errorf("protocol %d: %+v, %v; want %+v", latest, got, err, want)
 			}

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -41,39 +44,66 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// An older peer is sent only the calls that its version supports.
+// Whichever end dials, a peer below minProtocol is refused with advice for the operator.
+func TestTooOldPeerIsRefused(t *testing.T) {
+	const advice = "stop all older nodes and then upgrade them"
+	inBubble(t, func(t *testing.T) {
+		for protocol := uint8(1); protocol < minProtocol; protocol++ {
+			old := newHello(node("old"), "")
+			old.min = 1
+			old.max = protocol
+
+			m := newMemory()
+			startServer(t, ServerOptions{Listener: m})
+			oldClient := newScript(t, testkit.Value(m.dial(t.Context(), "", "")))
+			oldClient.send(encodeHello(old))
+			refused := testkit.Value(decodeRefusal(oldClient.expect(frameRefuse)))
+			if refused.reason != reasonVersion || !strings.Contains(refused.detail, advice) {
+				t.Errorf("a client of protocol %d was told: %v", protocol, refused)
+			}
+
+			m = newMemory()
+			c := startClient(t, ClientOptions{DialContext: m.dial})
+			oldServer := newScript(t, testkit.Value(m.Accept()))
+			oldServer.expect(frameHello)
+			oldServer.send(encodeHello(old))
+			synctest.Wait()
+			err := c.LastError()
+			if c.Reachable() || err == nil || !strings.Contains(err.Error(), advice) {
+				t.Errorf("a server of protocol %d: reachable %v, %v", protocol, c.Reachable(), err)
+			}
+		}
+	})
+}
+
+// The oldest supported peer is sent the calls that its version has, and no others.
 func TestOldPeerIsSentOnlySupportedCalls(t *testing.T) {
 	t.Parallel()
-	unit, quota, durable := call(1, 2), call(1, 2), call(1, 2) // at limits that an old peer does not know
+	unit := call(1, 2)
+	quota := call(1, 2)
+	durable := call(1, 2)
 	unit.Op = limiter.Peek
 	unit.Charges[0].Limit = sampleLeases()[0].Charges[0].Limit
 	quota.Charges[0].Limit.Algorithm = limiter.Quota
 	durable.Charges[0].Limit.Algorithm = limiter.FixedWindow
 	durable.Charges[0].Limit.Durable = true
-	ofV3 := slices.Concat(sampleLeases(), sampleReceipts(), []*limiter.Call{unit, quota, durable})
-	for _, row := range []struct {
-		latest         uint8
-		known, unknown []*limiter.Call
-	}{
-		{minProtocol, nil, append(sampleHolds(), ofV3...)},
-		{protocolV2, sampleHolds(), ofV3},
-		{protocolV3, append(sampleHolds(), ofV3...), nil},
-	} {
-		spent := &spendings{}
-		_, c := pair(t, ServerOptions{Handler: spent}, oldPeer(row.latest))
-		for _, call := range row.unknown {
-			if _, err := ask(c, time.Minute, call); !errors.Is(err, ErrOldPeer) {
-				t.Errorf("version %d, op %d: %v", row.latest, call.Op, err)
-			}
+	supported := slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts(), []*limiter.Call{unit, quota, durable, call(1, 2)})
+
+	spent := &spendings{}
+	_, c := pair(t, ServerOptions{Handler: spent}, oldPeer(minProtocol))
+	for _, call := range supported {
+		if r, err := ask(c, time.Minute, call); err != nil || !r.Allowed {
+			t.Errorf("op %d: %+v, %v", call.Op, r, err)
 		}
-		for _, call := range append(row.known, call(1, 2)) {
-			if r, err := ask(c, time.Minute, call); err != nil || !r.Allowed {
-				t.Errorf("version %d, op %d: %+v, %v", row.latest, call.Op, r, err)
-			}
-		}
-		if spent.total() == 0 {
-			t.Errorf("version %d: nothing arrived", row.latest)
-		}
+	}
+	if spent.total() == 0 {
+		t.Error("nothing arrived")
+	}
+
+	refund := call(1, 2)
+	refund.Op = limiter.Refund
+	if _, err := ask(c, time.Minute, refund); !errors.Is(err, ErrOldPeer) {
+		t.Errorf("a refund: %v", err)
 	}
 }
 
@@ -91,8 +121,7 @@ func (k *keeper) Handle(call *limiter.Call, results []limiter.Result) Verdict {
 	return k.spendings.Handle(call, results)
 }
 
-// An older peer gets the call without its cooldown.
-func TestOldPeerIsSentNoCooldowns(t *testing.T) {
+func TestCooldownsInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		asked := new(keeper)
@@ -104,15 +133,13 @@ func TestOldPeerIsSentNoCooldowns(t *testing.T) {
 		if r, err := ask(c, time.Minute, asks); err != nil || !r.Allowed || asked.total() != 2 {
 			t.Errorf("protocol %d: %+v, %v, %d spent", latest, r, err, asked.total())
 		}
-		knows := latest >= protocolV3
-		if got := asked.charge; (got.Cooldown == time.Minute) != knows || got.Extend != knows || asked.patient != knows {
+		if got := asked.charge; got.Cooldown != time.Minute || !got.Extend || !asked.patient {
 			t.Errorf("protocol %d: patient %v, %+v", latest, asked.patient, got)
 		}
 	}
 }
 
-// An older peer gets the call without Conserve.
-func TestOldPeerIsSentNoConserveFlag(t *testing.T) {
+func TestConserveInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		asked := new(keeper)
@@ -123,14 +150,13 @@ func TestOldPeerIsSentNoConserveFlag(t *testing.T) {
 			if r, err := ask(c, time.Minute, asks); err != nil || !r.Allowed {
 				t.Errorf("protocol %d: %+v, %v", latest, r, err)
 			}
-			if want := conserve && latest >= protocolV4; asked.conserve != want {
+			if asked.conserve != conserve {
 				t.Errorf("protocol %d: conserve %v became %v", latest, conserve, asked.conserve)
 			}
 		}
 	}
 }
 
-// An older client reads a contended denial as a plain denial.
 func TestContendedOnTheWire(t *testing.T) {
 	t.Parallel()
 	var r limiter.Result
@@ -141,21 +167,19 @@ func TestContendedOnTheWire(t *testing.T) {
 	}
 }
 
-// Parcels are not for peers of an older version.
-func TestOldPeerIsSentNoParcels(t *testing.T) {
+func TestParcelsInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		box := new(postbox)
 		_, c := pair(t, ServerOptions{Parcels: box}, oldPeer(latest))
 		_, err := c.Post(t.Context(), time.Now().Add(time.Minute), []byte("p"))
-		if old := latest < protocolV4; errors.Is(err, ErrOldPeer) != old || NotReceived(err) != old || box.n() == 0 != old {
+		if err != nil || box.n() != 1 {
 			t.Errorf("protocol %d: %v, %d arrived", latest, err, box.n())
 		}
 	}
 }
 
-// An older client is told that the owner is another node, not which.
-func TestOldClientIsSentNoHolder(t *testing.T) {
+func TestHolderInEveryProtocol(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
 			m := newMemory()
@@ -169,13 +193,9 @@ func TestOldClientIsSentNoHolder(t *testing.T) {
 			hi.max = protocol
 			peer.send(encodeHello(hi))
 			peer.expect(frameHello)
-			want := CodeNotOwner
-			if protocol >= protocolV4 {
-				want = CodeElsewhere
-			}
 			for cost := range int64(2) {
 				peer.send(batch(time.Second, encoded(t, call(2, cost))))
-				if got := peer.codes(); got[0] != want {
+				if got := peer.codes(); got[0] != CodeElsewhere {
 					t.Errorf("protocol %d: told %v", protocol, got[0])
 				}
 			}

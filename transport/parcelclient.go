@@ -12,7 +12,7 @@ import (
 // parcels arrive in the order in which they were posted, interleaved with calls and heartbeats.
 // A parcel is never sent twice. Post does not modify or retain parcel.
 //
-// The peer has not processed the parcel after [ErrDown], [ErrQueueFull], [ErrOldPeer],
+// The peer has not processed the parcel after [ErrDown], [ErrQueueFull],
 // [ErrNotSent] or a *[RefusedError] (CodeLate if it arrived after its deadline, CodeInvalid if
 // the peer has no ParcelHandler). It may have after [ErrDeadline], [ErrBroken] or the error of
 // ctx, unless the error also matches ErrNotSent. [NotReceived] distinguishes these cases.
@@ -48,8 +48,6 @@ func (s *session) enqueueParcel(bytes []byte, deadline time.Duration) (*parcel, 
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	switch {
-	case s.protocol < protocolV4:
-		return nil, ErrOldPeer
 	case s.ended || s.leaving || (s.health.timeout == nil && !s.health.up(now)):
 		return nil, ErrDown
 	case deadline <= now:

@@ -7,7 +7,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A peer of protocol 4 or older would reject a call with a purpose, so it is asked without.
 func TestPurposeOnTheWire(t *testing.T) {
 	t.Parallel()
 	tell := handlerFunc(func(call *limiter.Call, results []limiter.Result) Code {
@@ -19,13 +18,9 @@ func TestPurposeOnTheWire(t *testing.T) {
 		// The server reuses its call, so the last must not inherit a purpose.
 		for _, purpose := range []limiter.Purpose{limiter.ForEstimate, limiter.ForReconcile, limiter.ForCheck} {
 			asks := call(1, 1)
-			want := limiter.ForCheck
 			asks.Purpose = purpose
-			if latest >= protocolV5 {
-				want = purpose
-			}
-			if got, err := ask(c, time.Minute, asks); err != nil || got.Remaining != int64(want) {
-				t.Errorf("protocol %d: purpose %d arrived as %d, want %d: %v", latest, purpose, got.Remaining, want, err)
+			if got, err := ask(c, time.Minute, asks); err != nil || got.Remaining != int64(purpose) {
+				t.Errorf("protocol %d: purpose %d arrived as %d: %v", latest, purpose, got.Remaining, err)
 			}
 		}
 	}

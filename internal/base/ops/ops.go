@@ -18,7 +18,7 @@ type Properties struct {
 	Repeatable bool
 	// NeedsHold and NeedsLease say which IDs the call must have.
 	NeedsHold, NeedsLease bool
-	// Protocol is the lowest version of the peer protocol that has the operation.
+	// Protocol is the lowest supported version of the peer protocol that has the operation.
 	Protocol uint8
 }
 
@@ -44,17 +44,17 @@ const (
 
 // table has a row for every byte, so that a lookup needs no bounds check.
 var table = [256]Properties{
-	take:    {Protocol: 1, Asks: true, Charges: true, Writes: true},
-	peek:    {Protocol: 1, Repeatable: true},
-	reset:   {Protocol: 1, Writes: true},
-	hold:    {Protocol: 2, Asks: true, Repeatable: true, NeedsHold: true},
-	confirm: {Protocol: 2, Charges: true, Confirms: true, Writes: true, NeedsHold: true},
-	cancel:  {Protocol: 2, NeedsHold: true},
-	acquire: {Protocol: 3, Asks: true, Charges: true, Occupies: true, Writes: true, NeedsLease: true},
-	renew:   {Protocol: 3, NeedsLease: true},
-	release: {Protocol: 3, NeedsLease: true},
-	occupy:  {Protocol: 3, Charges: true, Confirms: true, Occupies: true, Writes: true, NeedsHold: true, NeedsLease: true},
-	settle:  {Protocol: 3, Corrects: true, Writes: true},
+	take:    {Protocol: 6, Asks: true, Charges: true, Writes: true},
+	peek:    {Protocol: 6, Repeatable: true},
+	reset:   {Protocol: 6, Writes: true},
+	hold:    {Protocol: 6, Asks: true, Repeatable: true, NeedsHold: true},
+	confirm: {Protocol: 6, Charges: true, Confirms: true, Writes: true, NeedsHold: true},
+	cancel:  {Protocol: 6, NeedsHold: true},
+	acquire: {Protocol: 6, Asks: true, Charges: true, Occupies: true, Writes: true, NeedsLease: true},
+	renew:   {Protocol: 6, NeedsLease: true},
+	release: {Protocol: 6, NeedsLease: true},
+	occupy:  {Protocol: 6, Charges: true, Confirms: true, Occupies: true, Writes: true, NeedsHold: true, NeedsLease: true},
+	settle:  {Protocol: 6, Corrects: true, Writes: true},
 	update:  {Protocol: 6},
 	refund:  {Protocol: 7, Corrects: true, Writes: true},
 	pause:   {Protocol: 8},
