@@ -25,9 +25,9 @@ func BenchmarkQuiet(b *testing.B) {
 	benchmarkQuiet(b, c)
 }
 
-// BenchmarkQuietBesideParcels is the same while parcels and answers of 1 MiB keep
+// BenchmarkQuietBesideMessages is the same while messages and answers of 1 MiB keep
 // the connection busy.
-func BenchmarkQuietBesideParcels(b *testing.B) {
+func BenchmarkQuietBesideMessages(b *testing.B) {
 	_, c := pair(b, ServerOptions{Handler: admits, Parcels: new(echo)}, ClientOptions{})
 	ctx, cancel := context.WithCancel(b.Context())
 	var wg sync.WaitGroup
@@ -35,8 +35,8 @@ func BenchmarkQuietBesideParcels(b *testing.B) {
 	defer cancel()
 	for range 4 {
 		wg.Go(func() {
-			for parcel := make([]byte, longParcel); ctx.Err() == nil; {
-				_, _ = c.Post(ctx, time.Now().Add(time.Minute), parcel)
+			for message := make([]byte, longMessage); ctx.Err() == nil; {
+				_, _ = c.Post(ctx, time.Now().Add(time.Minute), message)
 			}
 		})
 	}
@@ -45,7 +45,7 @@ func BenchmarkQuietBesideParcels(b *testing.B) {
 
 type echo struct{}
 
-func (*echo) Receive(_ string, parcel []byte) []byte { return slices.Clone(parcel) }
+func (*echo) Receive(_ string, message []byte) []byte { return slices.Clone(message) }
 
 func benchmarkQuiet(b *testing.B, c *Client) {
 	ca := call(1, 1)

@@ -46,7 +46,7 @@ type ClientOptions struct {
 	Window int
 	// Timeout returns how long the peer may be silent before the session is down. It is called
 	// often and must not block. If it is set, an idle session sends three pings in that time, a
-	// session is up again as soon as the peer answers, and parcels are sent whenever there is a
+	// session is up again as soon as the peer answers, and messages are sent whenever there is a
 	// connection. If it is nil, the timeout is 300 ms, a ping is sent every 50 ms, and a session
 	// that was down stays down for a second.
 	Timeout func() time.Duration
@@ -64,7 +64,7 @@ type ClientOptions struct {
 	silence time.Duration
 }
 
-// Client sends calls and parcels to one peer. It keeps one connection at a time, and redials
+// Client sends calls and messages to one peer. It keeps one connection at a time, and redials
 // when that is lost. It is safe for concurrent use.
 type Client struct {
 	options ClientOptions

@@ -22,14 +22,14 @@ type conn struct {
 	in     *frameReader
 	out    *frameWriter
 	// writeLock holds a token during a write. Unlike a mutex, it passes directly to a waiter, so
-	// a reply waits for at most one part of a parcel's answer.
+	// a reply waits for at most one part of a message's answer.
 	writeLock chan struct{}
 	peer      string // the peer's ID
 	protocol  uint8  // negotiated protocol version
 
 	deferred    deferredReplies
 	answers     answerQueue
-	parcel      []byte // the parts received of an incomplete parcel
+	message     []byte // the parts received of an incomplete message
 	buf         []byte // frames to be written
 	replies     []byte // the replies of the frameReplies being built
 	peerDigest  uint64 // the peer's digest, as last seen
@@ -99,8 +99,8 @@ func (c *conn) readFrames() error {
 			err = c.handleCalls(body, arrived)
 		case framePing:
 			err = c.handlePing(body)
-		case frameParcel:
-			err = c.handleParcelPart(body, arrived)
+		case frameMessage:
+			err = c.handleMessagePart(body, arrived)
 		case frameState:
 			c.mergePlacement(body)
 		case frameFeed:

@@ -9,7 +9,7 @@
 //
 // The connection also carries heartbeats, which keep [Client.Reachable] current, and new records
 // of each end's [Feed]. Both ends send the digest of their [Placement] with calls and replies,
-// and send its state when the digests differ. A parcel is an opaque message of up to 32 MiB,
+// and send its state when the digests differ. A message is up to 32 MiB of opaque bytes,
 // such as the counters of a partition; [Client.Post] sends one to the peer's [ParcelHandler],
 // interleaved with calls. [SecretTLS] and [Certificates] configure mutual TLS, which admits only
 // members.

@@ -10,7 +10,7 @@ import (
 var (
 	// ErrDown means that there is no live session. Nothing was sent.
 	ErrDown = errors.New("transport: no live session with the peer")
-	// ErrQueueFull means that too many calls or parcels are waiting for this peer. Nothing was
+	// ErrQueueFull means that too many calls or messages are waiting for this peer. Nothing was
 	// sent.
 	ErrQueueFull = errors.New("transport: the queue to the peer is full")
 	// ErrOldPeer means that the peer's protocol version cannot express the call. Nothing was sent.
@@ -21,7 +21,7 @@ var (
 	// ErrBroken means that the connection ended after the call may have been sent. It may have
 	// been charged.
 	ErrBroken = errors.New("transport: the connection to the peer broke before it answered")
-	// ErrNotSent means that a call or parcel was abandoned before all of it was sent, so the
+	// ErrNotSent means that a call or message was abandoned before all of it was sent, so the
 	// peer does not process it. The error also wraps the reason.
 	ErrNotSent = errors.New("transport: not sent")
 
@@ -32,7 +32,7 @@ var (
 func notSent(reason error) error { return fmt.Errorf("%w: %w", ErrNotSent, reason) }
 
 // NotReceived reports whether an error of [Client.Post] proves that the peer did not process the
-// parcel. After any other error, it may have.
+// message. After any other error, it may have.
 func NotReceived(err error) bool {
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		return refused.Code != CodeInDoubt

@@ -36,8 +36,8 @@ const (
 	frameBye
 	// frameFeed holds records of the sender's feed.
 	frameFeed
-	// frameParcel holds a part of a parcel, and frameAnswer a part of the answer to one.
-	frameParcel
+	// frameMessage holds a part of a message, and frameAnswer a part of the answer to one.
+	frameMessage
 	frameAnswer
 )
 

@@ -107,15 +107,15 @@ func FuzzReply(f *testing.F) {
 }
 
 func FuzzPart(f *testing.F) {
-	f.Add((&part{digest: 7, status: 1e6, bytes: []byte("the end")}).append(nil, frameParcel)[headerBytes:])
+	f.Add((&part{digest: 7, status: 1e6, bytes: []byte("the end")}).append(nil, frameMessage)[headerBytes:])
 	f.Add((&part{status: uint64(CodeLate)}).append(nil, frameAnswer)[headerBytes:])
-	f.Add((&part{rest: MaxParcelBytes, bytes: []byte("too much")}).append(nil, frameParcel)[headerBytes:])
+	f.Add((&part{rest: MaxParcelBytes, bytes: []byte("too much")}).append(nil, frameMessage)[headerBytes:])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		p, err := decodePart(body)
 		if err != nil {
 			return
 		}
-		again, err := decodePart(p.append(nil, frameParcel)[headerBytes:])
+		again, err := decodePart(p.append(nil, frameMessage)[headerBytes:])
 		if err != nil || again.digest != p.digest || again.status != p.status || again.rest != p.rest || !bytes.Equal(again.bytes, p.bytes) {
 			t.Errorf("%+v became %+v, %v", p, again, err)
 		}

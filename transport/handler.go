@@ -35,11 +35,11 @@ type Later func(within time.Duration) Verdict
 // ParcelHandler receives the messages that [Client.Post] sends. Several connections call it
 // concurrently.
 type ParcelHandler interface {
-	// Receive handles a parcel from the peer with the ID from. It returns an answer of at most
-	// [MaxParcelBytes], which must not be modified afterwards. The parcels of one connection
+	// Receive handles a message from the peer with the ID from. It returns an answer of at most
+	// [MaxParcelBytes], which must not be modified afterwards. The messages of one connection
 	// arrive in the order in which they were posted. Receive runs in the connection's read loop,
-	// so it must not block. parcel is valid only during the call.
-	Receive(from string, parcel []byte) (answer []byte)
+	// so it must not block. message is valid only during the call.
+	Receive(from string, message []byte) (answer []byte)
 }
 
 // Placement is a node's view of which node owns which keys. The ends of a connection compare

@@ -5,7 +5,7 @@ import "time"
 // health decides whether a session is up, from what was sent and answered. Times are on the
 // client's clock. It is not safe for concurrent use.
 //
-// The proof of life is the send time of the latest message that the peer has answered, and a
+// The proof of life is the send time of the latest request that the peer has answered, and a
 // session is down when that is too old. The time of the answer is not used: an answer that sat
 // in a buffer while this process was stalled proves nothing about the present.
 type health struct {
@@ -26,7 +26,7 @@ type health struct {
 	proof time.Duration
 	// strictProof is like proof, but starts with the time before the hello was sent.
 	strictProof time.Duration
-	// waiting is set from the sending of a message until an answer leaves no call or parcel open.
+	// waiting is set from the sending of a request until an answer leaves no call or message open.
 	// since is when that began.
 	waiting bool
 	since   time.Duration
@@ -78,7 +78,7 @@ func (h *health) connected(now time.Duration, first bool) {
 	}
 }
 
-// sent records that a message was sent that the peer will answer.
+// sent records that a request was sent that the peer will answer.
 func (h *health) sent(now time.Duration) {
 	if h.wasStalled(now) {
 		h.resumed = now
@@ -90,7 +90,7 @@ func (h *health) sent(now time.Duration) {
 	}
 }
 
-// answered records an answer to a message sent at sentAt. more is set if calls or parcels
+// answered records an answer to a request sent at sentAt. more is set if calls or messages
 // still await answers.
 func (h *health) answered(now, sentAt time.Duration, more bool) {
 	if h.age(now) >= h.downAfter() {
@@ -101,7 +101,7 @@ func (h *health) answered(now, sentAt time.Duration, more bool) {
 	h.waiting = more
 }
 
-// age returns how long ago the latest message that the peer has answered was sent. For an
+// age returns how long ago the latest request that the peer has answered was sent. For an
 // on-demand session, only time spent waiting for an answer counts.
 func (h *health) age(now time.Duration) time.Duration {
 	switch {

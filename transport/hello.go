@@ -39,7 +39,7 @@ type hello struct {
 	wanted   string // the ID that the client expects to reach, or empty for any
 }
 
-// newHello returns this node's handshake message. wanted is the ID that the peer must have, or
+// newHello returns this node's hello. wanted is the ID that the peer must have, or
 // empty for any.
 func newHello(self Identity, wanted string) *hello {
 	return &hello{Identity: self, min: minProtocol, max: maxProtocol, wanted: wanted}

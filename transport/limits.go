@@ -10,7 +10,7 @@ import (
 const (
 	// MaxStateBytes bounds the state of a [Placement].
 	MaxStateBytes = 1 << 20
-	// MaxParcelBytes bounds a parcel, and the answer to it.
+	// MaxParcelBytes bounds a message, and the answer to it.
 	MaxParcelBytes = 32 << 20
 
 	maxFrameBytes    = MaxStateBytes + 64
@@ -28,17 +28,17 @@ const (
 	// second at 20 Mbit/s.
 	feedBurst = 256 << 10
 
-	// partBytes bounds the part of a parcel or answer in one frame.
+	// partBytes bounds the part of a message or answer in one frame.
 	partBytes = bufferBytes - 64
-	// parcelBurst is how many bytes of parcels are written before calls get a turn. One write
+	// messageBurst is how many bytes of messages are written before calls get a turn. One write
 	// then fits in a buffer that reuse keeps.
-	parcelBurst = 2 * partBytes
-	// maxParcels and parcelWindow bound the number and bytes of parcels that were started and
-	// are not answered yet. A single parcel may exceed the window.
-	maxParcels   = 64
-	parcelWindow = 1 << 20
-	// maxParcelsWaiting bounds the parcels that wait for room in the window.
-	maxParcelsWaiting = 1024
+	messageBurst = 2 * partBytes
+	// maxMessages and messageWindow bound the number and bytes of messages that were started and
+	// are not answered yet. A single message may exceed the window.
+	maxMessages   = 64
+	messageWindow = 1 << 20
+	// maxMessagesWaiting bounds the messages that wait for room in the window.
+	maxMessagesWaiting = 1024
 
 	// maxEntryBytes is more than one encoded call or reply can take, except for an Execute or a long stamp.
 	maxEntryBytes = 128 + limiter.MaxCharges*(192+maxZoneBytes)

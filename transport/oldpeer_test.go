@@ -167,7 +167,7 @@ func TestContendedOnTheWire(t *testing.T) {
 	}
 }
 
-func TestParcelsInEveryProtocol(t *testing.T) {
+func TestMessagesInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		box := new(postbox)

@@ -34,7 +34,8 @@ type ServerOptions struct {
 	Prefetch func(subject limiter.Subject, tag uint64)
 	// Placement is this node's placement. Required.
 	Placement Placement
-	// Parcels receives parcels. If it is nil, they are refused with CodeInvalid.
+	// Parcels receives the messages that peers send with [Client.Post]. If it is nil, they are
+	// refused with CodeInvalid.
 	Parcels ParcelHandler
 	// Feed is this node's feed. It may be nil.
 	Feed Feed
@@ -159,8 +160,8 @@ func (s *Server) isClosing() bool {
 // CodeClosing until they disconnect or a second has passed. If ctx ends first, Close cuts the
 // connections and returns the context's error. It is idempotent.
 //
-// Parcels that still arrive are handled as usual, but a notified peer starts no new ones. A node
-// must therefore finish any exchange of parcels before it closes its server.
+// Messages that still arrive are handled as usual, but a notified peer starts no new ones. A node
+// must therefore finish any exchange of messages before it closes its server.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	var err error

@@ -129,8 +129,8 @@ func TestMalformedClientFrames(t *testing.T) {
 		"an empty batch":        {byte(frameCalls), 0, 0, 0, 0},
 		"a batch cut short":     closeFrame(append(binary.LittleEndian.AppendUint64(openFrame(nil, frameCalls), 0), 1, 1, 9), 0),
 		"too many calls":        batch(time.Second, many...),
-		"an overlong parcel":    (&part{status: 1e6, rest: MaxParcelBytes, bytes: []byte("1")}).append(nil, frameParcel),
-		"half a parcel's head":  closeFrame(append(openFrame(nil, frameParcel), make([]byte, 9)...), 0),
+		"an overlong message":   (&part{status: 1e6, rest: MaxParcelBytes, bytes: []byte("1")}).append(nil, frameMessage),
+		"half a message's head": closeFrame(append(openFrame(nil, frameMessage), make([]byte, 9)...), 0),
 		"an overlong ping":      closeFrame(append(openFrame(nil, framePing), make([]byte, 30)...), 0),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,7 @@ type session struct {
 	health        health
 	queue         callQueue
 	slots         slotTable
-	parcels       parcelQueue
+	messages      messageQueue
 	pings         pingLog
 	lastSent      time.Duration
 	throttle      stateThrottle
@@ -109,7 +109,7 @@ func (s *session) end(cause error) {
 }
 
 // run runs the reader and the writer until the session ends. It then fails the remaining calls
-// and parcels, and returns the cause.
+// and messages, and returns the cause.
 func (s *session) run() error {
 	read := make(chan struct{})
 	go func() {
@@ -127,15 +127,15 @@ func (s *session) run() error {
 			p.finish(nil, ErrBroken)
 		}
 	}
-	s.parcels.failOpen()
+	s.messages.failOpen()
 	return s.cause
 }
 
-// failQueued fails the calls and parcels that were not sent. The caller must hold the lock.
+// failQueued fails the calls and messages that were not sent. The caller must hold the lock.
 func (s *session) failQueued() {
 	for p := s.queue.first; p != nil; p = s.queue.first {
 		s.queue.remove(p)
 		p.finish(nil, ErrDown)
 	}
-	s.parcels.failWaiting()
+	s.messages.failWaiting()
 }

@@ -119,12 +119,12 @@ func (s *session) handlePong(body []byte) error {
 	return nil
 }
 
-// recordAnswer records that a message sent at sentAt has been answered. The caller must hold the
+// recordAnswer records that a request sent at sentAt has been answered. The caller must hold the
 // lock.
 func (s *session) recordAnswer(now, sentAt time.Duration) {
 	// Pings in flight do not count. If a round trip takes longer than their interval, there is
 	// always one, and an on-demand session would never become idle again.
-	callsWait := s.slots.used > 0 || s.parcels.hasOpen()
+	callsWait := s.slots.used > 0 || s.messages.hasOpen()
 	s.health.answered(now, sentAt, callsWait)
 }
 

@@ -57,7 +57,7 @@ func (s *session) nextFrames(buf []byte) (frames []byte, wait time.Duration, err
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	switch {
-	case s.leaving && s.slots.used == 0 && !s.parcels.hasOpen():
+	case s.leaving && s.slots.used == 0 && !s.messages.hasOpen():
 		return nil, 0, errLeaving
 	case s.health.shouldRedial(now):
 		return nil, 0, errSilent
@@ -75,12 +75,12 @@ func (s *session) nextFrames(buf []byte) (frames []byte, wait time.Duration, err
 		s.pingRequested = false
 		s.health.sent(now)
 	}
-	// Only the last part of a parcel is answered, so only that can postpone a ping.
+	// Only the last part of a message is answered, so only that can postpone a ping.
 	before = len(buf)
-	buf = s.parcels.append(buf, digest, now)
+	buf = s.messages.append(buf, digest, now)
 	if len(buf) > before {
 		s.health.sent(now)
-		if s.health.timeout != nil && !s.pingRequested && s.parcels.awaitingAnswer() != nil {
+		if s.health.timeout != nil && !s.pingRequested && s.messages.awaitingAnswer() != nil {
 			s.lastSent = now
 		}
 	}

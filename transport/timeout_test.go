@@ -96,8 +96,8 @@ func TestIdleSessionPingsThreeTimesPerTimeout(t *testing.T) {
 	})
 }
 
-// With a Timeout, a session that is down still sends parcels, and one answer brings it up.
-func TestParcelRevivesSessionWithTimeout(t *testing.T) {
+// With a Timeout, a session that is down still sends messages, and one answer brings it up.
+func TestMessageRevivesSessionWithTimeout(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		box := new(postbox)
@@ -111,7 +111,7 @@ func TestParcelRevivesSessionWithTimeout(t *testing.T) {
 			t.Fatalf("a call after the timeout: %v, want ErrDown", err)
 		}
 		if _, err := c.Post(t.Context(), time.Now().Add(time.Second), []byte("p")); err != nil || box.n() != 1 {
-			t.Fatalf("%d parcels arrived: %v", box.n(), err)
+			t.Fatalf("%d messages arrived: %v", box.n(), err)
 		}
 		synctest.Wait()
 		if !c.Reachable() {

@@ -428,14 +428,14 @@ func TestAnswersAfterTheDeadlineAreDropped(t *testing.T) {
 
 func TestMalformedServerFrames(t *testing.T) {
 	for name, answer := range map[string][]byte{
-		"an answer to nothing":   closeFrame(appendReply(append(openFrame(nil, frameReplies), make([]byte, 8)...), 0, Verdict{}, make([]limiter.Result, 1)), 0),
-		"an answer to no parcel": (&part{}).append(nil, frameAnswer),
-		"a pong without a ping":  appendPing(nil, framePong, 0, 9),
-		"a pong that is short":   closeFrame(append(openFrame(nil, framePong), 1), 0),
-		"a frame for servers":    appendPing(nil, framePing, 0, 1),
-		"no digest":              closeFrame(append(openFrame(nil, frameReplies), 1), 0),
-		"an unknown kind":        {99, 0, 0, 0, 0},
-		"a length out of range":  {byte(frameReplies), 0xff, 0xff, 0xff, 0xff},
+		"an answer to nothing":    closeFrame(appendReply(append(openFrame(nil, frameReplies), make([]byte, 8)...), 0, Verdict{}, make([]limiter.Result, 1)), 0),
+		"an answer to no message": (&part{}).append(nil, frameAnswer),
+		"a pong without a ping":   appendPing(nil, framePong, 0, 9),
+		"a pong that is short":    closeFrame(append(openFrame(nil, framePong), 1), 0),
+		"a frame for servers":     appendPing(nil, framePing, 0, 1),
+		"no digest":               closeFrame(append(openFrame(nil, frameReplies), 1), 0),
+		"an unknown kind":         {99, 0, 0, 0, 0},
+		"a length out of range":   {byte(frameReplies), 0xff, 0xff, 0xff, 0xff},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {

@@ -377,9 +377,9 @@ func TestNumbersOnTheWire(t *testing.T) {
 	if want := []byte{5, 9, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 1}; !bytes.Equal(frame, want) {
 		t.Errorf("a ping is written as %v, want %v", frame, want)
 	}
-	frame = (&part{digest: 9, status: 2, rest: 3, bytes: []byte{4}}).append(nil, frameParcel)
+	frame = (&part{digest: 9, status: 2, rest: 3, bytes: []byte{4}}).append(nil, frameMessage)
 	if want := []byte{10, 11, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 2, 3, 4}; !bytes.Equal(frame, want) {
-		t.Errorf("a parcel is written as %v, want %v", frame, want)
+		t.Errorf("a message is written as %v, want %v", frame, want)
 	}
 	if n := binary.LittleEndian.Uint32(encodeHello(newHello(node("n"), ""))[5:]); n != magic {
 		t.Errorf("a hello begins with %x", n)

@@ -71,8 +71,8 @@ func (e classifiedError) Unwrap() error { return e.error }
 func (e classifiedError) Is(target error) bool { return target == e.class }
 
 // Post implements base.Peer.
-func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {
-	answer, err := s.client.Post(ctx, deadline, parcel)
+func (s session) Post(ctx context.Context, deadline time.Time, message []byte) ([]byte, error) {
+	answer, err := s.client.Post(ctx, deadline, message)
 	if transport.NotReceived(err) {
 		err = fmt.Errorf("%w: %w", cluster.ErrNotSent, err)
 	}

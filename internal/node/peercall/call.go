@@ -82,9 +82,9 @@ func call(ctx context.Context, peer base.Peer, service string, request []byte) (
 	rand.Read(id[:])
 	deadline, _ := ctx.Deadline()
 	poll := append([]byte(prefix), id[:]...)
-	parcel := slices.Concat(poll, []byte{byte(len(service))}, []byte(service), request)
-	for pause := firstPoll; ; parcel, pause = poll, min(2*pause, lastPoll) {
-		answer, err := peer.Post(ctx, deadline, parcel)
+	message := slices.Concat(poll, []byte{byte(len(service))}, []byte(service), request)
+	for pause := firstPoll; ; message, pause = poll, min(2*pause, lastPoll) {
+		answer, err := peer.Post(ctx, deadline, message)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 		}

@@ -1,7 +1,7 @@
 // Package peercall lets a node call named services on the other members of its cluster.
 //
-// A request travels as a parcel of the peer protocol, so it has that protocol's
-// authentication and encryption. The receiver of parcels must not block. A handler that may
+// A request travels as a message of the peer protocol, so it has that protocol's
+// authentication and encryption. The receiver of messages must not block. A handler that may
 // block therefore runs as a job, and the caller polls for the response:
 //
 //	request:  prefix, job ID, length of the service's name, name, body

@@ -16,7 +16,7 @@ import (
 	"github.com/murmurate/murmurate/transport"
 )
 
-// directPeer hands parcels to a handler.
+// directPeer hands messages to a handler.
 type directPeer struct {
 	base.Peer
 	handler transport.ParcelHandler
@@ -24,8 +24,8 @@ type directPeer struct {
 
 func (p directPeer) Reachable() bool { return true }
 
-func (p directPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
-	return p.handler.Receive("n1", parcel), nil
+func (p directPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte, error) {
+	return p.handler.Receive("n1", message), nil
 }
 
 // callerOf returns the exchange of n1, whose peer n2 is handler.
@@ -37,7 +37,7 @@ func callerOf(handler transport.ParcelHandler) *Exchange {
 	return x
 }
 
-// An older node gives every parcel to its ownership protocol.
+// An older node gives every message to its ownership protocol.
 func TestOlderNodeIsRecognized(t *testing.T) {
 	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	custody := driver.New(driver.Options{Table: table, Clock: base.NewClock()})
@@ -72,9 +72,9 @@ func TestRefusals(t *testing.T) {
 		refuses("slow", nil, ErrUnreachable.Error())
 
 		id := strings.Repeat("x", len(jobID{}))
-		for parcel, want := range map[string]string{"x": "malformed", id + "\x09fail": "malformed", id: "restarted"} {
-			if got := handler.Receive("n1", []byte(prefix+parcel)); !bytes.Contains(got, []byte(want)) {
-				t.Errorf("%q: answer %q, want %s", parcel, got, want)
+		for message, want := range map[string]string{"x": "malformed", id + "\x09fail": "malformed", id: "restarted"} {
+			if got := handler.Receive("n1", []byte(prefix+message)); !bytes.Contains(got, []byte(want)) {
+				t.Errorf("%q: answer %q, want %s", message, got, want)
 			}
 		}
 

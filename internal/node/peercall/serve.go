@@ -11,7 +11,7 @@ import (
 )
 
 // prefix begins with an empty header of the ownership protocol. A node of a release without
-// this package therefore ignores the parcel, and its answer lacks the prefix.
+// this package therefore ignores the message, and its answer lacks the prefix.
 const prefix = "\x00call1"
 
 // The statuses of an answer. They travel between nodes.
@@ -44,15 +44,15 @@ type interceptor struct {
 	next     transport.ParcelHandler
 }
 
-// Intercept returns a handler that answers the parcels of x, and passes all others to next.
+// Intercept returns a handler that answers the messages of x, and passes all others to next.
 func (x *Exchange) Intercept(next transport.ParcelHandler) transport.ParcelHandler {
 	return interceptor{x, next}
 }
 
-func (i interceptor) Receive(from string, parcel []byte) []byte {
-	rest, ours := bytes.CutPrefix(parcel, []byte(prefix))
+func (i interceptor) Receive(from string, message []byte) []byte {
+	rest, ours := bytes.CutPrefix(message, []byte(prefix))
 	if !ours {
-		return i.next.Receive(from, parcel)
+		return i.next.Receive(from, message)
 	}
 	if len(rest) < len(jobID{}) {
 		return result(nil, errMalformed)

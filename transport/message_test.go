@@ -17,25 +17,25 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// longParcel takes the session's whole window.
-const longParcel = parcelWindow
+// longMessage takes the session's whole window.
+const longMessage = messageWindow
 
-// postbox is a ParcelHandler that records and echoes parcels.
+// postbox is a ParcelHandler that records and echoes messages.
 type postbox struct {
-	slow time.Duration // the time to handle a parcel
+	slow time.Duration // the time to handle a message
 
 	mu  sync.Mutex
 	got [][]byte
 }
 
-func (p *postbox) Receive(from string, parcel []byte) []byte {
+func (p *postbox) Receive(from string, message []byte) []byte {
 	time.Sleep(p.slow)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if from != "client" {
 		return []byte("from whom?")
 	}
-	p.got = append(p.got, bytes.Clone(parcel))
+	p.got = append(p.got, bytes.Clone(message))
 	return p.got[len(p.got)-1]
 }
 
@@ -51,11 +51,11 @@ type posted struct {
 	err    error
 }
 
-// posting starts to post a parcel and returns where its outcome will be.
-func posting(c *Client, within time.Duration, parcel []byte) chan posted {
+// posting starts to post a message and returns where its outcome will be.
+func posting(c *Client, within time.Duration, message []byte) chan posted {
 	outcome := make(chan posted, 1)
 	go func() {
-		answer, err := c.Post(context.Background(), time.Now().Add(within), parcel)
+		answer, err := c.Post(context.Background(), time.Now().Add(within), message)
 		outcome <- posted{answer, err}
 	}()
 	synctest.Wait()
@@ -89,7 +89,7 @@ func (c *narrowConn) Write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// part returns the next part of a parcel. Pings before it are not answered.
+// part returns the next part of a message. Pings before it are not answered.
 func (s *script) part() part {
 	s.t.Helper()
 	for {
@@ -98,7 +98,7 @@ func (s *script) part() part {
 			continue
 		}
 		p, bad := decodePart(body)
-		if k != frameParcel || err != nil || bad != nil {
+		if k != frameMessage || err != nil || bad != nil {
 			s.t.Fatalf("got a frame of kind %d, %v, %v", k, err, bad)
 		}
 		p.bytes = bytes.Clone(p.bytes)
@@ -106,7 +106,7 @@ func (s *script) part() part {
 	}
 }
 
-func TestParcelsArriveInOrder(t *testing.T) {
+func TestMessagesArriveInOrder(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box := new(postbox)
 		m := narrow{newMemory()}
@@ -118,24 +118,24 @@ func TestParcelsArriveInOrder(t *testing.T) {
 		for i := range 200 {
 			size := []int{1, 0, 100, partBytes, partBytes + 1, 5 * partBytes}[i%6]
 			if i == 50 {
-				size = longParcel
+				size = longMessage
 			}
 			sent = append(sent, bytes.Repeat([]byte{byte(i)}, size))
 			outcomes = append(outcomes, posting(c, time.Minute, sent[i]))
 		}
 		for i, outcome := range outcomes {
 			if o := <-outcome; o.err != nil || !bytes.Equal(o.answer, sent[i]) {
-				t.Errorf("parcel %d: an answer of %d bytes, %v", i, len(o.answer), o.err)
+				t.Errorf("message %d: an answer of %d bytes, %v", i, len(o.answer), o.err)
 			}
 		}
 		if !slices.EqualFunc(box.got, sent, bytes.Equal) {
-			t.Errorf("%d parcels arrived, not as they were posted", len(box.got))
+			t.Errorf("%d messages arrived, not as they were posted", len(box.got))
 		}
 	})
 }
 
-// Calls and heartbeats get through while parcels fill the connection both ways for seconds.
-func TestParcelsDoNotBlockCalls(t *testing.T) {
+// Calls and heartbeats get through while messages fill the connection both ways for seconds.
+func TestMessagesDoNotBlockCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box := new(postbox)
 		m := narrow{newMemory()}
@@ -144,7 +144,7 @@ func TestParcelsDoNotBlockCalls(t *testing.T) {
 		time.Sleep(time.Second)
 		var outcomes []chan posted
 		for range 50 {
-			outcomes = append(outcomes, posting(c, time.Minute, make([]byte, longParcel)))
+			outcomes = append(outcomes, posting(c, time.Minute, make([]byte, longMessage)))
 		}
 		var slowest time.Duration
 		calls := 0
@@ -172,11 +172,11 @@ func TestParcelsDoNotBlockCalls(t *testing.T) {
 	})
 }
 
-func TestParcelsInFlightAreBounded(t *testing.T) {
+func TestMessagesInFlightAreBounded(t *testing.T) {
 	for name, test := range map[string]struct{ size, flying int }{
-		"number": {1, maxParcels},
-		"bytes":  {parcelWindow / 4, 4},
-		"one":    {longParcel, 1},
+		"number": {1, maxMessages},
+		"bytes":  {messageWindow / 4, 4},
+		"one":    {longMessage, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestParcelsInFlightAreBounded(t *testing.T) {
 						whole++
 					}
 				}
-				peer.expect(framePing) // and no parcel
+				peer.expect(framePing) // and no message
 				peer.send((&part{}).append(nil, frameAnswer))
 				if p := peer.part(); len(p.bytes)+p.rest != test.size {
 					t.Errorf("an answer made room for %d bytes", len(p.bytes)+p.rest)
@@ -200,7 +200,7 @@ func TestParcelsInFlightAreBounded(t *testing.T) {
 	}
 }
 
-func TestParcelsThatAreNeverSent(t *testing.T) {
+func TestMessagesThatAreNeverSent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{silence: time.Hour})
 		ended, cancel := context.WithCancel(t.Context())
@@ -214,7 +214,7 @@ func TestParcelsThatAreNeverSent(t *testing.T) {
 				t.Errorf("got %v, want %v", err, want)
 			}
 		}
-		for range maxParcelsWaiting + 1 { // the peer does not read, and one is under way
+		for range maxMessagesWaiting + 1 { // the peer does not read, and one is under way
 			posting(c, time.Minute, nil)
 		}
 		if _, err := c.Post(t.Context(), later, nil); !errors.Is(err, ErrQueueFull) || !NotReceived(err) {
@@ -228,9 +228,9 @@ func TestParcelsThatAreNeverSent(t *testing.T) {
 	})
 }
 
-// A caller that abandons a parcel learns whether the peer may process it, which it cannot before
+// A caller that abandons a message learns whether the peer may process it, which it cannot before
 // the last part is sent.
-func TestAbandonedParcels(t *testing.T) {
+func TestAbandonedMessages(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{silence: time.Hour})
 		whole := posting(c, 10*time.Millisecond, []byte("whole"))
@@ -268,7 +268,7 @@ func TestAbandonedParcels(t *testing.T) {
 	})
 }
 
-func TestParcelsOfABrokenConnection(t *testing.T) {
+func TestMessagesOfABrokenConnection(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		whole := posting(c, time.Hour, []byte("whole"))
@@ -295,16 +295,16 @@ func TestParcelsOfABrokenConnection(t *testing.T) {
 	})
 }
 
-// A parcel is late if earlier ones took too long. A server without a ParcelHandler refuses
-// parcels.
-func TestParcelsThatAreRefused(t *testing.T) {
+// A message is late if earlier ones took too long. A server without a ParcelHandler refuses
+// messages.
+func TestMessagesThatAreRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box := &postbox{slow: 20 * time.Millisecond}
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
 		p := part{status: 30_000, bytes: []byte("p")}
-		peer.send(p.append(p.append(p.append(nil, frameParcel), frameParcel), frameParcel))
+		peer.send(p.append(p.append(p.append(nil, frameMessage), frameMessage), frameMessage))
 		for i, want := range []Code{CodeOK, CodeOK, CodeLate} {
 			got, err := decodePart(peer.expect(frameAnswer))
 			if err != nil || Code(got.status) != want || len(got.bytes) > 0 != (want == CodeOK) {
@@ -326,15 +326,15 @@ func TestParcelsThatAreRefused(t *testing.T) {
 	})
 }
 
-// A parcel that was started before frameBye is handled and answered. No other is started.
-func TestParcelsOfAClosingServer(t *testing.T) {
+// A message that was started before frameBye is handled and answered. No other is started.
+func TestMessagesOfAClosingServer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box := new(postbox)
 		m := narrow{newMemory()}
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box})
 		c := startClient(t, ClientOptions{DialContext: m.dial})
 		time.Sleep(time.Second)
-		begun := posting(c, time.Minute, make([]byte, longParcel))
+		begun := posting(c, time.Minute, make([]byte, longMessage))
 		waiting := posting(c, time.Minute, []byte("waiting"))
 		time.Sleep(10 * time.Millisecond)
 		start := time.Now()
@@ -344,7 +344,7 @@ func TestParcelsOfAClosingServer(t *testing.T) {
 		if d := time.Since(start); d > lingerFor/2 {
 			t.Errorf("closed after %v", d)
 		}
-		if o := <-begun; o.err != nil || len(o.answer) != longParcel {
+		if o := <-begun; o.err != nil || len(o.answer) != longMessage {
 			t.Errorf("begun: %d bytes, %v", len(o.answer), o.err)
 		}
 		if o := <-waiting; !errors.Is(o.err, ErrDown) {
@@ -365,14 +365,14 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.Logger()})
 		peer := introduced(t, m)
 		p := part{status: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
-		for range maxParcels + 2 { // the first one's answer is under way
-			peer.send(p.append(nil, frameParcel))
+		for range maxMessages + 2 { // the first one's answer is under way
+			peer.send(p.append(nil, frameMessage))
 			synctest.Wait()
 		}
-		if s.Stats().Connections != 0 || box.n() != maxParcels+2 {
-			t.Errorf("%+v after %d parcels", s.Stats(), box.n())
+		if s.Stats().Connections != 0 || box.n() != maxMessages+2 {
+			t.Errorf("%+v after %d messages", s.Stats(), box.n())
 		}
-		mustLog(t, &out, "more than 64 parcels")
+		mustLog(t, &out, "more than 64 messages")
 	})
 }
 
@@ -383,11 +383,11 @@ func TestUnreadShortAnswerStopsReading(t *testing.T) {
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
-		frame := (&part{status: 1e6, bytes: []byte("p")}).append(nil, frameParcel)
+		frame := (&part{status: 1e6, bytes: []byte("p")}).append(nil, frameMessage)
 		peer.send(frame)
 		_ = peer.conn.SetWriteDeadline(time.Now().Add(time.Second))
 		if _, err := peer.conn.Write(frame); !errors.Is(err, os.ErrDeadlineExceeded) || box.n() != 1 {
-			t.Errorf("%d parcels were taken in; the second: %v", box.n(), err)
+			t.Errorf("%d messages were taken in; the second: %v", box.n(), err)
 		}
 	})
 }
@@ -409,7 +409,7 @@ func TestAnswersThatAreTooLong(t *testing.T) {
 }
 
 // An on-demand session that only posts finds a dead peer all the same.
-func TestParcelsOnDemand(t *testing.T) {
+func TestMessagesOnDemand(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{OnDemand: true})
 		time.Sleep(time.Hour)
@@ -429,7 +429,7 @@ func TestParcelsOnDemand(t *testing.T) {
 		time.Sleep(downAfter)
 		synctest.Wait()
 		if c.Reachable() {
-			t.Error("reachable 300 ms after a parcel without an answer")
+			t.Error("reachable 300 ms after a message without an answer")
 		}
 	})
 }
@@ -441,13 +441,13 @@ func TestPostersLeaveWhileAnswersArrive(t *testing.T) {
 	var wg sync.WaitGroup
 	for poster := range 8 {
 		wg.Go(func() {
-			parcel := make([]byte, 1+poster*partBytes/2)
+			message := make([]byte, 1+poster*partBytes/2)
 			for i := range 50 {
-				answer, err := c.Post(t.Context(), time.Now().Add(time.Duration(i)*50*time.Microsecond), parcel)
-				if err == nil && len(answer) != len(parcel) {
-					t.Errorf("%d bytes were answered with %d", len(parcel), len(answer))
+				answer, err := c.Post(t.Context(), time.Now().Add(time.Duration(i)*50*time.Microsecond), message)
+				if err == nil && len(answer) != len(message) {
+					t.Errorf("%d bytes were answered with %d", len(message), len(answer))
 				}
-				clear(parcel) // it is the caller's again
+				clear(message) // it is the caller's again
 			}
 		})
 	}

@@ -7,12 +7,12 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// part is the body of a frameParcel or frameAnswer: the sender's digest (uint64), a status
-// (uvarint), the number of bytes in later parts (uvarint), and a piece of the parcel or answer.
-// The status of a parcel is its time left in microseconds, and that of an answer is its Code.
+// part is the body of a frameMessage or frameAnswer: the sender's digest (uint64), a status
+// (uvarint), the number of bytes in later parts (uvarint), and a piece of the message or answer.
+// The status of a message is its time left in microseconds, and that of an answer is its Code.
 //
-// Parts need no ID: parcels are not interleaved, and answers have the order of their parcels. A
-// parcel that is abandoned halfway ends early, with a part that has no time left.
+// Parts need no ID: messages are not interleaved, and answers have the order of their messages. A
+// message that is abandoned halfway ends early, with a part that has no time left.
 type part struct {
 	digest uint64
 	status uint64
@@ -47,7 +47,7 @@ func decodePart(body []byte) (part, error) {
 // MaxParcelBytes.
 func (p *part) join(before []byte) ([]byte, error) {
 	if n := len(before) + len(p.bytes) + p.rest; n > MaxParcelBytes {
-		return nil, fmt.Errorf("%w: a parcel of %d bytes, at most %d allowed", errMalformed, n, MaxParcelBytes)
+		return nil, fmt.Errorf("%w: a message of %d bytes, at most %d allowed", errMalformed, n, MaxParcelBytes)
 	}
 	return append(before, p.bytes...), nil
 }

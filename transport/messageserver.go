@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// handleParcelPart handles a frameParcel. After the last part, it delivers the parcel and
+// handleMessagePart handles a frameMessage. After the last part, it delivers the message and
 // answers it.
-func (c *conn) handleParcelPart(body []byte, arrived time.Duration) error {
+func (c *conn) handleMessagePart(body []byte, arrived time.Duration) error {
 	next, err := decodePart(body)
 	if err != nil {
 		return err
 	}
 	c.peerDigest = next.digest
-	whole, err := next.join(c.parcel)
+	whole, err := next.join(c.message)
 	if err != nil {
 		return err
 	}
-	c.parcel = whole
+	c.message = whole
 	if next.rest > 0 {
 		return nil
 	}
 	left := time.Duration(min(next.status, uint64(maxLeft/time.Microsecond))) * time.Microsecond
-	answer := c.deliverParcel(whole, left-(c.server.clock.now()-arrived))
-	c.parcel = reuse(whole)
+	answer := c.deliverMessage(whole, left-(c.server.clock.now()-arrived))
+	c.message = reuse(whole)
 	// The answer follows the placement that explains it.
 	digest := c.syncPeer()
 	if len(answer.bytes) <= maxInlineAnswer && c.answers.idle() {
@@ -41,15 +41,15 @@ func (c *conn) handleParcelPart(body []byte, arrived time.Duration) error {
 // maxInlineAnswer bounds an answer that is written with the replies to calls.
 const maxInlineAnswer = 1 << 10
 
-// answer is the response to a parcel.
+// answer is the response to a message.
 type answer struct {
 	code  Code
 	bytes []byte
 }
 
-// deliverParcel passes a complete parcel to the ParcelHandler, unless it is late. It does so
+// deliverMessage passes a complete message to the ParcelHandler, unless it is late. It does so
 // even if the server is closing.
-func (c *conn) deliverParcel(whole []byte, left time.Duration) answer {
+func (c *conn) deliverMessage(whole []byte, left time.Duration) answer {
 	handler := c.server.options.Parcels
 	switch {
 	case left <= 0:
@@ -79,13 +79,13 @@ func (q *answerQueue) idle() bool {
 // enqueueAnswer queues a, and starts the writing goroutine if necessary.
 func (c *conn) enqueueAnswer(a answer) error {
 	if len(a.bytes) > MaxParcelBytes {
-		return fmt.Errorf("the answer to a parcel has %d bytes, more than %d", len(a.bytes), MaxParcelBytes)
+		return fmt.Errorf("the answer to a message has %d bytes, more than %d", len(a.bytes), MaxParcelBytes)
 	}
 	q := &c.answers
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.queued) >= maxParcels {
-		return fmt.Errorf("%w: more than %d parcels at a time", errMalformed, maxParcels)
+	if len(q.queued) >= maxMessages {
+		return fmt.Errorf("%w: more than %d messages at a time", errMalformed, maxMessages)
 	}
 	q.queued = append(q.queued, a)
 	if !q.writing {
