@@ -51,8 +51,8 @@ type ClientOptions struct {
 	// that was down stays down for a second.
 	Timeout func() time.Duration
 	// Patience is for use within this module. If it is set, calls are sent until the peer has
-	// been silent for that long, even if the session is down. They return as soon as it is down,
-	// and the error of an unanswered call carries the reply once it arrives.
+	// been silent for that long, even if the session is down. [Client.Do] still returns as soon as
+	// the session is down, and its error then gives access to the reply if one arrives later.
 	Patience time.Duration
 	// Handshakes is a semaphore that the clients of a node share. Its capacity bounds how many make
 	// a TLS handshake with a new or slow peer at once. It may be nil.
@@ -70,7 +70,7 @@ type Client struct {
 	options ClientOptions
 	log     *sampledLog
 	clock   clock
-	pool    sync.Pool // of *group
+	pool    sync.Pool // of *callGroup
 	session atomic.Pointer[session]
 	lastErr atomic.Pointer[error]
 	fate    peerFate
@@ -176,8 +176,9 @@ func (c *Client) IgnoresStamps() bool { return c.ignoresStamps.Load() }
 // Answered reports whether the peer is [Client.Reachable] and has answered something sent less
 // than within ago, which proves that it has heard from this node since then.
 //
-// An idle session pings every 50 ms, so the result stays true only if within exceeds that plus a
-// round trip. An idle OnDemand session sends no pings. Answered reads the clock.
+// An idle session pings every 50 ms, or as [ClientOptions.Timeout] describes, so the result stays
+// true only if within exceeds that interval plus a round trip.
+// An idle OnDemand session sends no pings. Answered reads the clock.
 func (c *Client) Answered(within time.Duration) bool {
 	s := c.session.Load()
 	return s != nil && s.answered(within)

@@ -165,7 +165,8 @@ func TestCallersLeaveWhileAnswersArrive(t *testing.T) {
 				ca := call(uint64(caller), 1)
 				results := make([]limiter.Result, 1)
 				_ = c.Do(ctx, time.Now().Add(time.Duration(i)*5*time.Microsecond), ca, results)
-				ca.Charges[0].Limit.Count, results[0].Limit = -1, -1 // both are the caller's again
+				ca.Charges[0].Limit.Count = -1
+				results[0].Limit = -1 // both are the caller's again
 				cancel()
 			}
 		})

@@ -37,7 +37,7 @@ func LimitFeature(l *limiter.Limit) string {
 	}
 }
 
-// callFeature names a feature of call that needs protocol version 8, or returns "".
+// callFeature names a feature of call that needs protocol version 8 or later, or returns "".
 func callFeature(call *limiter.Call) string {
 	if call.Op == limiter.Pause {
 		return "pauses"

@@ -79,7 +79,8 @@ func (g *callGroup) await(ctx context.Context, left time.Duration) error {
 // reset makes g ready for another caller.
 func (g *callGroup) reset() {
 	clear(g.calls)
-	g.calls, g.encoded = g.calls[:0], reuse(g.encoded)
+	g.calls = g.calls[:0]
+	g.encoded = reuse(g.encoded)
 }
 
 // enqueue queues the calls of g, and fails those that it cannot accept. It returns the number of

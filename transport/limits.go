@@ -56,7 +56,7 @@ const (
 	// giveUpAfter is the least age of the proof of life at which the client drops the connection
 	// and redials.
 	giveUpAfter = time.Second
-	// It waits giveUpHandshakes times as long as the handshake took, up to maxGiveUpAfter.
+	// The client waits giveUpHandshakes times as long as the handshake took, up to maxGiveUpAfter.
 	giveUpHandshakes = 20
 	maxGiveUpAfter   = 15 * time.Second
 	// stateEvery is the least time between two transfers of the same state

@@ -148,7 +148,8 @@ func decodeBilling(d *codec.Reader, l *limiter.Limit) {
 	l.Soft = flags&billingSoft != 0
 	l.StartsAt = time.Duration(d.Uvarint())
 	if flags&billingMoney != 0 {
-		l.Unit, l.UnitName = limiter.Money, unique.Make(string(d.Short())).Value() // interned, to allocate nothing
+		l.Unit = limiter.Money
+		l.UnitName = unique.Make(string(d.Short())).Value() // interned, to allocate nothing
 	}
 }
 

@@ -66,7 +66,9 @@ func (s *callBuffer) decodeProgram(d *codec.Reader, subject limiter.Subject) boo
 		s.program = new(keyspace.Program)
 	}
 	p := s.program
-	p.MaxLife, p.Keys, p.Reply = int64(min(d.Uvarint(), counter.MaxExpiry)), p.Keys[:0], reuse(p.Reply)
+	p.MaxLife = int64(min(d.Uvarint(), counter.MaxExpiry))
+	p.Keys = p.Keys[:0]
+	p.Reply = reuse(p.Reply)
 	n, hasControl := d.Flagged()
 	if n > keyspace.MaxKeys {
 		return false

@@ -83,7 +83,8 @@ func call(ctx context.Context, peer base.Peer, service string, request []byte) (
 	deadline, _ := ctx.Deadline()
 	poll := append([]byte(prefix), id[:]...)
 	message := slices.Concat(poll, []byte{byte(len(service))}, []byte(service), request)
-	for pause := firstPoll; ; message, pause = poll, min(2*pause, lastPoll) {
+	pause := firstPoll
+	for {
 		answer, err := peer.Post(ctx, deadline, message)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
@@ -95,11 +96,17 @@ func call(ctx context.Context, peer base.Peer, service string, request []byte) (
 		case len(answer) == 0:
 			return nil, errMalformed
 		}
-		switch status, body := answer[0], answer[1:]; status {
+
+		status := answer[0]
+		body := answer[1:]
+		switch status {
 		case statusRunning:
 			if err := sleep(ctx, pause); err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 			}
+			// The peer has the request now, so later messages only ask for its result.
+			message = poll
+			pause = min(2*pause, lastPoll)
 		case statusOK:
 			return body, nil
 		case statusNoService:
