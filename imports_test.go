@@ -62,7 +62,7 @@ journal       < golang.org/x/sys
 journal/internal/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
-internal/web/jwtauth < github.com/golang-jwt/jwt/v5
+internal/web/jwtauth < github.com/golang-jwt/jwt/v5 github.com/MicahParks/jwkset
 internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
 internal/serve/resp/script < github.com/yuin/gopher-lua

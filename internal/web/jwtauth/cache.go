@@ -41,7 +41,8 @@ func (c *cache) put(sum [sha256.Size]byte, e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.young == nil || len(c.young) >= generationSize {
-		c.young, c.old = make(map[[sha256.Size]byte]*entry), c.young
+		c.old = c.young
+		c.young = make(map[[sha256.Size]byte]*entry)
 	}
 	c.young[sum] = e
 }

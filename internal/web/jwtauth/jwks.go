@@ -3,15 +3,14 @@ package jwtauth
 import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
-	"crypto/elliptic"
-	"crypto/rsa"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
+
+	"github.com/MicahParks/jwkset"
 )
 
 // maxKeySetBytes bounds the JSON text of a key set.
@@ -49,6 +48,8 @@ func parseJWKS(data []byte, private bool) ([]Key, error) {
 }
 
 // jwk has the members of a key that verification needs (RFC 7518, section 6, and RFC 8037).
+// Package jwkset is given no others, so that a bad certificate chain or private member does not
+// make a good public key unusable.
 type jwk struct {
 	Kty, Kid, Use, Alg, Crv string
 	Operations              []string `json:"key_ops"`
@@ -62,6 +63,8 @@ func (b *base64URL) UnmarshalText(text []byte) (err error) {
 	*b, err = base64.RawURLEncoding.DecodeString(toRawURL.Replace(string(text)))
 	return err
 }
+
+func (b base64URL) encode() string { return base64.RawURLEncoding.EncodeToString(b) }
 
 var (
 	toRawURL      = strings.NewReplacer("=", "", "+", "-", "/", "_")
@@ -92,34 +95,52 @@ func parseJWK(raw []byte, private bool) (Key, error) {
 	return key, nil
 }
 
-var curves = map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
-
+// key returns the secret or public key, with all algorithms of its type.
 func (j *jwk) key() (Key, error) {
-	switch {
-	case j.Kty == "oct":
+	if j.Kty == "oct" {
 		keys, err := ParseSecret(j.K)
 		if err != nil {
 			return Key{}, fmt.Errorf("a secret that %w", err)
 		}
 		return keys[0], nil
-	case j.Kty == "RSA":
-		e := new(big.Int).SetBytes(j.E)
-		if e.BitLen() < 2 || e.BitLen() > 31 {
-			return Key{}, errInvalidKey
-		}
-		return publicKey(&rsa.PublicKey{N: new(big.Int).SetBytes(j.N), E: int(e.Int64())})
-	case j.Kty == "EC" && curves[j.Crv] != nil:
-		size := (curves[j.Crv].Params().BitSize + 7) / 8
-		public, err := ecdsa.ParseUncompressedPublicKey(curves[j.Crv], slices.Concat([]byte{4}, padded(j.X, size), padded(j.Y, size)))
-		if err != nil {
-			return Key{}, errInvalidKey
-		}
-		return publicKey(public)
-	case j.Kty == "OKP" && j.Crv == "Ed25519":
-		return publicKey(ed25519.PublicKey(j.X))
 	}
-	return Key{}, errKeyType
+	if !j.isSupportedPublicKey() {
+		return Key{}, errKeyType
+	}
+
+	members := jwkset.JWKMarshal{
+		KTY: jwkset.KTY(j.Kty),
+		CRV: jwkset.CRV(j.Crv),
+		N:   j.N.encode(),
+		E:   j.E.encode(),
+		X:   j.X.encode(),
+		Y:   j.Y.encode(),
+	}
+	parsed, err := jwkset.NewJWKFromMarshal(members, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	if err != nil {
+		return Key{}, errInvalidKey
+	}
+
+	// Package jwkset accepts coordinates of any length. Short ones are fine, because some issuers
+	// drop leading zeros, but none may be longer than the curve's size.
+	if public, ok := parsed.Key().(*ecdsa.PublicKey); ok {
+		size := (public.Params().BitSize + 7) / 8
+		if len(j.X) > size || len(j.Y) > size {
+			return Key{}, errInvalidKey
+		}
+	}
+	return publicKey(parsed.Key())
 }
 
-// padded restores the leading zeros that some issuers drop from a coordinate.
-func padded(n []byte, size int) []byte { return append(make([]byte, max(size-len(n), 0)), n...) }
+func (j *jwk) isSupportedPublicKey() bool {
+	switch j.Kty {
+	case "RSA":
+		return true
+	case "EC":
+		return curveAlgorithm[j.Crv] != ""
+	case "OKP":
+		return j.Crv == "Ed25519" && len(j.X) == ed25519.PublicKeySize
+	default:
+		return false
+	}
+}
