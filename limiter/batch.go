@@ -38,7 +38,10 @@ type batchKey struct {
 
 // covers reports whether every call in other is also in b.
 func (b *batchRecord) covers(other *batchRecord) bool {
-	return b.number > other.number || (b.number == other.number && other.charged&^b.charged == 0)
+	if b.number != other.number {
+		return b.number > other.number
+	}
+	return other.charged&^b.charged == 0
 }
 
 // findBatch returns the record of which calls in a reconciled batch have been charged, or nil.
@@ -56,10 +59,14 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 // it before. call is a [ForReconcile] call, whose Hold carries its sequence and number.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
 	record = batchRecord{
-		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
-		lo: call.Subject.Lo, expires: now.Mono + batchRetention, conserve: call.Conserve,
+		sequence: call.Hold.Hi,
+		number:   call.Hold.Lo / batchCalls,
+		charged:  1 << (call.Hold.Lo % batchCalls),
+		lo:       call.Subject.Lo,
+		expires:  now.Mono + batchRetention,
+		conserve: call.Conserve,
 	}
-	known := s.findBatch(batchKey{partition, record.sequence})
+	known := s.findBatch(batchKey{partition: partition, sequence: record.sequence})
 	return record, known != nil && known.covers(&record)
 }
 
@@ -72,6 +79,7 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 		admitAll(results)
 		return nil
 	}
+
 	switch call.Op {
 	case Occupy:
 		err = s.occupy(now, call, results)
@@ -80,6 +88,8 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 	default:
 		err = s.confirm(now, call, results)
 	}
+
+	// A failed call has charged nothing, so its next attempt must not count as a repeat.
 	if err == nil {
 		s.mergeBatch(partition, record)
 	}
@@ -89,7 +99,7 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 // mergeBatch marks the calls in record as charged, so that repeats of them are detected. The
 // order of merges does not matter.
 func (s *shard) mergeBatch(partition uint, record batchRecord) {
-	key := batchKey{partition, record.sequence}
+	key := batchKey{partition: partition, sequence: record.sequence}
 	known := s.findBatch(key)
 	records := s.batches[partition]
 	switch {
@@ -102,6 +112,7 @@ func (s *shard) mergeBatch(partition uint, record batchRecord) {
 		oldest := slices.MinFunc(records, func(a, b batchRecord) int { return cmp.Compare(a.expires, b.expires) })
 		records[slices.Index(records, oldest)] = record
 	case record.number > known.number:
+		// The sender starts a batch only when it is done with the earlier ones.
 		*known = record
 	case record.number == known.number:
 		known.charged |= record.charged
@@ -120,9 +131,11 @@ func (s *shard) intersectConserved(partition uint, p *snapshot) {
 		i := slices.IndexFunc(p.batches, func(b batchRecord) bool { return b.sequence == own.sequence })
 		switch {
 		case !own.conserve:
+			// mergeBatch will keep the calls that either side has charged.
 		case i < 0:
-			continue
+			continue // the other side has charged no call of this sequence
 		case p.batches[i].number < own.number:
+			// A record covers all earlier batches, so the older record is what both sides have.
 			own = p.batches[i]
 		case p.batches[i].number == own.number:
 			own.charged &= p.batches[i].charged
@@ -134,6 +147,8 @@ func (s *shard) intersectConserved(partition uint, p *snapshot) {
 	} else {
 		delete(s.batches, partition)
 	}
+
+	// Otherwise the merge would add the other side's conserved calls back.
 	p.batches = slices.DeleteFunc(p.batches, func(b batchRecord) bool { return b.conserve })
 }
 
@@ -151,7 +166,8 @@ func (s *shard) packBatches(now Instant, match func(lo uint64) bool, p *snapshot
 // dropBatches removes the records that drop selects.
 func (s *shard) dropBatches(drop func(batchRecord) bool) {
 	for partition, records := range s.batches {
-		if kept := slices.DeleteFunc(records, drop); len(kept) > 0 {
+		kept := slices.DeleteFunc(records, drop)
+		if len(kept) > 0 {
 			s.batches[partition] = kept
 		} else {
 			delete(s.batches, partition)

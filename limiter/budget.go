@@ -19,16 +19,38 @@ type budgets struct {
 	budget
 	holds budget
 	ids   budget
-	// settled counts the bytes of settled receipts. A shard can always have shardSettled of them.
+	// settled counts the bytes of settled receipts. Each shard may use shardSettled bytes, however
+	// many the other shards use.
 	settled      budget
 	shardSettled int64
-	// shardIDs is one shard's equal part of IDs.
+	// shardIDs is the budget of call IDs divided by the number of shards.
 	shardIDs int
 	cells    int // cells per sketch in one shard
-	// shardCells bounds the cells of all sketches in one shard. 0 is no bound.
+	// shardCells bounds the cells of all sketches in one shard. Zero means no bound.
 	shardCells    int64
 	maxDebt       time.Duration // see TableOptions
 	policyReserve atomic.Bool   // see Table.ReserveForPolicies
+}
+
+// init sets the bounds of a table with the given numbers of keys and shards.
+func (b *budgets) init(o TableOptions, maxKeys, shards int) {
+	b.limit = int64(maxKeys)
+	b.holds.limit = maxHolds
+	b.maxDebt = o.MaxDebt
+
+	ids := min(max(maxKeys/keysPerID, minIDs), maxIDs)
+	b.ids.limit = int64(ids)
+	b.shardIDs = max(ids/shards, 1)
+
+	// Capping the keys instead of the product prevents an overflow.
+	cappedKeys := min(int64(maxKeys), maxSettledBytes/settledBytesPerKey)
+	b.settled.limit = max(cappedKeys*settledBytesPerKey, minSettledBytes)
+	b.shardSettled = b.settled.limit / int64(2*shards)
+
+	b.cells = cellsFor(maxKeys, shards)
+	if o.MaxSketchBytes > 0 {
+		b.shardCells = max(o.MaxSketchBytes/cellBytes/int64(shards), 1)
+	}
 }
 
 // limitOf returns how many entries the table may hold after a call of the given origin.
@@ -37,21 +59,26 @@ type budgets struct {
 // exceed it, as after a handoff, the excess does not count against policies. A sixteenth is
 // reserved for each other origin that is in use.
 func (b *budgets) limitOf(o Origin) int64 {
-	half := b.limit / 2
+	policyReserve := b.limit / 2
+	originReserve := b.limit / 16
+
 	limit := b.limit
-	var others int64
+	var nonPolicyEntries int64
 	for other := OriginInline; other <= OriginEnvoy; other++ {
-		n := b.entries[other].Load()
-		others += n
-		if n > 0 && other != o {
-			limit -= max(b.limit/16-n, 0)
+		entries := b.entries[other].Load()
+		nonPolicyEntries += entries
+		if entries > 0 && other != o {
+			limit -= max(originReserve-entries, 0)
 		}
 	}
+
 	switch {
 	case o == OriginPolicy:
-		return b.limit + max(others-(b.limit-half), 0)
+		excess := max(nonPolicyEntries-(b.limit-policyReserve), 0)
+		return b.limit + excess
 	case b.hasPolicyReserve():
-		return limit - max(half-b.entries[OriginPolicy].Load(), 0)
+		unusedReserve := max(policyReserve-b.entries[OriginPolicy].Load(), 0)
+		return limit - unusedReserve
 	}
 	return limit
 }

@@ -22,12 +22,13 @@ import (
 // A Refund with an ID also makes the table forget it. If the ID has been repeated, the charge
 // belongs to the repeat, and the Refund changes nothing.
 //
-// IDs do not count toward MaxKeys. A table has room for an eighth as many, but at least 16,384
-// and at most 1,048,576. Beyond that it forgets the oldest, and denies no call.
+// IDs do not count toward MaxKeys. A table has room for MaxKeys/8 IDs, but at least 16,384 and at
+// most 1,048,576. When that room is used up, it forgets the oldest IDs instead of denying calls.
 type CallID struct{ Hi, Lo uint64 }
 
-// First returns the receipt of the call that r repeats, or id if r is no repeat. The receipts
-// of calls with one CallID may differ only in Lo, by less than 2^31.
+// First returns the receipt of a call's first attempt, given the receipt id and a result r of the
+// latest attempt. It returns id unless r is Repeated. The receipts of calls with one CallID may
+// differ only in Lo, by less than 2^31.
 func (id ReceiptID) First(r *Result) ReceiptID {
 	if r.Repeated && id != (ReceiptID{}) {
 		id.Lo += uint64(r.ReceiptOffset)
@@ -49,6 +50,8 @@ func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, 
 			s.runRepeat(now, partition, known, call, results)
 			return nil
 		}
+
+		// A hold may still be canceled, so only its confirmation records the ID.
 		if call.Op != Hold {
 			return s.runFirstAttempt(now, partition, until, call, results, useSketch)
 		}
@@ -60,22 +63,34 @@ func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, 
 // runFirstAttempt decides a call whose ID is not known, and records the ID if the call is charged.
 func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	record := newIDRecord(now, call)
-	if call.Op == Acquire && s.leaseSlotCount(now, call) > 0 { // the lease has outlived the record
-		s.runRepeat(now, partition, s.putID(record), call, results)
+
+	// A concurrency lease can outlive the record of its ID. Its slots prove that this is a repeat.
+	if call.Op == Acquire && s.leaseSlotCount(now, call) > 0 {
+		known := s.putID(record)
+		s.runRepeat(now, partition, known, call, results)
 		return nil
 	}
+
 	confirms := call.Op.OfHold()
-	if confirms && s.isConfirmed(now, partition, call) {
-		return s.run(now, partition, until, call, results, useSketch)
-	}
-	if confirms { // a confirmation reports no Delay, so read it first
+	if confirms {
+		// A duplicate, or the confirmation of a canceled hold, charges nothing. Recording its ID
+		// would let the next attempt pass for free.
+		if s.isConfirmed(now, partition, call) {
+			return s.run(now, partition, until, call, results, useSketch)
+		}
+
+		// A confirmation reports no Delay, but a repeat must, so read it before the charge.
 		s.peek(now, call, results)
 		record.recordDelay(results)
 	}
+
 	if err := s.run(now, partition, until, call, results, useSketch); err != nil {
 		return err
 	}
-	if (confirms && !call.Recheck) || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
+
+	// Without Recheck, an Occupy charges its rate limits even if a concurrency limit denies it.
+	alwaysCharged := confirms && !call.Recheck
+	if alwaysCharged || !anyDenied(results) {
 		record.recordDelay(results)
 		s.putID(record)
 	}
@@ -88,34 +103,44 @@ func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 		_, again := s.batchRecordOf(now, partition, call)
 		return again
 	}
-	return s.holds != nil && s.holds.hasEnded(call.Hold)
+	return s.holdHasEnded(call.Hold)
 }
 
 // runRepeat decides a call whose ID is known.
 func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
-	switch confirms := ops.Of(call.Op).Confirms; {
+	confirms := ops.Of(call.Op).Confirms
+	switch {
 	case !confirms && !known.matches(call):
+		// The ID has been reused for a different request, which the first charge does not cover.
 		s.peek(now, call, results)
 		for i := range results {
 			r := &results[i]
-			r.admit(0)
+			r.admit(0) // clears any other reason for a denial
 			r.Allowed = false
 			r.Repeated = true
 			r.RetryAfter = Never
 		}
 		return
-	case confirms && s.isConfirmed(now, partition, call): // a duplicate message does not count as a retry
+	case confirms && s.isConfirmed(now, partition, call):
+		// The same message has arrived twice. The client has not retried, so the record is not
+		// marked as repeated, and a Refund can still undo the charge.
 		s.answerRepeat(now, known, call, results)
 		return
 	case confirms && call.Purpose == ForReconcile:
+		// A share has admitted a request that this table has charged too. Mark the call as done in
+		// its batch, whose record lasts much longer than that of the ID.
 		batch, _ := s.batchRecordOf(now, partition, call)
 		s.mergeBatch(partition, batch)
 	case confirms:
+		// Another attempt was charged while this one held its units.
 		s.cancel(now, call, results)
 	}
+
 	if call.Op.occupies() {
 		s.renewHeld(now, call)
 	}
+
+	// This admission relies on the first attempt's charge, so revokeID must refuse to undo that.
 	if known.flags&idRepeated == 0 {
 		known.flags |= idRepeated
 		s.changes.addID(known.key)
@@ -140,13 +165,15 @@ func (s *shard) renewHeld(now Instant, call *Call) {
 // counters and what remains of the first call's delay.
 func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results []Result) {
 	s.peek(now, call, results)
+
 	age := time.Duration(idRetention - (known.expires - now.Mono))
+	firstDelay := time.Duration(known.delay) * time.Millisecond
 	for i := range results {
 		r := &results[i]
 		r.admit(0)
 		r.Repeated = true
 		if call.Charges[i].Limit.Algorithm == LeakyBucket {
-			r.Delay = max(time.Duration(known.delay)*time.Millisecond-age, 0)
+			r.Delay = max(firstDelay-age, 0)
 		}
 		if known.flags&idReceipt != 0 && call.Receipt != (ReceiptID{}) {
 			r.ReceiptOffset = int32(known.receipt - uint32(call.Receipt.Lo))
@@ -160,9 +187,12 @@ func (s *shard) revokeID(now Instant, call *Call) bool {
 	if known == nil {
 		return true
 	}
+
+	// The first answer was lost, but the client has since been admitted on the same charge.
 	if known.flags&idRepeated != 0 {
 		return false
 	}
+
 	known.expires = now.Mono
 	s.changes.addID(known.key)
 	return true
@@ -175,12 +205,19 @@ func (s *shard) holdsAgainst(call *Call, now Instant) []hold {
 	if len(open) == 0 || call.ID == (CallID{}) {
 		return open
 	}
-	return slices.DeleteFunc(slices.Clone(open), func(h hold) bool { return h.call == call.ID && h.id != call.Hold })
+
+	ofOtherAttempt := func(h hold) bool { return h.call == call.ID && h.id != call.Hold }
+	return slices.DeleteFunc(slices.Clone(open), ofOtherAttempt)
 }
 
 // newIDRecord returns the record to keep for a call admitted at now.
 func newIDRecord(now Instant, call *Call) idRecord {
-	r := idRecord{key: call.idKey(), expires: now.Mono + idRetention, costs: call.costDigest(), receipt: uint32(call.Receipt.Lo)}
+	r := idRecord{
+		key:     call.idKey(),
+		expires: now.Mono + idRetention,
+		costs:   call.costDigest(),
+		receipt: uint32(call.Receipt.Lo),
+	}
 	if call.Receipt != (ReceiptID{}) {
 		r.flags |= idReceipt
 	}
@@ -193,7 +230,8 @@ func newIDRecord(now Instant, call *Call) idRecord {
 // recordDelay raises r.delay to the longest Delay in results, rounded up to milliseconds.
 func (r *idRecord) recordDelay(results []Result) {
 	for i := range results {
-		ms := (min(results[i].Delay, math.MaxUint32*time.Millisecond) + time.Millisecond - 1) / time.Millisecond
+		delay := min(results[i].Delay, math.MaxUint32*time.Millisecond)
+		ms := (delay + time.Millisecond - 1) / time.Millisecond
 		r.delay = max(r.delay, uint32(ms))
 	}
 }
@@ -210,26 +248,30 @@ func (c *Call) idKey() slotKey {
 	return slotKey{lo: c.Subject.Lo, hi: mix64(mix64(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
 }
 
-// costDigest returns a hash of the call's costs. If all limits have one cost it depends on
-// that alone, so that a limit which is added between two attempts makes no difference.
+// costDigest returns a hash of the call's costs. If all limits have the same cost, the hash depends
+// only on that cost. A repeat then still matches if a limit was added between the two attempts.
 func (c *Call) costDigest() uint32 {
-	var first, all uint64
-	seen := false
-	uniform := true
+	var hashOfFirst, hashOfAll uint64
+	isFirst := true
+	allEqual := true
 	for i := range c.Charges {
-		if charge := &c.Charges[i]; charge.Limit.Algorithm != Concurrency {
-			all = mix64(all ^ uint64(charge.Cost))
-			if !seen {
-				first = all
-				seen = true
-			}
-			uniform = uniform && mix64(uint64(charge.Cost)) == first
+		charge := &c.Charges[i]
+		if charge.Limit.Algorithm == Concurrency {
+			continue
 		}
+
+		hashOfAll = mix64(hashOfAll ^ uint64(charge.Cost))
+		if isFirst {
+			hashOfFirst = hashOfAll
+			isFirst = false
+		}
+		allEqual = allEqual && mix64(uint64(charge.Cost)) == hashOfFirst
 	}
-	if uniform {
-		all = first
+
+	if allEqual {
+		return uint32(hashOfFirst >> 32)
 	}
-	return uint32(all >> 32)
+	return uint32(hashOfAll >> 32)
 }
 
 // mix64 is a bijection that spreads every bit over the whole word.

@@ -11,7 +11,9 @@ const (
 	idRetention = int64(10 * time.Minute)
 	// A table's budget is one ID for every keysPerID of MaxKeys, within these bounds. An ID
 	// takes about 100 bytes.
-	keysPerID, minIDs, maxIDs = 8, 1 << 14, 1 << 20
+	keysPerID = 8
+	minIDs    = 1 << 14
+	maxIDs    = 1 << 20
 	// maxShardIDs bounds one shard, so that a flood on one key cannot make the state of its
 	// partition too large to send.
 	maxShardIDs = 1 << 15
@@ -19,9 +21,9 @@ const (
 
 // The flags of an idRecord.
 const (
-	idRepeated = 1 << iota
-	idReceipt
-	idLease
+	idRepeated = 1 << iota // a later attempt was admitted without a charge
+	idReceipt              // the call had a receipt
+	idLease                // the call asked for a concurrency lease
 )
 
 // idRecord is what a table remembers of an admitted call with an ID.
@@ -38,7 +40,8 @@ type idRecord struct {
 type idStore struct {
 	// records are in order of arrival. A key can occur again after it has expired.
 	records []idRecord
-	// index maps each key to the position of its latest record. records[0] has position first.
+	// index maps each key to the position of its latest record. records[i] has position first+i,
+	// so dropping the oldest record changes no other position. Positions may wrap around.
 	index map[slotKey]uint32
 	first uint32
 	peak  int // largest len(records) since index was allocated
@@ -66,55 +69,74 @@ func (s *shard) findID(now Instant, call *Call) *idRecord {
 	return nil
 }
 
-// putID appends a record. While the table is over its budget, a shard with more than an equal
-// part of it forgets its oldest IDs. So a flood on one key leaves other shards alone, and the
-// table never holds more than twice its budget.
+// putID appends a record. While the table is over its budget, a shard that has at least its equal
+// share of the budget forgets its oldest IDs. So a flood on one key does not affect other shards,
+// and the table never holds more than twice its budget.
 func (s *shard) putID(r idRecord) *idRecord {
 	if s.ids == nil {
 		s.ids = &idStore{index: make(map[slotKey]uint32)}
 	}
-	b := s.ids
+	store := s.ids
 	budget := &s.budget.ids
-	for range 2 { // one more than is added, to return to the budget
-		if n := len(b.records); n >= maxShardIDs || (n >= s.budget.shardIDs && budget.used.Load() >= budget.limit) {
+
+	// Drop up to two records for the one that is added, so that the table returns to its budget.
+	for range 2 {
+		shardIsFull := len(store.records) >= maxShardIDs
+		overBudget := len(store.records) >= s.budget.shardIDs && budget.used.Load() >= budget.limit
+		if shardIsFull || overBudget {
 			s.dropOldestID()
 		}
 	}
-	b.index[r.key] = b.first + uint32(len(b.records))
-	b.records = append(b.records, r)
-	b.peak = max(b.peak, len(b.records))
+
+	store.index[r.key] = store.first + uint32(len(store.records))
+	store.records = append(store.records, r)
+	store.peak = max(store.peak, len(store.records))
 	budget.add(1)
 	s.changes.addID(r.key)
-	return &b.records[len(b.records)-1]
+	return &store.records[len(store.records)-1]
 }
 
+// dropOldestID removes the first record of the store, which must not be empty.
 func (s *shard) dropOldestID() {
-	b := s.ids
-	if key := b.records[0].key; b.index[key] == b.first {
-		delete(b.index, key)
+	store := s.ids
+
+	// If the ID has expired and been used again, the index points to the newer record.
+	if key := store.records[0].key; store.index[key] == store.first {
+		delete(store.index, key)
 	}
-	b.records = b.records[1:]
-	b.first = b.first + 1
+
+	store.records = store.records[1:]
+	store.first++
 	s.budget.ids.release(1)
 }
 
 // sweepIDs drops the expired IDs, and frees the memory of a store that is mostly empty.
 func (s *shard) sweepIDs(now Instant) {
-	b := s.ids
-	if b == nil {
+	store := s.ids
+	if store == nil {
 		return
 	}
-	for len(b.records) > 0 && b.records[0].expires <= now.Mono {
+
+	for len(store.records) > 0 && store.records[0].expires <= now.Mono {
 		s.dropOldestID()
 	}
-	if len(b.records) <= b.peak/4 {
-		s.setIDs(s.liveIDs(now, func(uint64) bool { return true }))
+	if len(store.records) <= store.peak/4 { // a map does not shrink by itself
+		s.rebuildIDs(now)
 	}
+}
+
+// rebuildIDs moves the unexpired records to a new store, in order of expiry.
+func (s *shard) rebuildIDs(now Instant) {
+	live := s.liveIDs(now, func(uint64) bool { return true })
+	s.setIDs(live)
 }
 
 // liveIDs returns a copy of the unexpired ID records whose Subject.Lo satisfies match.
 func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecord) {
-	for i := 0; s.ids != nil && i < len(s.ids.records); i++ {
+	if s.ids == nil {
+		return nil
+	}
+	for i := range s.ids.records {
 		if r := &s.ids.records[i]; r.expires > now.Mono && match(r.key.lo) {
 			live = append(live, *r)
 		}
@@ -138,8 +160,14 @@ func (s *shard) setIDs(records []idRecord) {
 
 // discardIDs removes the records that match selects.
 func (s *shard) discardIDs(match func(lo uint64) bool) {
-	if s.ids != nil && slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return match(r.key.lo) }) {
-		s.setIDs(s.liveIDs(s.clock, func(lo uint64) bool { return !match(lo) }))
+	if s.ids == nil {
+		return
+	}
+
+	anyMatches := slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return match(r.key.lo) })
+	if anyMatches {
+		kept := s.liveIDs(s.clock, func(lo uint64) bool { return !match(lo) })
+		s.setIDs(kept)
 	}
 }
 
@@ -147,35 +175,51 @@ func (s *shard) discardIDs(match func(lo uint64) bool) {
 // Otherwise an existing record is kept, and is marked as repeated if either copy is.
 func (s *shard) mergeIDs(now Instant, p *snapshot) {
 	for _, r := range p.ids {
-		switch known := s.ids.find(r.key); {
-		case known == nil || known.expires <= now.Mono:
+		known := s.ids.find(r.key)
+		if known == nil || known.expires <= now.Mono {
 			if r.expires > now.Mono {
 				s.putID(r)
 			}
 			continue
-		case p.incremental:
-			*known = r
-		default:
+		}
+
+		if p.incremental {
+			*known = r // the owner sends an expired record to make its replica forget the ID
+		} else {
 			known.flags |= r.flags & idRepeated
 		}
 		s.changes.addID(r.key)
 	}
-	if !p.incremental && len(p.ids) > 0 && s.ids != nil { // restore the order of age
-		s.setIDs(s.liveIDs(now, func(uint64) bool { return true }))
+
+	// A full state appends old records after newer ones, but records are dropped from the front.
+	if !p.incremental && len(p.ids) > 0 && s.ids != nil {
+		s.rebuildIDs(now)
 	}
 }
 
-// id writes an ID record as an extension.
+// id writes an ID record as an extension. Its words hold these fields, from the highest bit down:
+//
+//	second  costs (32 bits), receipt (32)
+//	third   delay (32), remaining life in ms, rounded up (24), flags (8)
 func (w *writer) id(r *idRecord) {
-	rest := uint64(max(r.expires-w.now, 0)+int64(time.Millisecond)-1) / uint64(time.Millisecond)
-	w.extension(r.key, uint64(r.costs)<<32|uint64(r.receipt), uint64(r.delay)<<32|rest<<8|uint64(r.flags))
+	life := max(r.expires-w.now, 0)
+	lifeMillis := uint64(life+int64(time.Millisecond)-1) / uint64(time.Millisecond)
+
+	second := uint64(r.costs)<<32 | uint64(r.receipt)
+	third := uint64(r.delay)<<32 | lifeMillis<<8 | uint64(r.flags)
+	w.extension(r.key, second, third)
 }
 
 // id decodes the extension that writer.id wrote.
 func (r *reader) id(key slotKey, words [2]uint64) idRecord {
-	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idRetention)
+	lifeMillis := int64(uint32(words[1]) >> 8)
+	life := min(lifeMillis*int64(time.Millisecond), idRetention)
 	return idRecord{
-		key: key, expires: r.now + rest, costs: uint32(words[0] >> 32), receipt: uint32(words[0]),
-		delay: uint32(words[1] >> 32), flags: uint8(words[1]),
+		key:     key,
+		expires: r.now + life,
+		costs:   uint32(words[0] >> 32),
+		receipt: uint32(words[0]),
+		delay:   uint32(words[1] >> 32),
+		flags:   uint8(words[1]),
 	}
 }

@@ -48,25 +48,47 @@ func (c *Call) IDRecord(now Instant) WindowCount {
 // ReceiptSubject returns the subject of the call records for c's receipt.
 func (c *Call) ReceiptSubject() Subject { return c.receiptRecordID(recordOfSettlement, 0).Subject }
 
-// An ID needs 66 bits. So the lowest byte of its record's End, which is in ns, has its flags and
-// the top bits of its costs. Used has a leading 1, the other bits of the costs, and the receipt.
-const costBitsInUsed = 28
+// The costs, receipt and flags of an idRecord need 66 bits, which do not fit in Window.Used. The
+// rest goes into the lowest byte of End, where it changes the time by less than 256 ns. The fields
+// are, from the highest bit down:
+//
+//	Used  a 1, so that Used is never 0; the low 28 bits of the costs; the receipt (32 bits)
+//	End   the expiry without its lowest byte; the high 4 bits of the costs; the flags (4 bits)
+const (
+	costBitsInUsed = 28
+	flagBitsInEnd  = 4
+)
 
 // window encodes r as the value of a call record.
 func (r *idRecord) window(now Instant) Window {
 	lowCosts := int64(r.costs % (1 << costBitsInUsed))
 	highCosts := int64(r.costs >> costBitsInUsed)
+	expires := now.Wall + r.expires - now.Mono
 	return Window{
 		Used: (1<<costBitsInUsed|lowCosts)<<32 | int64(r.receipt),
-		End:  (now.Wall+r.expires-now.Mono)&^0xff | highCosts<<4 | int64(r.flags&^idRepeated),
+		End:  expires&^0xff | highCosts<<flagBitsInEnd | int64(r.flags&^idRepeated),
 	}
 }
 
 // idRecordOf decodes the result of idRecord.window.
 func idRecordOf(now Instant, key slotKey, w Window) idRecord {
+	lowestByte := uint8(w.End)
+	lowCosts := uint32(w.Used>>32) % (1 << costBitsInUsed)
+	highCosts := uint32(lowestByte >> flagBitsInEnd)
 	return idRecord{
-		key: key, expires: now.Mono + min(w.End-now.Wall, idRetention), receipt: uint32(w.Used), flags: uint8(w.End) & 0xf,
-		costs: uint32(uint8(w.End)>>4)<<costBitsInUsed | uint32(w.Used>>32)%(1<<costBitsInUsed),
+		key:     key,
+		expires: now.Mono + min(w.End-now.Wall, idRetention),
+		costs:   highCosts<<costBitsInUsed | lowCosts,
+		receipt: uint32(w.Used),
+		flags:   lowestByte % (1 << flagBitsInEnd),
+	}
+}
+
+// settlementRecord returns the call record which says that c's receipt was settled at now.
+func (c *Call) settlementRecord(now Instant) WindowCount {
+	return WindowCount{
+		ID:     c.receiptRecordID(recordOfSettlement, 0),
+		Window: Window{Used: 1, End: now.Wall + settledRetention},
 	}
 }
 
@@ -81,35 +103,43 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	if !t.partitions.isOpen(t.partitions.of(call.Subject.Lo)) {
 		return nil
 	}
+
 	now = t.advance(s, now.clamp())
-	add := func(id CounterID, used, end int64) {
-		records = append(records, WindowCount{ID: id, Window: Window{Used: used, End: end}})
-	}
-	switch known := s.findID(now, call); {
+
+	known := s.findID(now, call)
+	switch {
 	case known == nil && call.Op == Refund && call.ID != (CallID{}):
-		add(call.idRecordID(), 0, 0)
+		// The Refund has revoked the ID, so the caller must delete its record.
+		records = append(records, WindowCount{ID: call.idRecordID()})
 	case known != nil && s.hasRoomForIDs():
 		records = append(records, WindowCount{ID: call.idRecordID(), Window: known.window(now)})
 	}
 	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
 		return records
 	}
+
 	settled := call.Op == Settle && s.isSettled(call)
 	if settled {
-		add(call.receiptRecordID(recordOfSettlement, 0), 1, now.Wall+settledRetention)
+		records = append(records, call.settlementRecord(now))
 	}
+
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
 			continue
 		}
+
 		counter := c.counterOf(call.Subject)
 		id := call.receiptRecordID(recordOfCharge, c.Tag)
 		if at := s.receipts.indexOf(counter, call.Receipt); at >= 0 {
-			o := &s.receipts.open[counter][at]
-			add(id, min(o.cost, maxSpent), min(now.Wall+o.until-now.Mono, o.position.b))
+			// A charge cannot be refunded after its window has ended.
+			open := &s.receipts.open[counter][at]
+			refundableUntil := now.Wall + open.until - now.Mono
+			windowEnd := open.position.b
+			w := Window{Used: min(open.cost, maxSpent), End: min(refundableUntil, windowEnd)}
+			records = append(records, WindowCount{ID: id, Window: w})
 		} else if settled {
-			add(id, 0, 0)
+			records = append(records, WindowCount{ID: id}) // deletes the record of the open charge
 		}
 	}
 	return records
@@ -120,22 +150,23 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 // with the reservations must hide them from [Table.Recall] until then.
 func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (records []WindowCount) {
 	if call.Op == Settle {
-		return []WindowCount{{ID: call.receiptRecordID(recordOfSettlement, 0), Window: Window{Used: 1, End: now.Wall + settledRetention}}}
+		return []WindowCount{call.settlementRecord(now)}
 	}
+
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if call.ID != (CallID{}) && s.hasRoomForIDs() {
-		id := newIDRecord(now, call)
-		records = append(records, WindowCount{ID: call.idRecordID(), Window: id.window(now)})
+		records = append(records, call.IDRecord(now))
 	}
 	if call.Receipt == (ReceiptID{}) {
 		return records
 	}
+
 	for _, need := range needs {
 		id := call.receiptRecordID(recordOfCharge, call.Charges[need.Charge].Tag)
-		end := need.Window.End
-		end = min(end, now.Wall+refundableFor(time.Duration(end-now.Wall)))
+		resetAfter := time.Duration(need.Window.End - now.Wall)
+		end := min(need.Window.End, now.Wall+refundableFor(resetAfter))
 		records = append(records, WindowCount{ID: id, Window: Window{Used: need.Units, End: end}})
 	}
 	return records
@@ -143,11 +174,13 @@ func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (re
 
 // hasRoomForIDs reports whether the shard and the table are below their bounds on IDs.
 func (s *shard) hasRoomForIDs() bool {
-	return (s.ids == nil || len(s.ids.records) < maxShardIDs) && s.budget.ids.used.Load() < s.budget.ids.limit
+	shardHasRoom := s.ids == nil || len(s.ids.records) < maxShardIDs
+	return shardHasRoom && s.budget.ids.used.Load() < s.budget.ids.limit
 }
 
-// Recall puts the call records that call needs back into a table that may have lost them. stored
-// returns a record, or the zero Window. Call it right before the call is decided.
+// Recall restores the call records that call needs, in case the table has lost them. The function
+// stored must return the record with the given ID, or the zero Window if there is none. Call Recall
+// right before the call is decided.
 func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 	var id, settlement Window
 	var charges [MaxCharges]Window
@@ -167,29 +200,49 @@ func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 	if !t.partitions.isOpen(t.partitions.of(call.Subject.Lo)) {
 		return
 	}
+
 	now = t.advance(s, now.clamp())
-	rest := func(w Window) int64 {
+
+	lifeLeft := func(w Window) int64 {
 		if w.Used <= 0 {
 			return 0
 		}
 		return w.End - now.Wall
 	}
-	if rest(id) > 0 && s.ids.find(call.idKey()) == nil { // an ID that is present but expired was refunded
+
+	// Unlike findID, find also returns an ID that a Refund has revoked, which must not come back.
+	if lifeLeft(id) > 0 && s.ids.find(call.idKey()) == nil {
 		s.putID(idRecordOf(now, call.idKey(), id))
 	}
-	if rest(settlement) > 0 {
-		ends := now.Mono + min(rest(settlement), settledRetention)
-		s.mergeReceipts(&snapshot{settled: []settledCharge{{call.Receipt.forSubject(call.Subject), call.Subject.Lo, ends, false}}})
-		return
+
+	if lifeLeft(settlement) > 0 {
+		settled := settledCharge{
+			id:   call.Receipt.forSubject(call.Subject),
+			lo:   call.Subject.Lo,
+			ends: now.Mono + min(lifeLeft(settlement), settledRetention),
+		}
+		s.mergeReceipts(&snapshot{settled: []settledCharge{settled}})
+		return // a settled receipt has no open charges
 	}
+
 	for i, w := range charges {
-		if rest(w) <= 0 {
+		if lifeLeft(w) <= 0 {
 			continue
 		}
+
 		c := &call.Charges[i]
-		if at := s.find(call.Subject, c); at >= 0 {
-			open := openCharge{id: call.Receipt, until: now.Mono + refundableFor(ReceiptLife), cost: w.Used, position: s.slots.at(at).state}
-			s.mergeReceipts(&snapshot{charges: []counterCharges{{c.counterOf(call.Subject), []openCharge{open}}}})
+		at := s.find(call.Subject, c)
+		if at < 0 {
+			continue
 		}
+
+		open := openCharge{
+			id:       call.Receipt,
+			until:    now.Mono + refundableFor(ReceiptLife),
+			cost:     w.Used,
+			position: s.slots.at(at).state,
+		}
+		list := counterCharges{counterKey: c.counterOf(call.Subject), open: []openCharge{open}}
+		s.mergeReceipts(&snapshot{charges: []counterCharges{list}})
 	}
 }

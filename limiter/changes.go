@@ -31,7 +31,7 @@ type otherChanges struct {
 	batches map[batchKey]struct{}
 	ids     []slotKey
 	values  map[Subject]struct{}
-	bases   map[Subject][]storedValue // of the values that can be sent as deltas, oldest first
+	bases   map[Subject][]storedValue // earlier versions from which a value's delta is computed, oldest first
 }
 
 // maxReusedChanges is the largest capacity of changes.counters that is reused after a flush.
@@ -40,11 +40,17 @@ const maxReusedChanges = 64
 // newChanges resets and returns the change list of t's i-th shard.
 func newChanges(t *Table, i int) *changes {
 	c := &t.changes[i]
-	*c = changes{dirtyShards: &t.changed[i/64], bit: 1 << (i % 64), news: t.news, counters: c.initial[:0]}
+	*c = changes{
+		dirtyShards: &t.changed[i/64],
+		bit:         1 << (i % 64),
+		news:        t.news,
+		counters:    c.initial[:0],
+	}
 	return c
 }
 
 // markDirty records for replication that the counter at e has changed or is about to be removed.
+// It also unpins the counter, because the ledger does not have this change; see pinned.go.
 func (s *shard) markDirty(e *slot) {
 	e.flags &^= pinned
 	if s.changes != nil && e.flags&dirty == 0 { // inlined fast path
@@ -151,6 +157,7 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 	if c == nil {
 		return
 	}
+
 	c.counters = slices.DeleteFunc(c.counters, func(id counterKey) bool {
 		if !match(id.lo) {
 			return false
@@ -188,6 +195,7 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	if c.others != nil {
 		c.packEdits(snapshotOf)
 	}
+
 	for _, id := range c.counters {
 		if id.algorithm == SlidingLog {
 			s.packChangedLog(now, id, snapshotOf(id.lo))
@@ -195,16 +203,21 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 			s.packChanged(now, id, snapshotOf(id.lo))
 		}
 	}
+
 	var postponed []Subject
 	if c.others != nil {
 		s.packOthers(now, c.others, snapshotOf)
 		postponed = s.packValues(now, c.others, snapshotOf)
 	}
-	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
+
+	// Keep an allocated array only while the shard needs it, and never a large one.
+	fitsInitial := len(c.counters) <= len(c.initial)
+	if fitsInitial || cap(c.counters) > maxReusedChanges {
 		c.counters = c.initial[:]
 	}
 	c.counters = c.counters[:0]
 	c.others = nil
+
 	for _, key := range postponed {
 		c.addValue(key)
 	}
@@ -215,28 +228,36 @@ func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint
 	for id := range c.lists {
 		s.packLists(now, id, snapshotOf(id.lo))
 	}
+
 	for subject := range c.holds {
 		s.packHolds(now, subject, snapshotOf(subject.Lo))
 	}
+
 	for _, h := range c.ended {
-		if p := snapshotOf(h.lo); now.Mono-h.at <= endedHoldRetention {
+		p := snapshotOf(h.lo)
+		if now.Mono-h.at <= endedHoldRetention {
 			p.ended = append(p.ended, h)
 		}
 	}
+
 	for _, settled := range c.settled {
-		if p := snapshotOf(settled.lo); settled.ends > now.Mono {
+		p := snapshotOf(settled.lo)
+		if settled.ends > now.Mono {
 			p.settled = append(p.settled, settled)
 		}
 	}
+
 	for key := range c.batches {
 		if b := s.findBatch(key); b != nil {
 			p := snapshotOf(b.lo)
 			p.batches = append(p.batches, *b)
 		}
 	}
+
 	for _, key := range c.ids {
 		r := s.ids.find(key)
-		if r == nil { // the replica must forget it too
+		if r == nil {
+			// The ID has been dropped. An expired record makes the replica forget it too.
 			r = &idRecord{key: key, expires: now.Mono}
 		}
 		p := snapshotOf(key.lo)
@@ -252,10 +273,17 @@ func (s *shard) packChanged(now Instant, id counterKey, p *snapshot) {
 		p.deleted = append(p.deleted, id)
 		return
 	}
-	if e := s.slots.at(at); e.flags&dirty != 0 {
-		e.flags &^= dirty
-		if !s.packSlot(now, e, p) {
-			p.deleted = append(p.deleted, id)
-		}
+
+	e := s.slots.at(at)
+	if e.flags&dirty == 0 {
+		return
+	}
+
+	e.flags &^= dirty
+
+	packed := s.packSlot(now, e, p)
+	if !packed {
+		// The counter is unused, expired or pinned, so the replica must not keep an older state.
+		p.deleted = append(p.deleted, id)
 	}
 }

@@ -9,6 +9,7 @@ func (s *shard) discard(match func(lo uint64) bool) {
 			s.remove(i)
 		}
 	}
+
 	if s.holders != nil {
 		for id := range s.holders.byCounter {
 			if match(id.lo) {
@@ -16,28 +17,31 @@ func (s *shard) discard(match func(lo uint64) bool) {
 			}
 		}
 	}
-	if b := s.holds; b != nil {
-		for subject := range b.open {
+
+	if s.holds != nil {
+		for subject := range s.holds.open {
 			if match(subject.Lo) {
 				s.dropHolds(subject)
 			}
 		}
-		b.discardEnded(match)
-		if b.empty() {
+		s.holds.discardEnded(match)
+		if s.holds.empty() {
 			s.holds = nil
 		}
 	}
-	if b := s.receipts; b != nil {
-		for id := range b.open {
+
+	if s.receipts != nil {
+		for id := range s.receipts.open {
 			if match(id.lo) {
 				s.dropOpenCharges(id)
 			}
 		}
 		s.discardSettled(match)
-		if b.empty() {
+		if s.receipts.empty() {
 			s.receipts = nil
 		}
 	}
+
 	for key := range s.allValues() {
 		if match(key.Lo) {
 			s.setValue(key, storedValue{})
@@ -53,17 +57,21 @@ func (s *shard) discardReplaced(p *snapshot) {
 	for _, id := range p.deleted {
 		s.dropCounter(id)
 	}
+
 	for i := range p.holds {
 		s.dropHolds(p.holds[i].subject)
 	}
+
 	for i := range p.holders {
 		s.dropHolders(p.holders[i].counterKey)
 	}
+
 	for i := range p.charges {
 		s.dropOpenCharges(p.charges[i].counterKey)
 	}
 }
 
+// dropCounter removes a counter, if it has a slot. It does not record that as a change.
 func (s *shard) dropCounter(id counterKey) {
 	if at := s.slots.find(id.slotKey, id.algorithm); at >= 0 {
 		s.remove(at)

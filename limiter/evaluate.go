@@ -56,7 +56,9 @@ type params struct {
 // params returns l's clamped count, capacity and period.
 func (l *Limit) params() params {
 	count := min(max(l.Count, 0), MaxCount)
-	longest, capacity := int64(MaxPeriod), count // defaults, for windows
+	capacity := count
+	longest := int64(MaxPeriod)
+
 	switch l.Algorithm {
 	case TokenBucket:
 		longest = maxPeriod
@@ -65,7 +67,7 @@ func (l *Limit) params() params {
 		}
 	case LeakyBucket:
 		longest = maxPeriod
-		capacity = min(max(l.Burst, 0), MaxCount) + 1
+		capacity = min(max(l.Burst, 0), MaxCount) + 1 // the queue, and the unit that is being served
 	case SlidingLog:
 		count = min(count, MaxLogCount)
 		capacity = count

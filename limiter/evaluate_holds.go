@@ -12,12 +12,15 @@ func evaluateWithHolds(s state, q *request, r *Result) state {
 	if q.held == 0 {
 		return evaluate(s, q, r)
 	}
+
 	peek := *q
 	peek.take = false
 	peek.held = 0
 	withHeld := forceCharge(s, q, q.held)
 	evaluate(withHeld, &peek, r)
+
 	if !r.Allowed {
+		// If only the holds are in the way, a retry succeeds as soon as they are canceled.
 		var withoutHeld Result
 		evaluate(s, &peek, &withoutHeld)
 		r.Contended = withoutHeld.Allowed
@@ -26,9 +29,13 @@ func evaluateWithHolds(s state, q *request, r *Result) state {
 	if !q.charges() {
 		return s
 	}
+
+	// The result describes the counter after the charge, but keeps the verdict and the delay from before it.
 	delay := r.Delay
-	evaluate(forceCharge(withHeld, q, q.cost), &peek, r)
+	withHeldAndCost := forceCharge(withHeld, q, q.cost)
+	evaluate(withHeldAndCost, &peek, r)
 	r.admit(delay)
+
 	return forceCharge(s, q, q.cost)
 }
 
@@ -44,20 +51,25 @@ func (r *Result) admit(delay time.Duration) {
 // forceCharge returns s with units added, even if that exceeds q's limit. It does not
 // handle sliding logs.
 func forceCharge(s state, q *request, units int64) state {
-	t := q.limit.params()
+	p := q.limit.params()
 	units = min(units, maxSpent)
+
 	switch q.limit.Algorithm {
 	case TokenBucket, LeakyBucket:
-		debt := bucketOf(s).debtAt(q.now.Mono, t).add(mul128(uint64(units), t.period))
-		return bucketWithDebt(debt, q.now.Mono, t).state()
+		debt := bucketOf(s).debtAt(q.now.Mono, p)
+		debt = debt.add(mul128(uint64(units), p.period))
+		return bucketWithDebt(debt, q.now.Mono, p).state()
 	case SlidingWindow:
-		period := int64(t.period)
-		w := slidingState{s.a, s.b, s.c}.at(epochStart(q.now.Wall, period), period)
-		return state{w.start, min(w.current+units, maxSpent), w.previous}
+		period := int64(p.period)
+		w := slidingState{start: s.a, current: s.b, previous: s.c}
+		w = w.at(epochStart(q.now.Wall, period), period)
+		return state{a: w.start, b: min(w.current+units, maxSpent), c: w.previous}
 	default:
-		if s.a == 0 || q.now.Wall >= s.b {
+		needsNewWindow := s.a == 0 || q.now.Wall >= s.b
+		if needsNewWindow {
 			s = s.withWindow(0, q.limit.windowEnd(q.now.Wall))
 		}
-		return s.withWindow(min(s.a+units, maxSpent), s.b)
+		used := min(s.a+units, maxSpent)
+		return s.withWindow(used, s.b)
 	}
 }

@@ -1,18 +1,21 @@
 package limiter
 
-// Released nodes reject a state that has an unknown kind of record. An extension therefore
-// consists of three recordGone records of a Concurrency counter, each carrying one word. They
-// ignore these, because a Concurrency counter never has a slot.
+// An extension adds three words of data to an encoded state in a way that older releases skip.
+// They reject a state that has an unknown kind of record. So each word is written as the deletion
+// (recordGone) of a Concurrency counter, with the word in place of the key's hi. Such a deletion
+// has no effect, because a Concurrency counter never has a slot.
 //
-// The first word is the hi of a key. The lowest byte of the last has extensionAnnex set in an
-// annex, and otherwise holds the flags of an idRecord.
+// An extension holds either an idRecord or an annex. Its first word is the hi of their key.
+
+// extensionAnnex is set in the lowest byte of the third word of an annex. In an idRecord, that byte
+// holds the flags.
 const extensionAnnex = 0x80
 
 // extension writes an extension.
 func (w *writer) extension(key slotKey, second, third uint64) {
 	for _, word := range [...]uint64{key.hi, second, third} {
 		w.byte(recordGone)
-		w.counter(counterKey{slotKey{lo: key.lo, hi: word}, Concurrency})
+		w.counter(counterKey{slotKey: slotKey{lo: key.lo, hi: word}, algorithm: Concurrency})
 	}
 }
 
@@ -20,16 +23,25 @@ func (w *writer) extension(key slotKey, second, third uint64) {
 func (r *reader) extension(key slotKey, p *snapshot) {
 	var words [2]uint64
 	for i := range words {
-		if r.Uint8() != recordGone || Algorithm(r.Uint8()) != Concurrency || r.Uint64() != key.lo {
+		kind := r.Uint8()
+		algorithm := Algorithm(r.Uint8())
+		lo := r.Uint64()
+		if kind != recordGone || algorithm != Concurrency || lo != key.lo {
 			r.Fail()
 		}
 		words[i] = r.Uint64()
 	}
+
 	if words[1]&extensionAnnex == 0 {
 		p.ids = append(p.ids, r.id(key, words))
 		return
 	}
-	a := annex{counterKey{key, Algorithm(words[1] >> 8)}, int64(words[1]) >> annexShift, int64(words[0])}
+
+	a := annex{
+		counterKey: counterKey{slotKey: key, algorithm: Algorithm(words[1] >> 8)},
+		b:          int64(words[1]) >> annexShift,
+		c:          int64(words[0]),
+	}
 	if !needsAnnex(a.algorithm, a.c) {
 		r.Fail()
 	}
@@ -41,7 +53,7 @@ func (r *reader) extension(key slotKey, p *snapshot) {
 // because the receiver has it on disk.
 type annex struct {
 	counterKey
-	// b is the slot's state.b >> annexShift, which tells its window or cooldown from another.
+	// b is the slot's state.b >> annexShift, which identifies the window or cooldown that c belongs to.
 	b int64
 	c int64
 }
@@ -51,11 +63,15 @@ const annexShift = 16
 
 // needsAnnex reports whether a slot with this algorithm and state.c has an annex.
 func needsAnnex(a Algorithm, c int64) bool {
-	return (a.Windowed() && c > 0) || (a&cooldownBit != 0 && c >= oneOffense)
+	hasReports := a.Windowed() && c > 0
+	hasOffenses := a&cooldownBit != 0 && c >= oneOffense
+	return hasReports || hasOffenses
 }
 
+// annex writes an annex as an extension.
 func (w *writer) annex(a *annex) {
-	w.extension(a.slotKey, uint64(a.c), uint64(a.b)<<annexShift|uint64(a.algorithm)<<8|extensionAnnex)
+	third := uint64(a.b)<<annexShift | uint64(a.algorithm)<<8 | extensionAnnex
+	w.extension(a.slotKey, uint64(a.c), third)
 }
 
 // mergeAnnex applies a to its slot, if the shard has that.
@@ -64,7 +80,11 @@ func (s *shard) mergeAnnex(a *annex) {
 	if i < 0 {
 		return
 	}
-	if e := s.slots.at(i); e.state.b>>annexShift == a.b && e.state.c < a.c {
+
+	// The merge may have kept this table's own window or cooldown, which the annex does not describe.
+	e := s.slots.at(i)
+	describesSlot := e.state.b>>annexShift == a.b
+	if describesSlot && e.state.c < a.c {
 		e.state.c = a.c
 		s.markDirty(e)
 	}

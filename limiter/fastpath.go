@@ -6,12 +6,17 @@ func (c *Call) isSimpleTake() bool {
 	if c.Tentative || c.FinalUpTo.Lo != 0 {
 		return false
 	}
-	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
+	if c.Op != Take || len(c.Charges) != 1 {
 		return false
 	}
+	if c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
+		return false
+	}
+
+	// The fast path skips Call.validate, so an invalid charge must take the slow path for its error.
 	only := &c.Charges[0]
-	return only.Limit != nil && only.Limit.Algorithm.known() && only.isSimple() && only.Cost >= 0 && only.Origin <= OriginEnvoy &&
-		!only.Limit.notifies() && !only.CooldownOnly
+	valid := only.Limit != nil && only.Limit.Algorithm.known() && only.Cost >= 0 && only.Origin <= OriginEnvoy
+	return valid && only.isSimple() && !only.Limit.notifies() && !only.CooldownOnly
 }
 
 // takeFast is the fast path of [Table.Do] for a simple take. It charges nothing and returns
@@ -22,14 +27,21 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 	partition := t.partitions.of(call.Subject.Lo)
 	id := slotKeyOf(call.Subject, c.Tag)
 	i := t.shardIndex(partition)
-	if l := &t.addresses[i]; l.groups.Load() > 1 { // a smaller shard is likely to be cached
-		l.prefetch(id.hash())
+
+	// Load the slot while the lock is being taken. A shard of one group is likely to be cached.
+	addresses := &t.addresses[i]
+	if addresses.groups.Load() > 1 {
+		addresses.prefetch(id.hash())
 	}
+
 	s := &t.shards[i]
 	s.mu.Lock()
 	if s.holds == nil && t.partitions.isOpen(partition) {
 		now = t.advance(s, now)
-		decided = now.Wall < until && !s.hasPauses(now) && s.takeOne(now, call, r) == nil
+		if now.Wall < until && !s.hasPauses(now) {
+			err := s.takeOne(now, call, r)
+			decided = err == nil
+		}
 	}
 	s.mu.Unlock()
 	return decided
@@ -43,7 +55,10 @@ func (s *shard) windowWithRoom(now Instant, call *Call) (w Window, ok bool) {
 	if at < 0 || !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
 		return w, false
 	}
+
 	e := s.slots.at(at)
 	w = Window{Used: e.state.a, End: e.state.b}
-	return w, w.Used > 0 && now.Wall < w.End && c.Cost > 0 && c.Cost <= min(c.Limit.Count, MaxCount)-w.Used
+	isOpen := w.Used > 0 && now.Wall < w.End
+	room := min(c.Limit.Count, MaxCount) - w.Used
+	return w, isOpen && c.Cost > 0 && c.Cost <= room
 }

@@ -101,13 +101,15 @@ func (b *holdStore) hasEnded(id HoldID) bool {
 	return ended
 }
 
-// end remembers that the hold has ended.
+// end remembers that the hold has ended. It forgets the oldest ones beyond maxEndedHolds.
 func (b *holdStore) end(id HoldID, subject Subject, now int64) {
-	if more := len(b.order) - maxEndedHolds; more >= 0 {
-		b.forget(more + 1)
+	// The excess can be more than one, because insertEnded ignores the bound.
+	if excess := len(b.order) + 1 - maxEndedHolds; excess > 0 {
+		b.forget(excess)
 	}
+
 	b.ended[id] = struct{}{}
-	b.order = append(b.order, endedHold{id, subject.Lo, now})
+	b.order = append(b.order, endedHold{id: id, lo: subject.Lo, at: now})
 }
 
 // insertEnded remembers a hold that has ended in another table.

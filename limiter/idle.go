@@ -10,14 +10,18 @@ import (
 // evict the idle ones. The fuller the room, the shorter the time that a key may be idle. That evicts
 // the oldest first without ordering the keys.
 const (
-	// Eviction begins at lowFill with keys that have been idle for longestIdle, and reaches shortestIdle
-	// at highFill. That is below the 90% at which an operator is alerted.
+	// lowFill and highFill are fractions of the room for Redis keys. Eviction begins at lowFill, where
+	// a key may be idle for longestIdle. That time falls linearly to shortestIdle at highFill, which
+	// is below the 90% at which an operator is alerted.
 	lowFill  = 0.75
 	highFill = 0.85
 
 	longestIdle = 366 * 24 * time.Hour
 	// shortestIdle keeps a flood of new keys from resetting the limits that are in use.
 	shortestIdle = 24 * time.Hour
+
+	// samplesPerEviction is how many more values a sweep examines for each one that it evicts.
+	samplesPerEviction = 8
 )
 
 // idleLimit returns how long a Redis key without an expiry may be idle, or false if there is no limit.
@@ -30,6 +34,8 @@ func (t *Table) idleLimit() (time.Duration, bool) {
 	if fill < lowFill || t.Entries(OriginRedis) == 0 {
 		return 0, false
 	}
+
+	// slack falls from 1 at lowFill to 0 at highFill.
 	slack := max(highFill-fill, 0) / (highFill - lowFill)
 	return shortestIdle + time.Duration(slack*float64(longestIdle-shortestIdle)), true
 }
@@ -41,11 +47,15 @@ func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 	if !limited {
 		return 0
 	}
-	usedSince := (time.Duration(now.Wall) - limit).Milliseconds()
+
+	cutoff := (time.Duration(now.Wall) - limit).Milliseconds()
 	evictable := func(lo uint64, key counter.State) bool {
-		lastUse, kept := key.LastUse(now.Wall)
-		// A replica's partitions are closed. It follows its owner, which may have more room.
-		return kept && lastUse < usedSince && t.partitions.isOpen(t.partitions.of(lo))
+		lastUse, hasNoExpiry := key.LastUse(now.Wall)
+		idle := hasNoExpiry && lastUse < cutoff
+
+		// A closed partition is a replica. It must keep what its owner keeps, and the owner may
+		// have more room.
+		return idle && t.partitions.isOpen(t.partitions.of(lo))
 	}
 
 	s.mu.Lock()
@@ -53,6 +63,7 @@ func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 	if from == 0 {
 		evicted = s.evictValues(evictable)
 	}
+
 	for i := from; i < min(from+n, s.slots.len()); i++ {
 		e := s.slots.at(i)
 		if s.slots.full(i) && e.isRedisCounter() && evictable(e.id.lo, unpackCounter(e.state)) {
@@ -73,7 +84,7 @@ func (s *shard) evictValues(evictable func(lo uint64, key counter.State) bool) (
 			evicted++
 		}
 		examined++
-		if examined >= min(valueSample+8*evicted, maxVisit) {
+		if examined >= min(valueSample+samplesPerEviction*evicted, maxVisit) {
 			break
 		}
 	}

@@ -31,8 +31,11 @@ type Loan struct {
 // Lendable reports whether c can have a Loan: it is a Take of one token bucket, without a
 // cooldown, a receipt or an ID. The bucket must not count money.
 func (c *Call) Lendable() bool {
-	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} && c.ID == CallID{} &&
-		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0 && !c.Charges[0].Limit.Billed()
+	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.ID != (CallID{}) {
+		return false
+	}
+	only := &c.Charges[0]
+	return only.Limit.Algorithm == TokenBucket && only.Cooldown == 0 && !only.Limit.Billed()
 }
 
 // isSet reports whether l asks for a loan or ends one.
@@ -71,22 +74,37 @@ func (s *shard) returnLoan(now Instant, call *Call) {
 // lend opens the loan that an admitted call asks for, if there are enough tokens and room.
 func (s *shard) lend(now Instant, call *Call, results []Result) {
 	c := &call.Charges[0]
-	left := results[0].Remaining
-	t := c.Limit.params()
-	quarter := int64(t.capacity / 4)
-	units := min(call.Loan.Want, quarter, math.MaxInt32)
 	if at := s.find(call.Subject, c); at >= 0 && s.slots.at(at).flags&lowered != 0 {
 		return // endLoan could not separate the lower limit's part of the debt from the rest
 	}
+
 	open := s.holdsOn(call.Subject, now)
-	// Loans are optional, so they may use only half of the room for holds.
-	if units <= 0 || left <= quarter || len(open) >= maxSubjectHolds/2 || s.budget.holds.used.Load() >= maxHolds/2 ||
-		call.Loan.ID == (HoldID{}) || holdIndex(open, call.Loan.ID) >= 0 {
+
+	// A bucket that is running low lends nothing, so that every node can spend its last tokens.
+	p := c.Limit.params()
+	quarter := int64(p.capacity / 4)
+	units := min(call.Loan.Want, quarter, math.MaxInt32)
+	if units <= 0 || results[0].Remaining <= quarter {
 		return
 	}
+
+	// Loans are optional, so they may use only half of the room for holds.
+	if len(open) >= maxSubjectHolds/2 || s.budget.holds.used.Load() >= maxHolds/2 {
+		return
+	}
+
+	// A loan without an ID of its own could not be returned.
+	if call.Loan.ID == (HoldID{}) || holdIndex(open, call.Loan.ID) >= 0 {
+		return
+	}
+
 	err := s.openHold(call.Subject, open, hold{
-		id: call.Loan.ID, expires: now.Mono + int64(LoanLife), reserved: 1, origin: c.Origin,
-		units: []heldUnits{{c.Tag, TokenBucket, units}}, loanRate: refillRate{int64(t.count), int64(t.period)},
+		id:       call.Loan.ID,
+		expires:  now.Mono + int64(LoanLife),
+		reserved: 1, // the counter may be gone when the loan is charged
+		origin:   c.Origin,
+		units:    []heldUnits{{tag: c.Tag, algorithm: TokenBucket, cost: units}},
+		loanRate: refillRate{count: int64(p.count), period: int64(p.period)},
 	})
 	if err == nil {
 		s.reportAdmitted(now, call, results)
@@ -115,7 +133,13 @@ func (s *shard) updateLoanRates(call *Call) {
 		for j := range call.Charges {
 			h := &open[i]
 			c := &call.Charges[j]
-			if count := int64(c.Limit.params().count); h.isLoanOf(c) && c.Cost > 0 && call.Op != Peek && count > 0 && count != h.loanRate.count {
+			chargesBucket := h.isLoanOf(c) && c.Cost > 0 && call.Op != Peek
+			if !chargesBucket {
+				continue
+			}
+
+			count := int64(c.Limit.params().count)
+			if count > 0 && count != h.loanRate.count {
 				h.loanRate.count = count
 				s.changes.addHolds(call.Subject)
 			}
@@ -126,16 +150,19 @@ func (s *shard) updateLoanRates(call *Call) {
 // delayRetryForLoans extends r.RetryAfter if the call cannot fit until open loans end,
 // because lent tokens do not refill before then.
 func delayRetryForLoans(now Instant, open []hold, c *Charge, r *Result) {
-	out := int64(0)
-	last := now.Mono
+	lent := int64(0)
+	lastExpiry := now.Mono
 	for i := range open {
 		if h := &open[i]; h.isLoanOf(c) {
-			out = min(out+h.units[0].cost, maxSpent)
-			last = max(last, h.expires)
+			lent = min(lent+h.units[0].cost, maxSpent)
+			lastExpiry = max(lastExpiry, h.expires)
 		}
 	}
-	if r.RetryAfter > 0 && max(c.Cost, 1) > c.Limit.Capacity()-out {
-		r.RetryAfter += min(time.Duration(last-now.Mono), math.MaxInt64-r.RetryAfter)
+
+	needsLentTokens := r.RetryAfter > 0 && max(c.Cost, 1) > c.Limit.Capacity()-lent
+	if needsLentTokens {
+		untilLoansEnd := time.Duration(lastExpiry - now.Mono)
+		r.RetryAfter += min(untilLoansEnd, math.MaxInt64-r.RetryAfter)
 	}
 }
 
@@ -148,23 +175,34 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	s.changes.addHolds(subject)
 	defer s.freeHold(&h)
 
-	limit := Limit{Algorithm: TokenBucket, Count: h.loanRate.count, Period: time.Duration(h.loanRate.period), Burst: MaxCount}
 	id := slotKeyOf(subject, h.units[0].tag)
 	i := s.slots.find(id, TokenBucket)
 	if i < 0 { // the counter was reset or has expired; the loan reserved room for it
-		if !s.slots.hasRoom(1) {
-			s.rebuild(now, 1)
-		}
+		s.rebuildIfFull(now)
 		s.budget.add(1)
 		i = s.insert(id, TokenBucket, h.origin)
 	}
 	e := s.slots.at(i)
-	q := request{now: Instant{Mono: min(now.Mono, h.expires)}, limit: &limit, cost: max(h.units[0].cost-unused, 0), late: true}
+
+	// The borrower stopped spending when the loan expired. But the bucket may have been charged
+	// since then, and its time must not run backward.
+	spentAt := min(now.Mono, h.expires)
 	if !e.unused() {
-		q.now.Mono = max(q.now.Mono, bucketOf(e.state).last)
+		spentAt = max(spentAt, bucketOf(e.state).last)
 	}
+
+	limit := Limit{
+		Algorithm: TokenBucket,
+		Count:     h.loanRate.count,
+		Period:    time.Duration(h.loanRate.period),
+		Burst:     MaxCount,
+	}
+	spent := max(h.units[0].cost-unused, 0)
+	q := request{now: Instant{Mono: spentAt}, limit: &limit, cost: spent, late: true}
 	s.forceChargeSlot(e, &q)
 	e.pace |= overdrawn // assume so, because the loan does not record the burst
+
+	// Keep the slot until the new debt has drained.
 	var r Result
 	evaluate(e.state, &q, &r)
 	e.expires = max(e.expires, expiry(q.now.Mono, r.ResetAfter))

@@ -21,8 +21,9 @@ func newPartitions(o TableOptions) partitions {
 		p.count = uint(o.Partitions)
 	}
 	p.open = make([]atomic.Uint64, (p.count+63)/64)
-	for i := range p.count {
-		if !o.Closed {
+
+	if !o.Closed {
+		for i := range p.count {
 			p.set(i, true)
 		}
 	}
@@ -33,6 +34,7 @@ func (p *partitions) len() int { return int(p.count) }
 
 // of returns the partition of a subject with the given Lo.
 func (p *partitions) of(lo uint64) uint {
+	// The high word of the product is point * count / 2^64, which divides the points evenly.
 	partition, _ := bits.Mul64(pointOf(lo), uint64(p.count))
 	return uint(partition)
 }
@@ -51,7 +53,8 @@ func (p *partitions) isOpen(partition uint) bool {
 
 // set marks a partition as open or closed.
 func (p *partitions) set(partition uint, open bool) {
-	if bit := uint64(1) << (partition % 64); open {
+	bit := uint64(1) << (partition % 64)
+	if open {
 		p.open[partition/64].Or(bit)
 	} else {
 		p.open[partition/64].And(^bit)

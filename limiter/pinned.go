@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"errors"
-	"math"
 	"slices"
 	"time"
 
@@ -10,11 +9,13 @@ import (
 	"github.com/murmurate/murmurate/internal/durable"
 )
 
-// A node's ledger stores and replicates the durable counters. The table of their owner has them too,
-// so that it can decide a call's limits together. There they are pinned: no encoded state includes them.
+// A node's ledger stores and replicates the durable counters. The owner's table has a copy of each,
+// so that it can decide all limits of a call together. Such a copy is called pinned. The table leaves
+// it out of the states that it encodes for handoff and replication, because the ledger sends it.
 //
 // An ordinary call that changes such a counter unpins it, as happens when a limit stops being
-// durable. If the limit becomes durable again, the higher of the two counts goes on.
+// durable. If the limit becomes durable again, counting continues from the table's count or the
+// ledger's, whichever is higher.
 
 // Pin sets a durable counter, unless ordinary calls have counted more. It may take the table beyond
 // MaxKeys. It is for the node's ledger, and cannot be used outside this module.
@@ -30,7 +31,7 @@ func (t *Table) Remove(id CounterID) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dropCounter(counterKey{slotKeyOf(id.Subject, id.Tag), id.Algorithm})
+	s.dropCounter(counterKey{slotKey: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm})
 }
 
 // pin implements Pin. It returns the counter's slot, or nil if it is unused.
@@ -38,28 +39,39 @@ func (s *shard) pin(now Instant, id CounterID, c durable.Counter) *slot {
 	if c.End <= now.Wall {
 		c = durable.Counter{}
 	}
+	unusedInLedger := c.End == 0
+
 	key := slotKeyOf(id.Subject, id.Tag)
 	at := s.slots.find(key, id.Algorithm)
 	if at < 0 {
-		if c.End == 0 {
+		if unusedInLedger {
 			return nil
 		}
+
 		s.rebuildIfFull(now)
 		s.budget.add(1)
 		at = s.insert(key, id.Algorithm, OriginPolicy)
 	}
 	e := s.slots.at(at)
-	countedHere := e.flags&pinned == 0 && e.state.b > now.Wall
+
+	// An open window that is not pinned was counted without the ledger: while the limit was not
+	// durable, or by a node of release 0.3.
+	used := e.state.a
+	end := e.state.b
+	countedByTable := e.flags&pinned == 0 && end > now.Wall
 	switch {
-	case countedHere && e.state.a > c.Used:
+	case countedByTable && used > c.Used:
 		return e
-	case countedHere && e.state.b == c.End && c.Reports == 0:
-		c.Reports = e.state.c // release 0.3 has them only in its table
-	case c.End == 0:
+	case countedByTable && end == c.End && c.Reports == 0:
+		// Release 0.3 keeps the reported thresholds only in its table. Dropping them would
+		// report each threshold again.
+		c.Reports = e.state.c
+	case unusedInLedger:
 		s.remove(at)
 		return nil
 	}
-	e.state = state{min(max(c.Used, 0), maxSpent), min(c.End, maxClock), c.Reports}
+
+	e.state = state{a: min(max(c.Used, 0), maxSpent), b: min(c.End, maxClock), c: c.Reports}
 	e.expires = expiry(now.Mono, time.Duration(c.End-now.Wall))
 	e.flags |= pinned
 	return e
@@ -71,20 +83,26 @@ func (c *Charge) isPinned() bool {
 }
 
 // DoPinned is like [Table.Do] for a call whose durable counters, ID and receipt the ledger keeps.
-// changes has an element for each charge. A Settle changes only the durable limits.
+// changes has an element for each charge. For a durable limit, it passes the ledger's counter in,
+// and receives the counter after the call. A Settle changes only the durable limits.
 // DoPinned cannot be used outside this module.
 func (t *Table) DoPinned(now Instant, call *Call, results []Result, attempt durable.Attempt, changes []durable.Change) error {
 	if err := call.validate(len(results)); err != nil {
 		return err
 	}
+
 	now = now.clamp()
 	err := t.doPinned(now, call, results, attempt, changes)
-	if errors.Is(err, ErrFull) && t.reclaim(now) {
-		err = t.doPinned(now, call, results, attempt, changes)
+	if errors.Is(err, ErrFull) {
+		freed := t.reclaim(now)
+		if freed {
+			err = t.doPinned(now, call, results, attempt, changes)
+		}
 	}
 	return err
 }
 
+// doPinned locks the subject's shard and decides a validated call for DoPinned.
 func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt durable.Attempt, changes []durable.Change) (err error) {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
@@ -93,11 +111,13 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	if !t.partitions.isOpen(partition) {
 		return ErrElsewhere
 	}
+
 	now = t.advance(s, now)
 	clear(results)
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
 	}
+
 	s.loadPinned(now, call, changes)
 	defer s.readPinned(call, changes)
 
@@ -105,12 +125,15 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	if notifies {
 		s.armThresholds(now, call)
 	}
-	switch chains := call.SpillChains(); {
+
+	chains := call.SpillChains()
+	switch {
 	case call.Op == Adjust:
 		err = s.adjust(now, call, results, changes)
 	case ops.Of(call.Op).Corrects:
 		s.adjustPinned(now, call, results, changes)
-	case chains != nil && call.Purpose != ForReconcile: // the ledger divides what a share has admitted
+	case chains != nil && call.Purpose != ForReconcile:
+		// A reconciled call is excluded because the ledger divides its cost among the chain's limits.
 		err = s.runSpilling(now, partition, call, chains, results, attempt)
 	default:
 		err = s.runPinned(now, partition, call, results, attempt)
@@ -121,30 +144,38 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	return err
 }
 
-// loadPinned sets the call's durable counters from changes.
+// loadPinned sets the call's durable counters from changes. It leaves each counter's usage before
+// the call in changes, from which readPinned computes what the call has charged.
 func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.isPinned() {
 			continue
 		}
+
 		e := s.pin(now, c.ID(call.Subject), changes[i].Counter)
 		if e == nil {
 			changes[i].Used = 0
 			continue
 		}
+
 		changes[i].Used = e.state.a
-		e.flags |= dirty // so that the call does not list it for the replicas
+
+		// markDirty skips a slot that is already dirty, so this keeps the counter out of the
+		// changes that the table replicates. readPinned clears the flag.
+		e.flags |= dirty
 	}
 }
 
-// readPinned follows loadPinned and the call. It sets changes from the durable counters, and pins those.
+// readPinned copies the call's durable counters to changes after the call has run. It also pins
+// them again, because charging a counter unpins it.
 func (s *shard) readPinned(call *Call, changes []durable.Change) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.isPinned() {
 			continue
 		}
+
 		var after durable.Counter
 		if at := s.find(call.Subject, c); at >= 0 {
 			e := s.slots.at(at)
@@ -152,13 +183,16 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 			after = durable.Counter{Used: e.state.a, End: e.state.b, Reports: e.state.c}
 		}
 		changes[i] = durable.Change{Counter: after, Units: after.Used - changes[i].Used}
+
+		// The ledger keeps the open charges of durable limits, so the table needs no copy.
 		if call.Receipt != (ReceiptID{}) && call.Op != Settle {
-			s.dropOpenCharge(c.counterOf(call.Subject), call.Receipt) // the ledger has it
+			s.dropOpenCharge(c.counterOf(call.Subject), call.Receipt)
 		}
 	}
 }
 
-// adjustPinned applies a Settle, a Refund or an Adjust. A full table does not stop it, because the units are spent already.
+// adjustPinned applies a Settle, a Refund or an Adjust, by adding the Units of changes to the
+// durable counters. A full table does not stop it, because the units are spent already.
 func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
 	if call.Op == Refund {
 		// A standby that has taken over may lack the charge, and would refund another call's units.
@@ -173,9 +207,14 @@ func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes 
 	if !s.slots.hasRoom(len(call.Charges)) {
 		s.rebuild(now, len(call.Charges))
 	}
+
 	for i, c := range call.Charges {
-		switch units := changes[i].Units; {
-		case !c.isPinned():
+		if !c.isPinned() {
+			continue
+		}
+
+		units := changes[i].Units
+		switch {
 		case units > 0:
 			if s.find(call.Subject, &c) < 0 {
 				s.budget.add(1)
@@ -189,40 +228,42 @@ func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes 
 		}
 	}
 	s.relieveChains(call, changes)
+
 	s.peek(now, call, results)
 	admitAll(results)
 }
 
-func (s *shard) rebuildIfFull(now Instant) {
-	if !s.slots.hasRoom(1) {
-		s.rebuild(now, 1)
-	}
-}
-
-// runPinned decides any other call. The ledger's word on earlier attempts overrules the table's own records.
+// runPinned decides a call that is not a Settle, a Refund or an Adjust. If attempt and the table's
+// own records disagree about whether the call was charged before, attempt wins.
 func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Result, attempt durable.Attempt) error {
 	confirms := ops.Of(call.Op).Confirms
 
-	// The ledger cannot know what an owner of release 0.3 has charged for a share. That comes with the table.
+	// An owner of release 0.3 may have charged this reconciled call before it handed the partition
+	// over. It had no ledger, so only the table's batch record shows that.
 	chargedBeforeUpgrade := confirms && call.Purpose == ForReconcile && s.isConfirmed(now, partition, call)
 	if attempt == durable.Repeat || chargedBeforeUpgrade {
 		return s.repeatPinned(now, partition, call, results)
 	}
+
+	// The table may remember an attempt that the ledger has since rolled back. Those records would
+	// make this attempt pass without a charge.
 	if attempt == durable.First {
 		s.forgetID(now, call)
 		if confirms && s.holds != nil {
 			delete(s.holds.ended, call.Hold)
 		}
 	}
+
+	// Reconciled calls bypass shard.reconcile, because the ledger recognizes their repeats.
 	switch {
 	case call.Purpose == ForReconcile && call.Op == Confirm:
 		return s.confirm(now, call, results)
 	case call.Purpose == ForReconcile && call.Op == Occupy:
 		return s.occupy(now, call, results)
 	case call.ID != (CallID{}):
-		return s.runWithID(now, partition, math.MaxInt64, call, results, false)
+		return s.runWithID(now, partition, noReservationDeadline, call, results, false)
 	}
-	return s.run(now, partition, math.MaxInt64, call, results, false)
+	return s.run(now, partition, noReservationDeadline, call, results, false)
 }
 
 // repeatPinned decides a check whose durable limits an earlier attempt has charged.
@@ -233,18 +274,23 @@ func (s *shard) repeatPinned(now Instant, partition uint, call *Call, results []
 		record.delay = known.delay
 		record.expires = known.expires
 	}
-	strict := call.Conserve || call.Op.occupies()
+
+	mustNotExceed := call.Conserve || call.Op.occupies()
+	tableLostAttempt := known == nil && call.ID != (CallID{})
 	switch {
 	case call.Op == Peek || call.Purpose == ForReconcile:
-	case strict && known == nil && call.ID != (CallID{}):
+		// Neither has a hold to end or units to take again.
+	case mustNotExceed && tableLostAttempt:
 		// A failover has lost the attempt's slots or conserved units, so they must be taken again.
-		err := s.runWithID(now, partition, math.MaxInt64, call.withoutPinnedCosts(), results, false)
-		if err != nil || slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
+		err := s.runWithID(now, partition, noReservationDeadline, call.withoutPinnedCosts(), results, false)
+		if err != nil || anyDenied(results) {
 			return err
 		}
 	case ops.Of(call.Op).Confirms:
+		// The earlier attempt was charged, so this attempt's hold is not needed.
 		s.cancel(now, call, results)
 	}
+
 	if call.Op.occupies() {
 		s.renewHeld(now, call)
 	}
@@ -252,6 +298,7 @@ func (s *shard) repeatPinned(now Instant, partition uint, call *Call, results []
 	return nil
 }
 
+// forgetID expires the record of the call's ID. Unlike revokeID, it does so even after a repeat.
 func (s *shard) forgetID(now Instant, call *Call) {
 	if known := s.findID(now, call); known != nil {
 		known.expires = now.Mono
@@ -273,26 +320,30 @@ func (c *Call) withoutPinnedCosts() *Call {
 	return &rest
 }
 
-// AppendPinned adds a durable counter to an encoded state, for a node of release 0.3. If that is
-// empty, it starts an incremental one. AppendPinned cannot be used outside this module.
+// AppendPinned adds a durable counter to an encoded state, for a node of release 0.3. If encoded
+// is empty, it starts an incremental state. AppendPinned cannot be used outside this module.
 func AppendPinned(encoded []byte, now Instant, id CounterID, c durable.Counter) []byte {
 	w := writer{now: now.Mono, buf: encoded}
 	if len(encoded) == 0 {
 		w.byte(stateVersion)
 		w.byte(recordChanges)
 	}
+
 	e := slot{
-		id: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm,
-		state: state{c.Used, c.End, c.Reports}, expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
+		id:        slotKeyOf(id.Subject, id.Tag),
+		algorithm: id.Algorithm,
+		state:     state{a: c.Used, b: c.End, c: c.Reports},
+		expires:   expiry(now.Mono, time.Duration(c.End-now.Wall)),
 	}
 	if e.unused() || c.End <= now.Wall {
 		w.byte(recordGone)
 		w.counter(e.counter())
 		return w.buf
 	}
+
 	w.slot(&e, nil)
 	if needsAnnex(e.algorithm, c.Reports) {
-		w.annex(&annex{e.counter(), c.End >> annexShift, c.Reports})
+		w.annex(&annex{counterKey: e.counter(), b: c.End >> annexShift, c: c.Reports})
 	}
 	return w.buf
 }

@@ -25,12 +25,17 @@ func (t *Table) Prefetch(subject Subject, tag uint64) {
 // PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
 // [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
+	// A counter's record begins with a byte for its algorithm, and then its slotKey.
+	const keyBytes = 16
 	record, incremental := bytes.CutPrefix(state, []byte{stateVersion, recordChanges})
 	record = bytes.TrimPrefix(record, []byte{recordEdited})
-	if incremental && len(record) >= 1+16 && Algorithm(record[0]).known() {
-		key := record[1:] // already includes the tag
-		t.Prefetch(Subject{Lo: binary.LittleEndian.Uint64(key), Hi: binary.LittleEndian.Uint64(key[8:])}, 0)
+	if !incremental || len(record) < 1+keyBytes || !Algorithm(record[0]).known() {
+		return
 	}
+
+	key := record[1:]
+	subject := Subject{Lo: binary.LittleEndian.Uint64(key), Hi: binary.LittleEndian.Uint64(key[8:])}
+	t.Prefetch(subject, 0) // the key already includes the tag
 }
 
 // shardsPerPrefetch is how many shards [Table.Changed] passes to prefetchChanged at a time.
@@ -43,12 +48,15 @@ func prefetchChanged(shards []*shard) {
 	n := 0
 	for _, s := range shards {
 		s.mu.Lock()
-		for _, id := range s.changes.counters[:min(len(s.changes.counters), len(counters)-n)] {
+		changed := s.changes.counters
+		room := len(counters) - n
+		for _, id := range changed[:min(len(changed), room)] {
 			counters[n].control, counters[n].half = s.addresses.of(id.hash())
 			n++
 		}
 		s.mu.Unlock()
 	}
+
 	for _, c := range counters[:n] {
 		prefetch(c.half, halfBytes)
 		prefetch(c.control, controlBytes)
@@ -83,7 +91,8 @@ const (
 // of returns the addresses of a hash's control word and its preferred half of the group.
 func (l *slotAddresses) of(hash uint64) (control, half uintptr) {
 	g := uintptr(homeGroup(hash, int(l.groups.Load())))
-	return l.control.Load() + g*controlBytes, l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
+	return l.control.Load() + g*controlBytes,
+		l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
 }
 
 // prefetch prefetches the memory that a lookup of hash reads first.

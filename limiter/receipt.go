@@ -44,7 +44,9 @@ type receiptStore struct {
 
 // forSubject derives an ID that is specific to s, because one receipt can cover several
 // subjects in the same shard.
-func (id ReceiptID) forSubject(s Subject) ReceiptID { return ReceiptID{id.Hi ^ s.Hi, id.Lo ^ s.Lo} }
+func (id ReceiptID) forSubject(s Subject) ReceiptID {
+	return ReceiptID{Hi: id.Hi ^ s.Hi, Lo: id.Lo ^ s.Lo}
+}
 
 func newReceiptStore() *receiptStore {
 	return &receiptStore{open: make(map[counterKey][]openCharge)}

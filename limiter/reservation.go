@@ -30,12 +30,14 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 	if !simple && call.validate(len(results)) != nil {
 		return nil
 	}
+
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !t.partitions.isOpen(t.partitions.of(call.Subject.Lo)) {
 		return nil
 	}
+
 	now = t.advance(s, now.clamp())
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
@@ -52,15 +54,23 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 // [ErrNotReserved]. DoReserved never falls back to a sketch.
 func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Result) error {
 	now = now.clamp()
-	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, until, call, &results[0]) {
-		return nil
+	if len(results) == 1 && call.isSimpleTake() {
+		decided := t.takeFast(now, until, call, &results[0])
+		if decided {
+			return nil
+		}
 	}
+
 	if err := call.validate(len(results)); err != nil {
 		return err
 	}
+
 	err := t.do(now, until, call, results, false)
-	if errors.Is(err, ErrFull) && t.reclaim(now) {
-		err = t.do(now, until, call, results, false)
+	if errors.Is(err, ErrFull) {
+		freed := t.reclaim(now)
+		if freed {
+			err = t.do(now, until, call, results, false)
+		}
 	}
 	return err
 }
@@ -73,9 +83,13 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 // Deprecated: Call [Table.Preview] and [Table.DoReserved].
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
 	simple := len(results) == 1 && call.isSimpleTake()
-	if !simple && (call.Op != Take || call.Loan.isSet() || call.ID != (CallID{}) || call.validate(len(results)) != nil || call.notifies()) {
-		return false
+	if !simple {
+		plainTake := call.Op == Take && !call.Loan.isSet() && call.ID == (CallID{})
+		if !plainTake || call.validate(len(results)) != nil || call.notifies() {
+			return false
+		}
 	}
+
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -83,19 +97,23 @@ func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Wi
 	if !t.partitions.isOpen(partition) {
 		return false
 	}
+
 	now = t.advance(s, now.clamp())
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
 		s.updateLoanRates(call)
 	}
-	if !s.fitsMarks(now, call, marks) || s.take(now, call, results) != nil {
+
+	if !s.fitsMarks(now, call, marks) {
 		return false
 	}
-	for i := range results {
-		if !results[i].Allowed {
-			return true
-		}
+	if err := s.take(now, call, results); err != nil {
+		return false
 	}
+	if anyDenied(results) {
+		return true // the call is decided, and the counts are unchanged
+	}
+
 	for i := range marks {
 		marks[i].Used += call.Charges[i].Cost
 	}
@@ -111,15 +129,26 @@ func (s *shard) fitsMarks(now Instant, call *Call, marks []Window) bool {
 		if !c.Limit.Durable {
 			continue
 		}
+
 		at := s.find(call.Subject, c)
 		if at < 0 || !c.Limit.Algorithm.Windowed() {
 			return false
 		}
+
 		used := s.slots.at(at).state.a
 		end := s.slots.at(at).state.b
-		if used == 0 || end != mark.End || now.Wall >= end || (c.Cost > mark.Used-used && (c.Limit.Soft || c.Cost <= c.Limit.Count-used)) {
+		inMarkedWindow := used != 0 && end == mark.End && now.Wall < end
+		if !inMarkedWindow {
 			return false
 		}
+
+		// A call that the limit denies charges nothing, so it cannot pass the mark.
+		exceedsMark := c.Cost > mark.Used-used
+		limitAdmits := c.Limit.Soft || c.Cost <= c.Limit.Count-used
+		if exceedsMark && limitAdmits {
+			return false
+		}
+
 		mark.Used = used
 	}
 	return true
@@ -130,6 +159,7 @@ func (s *shard) preview(all []Reservation, now Instant, call *Call, results []Re
 	if !s.wouldCharge(now, call, results) {
 		return nil
 	}
+
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		r := Reservation{Charge: i, Units: min(c.Cost, maxSpent)}
@@ -157,8 +187,9 @@ func (s *shard) preview(all []Reservation, now Instant, call *Call, results []Re
 // wouldCharge reports whether call would charge or hold its costs.
 func (s *shard) wouldCharge(now Instant, call *Call, results []Result) bool {
 	if call.Op != Settle && s.findID(now, call) != nil {
-		return false
+		return false // a repeat is not charged
 	}
+
 	switch call.Op {
 	case Take, Acquire:
 		s.rebuildIfNeeded(now, call)
@@ -166,7 +197,7 @@ func (s *shard) wouldCharge(now Instant, call *Call, results []Result) bool {
 	case Hold:
 		return s.peek(now, call, results)
 	case Confirm, Occupy:
-		return s.holds == nil || !s.holds.hasEnded(call.Hold)
+		return !s.holdHasEnded(call.Hold)
 	case Settle:
 		return !s.isSettled(call)
 	default:

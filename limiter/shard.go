@@ -20,7 +20,8 @@ type shardFields struct {
 	clock  Instant // latest time of any call on this shard
 	slots  slots
 	budget *budgets // shared by all shards
-	// pausedUntil is an Instant.Mono by which all pauses have ended. From then on no call looks for one.
+	// pausedUntil is an Instant.Mono by which all pauses in the shard have ended. Calls after that
+	// time skip the lookup of their subject's pause.
 	pausedUntil int64
 
 	holds     *holdStore     // nil while there are no holds
@@ -45,41 +46,71 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.isLate(), lowPriority: c.LowPriority}
-		if c.CooldownOnly {
-			results[i] = Result{Allowed: true, Limit: c.Limit.Count, Remaining: int64(c.Limit.params().capacity)}
-		} else if c.Limit.Algorithm == Concurrency {
-			concurrency(s.holdersOf(now, call.Subject, c), &q, &results[i])
-		} else if at := s.find(call.Subject, c); at < 0 && s.sketches != nil {
-			s.peekUntracked(call.Subject, c, &q, &results[i])
-		} else {
-			s.peekSlot(at, &q, &results[i])
+		r := &results[i]
+		q := request{
+			now:         now,
+			limit:       c.Limit,
+			cost:        c.Cost,
+			held:        heldBy(open, c),
+			late:        call.isLate(),
+			lowPriority: c.LowPriority,
 		}
-		if !results[i].Allowed && s.tentative != nil {
-			s.noteTentative(now, call.Subject, c, q.held, &results[i])
+
+		switch {
+		case c.CooldownOnly:
+			*r = Result{Allowed: true, Limit: c.Limit.Count, Remaining: int64(c.Limit.params().capacity)}
+		case c.Limit.Algorithm == Concurrency:
+			concurrency(s.holdersOf(now, call.Subject, c), &q, r)
+		default:
+			at := s.find(call.Subject, c)
+			if at < 0 && s.sketches != nil {
+				s.peekUntracked(call.Subject, c, &q, r)
+			} else {
+				s.peekSlot(at, &q, r)
+			}
+		}
+
+		// The algorithms know nothing of tentative charges, loans, cooldowns or pauses. Each of
+		// these amends the algorithm's result.
+		if !r.Allowed && s.tentative != nil {
+			s.noteTentative(now, call.Subject, c, q.held, r)
 		}
 		if q.held > 0 {
-			delayRetryForLoans(now, open, c, &results[i])
+			delayRetryForLoans(now, open, c, r)
 		}
 		if c.Cooldown > 0 {
-			s.applyCooldown(now, call.Subject, c, &results[i])
+			s.applyCooldown(now, call.Subject, c, r)
 		}
 		if s.hasPauses(now) && !c.CooldownOnly {
-			s.applyPause(now, call, &results[i])
+			s.applyPause(now, call, r)
 		}
-		admitted = admitted && results[i].Allowed
+
+		admitted = admitted && r.Allowed
 	}
 	return admitted
 }
 
+// anyDenied reports whether at least one of the results is a denial.
+func anyDenied(results []Result) bool {
+	for i := range results {
+		if !results[i].Allowed {
+			return true
+		}
+	}
+	return false
+}
+
 // take charges every limit if all admit the call.
 func (s *shard) take(now Instant, call *Call, results []Result) error {
-	if len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{}) && !s.hasPauses(now) &&
-		(s.holds == nil || len(s.holdsOn(call.Subject, now)) == 0) {
+	simple := len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{})
+	if simple && !s.hasPauses(now) && len(s.holdsOn(call.Subject, now)) == 0 {
 		return s.takeOne(now, call, &results[0])
 	}
+
+	// Evaluate all limits before charging any, so that a denial leaves nothing to undo.
 	s.rebuildIfNeeded(now, call)
-	if !s.peek(now, call, results) {
+	admitted := s.peek(now, call, results)
+	if !admitted {
 		s.startCooldowns(now, call, results)
 		return nil
 	}
@@ -88,9 +119,11 @@ func (s *shard) take(now Instant, call *Call, results []Result) error {
 
 // charge charges every limit of a call that peek has admitted, or returns ErrFull.
 func (s *shard) charge(now Instant, call *Call, results []Result) error {
+	// The negative argument asks for an extra entry for each open charge of the call's receipt.
 	if err := s.makeRoom(now, call, -call.openChargeCount()); err != nil {
 		return err
 	}
+
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.changesCounter() {
@@ -116,19 +149,30 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	if i < 0 {
 		return s.takeUntracked(now, call, r)
 	}
-	var q request // a composite literal would be copied, which costs a tenth of a take
+
+	var q request // a composite literal would be copied, which makes a take a tenth slower
 	q.now = now
 	q.limit = c.Limit
 	q.cost = c.Cost
 	q.take = true
+
 	e := s.slots.at(i)
-	if !e.algorithm.isBucket() {
+	if e.algorithm.isBucket() {
+		// Most token buckets keep their rate, and have numbers that fit in 64-bit arithmetic.
+		decided := false
+		if e.algorithm == TokenBucket && e.rateUnchanged(c.Limit) {
+			decided = takeTokens64(&e.state, now.Mono, c, r)
+		}
+		if !decided {
+			q.lowPriority = c.LowPriority
+			seen := s.loadBucket(e, &q)
+			next := evaluate(seen, &q, r)
+			s.store(e, &q, seen, next)
+		}
+	} else {
 		e.state = evaluate(e.state, &q, r)
-	} else if e.algorithm != TokenBucket || !e.rateUnchanged(c.Limit) || !takeTokens64(&e.state, now.Mono, c, r) {
-		q.lowPriority = c.LowPriority
-		seen := s.loadBucket(e, &q)
-		s.store(e, &q, seen, evaluate(seen, &q, r))
 	}
+
 	if !r.Allowed && s.tentative != nil {
 		s.noteTentative(now, call.Subject, c, 0, r)
 	}
@@ -149,10 +193,13 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 		}
 		return nil
 	}
+
 	if !s.makeRoomForOne(now, c.Origin) {
 		return ErrFull
 	}
-	e := s.slots.at(s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin))
+
+	at := s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin)
+	e := s.slots.at(at)
 	e.state = next
 	if e.algorithm.isBucket() {
 		e.pace = paceOf(c.Limit.params().count)
@@ -164,8 +211,11 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 // insert adds an unused slot and returns its index. The caller must have made room.
 func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
 	if s.receipts != nil && a.isBucket() {
-		s.drainCharges(counterKey{id, a}) // the previous bucket has drained
+		// Open charges can outlive their bucket's slot. Their units have drained, so settling
+		// them must not refund what later calls put into the new slot.
+		s.drainCharges(counterKey{slotKey: id, algorithm: a})
 	}
+
 	i := s.slots.insert(id, a)
 	s.slots.at(i).flags = slotFlags(o)
 	s.budget.entries[o].Add(1)
@@ -189,46 +239,68 @@ func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
 	return s.budget.reserveFor(o, 1)
 }
 
+// rebuildIfFull makes sure that the hash table can take one more slot. It reserves no entry.
+func (s *shard) rebuildIfFull(now Instant) {
+	if !s.slots.hasRoom(1) {
+		s.rebuild(now, 1)
+	}
+}
+
 // reset clears the call's counters, cooldowns, pause, holders and open charges, and then peeks.
 // It returns ErrFull if a key counted in a sketch cannot get a slot.
 func (s *shard) reset(now Instant, call *Call, results []Result) error {
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		for _, at := range [...]int{s.find(call.Subject, c), s.findCooldown(call.Subject, c), s.findPause(call.Subject)} {
+		indexes := [...]int{
+			s.find(call.Subject, c),
+			s.findCooldown(call.Subject, c),
+			s.findPause(call.Subject),
+		}
+		for _, at := range indexes {
 			if at >= 0 {
-				s.markDirty(s.slots.at(at))
+				s.markDirty(s.slots.at(at)) // so that the replicas remove it too
 				s.remove(at)
 			}
 		}
+
 		id := c.counterOf(call.Subject)
 		s.dropHolders(id)
 		s.dropOpenCharges(id)
 		s.resetTentative(id)
 		s.changes.addList(id)
+
+		// Without a slot, the key would fall back to a sketch's estimate instead of to zero.
 		if !s.resetUntracked(now, call.Subject, c) {
 			return ErrFull
 		}
 	}
+
 	s.peek(now, call, results)
 	return nil
 }
 
-// updateExpiry sets the expiry of the counter at e from r.ResetAfter, and marks the counter
-// dirty. A call that charges nothing can only extend the expiry, as when a lower count
-// drains the debt more slowly. A count of 0 extends only a fixed window's, because a
-// debt would never drain.
+// updateExpiry sets the expiry of the counter at e from r.ResetAfter. It marks the counter dirty
+// if q has charged it, or if the expiry has changed.
 func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
-	switch expires := expiry(q.now.Mono, r.ResetAfter); {
-	case q.charges() && r.Allowed:
-		if e.flags&lowered == 0 || expires > e.expires { // r may describe only a part of the debt
+	expires := expiry(q.now.Mono, r.ResetAfter)
+	if q.charges() && r.Allowed {
+		// Under a lowered limit, r describes only a part of the bucket's debt. The slot must
+		// stay until the whole debt has drained.
+		if e.flags&lowered == 0 || expires > e.expires {
 			e.expires = expires
 		}
-	case r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm.Windowed()) && expires > e.expires:
-		e.expires = expires
-	default:
+		s.markDirty(e)
 		return
 	}
-	s.markDirty(e)
+
+	// A call that charges nothing can only extend the expiry, as when a lower count drains the
+	// debt more slowly. With a count of 0 a debt never drains, and its slot would stay forever.
+	// A fixed window ends whatever its count is.
+	willReset := r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm.Windowed())
+	if willReset && expires > e.expires {
+		e.expires = expires
+		s.markDirty(e)
+	}
 }
 
 // find returns the slot index of c's counter, or -1.
@@ -247,11 +319,13 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 		evaluateWithHolds(state{}, q, r)
 	case isLog:
 		e := s.slots.at(i)
-		s.logs.slidingLog(s.trimLog(e, q), q, r)
+		log := s.trimLog(e, q)
+		s.logs.slidingLog(log, q, r)
 		s.updateExpiry(e, q, r)
 	default:
 		e := s.slots.at(i)
-		evaluateWithHolds(s.load(e, q), q, r)
+		seen := s.load(e, q)
+		evaluateWithHolds(seen, q, r)
 		s.updateExpiry(e, q, r)
 	}
 }
@@ -262,11 +336,14 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	counters, others := s.entriesNeeded(call)
 	if counters > 0 && !s.slots.hasRoom(counters) {
-		// This may drop counters of the call that had expired.
+		// The rebuild may drop expired counters of this very call, so make room for all of its
+		// counters, and count again.
 		s.rebuild(now, len(call.Charges))
 		counters, others = s.entriesNeeded(call)
 	}
-	if !s.budget.reserveFor(call.origin(), counters+others-reserved) {
+
+	missing := counters + others - reserved
+	if !s.budget.reserveFor(call.origin(), missing) {
 		return ErrFull
 	}
 	return nil
@@ -280,9 +357,12 @@ func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 		if call.Op.occupies() && c.occupies() {
 			others++
 		}
-		if !c.changesCounter() || (call.Op == Settle && c.Cost <= call.Charged) {
+
+		settlesWithinEstimate := call.Op == Settle && c.Cost <= call.Charged
+		if !c.changesCounter() || settlesWithinEstimate {
 			continue
 		}
+
 		log := callLog{}
 		if at := s.find(call.Subject, c); at < 0 {
 			counters++
@@ -307,10 +387,13 @@ func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 	if c.Limit.Algorithm == SlidingLog {
 		s.pushToLog(e, q.now.Mono, q.cost)
 		s.logs.slidingLog(loadLog(e.state), q, r)
-		r.admit(0) // the call is in the log already
+
+		// The log already included this call, so its verdict was about one more call.
+		r.admit(0)
 	} else {
 		seen := s.load(e, q)
-		s.store(e, q, seen, evaluateWithHolds(seen, q, r))
+		next := evaluateWithHolds(seen, q, r)
+		s.store(e, q, seen, next)
 	}
 	s.updateExpiry(e, q, r)
 }

@@ -19,7 +19,8 @@ func (s *shard) holdsOn(subject Subject, now Instant) []hold {
 func (s *shard) dropExpiredHolds(subject Subject, now Instant) []hold {
 	open := s.holds.open[subject]
 	live := slices.DeleteFunc(open, func(h hold) bool {
-		expired := h.expires <= now.Mono && !h.isLoan() // see expireLoans
+		// The tokens of an expired loan count as spent, so it stays until expireLoans charges them.
+		expired := h.expires <= now.Mono && !h.isLoan()
 		if expired {
 			s.freeHold(&h)
 		}
@@ -49,37 +50,50 @@ func (s *shard) setHolds(subject Subject, live []hold) {
 // hold reserves the cost of every limit if all admit the call.
 func (s *shard) hold(now Instant, call *Call, results []Result) error {
 	open := s.holdsOn(call.Subject, now)
-	if (s.holds != nil && s.holds.hasEnded(call.Hold)) || holdIndex(open, call.Hold) >= 0 {
-		return &CallError{"hold", "its id was used before; make a new one of 128 random bits"}
+	if s.holdHasEnded(call.Hold) || holdIndex(open, call.Hold) >= 0 {
+		return &CallError{Field: "hold", Detail: "its id was used before; make a new one of 128 random bits"}
 	}
-	if !s.peek(now, call, results) {
+
+	admitted := s.peek(now, call, results)
+	if !admitted {
 		s.startCooldowns(now, call, results)
 		return nil
 	}
+
 	h := newHold(now, call)
-	if len(h.units) == 0 {
+	if len(h.units) == 0 { // every cost is 0
 		return nil
 	}
-	err := s.openHold(call.Subject, open, h)
-	if err == nil {
-		s.reportAdmitted(now, call, results)
+	if err := s.openHold(call.Subject, open, h); err != nil {
+		return err
 	}
-	return err
+
+	s.reportAdmitted(now, call, results)
+	return nil
+}
+
+// holdHasEnded reports whether the shard remembers that the hold was confirmed or canceled.
+func (s *shard) holdHasEnded(id HoldID) bool {
+	return s.holds != nil && s.holds.hasEnded(id)
 }
 
 // openHold adds h to the holds that are open on subject, or returns ErrFull.
 func (s *shard) openHold(subject Subject, open []hold, h hold) error {
-	if len(open) >= maxSubjectHolds || !s.budget.holds.reserve(1) {
+	if len(open) >= maxSubjectHolds {
+		return ErrFull
+	}
+	if !s.budget.holds.reserve(1) {
 		return ErrFull
 	}
 	if !s.budget.reserveFor(h.origin, h.reserved) {
 		s.budget.holds.release(1)
 		return ErrFull
 	}
+
 	if s.holds == nil {
 		s.holds = newHoldStore()
 	}
-	s.holds.open[subject] = append(open, h)
+	s.setHolds(subject, append(open, h))
 	s.changes.addHolds(subject)
 	return nil
 }
@@ -91,6 +105,9 @@ func (s *shard) reportAdmitted(now Instant, call *Call, results []Result) {
 	for i := range results {
 		delays[i] = results[i].Delay
 	}
+
+	// The counters and holds now include this call, so peek judges one more call like it. Its
+	// numbers are right for this call, but its verdicts and delays are not.
 	s.peek(now, call, results)
 	for i := range results {
 		results[i].admit(delays[i])
@@ -99,13 +116,25 @@ func (s *shard) reportAdmitted(now Instant, call *Call, results []Result) {
 
 // newHold returns the hold that call asks for.
 func newHold(now Instant, call *Call) hold {
-	h := hold{id: call.Hold, call: call.ID, expires: now.Mono + int64(call.Lapse), units: make([]heldUnits, 0, len(call.Charges)), reserved: call.openChargeCount(), origin: call.origin()}
+	h := hold{
+		id:       call.Hold,
+		call:     call.ID,
+		expires:  now.Mono + int64(call.Lapse),
+		units:    make([]heldUnits, 0, len(call.Charges)),
+		reserved: call.openChargeCount(),
+		origin:   call.origin(),
+	}
+
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if c.Cost == 0 {
 			continue
 		}
-		h.units = append(h.units, heldUnits{c.Tag, c.Limit.Algorithm, c.unitsToHold()})
+
+		h.units = append(h.units, heldUnits{tag: c.Tag, algorithm: c.Limit.Algorithm, cost: c.unitsToHold()})
+
+		// The confirmation must not find the table full. Reserve an entry even for a counter that
+		// exists, because it may expire first. A log may need a new block as well.
 		h.reserved++
 		if c.Limit.Algorithm == SlidingLog {
 			h.reserved++
@@ -114,39 +143,51 @@ func newHold(now Instant, call *Call) hold {
 	return h
 }
 
-// lostHold reports whether call is the first confirmation of units that no hold reserves.
+// lostHold reports whether call confirms a hold that has expired, or that this table never had.
 func (s *shard) lostHold(now Instant, call *Call) bool {
-	if !ops.Of(call.Op).Confirms || holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0 {
+	if !ops.Of(call.Op).Confirms {
 		return false
 	}
-	repeated := (s.holds != nil && s.holds.hasEnded(call.Hold)) || s.leaseSlotCount(now, call) > 0
-	return !repeated && slices.ContainsFunc(call.Charges, func(c Charge) bool { return c.Cost > 0 })
+
+	open := s.holdsOn(call.Subject, now)
+	if holdIndex(open, call.Hold) >= 0 {
+		return false
+	}
+
+	repeated := s.holdHasEnded(call.Hold) || s.leaseSlotCount(now, call) > 0
+	if repeated {
+		return false
+	}
+
+	// A Hold whose costs are all 0 stores nothing, so it had nothing to lose.
+	return slices.ContainsFunc(call.Charges, func(c Charge) bool { return c.Cost > 0 })
 }
 
 // confirm ends the call's hold and charges its costs, even if they exceed the limits. If
 // the hold has already ended, it only peeks.
 func (s *shard) confirm(now Instant, call *Call, results []Result) error {
-	if s.holds != nil && s.holds.hasEnded(call.Hold) {
+	if s.holdHasEnded(call.Hold) {
 		s.peek(now, call, results)
 		return nil
 	}
-	reserved := 0
-	open := s.holdsOn(call.Subject, now)
-	if at := holdIndex(open, call.Hold); at >= 0 {
-		reserved = open[at].reserved
-	}
+
+	reserved := s.entriesOfHold(now, call)
 	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if err := s.makeRoom(now, call, reserved-call.openChargeCount()); err != nil {
 		return err
 	}
-	if call.Purpose != ForReconcile { // such a call has no hold
+
+	// A reconciled call has no hold. For any other, makeRoom has taken over the hold's entries,
+	// so endHold must release none.
+	if call.Purpose != ForReconcile {
 		s.endHold(now, call, 0)
 	}
+
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.changesCounter() {
 			s.forceCharge(now, call, c)
 		}
-		results[i].Delay = 0
+		results[i].Delay = 0 // the Hold has already reported it
 	}
 	s.reportAdmitted(now, call, results)
 	s.recordOpenCharges(now, call, results)
@@ -155,15 +196,23 @@ func (s *shard) confirm(now Instant, call *Call, results []Result) error {
 
 // cancel ends the call's hold without charging it, and then peeks.
 func (s *shard) cancel(now Instant, call *Call, results []Result) {
-	open := s.holdsOn(call.Subject, now)
-	if s.holds == nil || !s.holds.hasEnded(call.Hold) {
-		room := 0
-		if at := holdIndex(open, call.Hold); at >= 0 {
-			room = open[at].reserved
-		}
-		s.endHold(now, call, room)
+	reserved := s.entriesOfHold(now, call)
+
+	// An unknown hold is recorded as ended too. If the Cancel has overtaken its Hold, that Hold
+	// is then refused.
+	if !s.holdHasEnded(call.Hold) {
+		s.endHold(now, call, reserved)
 	}
 	s.peek(now, call, results)
+}
+
+// entriesOfHold returns the entries that the call's hold has reserved, or 0 if it is not open.
+func (s *shard) entriesOfHold(now Instant, call *Call) int {
+	open := s.holdsOn(call.Subject, now)
+	if at := holdIndex(open, call.Hold); at >= 0 {
+		return open[at].reserved
+	}
+	return 0
 }
 
 // endHold records that the call's hold has ended. If the hold is open, endHold removes it
@@ -178,9 +227,11 @@ func (s *shard) endHold(now Instant, call *Call, reserved int) {
 		s.freeHold(&open[at])
 		s.setHolds(call.Subject, slices.Delete(open, at, at+1))
 	}
+
 	s.holds.forgetOld(now.Mono)
 	s.holds.end(call.Hold, call.Subject, now.Mono)
-	s.changes.addEnded(endedHold{call.Hold, call.Subject.Lo, now.Mono})
+
+	s.changes.addEnded(endedHold{id: call.Hold, lo: call.Subject.Lo, at: now.Mono})
 	s.changes.addHolds(call.Subject)
 }
 
@@ -190,19 +241,23 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	if i < 0 {
 		i = s.insertEstimated(now, call.Subject, c)
 	}
-	s.forceChargeSlot(s.slots.at(i), &request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()})
+
+	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()}
+	s.forceChargeSlot(s.slots.at(i), &q)
 }
 
 // forceChargeSlot charges q's cost to the counter at e, even if that exceeds its limit.
 func (s *shard) forceChargeSlot(e *slot, q *request) {
-	switch t := q.limit.params(); {
+	switch {
 	case e.algorithm == SlidingLog:
 		s.pushToLog(e, q.now.Mono, q.cost)
 	case q.late && e.algorithm.isBucket():
-		s.chargeLate(e, q, t)
+		// The limit may have changed since the check, so the bucket must not drain at q's rate.
+		s.chargeLate(e, q, q.limit.params())
 	default:
 		seen := s.load(e, q)
-		s.store(e, q, seen, forceCharge(seen, q, q.cost))
+		next := forceCharge(seen, q, q.cost)
+		s.store(e, q, seen, next)
 	}
 	s.markDirty(e)
 }
@@ -214,10 +269,12 @@ func (s *shard) sweepHolds(now Instant) {
 	if s.holds == nil {
 		return
 	}
+
 	for subject := range s.holds.open {
 		s.expireLoans(subject, now)
-		s.holdsOn(subject, now)
+		s.dropExpiredHolds(subject, now)
 	}
+
 	s.holds.forgetOld(now.Mono)
 	if s.holds.empty() {
 		s.holds = nil

@@ -5,14 +5,19 @@ func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
 	if s.logs == nil {
 		s.logs = new(logSlab)
 	}
-	used := s.logs.used()
+
+	blocksBefore := s.logs.used()
 	before := loadLog(e.state)
 	after := s.logs.push(before, at, units)
 	e.state = after.state()
-	if pushed := after.units - before.units; pushed > 0 { // an entry can be saturated
-		recordEdit(s.changes, e.counter(), logPushed{at, pushed, e.origin()})
+
+	// An entry's units are capped, so the replicas are told what was really added.
+	if pushed := after.units - before.units; pushed > 0 {
+		recordEdit(s.changes, e.counter(), logPushed{at: at, units: pushed, origin: e.origin()})
 	}
-	added = s.logs.used() - used
+
+	// The caller accounts for the blocks in MaxKeys. Only their origin is counted here.
+	added = s.logs.used() - blocksBefore
 	if added > 0 {
 		s.budget.entries[e.origin()].Add(int64(added))
 	}
@@ -22,7 +27,8 @@ func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
 // trimLog removes the entries that are at least one period old from the log at e, and
 // returns the log.
 func (s *shard) trimLog(e *slot, q *request) callLog {
-	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.params().period))
+	periodAgo := q.now.Mono - int64(q.limit.params().period)
+	log, freed := s.logs.trim(loadLog(e.state), periodAgo)
 	e.state = log.state()
 	s.budget.free(e.origin(), freed)
 	return log
@@ -30,8 +36,10 @@ func (s *shard) trimLog(e *slot, q *request) callLog {
 
 // refundLogEntry removes up to units from the entry of an open charge, if the log at e still has it.
 func (s *shard) refundLogEntry(e *slot, o *openCharge, units int64) {
-	if removed := s.reduceLog(e, o.position.a, units); removed > 0 {
-		recordEdit(s.changes, e.counter(), logRefunded{o.id, removed})
+	chargedAt := o.position.a
+	removed := s.reduceLog(e, chargedAt, units)
+	if removed > 0 {
+		recordEdit(s.changes, e.counter(), logRefunded{receipt: o.id, units: removed})
 	}
 }
 
@@ -39,7 +47,8 @@ func (s *shard) refundLogEntry(e *slot, o *openCharge, units int64) {
 func (s *shard) refundNewestOfLog(e *slot, units int64) {
 	recordEdit(s.changes, e.counter(), logRefunded{units: units})
 	for units > 0 && !e.unused() {
-		units -= s.reduceLog(e, s.logs.newestAt(loadLog(e.state)), units)
+		newest := s.logs.newestAt(loadLog(e.state))
+		units -= s.reduceLog(e, newest, units)
 	}
 }
 

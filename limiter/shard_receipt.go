@@ -7,7 +7,7 @@ import (
 
 // counterOf returns the key of the counter that c charges for subject.
 func (c *Charge) counterOf(subject Subject) counterKey {
-	return counterKey{slotKeyOf(subject, c.Tag), c.Limit.Algorithm}
+	return counterKey{slotKey: slotKeyOf(subject, c.Tag), algorithm: c.Limit.Algorithm}
 }
 
 // openChargeCount returns how many open charges c creates when it is charged. Concurrency
@@ -33,11 +33,13 @@ func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 	if s.receipts == nil {
 		s.receipts = newReceiptStore()
 	}
+
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.changesCounter() {
 			continue
 		}
+
 		o := s.latestCharge(now, call.Subject, c)
 		o.id = call.Receipt
 		o.until = now.Mono + refundableFor(results[i].ResetAfter)
@@ -58,11 +60,16 @@ func (s *shard) latestCharge(now Instant, subject Subject, c *Charge) openCharge
 // addOpenCharge appends an open charge. It drops the oldest ones that have expired or exceed maxOpenCharges.
 func (s *shard) addOpenCharge(now Instant, counter counterKey, o openCharge) {
 	list := s.receipts.open[counter]
-	for len(list) > 0 && (list[0].until <= now.Mono || len(list) >= maxOpenCharges) {
-		recordEdit(s.changes, counter, chargeClosed(list[0].id))
+	for len(list) > 0 {
+		oldest := &list[0]
+		if oldest.until > now.Mono && len(list) < maxOpenCharges {
+			break
+		}
+		recordEdit(s.changes, counter, chargeClosed(oldest.id))
 		s.budget.release(1)
 		list = list[1:]
 	}
+
 	s.receipts.open[counter] = append(list, o)
 	recordEdit(s.changes, counter, chargeOpened(o))
 }
@@ -71,8 +78,10 @@ func (s *shard) addOpenCharge(now Instant, counter counterKey, o openCharge) {
 func (s *shard) closeCharge(counter counterKey, i int) {
 	list := s.receipts.open[counter]
 	recordEdit(s.changes, counter, chargeClosed(list[i].id))
+
+	// Close the gap by moving the shorter side. Old charges are usually settled first, so that is
+	// usually the front.
 	if i < len(list)/2 {
-		// Old charges are usually settled first, so few precede this one.
 		copy(list[1:], list[:i])
 		s.receipts.set(counter, list[1:])
 	} else {
@@ -88,7 +97,8 @@ func (s *shard) dropOpenCharge(counter counterKey, id ReceiptID) {
 	}
 }
 
-// drainCharges leaves the open charges of a bucket nothing to refund.
+// drainCharges sets the remaining debt of a bucket's open charges to zero, so that settling them
+// refunds nothing.
 func (s *shard) drainCharges(counter counterKey) {
 	if s.receipts == nil {
 		return
@@ -107,13 +117,12 @@ func (s *shard) drainCharges(counter counterKey) {
 // rest. That is at most ReceiptLife, plus the same margin as in [expiry].
 func refundableFor(rest time.Duration) int64 {
 	rest = min(rest, ReceiptLife)
-	return int64(rest + rest>>9 + time.Second)
+	return int64(rest + rest>>clockDriftShift + time.Second)
 }
 
 // settle charges or refunds the difference between the call's costs and call.Charged,
 // unless the receipt is already settled.
 func (s *shard) settle(now Instant, call *Call, results []Result) error {
-	id := call.Receipt.forSubject(call.Subject)
 	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if s.isSettled(call) {
 		admitAll(results)
@@ -122,6 +131,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 		}
 		return nil
 	}
+
 	if s.receipts == nil {
 		s.receipts = newReceiptStore()
 	}
@@ -129,24 +139,41 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	if err := s.makeRoomToSettle(now, call, &open); err != nil {
 		return err
 	}
-	s.addSettled(settledCharge{id, call.Subject.Lo, now.Mono + settledRetention, call.origin() == OriginInline})
+
+	// The receipt is recorded only now, so that a settlement that got ErrFull can be tried again.
+	s.addSettled(settledCharge{
+		id:     call.Receipt.forSubject(call.Subject),
+		lo:     call.Subject.Lo,
+		ends:   now.Mono + settledRetention,
+		inline: call.origin() == OriginInline,
+	})
+
 	for i := range call.Charges {
-		c := call.Charges[i]
+		difference := call.Charges[i]
+		difference.Cost -= call.Charged
+		counter := difference.counterOf(call.Subject)
 		at := open[i]
-		c.Cost -= call.Charged
-		if c.Cost > 0 {
-			c.Cost = s.cappedCost(now, call.Subject, &c)
-			s.forceCharge(now, call, &c)
-		} else if c.Cost < 0 && at >= 0 {
-			if o := &s.receipts.open[c.counterOf(call.Subject)][at]; o.until > now.Mono {
-				s.relieveCooldown(call.Subject, &c, min(-c.Cost, o.cost))
+		isOpen := at >= 0
+
+		switch {
+		case difference.Cost > 0:
+			difference.Cost = s.cappedCost(now, call.Subject, &difference)
+			s.forceCharge(now, call, &difference)
+		case difference.Cost < 0 && isOpen:
+			// Only the open charge tells which units still count. Without it, a refund could
+			// remove the units of other calls.
+			overestimate := -difference.Cost
+			if estimate := &s.receipts.open[counter][at]; estimate.until > now.Mono {
+				s.relieveCooldown(call.Subject, &difference, min(overestimate, estimate.cost))
 			}
-			s.refundOpenCharge(now, call.Subject, &c, at, -c.Cost)
+			s.refundOpenCharge(now, call.Subject, &difference, at, overestimate)
 		}
-		if at >= 0 {
-			s.closeCharge(c.counterOf(call.Subject), at)
+
+		if isOpen {
+			s.closeCharge(counter, at) // makeRoomToSettle has released its entry
 		}
 	}
+
 	s.peek(now, call, results)
 	admitAll(results)
 	return nil
@@ -175,6 +202,7 @@ func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int)
 	if costsMore {
 		return s.makeRoom(now, call, released)
 	}
+
 	s.budget.release(released)
 	return nil
 }

@@ -3,9 +3,17 @@ package limiter
 // takeWithSketches charges an admitted call in a full table, using sketches for the
 // counters that have no slot. It returns ErrFull if sketches cannot count the call.
 func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) error {
-	if _, others := s.entriesNeeded(call); others+call.openChargeCount() > 0 || !s.canSketch(call) || !s.openSketches(now, call) {
+	// A sketch can replace a counter, but not a log block, a holder or an open charge.
+	_, others := s.entriesNeeded(call)
+	if others+call.openChargeCount() > 0 || !s.canSketch(call) {
 		return ErrFull
 	}
+
+	// Open all sketches before charging any, so that an error leaves nothing charged.
+	if !s.openSketches(now, call) {
+		return ErrFull
+	}
+
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -13,12 +21,15 @@ func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) erro
 		if !c.changesCounter() {
 			continue
 		}
+
 		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}
 		if s.find(call.Subject, c) >= 0 {
 			s.chargeOne(call.Subject, c, &q, r)
 			continue
 		}
-		evaluateWithHolds(s.estimateFromSketch(now, call.Subject, c), &q, r)
+
+		estimated := s.estimateFromSketch(now, call.Subject, c)
+		evaluateWithHolds(estimated, &q, r)
 		r.Source = SourceSketch
 		s.chargeSketch(now, call.Subject, c)
 	}
@@ -45,8 +56,13 @@ func (s *shard) openSketches(now Instant, call *Call) bool {
 	if s.sketches == nil {
 		s.sketches = new(sketchStore)
 	}
+
 	for i := range call.Charges {
-		if c := &call.Charges[i]; s.needsSlot(call.Subject, c) && !s.openSketch(now, c) {
+		c := &call.Charges[i]
+		if !s.needsSlot(call.Subject, c) {
+			continue
+		}
+		if !s.openSketch(now, c) {
 			return false
 		}
 	}
@@ -68,19 +84,23 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 	return s.sketches.open(now, id, ends-period, s.budget)
 }
 
-// sketchable reports whether c can be counted without a slot. A bucket must
-// drain within the longest period, so that no cell outlasts the clock, and a
-// window must be one that all keys share.
+// sketchable reports whether c can be counted in a sketch instead of a slot.
 func (c *Charge) sketchable() bool {
+	// Bills and thresholds need exact counts, and a cooldown needs a slot of its own.
 	l := c.Limit
-	if l.Billed() || l.notifies() {
+	if l.Billed() || l.notifies() || c.Cooldown != 0 {
 		return false
 	}
-	switch t := l.params(); l.Algorithm {
+
+	switch l.Algorithm {
 	case TokenBucket, LeakyBucket:
-		return c.Cooldown == 0 && mul128(t.capacity, t.period).durationUp(t.count) <= MaxPeriod
+		// A cell holds the time at which the bucket will have drained, which must not overflow.
+		p := l.params()
+		timeToDrain := mul128(p.capacity, p.period).durationUp(p.count)
+		return timeToDrain <= MaxPeriod
 	case FixedWindow, SlidingWindow:
-		return c.Cooldown == 0 && !l.Durable && l.Align != AlignFirst
+		// A sketch covers one window, so that window must be the same for all keys.
+		return !l.Durable && l.Align != AlignFirst
 	default:
 		return false
 	}

@@ -43,7 +43,8 @@ const (
 
 // cellsFor returns the number of cells per sketch in a table with the given keys and shards.
 func cellsFor(keys, shards int) int {
-	return min(max(keys/shards, 1), maxCellsPerShard/cellsPerKey) * cellsPerKey
+	keysPerShard := max(keys/shards, 1)
+	return min(keysPerShard, maxCellsPerShard/cellsPerKey) * cellsPerKey
 }
 
 // isBucket reports whether the limit is a token or leaky bucket.
@@ -53,6 +54,7 @@ func (id sketchID) isBucket() bool { return id.algorithm.isBucket() }
 func (k *sketch) cellIndexes(key slotKey) (at [sketchRows]uint64) {
 	hash := key.hash()
 	for i := range at {
+		// Mix the hash again for each row, and scale it to the number of cells.
 		hash = (hash ^ hash>>32) * 0xd6e8feb86659fd93
 		at[i], _ = bits.Mul64(hash, uint64(len(k.cells)))
 	}
@@ -108,9 +110,16 @@ func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets
 		k.ends = max(k.ends, ends)
 		return true
 	}
-	at := slices.IndexFunc(b.all, func(k sketch) bool { return k.expired(now) && (k.id.tag == id.tag || !b.hasLive(now, k.id.tag)) })
+
+	// Another limit that is still in use keeps its expired sketch, which its next window will need.
+	at := slices.IndexFunc(b.all, func(k sketch) bool {
+		return k.expired(now) && (k.id.tag == id.tag || !b.hasLive(now, k.id.tag))
+	})
+
+	// Half of the sketches are reserved for policies, like half of the entries.
+	limitedToHalf := id.origin != OriginPolicy && budget.hasPolicyReserve()
 	switch {
-	case id.origin != OriginPolicy && budget.hasPolicyReserve() && b.countNonPolicy(at) >= maxSketches/2:
+	case limitedToHalf && b.countNonPolicy(at) >= maxSketches/2:
 		return false
 	case at >= 0:
 		clear(b.all[at].cells)
@@ -120,6 +129,7 @@ func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets
 	default:
 		return false
 	}
+
 	b.all[at].id = id
 	b.all[at].ends = ends
 	return true

@@ -197,7 +197,8 @@ func TestSketchAdmitsNoMoreThanACounter(t *testing.T) {
 			even.Name = fmt.Sprint("l", i)
 			odd := even
 			changeCount(c, &odd)
-			tiers[0], tiers[1] = append(tiers[0], &even), append(tiers[1], &odd)
+			tiers[0] = append(tiers[0], &even)
+			tiers[1] = append(tiers[1], &odd)
 		}
 		for range 200 {
 			w.limits = tiers[c.choose(2)]

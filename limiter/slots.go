@@ -7,7 +7,7 @@ import "math/bits"
 type slotKey struct{ hi, lo uint64 }
 
 // slotKeyOf returns the key of the subject's counter for the limit with the given tag.
-func slotKeyOf(s Subject, tag uint64) slotKey { return slotKey{s.Hi ^ tag, s.Lo} }
+func slotKeyOf(s Subject, tag uint64) slotKey { return slotKey{hi: s.Hi ^ tag, lo: s.Lo} }
 
 // hash returns a hash that is well distributed even for sequential keys, as in tests.
 func (id slotKey) hash() uint64 {
@@ -42,7 +42,7 @@ const (
 )
 
 // counter returns the key of the counter in e.
-func (e *slot) counter() counterKey { return counterKey{e.id, e.algorithm} }
+func (e *slot) counter() counterKey { return counterKey{slotKey: e.id, algorithm: e.algorithm} }
 
 // unused reports whether the counter records no usage and no reported threshold.
 func (e *slot) unused() bool {
@@ -62,8 +62,8 @@ func (e *slot) unused() bool {
 // a control byte for each slot says whether it is empty, deleted, or full
 // with seven bits of its hash, and a search compares the eight control bytes
 // of a group at once. Groups are probed one after another, from the one that
-// the hash points to until one has an empty slot. The number of groups is
-// any number, so that the table can grow in small steps.
+// the hash points to until one has an empty slot. The number of groups need
+// not be a power of two, so the table can grow in small steps.
 //
 // The zero value is an empty table without room.
 type slots struct {
@@ -80,8 +80,8 @@ const (
 	controlDeleted = 1
 	controlFull    = 0x80 // or'ed with 7 bits of the hash
 
-	everyByte = 0x0101010101010101
-	everyHigh = 0x8080808080808080
+	everyByte = 0x0101010101010101 // multiplying a byte by this copies it to all bytes of a word
+	everyHigh = 0x8080808080808080 // the controlFull bit of each byte
 )
 
 // A table is rebuilt when 7/8 of its slots are filled, to a size at which 7/10 are, so it
@@ -121,6 +121,7 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 	if len(s.control) == 0 {
 		return -1
 	}
+
 	hash := id.hash()
 	pattern := controlByte(hash) * everyByte
 	for g := s.home(hash); ; {
@@ -134,9 +135,12 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 				return i
 			}
 		}
+
+		// insert passes over a group only if it is full, so the key is in no later group.
 		if hasEmpty(word) {
 			return -1
 		}
+
 		g++
 		if g == len(s.control) {
 			g = 0
@@ -154,17 +158,20 @@ func (s *slots) hasRoom(n int) bool { return int(s.filled)+n <= len(s.control)*m
 func (s *slots) insert(id slotKey, a Algorithm) int {
 	hash := id.hash()
 	g := s.home(hash)
-	for s.control[g]&everyHigh == everyHigh {
+	for s.control[g]&everyHigh == everyHigh { // all slots of the group are full
 		g++
 		if g == len(s.control) {
 			g = 0
 		}
 	}
+
+	// Take the group's first free slot, starting at the preferred half and wrapping around.
 	first := preferredHalf(hash) * groupSize / 2
 	free := bits.RotateLeft64(^s.control[g]&everyHigh, -8*first)
 	place := (first + bits.TrailingZeros64(free)/8) % groupSize
 	i := g*groupSize + place
-	if s.controlAt(i) == controlEmpty {
+
+	if s.controlAt(i) == controlEmpty { // a deleted slot already counts as filled
 		s.filled++
 	}
 	s.live++
@@ -206,19 +213,22 @@ func (s *slots) rebuilt(n int) slots {
 	if live+n == 0 {
 		return slots{}
 	}
-	groups := ((live+n)*roomNumerator/roomDenominator + groupSize) / groupSize
+
+	wanted := (live + n) * roomNumerator / roomDenominator
+	groups := wanted/groupSize + 1
 	fresh := slots{control: make([]uint64, groups), entries: make([]slot, groups*groupSize)}
 	for i := range s.entries {
 		if s.full(i) {
 			old := &s.entries[i]
-			fresh.entries[fresh.insert(old.id, old.algorithm)] = *old
+			at := fresh.insert(old.id, old.algorithm)
+			fresh.entries[at] = *old
 		}
 	}
 	return fresh
 }
 
 // sparse reports whether most of the memory is unused. The bound is far
-// below the load of a rebuilt table, so that the two do not alternate.
+// below the load of a rebuilt table, so that a table does not shrink and grow in turn.
 func (s *slots) sparse() bool {
 	return len(s.control) > 1 && int(s.live) < s.len()/3
 }

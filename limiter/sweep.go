@@ -56,7 +56,10 @@ func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards 
 // reclaim runs a short sweep of a full table and reports whether it freed anything. It does
 // nothing if another sweep is running, or if a full pass found nothing in this tick.
 func (t *Table) reclaim(now Instant) bool {
-	if t.sweep.exhausted.Load() == uint32(tickAt(now.Mono)) || !t.sweep.TryLock() {
+	if t.sweep.exhausted.Load() == uint32(tickAt(now.Mono)) {
+		return false
+	}
+	if !t.sweep.TryLock() {
 		return false
 	}
 	defer t.sweep.Unlock()
@@ -69,13 +72,15 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	for finished := 0; budget > 0 && finished <= len(t.shards); {
 		from := t.sweep.slot
 		s := &t.shards[t.sweep.shard]
-		evicted := t.evictIdle(s, now, from, min(budget, maxVisit))
-		n, next, done := s.sweep(&t.clock, now, from, min(budget, maxVisit))
-		n += evicted
-		dropped += n
+		visit := min(budget, maxVisit)
+
+		evicted := t.evictIdle(s, now, from, visit)
+		expired, next, done := s.sweep(&t.clock, now, from, visit)
+		dropped += evicted + expired
 		budget -= max(next-from, minVisit)
+
 		t.sweep.slot = next
-		t.sweep.recordVisit(now, n, done, len(t.shards))
+		t.sweep.recordVisit(now, evicted+expired, done, len(t.shards))
 		if done {
 			t.sweep.slot = 0
 			t.sweep.shard = (t.sweep.shard + 1) % len(t.shards)
@@ -88,23 +93,28 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 // sweep locks the shard and removes expired counters from n slots, starting at from. After
 // the last slot it also sweeps the shard's other state. It returns the number of items
 // removed, the next slot, and whether the shard is finished.
-func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next int, done bool) {
+func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, next int, done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.clock = m.advance(now, s.clock)
+
+	s.clock = clock.advance(now, s.clock)
 	next = min(from+n, s.slots.len())
 	dropped = s.dropExpired(s.clock, from, next)
 	if next < s.slots.len() {
 		return dropped, next, false
 	}
+
+	// The caller subtracts next-from from its budget, so this makes it count the values too.
+	next += slotsPerValue * min(s.valueCount(), valueSample)
+
 	s.sweepHolds(s.clock)
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
-	next += slotsPerValue * min(s.valueCount(), valueSample) // so that they count toward the budget
 	dropped += s.sweepValues(s.clock)
 	s.sweepSketches(s.clock)
 	s.sweepIDs(s.clock)
 	s.dropBatches(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
+
 	if s.slots.sparse() {
 		dropped += s.rebuild(s.clock, 0)
 	}

@@ -21,14 +21,15 @@ type TableOptions struct {
 	//   - every six calls in a sliding log
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
-	//   - every 64 bytes of a Redis value, which takes two entries besides
+	//   - every 64 bytes of a Redis value, plus two entries for the value itself
 	//
 	// From a few hundred thousand entries on, a counter takes 60 to 75 bytes, and a log
 	// another 64 to 128 per six calls. A full table also keeps up to eight sketches: one
 	// per limit, or two for a SlidingWindow. A sketch takes 256 bytes per entry of MaxKeys,
 	// but at most 16 MB for a MaxKeys of up to 10,000,000.
 	//
-	// Settled receipts take no entries. They have up to 176 bytes per entry besides, at 12 bytes each.
+	// Settled receipts take no entries. They have a separate budget of 176 bytes per entry of
+	// MaxKeys, but at least 4 MiB and at most 256 MiB. In a busy table, most take 12 bytes each.
 	//
 	// Half of the entries may be reserved for policies; see [Origin].
 	MaxKeys int
@@ -42,10 +43,10 @@ type TableOptions struct {
 	// [Table.Changed] collects them, so call it regularly.
 	Track bool
 	// MaxSketchBytes bounds the memory of all sketches together. Smaller sketches
-	// deny new keys sooner in a flood. 0 leaves the sizes given for MaxKeys.
+	// deny new keys sooner in a flood. Zero means the sizes that are described at MaxKeys.
 	MaxSketchBytes int64
 	// MaxDebt is the longest wait that a [Settle] can cause in a token or leaky
-	// bucket; the cost beyond it is not charged. 0 is [Limit.DefaultMaxDebt].
+	// bucket; the cost beyond it is not charged. Zero means [Limit.DefaultMaxDebt].
 	MaxDebt time.Duration
 }
 
@@ -79,33 +80,27 @@ func NewTable(o TableOptions) *Table {
 	if o.MaxKeys == 0 {
 		maxKeys = DefaultMaxKeys
 	}
+
 	t := &Table{partitions: newPartitions(o), options: o}
-	t.shards = make([]shard, shardsFor(maxKeys, t.partitions.len()))
-	t.addresses = make([]slotAddresses, len(t.shards))
+	shards := shardsFor(maxKeys, t.partitions.len())
+	t.shards = make([]shard, shards)
+	t.addresses = make([]slotAddresses, shards)
 	if o.Track {
-		t.changes = make([]changes, len(t.shards))
-		t.changed = make([]atomic.Uint64, (len(t.shards)+63)/64)
+		t.changes = make([]changes, shards)
+		t.changed = make([]atomic.Uint64, (shards+63)/64)
 		t.news = make(chan struct{}, 1)
 	}
-	t.budget.limit = int64(maxKeys)
-	t.budget.holds.limit = maxHolds
-	t.budget.ids.limit = int64(min(max(maxKeys/keysPerID, minIDs), maxIDs))
-	t.budget.shardIDs = max(int(t.budget.ids.limit)/len(t.shards), 1)
-	t.budget.settled.limit = max(min(int64(maxKeys), maxSettledBytes/settledBytesPerKey)*settledBytesPerKey, minSettledBytes)
-	t.budget.shardSettled = t.budget.settled.limit / int64(2*len(t.shards))
-	t.budget.cells = cellsFor(maxKeys, len(t.shards))
-	if o.MaxSketchBytes > 0 {
-		t.budget.shardCells = max(o.MaxSketchBytes/cellBytes/int64(len(t.shards)), 1)
-	}
-	t.budget.maxDebt = o.MaxDebt
+	t.budget.init(o, maxKeys, shards)
 	t.clock.init()
+
 	for i := range t.shards {
-		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}
-		t.shards[i].pausedUntil = minClock
-		t.shards[i].budget = &t.budget
-		t.shards[i].addresses = &t.addresses[i]
+		s := &t.shards[i]
+		s.clock = Instant{Mono: minClock, Wall: minClock}
+		s.pausedUntil = minClock
+		s.budget = &t.budget
+		s.addresses = &t.addresses[i]
 		if o.Track {
-			t.shards[i].changes = newChanges(t, i)
+			s.changes = newChanges(t, i)
 		}
 	}
 	return t
@@ -114,17 +109,35 @@ func NewTable(o TableOptions) *Table {
 // Options returns the options that were passed to [NewTable].
 func (t *Table) Options() TableOptions { return t.options }
 
+// These constants determine the number of shards; see shardsFor.
+const (
+	usualShards       = 1 << 10
+	keysPerSmallShard = 64
+	keysPerLargeShard = 10_000
+)
+
 // shardsFor returns the number of shards, a power of two. The usual 1,024 make lock
 // contention rare. A small table gets fewer, and a huge one more, so that growing a shard
 // takes a few hundred microseconds. The number stops doubling once each partition has its
 // own shard.
 func shardsFor(keys, partitions int) int {
-	n := 1
-	for n < partitions && ((n < 1<<10 && n*64 < keys) || n*10_000 < keys) {
-		n *= 2
+	shards := 1
+	for shards < partitions {
+		keysPerShard := keysPerSmallShard
+		if shards >= usualShards {
+			keysPerShard = keysPerLargeShard
+		}
+		if shards*keysPerShard >= keys {
+			break
+		}
+		shards *= 2
 	}
-	return n
+	return shards
 }
+
+// noReservationDeadline is the argument until of a call that needs no reservation; see
+// [Table.DoReserved].
+const noReservationDeadline = math.MaxInt64
 
 // Do decides call at now and fills results, one for each charge in order. The call is
 // atomic: if any limit denies it, nothing is charged, and the results describe the
@@ -174,15 +187,27 @@ func shardsFor(keys, partitions int) int {
 // After an error, nothing has been charged and results are invalid.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
-	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, math.MaxInt64, call, &results[0]) {
-		return nil
+	if len(results) == 1 && call.isSimpleTake() {
+		decided := t.takeFast(now, noReservationDeadline, call, &results[0])
+		if decided {
+			return nil
+		}
 	}
+
 	if err := call.validate(len(results)); err != nil {
 		return err
 	}
-	err := t.do(now, math.MaxInt64, call, results, false)
-	if err != nil && errors.Is(err, ErrFull) && (t.reclaim(now) || call.Op == Take) {
-		err = t.do(now, math.MaxInt64, call, results, true)
+
+	err := t.do(now, noReservationDeadline, call, results, false)
+	if err == nil || !errors.Is(err, ErrFull) {
+		return err
+	}
+
+	// An exact counter is better than a sketch, so look for expired entries first. A Take is
+	// tried again even if there were none, because it may use a sketch this time.
+	freed := t.reclaim(now)
+	if freed || call.Op == Take {
+		return t.do(now, noReservationDeadline, call, results, true)
 	}
 	return err
 }
@@ -194,19 +219,27 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	s := t.shard(partition)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	// Withdraw closes a partition under this lock, so no call changes counters that have left.
 	if !t.partitions.isOpen(partition) {
 		return ErrElsewhere
 	}
+
 	now = t.advance(s, now)
-	if call.ID != (CallID{}) {
+
+	hasID := call.ID != (CallID{})
+	if hasID {
 		clear(results) // they may be left from an earlier attempt that was a repeat
 	}
+
+	// Plain counters and Redis values have no limits, so the remaining steps do not apply to them.
 	if call.Op == Update {
 		return s.update(now, partition, call, results)
 	}
 	if call.Op == Execute {
 		return t.execute(s, now, call, results)
 	}
+
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
 		s.updateLoanRates(call)
@@ -214,15 +247,20 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	if call.FinalUpTo.Lo != 0 && s.tentative != nil {
 		s.tentative.dropUpTo(call.FinalUpTo)
 	}
+
 	notifies := call.notifies() && call.Op.mayCharge()
 	if notifies {
 		s.armThresholds(now, call)
 	}
-	if call.ID != (CallID{}) && !call.CooldownOnly() {
+
+	// A call that only tests cooldowns charges nothing. If its ID were recorded, a later call with
+	// the real costs would be taken for a repeat.
+	if hasID && !call.CooldownOnly() {
 		err = s.runWithID(now, partition, until, call, results, useSketch)
 	} else {
 		err = s.run(now, partition, until, call, results, useSketch)
 	}
+
 	if notifies && err == nil {
 		s.reportThresholds(now, call, results)
 	}
@@ -232,12 +270,21 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 // run dispatches call by its Op. Once now.Wall reaches until, a call that needs a reservation fails
 // with ErrNotReserved. If useSketch is set, a Take that finds the table full uses sketches.
 func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
-	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
-		return ErrNotReserved
+	if now.Wall >= until {
+		needs := s.preview(nil, now, call, results)
+		if len(needs) > 0 {
+			return ErrNotReserved
+		}
 	}
-	if call.Recheck && s.lostHold(now, call) && !s.peek(now, call, results) {
-		return nil
+
+	// Once a hold has expired, other calls may have taken the units that it reserved.
+	if call.Recheck && s.lostHold(now, call) {
+		stillFits := s.peek(now, call, results)
+		if !stillFits {
+			return nil
+		}
 	}
+
 	if call.Tentative && (call.Op == Take || call.Op == Acquire) {
 		s.takeTentatively(now, call, results)
 		return nil
@@ -246,6 +293,7 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		s.takeBack(now, call, results)
 		return nil
 	}
+
 	switch call.Op {
 	case Take:
 		var err error
@@ -254,7 +302,7 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		} else {
 			err = s.take(now, call, results)
 		}
-		if err != nil && useSketch {
+		if err != nil && useSketch { // a take fails only with ErrFull
 			return s.takeWithSketches(now, call, results)
 		}
 		return err
@@ -288,6 +336,7 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		if call.Purpose == ForReconcile {
 			return s.reconcile(now, partition, call, results)
 		}
+
 		s.refund(now, call, results)
 	default:
 		s.peek(now, call, results)

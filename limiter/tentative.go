@@ -14,7 +14,8 @@ import (
 // maxTentative bounds the records of a shard. Beyond it, requests use holds.
 const maxTentative = 1 << 15
 
-// closedFor is longer than the pauses of a call that waits for tentative charges to become final.
+// closedFor is how long, in ns, a shard refuses new tentative charges after a call has begun to
+// wait for the existing ones to become final. It is longer than that call sleeps between attempts.
 const closedFor = int64(50 * time.Millisecond)
 
 // tentativeCharge is a tentative call's charge of one counter. Its id is the call's Hold, and its cost
@@ -27,29 +28,39 @@ type tentativeCharge struct {
 // tentativeStore has a shard's recent tentative charges.
 type tentativeStore struct {
 	charges []tentativeCharge // oldest first
-	// closedUntil is the Instant.Mono before which no more are accepted, because a call waits for these.
+	// closedUntil is the Instant.Mono before which new charges are refused; see [Table.MayYetFit].
 	closedUntil int64
 }
 
-// takeTentatively runs a tentative Take or Acquire.
+// takeTentatively runs a tentative Take or Acquire. If it cannot charge the call, it marks all
+// results as Contended, and the router decides the request with holds instead.
 func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 	if s.tentative == nil {
 		s.tentative = &tentativeStore{closedUntil: minClock}
 	}
 	store := s.tentative
 	store.dropFinal(now)
+
 	lends := call.Loan.isSet() && call.Lendable()
 	if lends {
 		s.returnLoan(now, call)
 	}
 
 	s.rebuildIfNeeded(now, call)
-	accepts := s.peek(now, call, results) && now.Mono >= store.closedUntil && len(store.charges) < maxTentative
+	admitted := s.peek(now, call, results)
+	accepted := admitted && now.Mono >= store.closedUntil && len(store.charges) < maxTentative
+
+	// Close to a limit, units that are later taken back could make the limit deny other calls.
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		accepts = accepts && headroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
+		accepted = accepted && headroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
 	}
-	if !accepts || s.charge(now, call, results) != nil {
+
+	if accepted {
+		err := s.charge(now, call, results)
+		accepted = err == nil
+	}
+	if !accepted {
 		for i := range results {
 			results[i] = Result{Contended: true}
 		}
@@ -68,33 +79,42 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 		default:
 			continue
 		}
+
 		o.id = ReceiptID(call.Hold)
 		o.until = now.Mono + int64(min(call.Lapse, MaxLapse))
-		store.charges = append(store.charges, tentativeCharge{c.counterOf(call.Subject), o})
+		store.charges = append(store.charges, tentativeCharge{counter: c.counterOf(call.Subject), openCharge: o})
 	}
+
 	if lends {
 		s.lend(now, call, results)
 	}
 }
 
-// dropFinal forgets the oldest charges, as far as they are final.
+// dropFinal forgets the charges whose Lapse has passed. It starts with the oldest, and stops at
+// the first that may still be taken back.
 func (b *tentativeStore) dropFinal(now Instant) {
 	final := 0
 	for final < len(b.charges) && b.charges[final].until <= now.Mono {
 		final++
 	}
+
+	// Moving the other charges to the front lets later appends reuse the array. That is worth
+	// the copy only if it frees a good part of the array.
 	if final >= len(b.charges)/4 {
-		b.charges = slices.Delete(b.charges, 0, final) // which keeps the memory
+		b.charges = slices.Delete(b.charges, 0, final)
 	} else {
 		b.charges = b.charges[final:]
 	}
 }
 
-// dropUpTo forgets the charges that their router has declared final.
+// dropUpTo forgets the charges that their router has declared final; see [Call.FinalUpTo].
 func (b *tentativeStore) dropUpTo(final HoldID) {
-	b.charges = slices.DeleteFunc(b.charges, func(t tentativeCharge) bool { return t.id.Hi == final.Hi && t.id.Lo <= final.Lo })
+	b.charges = slices.DeleteFunc(b.charges, func(t tentativeCharge) bool {
+		return t.id.Hi == final.Hi && t.id.Lo <= final.Lo
+	})
 }
 
+// sweepTentative forgets final charges, and frees a store that is empty and not closed.
 func (s *shard) sweepTentative(now Instant) {
 	if s.tentative == nil {
 		return
@@ -123,24 +143,34 @@ func (s *shard) takeBack(now Instant, call *Call, results []Result) {
 	admitAll(results)
 }
 
+// takeBackOne undoes the tentative charge of one counter.
 func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 	counter := c.counterOf(call.Subject)
 	records := s.tentativeCharges()
-	record := slices.IndexFunc(records, func(t tentativeCharge) bool { return t.id == ReceiptID(call.Hold) && t.counter == counter })
-	open := s.receipts.indexOf(counter, call.Receipt)
+	recordAt := slices.IndexFunc(records, func(t tentativeCharge) bool {
+		return t.id == ReceiptID(call.Hold) && t.counter == counter
+	})
+	receiptAt := s.receipts.indexOf(counter, call.Receipt)
+
 	switch {
-	case c.Limit.Algorithm == Concurrency: // releaseLease frees the slot
-	case open >= 0:
-		s.refundOpenCharge(now, call.Subject, c, open, maxSpent)
+	case c.Limit.Algorithm == Concurrency:
+		// takeBack frees the slot by releasing the concurrency lease.
+	case receiptAt >= 0:
+		// The open charge of the receipt locates the units too, and nobody will settle it now.
+		s.refundOpenCharge(now, call.Subject, c, receiptAt, maxSpent)
 		s.dropOpenCharge(counter, call.Receipt)
-	case record >= 0:
+	case recordAt >= 0:
 		if c.Limit.Algorithm == SlidingLog {
 			s.changes.addList(counter) // a replica has no open charge by which to find the entry
 		}
-		refund := s.refundCharge(now, call.Subject, c, &records[record].openCharge, maxSpent)
-		for i := record + 1; i < len(records) && !refund.isZero(); i++ {
-			if records[i].counter == counter {
-				refund.subtractFrom(&records[i].position)
+		refund := s.refundCharge(now, call.Subject, c, &records[recordAt].openCharge, maxSpent)
+
+		// In a bucket, every later charge is now that much closer to draining.
+		if !refund.isZero() {
+			for i := recordAt + 1; i < len(records); i++ {
+				if records[i].counter == counter {
+					refund.subtractFrom(&records[i].position)
+				}
 			}
 		}
 	case c.Cost > 0:
@@ -148,12 +178,15 @@ func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 		s.relieveCooldown(call.Subject, c, c.Cost)
 		s.refundNewest(now, call.Subject, c)
 	}
-	if record >= 0 {
-		records[record].cost = 0
+
+	// The record stays, so that a second Refund does not remove the newest units instead.
+	if recordAt >= 0 {
+		records[recordAt].cost = 0
 	}
 }
 
-// resetTentative leaves the tentative charges of a counter nothing to take back.
+// resetTentative sets the cost of a counter's tentative charges to 0, so that taking them back
+// after a Reset does not remove the units of later calls.
 func (s *shard) resetTentative(counter counterKey) {
 	records := s.tentativeCharges()
 	for i := range records {
@@ -178,7 +211,10 @@ func (s *shard) tentativeUnits(now Instant, counter counterKey) (units int64) {
 func (s *shard) noteTentative(now Instant, subject Subject, c *Charge, held int64, r *Result) {
 	s.tentative.dropFinal(now)
 	units := s.tentativeUnits(now, c.counterOf(subject))
-	if units > 0 && r.RetryAfter != Never && r.Remaining+units+held >= c.unitsToHold() {
+	if units <= 0 || r.RetryAfter == Never {
+		return
+	}
+	if r.Remaining+units+held >= c.unitsToHold() {
 		r.Contended = true
 	}
 }
@@ -190,20 +226,28 @@ func (t *Table) MayYetFit(now Instant, call *Call, results []Result) bool {
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	mayFit := false
 	for i := range results {
-		switch r := &results[i]; {
-		case r.Allowed:
-		case !r.Contended:
-			return false
-		case s.tentativeUnits(now, call.Charges[i].counterOf(call.Subject)) > 0:
+		r := &results[i]
+		if r.Allowed {
+			continue
+		}
+		if !r.Contended {
+			return false // this limit denies the call whatever becomes of the other requests
+		}
+
+		counter := call.Charges[i].counterOf(call.Subject)
+		switch {
+		case s.tentativeUnits(now, counter) > 0:
 			s.tentative.closedUntil = now.Mono + closedFor
 			mayFit = true
 		case !call.Immediate:
-			// A loan is no reason to wait, because its borrower is spending it. Any other cause is a hold,
-			// or has ended since the denial.
-			lends := slices.ContainsFunc(s.holdsOn(call.Subject, now), func(h hold) bool { return h.isLoan() })
-			mayFit = mayFit || !lends
+			// Waiting for a loan is useless, because its borrower is spending the tokens. Without
+			// a loan, the cause is a hold that will soon end, or it has gone since the denial.
+			open := s.holdsOn(call.Subject, now)
+			hasLoan := slices.ContainsFunc(open, func(h hold) bool { return h.isLoan() })
+			mayFit = mayFit || !hasLoan
 		}
 	}
 	return mayFit

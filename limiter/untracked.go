@@ -37,24 +37,27 @@ func (s *shard) estimateFromSketch(now Instant, subject Subject, c *Charge) stat
 	if !s.sketches.hasLimit(c.Tag) {
 		return state{}
 	}
+
 	key := slotKeyOf(subject, c.Tag)
-	t := c.Limit.params()
+	p := c.Limit.params()
 	id, ends := c.sketchAt(now)
 	current := s.sketches.find(id).estimate(key)
-	start := id.start
-	if id.isBucket() {
-		until := current + minClock
-		if until <= now.Mono {
-			return state{}
+
+	switch {
+	case id.isBucket():
+		drainedAt := current + minClock
+		if drainedAt > now.Mono {
+			debt := mul128(uint64(drainedAt-now.Mono), p.count)
+			return bucketWithDebt(debt, now.Mono, p).state()
 		}
-		return bucketWithDebt(mul128(uint64(until-now.Mono), t.count), now.Mono, t).state()
-	}
-	if id.algorithm == SlidingWindow {
-		id.start -= int64(t.period)
-		if previous := s.sketches.find(id).estimate(key); current|previous != 0 {
-			return state{start, current, previous}
+	case id.algorithm == SlidingWindow:
+		previousID := id
+		previousID.start -= int64(p.period)
+		previous := s.sketches.find(previousID).estimate(key)
+		if current != 0 || previous != 0 {
+			return state{a: id.start, b: current, c: previous}
 		}
-	} else if current != 0 {
+	case current != 0:
 		return state{a: current, b: ends}
 	}
 	return state{}
@@ -69,10 +72,14 @@ func (s *shard) chargeSketch(now Instant, subject Subject, c *Charge) {
 		k.raise(key, k.estimate(key)+c.Cost)
 		return
 	}
-	t := c.Limit.params()
-	until := max(k.estimate(key)+minClock, now.Mono) + int64(mul128(uint64(c.Cost), t.period).durationUp(t.count))
-	k.raise(key, until-minClock)
-	k.ends = max(k.ends, until)
+
+	// The new units begin to drain when the earlier ones have drained.
+	p := c.Limit.params()
+	drainsFrom := max(k.estimate(key)+minClock, now.Mono)
+	timeToDrain := mul128(uint64(c.Cost), p.period).durationUp(p.count)
+	drainedAt := drainsFrom + int64(timeToDrain)
+	k.raise(key, drainedAt-minClock)
+	k.ends = max(k.ends, drainedAt)
 }
 
 // rebuildIfNeeded grows a shard that has sketches before call is evaluated, if charging
@@ -115,9 +122,11 @@ func (s *shard) resetUntracked(now Instant, subject Subject, c *Charge) bool {
 	if !s.makeRoomForOne(now, c.Origin) {
 		return false
 	}
+
+	// The slot must last as long as the estimate that it hides.
 	var r Result
 	evaluate(estimated, &request{now: now, limit: c.Limit}, &r)
-	e := s.slots.at(s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin))
-	e.expires = expiry(now.Mono, r.ResetAfter)
+	at := s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin)
+	s.slots.at(at).expires = expiry(now.Mono, r.ResetAfter)
 	return true
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
-// For Redis's WATCH, the version of a key is the time of its last write. Comparing contents would
-// not do: a client can read a count between another's decrement and increment.
+// For Redis's WATCH, the version of a key is the time of its last write. Comparing contents is not
+// enough: if another client decrements a count and increments it again, the count looks unchanged,
+// although the watching client may have read it in between.
 //
 // Only values and tombstones have that time. So a watched plain counter becomes a value, and a
 // watched missing key gets a tombstone. Both are replicated and handed off as usual, and the table
@@ -23,11 +24,13 @@ func (s *shard) watch(now Instant, tag uint64, p *keyspace.Program) error {
 	for _, hi := range p.Keys {
 		key := Subject{Hi: hi, Lo: tag}
 		if _, found := s.findValue(key); !found {
+			// This only tests for room. giveVersion takes the entries, and ignores the bound.
 			if !s.budget.reserveFor(OriginRedis, entriesPerValue) {
 				return ErrFull
 			}
-			s.budget.release(entriesPerValue) // giveVersion takes them
+			s.budget.release(entriesPerValue)
 		}
+
 		s.giveVersion(now, key)
 		v, _ := s.findValue(key)
 		p.Reply = binary.LittleEndian.AppendUint64(p.Reply, uint64(v.written))
@@ -41,16 +44,21 @@ func (s *shard) giveVersion(now Instant, key Subject) {
 	if s.liveValue(now, key).Kind != keyspace.Missing {
 		return
 	}
+
+	// A plain counter has no time of its last write, so it becomes a value.
 	if count := s.loadKey(now, key); count.Kind != keyspace.Missing {
 		s.writeValue(now, key, count, false)
 		return
 	}
+
 	// A live tombstone keeps its version, because others may be watching it.
 	tombstone, found := s.findValue(key)
 	if !found || tombstone.ended(now) {
 		tombstone = storedValue{written: nextWritten(now, tombstone.written)}
 	}
-	tombstone.End = max(tombstone.End, (time.Duration(now.Wall) + missingWatchLife).Milliseconds())
+	watchEnd := (time.Duration(now.Wall) + missingWatchLife).Milliseconds()
+	tombstone.End = max(tombstone.End, watchEnd)
+
 	s.setValue(key, tombstone)
 	s.changes.addValue(key)
 }
