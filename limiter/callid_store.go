@@ -37,6 +37,10 @@ type idRecord struct {
 }
 
 // idStore holds the IDs of one shard.
+//
+// Invariants:
+//   - index has the keys of records and no others, and points to the latest record of each.
+//   - len(records) <= peak <= maxShardIDs.
 type idStore struct {
 	// records are in order of arrival. A key can occur again after it has expired.
 	records []idRecord

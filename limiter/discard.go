@@ -1,6 +1,10 @@
 package limiter
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
+)
 
 // discard removes all state of the subjects that match selects, and releases its entries.
 func (s *shard) discard(match func(lo uint64) bool) {
@@ -49,6 +53,10 @@ func (s *shard) discard(match func(lo uint64) bool) {
 	}
 	s.discardIDs(match)
 	s.dropBatches(func(b batchRecord) bool { return match(b.lo) })
+
+	if invariants.Enabled {
+		s.checkInvariants()
+	}
 }
 
 // discardReplaced removes the state that the incremental snapshot p deletes or replaces,

@@ -45,6 +45,12 @@ type heldUnits struct {
 }
 
 // holdStore tracks a shard's open and recently ended holds.
+//
+// Invariants:
+//   - Each list in open has between 1 and maxSubjectHolds holds.
+//   - A loan holds units of exactly one counter, which is a token bucket.
+//   - Every ID in ended is also in order, so it is eventually forgotten. The converse is not true,
+//     because runPinned removes IDs only from ended.
 type holdStore struct {
 	open  map[Subject][]hold
 	ended map[HoldID]struct{}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/durable"
 )
@@ -188,6 +189,11 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 		if call.Receipt != (ReceiptID{}) && call.Op != Settle {
 			s.dropOpenCharge(c.counterOf(call.Subject), call.Receipt)
 		}
+	}
+
+	if invariants.Enabled {
+		s.checkPinned(call)
+		s.checkInvariants()
 	}
 }
 

@@ -8,6 +8,12 @@ import (
 // shard is an independently locked part of a table. All counters of a subject are in one
 // shard, so one lock covers a call. Its methods require mu to be held, except for sweep
 // and purge, which acquire it.
+//
+// Invariants, besides those of its stores:
+//   - The table's budgets count each of its open holds and call IDs.
+//   - It has at most maxSketches sketches.
+//   - After [Table.DoPinned], the call's durable counters are pinned and not dirty. So the table
+//     does not replicate them, but notices if an ordinary call changes them.
 type shard struct {
 	shardFields
 	// Padding keeps adjacent shards from sharing cache lines, which processors fetch in pairs.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/ops"
 )
 
@@ -44,6 +45,10 @@ func (s *shard) setHolds(subject Subject, live []hold) {
 		delete(s.holds.open, subject)
 	} else {
 		s.holds.open[subject] = live
+	}
+
+	if invariants.Enabled {
+		s.holds.checkSubject(subject)
 	}
 }
 

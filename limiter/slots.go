@@ -1,6 +1,10 @@
 package limiter
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
+)
 
 // slotKey is a subject's fingerprint combined with a limit's tag. The fingerprint is keyed,
 // so a client cannot construct a collision.
@@ -66,6 +70,11 @@ func (e *slot) unused() bool {
 // not be a power of two, so the table can grow in small steps.
 //
 // The zero value is an empty table without room.
+//
+// Invariants:
+//   - entries has groupSize slots for each word of control.
+//   - 0 <= live <= filled.
+//   - At most 7/8 of the slots are filled. So some group has an empty slot, and every search ends.
 type slots struct {
 	control []uint64 // one word for each group
 	entries []slot   // groupSize for each group
@@ -177,6 +186,10 @@ func (s *slots) insert(id slotKey, a Algorithm) int {
 	s.live++
 	s.setControl(i, controlByte(hash))
 	s.entries[i] = slot{id: id, algorithm: a}
+
+	if invariants.Enabled {
+		s.checkInvariants()
+	}
 	return i
 }
 

@@ -1,6 +1,10 @@
 package limiter
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
+)
 
 // A sweep locks one shard per visit. A visit costs at least minVisit slots of the budget,
 // so that empty shards count too. It scans at most maxVisit slots, so that it holds the
@@ -120,6 +124,10 @@ func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, nex
 	}
 	if s.logs != nil && s.logs.sparse() {
 		s.compactLogs()
+	}
+
+	if invariants.Enabled {
+		s.checkInvariants()
 	}
 	return dropped, next, true
 }

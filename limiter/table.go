@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // DefaultMaxKeys is the default for [TableOptions.MaxKeys].
@@ -263,6 +265,10 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 
 	if notifies && err == nil {
 		s.reportThresholds(now, call, results)
+	}
+
+	if invariants.Enabled {
+		s.checkInvariants()
 	}
 	return err
 }

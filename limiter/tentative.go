@@ -26,6 +26,9 @@ type tentativeCharge struct {
 }
 
 // tentativeStore has a shard's recent tentative charges.
+//
+// Invariant: it has fewer than maxTentative+MaxCharges charges. A call is accepted only below
+// maxTentative, and then adds one charge for each of its limits.
 type tentativeStore struct {
 	charges []tentativeCharge // oldest first
 	// closedUntil is the Instant.Mono before which new charges are refused; see [Table.MayYetFit].
