@@ -28,7 +28,7 @@ type Peer interface {
 	// Post sends the peer a message for its Custody, and returns the reply by the deadline or
 	// when ctx ends. After ErrNotSent the peer has not received it; after any other error it
 	// may have. Post never sends a message twice.
-	Post(ctx context.Context, deadline time.Time, parcel []byte) (answer []byte, err error)
+	Post(ctx context.Context, deadline time.Time, message []byte) (answer []byte, err error)
 	// Reachable reports whether the session is up now.
 	Reachable() bool
 	// Fresh reports whether the session is up, and the peer has answered something that was

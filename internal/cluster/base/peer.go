@@ -25,7 +25,7 @@ type Peer interface {
 	// Post sends a message to the peer's cluster.Custody, and returns the answer by the deadline
 	// or when ctx ends. After any error but ErrNotSent, the peer may have received the message.
 	// Post never sends a message twice.
-	Post(ctx context.Context, deadline time.Time, parcel []byte) (answer []byte, err error)
+	Post(ctx context.Context, deadline time.Time, message []byte) (answer []byte, err error)
 	// Reachable reports whether the session is up now.
 	Reachable() bool
 	// Fresh reports whether the session is up, and the peer has answered what was

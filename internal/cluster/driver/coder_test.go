@@ -42,6 +42,6 @@ func TestChangesAreCodedWithFewAllocations(t *testing.T) {
 		}
 	})
 	if allocations > 12 {
-		t.Errorf("a full parcel takes %v allocations, want at most 12", allocations)
+		t.Errorf("a full message takes %v allocations, want at most 12", allocations)
 	}
 }

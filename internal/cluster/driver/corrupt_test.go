@@ -15,7 +15,7 @@ func TestReceiveSurvivesCorruptItems(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		seeds := seedItems()
 		for _, it := range sampleItems() {
-			if m, is := it.(*messageItem); is { // with replicas and members that the cluster lacks
+			if m, is := it.(*ownershipItem); is { // with replicas and members that the cluster lacks
 				m.Scope = ownership.Primary
 				m.Config = nil
 				seeds = append(seeds, appendItem(nil, m))

@@ -23,5 +23,5 @@
 //   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.
 //   - A mark is a durable count in the form of release 0.3 (marks.go).
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
-//   - A parcel is one network message between drivers: a header and any number of items.
+//   - A transport message is one network message between drivers: a header and any number of items.
 package driver

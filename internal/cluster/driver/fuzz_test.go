@@ -9,16 +9,16 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// receive gives a some bytes as a parcel. It then gives it the items that they decode to
+// receive gives a some bytes as a transport message. It then gives it the items that they decode to
 // as if b had sent them in this epoch, because few inputs would get that far by chance.
 func receive(t *testing.T, a, b *meshNode, input []byte) {
 	t.Helper()
-	parcel := encode(nil, (&header{From: b.self}).code)
+	message := encode(nil, (&header{From: b.self}).code)
 	items, _ := decodeAll(input)
 	version := a.published.Load().Config(ownership.Primary).Version
 	for _, it := range items {
 		switch it := it.(type) {
-		case *messageItem:
+		case *ownershipItem:
 			it.To = a.self
 			it.Version = version
 		case *changesItem:
@@ -26,11 +26,11 @@ func receive(t *testing.T, a, b *meshNode, input []byte) {
 		case *requestItem:
 			it.Version = version
 		}
-		parcel = appendItem(parcel, it)
+		message = appendItem(message, it)
 	}
-	for _, parcel := range [][]byte{input, parcel} {
-		if reply := a.Receive("b", parcel); !decode(reply, new(answer).code) {
-			t.Fatalf("malformed answer %x to %x", reply, parcel)
+	for _, message := range [][]byte{input, message} {
+		if reply := a.Receive("b", message); !decode(reply, new(answer).code) {
+			t.Fatalf("malformed answer %x to %x", reply, message)
 		}
 	}
 }
@@ -40,7 +40,7 @@ func seedItems() (seeds [][]byte) {
 	for _, it := range sampleItems() {
 		seeds = append(seeds, appendItem(nil, it))
 		switch it := it.(type) {
-		case *messageItem:
+		case *ownershipItem:
 			it.Scope = ownership.Primary
 			it.Config = nil
 			if transfer, is := it.Body.(ownership.Transfer); is {
@@ -56,7 +56,7 @@ func seedItems() (seeds [][]byte) {
 	return seeds
 }
 
-// No parcel makes a member of a working cluster panic, at once or later.
+// No transport message makes a member of a working cluster panic, at once or later.
 func FuzzReceive(f *testing.F) {
 	testkit.FullOnly(f)
 	all := slices.Concat(seedItems()...)

@@ -25,12 +25,12 @@ type handoff struct {
 	deferred []*ownership.Message
 	// missed are the full copies that the peer has asked for. They follow the deferred messages.
 	missed []missedItem
-	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
-	lastBatch, lastTransfer *parcel
+	// lastBatch and lastTransfer are the transport messages in which the latest batch and Transfer end.
+	lastBatch, lastTransfer *streamMessage
 }
 
 // pending reports whether p, which may be nil, has yet to be acknowledged.
-func (p *parcel) pending() bool { return p != nil && p.state != acknowledged }
+func (p *streamMessage) pending() bool { return p != nil && p.state != acknowledged }
 
 // enqueueBatch queues the next batch, if it is due.
 func (d *Driver) enqueueBatch(s *stream, l *link) {
@@ -63,7 +63,7 @@ func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message) bool {
 	if c == nil || c.Version != m.Version {
 		return false
 	}
-	d.enqueueMessage(s, m, d.attachment(m))
+	d.enqueueOwnership(s, m, d.attachment(m))
 	return true
 }
 
@@ -91,7 +91,7 @@ func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
 	}
 	d.handedOff++
 	d.handoffs.sent++
-	d.enqueueMessage(s, m, d.attachment(m))
+	d.enqueueOwnership(s, m, d.attachment(m))
 	s.lastTransfer = s.queue[len(s.queue)-1]
 }
 

@@ -39,7 +39,7 @@ func TestHandoffIsPacedByTheReceiver(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if longest > 150*time.Millisecond {
-			t.Errorf("a parcel waited for %v, want at most half a lease", longest)
+			t.Errorf("a message waited for %v, want at most half a lease", longest)
 		}
 		for _, n := range joined {
 			owned := 0
@@ -55,7 +55,7 @@ func TestHandoffIsPacedByTheReceiver(t *testing.T) {
 	})
 }
 
-// A snapshot beyond the transport's limit for a parcel, and beyond that of a stream's queue,
+// A snapshot beyond the transport's limit for a transport message, and beyond that of a stream's queue,
 // arrives whole.
 func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
@@ -65,14 +65,14 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 		var joined item
 		b.update(func() {
 			s := b.streamTo(a.self)
-			b.enqueue(s, &messageItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
+			b.enqueue(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
 			b.breakIfFull(s)
 			if len(s.queue) == 0 {
 				m.t.Fatal("the stream broke")
 			}
 			for _, p := range s.queue {
-				if len(p.items) > 3*parcelBytes {
-					m.t.Fatalf("a parcel has %d bytes", len(p.items))
+				if len(p.items) > 3*fullMessageBytes {
+					m.t.Fatalf("a message has %d bytes", len(p.items))
 				}
 				for it := range decodeItems(p.items) {
 					if piece, is := it.(*pieceItem); is {
@@ -81,7 +81,7 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 				}
 			}
 		})
-		if got, is := joined.(*messageItem); !is || !bytes.Equal(got.Attached.State, state) {
+		if got, is := joined.(*ownershipItem); !is || !bytes.Equal(got.Attached.State, state) {
 			m.t.Error("the pieces do not make up the snapshot")
 		}
 	})

@@ -54,7 +54,7 @@ func TestFailoverChargesAnInterruptedJobOnce(t *testing.T) {
 			inPair(t, func(m *mesh, a, b *meshNode) {
 				c := b.counter(m.t, ownership.Durable)
 				interrupt(b, c)
-				m.cut.Store(true)
+				m.split.Store(true)
 				time.Sleep(failover)
 				testkit.Must(m.t, a.attempt(c, limiter.Take, 30)())
 				testkit.Must(m.t, a.attempt(c, limiter.Settle, 45)())

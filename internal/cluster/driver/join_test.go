@@ -53,7 +53,7 @@ func TestCallSendsItsSnapshotFirst(t *testing.T) {
 func TestCallDuringAJoinSurvivesTheLossOfTheOwner(t *testing.T) {
 	duringJoin(t, func(m *mesh, a, b *meshNode, c counter, _ *atomic.Bool) {
 		a.mustTake(m.t, c, 30)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(time.Minute)
 		if err := b.Evict("a", true); err != nil {
 			m.t.Fatal(err)

@@ -54,7 +54,7 @@ type link struct {
 	// unsent holds the Paxos messages, which may be lost.
 	unsent []byte
 	// heartbeats holds the latest unsent heartbeat of each scope, or nil.
-	heartbeats [2]*messageItem
+	heartbeats [2]*ownershipItem
 	// unanswered counts the batches of those two kinds that are in flight.
 	unanswered int
 	clock      reading
@@ -190,12 +190,12 @@ func (d *Driver) dispatch(m ownership.Message) {
 		d.dispatchOrdered(&m)
 	case l != nil:
 		if _, isHeartbeat := m.Body.(ownership.Heartbeat); isHeartbeat {
-			l.heartbeats[m.Scope] = &messageItem{Message: m}
+			l.heartbeats[m.Scope] = &ownershipItem{Message: m}
 		} else {
-			l.unsent = appendItem(l.unsent, &messageItem{Message: m})
+			l.unsent = appendItem(l.unsent, &ownershipItem{Message: m})
 		}
 		if s := d.streams[m.To.ID]; s != nil {
-			s.paused = false // a failed parcel is sent again with each heartbeat
+			s.paused = false // a failed transport message is sent again with each heartbeat
 		}
 	}
 }
@@ -265,13 +265,13 @@ func (d *Driver) greet(l *link) {
 	l.greeting = true
 	l.greetedUp = up
 	l.greetAt = d.now() + greetInterval
-	d.transmit(l, header{}, nil, parcelTimeout, func(bool) { l.greeting = false })
+	d.transmit(l, header{}, nil, answerTimeout, func(bool) { l.greeting = false })
 }
 
-// parcelTimeout bounds the wait for an answer. A broken connection fails a parcel sooner.
-const parcelTimeout = 10 * time.Second
+// answerTimeout bounds the wait for an answer. A broken connection fails a transport message sooner.
+const answerTimeout = 10 * time.Second
 
-// exchange posts a parcel in the background. items, unless nil, runs there without the lock.
+// exchange posts a transport message in the background. items, unless nil, runs there without the lock.
 // done runs under the lock, with the answer or nil.
 func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
 	h.From = d.self
@@ -281,17 +281,17 @@ func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within 
 		if items != nil {
 			body = items()
 		}
-		parcel := encode(make([]byte, 0, usualHeaderBytes+len(body)), h.code)
-		parcel = append(parcel, body...)
+		message := encode(make([]byte, 0, usualHeaderBytes+len(body)), h.code)
+		message = append(message, body...)
 		a := new(answer)
-		if reply, err := peer.Post(d.ctx, deadline, parcel); err != nil || !decode(reply, a.code) {
+		if reply, err := peer.Post(d.ctx, deadline, message); err != nil || !decode(reply, a.code) {
 			a = nil
 		}
 		d.update(func() { done(a) })
 	})
 }
 
-// transmit is exchange on a link. done is told whether the peer has accepted the parcel.
+// transmit is exchange on a link. done is told whether the peer has accepted the transport message.
 func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
 	sent := d.now()
 	d.exchange(l.peer, h, items, within, func(a *answer) {

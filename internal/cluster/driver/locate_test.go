@@ -14,7 +14,7 @@ func TestCallsAreNeverSentToAMemberThatIsDown(t *testing.T) {
 	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) {
 		m.nodes["c"].Close()
 		time.Sleep(2 * time.Second)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(400 * time.Millisecond)
 		b, call := m.nodes["b"], quotaCall(limiter.Take, 1) // a holds the tie-break, and keeps its lease
 		for call.Subject.Lo = range 100 {

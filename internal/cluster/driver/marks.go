@@ -164,7 +164,7 @@ func (d *Driver) collectMarkAcks() {
 	}
 }
 
-// storeMarks stores the marks that an owner has sent in one parcel, all or none, and then confirms them.
+// storeMarks stores the marks that an owner has sent in one transport message, all or none, and then confirms them.
 func (d *Driver) storeMarks(owner ownership.Process, requests []*requestItem) {
 	if len(requests) == 0 {
 		return

@@ -35,16 +35,16 @@ func TestRecordsWaitForTheReplicasProtocol(t *testing.T) {
 	})
 }
 
-func TestCountAndMarksShareAParcel(t *testing.T) {
+func TestCountAndMarksShareAMessage(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := a.counter(m.t, ownership.Durable)
 		count := ledger.Entry{Key: c.id(), Value: ledger.Value{Units: 7, End: limiter.LifetimeEnd}}
-		nearlyFull := &stream{queue: []*parcel{{items: make([]byte, parcelBytes-1)}}, waiting: make(map[uint64]*confirmation)}
+		nearlyFull := &stream{queue: []*streamMessage{{items: make([]byte, fullMessageBytes-1)}}, waiting: make(map[uint64]*confirmation)}
 		a.update(func() {
 			a.sendMarks(nearlyFull, &ledger.Message{To: b.self, Records: []ledger.Record{{Changes: []ledger.Entry{count}}}})
 		})
 		if len(nearlyFull.queue) != 1 {
-			m.t.Errorf("one record is spread over %d parcels", len(nearlyFull.queue))
+			m.t.Errorf("one record is spread over %d messages", len(nearlyFull.queue))
 		}
 	})
 }

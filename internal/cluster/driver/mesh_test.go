@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// oneWay is how long a parcel travels, and diskDelay how long a write takes.
+	// oneWay is how long a transport message travels, and diskDelay how long a write takes.
 	oneWay    = 100 * time.Microsecond
 	diskDelay = time.Millisecond
 )
@@ -31,13 +31,13 @@ const (
 type mesh struct {
 	t     *testing.T
 	nodes map[string]*meshNode
-	// cut loses all parcels while it is set.
-	cut atomic.Bool
+	// split loses all transport messages while it is set.
+	split atomic.Bool
 	// tap sees each item as it leaves a node.
 	tap atomic.Pointer[func(from *meshNode, it item)]
-	// handling returns how long a node takes to handle a parcel with that many items.
+	// handling returns how long a node takes to handle a transport message with that many items.
 	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
-	// network decides how often and when a parcel is delivered, and what its sender learns.
+	// network decides how often and when a transport message is delivered, and what its sender learns.
 	network atomic.Pointer[func(deliver func() []byte) ([]byte, error)]
 }
 
@@ -119,9 +119,9 @@ type meshPeer struct {
 	from, to *meshNode
 }
 
-func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
+func (p *meshPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte, error) {
 	var h header
-	items, _ := decodePrefix(parcel, h.code)
+	items, _ := decodePrefix(message, h.code)
 	count := 0
 	tap := p.mesh.tap.Load()
 	for it := range decodeItems(items) {
@@ -131,21 +131,21 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, 
 		}
 	}
 	time.Sleep(oneWay)
-	if p.mesh.cut.Load() {
+	if p.mesh.split.Load() {
 		return nil, errLost
 	}
 	if handling := p.mesh.handling.Load(); handling != nil {
 		time.Sleep((*handling)(p.to, count))
 	}
 	if network := p.mesh.network.Load(); network != nil {
-		return (*network)(func() []byte { return p.deliver(parcel) })
+		return (*network)(func() []byte { return p.deliver(message) })
 	}
-	return p.deliver(parcel), nil
+	return p.deliver(message), nil
 }
 
-func (p *meshPeer) deliver(parcel []byte) []byte {
+func (p *meshPeer) deliver(message []byte) []byte {
 	var a answer
-	decode(p.to.Receive(p.name, parcel), a.code)
+	decode(p.to.Receive(p.name, message), a.code)
 	if p.to.takesNoEdits.Load() {
 		a.Capabilities &^= canApplyEdits
 	}
@@ -155,7 +155,7 @@ func (p *meshPeer) deliver(parcel []byte) []byte {
 // watch has see called for each message of the machine as it leaves a node.
 func (m *mesh) watch(see func(from *meshNode, message *ownership.Message)) {
 	m.tap.Store(new(func(from *meshNode, it item) {
-		if message, is := it.(*messageItem); is {
+		if message, is := it.(*ownershipItem); is {
 			see(from, &message.Message)
 		}
 	}))

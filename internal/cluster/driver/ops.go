@@ -123,7 +123,7 @@ func (d *Driver) apply(op ownership.Op, in input) {
 			d.applyToLedger(op, counters, byMarks)
 		}
 	})
-	// The counters alias the parcel. And the sender of a Transfer takes the answer as a sign that
+	// The counters alias the transport message. And the sender of a Transfer takes the answer as a sign that
 	// this node can take more.
 	if counters != nil || transferred || d.mergesOwnBook(op) {
 		d.catchUp(p)

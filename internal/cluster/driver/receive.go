@@ -4,12 +4,12 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// Receive takes in a parcel of the member named from, and returns the answer. It does
+// Receive takes in a transport message of the member named from, and returns the answer. It does
 // not wait for the network or the disk.
-func (d *Driver) Receive(from string, parcel []byte) []byte {
+func (d *Driver) Receive(from string, message []byte) []byte {
 	var h header
 	a := answer{Capabilities: capabilities}
-	items, ok := decodePrefix(parcel, h.code)
+	items, ok := decodePrefix(message, h.code)
 	d.update(func() {
 		if !ok || !d.active() {
 			return
@@ -36,7 +36,7 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }
 
-// receiveForStream takes in a parcel of the sender's stream.
+// receiveForStream takes in a transport message of the sender's stream.
 func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 	in := d.inboxes[h.From.ID]
 	if in == nil || in.from.Instance < h.From.Instance {
@@ -48,7 +48,7 @@ func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 	}
 }
 
-// deliver handles the items of one parcel in order.
+// deliver handles the items of one transport message in order.
 func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
 		d.noteAlive(from.ID)
@@ -65,7 +65,7 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 			break
 		}
 		switch it := it.(type) {
-		case *messageItem:
+		case *ownershipItem:
 			d.storeMarks(from, marks) // the message may read or replace their book
 			marks = nil
 			it.From = from

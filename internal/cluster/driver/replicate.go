@@ -82,7 +82,7 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replicatio
 			}
 			b.Changes = append(b.Changes, change{Partition: p, Term: w.Term, Number: t.lastChange[p], State: state})
 			b.bytes += len(state)
-			if b.bytes >= parcelBytes {
+			if b.bytes >= fullMessageBytes {
 				enqueue(id, b)
 			}
 		}

@@ -81,7 +81,7 @@ func (m *mesh) withRole(role ownership.Role, subject limiter.Subject) (nodes []*
 	return nodes
 }
 
-// disturb loses, delays and repeats parcels, and loses their answers.
+// disturb loses, delays and repeats transport messages, and loses their answers.
 func (m *mesh) disturb(seed uint64) {
 	var mu sync.Mutex
 	random := rand.New(rand.NewPCG(seed, 1))

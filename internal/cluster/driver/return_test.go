@@ -13,7 +13,7 @@ import (
 func returnAfterCut(m *mesh, a, b *meshNode) {
 	counters := a.fill(m.t, a.counter(m.t, ownership.Durable), 200)
 	time.Sleep(time.Second)
-	m.cut.Store(true)
+	m.split.Store(true)
 	time.Sleep(failover)
 	charged := counters[:10]
 	reset := counters[10:20]
@@ -27,7 +27,7 @@ func returnAfterCut(m *mesh, a, b *meshNode) {
 		}
 	}
 	b.disk.countersWritten.Store(0)
-	m.cut.Store(false)
+	m.split.Store(false)
 	time.Sleep(10 * time.Second)
 	if err := a.Drain(m.t.Context()); err != nil {
 		m.t.Fatal(err)
@@ -51,7 +51,7 @@ func TestSidesThatMeetGoOnFromTheirCounts(t *testing.T) {
 		for _, n := range m.nodes {
 			counters = append(counters, n.counter(m.t, ownership.Available))
 		}
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(20 * time.Second)
 		for _, n := range m.nodes {
 			for _, c := range counters {
@@ -59,7 +59,7 @@ func TestSidesThatMeetGoOnFromTheirCounts(t *testing.T) {
 			}
 		}
 		m.handling.Store(new(func(*meshNode, int) time.Duration { return 2 * time.Millisecond }))
-		m.cut.Store(false)
+		m.split.Store(false)
 		for range 1500 {
 			time.Sleep(2 * time.Millisecond)
 			for name, n := range m.nodes {

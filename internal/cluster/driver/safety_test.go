@@ -20,7 +20,7 @@ func TestChangesReachTheReplica(t *testing.T) {
 		c := b.counter(m.t, ownership.Available)
 		b.mustTake(m.t, c, 60)
 		time.Sleep(flushAfter + 2*oneWay)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(failover)
 		a.wantLeft(m.t, c, 40)
 	})
@@ -30,7 +30,7 @@ func TestConservedCallWaitsForTheReplica(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := b.counter(m.t, ownership.Conserved)
 		b.mustTake(m.t, c, 30)
-		m.cut.Store(true)
+		m.split.Store(true)
 		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
 			m.t.Errorf("without the replica: %v, want ErrNotKept", err)
 		}
@@ -43,7 +43,7 @@ func TestEscrowStartsFromTheCopy(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := a.counter(m.t, ownership.Conserved)
 		a.mustTake(m.t, c, 30)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(failover)
 		b.wantLeft(m.t, c, 20) // of its escrow of 50
 	})
@@ -67,7 +67,7 @@ func TestFailoverKeepsADurableCall(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := b.counter(m.t, ownership.Durable)
 		b.mustTake(m.t, c, 60)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(failover)
 		a.wantLeft(m.t, c, 40)
 	})
@@ -105,7 +105,7 @@ func TestNoDecisionWithoutALease(t *testing.T) {
 	inPair(t, func(m *mesh, _, b *meshNode) {
 		c := b.counter(m.t, ownership.Available)
 		b.mustTake(m.t, c, 60)
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(failover)
 		call, left := c.call(1)
 		if _, err := b.owner.Do(call, left); err != nil || left[0].Source != limiter.SourceShare {
@@ -175,7 +175,7 @@ func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
 
 func TestDurableCallNeedsTheLease(t *testing.T) {
 	inPair(t, func(m *mesh, _, b *meshNode) {
-		m.cut.Store(true)
+		m.split.Store(true)
 		time.Sleep(failover)
 		if _, err := b.owner.Do(b.counter(m.t, ownership.Durable).call(1)); err == nil {
 			m.t.Error("a take was decided without a lease")
@@ -199,7 +199,7 @@ func TestDurableCallsDoNotTakeTheDriversLock(t *testing.T) {
 func TestWaitingCallOutlastsItsReplica(t *testing.T) {
 	inPair(t, func(m *mesh, a, _ *meshNode) {
 		c := a.counter(m.t, ownership.Durable)
-		m.cut.Store(true)
+		m.split.Store(true)
 		kept, err := a.owner.Do(c.call(30))
 		testkit.Must(m.t, err)
 		testkit.Must(m.t, kept(failover))

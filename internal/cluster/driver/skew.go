@@ -13,7 +13,7 @@ import (
 )
 
 // Windows are named by limiter.Instant.Wall, the window time, so all members need the same.
-// Each answer to a parcel carries the peer's window time and wall clock, from which the link
+// Each answer to a transport message carries the peer's window time and wall clock, from which the link
 // estimates their offsets as in Cristian's algorithm.
 //
 // A node is established once it has held a lease in its cluster. Any node whose window time
@@ -92,7 +92,7 @@ func (d *Driver) ownReading() reading {
 	}
 }
 
-// noteTime records the timestamp in the answer to a parcel that left at sent.
+// noteTime records the timestamp in the answer to a transport message that left at sent.
 func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
 	if t.Window == 0 {
 		return

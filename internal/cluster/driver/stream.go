@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// parcelBytes is where a parcel of a stream is closed, unless that would split a group of marks.
-	parcelBytes = 32 << 10
-	// smallParcelBytes is enough for a few confirmed calls. A parcel starts with that much room.
-	smallParcelBytes = 512
-	// window bounds the parcels that are sent and not acknowledged, and windowBytes their
+	// fullMessageBytes is where a transport message of a stream is closed, unless that would split a group of marks.
+	fullMessageBytes = 32 << 10
+	// smallMessageBytes is enough for a few confirmed calls. A transport message starts with that much room.
+	smallMessageBytes = 512
+	// window bounds the transport messages that are sent and not acknowledged, and windowBytes their
 	// size. A heartbeat or a handoff can wait behind that much.
 	window      = 32
 	windowBytes = 256 << 10
@@ -21,17 +21,17 @@ const (
 	maxQueuedBytes = 64 << 20
 )
 
-// stream delivers items to one process, once and in order. Its parcels are numbered and
+// stream delivers items to one process, once and in order. Its transport messages are numbered and
 // pipelined, and are sent again until they are acknowledged, over any connection.
 type stream struct {
 	to ownership.Process
-	// queue holds the parcels that are not acknowledged, oldest first. Only the last
+	// queue holds the transport messages that are not acknowledged, oldest first. Only the last
 	// can still grow.
-	queue []*parcel
+	queue []*streamMessage
 	bytes int
 	// largest is the size of the largest item that was cut since the queue was last empty.
 	largest int
-	next    uint64 // the number of the next parcel
+	next    uint64 // the number of the next transport message
 	// paused is set after a failure, until the next heartbeat.
 	paused bool
 
@@ -43,18 +43,18 @@ type stream struct {
 	carried, broken [2]ownership.Version
 }
 
-type parcel struct {
+type streamMessage struct {
 	number uint64
 	items  []byte
-	state  parcelState
+	state  deliveryState
 	sealed bool           // whether it has left once, so that nothing can be added
 	queued ownership.Time // when its first item was added
 }
 
-type parcelState uint8
+type deliveryState uint8
 
 const (
-	unsent parcelState = iota
+	unsent deliveryState = iota
 	inFlight
 	failed
 	acknowledged
@@ -98,12 +98,12 @@ func (s *stream) abandon() {
 
 // enqueue appends an item to a stream. One that is larger than the window goes in pieces.
 func (d *Driver) enqueue(s *stream, it item) {
-	full := parcelBytes
+	full := fullMessageBytes
 	if request, is := it.(*requestItem); is && request.joined {
 		full = windowBytes
 	}
 	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= full {
-		s.queue = append(s.queue, &parcel{number: s.next, items: make([]byte, 0, smallParcelBytes), queued: d.now()})
+		s.queue = append(s.queue, &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: d.now()})
 		s.next++
 	}
 	last := s.queue[len(s.queue)-1]
@@ -117,7 +117,7 @@ func (d *Driver) enqueue(s *stream, it item) {
 	last.items = slices.Clone(last.items[:start])
 	s.largest = max(s.largest, len(whole))
 	for len(whole) > 0 {
-		n := min(len(whole), parcelBytes)
+		n := min(len(whole), fullMessageBytes)
 		d.enqueue(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
 		whole = whole[n:]
 	}
@@ -137,12 +137,12 @@ func (d *Driver) dispatchOrdered(m *ownership.Message) {
 	case ownership.Transfer:
 		d.enqueueTransfer(s, m)
 	default:
-		d.enqueueMessage(s, m, nil)
+		d.enqueueOwnership(s, m, nil)
 	}
 }
 
-func (d *Driver) enqueueMessage(s *stream, m *ownership.Message, attached *payload) {
-	it := &messageItem{Message: *m, Attached: attached}
+func (d *Driver) enqueueOwnership(s *stream, m *ownership.Message, attached *payload) {
+	it := &ownershipItem{Message: *m, Attached: attached}
 	if s.carried[m.Scope] == m.Version {
 		it.Config = nil
 	} else if m.Config != nil {
@@ -183,15 +183,15 @@ func (d *Driver) pump(s *stream, l *link) {
 			continue
 		}
 		p.state = inFlight
-		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, func() []byte { return d.seal(p) }, parcelTimeout, func(accepted bool) {
+		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, func() []byte { return d.seal(p) }, answerTimeout, func(accepted bool) {
 			s.settle(p, accepted)
 		})
 	}
 }
 
-// seal returns the items of a parcel that is about to leave. The calls that are ready to run may
-// add theirs first, so under load many share a parcel, and without load none waits.
-func (d *Driver) seal(p *parcel) []byte {
+// seal returns the items of a transport message that is about to leave. The calls that are ready to run may
+// add theirs first, so under load many share a transport message, and without load none waits.
+func (d *Driver) seal(p *streamMessage) []byte {
 	runtime.Gosched()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -199,7 +199,7 @@ func (d *Driver) seal(p *parcel) []byte {
 	return p.items
 }
 
-func (s *stream) settle(p *parcel, accepted bool) {
+func (s *stream) settle(p *streamMessage, accepted bool) {
 	if !accepted {
 		p.state = failed
 		s.paused = true
@@ -219,12 +219,12 @@ func (s *stream) settle(p *parcel, accepted bool) {
 type inbox struct {
 	from  ownership.Process
 	next  uint64
-	early map[uint64][]byte // parcels that have overtaken an earlier one
+	early map[uint64][]byte // transport messages that have overtaken an earlier one
 	// pieces is what has come of a large item.
 	pieces []byte
 }
 
-// accept takes in a parcel, and calls deliver with the items of each one whose turn has come.
+// accept takes in a transport message, and calls deliver with the items of each one whose turn has come.
 func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 	if h.Oldest > in.next { // the sender has abandoned what came before
 		in.next = h.Oldest

@@ -19,8 +19,8 @@ import (
 
 var errLost = errors.New("lost")
 
-// lossyPeer is an inbox behind a network that loses, repeats and reorders parcels, and
-// loses answers. The fate of an attempt depends only on the seed and the parcel's number.
+// lossyPeer is an inbox behind a network that loses, repeats and reorders transport messages, and
+// loses answers. The fate of an attempt depends only on the seed and the transport message's number.
 type lossyPeer struct {
 	clustertest.Peer
 	seed       uint64
@@ -32,9 +32,9 @@ type lossyPeer struct {
 	delivered []uint64
 }
 
-func (p *lossyPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
+func (p *lossyPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte, error) {
 	var h header
-	items, _ := decodePrefix(parcel, h.code)
+	items, _ := decodePrefix(message, h.code)
 	p.mu.Lock()
 	p.attempts[h.Number]++
 	fate := rand.New(rand.NewPCG(p.seed<<32|p.attempts[h.Number], h.Number))
@@ -111,13 +111,13 @@ func TestInbox(t *testing.T) {
 		accepted       bool
 		delivered      []byte
 	}{
-		{"an early parcel waits", 11, 10, true, nil},
+		{"an early message waits", 11, 10, true, nil},
 		{"the missing one releases it", 10, 10, true, []byte{10, 11}},
 		{"a duplicate is only acknowledged", 11, 10, true, nil},
 		{"one beyond the window is refused", 12 + window, 10, false, nil},
-		{"another early parcel waits", 13, 12, true, nil},
+		{"another early message waits", 13, 12, true, nil},
 		{"a new stream skips the rest of the old", 100, 100, true, []byte{100}},
-		{"a late parcel of the old is dropped", 12, 12, true, nil},
+		{"a late message of the old is dropped", 12, 12, true, nil},
 	} {
 		var delivered []byte
 		accepted := in.accept(&header{Number: step.number, Oldest: step.oldest}, []byte{byte(step.number)}, func(items []byte) {
@@ -128,6 +128,6 @@ func TestInbox(t *testing.T) {
 		}
 	}
 	if len(in.early) > 0 {
-		t.Errorf("%d parcels are still held", len(in.early))
+		t.Errorf("%d messages are still held", len(in.early))
 	}
 }

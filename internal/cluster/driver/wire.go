@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// A parcel is a header and any number of items. An item is its kind and a record. Readers
+// A transport message is a header and any number of items. An item is its kind and a record. Readers
 // skip kinds that they do not know, and fields at the end of a record. A change that a
 // peer must understand takes a bit of capabilities, and is used only on links that have it.
 
@@ -34,10 +34,10 @@ const (
 // usualHeaderBytes is enough for most headers and answers.
 const usualHeaderBytes = 64
 
-// header begins a parcel.
+// header begins a transport message.
 type header struct {
 	From ownership.Process
-	// A parcel of a stream has a receiver and a number. Oldest is the first number
+	// A transport message of a stream has a receiver and a number. Oldest is the first number
 	// that the sender still waits for.
 	To             ownership.Process
 	Number, Oldest uint64
@@ -59,7 +59,7 @@ func (h *header) code(c *coder) {
 	})
 }
 
-// answer is the reply to a parcel. Process is zero while the node takes no part.
+// answer is the reply to a transport message. Process is zero while the node takes no part.
 type answer struct {
 	Process      ownership.Process
 	Capabilities uint64
@@ -89,7 +89,7 @@ type item interface {
 type itemKind uint8
 
 const (
-	kindMessage itemKind = 1 + iota
+	kindOwnership itemKind = 1 + iota
 	kindChanges
 	kindRequest
 	kindConfirm
@@ -110,8 +110,8 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 		for !c.in.Bad && len(c.in.Rest) > 0 {
 			var it item
 			switch itemKind(c.in.Uint8()) {
-			case kindMessage:
-				it = new(messageItem)
+			case kindOwnership:
+				it = new(ownershipItem)
 			case kindChanges:
 				it = new(changesItem)
 			case kindRequest:
@@ -138,15 +138,15 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 	}
 }
 
-// messageItem is a message of the machine. Its sender is the parcel's.
-type messageItem struct {
+// ownershipItem is a message of the machine. Its sender is the transport message's.
+type ownershipItem struct {
 	ownership.Message
 	Attached *payload
 }
 
-func (*messageItem) kind() itemKind { return kindMessage }
+func (*ownershipItem) kind() itemKind { return kindOwnership }
 
-func (m *messageItem) code(c *coder) {
+func (m *ownershipItem) code(c *coder) {
 	codeMessage(c, &m.Message)
 	optional(c, &m.Attached, func(c *coder, p *payload) {
 		codePartition(c, &p.Partition)
@@ -323,7 +323,7 @@ type requestItem struct {
 	Mark *markChange
 	// Lowered says that a counter of the partition may have been lowered in this term.
 	Lowered bool
-	// joined is set if the request belongs in the parcel of the previous item. It is not sent.
+	// joined is set if the request belongs in the transport message of the previous item. It is not sent.
 	joined bool
 }
 
@@ -365,7 +365,7 @@ func (r *confirmItem) code(c *coder) {
 	upTo(c, &r.Reply, ownership.Confirm)
 }
 
-// pieceItem is a part of an item that is too large for one parcel.
+// pieceItem is a part of an item that is too large for one transport message.
 type pieceItem struct {
 	Bytes []byte
 	Last  bool

@@ -75,12 +75,12 @@ func filled[T any]() *T {
 // sampleItems returns an item of each kind and a message of each type, with all fields set.
 func sampleItems() []item {
 	request := filled[requestItem]()
-	request.From = ownership.Process{} // the parcel's header has it
+	request.From = ownership.Process{} // the transport message's header has it
 	records := filled[recordsItem]()
 	records.To = ownership.Process{} // likewise
 	items := []item{records, filled[changesItem](), request, filled[confirmItem](), filled[pieceItem](), filled[missedItem]()}
 	for _, f := range bodies {
-		m := filled[messageItem]()
+		m := filled[ownershipItem]()
 		body := reflect.New(f.of).Elem()
 		new(filler).fill(body)
 		m.From = ownership.Process{}
@@ -98,7 +98,7 @@ func sampleItems() []item {
 }
 
 func nameOf(it item) string {
-	if m, is := it.(*messageItem); is {
+	if m, is := it.(*ownershipItem); is {
 		return reflect.TypeOf(m.Body).Name()
 	}
 	return reflect.TypeOf(it).Elem().Name()
@@ -208,14 +208,14 @@ func extend(record []byte) []byte {
 
 func TestUnknownItemsAndFieldsAreSkipped(t *testing.T) {
 	t.Parallel()
-	parcel := extend(encode(nil, filled[header]().code))
+	message := extend(encode(nil, filled[header]().code))
 	items := sampleItems()
 	for _, it := range items {
-		parcel = append(parcel, 200, 2, 0xff, 0xff) // an unknown kind with a record of two bytes
-		parcel = append(append(parcel, byte(it.kind())), extend(appendItem(nil, it)[1:])...)
+		message = append(message, 200, 2, 0xff, 0xff) // an unknown kind with a record of two bytes
+		message = append(append(message, byte(it.kind())), extend(appendItem(nil, it)[1:])...)
 	}
 	h := new(header)
-	rest, ok := decodePrefix(parcel, h.code)
+	rest, ok := decodePrefix(message, h.code)
 	if !ok || !reflect.DeepEqual(h, filled[header]()) {
 		t.Fatalf("header %+v, well-formed: %t", h, ok)
 	}
@@ -233,7 +233,7 @@ func TestUnknownItemsAndFieldsAreSkipped(t *testing.T) {
 func TestInvalidItemsAreRejected(t *testing.T) {
 	t.Parallel()
 	message := func(body ownership.Body, attached *payload) item {
-		return &messageItem{ownership.Message{Body: body}, attached}
+		return &ownershipItem{ownership.Message{Body: body}, attached}
 	}
 	for name, it := range map[string]item{
 		"partition too high":          message(ownership.Drop{Partition: ring.Partitions}, nil),
