@@ -5,11 +5,14 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A side that counts apart from the cluster starts from old copies. When it returns, an owner that has
-// lost nothing needs only the counters that the side has changed. The node collects those from the
-// changes that it sends and receives.
+// During a long network split, one side may count apart from the cluster, starting from its old
+// copies; see [ownership.Authority.Apart]. When the split heals, an owner that has lost nothing must
+// merge only the counters that this side has changed. The others are out of date, and merging them
+// would undo refunds and resets. Each node of the side collects the changed counters from the
+// replication traffic that it sends and receives.
 
-// apartTable returns the table of those counters.
+// apartTable returns the table of the counters that changed while this node was apart, creating it
+// if necessary.
 func (d *Driver) apartTable() *limiter.Table {
 	return d.scopes[ownership.Primary].spare(&d.changedApart)
 }
@@ -17,33 +20,36 @@ func (d *Driver) apartTable() *limiter.Table {
 // noteChanges records the changes of a partition, if their scope is apart.
 func (d *Driver) noteChanges(r *routing, scope ownership.Scope, p int, changes []byte) {
 	if r.Apart(scope) {
-		_ = d.apartTable().Update(d.o.Clock.Now(), p, changes) // receiveChanges logs malformed ones
+		_ = d.apartTable().Update(d.o.Clock.Now(), p, changes) // applyChange handles malformed changes
 	}
 }
 
-// inheritChanges records the changes that come with a partition's counters, which may be nil.
-// They then outlast the nodes that made them.
+// inheritChanges adds the sender's record of what changed apart to this node's, so that the record
+// survives if the sender exits before the split heals. counters may be nil.
 func (d *Driver) inheritChanges(counters *payload) {
 	if counters == nil || len(counters.ChangedApart) == 0 {
 		return
 	}
 	table := d.apartTable()
 	_ = table.Deposit(d.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
-	table.Close(counters.Partition)
+	table.Close(counters.Partition)                                               // Deposit opens the partition, but Update needs it closed
 }
 
 // noteLastChanges records the unsent changes of a primary scope that stops being apart. previous may be nil.
 func (d *Driver) noteLastChanges(previous, next *routing) {
-	if previous == nil || !previous.Apart(ownership.Primary) || next.Apart(ownership.Primary) {
+	stopsBeingApart := previous != nil && previous.Apart(ownership.Primary) && !next.Apart(ownership.Primary)
+	if !stopsBeingApart {
 		return
 	}
 	d.o.Table.Changed(d.o.Clock.Now(), func(p int, changes []byte) {
-		d.scopes[ownership.Primary].lastChange[p]++ // the replicas miss this one
+		// This change is not sent. Skipping its number makes the replicas ask for a full copy.
+		d.scopes[ownership.Primary].lastChange[p]++
 		d.noteChanges(previous, ownership.Primary, p, changes)
 	})
 }
 
-// separateChanges prepares for op, by recording the changes that calls have made until now.
+// separateChanges closes a partition before op merges or imports it. Closing records the changes that
+// calls have made so far, and keeps them separate from the counters that op adds.
 func (d *Driver) separateChanges(op ownership.Op) {
 	r := d.published.Load()
 	switch {
@@ -68,17 +74,21 @@ func (d *Driver) adoptChanges(now limiter.Instant, p int) {
 	}
 }
 
-// forgetChanges follows the discarding of a partition's stray in the primary scope.
+// forgetChanges drops a partition's changed counters after its stray in the primary scope has been
+// discarded. A node that is still apart keeps them for the merge that is yet to come.
 func (d *Driver) forgetChanges(now limiter.Instant, p int) {
 	if d.changedApart != nil && !d.published.Load().Apart(ownership.Primary) {
 		d.changedApart.Withdraw(now, p)
 	}
 }
 
-// countersToMerge returns what the table takes of the stray that m brings. attached is nil if the stray
-// is this node's own. A result of nil stands for all of that one.
+// countersToMerge returns the part of a stray that the table should merge. attached is nil if the
+// stray is this node's own. A nil result means all of this node's own stray.
 func (d *Driver) countersToMerge(now limiter.Instant, m ownership.Merge, attached *payload) *payload {
 	p := m.Partition
+
+	// A former owner brings its last charges. If a later owner has refunded or reset a counter of the
+	// partition, keeping the higher count would undo that, so nothing is merged.
 	wouldUndo := m.OwnedIn != 0 && d.loweredIn[p].Load() > m.OwnedIn
 	switch {
 	case wouldUndo:

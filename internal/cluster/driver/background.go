@@ -22,24 +22,33 @@ const (
 
 // background replicates changes, works off the backlog and sweeps, until Close.
 func (d *Driver) background() {
-	var news [2]<-chan struct{}
+	// A nil channel disables its case of the select below.
+	var news [2]<-chan struct{} // by scope: the table has changes
 	var flush, sweep, rest <-chan time.Time
-	look := func() {
+
+	prepare := func() {
 		if rest == nil && len(d.backlog.queue) > 0 {
 			began := time.Now()
 			d.runBacklogBatch()
 			rest = time.After(restFactor * time.Since(began))
 		}
+
+		// Once a flush is scheduled, ignore further changes. Otherwise nearly every check would wake
+		// this goroutine.
 		for scope, t := range d.scopes {
-			if news[scope] = nil; t != nil && flush == nil { // or nearly every check would wake this goroutine
+			news[scope] = nil
+			if t != nil && flush == nil {
 				news[scope] = t.owned.News()
 			}
 		}
+
 		if sweep == nil && len(d.ownTables()) > 0 {
 			sweep = time.After(sweepInterval)
 		}
 	}
-	for d.update(look) {
+
+	for d.update(prepare) {
+		// Every update signals chores while there is a backlog, so ignore it until the rest is over.
 		chores := d.chores
 		if rest != nil {
 			chores = nil
@@ -66,6 +75,7 @@ func (d *Driver) background() {
 	}
 }
 
+// allTables lists the tables that exist in both scopes.
 func (d *Driver) allTables() []*limiter.Table {
 	list := []*limiter.Table{d.changedApart}
 	for _, t := range d.scopes {
@@ -81,6 +91,7 @@ func (d *Driver) ownTables() []*limiter.Table {
 	return slices.DeleteFunc(d.allTables(), func(t *limiter.Table) bool { return t == d.o.Table || t == d.o.Replicas })
 }
 
+// sweep removes expired counters from the driver's own tables, and frees those that are not in use.
 func (d *Driver) sweep() {
 	for _, table := range d.ownTables() {
 		table.Sweep(d.o.Clock.Now(), sweepBudget)
@@ -88,22 +99,27 @@ func (d *Driver) sweep() {
 	if d.changedApart != nil && !hasCounters(d.changedApart) {
 		d.changedApart = nil
 	}
+
 	for _, t := range d.scopes {
 		if t == nil {
 			continue
 		}
-		for _, spare := range [...]**limiter.Table{&t.strays, &t.replicas} {
-			if *spare != nil && *spare != d.o.Replicas && !t.uses(*spare) {
-				*spare = nil
-			}
+		if t.strays != nil && !t.hasStrays() {
+			t.strays = nil
+		}
+		if t.replicas != nil && t.replicas != d.o.Replicas && !t.hasReplicas() {
+			t.replicas = nil
 		}
 	}
 }
 
-// uses reports whether table, which is t.strays or t.replicas, has a partition.
-func (t *tables) uses(table *limiter.Table) bool {
+// hasReplicas reports whether any partition is in t.replicas.
+func (t *tables) hasReplicas() bool { return slices.Contains(t.in[:], inReplicas) }
+
+// hasStrays reports whether any partition is in t.strays.
+func (t *tables) hasStrays() bool {
 	for p := range t.partitions {
-		if (table == t.strays && t.partitions[p].hasStray) || (table == t.replicas && t.in[p] == inReplicas) {
+		if t.partitions[p].hasStray {
 			return true
 		}
 	}
@@ -121,7 +137,12 @@ func (d *Driver) checkReconciled() {
 
 // spentEscrow reports whether the node has conserved usage to reconcile, or may soon have.
 func (d *Driver) spentEscrow() bool {
-	return d.owner != nil && d.owner.share != nil && (d.owner.share.PendingConserved() || d.now() < d.escrowHeld)
+	if d.owner == nil || d.owner.share == nil {
+		return false
+	}
+
+	// An open hold on the escrow becomes pending usage if it is confirmed.
+	return d.owner.share.PendingConserved() || d.now() < d.escrowHeld
 }
 
 func hasCounters(t *limiter.Table) bool { return !t.Empty() }

@@ -27,12 +27,15 @@ func (o *Owner) exclusiveTerm(p int) (term uint64, err error) {
 	if o.driver == nil {
 		return 0, nil
 	}
+
 	r := o.driver.published.Load()
 	now := o.driver.now()
 	if r == nil {
 		return 0, errMoving
 	}
-	switch decision := r.Decide(p, ownership.Durable, now); {
+
+	decision := r.Decide(p, ownership.Durable, now)
+	switch {
 	case decision.Mode == ownership.Full && !decision.Incomplete:
 		return decision.Write.Term, nil
 	case !r.HasLease(ownership.Primary, now) && decision.Mode != ownership.Full:
@@ -52,8 +55,15 @@ func (o *Owner) open(p int) (term uint64, err error) {
 		closed := d.closed
 		behind := len(d.backlog.work[p]) > 0
 		d.mu.Unlock()
-		if closed || (behind && !d.update(func() { d.catchUp(p) })) {
+
+		if closed {
 			return 0, errClosed
+		}
+		if behind {
+			running := d.update(func() { d.catchUp(p) })
+			if !running {
+				return 0, errClosed
+			}
 		}
 	}
 	return o.exclusiveTerm(p)
@@ -61,15 +71,15 @@ func (o *Owner) open(p int) (term uint64, err error) {
 
 // unchanged returns an error unless this node has owned a partition ever since term.
 func (o *Owner) unchanged(p int, term uint64) error {
-	now, err := o.exclusiveTerm(p)
-	if err == nil && now != term {
+	current, err := o.exclusiveTerm(p)
+	if err == nil && current != term {
 		return errMoving
 	}
 	return err
 }
 
-// QuotaPartitions lists the partitions for which Quotas would succeed. The error says why
-// the node cannot vouch for others that may be its own.
+// QuotaPartitions lists the partitions for which Quotas would succeed. If it leaves out a partition
+// that this node may own, the error says why.
 func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 	for p := range ring.Partitions {
 		if _, err := o.exclusiveTerm(p); err == nil {
@@ -150,6 +160,9 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 			}
 			writes = append(writes, write)
 		}
+
+		// Without store, counters can be restored to the table alone, so no record of the ledger
+		// carries them to the replicas.
 		if d := o.driver; d != nil && !store {
 			running := d.update(func() { writes = d.replicateRaised(writes, chunk) })
 			if !running {
@@ -157,6 +170,7 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 			}
 		}
 	}
+
 	for _, wait := range writes {
 		if wait == nil {
 			continue
@@ -165,7 +179,10 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 			return raised, err
 		}
 	}
-	for p, term := range terms { // a node that is no longer the owner has skipped the writes
+
+	// A node that stopped being the owner has asked no replica to confirm, so the waits above prove
+	// nothing unless the term is still the same.
+	for p, term := range terms {
 		if err := o.unchanged(p, term); err != nil {
 			return raised, err
 		}
@@ -179,10 +196,12 @@ func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, s
 	for j, i := range indexes {
 		own[j] = entries[i]
 	}
+
 	ownRaised := make([]bool, len(own))
 	write, err := o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (*ledger.Pending, error) {
 		return m.Restore(now, p, own, store, ownRaised)
 	})
+
 	for j, i := range indexes {
 		raised[i] = ownRaised[j]
 	}
@@ -195,7 +214,8 @@ func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, s
 	return write, nil
 }
 
-// replicateRaised sends the table's changes to the replicas of partitions, and appends what to wait for.
+// replicateRaised sends the table's changes to the replicas of partitions. For each partition, it
+// appends to writes a function that waits for their confirmation, or nil.
 func (d *Driver) replicateRaised(writes []base.Kept, partitions []int) []base.Kept {
 	d.flush(ownership.Primary)
 	for _, p := range partitions {

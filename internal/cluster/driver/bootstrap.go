@@ -21,36 +21,45 @@ func (d *Driver) active() bool {
 // InCluster reports whether this node has a configuration.
 func (d *Driver) InCluster() bool {
 	r := d.published.Load()
-	return r != nil && r.Config(ownership.Primary).Epoch > 0
+	return r != nil && r.inCluster()
 }
 
 // bootstrap starts a cluster if there is none. Of nodes that start together, the one
 // with the first name does that.
 func (d *Driver) bootstrap() {
-	if d.authority().Config(ownership.Primary).Epoch > 0 || !d.active() {
+	if d.authority().inCluster() || !d.active() {
 		return
 	}
+
 	v := d.view.Load()
 	if v.AwaitsCluster {
 		return
 	}
+
 	// A peer may have founded a cluster so recently that gossip does not show it yet.
 	now := d.o.Clock.Now()
 	for name, l := range d.links {
-		mayBring := l.process.ID == 0 || l.inCluster || name < v.Self
-		if mayBring && ownership.Time(now.Mono) < d.activeSince+bootstrapAfter {
+		unidentified := l.process.ID == 0
+		foundsFirst := name < v.Self
+		mayBringCluster := unidentified || l.inCluster || foundsFirst
+		if mayBringCluster && ownership.Time(now.Mono) < d.activeSince+bootstrapAfter {
 			return
 		}
 	}
+
 	e := ownership.Bootstrap{Wall: now.Wall}
 	if d.store != nil && !d.hadState {
+		// The data directory has no configuration, so only the placement says which other nodes may
+		// have counters on their disks.
 		e.Absent = v.Holders
 	}
+
 	d.post(e)
 	d.run()
 }
 
-// inlineRing is the size up to which a ring is built at once. Larger ones take too long.
+// inlineRing is the number of members up to which a ring is built under the lock. A larger ring takes
+// too long, and is built in the background.
 const inlineRing = 8
 
 // rings builds the rings that the machine asks for, one at a time.
@@ -60,18 +69,21 @@ type rings struct {
 	building bool
 }
 
+// place handles the machine's request for a ring. It replaces any earlier request of the same scope.
 func (d *Driver) place(request ownership.Place) {
 	slices.Sort(request.Names)
 	d.rings.wanted[request.Scope] = &request
 	d.placeWanted()
 }
 
-// placeWanted answers the requests that it has a ring for, and starts on another.
+// placeWanted answers each open request whose ring is known or small, and starts building a large one.
 func (d *Driver) placeWanted() {
 	for scope, request := range d.rings.wanted {
 		if request == nil {
 			continue
 		}
+
+		// Reuse the membership's ring or the last one, if either has the same members.
 		r := d.view.Load().Ring
 		if d.rings.last != nil && !slices.Equal(r.Members(), request.Names) {
 			r = d.rings.last
@@ -91,16 +103,21 @@ func (d *Driver) placeWanted() {
 	}
 }
 
+// buildLater builds a ring in the background. If another build is running, it does nothing: the open
+// requests are examined again when that build ends.
 func (d *Driver) buildLater(request *ownership.Place) {
 	if d.rings.building {
 		return
 	}
+
 	d.rings.building = true
 	d.running.Go(func() {
 		r := d.buildRing(request.Names)
 		d.update(func() {
 			d.rings.last = r
 			d.rings.building = false
+
+			// Drop a request that has failed, or it would be retried forever.
 			if r == nil && d.rings.wanted[request.Scope] == request {
 				d.rings.wanted[request.Scope] = nil
 			}
@@ -109,6 +126,7 @@ func (d *Driver) buildLater(request *ownership.Place) {
 	})
 }
 
+// buildRing returns the ring of the named members. On an error it logs that, and returns nil.
 func (d *Driver) buildRing(names []string) *ring.Ring {
 	r, err := ring.Build(names)
 	if err != nil {
@@ -118,6 +136,7 @@ func (d *Driver) buildRing(names []string) *ring.Ring {
 	return r
 }
 
+// placed returns the event that answers request with the ring r.
 func placed(request *ownership.Place, r *ring.Ring) ownership.Placed {
 	homes := make([]string, ring.Partitions)
 	for p := range homes {

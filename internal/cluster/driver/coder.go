@@ -43,10 +43,12 @@ func (c *coder) require(ok bool) {
 	}
 }
 
-// appended reports whether to code the next fields, which an earlier version does not write.
+// appended reports whether to code fields that a later release has appended to the record. They are
+// always written, and are read only if the sender has written them.
 func (c *coder) appended() bool { return !c.reading || len(c.in.Rest) > 0 }
 
-// retired keeps the place of a field that release 0.3 has appended. It is empty on a link to this release.
+// retired codes a zero in place of a field that only release 0.3 uses, so that later fields keep their
+// position. Release 0.3 also sends a zero there when it talks to this release.
 func (c *coder) retired() {
 	if c.appended() {
 		upTo(c, new(uint8), 0)
@@ -90,7 +92,8 @@ func (c *coder) bytes(v *[]byte) {
 	if c.reading {
 		*v = c.in.Bytes(len(c.in.Rest))
 	} else {
-		c.out = append(binary.AppendUvarint(c.out, uint64(len(*v))), *v...)
+		c.out = binary.AppendUvarint(c.out, uint64(len(*v)))
+		c.out = append(c.out, *v...)
 	}
 }
 
@@ -102,15 +105,18 @@ func (c *coder) text(v *string) {
 	}
 }
 
-// record codes fields behind their length, so that later versions can append more.
+// record codes a length followed by fields, so that later versions can append more fields.
 func (c *coder) record(code func(*coder)) {
 	if c.reading {
 		c.readRecord(code)
 		return
 	}
+
+	// The length is known only afterwards. Reserve one byte for it, which is enough for most records.
 	start := len(c.out)
-	c.out = append(c.out, 0) // enough for the length of most records
+	c.out = append(c.out, 0)
 	code(c)
+
 	var length [binary.MaxVarintLen64]byte
 	n := binary.PutUvarint(length[:], uint64(len(c.out)-start-1))
 	c.out = slices.Replace(c.out, start, start+1, length[:n]...)
@@ -130,9 +136,10 @@ func (c *coder) readRecord(code func(*coder)) {
 // maxPresized bounds the elements that list allocates before it has read them.
 const maxPresized = 1024
 
+// list codes a count followed by that many elements.
 func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
 	n := len(*v)
-	upTo(c, &n, len(c.in.Rest))
+	upTo(c, &n, len(c.in.Rest)) // each element takes at least one byte
 	if c.reading && !c.in.Bad {
 		*v = slices.Grow(*v, min(n, maxPresized))
 	}
@@ -144,6 +151,7 @@ func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
 	}
 }
 
+// optional codes a pointer that may be nil: a flag, followed by the value if there is one.
 func optional[T any](c *coder, v **T, code func(*coder, *T)) {
 	present := *v != nil
 	c.flag(&present)

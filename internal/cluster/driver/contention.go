@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
+// isContended reports whether any result is marked as [limiter.Result.Contended].
 func isContended(results []limiter.Result) bool {
 	for i := range results {
 		if results[i].Contended {
@@ -24,13 +25,14 @@ const (
 	maxContentionPause = 16 * time.Millisecond
 )
 
-// reconsider follows a contended denial. If the missing units belong to requests that may yet be
-// denied elsewhere, it returns a wait that decides the call again until those have ended. Otherwise
-// it returns nil.
+// reconsider handles a call that was denied while other requests hold the units that it needs. Those
+// requests may yet be denied by another owner, and return the units. If so, reconsider returns a
+// function that decides the call again until they have ended. Otherwise it returns nil.
 func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) base.Kept {
 	if call.Tentative || !ops.Of(call.Op).Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
 		return nil
 	}
+
 	again := latecall.Clone(call)
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)

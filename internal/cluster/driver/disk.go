@@ -43,14 +43,16 @@ type disk struct {
 type pendingSave struct {
 	// acks are sent after the write.
 	acks []*ownership.Message
-	// dropped partitions leave the ledger after their headers have.
+	// dropped are the partitions that have lost a header. The ledger may delete their entries only
+	// after the write, or a restart would find a header without its counters.
 	dropped []int
 	// pages says which pages of headers have changed.
 	pages [headerPages]bool
 }
 
-// load returns the stored state with this run's instance, or a new member's. Each cluster
-// hash has its own, so a run with another label or identity key disturbs none.
+// load returns the stored state, or that of a new member, with a new instance number for this run.
+// The state is stored under the hash of the cluster's shared settings, so a run with another label or
+// identity key does not overwrite it.
 func (d *Driver) load(shared, newID uint64) *storedState {
 	s := new(storedState)
 	d.dirty = make(chan struct{}, 1)
@@ -65,24 +67,30 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 			d.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
 		}
 	}
+
 	// The first write replaces all pages, because the record may be malformed or of the unpaged format.
 	for page := range d.unsaved.pages {
 		d.unsaved.pages[page] = true
 	}
+
 	s.ID = cmp.Or(s.ID, ownership.ID(newID))
 	for s.ID == 0 {
 		s.ID = ownership.ID(rand.Uint64()) //nolint:gosec // an ID is no secret
 	}
+
+	// Peers take the higher instance for the newer process, so it must grow even if the clock steps back.
 	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
 	if d.store == nil {
 		s.Instance = ownership.OnlyInstance
 	}
+
 	d.state = s.State
 	d.hadState = s.State.Config != nil
 	d.state.Serial = 0
 	return s
 }
 
+// saveSoon wakes the saver.
 func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
 // saveHeader schedules a write of the partition header that op changed.
@@ -110,7 +118,8 @@ func (d *Driver) acknowledge(ack *ownership.Message) {
 
 // saver writes the state whenever it has changed, and once more after Close.
 func (d *Driver) saver() {
-	for failing := false; ; {
+	failing := false
+	for {
 		var retry <-chan time.Time
 		if failing {
 			retry = time.After(saveRetry)
@@ -120,7 +129,7 @@ func (d *Driver) saver() {
 		case <-retry:
 		case <-d.ctx.Done():
 			if len(d.dirty) > 0 || failing {
-				_ = d.save() // the next run makes do with the last state
+				_ = d.save() // on an error, the next run starts from the state that was saved last
 			}
 			return
 		}
@@ -132,6 +141,7 @@ func (d *Driver) saver() {
 	}
 }
 
+// save writes the parts of the member record that have changed. Only the saver calls it.
 func (d *Driver) save() (err error) {
 	d.mu.Lock()
 	pending := d.unsaved
@@ -144,22 +154,31 @@ func (d *Driver) save() (err error) {
 			parts[pagePart(page)] = d.scopes[ownership.Primary].encodePage(page)
 		}
 	}
+
 	d.mu.Unlock()
 
+	// If nothing has changed, write the main part anyway: watchDisk tests the disk with such saves.
 	current := encode(nil, stored.code)
 	testsDisk := len(parts) == 0
 	if testsDisk || !bytes.Equal(current, d.savedMain) {
 		parts[mainPart] = current
 	}
-	err = d.o.Ledger.Sync()(diskTimeout) // the books must be on disk before the headers that describe them
+
+	// The books must be on disk before the headers that describe them.
+	awaitBooks := d.o.Ledger.Sync()
+	err = awaitBooks(diskTimeout)
 	if err == nil {
 		err = d.store.SaveState(d.stateKey, parts)
 	}
+
 	d.savedMain = current
 	if err != nil {
 		d.keepUnsaved(&pending)
 	}
-	if !d.update(func() { d.saved(&pending, &stored.State, err) }) && err == nil {
+
+	running := d.update(func() { d.saved(&pending, &stored.State, err) })
+	if !running && err == nil {
+		// After Close nothing runs the backlog, so release the dropped books here.
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		for _, p := range pending.dropped {
@@ -182,17 +201,23 @@ func (d *Driver) keepUnsaved(failed *pendingSave) {
 	}
 }
 
-// saved follows an attempt to write the state.
+// saved handles the result of a write. After a success it releases the Acks and the deletions that
+// waited for the write. After a failure it keeps them for the next attempt.
 func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	if err != nil {
 		// This does not wait for the next round, so that a node that starts on a full disk does not join.
 		d.setDiskState(max(d.diskState, ownership.DiskSuspect))
 	}
+
+	// The machine waits until its vote is saved. A lone node has promised nothing to a peer, so it may
+	// go on although its disk has failed.
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
 	if err == nil || noPeerNeedsVote {
 		d.post(ownership.Saved{Serial: s.Serial})
 	}
+
+	// An Ack is valid only in its own epoch, which may have ended during the write.
 	version := d.authority().Config(ownership.Primary).Version
 	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
 	if err != nil {
@@ -201,12 +226,14 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 		d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
 		return
 	}
+
 	d.saves.Stored = d.saves.Begun
 	for _, ack := range acks {
 		if s := d.streamTo(ack.To); s != nil {
 			s.deferred = append(s.deferred, ack)
 		}
 	}
+
 	for _, p := range pending.dropped {
 		d.dropping[p]--
 		d.later(p, func(limiter.Instant) { d.releaseBooks(p) })

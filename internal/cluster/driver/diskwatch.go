@@ -28,6 +28,7 @@ type diskJudge struct {
 	good, toMend int
 }
 
+// badRound records a round in which a write failed, or lasted for the whole round.
 func (j *diskJudge) badRound() {
 	j.good = 0
 	if j.state == ownership.DiskBroken {
@@ -42,6 +43,7 @@ func (j *diskJudge) badRound() {
 	}
 }
 
+// goodRound records a round without a failed or stalled write.
 func (j *diskJudge) goodRound() {
 	j.good++
 	if j.state == ownership.DiskBroken && j.good < j.toMend {
@@ -49,6 +51,8 @@ func (j *diskJudge) goodRound() {
 	}
 	j.state = ownership.DiskWorks
 	j.strikes = max(j.strikes-1, 0)
+
+	// After a long time without trouble, the next failure no longer counts as a relapse.
 	if j.good > j.toMend+maxRoundsToMend {
 		j.toMend = 0
 	}
@@ -90,6 +94,7 @@ func (d *Driver) watchDisk() {
 	}
 }
 
+// setDiskState tells the machine if the state has changed, and logs when the disk breaks or recovers.
 func (d *Driver) setDiskState(state ownership.DiskState) {
 	switch {
 	case state == d.diskState:

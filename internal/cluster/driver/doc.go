@@ -2,16 +2,22 @@
 // with time, peers and messages, and carries out what that asks for on the counter
 // tables, the network and the disk. cluster/DESIGN.md describes the protocol.
 //
-// A check enters at [Owner.Do]. While the node has a lease and no member is down, that
-// compares the time with one atomic value and calls the table. Otherwise the published
-// authority says whether to decide, redirect or refuse (Owner.authorize). Within 20 ms the
-// change goes to the partition's replicas (replicate.go) on a sequenced stream
-// (stream.go). Conserved calls wait for the replicas to confirm it. Package ledger decides
-// durable calls (durable.go), and its records travel on the same stream (records.go).
+// A check enters at [Owner.Do]. While the node has an ownership lease and no member is down, Do
+// only compares the time with one atomic value and calls the table. Otherwise the published
+// authority says whether to decide, redirect or refuse (authorize.go). Within 20 ms the change
+// goes to the partition's replicas (replicate.go) on an ordered stream (stream.go). Conserved calls
+// wait for the replicas to confirm it (confirmation.go). Package ledger decides durable calls
+// (durable.go), and its records travel on the same stream (records.go).
 //
-// One mutex serializes the machine and everything that it changes. Durable calls are decided
-// without it, under the ledger's lock, which is taken second. Nothing waits for the network or the
-// disk while holding either.
+// # Locking
+//
+// One mutex, Driver.mu, guards the machine and everything that it changes. A method of Driver whose
+// name ends in Locked needs it, and so do the methods of the streams, inboxes, links and tables that
+// the Driver holds. Most code takes it through Driver.update (update.go), which also steps the
+// machine and sends the resulting messages.
+//
+// Durable calls are decided under the ledger's lock. Code that needs both locks takes Driver.mu
+// first. Nothing waits for the network or the disk while holding either.
 //
 // # Terms
 //
@@ -23,5 +29,11 @@
 //   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.
 //   - A mark is a durable count in the form of release 0.3 (marks.go).
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
-//   - A transport message is one network message between drivers: a header and any number of items.
+//   - A scope is one of the two groups that a node can be in: the cluster itself (primary), or the
+//     provisional group that one side of a long network split forms. Each has its own tables.
+//   - A partition header describes a copy or a stray. A book is the ledger's part of a partition.
+//   - A lease is the ownership lease that a quorum grants to a node, unless a comment says otherwise.
+//   - An ownership message is an [ownership.Message], which one machine sends to another.
+//   - A transport message is what one driver posts to another: a header and any number of items.
+//     An item is an ownership message, a batch of changed counters, or another kind in wire.go.
 package driver

@@ -14,9 +14,12 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
+// isOrdinary reports whether a charge is counted only in memory, and not by the ledger.
+func isOrdinary(c limiter.Charge) bool { return !ledger.IsDurable(c) }
+
 // doDurable is Do for a call with a durable limit. The ledger decides it.
 func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Kept, error) {
-	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !ledger.IsDurable(c) })
+	mixed := slices.ContainsFunc(call.Charges, isOrdinary)
 	p := ring.Partition(call.Subject.Point())
 	acting := false
 	if d := o.driver; d != nil {
@@ -27,6 +30,8 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		acting = decision.Acting
 		d.ensureOpen(o.table, p)
 	}
+
+	// Every outcome passes through conclude, whether it is known at once or after the write.
 	conclude := func(err error) error {
 		if errors.Is(err, limiter.ErrElsewhere) {
 			return o.handedOffError()
@@ -34,14 +39,20 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		markActing(acting, results)
 		return err
 	}
+
 	stored, err := o.askLedger(call, results)
 	if stored == nil {
 		return nil, conclude(err)
 	}
-	if !mixed || (call.Op != limiter.Settle && !needsConfirmation(call)) {
+
+	// The ledger's write covers only the durable limits. The call's other limits may still have to be
+	// settled, or confirmed by the replicas.
+	hasSecondStep := mixed && (call.Op == limiter.Settle || needsConfirmation(call))
+	if !hasSecondStep {
 		return func(within time.Duration) error { return conclude(stored(within)) }, nil
 	}
-	own := latecall.Clone(call)
+
+	own := latecall.Clone(call) // the caller may reuse call once Do returns
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		if err := stored(within); err != nil {
@@ -71,8 +82,8 @@ func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored 
 	return stored, err
 }
 
-// settleRest settles the limits of call that are not durable. It follows the durable ones, because it
-// cannot be rolled back. If it fails, a repeat of the settlement completes it.
+// settleRest settles the limits of call that are not durable. It runs after the durable ones are stored,
+// because it cannot be rolled back. If it fails, a repeat of the settlement completes it.
 func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 	rest := *call
 	rest.Charges = slices.DeleteFunc(slices.Clone(call.Charges), ledger.IsDurable)
@@ -81,6 +92,7 @@ func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 		// The cause is not wrapped, because it would tell the caller that nothing has changed.
 		return fmt.Errorf("%w: only the durable limits are settled: %s", base.ErrInDoubt, err.Error())
 	}
+
 	for i, c := range call.Charges {
 		if !ledger.IsDurable(c) {
 			restResults[0].Repeated = results[i].Repeated // the table may have lost its record in a crash
@@ -97,33 +109,41 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 	if d == nil || !charged(call, results) {
 		return nil
 	}
+
 	var confirmed base.Kept
 	err := errClosed
 	d.update(func() {
 		err = nil
 		if !d.authority().IsVoter() {
+			// The node was removed while it waited for the disk. It has no replicas left to ask, which
+			// must not count as a confirmation.
 			err = errNoQuorum
 		}
 		d.flush(ownership.Primary)
 		confirmed = d.request(ownership.Primary, p, ownership.Durable).kept()
 	})
+
 	if err == nil && confirmed != nil {
 		err = confirmed(time.Until(deadline))
 	}
 	if err != nil && call.Conserve {
 		return fmt.Errorf("%w: the standby has not confirmed the conserved limits", base.ErrInDoubt)
 	}
-	return nil // a slot that a crash may forget is better than none
+
+	// Admit a call whose slot is unconfirmed. The slot is forgotten only if this node also crashes.
+	return nil
 }
 
 // estimateDurable answers a peek of durable limits with the highest counts that this node knows.
 func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	p := ring.Partition(call.Subject.Point())
 	if d.published.Load() == nil {
 		return d.elsewhere(nil, p, call, ownership.Decision{})
 	}
+
 	d.catchUp(p)
 	t := d.scopes[ownership.Primary]
 	if t.in[p] == nowhere && !t.partitions[p].hasStray {
@@ -132,6 +152,8 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	if err := t.copyTable(p).Look(d.o.Clock.Now(), call, results); err != nil {
 		return err
 	}
+
+	// A replica's durable counts are in the ledger, which can know of more usage than the table.
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		for i, c := range call.Charges {
 			r := &results[i]

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// evictionErrors are the outcomes of an eviction. Their positions travel between nodes.
+// evictionErrors are the outcomes of an eviction. Their indexes are sent between nodes, so the order
+// must not change.
 var evictionErrors = []error{nil, ownership.ErrNoMember, ownership.ErrReachable, ownership.ErrNoQuorum}
 
 func refusalCode(err error) int { return slices.Index(evictionErrors, err) }
@@ -28,6 +28,7 @@ func (d *Driver) Evict(name string, force bool) error {
 			err = d.evict(e)
 		}
 	})
+
 	if !local {
 		err = d.forwardEviction(e)
 	}
@@ -42,11 +43,15 @@ func (d *Driver) Evict(name string, force bool) error {
 	return nil
 }
 
+// evict steps the machine with an eviction, after the events that are already queued. It bypasses the
+// queue because the caller needs the step's error.
 func (d *Driver) evict(e ownership.Evict) error {
 	d.run()
 	return d.step(input{event: e})
 }
 
+// forwardEviction asks the reachable owners in turn, and returns the outcome from the first that
+// handles the request.
 func (d *Driver) forwardEviction(e ownership.Evict) error {
 	v := d.view.Load()
 	h := header{Evict: &e}
@@ -54,9 +59,8 @@ func (d *Driver) forwardEviction(e ownership.Evict) error {
 		if !v.Reaches(name) {
 			continue
 		}
-		var a answer
-		reply, err := v.Sessions[name].Post(d.ctx, time.Now().Add(time.Second), encode(nil, h.code))
-		if err == nil && decode(reply, a.code) && a.Accepted {
+		a, ok := d.query(v.Sessions[name], &h)
+		if ok && a.Accepted {
 			return evictionErrors[a.Refusal]
 		}
 	}
@@ -75,10 +79,17 @@ func (d *Driver) Omits(name string) (omits, listedBefore bool) {
 	return true, d.unlisted[name]
 }
 
+// lists reports whether either configuration has a member of that name that has not left.
 func (r *routing) lists(name string) bool {
-	return slices.ContainsFunc(r.configs(), func(c *ownership.Config) bool {
-		return slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left })
-	})
+	for _, c := range r.configs() {
+		for i := range c.Members {
+			m := &c.Members[i]
+			if m.Name == name && m.Status != ownership.Left {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // noteUnlisted records the names that a new configuration has dropped, for as long as the
@@ -86,15 +97,21 @@ func (r *routing) lists(name string) bool {
 func (d *Driver) noteUnlisted(previous, next *routing) {
 	before := previous.Config(ownership.Primary).Chain
 	after := next.Config(ownership.Primary).Chain
-	if before.Founded != after.Founded && !after.Follows(before) {
+	joinedOtherCluster := before.Founded != after.Founded && !after.Follows(before)
+	if joinedOtherCluster {
+		// That cluster has not dropped the old members. They have yet to join it.
 		clear(d.unlisted)
 		return
 	}
+
 	for _, c := range previous.configs() {
 		for _, m := range c.Members {
 			d.unlisted[m.Name] = true
 		}
 	}
+
 	placed := d.view.Load().Holders
-	maps.DeleteFunc(d.unlisted, func(name string, _ bool) bool { return next.lists(name) || !slices.Contains(placed, name) })
+	maps.DeleteFunc(d.unlisted, func(name string, _ bool) bool {
+		return next.lists(name) || !slices.Contains(placed, name)
+	})
 }

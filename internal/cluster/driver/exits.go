@@ -11,7 +11,8 @@ import (
 // But the system also resets a connection that has unread data. So the driver keeps an idle session
 // to each diskless peer, only to see how it ends.
 
-// exitCheckInterval spaces the looks at those sessions. Heartbeats wake the driver often enough.
+// exitCheckInterval is the least time between two checks of the idle sessions. They need no timer,
+// because heartbeats wake the driver often enough.
 const exitCheckInterval = 20 * time.Millisecond
 
 // After openAtOnce idle sessions, a node with a lease opens one every openInterval. When a large fleet
@@ -29,6 +30,7 @@ type witness interface {
 	Exited() bool
 }
 
+// exits is the driver's state for detecting that diskless peers have exited.
 type exits struct {
 	sessions map[ownership.ID]base.Peer
 	// proven are the diskless processes that have certainly ended.
@@ -59,8 +61,11 @@ func (d *Driver) openIdleSessions() {
 		if !d.hadLease && len(e.sessions) >= openAtOnce {
 			return
 		}
-		// The members that were here first may be about to exit together, as when green replaces blue.
-		if (calm && d.isSenior(id)) || e.mayOpen() {
+
+		// The members that were here first may be about to exit together, as in a blue-green
+		// deployment. So once the cluster is calm, their sessions are exempt from the rate limit.
+		urgent := calm && d.isSenior(id)
+		if urgent || e.takeToken() {
 			e.sessions[id] = w.Idle()
 		}
 	}
@@ -74,7 +79,8 @@ func (d *Driver) isSenior(id ownership.ID) bool {
 	return other != nil && self != nil && other.Since < self.Since
 }
 
-func (e *exits) mayOpen() bool {
+// takeToken reports whether the rate limit allows another idle session, and counts the session if so.
+func (e *exits) takeToken() bool {
 	paidUntil := max(e.paidUntil, e.checkedAt) + openInterval
 	if paidUntil > e.checkedAt+openAtOnce*openInterval {
 		return false
@@ -102,6 +108,7 @@ func (d *Driver) checkExits() {
 	if d.now() < d.exits.checkedAt+exitCheckInterval {
 		return
 	}
+
 	d.exits.checkedAt = d.now()
 	d.openIdleSessions()
 	for id, peer := range d.exits.sessions {

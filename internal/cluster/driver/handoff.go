@@ -7,21 +7,22 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// A change of members sends several messages for each of thousands of partitions. A peer handles
-// its connection in order, so on a busy host checks and heartbeats would wait behind them for
-// longer than a lease. Therefore they leave in batches, each when the peer has handled the last.
+// A change of members sends several ownership messages for each of thousands of partitions. A peer
+// handles its connection in order, so on a busy host checks and heartbeats would wait behind them for
+// longer than a lease. So they are sent in batches, each after the peer has handled the previous one.
 
 const (
 	// A batch has up to batchMessages messages and about batchBytes.
 	batchMessages = 48
 	batchBytes    = windowBytes / 2
-	// A distant peer gets that many more messages for each batchRoundTrip of its distance.
+	// A batch grows by batchMessages for each batchRoundTrip of the peer's round-trip time.
 	batchRoundTrip = 10 * time.Millisecond
 )
 
 // handoff paces the messages of a stream that copy or move partitions.
 type handoff struct {
-	// deferred are the messages that wait for a batch. Their counters are read only then.
+	// deferred are the ownership messages that wait for a batch. Their counters are read only when
+	// the batch is built.
 	deferred []*ownership.Message
 	// missed are the full copies that the peer has asked for. They follow the deferred messages.
 	missed []missedItem
@@ -29,14 +30,15 @@ type handoff struct {
 	lastBatch, lastTransfer *streamMessage
 }
 
-// pending reports whether p, which may be nil, has yet to be acknowledged.
-func (p *streamMessage) pending() bool { return p != nil && p.state != acknowledged }
+// pending reports whether m, which may be nil, has yet to be acknowledged.
+func (m *streamMessage) pending() bool { return m != nil && m.state != acknowledged }
 
-// enqueueBatch queues the next batch, if it is due.
+// enqueueBatch queues the next batch, unless the peer has yet to acknowledge the previous one.
 func (d *Driver) enqueueBatch(s *stream, l *link) {
 	if s.lastBatch.pending() {
 		return
 	}
+
 	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
 	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
 		m := s.deferred[0]
@@ -46,6 +48,7 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 			room--
 		}
 	}
+
 	for room > 0 && len(s.missed) > 0 && s.bytes < batchBytes {
 		m := s.missed[0]
 		s.missed = s.missed[1:]
@@ -56,8 +59,8 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 	}
 }
 
-// enqueueDeferred queues a message with its counters. It reports
-// false if their epoch is over.
+// enqueueDeferred queues an ownership message with its counters. If the message's epoch has ended
+// while it waited, it drops the message and reports false.
 func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message) bool {
 	c := d.authority().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
@@ -85,6 +88,7 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 
 // enqueueTransfer queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
 func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
+	// The new owner must have every record before it decides a call.
 	d.sendLastRecords()
 	if d.speaksMarks(m.To) && m.Scope == ownership.Primary {
 		d.handOverToMarks(m.Body.(ownership.Transfer).Partition)
@@ -103,10 +107,12 @@ func (d *Driver) noteCongestion() (changed bool) {
 			congested = append(congested, id)
 		}
 	}
+
 	slices.Sort(congested)
 	if slices.Equal(congested, d.congested) {
 		return false
 	}
+
 	d.congested = congested
 	d.post(congested)
 	return true

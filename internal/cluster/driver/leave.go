@@ -16,6 +16,10 @@ const (
 	reconnectWait = 4 * time.Second
 	// stallWait is how long it waits for a handoff that makes no progress.
 	stallWait = 15 * time.Second
+	// outcomeInterval is how often it checks those timeouts if nothing else happens.
+	outcomeInterval = 4 * pollInterval
+	// maxLoggedPartitions bounds the list of partitions in a log message.
+	maxLoggedPartitions = 16
 )
 
 var (
@@ -40,7 +44,7 @@ func (d *Driver) Drain(ctx context.Context) error {
 func (d *Driver) awaitOutcome(ctx context.Context, check func() (bool, error)) error {
 	for {
 		var outcome error
-		poll, cancel := context.WithTimeout(ctx, 4*pollInterval)
+		poll, cancel := context.WithTimeout(ctx, outcomeInterval)
 		err := d.await(poll, func() (done bool) {
 			done, outcome = check()
 			return done
@@ -62,8 +66,7 @@ func (d *Driver) needed() bool {
 		return false
 	}
 	r := d.authority()
-	return r.Departure() == ownership.Draining && r.Config(ownership.Primary).Epoch > 0 &&
-		d.othersMayRun(r.configs()[0])
+	return r.Departure() == ownership.Draining && r.inCluster() && d.othersMayRun(r.configs()[0])
 }
 
 // othersMayRun reports whether c has another member that is not known to have ended.
@@ -73,8 +76,8 @@ func (d *Driver) othersMayRun(c *ownership.Config) bool {
 	})
 }
 
-// lastOnItsSide reports whether this node is the last of a provisional group, while the cluster
-// may go on beyond a split. What the group has counted then reaches nobody.
+// lastOnItsSide reports whether this node is the last of a provisional group, while the cluster may
+// still run on the other side of a network split. If the node exits now, the group's counts are lost.
 func (d *Driver) lastOnItsSide() bool {
 	if !d.active() {
 		return false
@@ -89,12 +92,17 @@ func (d *Driver) drained() (bool, error) {
 	if !d.needed() && !d.lastOnItsSide() {
 		return true, nil
 	}
+
 	now := d.now()
-	durable, _ := d.ledgerSize()
-	switch {
-	case now < d.progressAt+reconnectWait, now < d.progressAt+stallWait && !d.cutOff():
+	mayReconnect := now < d.progressAt+reconnectWait
+	mayProgress := now < d.progressAt+stallWait && !d.cutOff()
+	if mayReconnect || mayProgress {
 		return false, nil
-	case durable > 0, slices.ContainsFunc(d.allTables(), hasCounters):
+	}
+
+	// Giving up is an error only if the node had something to hand off.
+	durable, _ := d.ledgerSize()
+	if durable > 0 || slices.ContainsFunc(d.allTables(), hasCounters) {
 		return true, errNotHandedOff
 	}
 	return true, nil
@@ -109,19 +117,24 @@ func (d *Driver) Resign(ctx context.Context) error {
 	began := d.now()
 	patience := reconnectWait
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/4) // a node that is cut off has counters to save
+		// Leave most of the time for saving the counters that could not be handed off.
+		patience = min(patience, time.Until(deadline)/4)
 	}
+
 	d.update(func() {
 		if d.needed() {
 			d.reportUnfinished()
 			d.post(ownership.Resign{Spent: d.spentEscrow()})
 		}
 	})
+
 	err := d.awaitOutcome(ctx, func() (bool, error) {
-		switch {
-		case !d.needed():
+		if !d.needed() {
 			return true, nil
-		case d.cutOff(), d.authority().CutOffAt() <= began && d.now() >= began+patience:
+		}
+
+		cutOffThroughout := d.authority().CutOffAt() <= began && d.now() >= began+patience
+		if d.cutOff() || cutOffThroughout {
 			return true, nil // a majority elsewhere removes this node by itself
 		}
 		return d.now() >= began+stallWait, errStillVoter
@@ -147,16 +160,21 @@ func (d *Driver) reportUnfinished() {
 			strays++
 		}
 	}
+
 	for _, t := range d.allTables() {
 		counters += t.Len()
 	}
 	if len(owned)+replicas+strays == 0 {
 		return
 	}
+
 	d.log.Warn("the handoff is incomplete; keys with no copy on a remaining member refuse quotas and `on_cut: conserve` limits "+
 		"until this node returns or is evicted; if it ran out of time, raise node.shutdown_timeout",
-		"counters", counters, "owned_partitions", len(owned), "standby_partitions", replicas, "unmerged_partitions", strays,
-		"first_owned", owned[:min(len(owned), 16)])
+		"counters", counters,
+		"owned_partitions", len(owned),
+		"standby_partitions", replicas,
+		"unmerged_partitions", strays,
+		"first_owned", owned[:min(len(owned), maxLoggedPartitions)])
 }
 
 // leased reports whether the node has a lease in either scope.
@@ -172,9 +190,11 @@ func (d *Driver) Keeps() bool {
 	if r := d.published.Load(); r != nil && r.Departure() == ownership.Resigned {
 		return true
 	}
+
 	for p := range ring.Partitions {
 		h := &d.scopes[ownership.Primary].partitions[p]
-		if d.store != nil && (h.copy.Role != ownership.None || h.stray != nil) && d.hasEntries(p) {
+		hasHeader := h.copy.Role != ownership.None || h.stray != nil
+		if d.store != nil && hasHeader && d.hasEntries(p) {
 			return true
 		}
 	}
@@ -190,10 +210,12 @@ func (d *Driver) Repay(ctx context.Context) {
 	if owner == nil || owner.share == nil || d.o.Replicas == nil {
 		return
 	}
+
 	within := reconnectWait
 	if deadline, ok := ctx.Deadline(); ok {
 		within = min(within, time.Until(deadline)/2)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	shouldRetry := func() bool {
@@ -205,6 +227,7 @@ func (d *Driver) Repay(ctx context.Context) {
 		}
 		return false
 	}
+
 	for shouldRetry() {
 		select {
 		case <-ctx.Done():

@@ -29,6 +29,7 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	if o.driver == nil {
 		return v.OwnerID(call.Subject)
 	}
+
 	p := ring.Partition(call.Subject.Point())
 	r := o.driver.published.Load()
 	var decision ownership.Decision
@@ -38,10 +39,13 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 		}
 		decision = o.decisionFor(r, p, classOf(call), o.driver.now(), call)
 	}
-	if to := locate(v, r, p, decision); to != "" || len(v.Ring.Members()) == 0 {
-		return to
+
+	to := locate(v, r, p, decision)
+	if to == "" && len(v.Ring.Members()) > 0 {
+		// No member can decide the call yet. This node's own Do tells the router to try again.
+		return v.Self
 	}
-	return v.Self
+	return to
 }
 
 // locate returns the member that should handle partition p, given this node's decision d, or "" if
@@ -63,13 +67,17 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 		home = cmp.Or(r.name(r.Acting(p)), home)
 	case !v.Reaches(home) || home == v.Self:
 		// A node that is no voter knows only the ring. Any owner can redirect it further.
-		others := slices.DeleteFunc(slices.Clone(v.Ring.Members()), func(id string) bool { return !v.Reaches(id) })
-		if next := ownership.Successor(p, others); next != "" && !d.HasCopy {
+		reachable := slices.Clone(v.Ring.Members())
+		reachable = slices.DeleteFunc(reachable, func(id string) bool { return !v.Reaches(id) })
+		next := ownership.Successor(p, reachable)
+		if next != "" && !d.HasCopy {
 			return next
 		}
 	default:
 		return home
 	}
+
+	// No owner is known to answer. This node's copy at least says what the key has left.
 	if d.HasCopy {
 		return v.Self
 	}
@@ -82,8 +90,14 @@ func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision owner
 	e := new(base.ElsewhereError)
 	if v != nil {
 		e.Holder = locate(v, r, p, decision)
-		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.shouldRetry(call)) {
-			e.Holder = "" // the cluster is about to form or to settle
+
+		// A redirect that names this node makes the router give up. While the cluster is about to form
+		// or to settle, name no member instead, so that the router tries again.
+		if e.Holder == v.Self {
+			forming := r == nil || !r.inCluster()
+			if forming || decision.Mode == ownership.Redirect || d.shouldRetry(call) {
+				e.Holder = ""
+			}
 		}
 	}
 	return d.o.Export(e)
@@ -100,6 +114,7 @@ func (o *Owner) Standby(subject limiter.Subject) string {
 	if o.driver == nil || o.driver.o.Replicas == nil {
 		return ""
 	}
+
 	v := o.driver.view.Load()
 	r := o.driver.published.Load()
 	p := ring.Partition(subject.Point())
@@ -107,8 +122,11 @@ func (o *Owner) Standby(subject limiter.Subject) string {
 	case v == nil:
 		return ""
 	case r == nil || r.Standby(p) == 0:
+		// The machine knows no standby, so derive the likely one from the ring.
 		home := v.OwnerID(subject)
-		return ownership.Successor(p, slices.DeleteFunc(slices.Clone(v.Ring.Members()), func(id string) bool { return id == home }))
+		others := slices.Clone(v.Ring.Members())
+		others = slices.DeleteFunc(others, func(id string) bool { return id == home })
+		return ownership.Successor(p, others)
 	case r.Fallback(p, ownership.Available).HasCopy:
 		return v.Self
 	}
@@ -154,7 +172,7 @@ func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 // false if the node knows no configuration.
 func (d *Driver) Fraction(p int) (fallback.Fraction, bool) {
 	r := d.published.Load()
-	if r == nil || r.Config(ownership.Primary).Epoch == 0 {
+	if r == nil || !r.inCluster() {
 		return fallback.Fraction{}, false
 	}
 	return fraction(r.Fallback(p, ownership.Available).Part), true

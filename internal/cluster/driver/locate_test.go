@@ -16,7 +16,8 @@ func TestCallsAreNeverSentToAMemberThatIsDown(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		m.split.Store(true)
 		time.Sleep(400 * time.Millisecond)
-		b, call := m.nodes["b"], quotaCall(limiter.Take, 1) // a holds the tie-break, and keeps its lease
+		b := m.nodes["b"] // a holds the tie-break, and keeps its lease
+		call := quotaCall(limiter.Take, 1)
 		for call.Subject.Lo = range 100 {
 			if to := b.owner.Decider(b.view.Load(), call); to == "c" {
 				t.Fatalf("subject %d goes to the member that is down", call.Subject.Lo)

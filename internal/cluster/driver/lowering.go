@@ -18,7 +18,8 @@ import (
 // settlement, an adjustment or a denied request.
 func lowers(call *limiter.Call) bool {
 	if call.Op == limiter.Settle {
-		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged && !ledger.IsDurable(c) })
+		isRefund := func(c limiter.Charge) bool { return c.Cost < call.Charged && isOrdinary(c) }
+		return slices.ContainsFunc(call.Charges, isRefund)
 	}
 	if call.Op == limiter.Adjust {
 		return ledger.AdjustsOrdinary(call) // it may subtract
@@ -29,23 +30,27 @@ func lowers(call *limiter.Call) bool {
 	return call.Op == limiter.Reset || call.Op == limiter.Release
 }
 
-// mayLower also includes the node's own refunds, and Redis commands.
+// mayLower reports whether call can lower a counter. Besides the calls that lowers accepts, those are
+// the refunds that a node makes by itself, and Redis commands.
 func mayLower(call *limiter.Call) bool {
 	return call.Op == limiter.Refund || call.Op == limiter.Update || call.Op == limiter.Execute || lowers(call)
 }
 
-// noteLowering keeps the counts of earlier owners out of a subject's partition; see [ownership.Merge].
-// It tells the replicas once in each term.
+// noteLowering records that a counter of the subject's partition may be lowered in this term. A former
+// owner that returns then cannot bring the higher count back; see [ownership.Merge]. The replicas are
+// told once in each term, because one of them may be the owner by then.
 func (d *Driver) noteLowering(subject limiter.Subject) {
 	r := d.published.Load()
 	if r == nil {
 		return
 	}
+
 	p := ring.Partition(subject.Point())
 	write, _, owns := r.Header(ownership.Primary, p, ownership.Available)
 	if !owns || d.loweredIn[p].Load() == write.Term {
 		return
 	}
+
 	d.update(func() {
 		d.loweredIn[p].Store(write.Term)
 		d.request(ownership.Primary, p, ownership.Available)
@@ -60,9 +65,8 @@ func survivesFailover(call *limiter.Call) bool {
 	if call.Op == limiter.Adjust {
 		return false // the replicas have those before they confirm its record; see askLedger
 	}
-	inMemory := func(c limiter.Charge) bool { return !ledger.IsDurable(c) }
 	awaited := call.Purpose == limiter.ForCheck && !call.Unawaited
-	return awaited && slices.ContainsFunc(call.Charges, inMemory)
+	return awaited && slices.ContainsFunc(call.Charges, isOrdinary)
 }
 
 // A replica that takes no edits gets all of a counter's open receipts or slots with each change. The calls
@@ -72,12 +76,15 @@ const (
 	worthAPause      = 2 << 10 // bytes
 )
 
-// noteFlushed records that a partition has sent so many bytes of whole lists.
+// noteFlushed delays the next flush by awaitReplicas in proportion to the bytes of whole lists that a
+// partition has just sent.
 func (d *Driver) noteFlushed(bytes int) {
-	d.flushPaidAt.Store(int64(d.now() + min(time.Duration(bytes)*flushTimePerByte, flushAfter)))
+	pause := min(time.Duration(bytes)*flushTimePerByte, flushAfter)
+	d.flushPaidAt.Store(int64(d.now() + pause))
 }
 
-// awaitReplicas extends the wait for a decided call, which may be nil, to the replicas.
+// awaitReplicas returns a function that waits for decided, which may be nil, and then until the
+// replicas have confirmed the call's change.
 func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept {
 	p := ring.Partition(call.Subject.Point())
 	r := d.published.Load()
@@ -85,6 +92,7 @@ func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept 
 	if len(replicas) == 0 || !r.HasLease(ownership.Primary, d.now()) {
 		return decided
 	}
+
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		if decided != nil {
@@ -92,7 +100,10 @@ func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept 
 				return err
 			}
 		}
-		time.Sleep(min(ownership.Time(d.flushPaidAt.Load())-d.now(), time.Until(deadline)/4))
+
+		pause := ownership.Time(d.flushPaidAt.Load()) - d.now()
+		time.Sleep(min(pause, time.Until(deadline)/4))
+
 		var asked *confirmation
 		d.update(func() {
 			d.flush(ownership.Primary)
@@ -103,7 +114,9 @@ func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept 
 		if confirmed {
 			return nil
 		}
-		// If it is the replica that has failed, this node's copy stays the one that counts.
+
+		// If this node still has its lease and has not been removed, it is the replica that has failed.
+		// No failover will undo the change, so the call succeeds.
 		latest := d.published.Load()
 		if latest.HasLease(ownership.Primary, d.now()) && latest.Continues(write, write.From) {
 			return nil

@@ -28,14 +28,18 @@ func newMarkPeers() markPeers {
 	}
 }
 
+// markedRecord is a record of the ledger that was sent as marks. The ledger gets ack once all the
+// requests have ended.
 type markedRecord struct {
 	ack      ledger.Ack
 	requests []*confirmation
 }
 
+// speaksRecords reports whether a process is known to understand the ledger's records.
 func (d *Driver) speaksRecords(p ownership.Process) bool { return d.protocols[p] }
 
-// speaksMarks and speaksRecords are both false for a process that has not answered yet.
+// speaksMarks reports whether a process is known to need marks. Like speaksRecords, it is false for a
+// process that has not answered yet.
 func (d *Driver) speaksMarks(p ownership.Process) bool {
 	records, known := d.protocols[p]
 	return known && !records
@@ -53,7 +57,8 @@ func (d *Driver) noteProtocol(a *answer) {
 func (d *Driver) reviewProtocols(r *routing) (needed bool) {
 	for p, records := range d.protocols {
 		l := d.byID[p.ID]
-		if linked := l != nil && l.process == p; !linked && !r.Votes(p) {
+		linked := l != nil && l.process == p
+		if !linked && !r.Votes(p) {
 			delete(d.protocols, p)
 		} else if !records {
 			needed = true
@@ -70,6 +75,7 @@ func (d *Driver) sendableMessages() []*ledger.Message {
 		messages = append(d.heldMessages, messages...)
 		d.heldMessages = nil
 	}
+
 	return slices.DeleteFunc(messages, func(m *ledger.Message) bool {
 		_, known := d.protocols[m.To]
 
@@ -99,7 +105,13 @@ func markOf(e ledger.Entry) limiter.WindowCount {
 func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
 	now := d.o.Clock.Now()
 	for _, r := range m.Records {
-		write := ownership.Write{From: d.self, Version: m.Version, Partition: r.Partition, Term: r.Position.Term, Class: ownership.Durable}
+		write := ownership.Write{
+			From:      d.self,
+			Version:   m.Version,
+			Partition: r.Partition,
+			Term:      r.Position.Term,
+			Class:     ownership.Durable,
+		}
 		sent := markedRecord{ack: ledger.Ack{Partition: r.Partition, Term: write.Term, Sequence: r.Position.Sequence}}
 		request := func(change *markChange) {
 			d.requests++
@@ -126,6 +138,8 @@ func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
 			}
 			request(&markChange{WindowCount: markOf(e), Lower: true})
 		}
+
+		// The ledger waits for an acknowledgment even of a record that has no marks.
 		if len(sent.requests) == 0 {
 			request(nil)
 		}
@@ -169,11 +183,13 @@ func (d *Driver) storeMarks(owner ownership.Process, requests []*requestItem) {
 	if len(requests) == 0 {
 		return
 	}
+
 	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
 		for _, it := range requests {
 			m.ReceiveMark(it.Partition, it.Mark.WindowCount, it.Mark.Lower)
 		}
 	})
+
 	stored := d.o.Ledger.Sync()
 	d.running.Go(func() {
 		reply := ownership.Confirm

@@ -15,6 +15,7 @@ const (
 	headerPages       = (ring.Partitions + partitionsPerPage - 1) / partitionsPerPage
 )
 
+// pagePart returns the name under which a page is stored.
 func pagePart(page int) string { return "-" + strconv.Itoa(page) }
 
 // The main part begins with its format. Fields may be appended without changing it.
@@ -45,6 +46,7 @@ func (s *storedState) code(c *coder) {
 	list(c, &s.Strays, codeStray)
 }
 
+// headerPage has the headers of up to partitionsPerPage consecutive partitions.
 type headerPage struct {
 	copies []ownership.Copy
 	strays []ownership.Stray
@@ -71,13 +73,15 @@ func (t *tables) encodePage(page int) []byte {
 			headers.strays = append(headers.strays, *h.stray)
 		}
 	}
+
 	if len(headers.copies)+len(headers.strays) == 0 {
 		return nil
 	}
 	return encode(nil, headers.code)
 }
 
-// decodeMemberRecord returns an empty state if there is no record. It also reports false if one is malformed.
+// decodeMemberRecord decodes the stored parts. Without a record it returns an empty state and true.
+// For a malformed record it returns an empty state and false.
 func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
 	s := new(storedState)
 	first := parts[mainPart]
@@ -87,6 +91,7 @@ func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
 	if !decode(first, s.code) {
 		return new(storedState), false
 	}
+
 	if first[0] == unpagedFormat {
 		return s, true
 	}

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -15,10 +16,12 @@ import (
 type backlog struct {
 	work  [ring.Partitions][]func(limiter.Instant)
 	queue []int // partitions that may have some
-	// imported is the size of a dropped scope's tables, from which work may still read.
+	// imported estimates the counters that queued imports will read from the other scope. That scope
+	// may have been dropped, so allTables does not include them.
 	imported int
 }
 
+// later adds work to a partition's backlog.
 func (d *Driver) later(p int, work func(limiter.Instant)) {
 	if len(d.backlog.work[p]) == 0 {
 		d.backlog.queue = append(d.backlog.queue, p)
@@ -31,16 +34,26 @@ func (d *Driver) catchUp(p int) {
 	if len(d.backlog.queue) == 0 || len(d.backlog.work[p]) == 0 { // the first test avoids a cache miss
 		return
 	}
+
 	work := d.backlog.work[p]
 	d.backlog.work[p] = nil
 	now := d.o.Clock.Now()
 	for _, do := range work {
 		do(now)
 	}
+
 	d.adoptChanges(now, p)
 	for _, t := range d.scopes {
-		if t != nil && t.partitions[p].copy.Role == ownership.Owner {
+		if t == nil {
+			continue
+		}
+
+		// Calls may use the partition only now that its counters are in place.
+		if t.partitions[p].copy.Role == ownership.Owner {
 			t.owned.Open(p)
+		}
+		if invariants.Enabled {
+			t.checkInvariants(p)
 		}
 	}
 }
@@ -48,7 +61,7 @@ func (d *Driver) catchUp(p int) {
 // batchCounters is about how many counters are moved without releasing the lock.
 const batchCounters = 2048
 
-// batchSize returns how many partitions have about that many.
+// batchSize estimates how many partitions together have batchCounters counters.
 func (d *Driver) batchSize() int {
 	_, entries := d.ledgerSize()
 	counters := 1 + d.backlog.imported + entries/2 // the table has the owned ones too
@@ -75,24 +88,36 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	t := d.tables(op.Scope)
 	p := op.Partition
 	h := &t.partitions[p]
+
+	// One event can cause operations on many partitions, but its counters belong to only one.
 	counters := in.attached
 	if counters != nil && (counters.Partition != p || op.Kind == ownership.OpDiscard) {
 		counters = nil
 	}
-	if op.Copy.Role != ownership.Owner || (op.Kind == ownership.OpMerge && counters == nil) {
+
+	// Stop deciding at once if the node is no longer the owner. Stop also if the merge of its own stray
+	// will wait in the backlog, or calls would be decided without those counts.
+	mergesOwnStray := op.Kind == ownership.OpMerge && counters == nil
+	if op.Copy.Role != ownership.Owner || mergesOwnStray {
 		d.closePartition(op.Scope, p)
 	}
+
 	d.separateChanges(op)
 	d.inheritChanges(counters)
+
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
 		d.handoffs.received++
 	}
+
 	byMarks := transferred && d.speaksMarks(in.event.(*ownership.Message).From)
+
+	// The headers change now, and the tables follow in the backlog.
 	h.copy = op.Copy
 	if op.Kind == ownership.OpInstall && op.Scope == ownership.Primary {
 		d.loweredIn[p].Store(counters.LoweredIn)
 	}
+
 	switch op.Kind {
 	case ownership.OpDemote, ownership.OpImport:
 		h.stray = &op.Stray
@@ -100,13 +125,18 @@ func (d *Driver) apply(op ownership.Op, in input) {
 		h.stray = nil
 	default:
 	}
+
+	// Look up the other scope now, because it may be dropped before the backlog runs.
 	other := d.scopes[1-op.Scope]
 	if op.Kind == ownership.OpImport {
 		d.backlog.imported = 2 * other.owned.Len() // with as many replicas
 	}
-	if op.Kind == ownership.OpOpen && h.stray == nil && op.Copy.Span.Since < op.Copy.GapEpoch {
+
+	opensEmpty := op.Kind == ownership.OpOpen && h.stray == nil
+	if opensEmpty && op.Copy.Span.Since < op.Copy.GapEpoch {
 		d.reopened++
 	}
+
 	d.later(p, func(now limiter.Instant) {
 		forTable := counters
 		if op.Kind == ownership.OpMerge {
@@ -123,11 +153,14 @@ func (d *Driver) apply(op ownership.Op, in input) {
 			d.applyToLedger(op, counters, byMarks)
 		}
 	})
-	// The counters alias the transport message. And the sender of a Transfer takes the answer as a sign that
-	// this node can take more.
+
+	// Some work cannot wait. Attached counters point into the transport message, which is valid only
+	// until Receive returns. And the sender of a Transfer takes the answer as a sign that this node is
+	// ready for more.
 	if counters != nil || transferred || d.mergesOwnBook(op) {
 		d.catchUp(p)
 	}
+
 	d.progressAt = d.now()
 	if op.Scope == ownership.Primary {
 		d.saveHeader(op)
@@ -180,7 +213,7 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	return nil
 }
 
-// relabel follows a change of role: a handoff in either direction, or a failover.
+// relabel moves a copy to the table for its new role, after a handoff in either direction or a failover.
 func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload, transferred bool) error {
 	p := op.Partition
 	if op.Copy.Role == ownership.Replica {
@@ -198,9 +231,15 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 func (d *Driver) attachment(m *ownership.Message) *payload {
 	p, carries := carriesCounters(m.Body)
 	t := d.tables(m.Scope)
-	if _, transfer := m.Body.(ownership.Transfer); !carries || (transfer && t.tracking) {
-		return nil // the receiver is a replica, and has had the last changes
+	if !carries {
+		return nil
 	}
+
+	_, isTransfer := m.Body.(ownership.Transfer)
+	if isTransfer && t.tracking {
+		return nil // the receiver is a replica, and closePartition has sent it the last changes
+	}
+
 	d.catchUp(p)
 	table := t.copyTable(p)
 	merge, isMerge := m.Body.(ownership.Merge)
@@ -209,10 +248,12 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 	} else if isMerge {
 		table = t.spare(&t.strays)
 	}
+
 	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p), LastChange: t.lastChange[p]}
 	if d.published.Load().Apart(m.Scope) {
 		counters.ChangedApart = d.apartTable().State(d.o.Clock.Now(), p)
 	}
+
 	if m.Scope == ownership.Primary {
 		counters.LoweredIn = d.loweredIn[p].Load()
 		d.attachBook(m, counters)
@@ -242,7 +283,8 @@ func (d *Driver) gather() {
 			_ = primary.merge(now, p, primary.strayState(now, p))
 		}
 		if !config.Lone() || h.hasStray {
-			// The next run hands them in, because the copy that becomes the owner may have lost its memory.
+			// Save the counters as a stray, which the next run offers to the owner. If the whole cluster
+			// restarts, the owner may be a node that crashed and lost its ordinary counters.
 			saved := ownership.Stray{Partition: p, Foreign: true, Origin: config.Version}
 			if h.copy.Role != ownership.None {
 				saved = h.copy.AsStray(true)

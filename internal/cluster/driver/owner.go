@@ -2,7 +2,6 @@ package driver
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,7 +26,8 @@ type OwnerOptions struct {
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
 	Driver *Driver
-	// Ledger keeps the durable counters. With a Driver, that one's is used. Nil: calls with a durable limit fail.
+	// Ledger keeps the durable counters of an Owner without a Driver. If both are nil, calls with a
+	// durable limit fail.
 	Ledger *ledger.Runner
 	// Share decides calls while this node may spend only a fraction of each limit. If it is nil, those
 	// calls fail.
@@ -51,9 +51,14 @@ type Owner struct {
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
 	owner := &Owner{
-		table: o.Table, clock: o.Clock, driver: o.Driver, ledger: o.Ledger, share: o.Share,
-		hot: o.Hot,
+		table:  o.Table,
+		clock:  o.Clock,
+		driver: o.Driver,
+		ledger: o.Ledger,
+		share:  o.Share,
+		hot:    o.Hot,
 	}
+
 	if d := o.Driver; d != nil {
 		owner.ledger = d.o.Ledger
 		d.update(func() { d.owner = owner })
@@ -74,6 +79,7 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 	if d == nil {
 		return
 	}
+
 	d.turbulence.wait.Store(int64(latecall.Patience(deadline)))
 	if deadline > 0 {
 		d.update(func() {
@@ -107,6 +113,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		o.driver.noteLowering(call.Subject)
 		defer o.driver.noteLowering(call.Subject) // the node may become the owner meanwhile
 	}
+
 	if call.Op == limiter.Execute {
 		return o.execute(call, results)
 	}
@@ -121,6 +128,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 			kept = o.reconsider(call, results)
 		}
 	}
+
 	if err == nil && o.driver != nil && survivesFailover(call) {
 		kept = o.driver.awaitReplicas(call, kept)
 	}
@@ -129,7 +137,8 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 
 // execute runs a program. One that is too slow for the table's lock finishes in kept.
 func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
-	if _, err = o.doInMemory(call, results); err != nil || call.Program.Status != keyspace.Busy {
+	_, err = o.doInMemory(call, results)
+	if err != nil || call.Program.Status != keyspace.Busy {
 		return nil, err
 	}
 	again := *call
@@ -148,58 +157,36 @@ func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept b
 	if d == nil {
 		return nil, o.count(o.table, now, call, results)
 	}
+
 	confirmed := needsConfirmation(call)
 	// Before exactUntil, authorize would let a plain call use the whole limit in any open partition.
 	if !confirmed && now.Mono < d.exactUntil.Load() {
-		if err = o.count(o.table, now, call, results); err == nil || !errors.Is(err, limiter.ErrElsewhere) {
+		err = o.count(o.table, now, call, results)
+		if err == nil || !errors.Is(err, limiter.ErrElsewhere) {
 			return nil, err
 		}
+		// The partition is closed: another node owns it, or its backlog has yet to run.
 	}
-	switch r, p := d.published.Load(), ring.Partition(call.Subject.Point()); {
+
+	r := d.published.Load()
+	p := ring.Partition(call.Subject.Point())
+	switch {
 	case r != nil && call.Purpose == limiter.ForEstimate:
 		return nil, d.estimate(p, call, results)
 	case r != nil && confirmed:
 		return o.doConfirmed(p, call, results)
-	default:
-		decision, err := o.authorize(r, p, ownership.Available, now, call)
-		if err != nil {
-			return nil, err
-		}
-		if decision.Pooled {
-			return nil, o.spendPool(p, &decision, call, results)
-		}
-		d.ensureOpen(r.owned[decision.Scope], p)
-		return nil, o.decide(r, &decision, now, call, results)
 	}
-}
 
-// authorize returns how this node may decide a call of partition p at now, or the error to answer
-// it with. Without an error the mode is Full, or Share for a call that may spend escrow or pooled shares.
-// r is nil in the client role, and before the first membership view.
-func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.Instant, call *limiter.Call) (decision ownership.Decision, err error) {
-	d := o.driver
-	at := ownership.Time(now.Mono)
-	if r == nil {
-		return decision, d.elsewhere(nil, p, call, decision)
+	decision, err := o.authorize(r, p, ownership.Available, now, call)
+	if err != nil {
+		return nil, err
 	}
-	decision = o.decisionFor(r, p, class, at, call)
-	switch {
-	case decision.Mode == ownership.Full:
-	case decision.Mode == ownership.Share && decision.Pooled:
-	case decision.Mode == ownership.Redirect,
-		class == ownership.Available,               // the calling node spends its own share
-		class == ownership.Escrowed,                // the usage stays pending and is sent again
-		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
-		err = d.elsewhere(r, p, call, decision)
-	case d.shouldRetry(call):
-		err = d.tryAgain()
-	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:
-	case class == ownership.Durable && r.HasLease(ownership.Primary, at):
-		err = errCountMissing
-	default:
-		err = errNoQuorum
+	if decision.Pooled {
+		return nil, o.spendPool(p, &decision, call, results)
 	}
-	return decision, err
+
+	d.ensureOpen(r.owned[decision.Scope], p)
+	return nil, o.decide(r, &decision, now, call, results)
 }
 
 // count charges the key's pending fallback usage to table, and then decides call against its full
@@ -214,49 +201,50 @@ func (o *Owner) count(table *limiter.Table, now limiter.Instant, call *limiter.C
 	return table.Do(now, call, results)
 }
 
-func classOf(call *limiter.Call) ownership.Class {
-	switch {
-	case base.Durable(call):
-		return ownership.Durable
-	case call.Conserve && call.Purpose == limiter.ForReconcile:
-		return ownership.Escrowed
-	case call.Conserve:
-		return ownership.Conserved
-	}
-	return ownership.Available
-}
-
 // decide decides a call that authorize has allowed with the mode Full.
-func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, call *limiter.Call, results []limiter.Result) (err error) {
-	table := r.owned[d.Scope]
-	part := fraction(d.Part)
+func (o *Owner) decide(r *routing, decision *ownership.Decision, now limiter.Instant, call *limiter.Call, results []limiter.Result) (err error) {
+	table := r.owned[decision.Scope]
+	part := fraction(decision.Part)
+	awaitsMerge := decision.UsesShare || (decision.Incomplete && call.Conserve)
+	reduced := decision.Part < ownership.Whole || decision.UsedUpAt != 0
+
 	switch {
-	case call.Purpose == limiter.ForReconcile && (d.UsesShare || (d.Incomplete && call.Conserve)):
-		return o.driver.cannotDecide() // a merge keeps only the higher count
-	case d.UsesShare && (o.share == nil || call.Tentative):
+	case call.Purpose == limiter.ForReconcile && awaitsMerge:
+		// A merge keeps only the higher count, so usage that is charged before it could be lost. The
+		// sender keeps the usage pending.
 		return o.driver.cannotDecide()
-	case d.UsesShare && o.driver.shouldRetry(call):
+	case decision.UsesShare && (o.share == nil || call.Tentative):
+		return o.driver.cannotDecide()
+	case decision.UsesShare && o.driver.shouldRetry(call):
 		return o.driver.tryAgain()
-	case d.UsesShare && call.Op == limiter.Execute:
+	case decision.UsesShare && call.Op == limiter.Execute:
 		return o.driver.cannotDecide() // the calling node uses its own copy
-	case d.UsesShare:
+	case decision.UsesShare:
+		// The partition has a gap, and a down member may still have its counts. Admit only a share,
+		// and no more than this copy has left.
 		left := make([]limiter.Result, len(results))
-		if err = table.Look(now, call, left); err == nil {
+		err = table.Look(now, call, left)
+		if err == nil {
 			err = o.share.Spend(call, results, part, left)
 		}
-	case call.Conserve && call.Op != limiter.Settle && (d.Part < ownership.Whole || d.UsedUpAt != 0):
-		err = fallback.Decide(table, now, call, results, part, usedUp(part.Reduced(call), d.UsedUpAt, now))
-	case d.Acting && call.Loan.Want > 0: // a loan could outlast this node's turn
+	case call.Conserve && call.Op != limiter.Settle && reduced:
+		// Part of the limit is reserved as the escrow of down members, or the count was lost and is
+		// assumed to have been used up.
+		left := usedUp(part.Reduced(call), decision.UsedUpAt, now)
+		err = fallback.Decide(table, now, call, results, part, left)
+	case decision.Acting && call.Loan.Want > 0:
+		// This node stands in for a down member, and a token loan could outlast that.
 		plain := *call
 		plain.Loan.Want = 0
 		err = o.count(table, now, &plain, results)
 	default:
 		err = o.count(table, now, call, results)
 	}
+
 	if errors.Is(err, limiter.ErrElsewhere) {
 		return o.handedOffError()
 	}
-	markActing(d.Acting, results)
+	markActing(decision.Acting, results)
 	return err
 }
 
@@ -269,20 +257,30 @@ func (o *Owner) handedOffError() error {
 	return o.driver.tryAgain()
 }
 
+// markActing names the standby as the source of results, if this node stands in for a down member.
 func markActing(acting bool, results []limiter.Result) {
-	for i := 0; acting && i < len(results); i++ {
+	if !acting {
+		return
+	}
+	for i := range results {
 		results[i].Source = max(results[i].Source, limiter.SourceStandby)
 	}
 }
 
-// fraction reduces f, so that a bucket's period is not stretched more than necessary.
+// fraction returns f in lowest terms, so that a bucket's period is not stretched more than necessary.
 func fraction(f ownership.Fraction) fallback.Fraction {
-	a := int(f)
-	b := int(ownership.Whole)
+	divisor := gcd(int(f), int(ownership.Whole))
+	return fallback.Fraction{K: int(f) / divisor, N: int(ownership.Whole) / divisor}
+}
+
+// gcd returns the greatest common divisor of a and b.
+func gcd(a, b int) int {
 	for b != 0 {
-		a, b = b, a%b
+		remainder := a % b
+		a = b
+		b = remainder
 	}
-	return fallback.Fraction{K: int(f) / a, N: int(ownership.Whole) / a}
+	return a
 }
 
 // usedUp returns what call's limits have left if they were used up at since. It returns
@@ -292,25 +290,19 @@ func usedUp(call *limiter.Call, since ownership.Time, now limiter.Instant) (left
 		return nil
 	}
 	ago := max(now.Mono-int64(since), 0)
+	then := limiter.Instant{Mono: now.Mono - ago, Wall: now.Wall - ago}
 	for _, c := range call.Charges {
-		left = append(left, c.Limit.UsedUp(limiter.Instant{Mono: now.Mono - ago, Wall: now.Wall - ago}, now, c.Cost))
+		left = append(left, c.Limit.UsedUp(then, now, c.Cost))
 	}
 	return left
 }
-
-// The reasons why a conserved or durable call is not decided.
-var (
-	errNoQuorum     = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
-	errCountMissing = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
-	errClosed       = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
-)
 
 // doConfirmed decides a call that the replicas must have before it is answered. It holds
 // the lock, so that neither the replicas nor the escrow change meanwhile.
 func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
 	d := o.driver
 	class := classOf(call)
-	err = errClosed
+	err = errClosed // unless update runs the function
 	d.update(func() {
 		d.catchUp(p)
 		r := d.authority()
@@ -320,10 +312,17 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 		if err != nil {
 			return
 		}
+
 		if decision.Mode == ownership.Share {
+			// A hold can be confirmed until it lapses, so the escrow counts as spent until then.
 			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
-			err = o.spendEscrow(fraction(decision.Part), d.scopes[ownership.Primary].copyTable(p), call, results)
-		} else if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
+			copies := d.scopes[ownership.Primary].copyTable(p)
+			err = o.spendEscrow(fraction(decision.Part), copies, call, results)
+			return
+		}
+
+		err = o.decide(r, &decision, now, call, results)
+		if err == nil && charged(call, results) {
 			kept = o.confirmCharge(decision.Scope, p, class, call, results)
 		}
 	})

@@ -26,7 +26,9 @@ func poolable(call *limiter.Call) bool {
 	default:
 		return false
 	}
-	hasSlots := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
+	hasSlots := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool {
+		return c.Limit.Algorithm == limiter.Concurrency
+	})
 	hasReceipt := call.Receipt != limiter.ReceiptID{}
 	return call.Purpose == limiter.ForCheck && !call.Unpooled && !call.Tentative && !hasSlots && !hasReceipt
 }
@@ -37,6 +39,7 @@ func (o *Owner) spendPool(p int, decision *ownership.Decision, call *limiter.Cal
 	if d.shouldRetry(call) {
 		return d.tryAgain()
 	}
+
 	var left []limiter.Result
 	if decision.HasCopy {
 		left = make([]limiter.Result, len(results))

@@ -13,6 +13,7 @@ import (
 
 const probeInterval = time.Second
 
+// probes holds the sessions to the members that are being probed.
 type probes struct {
 	byID map[ownership.ID]base.Peer
 	// next is when to look again, or 0 while no member needs a probe.
@@ -25,7 +26,8 @@ func (d *Driver) unaccounted() map[ownership.ID]*ownership.Member {
 	for _, c := range d.authority().configs() {
 		for i := range c.Members {
 			m := &c.Members[i]
-			if m.Status != ownership.Left && m.Address != "" && m.ID != d.self.ID && d.byID[m.ID] == nil && !d.dead[m.ID] {
+			canProbe := m.Status != ownership.Left && m.Address != "" && m.ID != d.self.ID
+			if canProbe && d.byID[m.ID] == nil && !d.dead[m.ID] {
 				members[m.ID] = m
 			}
 		}
@@ -33,7 +35,7 @@ func (d *Driver) unaccounted() map[ownership.ID]*ownership.Member {
 	return members
 }
 
-// probeSoon is called when a member may have come to need a probe.
+// probeSoon schedules a round of probes, unless one is scheduled already.
 func (d *Driver) probeSoon() {
 	if d.probes.next == 0 {
 		d.probes.next = d.now() + probeInterval
@@ -45,6 +47,7 @@ func (d *Driver) probe() {
 	if d.probes.next == 0 || d.now() < d.probes.next {
 		return
 	}
+
 	wanted := d.unaccounted()
 	settings := d.view.Load().Settings
 	maps.DeleteFunc(d.probes.byID, func(id ownership.ID, peer base.Peer) bool {
@@ -53,22 +56,28 @@ func (d *Driver) probe() {
 		}
 		return wanted[id] == nil
 	})
+
 	d.probes.next = 0
 	if len(wanted) == 0 || settings == nil || d.view.Load().Ended {
 		return
 	}
+
 	d.probeSoon()
 	for id, m := range wanted {
-		switch peer := d.probes.byID[id]; {
+		peer := d.probes.byID[id]
+		switch {
 		case m.Address == settings.Address, hasExited(peer):
+			// This node has taken over the member's address, or has seen its process end.
 			d.noteEnded(m.Process)
 		case peer == nil:
 			d.probes.byID[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
 		case base.Refuses(peer):
+			// A firewall can refuse connections too, so this is no proof of an exit.
 			d.dead[id] = true
 		default:
 			d.exchange(peer, header{}, nil, probeInterval, func(a *answer) {
-				if a != nil && a.Process.ID != 0 && a.Process.ID != id && d.byID[id] == nil {
+				anotherAnswers := a != nil && a.Process.ID != 0 && a.Process.ID != id
+				if anotherAnswers && d.byID[id] == nil {
 					d.noteEnded(m.Process)
 					d.tellPeers()
 				}

@@ -4,8 +4,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// Receive takes in a transport message of the member named from, and returns the answer. It does
-// not wait for the network or the disk.
+// Receive handles a transport message from the named member, and returns the answer. It does not wait
+// for the network or the disk.
 func (d *Driver) Receive(from string, message []byte) []byte {
 	var h header
 	a := answer{Capabilities: capabilities}
@@ -14,29 +14,43 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 		if !ok || !d.active() {
 			return
 		}
-		a.Process, a.InCluster = d.self, d.authority().Config(ownership.Primary).Epoch > 0
+
+		a.Process = d.self
+		a.InCluster = d.authority().inCluster()
 		a.Time = d.timestamp()
+
 		switch {
 		case h.Evict != nil:
-			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))
-		case h.From.ID == 0 || h.From.ID == d.self.ID || d.isClone(from, h.From):
+			err := d.evict(*h.Evict)
+			a.Accepted = true
+			a.Refusal = refusalCode(err)
+		case h.From.ID == 0:
+		// A client asks only for the time.
+		case h.From.ID == d.self.ID || d.isClone(from, h.From):
+			// The sender runs on a copy of a member's data directory, and must not vote in its place.
 		case !a.InCluster && d.byID[h.From.ID] == nil:
 			// A new node must not adopt a cluster that it cannot answer. It could neither join
 			// that cluster, nor found another once the members are gone.
 		case h.Number == 0:
+			// Greetings, heartbeats and Paxos messages belong to no stream.
 			a.Accepted = true
 			d.deliver(h.From, new(inbox), items)
 		case h.To == d.self:
+			// The condition rejects a stream that was meant for an earlier process at this address.
 			d.receiveForStream(&h, items, &a)
 		}
-		if l := d.links[from]; l != nil && l.process.ID == 0 && !l.clone {
-			l.greetAt = 0 // it has become active
+
+		// A peer that sends messages has become active, and will now identify itself if it is greeted.
+		l := d.links[from]
+		if l != nil && l.process.ID == 0 && !l.clone {
+			l.greetAt = 0
 		}
 	})
 	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }
 
-// receiveForStream takes in a transport message of the sender's stream.
+// receiveForStream passes a transport message to the inbox of its sender. A sender that has restarted
+// gets a new inbox, and late messages from its previous process are refused.
 func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 	in := d.inboxes[h.From.ID]
 	if in == nil || in.from.Instance < h.From.Instance {
@@ -50,11 +64,17 @@ func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 
 // deliver handles the items of one transport message in order.
 func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
-	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
+	// A message shows that a member that was taken for dead is alive. But if its address still refuses
+	// connections, the message may have been sent just before the process ended.
+	l := d.byID[from.ID]
+	refuses := l != nil && l.refused
+	if d.dead[from.ID] && !refuses {
 		d.noteAlive(from.ID)
 		d.tellPeers()
 		d.probeSoon()
 	}
+
+	// Marks are collected, so that those of one record are stored in one write.
 	var marks []*requestItem
 	for it, ok := range decodeItems(items) {
 		if piece, is := it.(*pieceItem); is && ok {
@@ -69,7 +89,7 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 			d.storeMarks(from, marks) // the message may read or replace their book
 			marks = nil
 			it.From = from
-			d.events = append(d.events, input{&it.Message, it.Attached})
+			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
 			d.run()
 		case *recordsItem:
 			d.receiveRecords(from, it)
@@ -78,7 +98,8 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 		case *missedItem:
 			d.receiveMissed(from, it)
 		case *requestItem:
-			if answered := d.receiveRequest(from, it); !answered {
+			answered := d.receiveRequest(from, it)
+			if !answered {
 				marks = append(marks, it)
 			}
 		case *confirmItem:

@@ -30,6 +30,8 @@ func (d *Driver) sendRecords() {
 		if s == nil || s.broken[ownership.Primary] == m.Version {
 			continue
 		}
+
+		// A record builds on its partition's snapshot, which may still be waiting for a batch.
 		for i := range m.Records {
 			d.expedite(s, ownership.Primary, m.Records[i].Partition)
 		}
@@ -41,20 +43,23 @@ func (d *Driver) sendRecords() {
 	}
 }
 
-// sendLastRecords follows the closing of partitions for a handoff, and sends the records of the calls
-// that the table has decided until then.
+// sendLastRecords queues the records of all calls that the table decided before a partition was closed
+// for a handoff.
 func (d *Driver) sendLastRecords() {
 	d.o.Ledger.Step(func(*ledger.Machine, limiter.Instant) {}) // waits for a call in progress
 	d.sendRecords()
 }
 
+// receiveRecords passes a peer's records and acknowledgments to the ledger. It first runs the backlog
+// of their partitions, so that the records are applied to the current books.
 func (d *Driver) receiveRecords(from ownership.Process, it *recordsItem) {
 	r := d.authority()
 	for i := range it.Records {
 		p := it.Records[i].Partition
 		d.catchUp(p)
 		if s := d.streams[from.ID]; s != nil && r.Role(ownership.Primary, p) == ownership.None {
-			d.expedite(s, ownership.Primary, p) // the owner waits for this node until it has the Ack of its Drop
+			// This node has dropped its copy. The owner's call waits until the Drop is acknowledged.
+			d.expedite(s, ownership.Primary, p)
 		}
 	}
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Receive(now, from, (*ledger.Message)(it)) })
@@ -93,6 +98,7 @@ func (d *Driver) applyToLedger(op ownership.Op, counters *payload, handedOverByM
 		case counters.book != nil:
 			book = counters.book
 		default:
+			// Release 0.3 sends marks instead of a book.
 			book = m.BookOfMarks(counters.Marks)
 		}
 		m.Apply(now, op, book, hasStray)
@@ -108,7 +114,8 @@ func (d *Driver) mergesOwnBook(op ownership.Op) (merges bool) {
 	return merges
 }
 
-// releaseBooks lets the ledger delete what it has of a partition, unless a header may still promise it.
+// releaseBooks lets the ledger delete the entries of a partition that it no longer needs. It does nothing
+// while the partition has a stray, or a removed header that describes the entries may still be on disk.
 func (d *Driver) releaseBooks(p int) {
 	h := &d.scopes[ownership.Primary].partitions[p]
 	if h.stray == nil && !h.hasStray && d.dropping[p] == 0 {

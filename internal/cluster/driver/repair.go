@@ -7,8 +7,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// An edit is right only on top of all earlier changes. So the changes of a partition are numbered,
-// and a replica that has missed one, or cannot apply one, asks the owner for a full copy.
+// An edit describes how a list or a value differs from its previous version, so a replica can apply it
+// only if it has all earlier changes. The changes of a partition are therefore numbered, and a replica
+// that has missed one, or cannot apply one, asks the owner for a full copy.
 
 // repair says when a replica has asked for a full copy. It asks again in a later epoch or term,
 // because the request may have ended with its stream or its owner.
@@ -22,7 +23,8 @@ func (d *Driver) applyChange(now limiter.Instant, from ownership.Process, it *ch
 	t := d.scopes[it.Scope]
 	p := c.Partition
 
-	// A change after a gap still brings the replica closer to its owner, which may fail before the repair.
+	// Apply the change even if an earlier one is missing. It still brings the replica closer to its
+	// owner, which may fail before the repair.
 	err := t.replicas.Update(now, p, c.State)
 	unnumbered := c.Number == 0 // release 0.3 sends no edits, and no copy on request
 	switch {
@@ -33,7 +35,7 @@ func (d *Driver) applyChange(now limiter.Instant, from ownership.Process, it *ch
 	case err == nil && c.Number == t.lastChange[p]+1:
 		t.lastChange[p] = c.Number
 	default:
-		d.askForCopy(from, it.Scope, p, repair{it.Version, c.Term})
+		d.askForCopy(from, it.Scope, p, repair{version: it.Version, term: c.Term})
 	}
 }
 
@@ -43,6 +45,7 @@ func (t *tables) noteCopy(p int, lastChange uint64) {
 	delete(t.repairs, p)
 }
 
+// askForCopy asks the owner for a full copy of a partition, unless the same request is still open.
 func (d *Driver) askForCopy(owner ownership.Process, scope ownership.Scope, p int, request repair) {
 	t := d.scopes[scope]
 	s := d.streamTo(owner)
@@ -54,7 +57,7 @@ func (d *Driver) askForCopy(owner ownership.Process, scope ownership.Scope, p in
 	}
 	t.repairs[p] = request
 	d.log.Debug("a replica has missed a change; asking for a full copy", "partition", p)
-	d.enqueue(s, &missedItem{scope, p})
+	d.enqueue(s, &missedItem{Scope: scope, Partition: p})
 }
 
 // receiveMissed schedules the copy that a replica asks for. It is paced like a snapshot.
@@ -72,11 +75,14 @@ func (d *Driver) enqueueCopy(s *stream, m missedItem) bool {
 	if !slices.Contains(replicas, s.to.ID) || d.replicaStream(r, m.Scope, s.to.ID) != s {
 		return false
 	}
+
 	d.catchUp(m.Partition)
 	t := d.scopes[m.Scope]
 	state := t.owned.State(d.o.Clock.Now(), m.Partition)
 	d.enqueue(s, &changesItem{
-		Scope: m.Scope, Version: w.Version, Full: true,
+		Scope:   m.Scope,
+		Version: w.Version,
+		Full:    true,
 		Changes: []change{{Partition: m.Partition, Term: w.Term, Number: t.lastChange[m.Partition], State: state}},
 	})
 	return true

@@ -26,11 +26,11 @@ const (
 	// maxSkew is the difference between clocks, beyond the error of measuring it, that is
 	// neither corrected nor reported.
 	maxSkew = time.Second
-	// syncInterval spaces the comparisons of clocks while nothing changes.
+	// syncInterval is the time between comparisons of the clocks while nothing changes.
 	syncInterval = time.Second
 	// readingLife is how long a reading counts. Clients ask twice in that time.
 	readingLife = 10 * time.Second
-	// skewLogInterval spaces the warnings about wrong clocks.
+	// skewLogInterval is the least time between warnings about wrong clocks.
 	skewLogInterval = 10 * time.Minute
 )
 
@@ -55,6 +55,9 @@ type reading struct {
 	established            int64
 	at                     ownership.Time // 0: there is no reading
 }
+
+// current reports whether there is a reading, and it is recent enough to use.
+func (r *reading) current(now ownership.Time) bool { return r.at != 0 && now-r.at <= readingLife }
 
 // differs reports whether an offset of r is certainly more than maxSkew from another.
 func (r *reading) differs(offset, other time.Duration) bool {
@@ -87,8 +90,11 @@ func (d *Driver) timestamp() timestamp {
 func (d *Driver) ownReading() reading {
 	now := d.o.Clock.Now()
 	return reading{
-		name: d.view.Load().Self, established: d.skew.established, at: ownership.Time(now.Mono),
-		window: time.Duration(now.Wall - now.Mono), system: time.Duration(d.o.Clock.System() - now.Mono),
+		name:        d.view.Load().Self,
+		established: d.skew.established,
+		at:          ownership.Time(now.Mono),
+		window:      time.Duration(now.Wall - now.Mono),
+		system:      time.Duration(d.o.Clock.System() - now.Mono),
 	}
 }
 
@@ -97,14 +103,26 @@ func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
 	if t.Window == 0 {
 		return
 	}
+
 	now := d.now()
 	old := l.clock
+
+	// The peer read its clocks at some time during the round trip. Assume the middle.
 	margin := (now - sent) / 2
+	readAt := sent + margin
 	l.clock = reading{
-		window: time.Duration(t.Window) - (sent + margin), system: time.Duration(t.System) - (sent + margin),
-		margin: margin, established: t.Established, at: now,
+		window:      time.Duration(t.Window) - readAt,
+		system:      time.Duration(t.System) - readAt,
+		margin:      margin,
+		established: t.Established,
+		at:          now,
 	}
-	if now-old.at > readingLife || old.established != t.Established || l.clock.differs(l.clock.window, old.window) {
+
+	// Compare the clocks at once if the reading says something new, so that a joining node steps its
+	// clock before its first heartbeat.
+	isFirst := now-old.at > readingLife
+	stepped := l.clock.differs(l.clock.window, old.window)
+	if isFirst || stepped || old.established != t.Established {
 		d.skew.compareAt = 0
 	}
 }
@@ -118,6 +136,7 @@ func (d *Driver) syncClock() {
 	if s.established != config.Chain.Founded {
 		s.established = 0
 	}
+
 	if now >= s.compareAt || s.compared != config.Version {
 		s.compared = config.Version
 		s.compareAt = now + syncInterval
@@ -128,6 +147,7 @@ func (d *Driver) syncClock() {
 	}
 }
 
+// compareClocks steps or slews this node's window time towards the cluster's, and reports wrong clocks.
 func (d *Driver) compareClocks(r *routing) {
 	own := d.ownReading()
 	config := r.Config(ownership.Primary)
@@ -136,27 +156,32 @@ func (d *Driver) compareClocks(r *routing) {
 	deciding := []reading{own}
 	for name, l := range d.links {
 		peer := l.clock
-		if peer.at == 0 || own.at-peer.at > readingLife {
+		if !peer.current(own.at) {
 			continue
 		}
 		peer.name = name
 		if config.Epoch > 0 && peer.established != config.Chain.Founded {
-			peer.established = 0
+			peer.established = 0 // it has held no lease in this cluster
 		}
 		all = append(all, peer)
 		if own.established == 0 || r.Votes(l.process) {
 			deciding = append(deciding, peer)
 		}
 	}
+
 	voters := len(names(config, ownership.Active)) + len(names(config, ownership.Leaving))
-	if own.established != 0 && 2*len(deciding) <= voters {
+	inMinority := 2*len(deciding) <= voters
+	if own.established != 0 && inMinority {
+		// The few clocks in reach may be the wrong ones, so change nothing.
 		d.reportSkew("")
-		return // a minority keeps its course
+		return
 	}
+
 	window, system := agree(deciding, time.Duration(config.Chain.Founded)-own.at)
 	if len(deciding) > 1 && window.differs(window.window, own.window) {
 		d.stepClock(window.window, own.window)
 	}
+
 	if system.differs(system.system, own.system) {
 		d.o.Clock.Follow(int64(system.system))
 	} else {
@@ -175,16 +200,20 @@ func agree(readings []reading, founded time.Duration) (window, system reading) {
 	if early.system < founded && late.system >= founded {
 		system = late
 	}
+
 	established := slices.DeleteFunc(slices.Clone(readings), func(r reading) bool { return r.established == 0 })
 	if len(established) == 0 {
 		window = system
 		window.window = system.system
 		return window, system
 	}
+
+	// Of two median window times, take the one that is closer to the wall clocks.
 	window, later := middle(established, func(r reading) time.Duration { return r.window })
 	if (later.window - system.system).Abs() < (window.window - system.system).Abs() {
 		window = later
 	}
+
 	// If the wall clocks are evenly split, the cluster stays with those that it is closer to.
 	system = early
 	if (late.system - window.window).Abs() < (early.system - window.window).Abs() {
@@ -206,18 +235,21 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	if to > from {
 		return
 	}
+
+	// The time has gone back, so the tables and the ledger may have windows that lie in the future.
 	for _, t := range d.allTables() {
 		t.SetBack(now)
 	}
 	d.o.Ledger.Step((*ledger.Machine).ClockSetBack)
 }
 
-// describeSkew names the nodes whose wall clocks differ from system's, and says if the
-// window time does.
+// describeSkew returns the text for ClockSkew. It names the nodes whose wall clocks differ from the
+// agreed one, system, and says whether the agreed window time differs from that too.
 func describeSkew(all []reading, window, system reading) string {
 	if len(all) < 2 {
 		return ""
 	}
+
 	var wrong, parts []string
 	for _, r := range all {
 		r.margin += system.margin
@@ -225,10 +257,12 @@ func describeSkew(all []reading, window, system reading) string {
 			wrong = append(wrong, fmt.Sprintf("the clock of %s is %s", r.name, aheadOrBehind(r.system-system.system)))
 		}
 	}
+
 	slices.Sort(wrong)
 	if len(wrong) > 0 {
 		parts = append(parts, strings.Join(wrong, ", ")+adviceSynchronize)
 	}
+
 	window.margin += system.margin
 	if window.differs(window.window, system.system) {
 		parts = append(parts, fmt.Sprintf("the cluster's time for windows is %s, and is corrected by 1 ms per second: "+
@@ -256,9 +290,11 @@ func (d *Driver) reportSkew(report string) {
 	}
 }
 
-// pollTime keeps a client's time, by which it dates receipts, with the owners', until Close.
+// pollTime synchronizes a client's clock with the owners' until Close. A client needs the cluster's
+// time to date its receipts.
 func (d *Driver) pollTime() {
-	for retry := pollInterval; ; {
+	retry := pollInterval
+	for {
 		pause := readingLife / 2
 		if !d.askTime() {
 			pause = retry
@@ -272,17 +308,18 @@ func (d *Driver) pollTime() {
 	}
 }
 
-// askTime takes the time from any owner in reach, and reports whether that is established.
+// askTime asks one reachable owner for the time, and adopts it if that owner is established. It reports
+// whether it has done so.
 func (d *Driver) askTime() bool {
 	v := d.view.Load()
 	for name, peer := range v.Sessions {
 		if !v.Reaches(name) {
 			continue
 		}
-		var a answer
+
 		sent := d.now()
-		reply, err := peer.Post(d.ctx, time.Now().Add(time.Second), encode(nil, new(header).code))
-		if err != nil || !decode(reply, a.code) || a.Time.Established == 0 {
+		a, ok := d.query(peer, new(header))
+		if !ok || a.Time.Established == 0 {
 			return false
 		}
 		return d.update(func() {
@@ -294,17 +331,20 @@ func (d *Driver) askTime() bool {
 	return false
 }
 
+// followOwner sets a client's window time by an owner's, and reports if the client's wall clock is wrong.
 func (d *Driver) followOwner(owner *reading) {
 	own := d.ownReading()
 	d.skew.owner = *owner
 	if owner.differs(owner.window, own.window) {
 		d.stepClock(owner.window, own.window)
 	}
+
 	if !owner.differs(owner.window, own.system) {
 		d.o.Clock.FollowSystem()
 		d.reportSkew("")
 		return
 	}
+
 	d.o.Clock.Follow(int64(owner.window))
 	d.reportSkew(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
 }

@@ -20,14 +20,16 @@ type Stats struct {
 func (d *Driver) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.largestSkew()}
 	if !d.active() {
 		return s
 	}
+
 	r := d.authority()
 	p := d.machine.Progress()
 	now := d.now()
-	s.Leasing = d.o.Replicas != nil && r.Departure() == ownership.Staying && r.Config(ownership.Primary).Epoch > 0
+	s.Leasing = d.o.Replicas != nil && r.Departure() == ownership.Staying && r.inCluster()
 	s.CutOff = s.Leasing && !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0
 	s.Unsynced = p.Unsynced
 	s.PendingIn = p.Incoming
@@ -40,19 +42,21 @@ func (d *Driver) Stats() Stats {
 	return s
 }
 
-// largestSkew returns how far a peer's wall clock is from this node's at least, by the
-// readings that still count.
+// largestSkew returns the largest difference between this node's wall clock and a peer's, less the
+// error of measuring it.
 func (d *Driver) largestSkew() time.Duration {
 	if d.view.Load() == nil {
 		return 0
 	}
+
 	own := d.ownReading()
 	skewOf := func(peer *reading) time.Duration {
-		if peer.at == 0 || own.at-peer.at > readingLife {
+		if !peer.current(own.at) {
 			return 0
 		}
 		return max((peer.system-own.system).Abs()-peer.margin, 0)
 	}
+
 	largest := skewOf(&d.skew.owner)
 	for _, l := range d.links {
 		largest = max(largest, skewOf(&l.clock))

@@ -4,16 +4,20 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
 const (
-	// fullMessageBytes is where a transport message of a stream is closed, unless that would split a group of marks.
+	// fullMessageBytes is the size at which a stream starts a new transport message, unless that would
+	// split a group of marks.
 	fullMessageBytes = 32 << 10
-	// smallMessageBytes is enough for a few confirmed calls. A transport message starts with that much room.
+	// smallMessageBytes is the initial capacity of a message. It is enough for a few confirmed calls.
 	smallMessageBytes = 512
-	// window bounds the transport messages that are sent and not acknowledged, and windowBytes their
-	// size. A heartbeat or a handoff can wait behind that much.
+	// streamNumberShift gives each stream of a process its own range of message numbers.
+	streamNumberShift = 32
+	// window bounds the messages that are sent and not acknowledged, and windowBytes their size.
+	// A heartbeat or a handoff can wait behind that much.
 	window      = 32
 	windowBytes = 256 << 10
 	// maxQueuedBytes is how much may wait for one peer, apart from the largest item, before
@@ -21,15 +25,20 @@ const (
 	maxQueuedBytes = 64 << 20
 )
 
-// stream delivers items to one process, once and in order. Its transport messages are numbered and
-// pipelined, and are sent again until they are acknowledged, over any connection.
+// stream delivers items to one process, once and in order. It packs them into numbered transport
+// messages, which are pipelined, and are sent again until they are acknowledged, over any connection.
+//
+// Invariants:
+//   - The messages in queue have consecutive numbers, which end just before next.
+//   - The first message in queue is not acknowledged. Later ones may be.
+//   - bytes is the size of the items in queue.
+//   - largest is 0 if queue is empty.
 type stream struct {
 	to ownership.Process
-	// queue holds the transport messages that are not acknowledged, oldest first. Only the last
-	// can still grow.
+	// queue starts at the oldest message that is not acknowledged. Only its last message can grow.
 	queue []*streamMessage
 	bytes int
-	// largest is the size of the largest item that was cut since the queue was last empty.
+	// largest is the size of the largest item that was split into pieces since the queue was last empty.
 	largest int
 	next    uint64 // the number of the next transport message
 	// paused is set after a failure, until the next heartbeat.
@@ -43,6 +52,7 @@ type stream struct {
 	carried, broken [2]ownership.Version
 }
 
+// streamMessage is one transport message of a stream.
 type streamMessage struct {
 	number uint64
 	items  []byte
@@ -60,7 +70,8 @@ const (
 	acknowledged
 )
 
-// streamTo returns the stream to a process, or nil if a later one has its ID.
+// streamTo returns the stream to a process, opening it if necessary. It returns nil if the member has
+// restarted, and already has a stream to its newer process.
 func (d *Driver) streamTo(to ownership.Process) *stream {
 	s := d.streams[to.ID]
 	switch {
@@ -71,9 +82,10 @@ func (d *Driver) streamTo(to ownership.Process) *stream {
 	case s != nil:
 		s.abandon()
 	}
+
 	// Its numbers are above those of all earlier streams, so the receiver skips to them.
 	d.opened++
-	s = &stream{to: to, next: d.opened << 32, waiting: make(map[uint64]*confirmation)}
+	s = &stream{to: to, next: d.opened << streamNumberShift, waiting: make(map[uint64]*confirmation)}
 	d.streams[to.ID] = s
 	return s
 }
@@ -84,7 +96,7 @@ func (d *Driver) can(s *stream, capability uint64) bool {
 	return l != nil && l.process == s.to && l.capabilities&capability != 0
 }
 
-// abandon drops everything that is queued.
+// abandon drops everything that is queued, and fails the calls that wait for this replica.
 func (s *stream) abandon() {
 	for _, c := range s.waiting {
 		c.answer(false)
@@ -96,16 +108,29 @@ func (s *stream) abandon() {
 	s.handoff = handoff{}
 }
 
+// hasRoom reports whether the last message can take another item: it has not been sent, and has fewer
+// than full bytes.
+func (s *stream) hasRoom(full int) bool {
+	if len(s.queue) == 0 {
+		return false
+	}
+	last := s.queue[len(s.queue)-1]
+	return !last.sealed && len(last.items) < full
+}
+
 // enqueue appends an item to a stream. One that is larger than the window goes in pieces.
 func (d *Driver) enqueue(s *stream, it item) {
 	full := fullMessageBytes
 	if request, is := it.(*requestItem); is && request.joined {
 		full = windowBytes
 	}
-	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= full {
-		s.queue = append(s.queue, &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: d.now()})
+
+	if !s.hasRoom(full) {
+		message := &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: d.now()}
+		s.queue = append(s.queue, message)
 		s.next++
 	}
+
 	last := s.queue[len(s.queue)-1]
 	start := len(last.items)
 	last.items = appendItem(last.items, it)
@@ -114,6 +139,8 @@ func (d *Driver) enqueue(s *stream, it item) {
 		s.bytes += len(whole)
 		return
 	}
+
+	// Take the item out again. Without the clone, the first piece would overwrite whole.
 	last.items = slices.Clone(last.items[:start])
 	s.largest = max(s.largest, len(whole))
 	for len(whole) > 0 {
@@ -123,12 +150,14 @@ func (d *Driver) enqueue(s *stream, it item) {
 	}
 }
 
-// dispatchOrdered queues a message of the machine on its stream.
+// dispatchOrdered queues an ownership message on its stream, or defers it to a batch. If the stream has
+// broken in this epoch, earlier messages are lost, so this one is dropped too.
 func (d *Driver) dispatchOrdered(m *ownership.Message) {
 	s := d.streamTo(m.To)
 	if s == nil || s.broken[m.Scope] == m.Version {
 		return
 	}
+
 	switch m.Body.(type) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
 		s.deferred = append(s.deferred, m)
@@ -141,6 +170,8 @@ func (d *Driver) dispatchOrdered(m *ownership.Message) {
 	}
 }
 
+// enqueueOwnership appends an ownership message to a stream. The stream is ordered, so only the first
+// message of an epoch needs to carry the configuration.
 func (d *Driver) enqueueOwnership(s *stream, m *ownership.Message, attached *payload) {
 	it := &ownershipItem{Message: *m, Attached: attached}
 	if s.carried[m.Scope] == m.Version {
@@ -156,12 +187,14 @@ func (d *Driver) breakIfFull(s *stream) {
 	if s.bytes <= maxQueuedBytes+s.largest {
 		return
 	}
+
 	s.abandon()
 	for scope := range s.broken {
 		if c := d.authority().Config(ownership.Scope(scope)); c != nil {
 			s.broken[scope] = c.Version
 		}
 	}
+
 	s.carried = [2]ownership.Version{}
 	d.log.Warn("a replica cannot keep up; it will get new snapshots", "member", d.authority().name(s.to.ID))
 	d.post(ownership.StreamBroken{Peer: s.to.ID})
@@ -172,91 +205,61 @@ func (d *Driver) pump(s *stream, l *link) {
 	if s.paused {
 		return
 	}
+
 	d.enqueueBatch(s, l)
+	if invariants.Enabled {
+		s.checkInvariants()
+	}
+
 	size := 0
-	for _, p := range s.queue[:min(len(s.queue), window)] {
+	for _, m := range s.queue[:min(len(s.queue), window)] {
 		if size >= windowBytes {
 			break
 		}
-		size += len(p.items)
-		if p.state == inFlight || p.state == acknowledged {
+		size += len(m.items)
+		if m.state == inFlight || m.state == acknowledged {
 			continue
 		}
-		p.state = inFlight
-		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, func() []byte { return d.seal(p) }, answerTimeout, func(accepted bool) {
-			s.settle(p, accepted)
-		})
+
+		m.state = inFlight
+		h := header{To: s.to, Number: m.number, Oldest: s.queue[0].number}
+		items := func() []byte { return d.seal(m) }
+		done := func(accepted bool) { s.settle(m, accepted) }
+		d.transmit(l, h, items, answerTimeout, done)
 	}
 }
 
-// seal returns the items of a transport message that is about to leave. The calls that are ready to run may
-// add theirs first, so under load many share a transport message, and without load none waits.
-func (d *Driver) seal(p *streamMessage) []byte {
+// seal returns the items of a message that is about to be sent. It first yields, so that the calls that
+// are ready to run can add theirs. Under load many calls then share a message, and without load none waits.
+func (d *Driver) seal(m *streamMessage) []byte {
 	runtime.Gosched()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	p.sealed = true
-	return p.items
+	m.sealed = true
+	return m.items
 }
 
-func (s *stream) settle(p *streamMessage, accepted bool) {
+// settle records the outcome of an attempt to send m.
+func (s *stream) settle(m *streamMessage, accepted bool) {
 	if !accepted {
-		p.state = failed
+		// Without the pause, a peer that is down would be retried in a busy loop.
+		m.state = failed
 		s.paused = true
 		return
 	}
-	p.state = acknowledged
+
+	// Answers can arrive out of order, so m may release later messages too, or none.
+	m.state = acknowledged
 	for len(s.queue) > 0 && s.queue[0].state == acknowledged {
 		s.bytes -= len(s.queue[0].items)
-		s.queue[0], s.queue = nil, s.queue[1:]
+		s.queue[0] = nil
+		s.queue = s.queue[1:]
 	}
 	if len(s.queue) == 0 {
 		s.largest = 0
 	}
-}
 
-// inbox is the receiving end of a stream.
-type inbox struct {
-	from  ownership.Process
-	next  uint64
-	early map[uint64][]byte // transport messages that have overtaken an earlier one
-	// pieces is what has come of a large item.
-	pieces []byte
-}
-
-// accept takes in a transport message, and calls deliver with the items of each one whose turn has come.
-func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
-	if h.Oldest > in.next { // the sender has abandoned what came before
-		in.next = h.Oldest
-		in.pieces = nil
-		clear(in.early)
+	if invariants.Enabled {
+		s.checkInvariants()
 	}
-	switch {
-	case h.Number < in.next:
-	case h.Number >= in.next+window:
-		return false
-	case h.Number > in.next:
-		in.early[h.Number] = slices.Clone(items)
-	default:
-		for due := true; due; items, due = in.early[in.next] {
-			delete(in.early, in.next)
-			in.next++
-			deliver(items)
-		}
-	}
-	return true
-}
-
-// join takes in a piece. With the last one it returns the item, as decodeItems would.
-func (in *inbox) join(piece *pieceItem) (it item, ok bool) {
-	in.pieces = append(in.pieces, piece.Bytes...)
-	if !piece.Last {
-		return nil, true
-	}
-	whole := in.pieces
-	in.pieces = nil
-	for it, ok := range decodeItems(whole) {
-		return it, ok
-	}
-	return nil, true
 }

@@ -9,16 +9,22 @@ import (
 // tables are the counters of one scope. Only a partition that the node owns is open in
 // owned, or one that it owned when it lost its lease.
 //
-// The states that these methods move come from a table, so the next one accepts them.
+// The methods ignore the error of storing a state that comes from another table, because such a state
+// is always valid.
+//
+// Invariants, for each partition without a backlog:
+//   - If its copy is inReplicas, the table replicas exists.
+//   - If hasStray is set, the table strays exists.
+//   - If hasStray or imported is set, the partition has a stray header.
 type tables struct {
 	owned *limiter.Table
 	// replicas and strays are made when they are first needed.
 	replicas, strays *limiter.Table
-	tracking         bool
+	tracking         bool // whether owned records its changes
 	partitions       [ring.Partitions]holding
 
-	// in lags while a partition has a backlog. It is apart from holding so that it stays in the CPU
-	// cache: a replica reads it for every change.
+	// in says which table has each copy. It lags while a partition has a backlog. It is separate from
+	// holding so that it stays in the CPU cache: a replica reads it for every change.
 	in [ring.Partitions]location
 	// lastChange is the number of the last change that a copy has sent, or has applied without a gap.
 	// A new owner goes on from there.
@@ -55,11 +61,16 @@ func (d *Driver) tables(s ownership.Scope) *tables {
 	return d.scopes[s]
 }
 
+// spare returns *table, and first creates it, with all partitions closed, if it is nil.
 func (t *tables) spare(table **limiter.Table) *limiter.Table {
 	if *table == nil {
-		*table = limiter.NewTable(limiter.TableOptions{MaxKeys: t.owned.Options().MaxKeys, Partitions: ring.Partitions, Closed: true})
+		*table = newClosedTable(t.owned.Options().MaxKeys)
 	}
 	return *table
+}
+
+func newClosedTable(maxKeys int) *limiter.Table {
+	return limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
 }
 
 // copyTable returns the table that has the copy of a partition. Without a copy, the
@@ -86,6 +97,7 @@ func (t *tables) ownedPerBatch() int {
 	return partitions * batchCounters / counters
 }
 
+// track turns the recording of changes in owned on or off.
 func (t *tables) track(on bool) {
 	if on != t.tracking {
 		t.tracking = on
@@ -93,22 +105,25 @@ func (t *tables) track(on bool) {
 	}
 }
 
-// restore sorts the counters of the last run, which are in owned, by their stored headers.
-// Those without a header become strays. It returns all strays.
+// restore divides the counters of the last run, which are all in owned, into copies and strays according
+// to their stored headers. Those without a header become strays. It returns all strays.
 func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int) (strays []ownership.Stray) {
 	for _, c := range stored.Copies {
-		c.Role = ownership.Replica
+		c.Role = ownership.Replica // a restarted node owns nothing until recovery has chosen the owners
 		t.partitions[c.Partition] = holding{copy: c}
 		t.in[c.Partition] = inOwned
 	}
+
 	for i, s := range stored.Strays {
 		t.partitions[s.Partition].stray = &stored.Strays[i]
 	}
 	for _, p := range remains {
-		if p >= 0 && p < ring.Partitions && t.partitions[p].stray == nil && t.in[p] == nowhere {
+		exists := p >= 0 && p < ring.Partitions
+		if exists && t.partitions[p].stray == nil && t.in[p] == nowhere {
 			t.partitions[p].stray = &ownership.Stray{Partition: p, Foreign: true}
 		}
 	}
+
 	for p := range t.partitions {
 		h := &t.partitions[p]
 		if h.stray == nil {
@@ -116,6 +131,7 @@ func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int
 		}
 		strays = append(strays, *h.stray)
 		if t.in[p] == inOwned {
+			// The copy and the stray were saved as one set of counters, so both start from it.
 			t.addStray(now, p, t.owned.State(now, p))
 		} else {
 			t.addStray(now, p, t.owned.Withdraw(now, p))
@@ -124,6 +140,7 @@ func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int
 	return strays
 }
 
+// addStray merges a state into a partition's stray.
 func (t *tables) addStray(now limiter.Instant, p int, state []byte) {
 	_ = t.spare(&t.strays).Deposit(now, p, state)
 	t.partitions[p].hasStray = true
@@ -146,7 +163,8 @@ func (t *tables) store(now limiter.Instant, p int, at location, state []byte) er
 	t.move(now, p, at)
 	err := t.copyTable(p).Update(now, p, state)
 	if at == inOwned && t.tracking {
-		t.owned.Copy(now, p) // these are no changes for the replicas
+		// Copy clears the partition's pending changes. These counters need not go to the replicas.
+		t.owned.Copy(now, p)
 	}
 	return err
 }
@@ -174,7 +192,7 @@ func (t *tables) export(now limiter.Instant, p int, to *tables) {
 	}
 }
 
-// merge adds a state to a copy in owned, unless it is nil. It leaves the partition open or closed.
+// merge adds a state, which may be nil, to a copy in owned. A closed partition stays closed.
 func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 	if state == nil {
 		return nil
@@ -182,7 +200,9 @@ func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 	if t.owned.Has(p) {
 		return t.owned.Deposit(now, p, state)
 	}
-	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
+
+	// Deposit opens a partition, and checks would then use it too early. So merge in a scratch table.
+	scratch := newClosedTable(1) // Deposit ignores the bound on keys
 	_ = scratch.Deposit(now, p, t.withdraw(now, p))
 	err := scratch.Deposit(now, p, state)
 	_ = t.store(now, p, inOwned, scratch.Withdraw(now, p))

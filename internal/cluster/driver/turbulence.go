@@ -9,6 +9,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
+// turbulence records when the cluster last changed.
+//
 // On a busy host a lease lapses or a peer falls silent for a moment, and soon an owner can decide
 // again. So for a short time after such a change, a call that would be refused or decided from a
 // share is told to try again. Checks read this state without the lock.
@@ -26,8 +28,11 @@ func (d *Driver) noteTurbulence(previous, next *routing) {
 	t := &d.turbulence
 	now := d.now()
 	leased := next.HasLease(ownership.Primary, now)
-	if previous == nil || leased != t.leased.Load() || !slices.Equal(previous.Reachable(), next.Reachable()) ||
-		previous.Config(ownership.Primary) != next.Config(ownership.Primary) {
+	changed := previous == nil ||
+		leased != t.leased.Load() ||
+		!slices.Equal(previous.Reachable(), next.Reachable()) ||
+		previous.Config(ownership.Primary) != next.Config(ownership.Primary)
+	if changed {
 		t.changed.Store(int64(now))
 	}
 	t.leased.Store(leased)

@@ -9,21 +9,25 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// confirmCharge has the replicas confirm a call that the table has charged, and returns the wait
-// for that, or nil. It needs the driver's lock.
+// confirmCharge asks the replicas to confirm a call that the table has charged. It returns a function
+// that waits for them, or nil if there is nothing to wait for. It needs the driver's lock.
 //
-// A conserved call that they do not confirm is undone. Any other stays admitted: a slot that a
-// crash may forget is better than none.
+// A conserved call that they do not confirm is undone. Any other call stays admitted, because its slot
+// is forgotten only if this node also crashes.
 func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
 	d.flush(scope)
 	confirmed := d.request(scope, p, class).kept()
 	switch {
-	case confirmed == nil, call.Conserve && call.Purpose == limiter.ForReconcile: // which is sent again
+	case confirmed == nil:
+		return nil
+	case call.Conserve && call.Purpose == limiter.ForReconcile:
+		// This usage was admitted earlier, so it is not undone. After a failure it is sent again.
 		return confirmed
 	case !call.Conserve:
 		return bestEffort(confirmed)
 	}
+
 	write, _, _ := d.authority().Header(scope, p, class)
 	charge := latecall.Clone(call)
 	at := o.clock.Now()
@@ -32,8 +36,11 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 		if err == nil {
 			return nil
 		}
-		// A hold that has ended cannot be confirmed again.
-		if o.undo(write, charge, results, at) && !charge.Op.OfHold() && d.recentlyChanged() {
+
+		// If the cluster has just changed, another attempt may succeed. But a hold that has ended cannot
+		// be confirmed again.
+		undone := o.undo(write, charge, results, at)
+		if undone && !charge.Op.OfHold() && d.recentlyChanged() {
 			return d.tryAgain()
 		}
 		return err
@@ -48,19 +55,25 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 	if !base.Charged(call, results) {
 		return true
 	}
+
 	d.update(func() {
 		if d.machine == nil || !d.authority().Continues(write, d.self) {
 			return
 		}
 		refund := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}
 		now := o.clock.Now()
+		elapsed := time.Duration(now.Wall - at.Wall)
 		for i, c := range call.Charges {
-			if c.Limit.Algorithm != limiter.Concurrency && results[i].ResetAfter <= time.Duration(now.Wall-at.Wall) {
-				c.Cost = 0 // it has expired
+			expired := c.Limit.Algorithm != limiter.Concurrency && results[i].ResetAfter <= elapsed
+			if expired {
+				c.Cost = 0 // a refund would take back the units of a later call
 			}
 			refund.Charges = append(refund.Charges, c)
 		}
-		undone = d.authority().owned[write.Scope].Do(now, &refund, make([]limiter.Result, len(results))) == nil
+
+		table := d.authority().owned[write.Scope]
+		err := table.Do(now, &refund, make([]limiter.Result, len(results)))
+		undone = err == nil
 		if !undone && o.share != nil { // the counters have been handed off, with the charge
 			o.share.Undo(call, results, at)
 		}

@@ -9,8 +9,9 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// ReadUsage has r copy a partition, and reports whether this node has owned all its counts meanwhile. If
-// not, there is an error only if this node may be the one that should have them.
+// ReadUsage copies a partition's usage into r. It reports whether this node was the owner, with all the
+// counts, for the whole time. A partition that belongs to another node or is being handed off is no
+// error. An error means that this node may be the owner, but cannot be sure of the counts.
 func (o *Owner) ReadUsage(p int, r *ledger.UsageReader) (owns bool, err error) {
 	err = o.copyUsage(p, r)
 	if errors.Is(err, errMoving) {
@@ -24,10 +25,12 @@ func (o *Owner) copyUsage(p int, r *ledger.UsageReader) error {
 	if _, err := o.exclusiveTerm(p); err != nil {
 		return err
 	}
+
 	term, err := o.open(p)
 	if err != nil {
 		return err
 	}
+
 	o.ledger.Step(func(m *ledger.Machine, now limiter.Instant) { r.Copy(m, now, p) })
 	if !o.table.Has(p) { // a handoff closes the partition before it publishes that
 		return errMoving
@@ -44,6 +47,7 @@ func (o *Owner) Erase(fingerprint limiter.Subject, within time.Duration) (found 
 	if err != nil {
 		return false, err
 	}
+
 	stored, err := o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (c *ledger.Pending, err error) {
 		found, c, err = m.Erase(now, fingerprint)
 		return c, err

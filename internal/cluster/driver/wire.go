@@ -13,8 +13,8 @@ import (
 )
 
 // A transport message is a header and any number of items. An item is its kind and a record. Readers
-// skip kinds that they do not know, and fields at the end of a record. A change that a
-// peer must understand takes a bit of capabilities, and is used only on links that have it.
+// skip kinds that they do not know, and unknown fields at the end of a record. A new feature that a peer
+// must understand gets a capability bit, and is used only on links where both ends have that bit.
 
 // The optional features of a link.
 const (
@@ -80,12 +80,13 @@ func (a *answer) code(c *coder) {
 	c.retired()
 }
 
+// item is one element of a transport message.
 type item interface {
 	kind() itemKind
 	code(*coder)
 }
 
-// itemKind travels between nodes: the list is only appended to.
+// itemKind identifies the type of an item. The values are sent between nodes, so add new ones at the end.
 type itemKind uint8
 
 const (
@@ -98,8 +99,10 @@ const (
 	kindMissed
 )
 
+// appendItem appends the encoding of an item to b.
 func appendItem(b []byte, it item) []byte {
-	return encode(append(b, byte(it.kind())), func(c *coder) { c.record(it.code) })
+	b = append(b, byte(it.kind()))
+	return encode(b, func(c *coder) { c.record(it.code) })
 }
 
 // decodeItems yields the items that this version knows, or false for a malformed one.
@@ -131,14 +134,18 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 			}
 			c.record(code)
 			ok := !c.in.Bad
-			if (it != nil || !ok) && !yield(it, ok) {
+			if it == nil && ok {
+				continue // an item of a later release
+			}
+			if !yield(it, ok) {
 				return
 			}
 		}
 	}
 }
 
-// ownershipItem is a message of the machine. Its sender is the transport message's.
+// ownershipItem is an ownership message, with the counters that it carries. Its sender is not encoded,
+// because the header of the transport message names it.
 type ownershipItem struct {
 	ownership.Message
 	Attached *payload
@@ -173,8 +180,14 @@ func (m *ownershipItem) code(c *coder) {
 		}
 	})
 	partition, carries := carriesCounters(m.Body)
-	_, transfer := m.Body.(ownership.Transfer)
-	c.require((m.Attached == nil && (transfer || !carries)) || (m.Attached != nil && carries && m.Attached.Partition == partition))
+	if m.Attached != nil {
+		c.require(carries && m.Attached.Partition == partition)
+		return
+	}
+
+	// Only a Transfer may omit its counters, because its receiver is a replica already.
+	_, isTransfer := m.Body.(ownership.Transfer)
+	c.require(isTransfer || !carries)
 }
 
 // codeCounters codes a table's state without its Redis values, which release 0.2 would reject.
@@ -233,7 +246,8 @@ func (*recordsItem) kind() itemKind { return kindRecords }
 
 func (r *recordsItem) code(c *coder) {
 	codeVersion(c, &r.Version)
-	if m := (*ledger.Message)(r); c.reading {
+	m := (*ledger.Message)(r)
+	if c.reading {
 		m.Read(&c.in, ring.Partitions)
 	} else {
 		c.out = m.Append(c.out)
@@ -258,7 +272,7 @@ type changesItem struct {
 	Full bool
 }
 
-// change is what limiter.Table.Flush has told of one partition.
+// change is what one limiter.Table.Flush has reported for one partition.
 type change struct {
 	Partition int
 	Term      uint64
@@ -295,7 +309,10 @@ func (w *changesItem) code(c *coder) {
 
 // usualSize estimates the bytes that code writes.
 func (w *changesItem) usualSize() int {
-	const perItem, perChange = 32, 11
+	const (
+		perItem   = 32
+		perChange = 11
+	)
 	size := perItem
 	for i := range w.Changes {
 		size += perChange + len(w.Changes[i].State)
@@ -316,7 +333,8 @@ func (m *missedItem) code(c *coder) {
 	codePartition(c, &m.Partition)
 }
 
-// requestItem asks a replica to confirm that it has what came before, and Mark on its disk.
+// requestItem asks a replica to confirm that it has all earlier items of the stream. If Mark is set,
+// the replica must also store that on its disk first.
 type requestItem struct {
 	Number uint64
 	ownership.Write
@@ -327,7 +345,7 @@ type requestItem struct {
 	joined bool
 }
 
-// markChange raises a mark, or with Lower sets it.
+// markChange raises a mark. With Lower, it lowers a mark that the replica already has.
 type markChange struct {
 	limiter.WindowCount
 	Lower bool

@@ -24,13 +24,14 @@ func codeMessage(c *coder, m *ownership.Message) {
 	}
 }
 
+// bodyFormat is the format of one type of ownership message.
 type bodyFormat struct {
 	of   reflect.Type
 	code func(*coder, *ownership.Body)
 }
 
 func format[T ownership.Body](code func(*coder, *T)) bodyFormat {
-	return bodyFormat{reflect.TypeFor[T](), func(c *coder, body *ownership.Body) {
+	return bodyFormat{of: reflect.TypeFor[T](), code: func(c *coder, body *ownership.Body) {
 		b, _ := (*body).(T)
 		code(c, &b)
 		if c.reading {
@@ -39,7 +40,7 @@ func format[T ownership.Body](code func(*coder, *T)) bodyFormat {
 	}}
 }
 
-// bodies lists the messages. Their positions travel between nodes, so the list is only appended to.
+// bodies lists the ownership messages. Their indexes are sent between nodes, so add new ones at the end.
 var bodies = []bodyFormat{
 	format(codeHeartbeat),
 	format(func(c *coder, b *ownership.Prepare) { codeBallot(c, &b.Ballot) }),

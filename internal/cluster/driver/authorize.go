@@ -1,0 +1,64 @@
+package driver
+
+import (
+	"fmt"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// The reasons why a conserved or durable call is not decided.
+var (
+	errNoQuorum     = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
+	errCountMissing = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
+	errClosed       = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+)
+
+// authorize returns how this node may decide a call of partition p at now, or the error to answer
+// it with. Without an error the mode is Full, or Share for a call that may spend escrow or pooled shares.
+// r is nil in the client role, and before the first membership view.
+func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.Instant, call *limiter.Call) (decision ownership.Decision, err error) {
+	d := o.driver
+	at := ownership.Time(now.Mono)
+	if r == nil {
+		return decision, d.elsewhere(nil, p, call, decision)
+	}
+
+	decision = o.decisionFor(r, p, class, at, call)
+	switch {
+	case decision.Mode == ownership.Full:
+	// This node is the owner.
+	case decision.Mode == ownership.Share && decision.Pooled:
+		// This node counts the partition for its side of a network split.
+	case decision.Mode == ownership.Redirect,
+		class == ownership.Available,               // the calling node spends its own share
+		class == ownership.Escrowed,                // the usage stays pending and is sent again
+		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
+		err = d.elsewhere(r, p, call, decision)
+	case d.shouldRetry(call):
+		// The lease may have lapsed only for a moment. Wait before spending escrow or refusing.
+		err = d.tryAgain()
+	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:
+	// This node has a copy, and may spend its escrow.
+	case class == ownership.Durable && r.HasLease(ownership.Primary, at):
+		// The node has a majority, so what it lacks is the partition's count.
+		err = errCountMissing
+	default:
+		err = errNoQuorum
+	}
+	return decision, err
+}
+
+// classOf returns the class by which the ownership core decides who may count call.
+func classOf(call *limiter.Call) ownership.Class {
+	switch {
+	case base.Durable(call):
+		return ownership.Durable
+	case call.Conserve && call.Purpose == limiter.ForReconcile:
+		return ownership.Escrowed
+	case call.Conserve:
+		return ownership.Conserved
+	}
+	return ownership.Available
+}

@@ -1,0 +1,196 @@
+package driver
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
+
+// confirmation collects the replies of a partition's replicas to one request.
+//
+// Invariant, once the request is sent: done is closed exactly if missing is 0 or less.
+type confirmation struct {
+	request requestItem
+	// missing counts the replies that are still needed.
+	missing int
+	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
+	giveUp ownership.Time
+
+	// Callers read these without the driver's lock. err is set before done is closed.
+	done chan struct{}
+	err  error
+}
+
+func newConfirmation(w ownership.Write) *confirmation {
+	return &confirmation{request: requestItem{Write: w}, done: make(chan struct{})}
+}
+
+// answer records one replica's reply. The first failure ends c. It needs the driver's lock.
+func (c *confirmation) answer(ok bool) {
+	c.missing--
+	switch {
+	case c.missing < 0:
+	// Another replica has failed, and c has ended already.
+	case !ok:
+		c.finish(errUnconfirmed)
+	case c.missing == 0:
+		c.finish(nil)
+	}
+
+	if invariants.Enabled {
+		c.checkInvariants()
+	}
+}
+
+func (c *confirmation) finish(err error) {
+	c.missing = 0
+	c.err = err
+	close(c.done)
+}
+
+func (c *confirmation) ended() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// failed reports whether c, which may be nil, has ended without success.
+func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != nil }
+
+// kept returns a function that waits for c, or nil if c is nil or has succeeded.
+func (c *confirmation) kept() base.Kept {
+	if c == nil || (c.ended() && c.err == nil) {
+		return nil
+	}
+	return c.wait
+}
+
+func (c *confirmation) wait(within time.Duration) error {
+	if c.ended() {
+		return c.err
+	}
+	timer := time.NewTimer(within)
+	defer timer.Stop()
+	select {
+	case <-c.done:
+		return c.err
+	case <-timer.C:
+		return errUnconfirmed
+	}
+}
+
+// request asks a partition's replicas to confirm everything that is queued for them so far. It returns
+// nil if there are no replicas, or if this node is not the owner.
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *confirmation {
+	w, replicas, _ := d.authority().Header(scope, p, class)
+	if len(replicas) == 0 {
+		return nil
+	}
+
+	c := newConfirmation(w)
+	c.request.Lowered = scope == ownership.Primary && d.loweredIn[p].Load() == w.Term
+	d.requests++
+	c.request.Number = d.requests
+	c.missing = len(replicas)
+	for _, id := range replicas {
+		d.ask(id, c, &c.request)
+	}
+	return c
+}
+
+// ask queues a request for one replica, after the partition's snapshot if that is still deferred.
+func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
+	s := d.replicaStream(d.authority(), request.Scope, replica)
+	if s == nil {
+		c.answer(false)
+		return
+	}
+	d.expedite(s, request.Scope, request.Partition)
+	s.waiting[request.Number] = c
+	d.enqueue(s, request)
+}
+
+// receiveRequest answers a request, unless it has a mark that must be stored first.
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) (answered bool) {
+	it.From = from
+	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	if apply && it.Lowered {
+		d.loweredIn[it.Partition].Store(it.Term)
+	}
+
+	if apply && it.Mark != nil && it.Scope == ownership.Primary {
+		d.catchUp(it.Partition)
+		return false
+	}
+
+	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
+		// If this node has dropped its copy, the owner's call waits until the Drop is acknowledged.
+		d.expedite(s, it.Scope, it.Partition)
+	}
+
+	d.reply(from, it, reply)
+	return true
+}
+
+func (d *Driver) reply(to ownership.Process, it *requestItem, reply ownership.Reply) {
+	if s := d.streamTo(to); s != nil {
+		d.enqueue(s, &confirmItem{Number: it.Number, Reply: reply})
+	}
+}
+
+// askAgainAfter is the pause before a replica that was behind is asked again.
+const askAgainAfter = time.Millisecond
+
+// receiveConfirm handles a replica's reply. A replica that is behind is asked again for up to one lease.
+func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
+	s := d.streams[from.ID]
+	if s == nil || s.to != from || s.waiting[it.Number] == nil {
+		return
+	}
+
+	c := s.waiting[it.Number]
+	delete(s.waiting, it.Number)
+	if it.Reply != ownership.Behind {
+		// A confirmation does not count if either node has been removed since the request. The replica
+		// may have spent escrow before the change reached it.
+		confirmed := it.Reply == ownership.Confirm && d.authority().Continues(c.request.Write, from)
+		c.answer(confirmed)
+		return
+	}
+
+	if c.giveUp == 0 {
+		c.giveUp = d.now() + d.authority().Config(ownership.Primary).Lease
+	}
+	time.AfterFunc(askAgainAfter, func() {
+		d.update(func() { d.askAgain(from, c) })
+	})
+}
+
+// askAgain follows up on a replica that was behind. That happens in planned changes: it
+// has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
+func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
+	r := d.authority()
+	request := c.request
+	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
+	switch {
+	case d.now() > c.giveUp || !r.Continues(request.Write, replica):
+		c.answer(false)
+	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
+		// The partition was handed off, or this replica was dropped. Either happens only once the
+		// remaining replicas are in sync, so this reply is no longer needed.
+		c.answer(true)
+	default:
+		// The replica's new snapshot has the mark, and sending it again could undo a later one.
+		request.Mark = nil
+		d.ask(replica.ID, c, &request)
+	}
+}

@@ -1,0 +1,145 @@
+package driver
+
+import (
+	"context"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// routing is what a check needs to know. It is immutable.
+type routing struct {
+	*ownership.Authority
+	owned [2]*limiter.Table // by ownership.Scope
+}
+
+// inCluster reports whether the node has founded a cluster, or has the configuration of one.
+func (r *routing) inCluster() bool { return r.Config(ownership.Primary).Epoch > 0 }
+
+// configs returns the configurations that the node has, a provisional one first.
+func (r *routing) configs() []*ownership.Config {
+	if c := r.Config(ownership.Provisional); c != nil {
+		return []*ownership.Config{c, r.Config(ownership.Primary)}
+	}
+	return []*ownership.Config{r.Config(ownership.Primary)}
+}
+
+// member returns a member's entry in either configuration, or nil.
+func (r *routing) member(id ownership.ID) *ownership.Member {
+	if c := r.Config(ownership.Provisional); c != nil && c.Member(id) != nil {
+		return c.Member(id)
+	}
+	return r.Config(ownership.Primary).Member(id)
+}
+
+// authority returns the result of all steps so far, and publishes it first if necessary.
+func (d *Driver) authority() *routing {
+	d.publishIfStale()
+	return d.published.Load()
+}
+
+func (d *Driver) publishIfStale() {
+	if d.stale {
+		d.publish()
+	}
+}
+
+// publish makes the machine's current authority visible to the ledger and to checks, and wakes the
+// callers of await.
+func (d *Driver) publish() {
+	d.stale = false
+	next := &routing{Authority: d.machine.Authority()}
+	if next.Config(ownership.Provisional) != nil {
+		next.owned[ownership.Provisional] = d.tables(ownership.Provisional).owned
+	} else {
+		d.scopes[ownership.Provisional] = nil
+	}
+
+	next.owned[ownership.Primary] = d.o.Table
+
+	previous := d.published.Load()
+	d.noteLastChanges(previous, next)
+	d.noteTurbulence(previous, next)
+
+	// The ledger checks each durable call again, so it must know the authority before the calls do.
+	keepMarks := d.reviewProtocols(next)
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		m.KeepMarks(keepMarks)
+		m.Follow(now, next.Authority)
+	})
+
+	d.published.Store(next)
+	d.exactUntil.Store(int64(next.ExactUntil()))
+
+	if previous == nil {
+		d.reconfigured(next)
+	} else if !next.sameConfigs(previous) {
+		d.noteUnlisted(previous, next)
+		d.reportConfig(previous, next)
+		d.reconfigured(next)
+	}
+
+	d.reportLease(next)
+	close(d.changed)
+	d.changed = make(chan struct{})
+}
+
+// sameConfigs reports whether r and other have the same configuration in both scopes.
+func (r *routing) sameConfigs(other *routing) bool {
+	return r.Config(ownership.Primary) == other.Config(ownership.Primary) &&
+		r.Config(ownership.Provisional) == other.Config(ownership.Provisional)
+}
+
+// reconfigured handles a new configuration in either scope.
+func (d *Driver) reconfigured(r *routing) {
+	for i, t := range d.scopes {
+		if t == nil {
+			continue
+		}
+
+		// Tracking changes slows checks down, so a lone member does it only while it is apart.
+		scope := ownership.Scope(i)
+		needsChanges := len(r.Config(scope).Members) > 1 || r.Apart(scope)
+		canTrack := d.o.Replicas != nil && t.owned.News() != nil
+		t.track(canTrack && needsChanges)
+	}
+
+	d.forgetPeers(r)
+	d.noteTimeout()
+	base.Signal(d.chores)
+}
+
+// noteTimeout recomputes the result of Timeout.
+func (d *Driver) noteTimeout() {
+	owners := 1
+	if v := d.view.Load(); v != nil {
+		owners += len(v.Sessions)
+	}
+	timeout := d.timing.Lease(owners)
+	if r := d.published.Load(); r != nil {
+		patience := time.Duration(d.turbulence.wait.Load())
+		timeout = max(timeout, min(r.Config(ownership.Primary).Lease, patience))
+	}
+	d.timeout.Store(int64(timeout))
+}
+
+// await waits until done reports true. It calls done under the lock, at once and after each publication.
+func (d *Driver) await(ctx context.Context, done func() bool) error {
+	for {
+		d.mu.Lock()
+		finished := done()
+		changed := d.changed
+		d.mu.Unlock()
+		if finished {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

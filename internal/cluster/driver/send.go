@@ -1,0 +1,168 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// dispatch queues an ownership message: for this node's machine, on a stream, or on a link. An
+// unordered message for a member without a link is dropped.
+func (d *Driver) dispatch(m ownership.Message) {
+	l := d.byID[m.To.ID]
+	switch {
+	case m.To.ID == d.self.ID:
+		d.post(&m)
+	case m.Ordered():
+		d.dispatchOrdered(&m)
+	case l != nil:
+		if _, isHeartbeat := m.Body.(ownership.Heartbeat); isHeartbeat {
+			l.heartbeats[m.Scope] = &ownershipItem{Message: m}
+		} else {
+			l.unsent = appendItem(l.unsent, &ownershipItem{Message: m})
+		}
+		if s := d.streams[m.To.ID]; s != nil {
+			s.paused = false // a failed transport message is sent again with each heartbeat
+		}
+	}
+}
+
+// send publishes the authority, and then sends what is queued.
+func (d *Driver) send() {
+	// A message may tell a peer that this node has given up a partition or its lease. Checks must see
+	// that before the peer can act on it.
+	d.publishIfStale()
+
+	active := d.active()
+	for _, l := range d.links {
+		switch {
+		case !active:
+			l.takeUnsent() // discards them
+		case l.process.ID == 0:
+			d.greet(l)
+		default:
+			d.sendUnordered(l)
+		}
+	}
+
+	for id, s := range d.streams {
+		if l := d.byID[id]; active && l != nil && l.process == s.to {
+			d.pump(s, l)
+		}
+	}
+}
+
+// takeUnsent removes the link's heartbeats and Paxos messages, and returns them encoded.
+func (l *link) takeUnsent() (items []byte) {
+	for _, heartbeat := range l.heartbeats {
+		if heartbeat != nil {
+			items = appendItem(items, heartbeat)
+		}
+	}
+	items = append(items, l.unsent...)
+	clear(l.heartbeats[:])
+	l.unsent = nil
+	return items
+}
+
+// heartbeatsInFlight is how many heartbeats may be unanswered on all links together, although
+// each link may have one. Further ones would only pile up at peers that are overloaded.
+const heartbeatsInFlight = 32
+
+// sendUnordered sends a link's Paxos messages, and its heartbeats unless it has too many in flight.
+func (d *Driver) sendUnordered(l *link) {
+	onlyHeartbeats := len(l.unsent) == 0
+	tooManyInFlight := l.unanswered*len(d.links) >= heartbeatsInFlight
+	if onlyHeartbeats && tooManyInFlight {
+		return
+	}
+
+	items := l.takeUnsent()
+	if len(items) == 0 {
+		return
+	}
+
+	l.unanswered++
+	within := max(d.published.Load().Config(ownership.Primary).Lease, d.Timeout())
+	d.transmit(l, header{}, func() []byte { return items }, within, func(bool) { l.unanswered-- })
+}
+
+// greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
+// sending its own greeting.
+const greetInterval = 250 * time.Millisecond
+
+// greet sends an empty transport message to learn which process answers on a link, if that is due.
+func (d *Driver) greet(l *link) {
+	up := l.peer.Reachable()
+	justConnected := up && !l.greetedUp
+	if l.greeting || (!justConnected && d.now() < l.greetAt) {
+		return
+	}
+	l.greeting = true
+	l.greetedUp = up
+	l.greetAt = d.now() + greetInterval
+	d.transmit(l, header{}, nil, answerTimeout, func(bool) { l.greeting = false })
+}
+
+// answerTimeout bounds the wait for an answer. A broken connection fails a transport message sooner.
+const answerTimeout = 10 * time.Second
+
+// queryTimeout bounds the wait in query.
+const queryTimeout = time.Second
+
+// query posts a transport message without items, and waits for the answer. The caller must not hold
+// the lock.
+func (d *Driver) query(peer base.Peer, h *header) (a answer, ok bool) {
+	reply, err := peer.Post(d.ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
+	if err != nil {
+		return a, false
+	}
+	ok = decode(reply, a.code)
+	return a, ok
+}
+
+// exchange posts a transport message from a new goroutine. That goroutine calls items, which may be
+// nil, without the lock. It then calls done under the lock, with the answer or with nil after a failure.
+func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
+	h.From = d.self
+	deadline := time.Now().Add(within)
+	d.running.Go(func() {
+		var body []byte
+		if items != nil {
+			body = items()
+		}
+		message := encode(make([]byte, 0, usualHeaderBytes+len(body)), h.code)
+		message = append(message, body...)
+
+		a := new(answer)
+		reply, err := peer.Post(d.ctx, deadline, message)
+		if err != nil || !decode(reply, a.code) {
+			a = nil
+		}
+		d.update(func() { done(a) })
+	})
+}
+
+// transmit is exchange on a link. done is told whether the peer has accepted the transport message.
+func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
+	sent := d.now()
+	d.exchange(l.peer, h, items, within, func(a *answer) {
+		if a == nil {
+			d.noteRefusal(l)
+			if len(d.dead) != len(d.told.Dead) {
+				d.tellPeers()
+			}
+			done(false)
+			return
+		}
+
+		took := max(d.now()-sent, 1) // a roundTrip of 0 means unknown
+		if l.roundTrip == 0 || took < l.roundTrip {
+			l.roundTrip = took
+		}
+		d.answered(l, a)
+		d.noteTime(l, sent, &a.Time)
+		done(a.Accepted)
+	})
+}

@@ -1,0 +1,178 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// update runs change under the lock. It then steps the machine, publishes the new authority and sends
+// the queued messages. After Close it does nothing, and reports false.
+func (d *Driver) update(change func()) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		return false
+	}
+
+	// The ledger produces records without this lock. Queue them before anything that change sends.
+	d.sendRecords()
+	change()
+	if d.machine == nil {
+		return true
+	}
+
+	d.collectEvents()
+	d.advance()
+	d.scheduleBacklog()
+
+	d.collectMarkAcks()
+	d.sendRecords()
+	d.send()
+	d.setTimer()
+
+	hasMoves := d.handedOff+d.reopened > 0
+	if hasMoves && d.now() >= d.progressAt+reportAfter {
+		d.reportMoves()
+	}
+
+	if invariants.Enabled {
+		d.checkInvariantsLocked()
+	}
+	return true
+}
+
+// collectEvents queues the events that the driver has to poll for.
+func (d *Driver) collectEvents() {
+	d.checkReconciled()
+	d.probe()
+	d.checkExits()
+	for _, s := range d.streams {
+		d.breakIfFull(s)
+	}
+}
+
+// advance steps the machine until it has nothing left to do, and publishes the result.
+func (d *Driver) advance() {
+	// A step can queue a Transfer. That makes its receiver congested, which is another event.
+	d.run()
+	for d.noteCongestion() {
+		d.run()
+	}
+
+	d.syncClock()
+	d.bootstrap()
+
+	// Publishing a new configuration forgets peers, which can queue more events.
+	d.publishIfStale()
+	for len(d.events) > 0 {
+		d.run()
+		d.publishIfStale()
+	}
+}
+
+// scheduleBacklog runs a small backlog at once, and leaves a large one to the background goroutine.
+func (d *Driver) scheduleBacklog() {
+	partitions := len(d.backlog.queue)
+	if partitions == 0 {
+		return
+	}
+
+	if partitions <= d.batchSize() {
+		d.runBacklogBatch()
+	} else {
+		base.Signal(d.chores)
+	}
+}
+
+// post queues an event for the machine.
+func (d *Driver) post(e ownership.Event) { d.events = append(d.events, input{event: e}) }
+
+// run steps the machine until no event is left.
+func (d *Driver) run() {
+	for len(d.events) > 0 { // a step can queue more
+		in := d.events[0]
+		d.events[0] = input{} // so that its counters can be collected
+		d.events = d.events[1:]
+		_ = d.step(in) // only an eviction fails, and that is not queued
+	}
+}
+
+// step feeds the machine one event and carries out its output. Messages are only queued:
+// they leave after the new authority is published.
+func (d *Driver) step(in input) error {
+	out := d.machine.Step(d.now(), in.event)
+	d.stale = true
+	d.wake = out.Wake
+	for _, op := range out.Ops {
+		d.apply(op, in)
+	}
+
+	for i := range out.Messages {
+		d.dispatch(out.Messages[i])
+	}
+	for _, request := range out.Place {
+		d.place(request)
+	}
+
+	if out.Save != nil {
+		d.state = *out.Save
+		d.saveSoon()
+	}
+
+	if out.Reconcile != 0 {
+		d.reconcile = out.Reconcile
+		d.checkReconciled()
+	}
+	return out.Err
+}
+
+// pollInterval is the time between attempts to greet a peer or to start a cluster, and between checks
+// of whether the escrow has been reconciled.
+const pollInterval = 25 * time.Millisecond
+
+// setTimer schedules the next tick, for the machine, a poll or a probe, whichever is due first.
+func (d *Driver) setTimer() {
+	now := d.now()
+	wake := d.wake
+	connecting := d.active() && (d.unidentified > 0 || !d.published.Load().inCluster())
+	if d.reconcile != 0 || connecting {
+		// Use a multiple of the interval, so that frequent updates do not keep postponing the poll.
+		nextPoll := (now/pollInterval + 1) * pollInterval
+		wake = min(wake, nextPoll)
+	}
+
+	if d.probes.next != 0 {
+		wake = min(wake, d.probes.next)
+	}
+
+	// If the time has passed, the timer may have fired already, and must be set again.
+	if wake != d.timerAt || wake <= now {
+		d.timerAt = wake
+		d.timer.Reset(wake - now)
+	}
+}
+
+// timerFired runs a tick, unless one already waits for the lock. Each update sets an overdue timer
+// again, so on a throttled node ticks would otherwise pile up, and starve the peers' messages.
+func (d *Driver) timerFired() {
+	if d.tickWaits.Swap(true) {
+		return
+	}
+	d.update(func() {
+		d.tickWaits.Store(false)
+		d.tick()
+	})
+}
+
+// tick wakes the machine. It also tells it how many partitions to hand off at a time, which depends
+// on how many counters they have now.
+func (d *Driver) tick() {
+	if n := d.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
+		d.maxTransfers = n
+		d.post(ownership.MaxTransfers(n))
+	}
+	d.post(ownership.Tick{})
+}
