@@ -11,32 +11,33 @@ import (
 // would undo refunds and resets. Each node of the side collects the changed counters from the
 // replication traffic that it sends and receives.
 
-// apartTable returns the table of the counters that changed while this node was apart, creating it
+// apartTableLocked returns the table of the counters that changed while this node was apart, creating it
 // if necessary.
-func (d *Driver) apartTable() *limiter.Table {
+func (d *Driver) apartTableLocked() *limiter.Table {
 	return d.scopes[ownership.Primary].spare(&d.changedApart)
 }
 
-// noteChanges records the changes of a partition, if their scope is apart.
-func (d *Driver) noteChanges(r *routing, scope ownership.Scope, p int, changes []byte) {
+// noteChangesLocked records the changes of a partition, if their scope is apart.
+func (d *Driver) noteChangesLocked(r *routing, scope ownership.Scope, p int, changes []byte) {
 	if r.Apart(scope) {
-		_ = d.apartTable().Update(d.o.Clock.Now(), p, changes) // applyChange handles malformed changes
+		_ = d.apartTableLocked().Update(d.o.Clock.Now(), p, changes) // applyChangeLocked handles malformed changes
 	}
 }
 
-// inheritChanges adds the sender's record of what changed apart to this node's, so that the record
+// inheritChangesLocked adds the sender's record of what changed apart to this node's, so that the record
 // survives if the sender exits before the split heals. counters may be nil.
-func (d *Driver) inheritChanges(counters *payload) {
+func (d *Driver) inheritChangesLocked(counters *payload) {
 	if counters == nil || len(counters.ChangedApart) == 0 {
 		return
 	}
-	table := d.apartTable()
+	table := d.apartTableLocked()
 	_ = table.Deposit(d.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
 	table.Close(counters.Partition)                                               // Deposit opens the partition, but Update needs it closed
 }
 
-// noteLastChanges records the unsent changes of a primary scope that stops being apart. previous may be nil.
-func (d *Driver) noteLastChanges(previous, next *routing) {
+// noteLastChangesLocked records the unsent changes of a primary scope that stops being apart.
+// previous may be nil.
+func (d *Driver) noteLastChangesLocked(previous, next *routing) {
 	stopsBeingApart := previous != nil && previous.Apart(ownership.Primary) && !next.Apart(ownership.Primary)
 	if !stopsBeingApart {
 		return
@@ -44,47 +45,47 @@ func (d *Driver) noteLastChanges(previous, next *routing) {
 	d.o.Table.Changed(d.o.Clock.Now(), func(p int, changes []byte) {
 		// This change is not sent. Skipping its number makes the replicas ask for a full copy.
 		d.scopes[ownership.Primary].lastChange[p]++
-		d.noteChanges(previous, ownership.Primary, p, changes)
+		d.noteChangesLocked(previous, ownership.Primary, p, changes)
 	})
 }
 
-// separateChanges closes a partition before op merges or imports it. Closing records the changes that
-// calls have made so far, and keeps them separate from the counters that op adds.
-func (d *Driver) separateChanges(op ownership.Op) {
+// separateChangesLocked closes a partition before op merges or imports it. Closing records the
+// changes that calls have made so far, and keeps them separate from the counters that op adds.
+func (d *Driver) separateChangesLocked(op ownership.Op) {
 	r := d.published.Load()
 	switch {
 	case r == nil:
 	case op.Kind == ownership.OpMerge && r.Apart(op.Scope):
-		d.closePartition(op.Scope, op.Partition) // an open partition would report the merged counters as changes
+		d.closePartitionLocked(op.Scope, op.Partition) // an open partition would report the merged counters as changes
 	case op.Kind == ownership.OpImport && op.Scope == ownership.Primary:
-		d.closePartition(ownership.Provisional, op.Partition)
-		d.closePartition(ownership.Primary, op.Partition) // until adoptChanges
+		d.closePartitionLocked(ownership.Provisional, op.Partition)
+		d.closePartitionLocked(ownership.Primary, op.Partition) // until adoptChangesLocked
 	}
 }
 
-// adoptChanges adds what this node's side has counted to a partition that it is about to decide. The
+// adoptChangesLocked adds what this node's side has counted to a partition that it is about to decide. The
 // merge of the strays does that too, but can take seconds. Until then the copy from before the split
 // would admit each limit once more.
-func (d *Driver) adoptChanges(now limiter.Instant, p int) {
+func (d *Driver) adoptChangesLocked(now limiter.Instant, p int) {
 	t := d.scopes[ownership.Primary]
 	h := &t.partitions[p]
 	if h.imported && h.copy.Role == ownership.Owner {
 		h.imported = false
-		_ = t.owned.Deposit(now, p, d.apartTable().State(now, p)) // it comes from a table, so it is valid
+		_ = t.owned.Deposit(now, p, d.apartTableLocked().State(now, p)) // it comes from a table, so it is valid
 	}
 }
 
-// forgetChanges drops a partition's changed counters after its stray in the primary scope has been
+// forgetChangesLocked drops a partition's changed counters after its stray in the primary scope has been
 // discarded. A node that is still apart keeps them for the merge that is yet to come.
-func (d *Driver) forgetChanges(now limiter.Instant, p int) {
+func (d *Driver) forgetChangesLocked(now limiter.Instant, p int) {
 	if d.changedApart != nil && !d.published.Load().Apart(ownership.Primary) {
 		d.changedApart.Withdraw(now, p)
 	}
 }
 
-// countersToMerge returns the part of a stray that the table should merge. attached is nil if the
+// countersToMergeLocked returns the part of a stray that the table should merge. attached is nil if the
 // stray is this node's own. A nil result means all of this node's own stray.
-func (d *Driver) countersToMerge(now limiter.Instant, m ownership.Merge, attached *payload) *payload {
+func (d *Driver) countersToMergeLocked(now limiter.Instant, m ownership.Merge, attached *payload) *payload {
 	p := m.Partition
 
 	// A former owner brings its last charges. If a later owner has refunded or reset a counter of the
@@ -94,7 +95,7 @@ func (d *Driver) countersToMerge(now limiter.Instant, m ownership.Merge, attache
 	case wouldUndo:
 		return &payload{Partition: p}
 	case m.OnlyChanges && attached == nil:
-		return &payload{Partition: p, State: d.apartTable().State(now, p)}
+		return &payload{Partition: p, State: d.apartTableLocked().State(now, p)}
 	}
 	return attached
 }

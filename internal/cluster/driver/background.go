@@ -29,7 +29,7 @@ func (d *Driver) background() {
 	prepare := func() {
 		if rest == nil && len(d.backlog.queue) > 0 {
 			began := time.Now()
-			d.runBacklogBatch()
+			d.runBacklogBatchLocked()
 			rest = time.After(restFactor * time.Since(began))
 		}
 
@@ -42,7 +42,7 @@ func (d *Driver) background() {
 			}
 		}
 
-		if sweep == nil && len(d.ownTables()) > 0 {
+		if sweep == nil && len(d.ownTablesLocked()) > 0 {
 			sweep = time.After(sweepInterval)
 		}
 	}
@@ -65,18 +65,18 @@ func (d *Driver) background() {
 		case <-flush:
 			flush = nil
 			d.update(func() {
-				d.flush(ownership.Primary)
-				d.flush(ownership.Provisional)
+				d.flushLocked(ownership.Primary)
+				d.flushLocked(ownership.Provisional)
 			})
 		case <-sweep:
 			sweep = nil
-			d.update(d.sweep)
+			d.update(d.sweepLocked)
 		}
 	}
 }
 
-// allTables lists the tables that exist in both scopes.
-func (d *Driver) allTables() []*limiter.Table {
+// allTablesLocked lists the tables that exist in both scopes.
+func (d *Driver) allTablesLocked() []*limiter.Table {
 	list := []*limiter.Table{d.changedApart}
 	for _, t := range d.scopes {
 		if t != nil {
@@ -86,14 +86,14 @@ func (d *Driver) allTables() []*limiter.Table {
 	return slices.DeleteFunc(list, func(t *limiter.Table) bool { return t == nil })
 }
 
-// ownTables lists the tables that the driver has made, and must therefore sweep.
-func (d *Driver) ownTables() []*limiter.Table {
-	return slices.DeleteFunc(d.allTables(), func(t *limiter.Table) bool { return t == d.o.Table || t == d.o.Replicas })
+// ownTablesLocked lists the tables that the driver has made, and must therefore sweep.
+func (d *Driver) ownTablesLocked() []*limiter.Table {
+	return slices.DeleteFunc(d.allTablesLocked(), func(t *limiter.Table) bool { return t == d.o.Table || t == d.o.Replicas })
 }
 
-// sweep removes expired counters from the driver's own tables, and frees those that are not in use.
-func (d *Driver) sweep() {
-	for _, table := range d.ownTables() {
+// sweepLocked removes expired counters from the driver's own tables, and frees those that are not in use.
+func (d *Driver) sweepLocked() {
+	for _, table := range d.ownTablesLocked() {
 		table.Sweep(d.o.Clock.Now(), sweepBudget)
 	}
 	if d.changedApart != nil && !hasCounters(d.changedApart) {
@@ -126,17 +126,17 @@ func (t *tables) hasStrays() bool {
 	return false
 }
 
-// checkReconciled answers the machine's request to reconcile once no conserved usage is pending.
-func (d *Driver) checkReconciled() {
-	if d.reconcile == 0 || d.spentEscrow() {
+// checkReconciledLocked answers the machine's request to reconcile once no conserved usage is pending.
+func (d *Driver) checkReconciledLocked() {
+	if d.reconcile == 0 || d.spentEscrowLocked() {
 		return
 	}
-	d.post(ownership.Reconciled{Serial: d.reconcile})
+	d.postLocked(ownership.Reconciled{Serial: d.reconcile})
 	d.reconcile = 0
 }
 
-// spentEscrow reports whether the node has conserved usage to reconcile, or may soon have.
-func (d *Driver) spentEscrow() bool {
+// spentEscrowLocked reports whether the node has conserved usage to reconcile, or may soon have.
+func (d *Driver) spentEscrowLocked() bool {
 	if d.owner == nil || d.owner.share == nil {
 		return false
 	}

@@ -60,7 +60,7 @@ func (o *Owner) open(p int) (term uint64, err error) {
 			return 0, errClosed
 		}
 		if behind {
-			running := d.update(func() { d.catchUp(p) })
+			running := d.update(func() { d.catchUpLocked(p) })
 			if !running {
 				return 0, errClosed
 			}
@@ -164,7 +164,7 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 		// Without store, counters can be restored to the table alone, so no record of the ledger
 		// carries them to the replicas.
 		if d := o.driver; d != nil && !store {
-			running := d.update(func() { writes = d.replicateRaised(writes, chunk) })
+			running := d.update(func() { writes = d.replicateRaisedLocked(writes, chunk) })
 			if !running {
 				return raised, errClosed
 			}
@@ -214,12 +214,12 @@ func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, s
 	return write, nil
 }
 
-// replicateRaised sends the table's changes to the replicas of partitions. For each partition, it
+// replicateRaisedLocked sends the table's changes to the replicas of partitions. For each partition, it
 // appends to writes a function that waits for their confirmation, or nil.
-func (d *Driver) replicateRaised(writes []base.Kept, partitions []int) []base.Kept {
-	d.flush(ownership.Primary)
+func (d *Driver) replicateRaisedLocked(writes []base.Kept, partitions []int) []base.Kept {
+	d.flushLocked(ownership.Primary)
 	for _, p := range partitions {
-		writes = append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
+		writes = append(writes, d.requestLocked(ownership.Primary, p, ownership.Durable).kept())
 	}
 	return writes
 }

@@ -11,9 +11,9 @@ import (
 // bootstrapAfter is how long a node waits for a peer to bring a cluster that gossip does not show.
 const bootstrapAfter = 3 * time.Second
 
-// active reports whether the node may talk to its peers. It may not while another
+// activeLocked reports whether the node may talk to its peers. It may not while another
 // node might have its name, nor after its membership has ended.
-func (d *Driver) active() bool {
+func (d *Driver) activeLocked() bool {
 	v := d.view.Load()
 	return d.machine != nil && d.activeSince != 0 && len(v.Ring.Members()) > 0 && !v.Ended
 }
@@ -24,10 +24,10 @@ func (d *Driver) InCluster() bool {
 	return r != nil && r.inCluster()
 }
 
-// bootstrap starts a cluster if there is none. Of nodes that start together, the one
+// bootstrapLocked starts a cluster if there is none. Of nodes that start together, the one
 // with the first name does that.
-func (d *Driver) bootstrap() {
-	if d.authority().inCluster() || !d.active() {
+func (d *Driver) bootstrapLocked() {
+	if d.authorityLocked().inCluster() || !d.activeLocked() {
 		return
 	}
 
@@ -54,8 +54,8 @@ func (d *Driver) bootstrap() {
 		e.Absent = v.Holders
 	}
 
-	d.post(e)
-	d.run()
+	d.postLocked(e)
+	d.runLocked()
 }
 
 // inlineRing is the number of members up to which a ring is built under the lock. A larger ring takes
@@ -69,15 +69,16 @@ type rings struct {
 	building bool
 }
 
-// place handles the machine's request for a ring. It replaces any earlier request of the same scope.
-func (d *Driver) place(request ownership.Place) {
+// placeLocked handles the machine's request for a ring. It replaces any earlier request of the same scope.
+func (d *Driver) placeLocked(request ownership.Place) {
 	slices.Sort(request.Names)
 	d.rings.wanted[request.Scope] = &request
-	d.placeWanted()
+	d.placeWantedLocked()
 }
 
-// placeWanted answers each open request whose ring is known or small, and starts building a large one.
-func (d *Driver) placeWanted() {
+// placeWantedLocked answers each open request whose ring is known or small, and starts building a
+// large one.
+func (d *Driver) placeWantedLocked() {
 	for scope, request := range d.rings.wanted {
 		if request == nil {
 			continue
@@ -90,7 +91,7 @@ func (d *Driver) placeWanted() {
 		}
 		if !slices.Equal(r.Members(), request.Names) {
 			if len(request.Names) > inlineRing {
-				d.buildLater(request)
+				d.buildLaterLocked(request)
 				continue
 			}
 			r = d.buildRing(request.Names)
@@ -98,14 +99,14 @@ func (d *Driver) placeWanted() {
 		d.rings.wanted[scope] = nil
 		if r != nil {
 			d.rings.last = r
-			d.post(placed(request, r))
+			d.postLocked(placed(request, r))
 		}
 	}
 }
 
-// buildLater builds a ring in the background. If another build is running, it does nothing: the open
+// buildLaterLocked builds a ring in the background. If another build is running, it does nothing: the open
 // requests are examined again when that build ends.
-func (d *Driver) buildLater(request *ownership.Place) {
+func (d *Driver) buildLaterLocked(request *ownership.Place) {
 	if d.rings.building {
 		return
 	}
@@ -121,7 +122,7 @@ func (d *Driver) buildLater(request *ownership.Place) {
 			if r == nil && d.rings.wanted[request.Scope] == request {
 				d.rings.wanted[request.Scope] = nil
 			}
-			d.placeWanted()
+			d.placeWantedLocked()
 		})
 	})
 }

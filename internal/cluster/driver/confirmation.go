@@ -88,10 +88,10 @@ func (c *confirmation) wait(within time.Duration) error {
 	}
 }
 
-// request asks a partition's replicas to confirm everything that is queued for them so far. It returns
-// nil if there are no replicas, or if this node is not the owner.
-func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *confirmation {
-	w, replicas, _ := d.authority().Header(scope, p, class)
+// requestLocked asks a partition's replicas to confirm everything that is queued for them so far.
+// It returns nil if there are no replicas, or if this node is not the owner.
+func (d *Driver) requestLocked(scope ownership.Scope, p int, class ownership.Class) *confirmation {
+	w, replicas, _ := d.authorityLocked().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
@@ -102,56 +102,57 @@ func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *c
 	c.request.Number = d.requests
 	c.missing = len(replicas)
 	for _, id := range replicas {
-		d.ask(id, c, &c.request)
+		d.askLocked(id, c, &c.request)
 	}
 	return c
 }
 
-// ask queues a request for one replica, after the partition's snapshot if that is still deferred.
-func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
-	s := d.replicaStream(d.authority(), request.Scope, replica)
+// askLocked queues a request for one replica, after the partition's snapshot if that is still deferred.
+func (d *Driver) askLocked(replica ownership.ID, c *confirmation, request *requestItem) {
+	s := d.replicaStreamLocked(d.authorityLocked(), request.Scope, replica)
 	if s == nil {
 		c.answer(false)
 		return
 	}
-	d.expedite(s, request.Scope, request.Partition)
+	d.expediteLocked(s, request.Scope, request.Partition)
 	s.waiting[request.Number] = c
-	d.enqueue(s, request)
+	d.enqueueLocked(s, request)
 }
 
-// receiveRequest answers a request, unless it has a mark that must be stored first.
-func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) (answered bool) {
+// receiveRequestLocked answers a request, unless it has a mark that must be stored first.
+func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) (answered bool) {
 	it.From = from
-	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	apply, reply := d.authorityLocked().Replicate(it.Write, d.spentEscrowLocked())
 	if apply && it.Lowered {
 		d.loweredIn[it.Partition].Store(it.Term)
 	}
 
 	if apply && it.Mark != nil && it.Scope == ownership.Primary {
-		d.catchUp(it.Partition)
+		d.catchUpLocked(it.Partition)
 		return false
 	}
 
 	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
 		// If this node has dropped its copy, the owner's call waits until the Drop is acknowledged.
-		d.expedite(s, it.Scope, it.Partition)
+		d.expediteLocked(s, it.Scope, it.Partition)
 	}
 
-	d.reply(from, it, reply)
+	d.replyLocked(from, it, reply)
 	return true
 }
 
-func (d *Driver) reply(to ownership.Process, it *requestItem, reply ownership.Reply) {
-	if s := d.streamTo(to); s != nil {
-		d.enqueue(s, &confirmItem{Number: it.Number, Reply: reply})
+func (d *Driver) replyLocked(to ownership.Process, it *requestItem, reply ownership.Reply) {
+	if s := d.streamToLocked(to); s != nil {
+		d.enqueueLocked(s, &confirmItem{Number: it.Number, Reply: reply})
 	}
 }
 
 // askAgainAfter is the pause before a replica that was behind is asked again.
 const askAgainAfter = time.Millisecond
 
-// receiveConfirm handles a replica's reply. A replica that is behind is asked again for up to one lease.
-func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
+// receiveConfirmLocked handles a replica's reply. A replica that is behind is asked again for up to
+// one lease.
+func (d *Driver) receiveConfirmLocked(from ownership.Process, it *confirmItem) {
 	s := d.streams[from.ID]
 	if s == nil || s.to != from || s.waiting[it.Number] == nil {
 		return
@@ -162,23 +163,23 @@ func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
 	if it.Reply != ownership.Behind {
 		// A confirmation does not count if either node has been removed since the request. The replica
 		// may have spent escrow before the change reached it.
-		confirmed := it.Reply == ownership.Confirm && d.authority().Continues(c.request.Write, from)
+		confirmed := it.Reply == ownership.Confirm && d.authorityLocked().Continues(c.request.Write, from)
 		c.answer(confirmed)
 		return
 	}
 
 	if c.giveUp == 0 {
-		c.giveUp = d.now() + d.authority().Config(ownership.Primary).Lease
+		c.giveUp = d.now() + d.authorityLocked().Config(ownership.Primary).Lease
 	}
 	time.AfterFunc(askAgainAfter, func() {
-		d.update(func() { d.askAgain(from, c) })
+		d.update(func() { d.askAgainLocked(from, c) })
 	})
 }
 
-// askAgain follows up on a replica that was behind. That happens in planned changes: it
+// askAgainLocked follows up on a replica that was behind. That happens in planned changes: it
 // has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
-func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
-	r := d.authority()
+func (d *Driver) askAgainLocked(replica ownership.Process, c *confirmation) {
+	r := d.authorityLocked()
 	request := c.request
 	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
 	switch {
@@ -191,6 +192,6 @@ func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
 	default:
 		// The replica's new snapshot has the mark, and sending it again could undo a later one.
 		request.Mark = nil
-		d.ask(replica.ID, c, &request)
+		d.askLocked(replica.ID, c, &request)
 	}
 }

@@ -50,10 +50,10 @@ type pendingSave struct {
 	pages [headerPages]bool
 }
 
-// load returns the stored state, or that of a new member, with a new instance number for this run.
+// loadLocked returns the stored state, or that of a new member, with a new instance number for this run.
 // The state is stored under the hash of the cluster's shared settings, so a run with another label or
 // identity key does not overwrite it.
-func (d *Driver) load(shared, newID uint64) *storedState {
+func (d *Driver) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)
 	d.dirty = make(chan struct{}, 1)
 	d.stateKey = fmt.Sprintf("member-%016x", shared)
@@ -93,12 +93,12 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 // saveSoon wakes the saver.
 func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
-// saveHeader schedules a write of the partition header that op changed.
-func (d *Driver) saveHeader(op ownership.Op) {
+// saveHeaderLocked schedules a write of the partition header that op changed.
+func (d *Driver) saveHeaderLocked(op ownership.Op) {
 	d.unsaved.pages[op.Partition/partitionsPerPage] = true
 	removes := op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard
 	if removes && d.store == nil {
-		d.later(op.Partition, func(limiter.Instant) { d.releaseBooks(op.Partition) })
+		d.laterLocked(op.Partition, func(limiter.Instant) { d.releaseBooksLocked(op.Partition) })
 	} else if removes {
 		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)
 		d.dropping[op.Partition]++
@@ -106,12 +106,12 @@ func (d *Driver) saveHeader(op ownership.Op) {
 	d.saveSoon()
 }
 
-// acknowledge sends an Ack once the change that it answers is on disk.
-func (d *Driver) acknowledge(ack *ownership.Message) {
+// acknowledgeLocked sends an Ack once the change that it answers is on disk.
+func (d *Driver) acknowledgeLocked(ack *ownership.Message) {
 	if d.store != nil && ack.Scope == ownership.Primary {
 		d.unsaved.acks = append(d.unsaved.acks, ack)
 		d.saveSoon()
-	} else if s := d.streamTo(ack.To); s != nil {
+	} else if s := d.streamToLocked(ack.To); s != nil {
 		s.deferred = append(s.deferred, ack)
 	}
 }
@@ -176,14 +176,14 @@ func (d *Driver) save() (err error) {
 		d.keepUnsaved(&pending)
 	}
 
-	running := d.update(func() { d.saved(&pending, &stored.State, err) })
+	running := d.update(func() { d.savedLocked(&pending, &stored.State, err) })
 	if !running && err == nil {
 		// After Close nothing runs the backlog, so release the dropped books here.
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		for _, p := range pending.dropped {
 			d.dropping[p]--
-			d.releaseBooks(p)
+			d.releaseBooksLocked(p)
 		}
 	}
 	return err
@@ -201,12 +201,12 @@ func (d *Driver) keepUnsaved(failed *pendingSave) {
 	}
 }
 
-// saved handles the result of a write. After a success it releases the Acks and the deletions that
+// savedLocked handles the result of a write. After a success it releases the Acks and the deletions that
 // waited for the write. After a failure it keeps them for the next attempt.
-func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
+func (d *Driver) savedLocked(pending *pendingSave, s *ownership.State, err error) {
 	if err != nil {
 		// This does not wait for the next round, so that a node that starts on a full disk does not join.
-		d.setDiskState(max(d.diskState, ownership.DiskSuspect))
+		d.setDiskStateLocked(max(d.diskState, ownership.DiskSuspect))
 	}
 
 	// The machine waits until its vote is saved. A lone node has promised nothing to a peer, so it may
@@ -214,11 +214,11 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
 	if err == nil || noPeerNeedsVote {
-		d.post(ownership.Saved{Serial: s.Serial})
+		d.postLocked(ownership.Saved{Serial: s.Serial})
 	}
 
 	// An Ack is valid only in its own epoch, which may have ended during the write.
-	version := d.authority().Config(ownership.Primary).Version
+	version := d.authorityLocked().Config(ownership.Primary).Version
 	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
 	if err != nil {
 		d.saves.Failed++
@@ -229,13 +229,13 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 
 	d.saves.Stored = d.saves.Begun
 	for _, ack := range acks {
-		if s := d.streamTo(ack.To); s != nil {
+		if s := d.streamToLocked(ack.To); s != nil {
 			s.deferred = append(s.deferred, ack)
 		}
 	}
 
 	for _, p := range pending.dropped {
 		d.dropping[p]--
-		d.later(p, func(limiter.Instant) { d.releaseBooks(p) })
+		d.laterLocked(p, func(limiter.Instant) { d.releaseBooksLocked(p) })
 	}
 }

@@ -85,7 +85,7 @@ func (d *Driver) watchDisk() {
 		lastCommits = commits
 		lastSaves = saves
 		if judge.state != known {
-			d.update(func() { d.setDiskState(judge.state) })
+			d.update(func() { d.setDiskStateLocked(judge.state) })
 		}
 		if judge.state == ownership.DiskBroken {
 			d.saveSoon() // a node that has stood down has no other writes to judge by
@@ -94,8 +94,9 @@ func (d *Driver) watchDisk() {
 	}
 }
 
-// setDiskState tells the machine if the state has changed, and logs when the disk breaks or recovers.
-func (d *Driver) setDiskState(state ownership.DiskState) {
+// setDiskStateLocked tells the machine if the state has changed, and logs when the disk breaks or
+// recovers.
+func (d *Driver) setDiskStateLocked(state ownership.DiskState) {
 	switch {
 	case state == d.diskState:
 		return
@@ -105,10 +106,11 @@ func (d *Driver) setDiskState(state ownership.DiskState) {
 		d.log.Info("the data directory can be written again; this node resumes its duties")
 	}
 	d.diskState = state
-	d.post(state)
+	d.postLocked(state)
 }
 
-// stoodDown reports whether this node is no voter because its disk is broken, and forwards all calls.
-func (d *Driver) stoodDown(r *routing) bool {
+// stoodDownLocked reports whether this node is no voter because its disk is broken, and forwards
+// all calls.
+func (d *Driver) stoodDownLocked(r *routing) bool {
 	return d.diskState == ownership.DiskBroken && !r.IsVoter() && r.CutOffAt() == ownership.Never
 }

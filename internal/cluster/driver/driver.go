@@ -95,7 +95,7 @@ type Driver struct {
 	changed chan struct{}
 
 	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
-	// changedApart is nil while it would be empty; see apartTable.
+	// changedApart is nil while it would be empty; see apartTableLocked.
 	changedApart *limiter.Table
 	backlog      backlog
 	rings        rings
@@ -143,7 +143,7 @@ func New(o Options) *Driver {
 	d.skew.warnings.Interval = skewLogInterval
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
-	d.noteTimeout()
+	d.noteTimeoutLocked() // no other goroutine has d yet
 	return d
 }
 
@@ -167,19 +167,19 @@ func (d *Driver) Follow(v *base.View) {
 	d.update(func() {
 		previous := d.view.Swap(v)
 		if previous == nil {
-			d.start(v)
+			d.startLocked(v)
 		}
 		if d.machine != nil && d.activeSince == 0 && v.Placed() {
 			d.activeSince = d.now()
 		}
-		d.followSessions(v)
-		d.noteTimeout()
-		d.probeSoon()
+		d.followSessionsLocked(v)
+		d.noteTimeoutLocked()
+		d.probeSoonLocked()
 	})
 }
 
-// start makes the machine from the first view.
-func (d *Driver) start(v *base.View) {
+// startLocked makes the machine from the first view.
+func (d *Driver) startLocked(v *base.View) {
 	var shared, newID uint64
 	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
@@ -195,7 +195,7 @@ func (d *Driver) start(v *base.View) {
 		return
 	}
 
-	stored := d.load(shared, newID)
+	stored := d.loadLocked(shared, newID)
 	d.self = stored.Process
 	self.Process = stored.Process
 	strays := d.scopes[ownership.Primary].restore(d.o.Clock.Now(), stored, d.remains)
@@ -218,7 +218,7 @@ func (d *Driver) start(v *base.View) {
 	}
 
 	d.timer = time.AfterFunc(time.Hour, d.timerFired) // this update ends by setting the real time
-	d.post(ownership.Tick{})
+	d.postLocked(ownership.Tick{})
 	d.running.Go(d.background)
 	d.running.Go(d.recordSender)
 	if d.store != nil {
@@ -236,7 +236,7 @@ func (d *Driver) Close() {
 			d.timer.Stop()
 			d.probes.close()
 			d.exits.close()
-			d.gather()
+			d.gatherLocked()
 		}
 		d.closed = true
 		d.machine = nil

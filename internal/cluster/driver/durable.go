@@ -77,7 +77,7 @@ func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored 
 	err = errClosed
 	d.update(func() {
 		stored, err = o.ledger.Do(call, results)
-		d.flush(ownership.Primary)
+		d.flushLocked(ownership.Primary)
 	})
 	return stored, err
 }
@@ -114,13 +114,13 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 	err := errClosed
 	d.update(func() {
 		err = nil
-		if !d.authority().IsVoter() {
+		if !d.authorityLocked().IsVoter() {
 			// The node was removed while it waited for the disk. It has no replicas left to ask, which
 			// must not count as a confirmation.
 			err = errNoQuorum
 		}
-		d.flush(ownership.Primary)
-		confirmed = d.request(ownership.Primary, p, ownership.Durable).kept()
+		d.flushLocked(ownership.Primary)
+		confirmed = d.requestLocked(ownership.Primary, p, ownership.Durable).kept()
 	})
 
 	if err == nil && confirmed != nil {
@@ -144,7 +144,7 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 		return d.elsewhere(nil, p, call, ownership.Decision{})
 	}
 
-	d.catchUp(p)
+	d.catchUpLocked(p)
 	t := d.scopes[ownership.Primary]
 	if t.in[p] == nowhere && !t.partitions[p].hasStray {
 		return d.cannotDecide()

@@ -23,9 +23,9 @@ func (d *Driver) Evict(name string, force bool) error {
 	err := ownership.ErrNoQuorum
 	local := false
 	d.update(func() {
-		local = d.active() && d.authority().Departure() == ownership.Staying
+		local = d.activeLocked() && d.authorityLocked().Departure() == ownership.Staying
 		if local {
-			err = d.evict(e)
+			err = d.evictLocked(e)
 		}
 	})
 
@@ -43,11 +43,11 @@ func (d *Driver) Evict(name string, force bool) error {
 	return nil
 }
 
-// evict steps the machine with an eviction, after the events that are already queued. It bypasses the
-// queue because the caller needs the step's error.
-func (d *Driver) evict(e ownership.Evict) error {
-	d.run()
-	return d.step(input{event: e})
+// evictLocked steps the machine with an eviction, after the events that are already queued. It
+// bypasses the queue because the caller needs the step's error.
+func (d *Driver) evictLocked(e ownership.Evict) error {
+	d.runLocked()
+	return d.stepLocked(input{event: e})
 }
 
 // forwardEviction asks the reachable owners in turn, and returns the outcome from the first that
@@ -92,9 +92,9 @@ func (r *routing) lists(name string) bool {
 	return false
 }
 
-// noteUnlisted records the names that a new configuration has dropped, for as long as the
+// noteUnlistedLocked records the names that a new configuration has dropped, for as long as the
 // placement has them.
-func (d *Driver) noteUnlisted(previous, next *routing) {
+func (d *Driver) noteUnlistedLocked(previous, next *routing) {
 	before := previous.Config(ownership.Primary).Chain
 	after := next.Config(ownership.Primary).Chain
 	joinedOtherCluster := before.Founded != after.Founded && !after.Follows(before)

@@ -49,8 +49,8 @@ func hasExited(peer base.Peer) bool {
 	return can && w.Exited()
 }
 
-// openIdleSessions opens the idle sessions that the links lack.
-func (d *Driver) openIdleSessions() {
+// openIdleSessionsLocked opens the idle sessions that the links lack.
+func (d *Driver) openIdleSessionsLocked() {
 	e := &d.exits
 	calm := d.hadLease && !d.recentlyChanged()
 	for id, l := range d.byID {
@@ -64,15 +64,15 @@ func (d *Driver) openIdleSessions() {
 
 		// The members that were here first may be about to exit together, as in a blue-green
 		// deployment. So once the cluster is calm, their sessions are exempt from the rate limit.
-		urgent := calm && d.isSenior(id)
+		urgent := calm && d.isSeniorLocked(id)
 		if urgent || e.takeToken() {
 			e.sessions[id] = w.Idle()
 		}
 	}
 }
 
-// isSenior reports whether a node became a member before this one.
-func (d *Driver) isSenior(id ownership.ID) bool {
+// isSeniorLocked reports whether a node became a member before this one.
+func (d *Driver) isSeniorLocked(id ownership.ID) bool {
 	r := d.published.Load()
 	other := r.member(id)
 	self := r.member(d.self.ID)
@@ -89,34 +89,34 @@ func (e *exits) takeToken() bool {
 	return true
 }
 
-// noteEnded records proof that a process has ended. With a data directory, its member can return.
-func (d *Driver) noteEnded(p ownership.Process) {
+// noteEndedLocked records proof that a process has ended. With a data directory, its member can return.
+func (d *Driver) noteEndedLocked(p ownership.Process) {
 	d.dead[p.ID] = true
 	if p.Diskless() {
 		d.exits.proven[p.ID] = true
 	}
 }
 
-// noteAlive withdraws all evidence of a member's end.
-func (d *Driver) noteAlive(id ownership.ID) {
+// noteAliveLocked withdraws all evidence of a member's end.
+func (d *Driver) noteAliveLocked(id ownership.ID) {
 	delete(d.dead, id)
 	delete(d.exits.proven, id)
 }
 
-// checkExits reads the idle sessions, and closes those of nodes that are no longer known.
-func (d *Driver) checkExits() {
+// checkExitsLocked reads the idle sessions, and closes those of nodes that are no longer known.
+func (d *Driver) checkExitsLocked() {
 	if d.now() < d.exits.checkedAt+exitCheckInterval {
 		return
 	}
 
 	d.exits.checkedAt = d.now()
-	d.openIdleSessions()
+	d.openIdleSessionsLocked()
 	for id, peer := range d.exits.sessions {
 		if !d.exits.proven[id] && hasExited(peer) {
-			d.noteEnded(ownership.Process{ID: id, Instance: ownership.OnlyInstance})
-			d.tellPeers()
+			d.noteEndedLocked(ownership.Process{ID: id, Instance: ownership.OnlyInstance})
+			d.tellPeersLocked()
 		}
-		if !d.knows(d.published.Load(), id) {
+		if !d.knowsLocked(d.published.Load(), id) {
 			peer.Close()
 			delete(d.exits.sessions, id)
 		}

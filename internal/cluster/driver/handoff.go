@@ -33,8 +33,8 @@ type handoff struct {
 // pending reports whether m, which may be nil, has yet to be acknowledged.
 func (m *streamMessage) pending() bool { return m != nil && m.state != acknowledged }
 
-// enqueueBatch queues the next batch, unless the peer has yet to acknowledge the previous one.
-func (d *Driver) enqueueBatch(s *stream, l *link) {
+// enqueueBatchLocked queues the next batch, unless the peer has yet to acknowledge the previous one.
+func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
 	if s.lastBatch.pending() {
 		return
 	}
@@ -43,7 +43,7 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
 		m := s.deferred[0]
 		s.deferred = s.deferred[1:]
-		if d.enqueueDeferred(s, m) {
+		if d.enqueueDeferredLocked(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
@@ -52,26 +52,26 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 	for room > 0 && len(s.missed) > 0 && s.bytes < batchBytes {
 		m := s.missed[0]
 		s.missed = s.missed[1:]
-		if d.enqueueCopy(s, m) {
+		if d.enqueueCopyLocked(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
 	}
 }
 
-// enqueueDeferred queues an ownership message with its counters. If the message's epoch has ended
+// enqueueDeferredLocked queues an ownership message with its counters. If the message's epoch has ended
 // while it waited, it drops the message and reports false.
-func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message) bool {
-	c := d.authority().Config(m.Scope)
+func (d *Driver) enqueueDeferredLocked(s *stream, m *ownership.Message) bool {
+	c := d.authorityLocked().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
 		return false
 	}
-	d.enqueueOwnership(s, m, d.attachment(m))
+	d.enqueueOwnershipLocked(s, m, d.attachmentLocked(m))
 	return true
 }
 
-// expedite queues a partition's deferred snapshot or Ack at once, because a call waits for it.
-func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
+// expediteLocked queues a partition's deferred snapshot or Ack at once, because a call waits for it.
+func (d *Driver) expediteLocked(s *stream, scope ownership.Scope, partition int) {
 	s.deferred = slices.DeleteFunc(s.deferred, func(m *ownership.Message) bool {
 		p, needed := carriesCounters(m.Body)
 		if ack, is := m.Body.(ownership.Ack); is {
@@ -80,27 +80,27 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 		}
 		due := needed && m.Scope == scope && p == partition
 		if due {
-			d.enqueueDeferred(s, m)
+			d.enqueueDeferredLocked(s, m)
 		}
 		return due
 	})
 }
 
-// enqueueTransfer queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
-func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
+// enqueueTransferLocked queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
+func (d *Driver) enqueueTransferLocked(s *stream, m *ownership.Message) {
 	// The new owner must have every record before it decides a call.
-	d.sendLastRecords()
-	if d.speaksMarks(m.To) && m.Scope == ownership.Primary {
-		d.handOverToMarks(m.Body.(ownership.Transfer).Partition)
+	d.sendLastRecordsLocked()
+	if d.speaksMarksLocked(m.To) && m.Scope == ownership.Primary {
+		d.handOverToMarksLocked(m.Body.(ownership.Transfer).Partition)
 	}
 	d.handedOff++
 	d.handoffs.sent++
-	d.enqueueOwnership(s, m, d.attachment(m))
+	d.enqueueOwnershipLocked(s, m, d.attachmentLocked(m))
 	s.lastTransfer = s.queue[len(s.queue)-1]
 }
 
-// noteCongestion tells the machine which peers have yet to handle a Transfer, if that has changed.
-func (d *Driver) noteCongestion() (changed bool) {
+// noteCongestionLocked tells the machine which peers have yet to handle a Transfer, if that has changed.
+func (d *Driver) noteCongestionLocked() (changed bool) {
 	var congested ownership.Congested
 	for id, s := range d.streams {
 		if s.lastTransfer.pending() {
@@ -114,6 +114,6 @@ func (d *Driver) noteCongestion() (changed bool) {
 	}
 
 	d.congested = congested
-	d.post(congested)
+	d.postLocked(congested)
 	return true
 }

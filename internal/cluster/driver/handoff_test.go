@@ -64,9 +64,9 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 		var in inbox
 		var joined item
 		b.update(func() {
-			s := b.streamTo(a.self)
-			b.enqueue(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
-			b.breakIfFull(s)
+			s := b.streamToLocked(a.self)
+			b.enqueueLocked(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
+			b.breakIfFullLocked(s)
 			if len(s.queue) == 0 {
 				m.t.Fatal("the stream broke")
 			}

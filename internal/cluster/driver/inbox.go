@@ -51,7 +51,8 @@ func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 	return true
 }
 
-// join collects a piece. After the last piece it returns the item, as decodeItems would, and until then nil.
+// join collects a piece. After the last piece it returns the item, as decodeItems would, and until
+// then nil.
 func (in *inbox) join(piece *pieceItem) (it item, ok bool) {
 	in.pieces = append(in.pieces, piece.Bytes...)
 	if !piece.Last {

@@ -31,13 +31,13 @@ var (
 // once they have them, or if no other node is left.
 func (d *Driver) Drain(ctx context.Context) error {
 	d.update(func() {
-		if d.machine != nil && d.authority().Departure() == ownership.Staying {
+		if d.machine != nil && d.authorityLocked().Departure() == ownership.Staying {
 			d.progressAt = d.now()
-			d.post(ownership.Leave{})
+			d.postLocked(ownership.Leave{})
 		}
 	})
-	defer d.update(d.reportMoves)
-	return d.awaitOutcome(ctx, d.drained)
+	defer d.update(d.reportMovesLocked)
+	return d.awaitOutcome(ctx, d.drainedLocked)
 }
 
 // awaitOutcome waits until check, which runs under the lock, reports true, and returns its error.
@@ -59,57 +59,57 @@ func (d *Driver) awaitOutcome(ctx context.Context, check func() (bool, error)) e
 	}
 }
 
-// needed reports whether a node that was told to leave still has counters or a vote that
+// neededLocked reports whether a node that was told to leave still has counters or a vote that
 // another member may need.
-func (d *Driver) needed() bool {
-	if !d.active() {
+func (d *Driver) neededLocked() bool {
+	if !d.activeLocked() {
 		return false
 	}
-	r := d.authority()
-	return r.Departure() == ownership.Draining && r.inCluster() && d.othersMayRun(r.configs()[0])
+	r := d.authorityLocked()
+	return r.Departure() == ownership.Draining && r.inCluster() && d.othersMayRunLocked(r.configs()[0])
 }
 
-// othersMayRun reports whether c has another member that is not known to have ended.
-func (d *Driver) othersMayRun(c *ownership.Config) bool {
+// othersMayRunLocked reports whether c has another member that is not known to have ended.
+func (d *Driver) othersMayRunLocked(c *ownership.Config) bool {
 	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {
 		return m.ID != d.self.ID && m.Status != ownership.Left && !d.dead[m.ID]
 	})
 }
 
-// lastOnItsSide reports whether this node is the last of a provisional group, while the cluster may
+// lastOnItsSideLocked reports whether this node is the last of a provisional group, while the cluster may
 // still run on the other side of a network split. If the node exits now, the group's counts are lost.
-func (d *Driver) lastOnItsSide() bool {
-	if !d.active() {
+func (d *Driver) lastOnItsSideLocked() bool {
+	if !d.activeLocked() {
 		return false
 	}
-	r := d.authority()
+	r := d.authorityLocked()
 	provisional := r.Config(ownership.Provisional) != nil
-	return provisional && r.Departure() == ownership.LastNode && d.othersMayRun(r.Config(ownership.Primary))
+	return provisional && r.Departure() == ownership.LastNode && d.othersMayRunLocked(r.Config(ownership.Primary))
 }
 
-// drained reports whether to stop waiting for the handoff, and with what result.
-func (d *Driver) drained() (bool, error) {
-	if !d.needed() && !d.lastOnItsSide() {
+// drainedLocked reports whether to stop waiting for the handoff, and with what result.
+func (d *Driver) drainedLocked() (bool, error) {
+	if !d.neededLocked() && !d.lastOnItsSideLocked() {
 		return true, nil
 	}
 
 	now := d.now()
 	mayReconnect := now < d.progressAt+reconnectWait
-	mayProgress := now < d.progressAt+stallWait && !d.cutOff()
+	mayProgress := now < d.progressAt+stallWait && !d.cutOffLocked()
 	if mayReconnect || mayProgress {
 		return false, nil
 	}
 
 	// Giving up is an error only if the node had something to hand off.
 	durable, _ := d.ledgerSize()
-	if durable > 0 || slices.ContainsFunc(d.allTables(), hasCounters) {
+	if durable > 0 || slices.ContainsFunc(d.allTablesLocked(), hasCounters) {
 		return true, errNotHandedOff
 	}
 	return true, nil
 }
 
-// cutOff reports whether the node has reached no quorum for reconnectWait.
-func (d *Driver) cutOff() bool { return d.now()-reconnectWait >= d.authority().CutOffAt() }
+// cutOffLocked reports whether the node has reached no quorum for reconnectWait.
+func (d *Driver) cutOffLocked() bool { return d.now()-reconnectWait >= d.authorityLocked().CutOffAt() }
 
 // Resign gives up this node's vote if Drain has not, so that the others keep their majority
 // when it exits. They treat it as down. Resign returns once they have agreed on that.
@@ -122,19 +122,19 @@ func (d *Driver) Resign(ctx context.Context) error {
 	}
 
 	d.update(func() {
-		if d.needed() {
-			d.reportUnfinished()
-			d.post(ownership.Resign{Spent: d.spentEscrow()})
+		if d.neededLocked() {
+			d.reportUnfinishedLocked()
+			d.postLocked(ownership.Resign{Spent: d.spentEscrowLocked()})
 		}
 	})
 
 	err := d.awaitOutcome(ctx, func() (bool, error) {
-		if !d.needed() {
+		if !d.neededLocked() {
 			return true, nil
 		}
 
-		cutOffThroughout := d.authority().CutOffAt() <= began && d.now() >= began+patience
-		if d.cutOff() || cutOffThroughout {
+		cutOffThroughout := d.authorityLocked().CutOffAt() <= began && d.now() >= began+patience
+		if d.cutOffLocked() || cutOffThroughout {
 			return true, nil // a majority elsewhere removes this node by itself
 		}
 		return d.now() >= began+stallWait, errStillVoter
@@ -145,8 +145,8 @@ func (d *Driver) Resign(ctx context.Context) error {
 	return err
 }
 
-// reportUnfinished logs what the node has not handed off.
-func (d *Driver) reportUnfinished() {
+// reportUnfinishedLocked logs what the node has not handed off.
+func (d *Driver) reportUnfinishedLocked() {
 	var owned []int
 	var replicas, strays, counters int
 	for p := range ring.Partitions {
@@ -161,7 +161,7 @@ func (d *Driver) reportUnfinished() {
 		}
 	}
 
-	for _, t := range d.allTables() {
+	for _, t := range d.allTablesLocked() {
 		counters += t.Len()
 	}
 	if len(owned)+replicas+strays == 0 {

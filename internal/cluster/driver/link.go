@@ -74,9 +74,9 @@ func (l *link) supersedes(other *link) bool {
 	return l.peer.Reachable()
 }
 
-// isClone reports whether a process, which calls itself name, has the ID of an older one
+// isCloneLocked reports whether a process, which calls itself name, has the ID of an older one
 // that still runs under another name.
-func (d *Driver) isClone(name string, p ownership.Process) bool {
+func (d *Driver) isCloneLocked(name string, p ownership.Process) bool {
 	older := d.byID[p.ID]
 	if older == nil || older == d.links[name] || older.process.Instance >= p.Instance {
 		return false
@@ -86,15 +86,15 @@ func (d *Driver) isClone(name string, p ownership.Process) bool {
 	}
 
 	// The older process is gone, so the member has restarted under a new name. Switch to its new link.
-	d.tellPeers()
+	d.tellPeersLocked()
 	return false
 }
 
-// followSessions makes the links match the sessions of a view.
-func (d *Driver) followSessions(v *base.View) {
+// followSessionsLocked makes the links match the sessions of a view.
+func (d *Driver) followSessionsLocked(v *base.View) {
 	for name, l := range d.links {
 		if v.Sessions[name] != l.peer {
-			d.noteRefusal(l)
+			d.noteRefusalLocked(l)
 			delete(d.links, name)
 		}
 	}
@@ -104,11 +104,11 @@ func (d *Driver) followSessions(v *base.View) {
 			d.links[name] = &link{peer: peer, address: v.Addresses[name]}
 		}
 	}
-	d.tellPeers()
+	d.tellPeersLocked()
 }
 
-// tellPeers rebuilds byID from the links, and tells the machine if the set of peers has changed.
-func (d *Driver) tellPeers() {
+// tellPeersLocked rebuilds byID from the links, and tells the machine if the set of peers has changed.
+func (d *Driver) tellPeersLocked() {
 	clear(d.byID)
 	d.unidentified = 0
 	for _, l := range d.links {
@@ -127,7 +127,7 @@ func (d *Driver) tellPeers() {
 		Dead:   slices.Sorted(maps.Keys(d.dead)),
 		Exited: slices.Sorted(maps.Keys(d.exits.proven)),
 
-		Unidentified: d.awaitedLinks(),
+		Unidentified: d.awaitedLinksLocked(),
 	}
 	same := slices.Equal(current.Live, d.told.Live) &&
 		slices.Equal(current.Dead, d.told.Dead) &&
@@ -135,12 +135,12 @@ func (d *Driver) tellPeers() {
 		current.Unidentified == d.told.Unidentified
 	if d.machine != nil && !same {
 		d.told = current
-		d.post(current)
+		d.postLocked(current)
 	}
 }
 
-// awaitedLinks counts the links on which no process has answered, although one may be running.
-func (d *Driver) awaitedLinks() (n int) {
+// awaitedLinksLocked counts the links on which no process has answered, although one may be running.
+func (d *Driver) awaitedLinksLocked() (n int) {
 	for _, l := range d.links {
 		if l.process.ID == 0 && !base.Refuses(l.peer) {
 			n++
@@ -149,28 +149,28 @@ func (d *Driver) awaitedLinks() (n int) {
 	return n
 }
 
-// noteRefusal marks a link's member as dead if its address refuses connections. That proves nothing
+// noteRefusalLocked marks a link's member as dead if its address refuses connections. That proves nothing
 // if the member is now reached over another link.
-func (d *Driver) noteRefusal(l *link) {
+func (d *Driver) noteRefusalLocked(l *link) {
 	l.refused = base.Refuses(l.peer)
 	if id := l.process.ID; l.refused && id != 0 && d.byID[id] == l {
 		d.dead[id] = true
 	}
 }
 
-// knows reports whether a node is a member or has a link.
-func (d *Driver) knows(r *routing, id ownership.ID) bool {
+// knowsLocked reports whether a node is a member or has a link.
+func (d *Driver) knowsLocked(r *routing, id ownership.ID) bool {
 	return d.byID[id] != nil || r.member(id) != nil
 }
 
-// forgetPeers drops what the node has for members that the configurations no longer need.
-func (d *Driver) forgetPeers(r *routing) {
-	unknown := func(id ownership.ID, _ bool) bool { return !d.knows(r, id) }
+// forgetPeersLocked drops what the node has for members that the configurations no longer need.
+func (d *Driver) forgetPeersLocked(r *routing) {
+	unknown := func(id ownership.ID, _ bool) bool { return !d.knowsLocked(r, id) }
 	maps.DeleteFunc(d.dead, unknown)
 	maps.DeleteFunc(d.exits.proven, unknown)
-	d.tellPeers()
-	d.probeSoon()
-	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return !d.knows(r, id) })
+	d.tellPeersLocked()
+	d.probeSoonLocked()
+	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return !d.knowsLocked(r, id) })
 	maps.DeleteFunc(d.streams, func(_ ownership.ID, s *stream) bool {
 		needed := r.IsVoter() && r.Votes(s.to)
 		if !needed {
@@ -180,19 +180,19 @@ func (d *Driver) forgetPeers(r *routing) {
 	})
 }
 
-// answered notes which process answers on a link.
-func (d *Driver) answered(l *link, a *answer) {
+// answeredLocked notes which process answers on a link.
+func (d *Driver) answeredLocked(l *link, a *answer) {
 	l.refused = false
 	l.inCluster = a.InCluster
 	l.capabilities = a.Capabilities & capabilities
 	l.clone = a.Process.ID == d.self.ID
 	if l.clone {
-		d.reportClone(l.address)
+		d.reportCloneLocked(l.address)
 		return
 	}
 
 	// Record the protocol last. A publication below would forget it while no link has the process.
-	defer d.noteProtocol(a)
+	defer d.noteProtocolLocked(a)
 	if a.Process == l.process || a.Process.ID == 0 {
 		return
 	}
@@ -200,19 +200,19 @@ func (d *Driver) answered(l *link, a *answer) {
 	// A new process answers at this address. So the link's previous process has ended, and so has any
 	// member that had this address and is not reached at another.
 	if d.byID[l.process.ID] == l {
-		d.noteEnded(l.process)
+		d.noteEndedLocked(l.process)
 	}
 
-	for _, c := range d.authority().configs() {
+	for _, c := range d.authorityLocked().configs() {
 		for _, m := range c.Members {
 			sameAddress := l.address != "" && m.Address == l.address
 			if sameAddress && m.ID != d.self.ID && d.byID[m.ID] == nil {
-				d.noteEnded(m.Process)
+				d.noteEndedLocked(m.Process)
 			}
 		}
 	}
 
 	l.process = a.Process
-	d.noteAlive(a.Process.ID)
-	d.tellPeers()
+	d.noteAliveLocked(a.Process.ID)
+	d.tellPeersLocked()
 }

@@ -156,7 +156,7 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	if !decision.HasCopy {
 		return d.cannotDecide()
 	}
-	d.catchUp(p)
+	d.catchUpLocked(p)
 	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
@@ -164,7 +164,7 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 // newly owned partition need not wait for the background goroutine.
 func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 	if !owned.Has(p) {
-		d.update(func() { d.catchUp(p) })
+		d.update(func() { d.catchUpLocked(p) })
 	}
 }
 

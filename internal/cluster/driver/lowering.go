@@ -53,7 +53,7 @@ func (d *Driver) noteLowering(subject limiter.Subject) {
 
 	d.update(func() {
 		d.loweredIn[p].Store(write.Term)
-		d.request(ownership.Primary, p, ownership.Available)
+		d.requestLocked(ownership.Primary, p, ownership.Available)
 	})
 }
 
@@ -106,8 +106,8 @@ func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept 
 
 		var asked *confirmation
 		d.update(func() {
-			d.flush(ownership.Primary)
-			asked = d.request(ownership.Primary, p, ownership.Available)
+			d.flushLocked(ownership.Primary)
+			asked = d.requestLocked(ownership.Primary, p, ownership.Available)
 		})
 		// Half of the time is left for the answer, or for another owner.
 		confirmed := asked != nil && asked.wait(time.Until(deadline)/2) == nil

@@ -8,8 +8,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Release 0.3 replicates durable counts as marks, each in a request of its own, beside the changes of its
-// table. This file translates between those and the ledger's records. It is idle once all voters are upgraded.
+// Release 0.3 replicates durable counts as marks, each in a request of its own, beside the changes
+// of its table. This file translates between those and the ledger's records. It is idle once all
+// voters are upgraded.
 
 // markPeers is the driver's state for that translation.
 type markPeers struct {
@@ -35,26 +36,27 @@ type markedRecord struct {
 	requests []*confirmation
 }
 
-// speaksRecords reports whether a process is known to understand the ledger's records.
-func (d *Driver) speaksRecords(p ownership.Process) bool { return d.protocols[p] }
+// speaksRecordsLocked reports whether a process is known to understand the ledger's records.
+func (d *Driver) speaksRecordsLocked(p ownership.Process) bool { return d.protocols[p] }
 
-// speaksMarks reports whether a process is known to need marks. Like speaksRecords, it is false for a
-// process that has not answered yet.
-func (d *Driver) speaksMarks(p ownership.Process) bool {
+// speaksMarksLocked reports whether a process is known to need marks. Like speaksRecordsLocked, it
+// is false for a process that has not answered yet.
+func (d *Driver) speaksMarksLocked(p ownership.Process) bool {
 	records, known := d.protocols[p]
 	return known && !records
 }
 
-// noteProtocol records what a process has said about itself.
-func (d *Driver) noteProtocol(a *answer) {
+// noteProtocolLocked records what a process has said about itself.
+func (d *Driver) noteProtocolLocked(a *answer) {
 	if _, known := d.protocols[a.Process]; !known && a.Process.ID != 0 {
 		d.protocols[a.Process] = a.Capabilities&canStoreRecords != 0
 		d.stale = true // so that the ledger is told
 	}
 }
 
-// reviewProtocols forgets the processes that are gone, and reports whether one of the others needs marks.
-func (d *Driver) reviewProtocols(r *routing) (needed bool) {
+// reviewProtocolsLocked forgets the processes that are gone, and reports whether one of the others
+// needs marks.
+func (d *Driver) reviewProtocolsLocked(r *routing) (needed bool) {
 	for p, records := range d.protocols {
 		l := d.byID[p.ID]
 		linked := l != nil && l.process == p
@@ -67,9 +69,9 @@ func (d *Driver) reviewProtocols(r *routing) (needed bool) {
 	return needed
 }
 
-// sendableMessages takes the ledger's messages, but holds back those whose receiver has not answered
+// sendableMessagesLocked takes the ledger's messages, but holds back those whose receiver has not answered
 // yet. Release 0.3 would skip their records, and its answer to a later mark would confirm them too.
-func (d *Driver) sendableMessages() []*ledger.Message {
+func (d *Driver) sendableMessagesLocked() []*ledger.Message {
 	messages := d.o.Ledger.TakeMessages()
 	if len(d.heldMessages) > 0 {
 		messages = append(d.heldMessages, messages...)
@@ -101,8 +103,8 @@ func markOf(e ledger.Entry) limiter.WindowCount {
 	return limiter.WindowCount{ID: e.Key, Window: limiter.Window{Used: e.Units, End: e.End}}
 }
 
-// sendMarks sends the records of a message to a replica of release 0.3.
-func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
+// sendMarksLocked sends the records of a message to a replica of release 0.3.
+func (d *Driver) sendMarksLocked(s *stream, m *ledger.Message) {
 	now := d.o.Clock.Now()
 	for _, r := range m.Records {
 		write := ownership.Write{
@@ -121,13 +123,13 @@ func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
 			c.request.joined = true
 			c.missing = 1
 			s.waiting[d.requests] = c
-			d.enqueue(s, &c.request)
+			d.enqueueLocked(s, &c.request)
 			sent.requests = append(sent.requests, c)
 		}
 
 		// A takeover keeps the higher of a count and its mark, so a refund must lower both. The
 		// requests are joined to the counts, so that they arrive together or not at all.
-		d.enqueue(s, countsOf(now, write, r.Changes))
+		d.enqueueLocked(s, countsOf(now, write, r.Changes))
 		for _, e := range r.Changes {
 			if !ledger.IsMark(e.Key) {
 				continue
@@ -159,8 +161,8 @@ func countsOf(now limiter.Instant, write ownership.Write, entries []ledger.Entry
 	return counts
 }
 
-// collectMarkAcks tells the ledger of the records whose marks have been answered.
-func (d *Driver) collectMarkAcks() {
+// collectMarkAcksLocked tells the ledger of the records whose marks have been answered.
+func (d *Driver) collectMarkAcksLocked() {
 	isOpen := func(c *confirmation) bool { return !c.ended() }
 	for from, records := range d.unconfirmedMarks {
 		var acks ledger.Message
@@ -178,8 +180,9 @@ func (d *Driver) collectMarkAcks() {
 	}
 }
 
-// storeMarks stores the marks that an owner has sent in one transport message, all or none, and then confirms them.
-func (d *Driver) storeMarks(owner ownership.Process, requests []*requestItem) {
+// storeMarksLocked stores the marks that an owner has sent in one transport message, all or none,
+// and then confirms them.
+func (d *Driver) storeMarksLocked(owner ownership.Process, requests []*requestItem) {
 	if len(requests) == 0 {
 		return
 	}
@@ -198,15 +201,15 @@ func (d *Driver) storeMarks(owner ownership.Process, requests []*requestItem) {
 		}
 		d.update(func() {
 			for _, it := range requests {
-				d.reply(owner, it, reply)
+				d.replyLocked(owner, it, reply)
 			}
 		})
 	})
 }
 
-// handOverToMarks prepares this node to be the replica of a partition that it hands to release 0.3.
-func (d *Driver) handOverToMarks(p int) {
-	d.catchUp(p)
+// handOverToMarksLocked prepares this node to be the replica of a partition that it hands to release 0.3.
+func (d *Driver) handOverToMarksLocked(p int) {
+	d.catchUpLocked(p)
 	table := d.scopes[ownership.Primary].copyTable(p)
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.ShareCounts(now, p, table) })
 }

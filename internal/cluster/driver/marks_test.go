@@ -24,8 +24,8 @@ func TestRecordsWaitForTheReplicasProtocol(t *testing.T) {
 		a.update(func() {
 			delete(a.protocols, b.self)
 			kept, err = a.o.Ledger.Do(c.call(7))
-			a.sendRecords()
-			a.noteProtocol(&answer{Process: b.self})
+			a.sendRecordsLocked()
+			a.noteProtocolLocked(&answer{Process: b.self})
 		})
 		testkit.Must(m.t, err)
 		testkit.Must(m.t, kept(defaultDeadline))
@@ -41,7 +41,7 @@ func TestCountAndMarksShareAMessage(t *testing.T) {
 		count := ledger.Entry{Key: c.id(), Value: ledger.Value{Units: 7, End: limiter.LifetimeEnd}}
 		nearlyFull := &stream{queue: []*streamMessage{{items: make([]byte, fullMessageBytes-1)}}, waiting: make(map[uint64]*confirmation)}
 		a.update(func() {
-			a.sendMarks(nearlyFull, &ledger.Message{To: b.self, Records: []ledger.Record{{Changes: []ledger.Entry{count}}}})
+			a.sendMarksLocked(nearlyFull, &ledger.Message{To: b.self, Records: []ledger.Record{{Changes: []ledger.Entry{count}}}})
 		})
 		if len(nearlyFull.queue) != 1 {
 			m.t.Errorf("one record is spread over %d messages", len(nearlyFull.queue))

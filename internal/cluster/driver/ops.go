@@ -17,20 +17,20 @@ type backlog struct {
 	work  [ring.Partitions][]func(limiter.Instant)
 	queue []int // partitions that may have some
 	// imported estimates the counters that queued imports will read from the other scope. That scope
-	// may have been dropped, so allTables does not include them.
+	// may have been dropped, so allTablesLocked does not include them.
 	imported int
 }
 
-// later adds work to a partition's backlog.
-func (d *Driver) later(p int, work func(limiter.Instant)) {
+// laterLocked adds work to a partition's backlog.
+func (d *Driver) laterLocked(p int, work func(limiter.Instant)) {
 	if len(d.backlog.work[p]) == 0 {
 		d.backlog.queue = append(d.backlog.queue, p)
 	}
 	d.backlog.work[p] = append(d.backlog.work[p], work)
 }
 
-// catchUp brings a partition's tables up to date with its headers.
-func (d *Driver) catchUp(p int) {
+// catchUpLocked brings a partition's tables up to date with its headers.
+func (d *Driver) catchUpLocked(p int) {
 	if len(d.backlog.queue) == 0 || len(d.backlog.work[p]) == 0 { // the first test avoids a cache miss
 		return
 	}
@@ -42,7 +42,7 @@ func (d *Driver) catchUp(p int) {
 		do(now)
 	}
 
-	d.adoptChanges(now, p)
+	d.adoptChangesLocked(now, p)
 	for _, t := range d.scopes {
 		if t == nil {
 			continue
@@ -61,21 +61,21 @@ func (d *Driver) catchUp(p int) {
 // batchCounters is about how many counters are moved without releasing the lock.
 const batchCounters = 2048
 
-// batchSize estimates how many partitions together have batchCounters counters.
-func (d *Driver) batchSize() int {
+// batchSizeLocked estimates how many partitions together have batchCounters counters.
+func (d *Driver) batchSizeLocked() int {
 	_, entries := d.ledgerSize()
 	counters := 1 + d.backlog.imported + entries/2 // the table has the owned ones too
-	for _, table := range d.allTables() {
+	for _, table := range d.allTablesLocked() {
 		counters += table.Len()
 	}
 	return max(ring.Partitions/2*batchCounters/counters, 1)
 }
 
-// runBacklogBatch runs the backlog of one batch of partitions.
-func (d *Driver) runBacklogBatch() {
+// runBacklogBatchLocked runs the backlog of one batch of partitions.
+func (d *Driver) runBacklogBatchLocked() {
 	b := &d.backlog
-	for n := d.batchSize(); n > 0 && len(b.queue) > 0; n-- {
-		d.catchUp(b.queue[0])
+	for n := d.batchSizeLocked(); n > 0 && len(b.queue) > 0; n-- {
+		d.catchUpLocked(b.queue[0])
 		b.queue = b.queue[1:]
 	}
 	if len(b.queue) == 0 {
@@ -83,9 +83,9 @@ func (d *Driver) runBacklogBatch() {
 	}
 }
 
-// apply carries out an operation of the machine. in is the event that has caused it.
-func (d *Driver) apply(op ownership.Op, in input) {
-	t := d.tables(op.Scope)
+// applyLocked carries out an operation of the machine. in is the event that has caused it.
+func (d *Driver) applyLocked(op ownership.Op, in input) {
+	t := d.tablesLocked(op.Scope)
 	p := op.Partition
 	h := &t.partitions[p]
 
@@ -99,18 +99,18 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	// will wait in the backlog, or calls would be decided without those counts.
 	mergesOwnStray := op.Kind == ownership.OpMerge && counters == nil
 	if op.Copy.Role != ownership.Owner || mergesOwnStray {
-		d.closePartition(op.Scope, p)
+		d.closePartitionLocked(op.Scope, p)
 	}
 
-	d.separateChanges(op)
-	d.inheritChanges(counters)
+	d.separateChangesLocked(op)
+	d.inheritChangesLocked(counters)
 
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
 		d.handoffs.received++
 	}
 
-	byMarks := transferred && d.speaksMarks(in.event.(*ownership.Message).From)
+	byMarks := transferred && d.speaksMarksLocked(in.event.(*ownership.Message).From)
 
 	// The headers change now, and the tables follow in the backlog.
 	h.copy = op.Copy
@@ -137,20 +137,20 @@ func (d *Driver) apply(op ownership.Op, in input) {
 		d.reopened++
 	}
 
-	d.later(p, func(now limiter.Instant) {
+	d.laterLocked(p, func(now limiter.Instant) {
 		forTable := counters
 		if op.Kind == ownership.OpMerge {
 			merge := in.event.(*ownership.Message).Body.(ownership.Merge)
-			forTable = d.countersToMerge(now, merge, counters)
+			forTable = d.countersToMergeLocked(now, merge, counters)
 		}
 		if op.Kind == ownership.OpDiscard && op.Scope == ownership.Primary {
-			d.forgetChanges(now, p)
+			d.forgetChangesLocked(now, p)
 		}
 		if err := t.apply(now, op, forTable, transferred, other); err != nil {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
-			d.applyToLedger(op, counters, byMarks)
+			d.applyToLedgerLocked(op, counters, byMarks)
 		}
 	})
 
@@ -158,12 +158,12 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	// until Receive returns. And the sender of a Transfer takes the answer as a sign that this node is
 	// ready for more.
 	if counters != nil || transferred || d.mergesOwnBook(op) {
-		d.catchUp(p)
+		d.catchUpLocked(p)
 	}
 
 	d.progressAt = d.now()
 	if op.Scope == ownership.Primary {
-		d.saveHeader(op)
+		d.saveHeaderLocked(op)
 	}
 }
 
@@ -227,46 +227,46 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 	return nil
 }
 
-// attachment returns the counters for a message that carries some, or nil.
-func (d *Driver) attachment(m *ownership.Message) *payload {
+// attachmentLocked returns the counters for a message that carries some, or nil.
+func (d *Driver) attachmentLocked(m *ownership.Message) *payload {
 	p, carries := carriesCounters(m.Body)
-	t := d.tables(m.Scope)
+	t := d.tablesLocked(m.Scope)
 	if !carries {
 		return nil
 	}
 
 	_, isTransfer := m.Body.(ownership.Transfer)
 	if isTransfer && t.tracking {
-		return nil // the receiver is a replica, and closePartition has sent it the last changes
+		return nil // the receiver is a replica, and closePartitionLocked has sent it the last changes
 	}
 
-	d.catchUp(p)
+	d.catchUpLocked(p)
 	table := t.copyTable(p)
 	merge, isMerge := m.Body.(ownership.Merge)
 	if merge.OnlyChanges {
-		table = d.apartTable()
+		table = d.apartTableLocked()
 	} else if isMerge {
 		table = t.spare(&t.strays)
 	}
 
 	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p), LastChange: t.lastChange[p]}
 	if d.published.Load().Apart(m.Scope) {
-		counters.ChangedApart = d.apartTable().State(d.o.Clock.Now(), p)
+		counters.ChangedApart = d.apartTableLocked().State(d.o.Clock.Now(), p)
 	}
 
 	if m.Scope == ownership.Primary {
 		counters.LoweredIn = d.loweredIn[p].Load()
-		d.attachBook(m, counters)
+		d.attachBookLocked(m, counters)
 	}
 	return counters
 }
 
-// gather moves all counters into the primary table, from which the data directory saves them.
-func (d *Driver) gather() {
+// gatherLocked moves all counters into the primary table, from which the data directory saves them.
+func (d *Driver) gatherLocked() {
 	primary := d.scopes[ownership.Primary]
-	config := d.authority().Config(ownership.Primary)
+	config := d.authorityLocked().Config(ownership.Primary)
 	for p := range primary.partitions {
-		d.catchUp(p)
+		d.catchUpLocked(p)
 		if d.store == nil {
 			continue
 		}

@@ -85,9 +85,9 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 		d.update(func() {
 			d.timing.Deadline = deadline
 			if d.machine != nil {
-				d.post(ownership.Deadline(deadline))
+				d.postLocked(ownership.Deadline(deadline))
 			}
-			d.noteTimeout()
+			d.noteTimeoutLocked()
 		})
 	}
 }
@@ -304,8 +304,8 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	class := classOf(call)
 	err = errClosed // unless update runs the function
 	d.update(func() {
-		d.catchUp(p)
-		r := d.authority()
+		d.catchUpLocked(p)
+		r := d.authorityLocked()
 		now := o.clock.Now()
 		var decision ownership.Decision
 		decision, err = o.authorize(r, p, class, now, call)
@@ -323,7 +323,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 
 		err = o.decide(r, &decision, now, call, results)
 		if err == nil && charged(call, results) {
-			kept = o.confirmCharge(decision.Scope, p, class, call, results)
+			kept = o.confirmChargeLocked(decision.Scope, p, class, call, results)
 		}
 	})
 	return kept, err

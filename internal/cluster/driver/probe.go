@@ -20,10 +20,10 @@ type probes struct {
 	next ownership.Time
 }
 
-// unaccounted returns the members that have no link and are not known to be dead.
-func (d *Driver) unaccounted() map[ownership.ID]*ownership.Member {
+// unaccountedLocked returns the members that have no link and are not known to be dead.
+func (d *Driver) unaccountedLocked() map[ownership.ID]*ownership.Member {
 	members := make(map[ownership.ID]*ownership.Member)
-	for _, c := range d.authority().configs() {
+	for _, c := range d.authorityLocked().configs() {
 		for i := range c.Members {
 			m := &c.Members[i]
 			canProbe := m.Status != ownership.Left && m.Address != "" && m.ID != d.self.ID
@@ -35,20 +35,20 @@ func (d *Driver) unaccounted() map[ownership.ID]*ownership.Member {
 	return members
 }
 
-// probeSoon schedules a round of probes, unless one is scheduled already.
-func (d *Driver) probeSoon() {
+// probeSoonLocked schedules a round of probes, unless one is scheduled already.
+func (d *Driver) probeSoonLocked() {
 	if d.probes.next == 0 {
 		d.probes.next = d.now() + probeInterval
 	}
 }
 
-// probe opens, reads and closes the probes, if that is due.
-func (d *Driver) probe() {
+// probeLocked opens, reads and closes the probes, if that is due.
+func (d *Driver) probeLocked() {
 	if d.probes.next == 0 || d.now() < d.probes.next {
 		return
 	}
 
-	wanted := d.unaccounted()
+	wanted := d.unaccountedLocked()
 	settings := d.view.Load().Settings
 	maps.DeleteFunc(d.probes.byID, func(id ownership.ID, peer base.Peer) bool {
 		if wanted[id] == nil {
@@ -62,29 +62,29 @@ func (d *Driver) probe() {
 		return
 	}
 
-	d.probeSoon()
+	d.probeSoonLocked()
 	for id, m := range wanted {
 		peer := d.probes.byID[id]
 		switch {
 		case m.Address == settings.Address, hasExited(peer):
 			// This node has taken over the member's address, or has seen its process end.
-			d.noteEnded(m.Process)
+			d.noteEndedLocked(m.Process)
 		case peer == nil:
 			d.probes.byID[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
 		case base.Refuses(peer):
 			// A firewall can refuse connections too, so this is no proof of an exit.
 			d.dead[id] = true
 		default:
-			d.exchange(peer, header{}, nil, probeInterval, func(a *answer) {
+			d.exchangeLocked(peer, header{}, nil, probeInterval, func(a *answer) {
 				anotherAnswers := a != nil && a.Process.ID != 0 && a.Process.ID != id
 				if anotherAnswers && d.byID[id] == nil {
-					d.noteEnded(m.Process)
-					d.tellPeers()
+					d.noteEndedLocked(m.Process)
+					d.tellPeersLocked()
 				}
 			})
 		}
 	}
-	d.tellPeers()
+	d.tellPeersLocked()
 }
 
 func (p *probes) close() {

@@ -35,25 +35,25 @@ func (r *routing) member(id ownership.ID) *ownership.Member {
 	return r.Config(ownership.Primary).Member(id)
 }
 
-// authority returns the result of all steps so far, and publishes it first if necessary.
-func (d *Driver) authority() *routing {
-	d.publishIfStale()
+// authorityLocked returns the result of all steps so far, and publishes it first if necessary.
+func (d *Driver) authorityLocked() *routing {
+	d.publishIfStaleLocked()
 	return d.published.Load()
 }
 
-func (d *Driver) publishIfStale() {
+func (d *Driver) publishIfStaleLocked() {
 	if d.stale {
-		d.publish()
+		d.publishLocked()
 	}
 }
 
-// publish makes the machine's current authority visible to the ledger and to checks, and wakes the
+// publishLocked makes the machine's current authority visible to the ledger and to checks, and wakes the
 // callers of await.
-func (d *Driver) publish() {
+func (d *Driver) publishLocked() {
 	d.stale = false
 	next := &routing{Authority: d.machine.Authority()}
 	if next.Config(ownership.Provisional) != nil {
-		next.owned[ownership.Provisional] = d.tables(ownership.Provisional).owned
+		next.owned[ownership.Provisional] = d.tablesLocked(ownership.Provisional).owned
 	} else {
 		d.scopes[ownership.Provisional] = nil
 	}
@@ -61,11 +61,11 @@ func (d *Driver) publish() {
 	next.owned[ownership.Primary] = d.o.Table
 
 	previous := d.published.Load()
-	d.noteLastChanges(previous, next)
-	d.noteTurbulence(previous, next)
+	d.noteLastChangesLocked(previous, next)
+	d.noteTurbulenceLocked(previous, next)
 
 	// The ledger checks each durable call again, so it must know the authority before the calls do.
-	keepMarks := d.reviewProtocols(next)
+	keepMarks := d.reviewProtocolsLocked(next)
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		m.KeepMarks(keepMarks)
 		m.Follow(now, next.Authority)
@@ -75,14 +75,14 @@ func (d *Driver) publish() {
 	d.exactUntil.Store(int64(next.ExactUntil()))
 
 	if previous == nil {
-		d.reconfigured(next)
+		d.reconfiguredLocked(next)
 	} else if !next.sameConfigs(previous) {
-		d.noteUnlisted(previous, next)
-		d.reportConfig(previous, next)
-		d.reconfigured(next)
+		d.noteUnlistedLocked(previous, next)
+		d.reportConfigLocked(previous, next)
+		d.reconfiguredLocked(next)
 	}
 
-	d.reportLease(next)
+	d.reportLeaseLocked(next)
 	close(d.changed)
 	d.changed = make(chan struct{})
 }
@@ -93,8 +93,8 @@ func (r *routing) sameConfigs(other *routing) bool {
 		r.Config(ownership.Provisional) == other.Config(ownership.Provisional)
 }
 
-// reconfigured handles a new configuration in either scope.
-func (d *Driver) reconfigured(r *routing) {
+// reconfiguredLocked handles a new configuration in either scope.
+func (d *Driver) reconfiguredLocked(r *routing) {
 	for i, t := range d.scopes {
 		if t == nil {
 			continue
@@ -107,13 +107,13 @@ func (d *Driver) reconfigured(r *routing) {
 		t.track(canTrack && needsChanges)
 	}
 
-	d.forgetPeers(r)
-	d.noteTimeout()
+	d.forgetPeersLocked(r)
+	d.noteTimeoutLocked()
 	base.Signal(d.chores)
 }
 
-// noteTimeout recomputes the result of Timeout.
-func (d *Driver) noteTimeout() {
+// noteTimeoutLocked recomputes the result of Timeout.
+func (d *Driver) noteTimeoutLocked() {
 	owners := 1
 	if v := d.view.Load(); v != nil {
 		owners += len(v.Sessions)

@@ -11,22 +11,22 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 	a := answer{Capabilities: capabilities}
 	items, ok := decodePrefix(message, h.code)
 	d.update(func() {
-		if !ok || !d.active() {
+		if !ok || !d.activeLocked() {
 			return
 		}
 
 		a.Process = d.self
-		a.InCluster = d.authority().inCluster()
-		a.Time = d.timestamp()
+		a.InCluster = d.authorityLocked().inCluster()
+		a.Time = d.timestampLocked()
 
 		switch {
 		case h.Evict != nil:
-			err := d.evict(*h.Evict)
+			err := d.evictLocked(*h.Evict)
 			a.Accepted = true
 			a.Refusal = refusalCode(err)
 		case h.From.ID == 0:
 		// A client asks only for the time.
-		case h.From.ID == d.self.ID || d.isClone(from, h.From):
+		case h.From.ID == d.self.ID || d.isCloneLocked(from, h.From):
 			// The sender runs on a copy of a member's data directory, and must not vote in its place.
 		case !a.InCluster && d.byID[h.From.ID] == nil:
 			// A new node must not adopt a cluster that it cannot answer. It could neither join
@@ -34,10 +34,10 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 		case h.Number == 0:
 			// Greetings, heartbeats and Paxos messages belong to no stream.
 			a.Accepted = true
-			d.deliver(h.From, new(inbox), items)
+			d.deliverLocked(h.From, new(inbox), items)
 		case h.To == d.self:
 			// The condition rejects a stream that was meant for an earlier process at this address.
-			d.receiveForStream(&h, items, &a)
+			d.receiveForStreamLocked(&h, items, &a)
 		}
 
 		// A peer that sends messages has become active, and will now identify itself if it is greeted.
@@ -49,29 +49,29 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }
 
-// receiveForStream passes a transport message to the inbox of its sender. A sender that has restarted
-// gets a new inbox, and late messages from its previous process are refused.
-func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
+// receiveForStreamLocked passes a transport message to the inbox of its sender. A sender that has
+// restarted gets a new inbox, and late messages from its previous process are refused.
+func (d *Driver) receiveForStreamLocked(h *header, items []byte, a *answer) {
 	in := d.inboxes[h.From.ID]
 	if in == nil || in.from.Instance < h.From.Instance {
 		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
 		d.inboxes[h.From.ID] = in
 	}
 	if in.from == h.From {
-		a.Accepted = in.accept(h, items, func(items []byte) { d.deliver(h.From, in, items) })
+		a.Accepted = in.accept(h, items, func(items []byte) { d.deliverLocked(h.From, in, items) })
 	}
 }
 
-// deliver handles the items of one transport message in order.
-func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
+// deliverLocked handles the items of one transport message in order.
+func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) {
 	// A message shows that a member that was taken for dead is alive. But if its address still refuses
 	// connections, the message may have been sent just before the process ended.
 	l := d.byID[from.ID]
 	refuses := l != nil && l.refused
 	if d.dead[from.ID] && !refuses {
-		d.noteAlive(from.ID)
-		d.tellPeers()
-		d.probeSoon()
+		d.noteAliveLocked(from.ID)
+		d.tellPeersLocked()
+		d.probeSoonLocked()
 	}
 
 	// Marks are collected, so that those of one record are stored in one write.
@@ -81,30 +81,30 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 			it, ok = in.join(piece)
 		}
 		if !ok {
-			d.log.Error("ignoring a malformed message of a peer", "member", d.authority().name(from.ID))
+			d.log.Error("ignoring a malformed message of a peer", "member", d.authorityLocked().name(from.ID))
 			break
 		}
 		switch it := it.(type) {
 		case *ownershipItem:
-			d.storeMarks(from, marks) // the message may read or replace their book
+			d.storeMarksLocked(from, marks) // the message may read or replace their book
 			marks = nil
 			it.From = from
 			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
-			d.run()
+			d.runLocked()
 		case *recordsItem:
-			d.receiveRecords(from, it)
+			d.receiveRecordsLocked(from, it)
 		case *changesItem:
-			d.receiveChanges(from, it)
+			d.receiveChangesLocked(from, it)
 		case *missedItem:
-			d.receiveMissed(from, it)
+			d.receiveMissedLocked(from, it)
 		case *requestItem:
-			answered := d.receiveRequest(from, it)
+			answered := d.receiveRequestLocked(from, it)
 			if !answered {
 				marks = append(marks, it)
 			}
 		case *confirmItem:
-			d.receiveConfirm(from, it)
+			d.receiveConfirmLocked(from, it)
 		}
 	}
-	d.storeMarks(from, marks)
+	d.storeMarksLocked(from, marks)
 }

@@ -18,61 +18,61 @@ func (d *Driver) recordSender() {
 			return
 		case <-d.o.Ledger.Messages():
 			runtime.Gosched()   // so that the calls that are ready to run share this update
-			d.update(func() {}) // every update begins with sendRecords
+			d.update(func() {}) // every update begins with sendRecordsLocked
 		}
 	}
 }
 
-// sendRecords puts the ledger's messages on the streams.
-func (d *Driver) sendRecords() {
-	for _, m := range d.sendableMessages() {
-		s := d.streamTo(m.To)
+// sendRecordsLocked puts the ledger's messages on the streams.
+func (d *Driver) sendRecordsLocked() {
+	for _, m := range d.sendableMessagesLocked() {
+		s := d.streamToLocked(m.To)
 		if s == nil || s.broken[ownership.Primary] == m.Version {
 			continue
 		}
 
 		// A record builds on its partition's snapshot, which may still be waiting for a batch.
 		for i := range m.Records {
-			d.expedite(s, ownership.Primary, m.Records[i].Partition)
+			d.expediteLocked(s, ownership.Primary, m.Records[i].Partition)
 		}
-		if d.speaksMarks(m.To) {
-			d.sendMarks(s, m)
+		if d.speaksMarksLocked(m.To) {
+			d.sendMarksLocked(s, m)
 		} else {
-			d.enqueue(s, (*recordsItem)(m))
+			d.enqueueLocked(s, (*recordsItem)(m))
 		}
 	}
 }
 
-// sendLastRecords queues the records of all calls that the table decided before a partition was closed
-// for a handoff.
-func (d *Driver) sendLastRecords() {
+// sendLastRecordsLocked queues the records of all calls that the table decided before a partition
+// was closed for a handoff.
+func (d *Driver) sendLastRecordsLocked() {
 	d.o.Ledger.Step(func(*ledger.Machine, limiter.Instant) {}) // waits for a call in progress
-	d.sendRecords()
+	d.sendRecordsLocked()
 }
 
-// receiveRecords passes a peer's records and acknowledgments to the ledger. It first runs the backlog
-// of their partitions, so that the records are applied to the current books.
-func (d *Driver) receiveRecords(from ownership.Process, it *recordsItem) {
-	r := d.authority()
+// receiveRecordsLocked passes a peer's records and acknowledgments to the ledger. It first runs the
+// backlog of their partitions, so that the records are applied to the current books.
+func (d *Driver) receiveRecordsLocked(from ownership.Process, it *recordsItem) {
+	r := d.authorityLocked()
 	for i := range it.Records {
 		p := it.Records[i].Partition
-		d.catchUp(p)
+		d.catchUpLocked(p)
 		if s := d.streams[from.ID]; s != nil && r.Role(ownership.Primary, p) == ownership.None {
 			// This node has dropped its copy. The owner's call waits until the Drop is acknowledged.
-			d.expedite(s, ownership.Primary, p)
+			d.expediteLocked(s, ownership.Primary, p)
 		}
 	}
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Receive(now, from, (*ledger.Message)(it)) })
 }
 
-// attachBook adds the ledger's part to the counters of a snapshot, a stray or a handoff.
-func (d *Driver) attachBook(message *ownership.Message, counters *payload) {
+// attachBookLocked adds the ledger's part to the counters of a snapshot, a stray or a handoff.
+func (d *Driver) attachBookLocked(message *ownership.Message, counters *payload) {
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		var book *ledger.Book
 		if _, isStray := message.Body.(ownership.Merge); isStray {
 			book = m.Stray(now, counters.Partition)
 		} else {
-			if !d.speaksRecords(message.To) {
+			if !d.speaksRecordsLocked(message.To) {
 				m.MarkReceipts(now, counters.Partition)
 			}
 			header := d.scopes[ownership.Primary].partitions[counters.Partition].copy
@@ -80,14 +80,14 @@ func (d *Driver) attachBook(message *ownership.Message, counters *payload) {
 			book = m.Snapshot(header)
 		}
 		counters.Book = book.Append(nil)
-		if !d.speaksRecords(message.To) {
+		if !d.speaksRecordsLocked(message.To) {
 			counters.attachMarks(now, book)
 		}
 	})
 }
 
-// applyToLedger is the ledger's part of an operation in the primary scope. counters may be nil.
-func (d *Driver) applyToLedger(op ownership.Op, counters *payload, handedOverByMarks bool) {
+// applyToLedgerLocked is the ledger's part of an operation in the primary scope. counters may be nil.
+func (d *Driver) applyToLedgerLocked(op ownership.Op, counters *payload, handedOverByMarks bool) {
 	hasStray := d.scopes[ownership.Primary].partitions[op.Partition].hasStray
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		var book *ledger.Book
@@ -114,9 +114,10 @@ func (d *Driver) mergesOwnBook(op ownership.Op) (merges bool) {
 	return merges
 }
 
-// releaseBooks lets the ledger delete the entries of a partition that it no longer needs. It does nothing
-// while the partition has a stray, or a removed header that describes the entries may still be on disk.
-func (d *Driver) releaseBooks(p int) {
+// releaseBooksLocked lets the ledger delete the entries of a partition that it no longer needs. It
+// does nothing while the partition has a stray, or a removed header that describes the entries may
+// still be on disk.
+func (d *Driver) releaseBooksLocked(p int) {
 	h := &d.scopes[ownership.Primary].partitions[p]
 	if h.stray == nil && !h.hasStray && d.dropping[p] == 0 {
 		d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { m.Release(p, h.copy.Role != ownership.None) })

@@ -18,8 +18,8 @@ type repair struct {
 	term    uint64
 }
 
-// applyChange applies a change to this node's replica.
-func (d *Driver) applyChange(now limiter.Instant, from ownership.Process, it *changesItem, c *change) {
+// applyChangeLocked applies a change to this node's replica.
+func (d *Driver) applyChangeLocked(now limiter.Instant, from ownership.Process, it *changesItem, c *change) {
 	t := d.scopes[it.Scope]
 	p := c.Partition
 
@@ -35,7 +35,7 @@ func (d *Driver) applyChange(now limiter.Instant, from ownership.Process, it *ch
 	case err == nil && c.Number == t.lastChange[p]+1:
 		t.lastChange[p] = c.Number
 	default:
-		d.askForCopy(from, it.Scope, p, repair{version: it.Version, term: c.Term})
+		d.askForCopyLocked(from, it.Scope, p, repair{version: it.Version, term: c.Term})
 	}
 }
 
@@ -45,10 +45,10 @@ func (t *tables) noteCopy(p int, lastChange uint64) {
 	delete(t.repairs, p)
 }
 
-// askForCopy asks the owner for a full copy of a partition, unless the same request is still open.
-func (d *Driver) askForCopy(owner ownership.Process, scope ownership.Scope, p int, request repair) {
+// askForCopyLocked asks the owner for a full copy of a partition, unless the same request is still open.
+func (d *Driver) askForCopyLocked(owner ownership.Process, scope ownership.Scope, p int, request repair) {
 	t := d.scopes[scope]
-	s := d.streamTo(owner)
+	s := d.streamToLocked(owner)
 	if s == nil || t.repairs[p] == request {
 		return
 	}
@@ -57,29 +57,29 @@ func (d *Driver) askForCopy(owner ownership.Process, scope ownership.Scope, p in
 	}
 	t.repairs[p] = request
 	d.log.Debug("a replica has missed a change; asking for a full copy", "partition", p)
-	d.enqueue(s, &missedItem{Scope: scope, Partition: p})
+	d.enqueueLocked(s, &missedItem{Scope: scope, Partition: p})
 }
 
-// receiveMissed schedules the copy that a replica asks for. It is paced like a snapshot.
-func (d *Driver) receiveMissed(from ownership.Process, it *missedItem) {
-	if s := d.streamTo(from); s != nil && !slices.Contains(s.missed, *it) {
+// receiveMissedLocked schedules the copy that a replica asks for. It is paced like a snapshot.
+func (d *Driver) receiveMissedLocked(from ownership.Process, it *missedItem) {
+	if s := d.streamToLocked(from); s != nil && !slices.Contains(s.missed, *it) {
 		s.missed = append(s.missed, *it)
 	}
 }
 
-// enqueueCopy queues the full copy that a replica has asked for. It reports false if either node
+// enqueueCopyLocked queues the full copy that a replica has asked for. It reports false if either node
 // no longer has its role.
-func (d *Driver) enqueueCopy(s *stream, m missedItem) bool {
-	r := d.authority()
+func (d *Driver) enqueueCopyLocked(s *stream, m missedItem) bool {
+	r := d.authorityLocked()
 	w, replicas, _ := r.Header(m.Scope, m.Partition, ownership.Available)
-	if !slices.Contains(replicas, s.to.ID) || d.replicaStream(r, m.Scope, s.to.ID) != s {
+	if !slices.Contains(replicas, s.to.ID) || d.replicaStreamLocked(r, m.Scope, s.to.ID) != s {
 		return false
 	}
 
-	d.catchUp(m.Partition)
+	d.catchUpLocked(m.Partition)
 	t := d.scopes[m.Scope]
 	state := t.owned.State(d.o.Clock.Now(), m.Partition)
-	d.enqueue(s, &changesItem{
+	d.enqueueLocked(s, &changesItem{
 		Scope:   m.Scope,
 		Version: w.Version,
 		Full:    true,

@@ -8,23 +8,23 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// flush queues the changed counters of a scope for their replicas.
-func (d *Driver) flush(scope ownership.Scope) {
-	r := d.authority() // publishing can drop the provisional tables, so it comes first
+// flushLocked queues the changed counters of a scope for their replicas.
+func (d *Driver) flushLocked(scope ownership.Scope) {
+	r := d.authorityLocked() // publishing can drop the provisional tables, so it comes first
 	t := d.scopes[scope]
 	if t != nil && t.tracking {
-		d.sendChanges(r, scope, replication.Flush{})
+		d.sendChangesLocked(r, scope, replication.Flush{})
 	}
 }
 
-// closePartition stops the table from deciding a partition, and queues its last changes for
+// closePartitionLocked stops the table from deciding a partition, and queues its last changes for
 // the replicas. It goes by the published authority, in which the node is still the owner.
-func (d *Driver) closePartition(scope ownership.Scope, p int) {
+func (d *Driver) closePartitionLocked(scope ownership.Scope, p int) {
 	t := d.scopes[scope]
 	if !t.owned.Has(p) {
 		return
 	}
-	d.sendChanges(d.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
+	d.sendChangesLocked(d.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
 }
 
 // changeBatch collects the changes for one replica.
@@ -35,27 +35,27 @@ type changeBatch struct {
 
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
-// takesEdits reports whether the changes of a partition may be sent as edits.
-func (d *Driver) takesEdits(r *routing, scope ownership.Scope, p int) bool {
+// takesEditsLocked reports whether the changes of a partition may be sent as edits.
+func (d *Driver) takesEditsLocked(r *routing, scope ownership.Scope, p int) bool {
 	if r.Apart(scope) {
-		return false // the apartTable has nothing to apply them to
+		return false // the apartTableLocked has nothing to apply them to
 	}
 	_, replicas, _ := r.Header(scope, p, ownership.Available)
 	for _, id := range replicas {
-		if s := d.streams[id]; s == nil || !d.can(s, canApplyEdits) {
+		if s := d.streams[id]; s == nil || !d.canLocked(s, canApplyEdits) {
 			return false
 		}
 	}
 	return true
 }
 
-// sendChanges runs a flush of a scope's table, and queues the changes for the replicas.
-func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replication.Flush) {
+// sendChangesLocked runs a flush of a scope's table, and queues the changes for the replicas.
+func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush replication.Flush) {
 	t := d.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {
-		if s := d.replicaStream(r, scope, id); s != nil {
-			d.enqueue(s, &b.changesItem) // which encodes it at once
+		if s := d.replicaStreamLocked(r, scope, id); s != nil {
+			d.enqueueLocked(s, &b.changesItem) // which encodes it at once
 		}
 		delete(batches, id)
 		clear(b.Changes)
@@ -64,11 +64,11 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replicatio
 		changeBatches.Put(b)
 	}
 
-	flush.TakesEdits = func(p int) bool { return d.takesEdits(r, scope, p) }
+	flush.TakesEdits = func(p int) bool { return d.takesEditsLocked(r, scope, p) }
 	flush.Visit = func(p int, state []byte) {
 		t.lastChange[p]++
-		d.noteChanges(r, scope, p, state)
-		if len(state) >= worthAPause && !d.takesEdits(r, scope, p) {
+		d.noteChangesLocked(r, scope, p, state)
+		if len(state) >= worthAPause && !d.takesEditsLocked(r, scope, p) {
 			d.noteFlushed(len(state))
 		}
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
@@ -94,10 +94,10 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replicatio
 	}
 }
 
-// replicaStream returns the stream to a replica, or nil if that is broken in this epoch.
-func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.ID) *stream {
+// replicaStreamLocked returns the stream to a replica, or nil if that is broken in this epoch.
+func (d *Driver) replicaStreamLocked(r *routing, scope ownership.Scope, id ownership.ID) *stream {
 	c := r.Config(scope)
-	s := d.streamTo(c.Member(id).Process)
+	s := d.streamToLocked(c.Member(id).Process)
 	if s == nil || s.broken[scope] == c.Version {
 		return nil
 	}
@@ -108,9 +108,9 @@ func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.I
 // misses the CPU cache, and in a short loop the processor overlaps those misses.
 const changesPerPrefetch = 32
 
-// receiveChanges applies the changes of the partitions that this node replicates for their sender.
-func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
-	r := d.authority()
+// receiveChangesLocked applies the changes of the partitions that this node replicates for their sender.
+func (d *Driver) receiveChangesLocked(from ownership.Process, it *changesItem) {
+	r := d.authorityLocked()
 	t := d.scopes[it.Scope]
 	now := d.o.Clock.Now()
 
@@ -123,12 +123,12 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	current := it.Changes[:0]
 	for _, c := range it.Changes {
 		if r.Follows(it.Scope, c.Partition, c.Term) {
-			d.catchUp(c.Partition)
+			d.catchUpLocked(c.Partition)
 			t.move(now, c.Partition, inReplicas)
 
 			// A full copy also has counters that no call has changed.
 			if !it.Full {
-				d.noteChanges(r, it.Scope, c.Partition, c.State)
+				d.noteChangesLocked(r, it.Scope, c.Partition, c.State)
 			}
 			current = append(current, c)
 		}
@@ -139,7 +139,7 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 			t.replicas.PrefetchChanges(c.State)
 		}
 		for i := range changes {
-			d.applyChange(now, from, it, &changes[i])
+			d.applyChangeLocked(now, from, it, &changes[i])
 		}
 	}
 }

@@ -20,8 +20,8 @@ type reporter struct {
 	progressAt ownership.Time
 }
 
-// reportConfig logs how the members have changed.
-func (d *Driver) reportConfig(previous, next *routing) {
+// reportConfigLocked logs how the members have changed.
+func (d *Driver) reportConfigLocked(previous, next *routing) {
 	if c := next.Config(ownership.Provisional); c != nil && previous.Config(ownership.Provisional) == nil {
 		d.log.Warn("no majority has returned; the nodes on this side now admit `on_cut: available` limits in full", "nodes", names(c, ownership.Active))
 	}
@@ -31,22 +31,22 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		return
 	}
 	d.log.Debug("members agreed on a new epoch", "epoch", after.Epoch, "lease", after.Lease)
-	d.reportStatuses(before, next)
-	d.reportEvictions(before, after)
+	d.reportStatusesLocked(before, next)
+	d.reportEvictionsLocked(before, after)
 }
 
-// isEarlierRun reports whether m is a former member that had this node's name.
-func (d *Driver) isEarlierRun(m ownership.Member) bool {
+// isEarlierRunLocked reports whether m is a former member that had this node's name.
+func (d *Driver) isEarlierRunLocked(m ownership.Member) bool {
 	return m.Name == d.view.Load().Self && m.ID != d.self.ID
 }
 
-// reportStatuses logs the members that are new, or whose status has changed.
-func (d *Driver) reportStatuses(before *ownership.Config, next *routing) {
+// reportStatusesLocked logs the members that are new, or whose status has changed.
+func (d *Driver) reportStatusesLocked(before *ownership.Config, next *routing) {
 	for _, m := range next.Config(ownership.Primary).Members {
 		old := before.Member(m.ID)
 		unchanged := old != nil && old.Status == m.Status
 		switch {
-		case unchanged, d.isEarlierRun(m):
+		case unchanged, d.isEarlierRunLocked(m):
 		case m.Instance == 0: // a placeholder for a node that has yet to join
 		case m.Status == ownership.Down && m.ID == d.self.ID && next.Departure() != ownership.Staying:
 			d.log.Warn("the other members have marked this node as down while it leaves")
@@ -71,13 +71,13 @@ func (d *Driver) reportStatuses(before *ownership.Config, next *routing) {
 	}
 }
 
-// reportEvictions logs the members that a new configuration has dropped although they did not leave.
-func (d *Driver) reportEvictions(before, after *ownership.Config) {
+// reportEvictionsLocked logs the members that a new configuration has dropped although they did not leave.
+func (d *Driver) reportEvictionsLocked(before, after *ownership.Config) {
 	var exited []string
 	for _, m := range before.Members {
 		returned := slices.ContainsFunc(after.Members, func(o ownership.Member) bool { return o.Name == m.Name })
 		switch {
-		case m.Status == ownership.Left || after.Member(m.ID) != nil || d.isEarlierRun(m):
+		case m.Status == ownership.Left || after.Member(m.ID) != nil || d.isEarlierRunLocked(m):
 		case d.exits.proven[m.ID]:
 			d.log.Info("member exited without a handoff, and was evicted", "member", m.Name)
 			exited = append(exited, m.Name)
@@ -97,7 +97,7 @@ func (d *Driver) reportEvictions(before, after *ownership.Config) {
 // reportAfter is how long partitions must have been at rest before their moves are logged.
 const reportAfter = 250 * time.Millisecond
 
-func (d *Driver) reportMoves() {
+func (d *Driver) reportMovesLocked() {
 	if d.handedOff > 0 {
 		d.log.Info("counters handed off", "partitions", d.handedOff)
 	}
@@ -108,8 +108,8 @@ func (d *Driver) reportMoves() {
 	d.reopened = 0
 }
 
-// reportLease records whether the node has a lease, and logs when it loses or regains its majority.
-func (d *Driver) reportLease(r *routing) {
+// reportLeaseLocked records whether the node has a lease, and logs when it loses or regains its majority.
+func (d *Driver) reportLeaseLocked(r *routing) {
 	has := r.HasLease(ownership.Primary, d.now())
 	switch {
 	case has:
@@ -122,9 +122,9 @@ func (d *Driver) reportLease(r *routing) {
 
 	// A lease also lapses for a moment when the members change. Checks wait for that to end, so warn
 	// only if the node reaches no quorum either.
-	cutOff := d.leaseLost && r.CutOffAt() != ownership.Never
+	cutOffLocked := d.leaseLost && r.CutOffAt() != ownership.Never
 	switch {
-	case cutOff && !d.cutOffReported:
+	case cutOffLocked && !d.cutOffReported:
 		d.cutOffReported = true
 		d.log.Warn("this node has lost contact with a majority of the members; limits are reduced to its share")
 	case has && d.cutOffReported:
@@ -133,7 +133,7 @@ func (d *Driver) reportLease(r *routing) {
 	}
 }
 
-func (d *Driver) reportClone(address string) {
+func (d *Driver) reportCloneLocked(address string) {
 	if !d.cloneReported {
 		d.cloneReported = true
 		d.log.Error("another node runs on a copy of this node's data directory; stop the one that started later, and give it an empty directory", "address", address)

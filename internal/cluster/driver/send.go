@@ -7,15 +7,15 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// dispatch queues an ownership message: for this node's machine, on a stream, or on a link. An
+// dispatchLocked queues an ownership message: for this node's machine, on a stream, or on a link. An
 // unordered message for a member without a link is dropped.
-func (d *Driver) dispatch(m ownership.Message) {
+func (d *Driver) dispatchLocked(m ownership.Message) {
 	l := d.byID[m.To.ID]
 	switch {
 	case m.To.ID == d.self.ID:
-		d.post(&m)
+		d.postLocked(&m)
 	case m.Ordered():
-		d.dispatchOrdered(&m)
+		d.dispatchOrderedLocked(&m)
 	case l != nil:
 		if _, isHeartbeat := m.Body.(ownership.Heartbeat); isHeartbeat {
 			l.heartbeats[m.Scope] = &ownershipItem{Message: m}
@@ -28,27 +28,27 @@ func (d *Driver) dispatch(m ownership.Message) {
 	}
 }
 
-// send publishes the authority, and then sends what is queued.
-func (d *Driver) send() {
+// sendLocked publishes the authority, and then sends what is queued.
+func (d *Driver) sendLocked() {
 	// A message may tell a peer that this node has given up a partition or its lease. Checks must see
 	// that before the peer can act on it.
-	d.publishIfStale()
+	d.publishIfStaleLocked()
 
-	active := d.active()
+	active := d.activeLocked()
 	for _, l := range d.links {
 		switch {
 		case !active:
 			l.takeUnsent() // discards them
 		case l.process.ID == 0:
-			d.greet(l)
+			d.greetLocked(l)
 		default:
-			d.sendUnordered(l)
+			d.sendUnorderedLocked(l)
 		}
 	}
 
 	for id, s := range d.streams {
 		if l := d.byID[id]; active && l != nil && l.process == s.to {
-			d.pump(s, l)
+			d.pumpLocked(s, l)
 		}
 	}
 }
@@ -70,8 +70,8 @@ func (l *link) takeUnsent() (items []byte) {
 // each link may have one. Further ones would only pile up at peers that are overloaded.
 const heartbeatsInFlight = 32
 
-// sendUnordered sends a link's Paxos messages, and its heartbeats unless it has too many in flight.
-func (d *Driver) sendUnordered(l *link) {
+// sendUnorderedLocked sends a link's Paxos messages, and its heartbeats unless it has too many in flight.
+func (d *Driver) sendUnorderedLocked(l *link) {
 	onlyHeartbeats := len(l.unsent) == 0
 	tooManyInFlight := l.unanswered*len(d.links) >= heartbeatsInFlight
 	if onlyHeartbeats && tooManyInFlight {
@@ -85,15 +85,15 @@ func (d *Driver) sendUnordered(l *link) {
 
 	l.unanswered++
 	within := max(d.published.Load().Config(ownership.Primary).Lease, d.Timeout())
-	d.transmit(l, header{}, func() []byte { return items }, within, func(bool) { l.unanswered-- })
+	d.transmitLocked(l, header{}, func() []byte { return items }, within, func(bool) { l.unanswered-- })
 }
 
 // greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
 // sending its own greeting.
 const greetInterval = 250 * time.Millisecond
 
-// greet sends an empty transport message to learn which process answers on a link, if that is due.
-func (d *Driver) greet(l *link) {
+// greetLocked sends an empty transport message to learn which process answers on a link, if that is due.
+func (d *Driver) greetLocked(l *link) {
 	up := l.peer.Reachable()
 	justConnected := up && !l.greetedUp
 	if l.greeting || (!justConnected && d.now() < l.greetAt) {
@@ -102,7 +102,7 @@ func (d *Driver) greet(l *link) {
 	l.greeting = true
 	l.greetedUp = up
 	l.greetAt = d.now() + greetInterval
-	d.transmit(l, header{}, nil, answerTimeout, func(bool) { l.greeting = false })
+	d.transmitLocked(l, header{}, nil, answerTimeout, func(bool) { l.greeting = false })
 }
 
 // answerTimeout bounds the wait for an answer. A broken connection fails a transport message sooner.
@@ -122,9 +122,9 @@ func (d *Driver) query(peer base.Peer, h *header) (a answer, ok bool) {
 	return a, ok
 }
 
-// exchange posts a transport message from a new goroutine. That goroutine calls items, which may be
+// exchangeLocked posts a transport message from a new goroutine. That goroutine calls items, which may be
 // nil, without the lock. It then calls done under the lock, with the answer or with nil after a failure.
-func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
+func (d *Driver) exchangeLocked(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
 	h.From = d.self
 	deadline := time.Now().Add(within)
 	d.running.Go(func() {
@@ -144,14 +144,14 @@ func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within 
 	})
 }
 
-// transmit is exchange on a link. done is told whether the peer has accepted the transport message.
-func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
+// transmitLocked is exchange on a link. done is told whether the peer has accepted the transport message.
+func (d *Driver) transmitLocked(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
 	sent := d.now()
-	d.exchange(l.peer, h, items, within, func(a *answer) {
+	d.exchangeLocked(l.peer, h, items, within, func(a *answer) {
 		if a == nil {
-			d.noteRefusal(l)
+			d.noteRefusalLocked(l)
 			if len(d.dead) != len(d.told.Dead) {
-				d.tellPeers()
+				d.tellPeersLocked()
 			}
 			done(false)
 			return
@@ -161,8 +161,8 @@ func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Du
 		if l.roundTrip == 0 || took < l.roundTrip {
 			l.roundTrip = took
 		}
-		d.answered(l, a)
-		d.noteTime(l, sent, &a.Time)
+		d.answeredLocked(l, a)
+		d.noteTimeLocked(l, sent, &a.Time)
 		done(a.Accepted)
 	})
 }

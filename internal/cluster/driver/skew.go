@@ -83,11 +83,11 @@ func (d *Driver) ClockSkew() string {
 	return d.skew.report
 }
 
-func (d *Driver) timestamp() timestamp {
+func (d *Driver) timestampLocked() timestamp {
 	return timestamp{Window: d.o.Clock.Now().Wall, System: d.o.Clock.System(), Established: d.skew.established}
 }
 
-func (d *Driver) ownReading() reading {
+func (d *Driver) ownReadingLocked() reading {
 	now := d.o.Clock.Now()
 	return reading{
 		name:        d.view.Load().Self,
@@ -98,8 +98,8 @@ func (d *Driver) ownReading() reading {
 	}
 }
 
-// noteTime records the timestamp in the answer to a transport message that left at sent.
-func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
+// noteTimeLocked records the timestamp in the answer to a transport message that left at sent.
+func (d *Driver) noteTimeLocked(l *link, sent ownership.Time, t *timestamp) {
 	if t.Window == 0 {
 		return
 	}
@@ -127,9 +127,9 @@ func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
 	}
 }
 
-// syncClock compares the clocks if that is due. It runs before messages are sent.
-func (d *Driver) syncClock() {
-	r := d.authority()
+// syncClockLocked compares the clocks if that is due. It runs before messages are sent.
+func (d *Driver) syncClockLocked() {
+	r := d.authorityLocked()
 	now := d.now()
 	s := &d.skew
 	config := r.Config(ownership.Primary)
@@ -140,16 +140,17 @@ func (d *Driver) syncClock() {
 	if now >= s.compareAt || s.compared != config.Version {
 		s.compared = config.Version
 		s.compareAt = now + syncInterval
-		d.compareClocks(r)
+		d.compareClocksLocked(r)
 	}
 	if s.established == 0 && r.HasLease(ownership.Primary, now) {
 		s.established = config.Chain.Founded
 	}
 }
 
-// compareClocks steps or slews this node's window time towards the cluster's, and reports wrong clocks.
-func (d *Driver) compareClocks(r *routing) {
-	own := d.ownReading()
+// compareClocksLocked steps or slews this node's window time towards the cluster's, and reports
+// wrong clocks.
+func (d *Driver) compareClocksLocked(r *routing) {
+	own := d.ownReadingLocked()
 	config := r.Config(ownership.Primary)
 	// all is what the node reports on, and deciding what it takes its time from.
 	all := []reading{own}
@@ -173,13 +174,13 @@ func (d *Driver) compareClocks(r *routing) {
 	inMinority := 2*len(deciding) <= voters
 	if own.established != 0 && inMinority {
 		// The few clocks in reach may be the wrong ones, so change nothing.
-		d.reportSkew("")
+		d.reportSkewLocked("")
 		return
 	}
 
 	window, system := agree(deciding, time.Duration(config.Chain.Founded)-own.at)
 	if len(deciding) > 1 && window.differs(window.window, own.window) {
-		d.stepClock(window.window, own.window)
+		d.stepClockLocked(window.window, own.window)
 	}
 
 	if system.differs(system.system, own.system) {
@@ -187,7 +188,7 @@ func (d *Driver) compareClocks(r *routing) {
 	} else {
 		d.o.Clock.FollowSystem()
 	}
-	d.reportSkew(describeSkew(all, window, system))
+	d.reportSkewLocked(describeSkew(all, window, system))
 }
 
 // agree returns the reading whose window time the nodes step to, and the one whose wall clock
@@ -228,8 +229,8 @@ func middle(readings []reading, by func(reading) time.Duration) (lower, upper re
 	return readings[(len(readings)-1)/2], readings[len(readings)/2]
 }
 
-// stepClock changes the offset of the window time.
-func (d *Driver) stepClock(to, from time.Duration) {
+// stepClockLocked changes the offset of the window time.
+func (d *Driver) stepClockLocked(to, from time.Duration) {
 	now := d.o.Clock.Step(int64(to))
 	d.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
 	if to > from {
@@ -237,7 +238,7 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	}
 
 	// The time has gone back, so the tables and the ledger may have windows that lie in the future.
-	for _, t := range d.allTables() {
+	for _, t := range d.allTablesLocked() {
 		t.SetBack(now)
 	}
 	d.o.Ledger.Step((*ledger.Machine).ClockSetBack)
@@ -280,7 +281,7 @@ func aheadOrBehind(offset time.Duration) string {
 	return fmt.Sprint(offset.Round(time.Second), " ahead")
 }
 
-func (d *Driver) reportSkew(report string) {
+func (d *Driver) reportSkewLocked(report string) {
 	d.skew.report = report
 	if report == "" {
 		return
@@ -324,27 +325,28 @@ func (d *Driver) askTime() bool {
 		}
 		return d.update(func() {
 			var l link
-			d.noteTime(&l, sent, &a.Time)
-			d.followOwner(&l.clock)
+			d.noteTimeLocked(&l, sent, &a.Time)
+			d.followOwnerLocked(&l.clock)
 		})
 	}
 	return false
 }
 
-// followOwner sets a client's window time by an owner's, and reports if the client's wall clock is wrong.
-func (d *Driver) followOwner(owner *reading) {
-	own := d.ownReading()
+// followOwnerLocked sets a client's window time by an owner's, and reports if the client's wall
+// clock is wrong.
+func (d *Driver) followOwnerLocked(owner *reading) {
+	own := d.ownReadingLocked()
 	d.skew.owner = *owner
 	if owner.differs(owner.window, own.window) {
-		d.stepClock(owner.window, own.window)
+		d.stepClockLocked(owner.window, own.window)
 	}
 
 	if !owner.differs(owner.window, own.system) {
 		d.o.Clock.FollowSystem()
-		d.reportSkew("")
+		d.reportSkewLocked("")
 		return
 	}
 
 	d.o.Clock.Follow(int64(owner.window))
-	d.reportSkew(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
+	d.reportSkewLocked(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
 }

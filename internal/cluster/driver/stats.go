@@ -21,12 +21,12 @@ func (d *Driver) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.largestSkew()}
-	if !d.active() {
+	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.largestSkewLocked()}
+	if !d.activeLocked() {
 		return s
 	}
 
-	r := d.authority()
+	r := d.authorityLocked()
 	p := d.machine.Progress()
 	now := d.now()
 	s.Leasing = d.o.Replicas != nil && r.Departure() == ownership.Staying && r.inCluster()
@@ -42,14 +42,14 @@ func (d *Driver) Stats() Stats {
 	return s
 }
 
-// largestSkew returns the largest difference between this node's wall clock and a peer's, less the
+// largestSkewLocked returns the largest difference between this node's wall clock and a peer's, less the
 // error of measuring it.
-func (d *Driver) largestSkew() time.Duration {
+func (d *Driver) largestSkewLocked() time.Duration {
 	if d.view.Load() == nil {
 		return 0
 	}
 
-	own := d.ownReading()
+	own := d.ownReadingLocked()
 	skewOf := func(peer *reading) time.Duration {
 		if !peer.current(own.at) {
 			return 0

@@ -16,16 +16,16 @@ import (
 func (d *Driver) Settled() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.settled()
+	return d.settledLocked()
 }
 
-func (d *Driver) settled() bool {
+func (d *Driver) settledLocked() bool {
 	if d.machine == nil {
 		v := d.view.Load()
 		return v != nil && v.Role == base.RoleClient
 	}
-	r := d.authority()
-	if r.Departure() != ownership.Staying || d.stoodDown(r) {
+	r := d.authorityLocked()
+	if r.Departure() != ownership.Staying || d.stoodDownLocked(r) {
 		return true
 	}
 	p := d.machine.Progress()
@@ -33,13 +33,13 @@ func (d *Driver) settled() bool {
 }
 
 // Settle waits until the node is settled. The error is ctx's.
-func (d *Driver) Settle(ctx context.Context) error { return d.await(ctx, d.settled) }
+func (d *Driver) Settle(ctx context.Context) error { return d.await(ctx, d.settledLocked) }
 
 // joinWait is how long after its start a node without a lease counts as joining, not as cut off.
 const joinWait = 5 * time.Second
 
-// joining reports whether the node has had no lease yet, and may still be finding its peers.
-func (d *Driver) joining() bool {
+// joiningLocked reports whether the node has had no lease yet, and may still be finding its peers.
+func (d *Driver) joiningLocked() bool {
 	return !d.hadLease && !d.leaseLost && d.now() < d.activeSince+joinWait
 }
 
@@ -48,11 +48,11 @@ func (d *Driver) joining() bool {
 func (d *Driver) Trouble() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.active() {
+	if !d.activeLocked() {
 		return ""
 	}
 
-	r := d.authority()
+	r := d.authorityLocked()
 	p := d.machine.Progress()
 	now := d.now()
 	for name, l := range d.links {
@@ -65,10 +65,10 @@ func (d *Driver) Trouble() string {
 	switch {
 	case me != nil && me.Instance > d.self.Instance:
 		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
-	case d.stoodDown(r):
+	case d.stoodDownLocked(r):
 		return "this node cannot write to its data directory, so it forwards all checks to the other members; " +
 			"free space or repair the disk, and it takes its keys back"
-	case d.joining() && len(p.Unreachable) > 0:
+	case d.joiningLocked() && len(p.Unreachable) > 0:
 		return "connecting to the other members (" + strings.Join(p.Unreachable, ", ") + ")"
 	case !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0:
 		effect := "this node admits only its share of each limit, and refuses quotas"

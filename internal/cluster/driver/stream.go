@@ -70,9 +70,9 @@ const (
 	acknowledged
 )
 
-// streamTo returns the stream to a process, opening it if necessary. It returns nil if the member has
-// restarted, and already has a stream to its newer process.
-func (d *Driver) streamTo(to ownership.Process) *stream {
+// streamToLocked returns the stream to a process, opening it if necessary. It returns nil if the
+// member has restarted, and already has a stream to its newer process.
+func (d *Driver) streamToLocked(to ownership.Process) *stream {
 	s := d.streams[to.ID]
 	switch {
 	case s != nil && s.to == to:
@@ -90,8 +90,8 @@ func (d *Driver) streamTo(to ownership.Process) *stream {
 	return s
 }
 
-// can reports whether a stream's receiver is known to have a capability.
-func (d *Driver) can(s *stream, capability uint64) bool {
+// canLocked reports whether a stream's receiver is known to have a capability.
+func (d *Driver) canLocked(s *stream, capability uint64) bool {
 	l := d.byID[s.to.ID]
 	return l != nil && l.process == s.to && l.capabilities&capability != 0
 }
@@ -118,8 +118,8 @@ func (s *stream) hasRoom(full int) bool {
 	return !last.sealed && len(last.items) < full
 }
 
-// enqueue appends an item to a stream. One that is larger than the window goes in pieces.
-func (d *Driver) enqueue(s *stream, it item) {
+// enqueueLocked appends an item to a stream. One that is larger than the window goes in pieces.
+func (d *Driver) enqueueLocked(s *stream, it item) {
 	full := fullMessageBytes
 	if request, is := it.(*requestItem); is && request.joined {
 		full = windowBytes
@@ -135,7 +135,7 @@ func (d *Driver) enqueue(s *stream, it item) {
 	start := len(last.items)
 	last.items = appendItem(last.items, it)
 	whole := last.items[start:]
-	if len(whole) <= windowBytes || !d.can(s, canJoinPieces) {
+	if len(whole) <= windowBytes || !d.canLocked(s, canJoinPieces) {
 		s.bytes += len(whole)
 		return
 	}
@@ -145,15 +145,15 @@ func (d *Driver) enqueue(s *stream, it item) {
 	s.largest = max(s.largest, len(whole))
 	for len(whole) > 0 {
 		n := min(len(whole), fullMessageBytes)
-		d.enqueue(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
+		d.enqueueLocked(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
 		whole = whole[n:]
 	}
 }
 
-// dispatchOrdered queues an ownership message on its stream, or defers it to a batch. If the stream has
-// broken in this epoch, earlier messages are lost, so this one is dropped too.
-func (d *Driver) dispatchOrdered(m *ownership.Message) {
-	s := d.streamTo(m.To)
+// dispatchOrderedLocked queues an ownership message on its stream, or defers it to a batch. If the
+// stream has broken in this epoch, earlier messages are lost, so this one is dropped too.
+func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
+	s := d.streamToLocked(m.To)
 	if s == nil || s.broken[m.Scope] == m.Version {
 		return
 	}
@@ -162,51 +162,51 @@ func (d *Driver) dispatchOrdered(m *ownership.Message) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
 		s.deferred = append(s.deferred, m)
 	case ownership.Ack:
-		d.acknowledge(m)
+		d.acknowledgeLocked(m)
 	case ownership.Transfer:
-		d.enqueueTransfer(s, m)
+		d.enqueueTransferLocked(s, m)
 	default:
-		d.enqueueOwnership(s, m, nil)
+		d.enqueueOwnershipLocked(s, m, nil)
 	}
 }
 
-// enqueueOwnership appends an ownership message to a stream. The stream is ordered, so only the first
-// message of an epoch needs to carry the configuration.
-func (d *Driver) enqueueOwnership(s *stream, m *ownership.Message, attached *payload) {
+// enqueueOwnershipLocked appends an ownership message to a stream. The stream is ordered, so only
+// the first message of an epoch needs to carry the configuration.
+func (d *Driver) enqueueOwnershipLocked(s *stream, m *ownership.Message, attached *payload) {
 	it := &ownershipItem{Message: *m, Attached: attached}
 	if s.carried[m.Scope] == m.Version {
 		it.Config = nil
 	} else if m.Config != nil {
 		s.carried[m.Scope] = m.Version
 	}
-	d.enqueue(s, it)
+	d.enqueueLocked(s, it)
 }
 
-// breakIfFull gives up on a peer that cannot keep up. The next epoch starts afresh.
-func (d *Driver) breakIfFull(s *stream) {
+// breakIfFullLocked gives up on a peer that cannot keep up. The next epoch starts afresh.
+func (d *Driver) breakIfFullLocked(s *stream) {
 	if s.bytes <= maxQueuedBytes+s.largest {
 		return
 	}
 
 	s.abandon()
 	for scope := range s.broken {
-		if c := d.authority().Config(ownership.Scope(scope)); c != nil {
+		if c := d.authorityLocked().Config(ownership.Scope(scope)); c != nil {
 			s.broken[scope] = c.Version
 		}
 	}
 
 	s.carried = [2]ownership.Version{}
-	d.log.Warn("a replica cannot keep up; it will get new snapshots", "member", d.authority().name(s.to.ID))
-	d.post(ownership.StreamBroken{Peer: s.to.ID})
+	d.log.Warn("a replica cannot keep up; it will get new snapshots", "member", d.authorityLocked().name(s.to.ID))
+	d.postLocked(ownership.StreamBroken{Peer: s.to.ID})
 }
 
-// pump sends as much of a stream as its window allows.
-func (d *Driver) pump(s *stream, l *link) {
+// pumpLocked sends as much of a stream as its window allows.
+func (d *Driver) pumpLocked(s *stream, l *link) {
 	if s.paused {
 		return
 	}
 
-	d.enqueueBatch(s, l)
+	d.enqueueBatchLocked(s, l)
 	if invariants.Enabled {
 		s.checkInvariants()
 	}
@@ -225,12 +225,13 @@ func (d *Driver) pump(s *stream, l *link) {
 		h := header{To: s.to, Number: m.number, Oldest: s.queue[0].number}
 		items := func() []byte { return d.seal(m) }
 		done := func(accepted bool) { s.settle(m, accepted) }
-		d.transmit(l, h, items, answerTimeout, done)
+		d.transmitLocked(l, h, items, answerTimeout, done)
 	}
 }
 
-// seal returns the items of a message that is about to be sent. It first yields, so that the calls that
-// are ready to run can add theirs. Under load many calls then share a message, and without load none waits.
+// seal returns the items of a message that is about to be sent. It first yields, so that the calls
+// that are ready to run can add theirs. Under load many calls then share a message, and without
+// load none waits.
 func (d *Driver) seal(m *streamMessage) []byte {
 	runtime.Gosched()
 	d.mu.Lock()

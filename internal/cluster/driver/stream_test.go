@@ -75,7 +75,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
 				d := New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
 				defer d.Close()
-				s := d.streamTo(ownership.Process{ID: 2, Instance: 1})
+				s := d.streamToLocked(ownership.Process{ID: 2, Instance: 1})
 				l := &link{peer: peer}
 				var sent []uint64
 				for tick, done := uint64(0), false; !done; tick++ {
@@ -84,11 +84,11 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 					}
 					d.update(func() {
 						if tick < 500 {
-							d.enqueue(s, &confirmItem{Number: tick})
+							d.enqueueLocked(s, &confirmItem{Number: tick})
 							sent = append(sent, tick)
 						}
 						s.paused = s.paused && tick%5 != 0 // as a heartbeat does
-						d.pump(s, l)
+						d.pumpLocked(s, l)
 						done = tick >= 500 && len(s.queue) == 0
 					})
 					time.Sleep(time.Millisecond)

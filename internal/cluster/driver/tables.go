@@ -53,8 +53,8 @@ const (
 	inReplicas
 )
 
-// tables returns a scope's tables, creating them if necessary.
-func (d *Driver) tables(s ownership.Scope) *tables {
+// tablesLocked returns a scope's tables, creating them if necessary.
+func (d *Driver) tablesLocked(s ownership.Scope) *tables {
 	if d.scopes[s] == nil {
 		d.scopes[s] = &tables{owned: limiter.NewTable(d.o.Table.Options()), tracking: true}
 	}

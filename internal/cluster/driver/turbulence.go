@@ -23,8 +23,8 @@ type turbulence struct {
 	leased atomic.Bool
 }
 
-// noteTurbulence compares a new authority with the previous one, which may be nil.
-func (d *Driver) noteTurbulence(previous, next *routing) {
+// noteTurbulenceLocked compares a new authority with the previous one, which may be nil.
+func (d *Driver) noteTurbulenceLocked(previous, next *routing) {
 	t := &d.turbulence
 	now := d.now()
 	leased := next.HasLease(ownership.Primary, now)

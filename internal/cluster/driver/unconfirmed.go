@@ -9,15 +9,15 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// confirmCharge asks the replicas to confirm a call that the table has charged. It returns a function
-// that waits for them, or nil if there is nothing to wait for. It needs the driver's lock.
+// confirmChargeLocked asks the replicas to confirm a call that the table has charged. It returns a
+// function that waits for them, or nil if there is nothing to wait for.
 //
 // A conserved call that they do not confirm is undone. Any other call stays admitted, because its slot
 // is forgotten only if this node also crashes.
-func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
+func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
-	d.flush(scope)
-	confirmed := d.request(scope, p, class).kept()
+	d.flushLocked(scope)
+	confirmed := d.requestLocked(scope, p, class).kept()
 	switch {
 	case confirmed == nil:
 		return nil
@@ -28,7 +28,7 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 		return bestEffort(confirmed)
 	}
 
-	write, _, _ := d.authority().Header(scope, p, class)
+	write, _, _ := d.authorityLocked().Header(scope, p, class)
 	charge := latecall.Clone(call)
 	at := o.clock.Now()
 	return func(within time.Duration) error {
@@ -57,7 +57,7 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 	}
 
 	d.update(func() {
-		if d.machine == nil || !d.authority().Continues(write, d.self) {
+		if d.machine == nil || !d.authorityLocked().Continues(write, d.self) {
 			return
 		}
 		refund := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}
@@ -71,7 +71,7 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 			refund.Charges = append(refund.Charges, c)
 		}
 
-		table := d.authority().owned[write.Scope]
+		table := d.authorityLocked().owned[write.Scope]
 		err := table.Do(now, &refund, make([]limiter.Result, len(results)))
 		undone = err == nil
 		if !undone && o.share != nil { // the counters have been handed off, with the charge

@@ -18,24 +18,24 @@ func (d *Driver) update(change func()) bool {
 	}
 
 	// The ledger produces records without this lock. Queue them before anything that change sends.
-	d.sendRecords()
+	d.sendRecordsLocked()
 	change()
 	if d.machine == nil {
 		return true
 	}
 
-	d.collectEvents()
-	d.advance()
-	d.scheduleBacklog()
+	d.collectEventsLocked()
+	d.advanceLocked()
+	d.scheduleBacklogLocked()
 
-	d.collectMarkAcks()
-	d.sendRecords()
-	d.send()
-	d.setTimer()
+	d.collectMarkAcksLocked()
+	d.sendRecordsLocked()
+	d.sendLocked()
+	d.setTimerLocked()
 
 	hasMoves := d.handedOff+d.reopened > 0
 	if hasMoves && d.now() >= d.progressAt+reportAfter {
-		d.reportMoves()
+		d.reportMovesLocked()
 	}
 
 	if invariants.Enabled {
@@ -44,77 +44,77 @@ func (d *Driver) update(change func()) bool {
 	return true
 }
 
-// collectEvents queues the events that the driver has to poll for.
-func (d *Driver) collectEvents() {
-	d.checkReconciled()
-	d.probe()
-	d.checkExits()
+// collectEventsLocked queues the events that the driver has to poll for.
+func (d *Driver) collectEventsLocked() {
+	d.checkReconciledLocked()
+	d.probeLocked()
+	d.checkExitsLocked()
 	for _, s := range d.streams {
-		d.breakIfFull(s)
+		d.breakIfFullLocked(s)
 	}
 }
 
-// advance steps the machine until it has nothing left to do, and publishes the result.
-func (d *Driver) advance() {
+// advanceLocked steps the machine until it has nothing left to do, and publishes the result.
+func (d *Driver) advanceLocked() {
 	// A step can queue a Transfer. That makes its receiver congested, which is another event.
-	d.run()
-	for d.noteCongestion() {
-		d.run()
+	d.runLocked()
+	for d.noteCongestionLocked() {
+		d.runLocked()
 	}
 
-	d.syncClock()
-	d.bootstrap()
+	d.syncClockLocked()
+	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.
-	d.publishIfStale()
+	d.publishIfStaleLocked()
 	for len(d.events) > 0 {
-		d.run()
-		d.publishIfStale()
+		d.runLocked()
+		d.publishIfStaleLocked()
 	}
 }
 
-// scheduleBacklog runs a small backlog at once, and leaves a large one to the background goroutine.
-func (d *Driver) scheduleBacklog() {
+// scheduleBacklogLocked runs a small backlog at once, and leaves a large one to the background goroutine.
+func (d *Driver) scheduleBacklogLocked() {
 	partitions := len(d.backlog.queue)
 	if partitions == 0 {
 		return
 	}
 
-	if partitions <= d.batchSize() {
-		d.runBacklogBatch()
+	if partitions <= d.batchSizeLocked() {
+		d.runBacklogBatchLocked()
 	} else {
 		base.Signal(d.chores)
 	}
 }
 
-// post queues an event for the machine.
-func (d *Driver) post(e ownership.Event) { d.events = append(d.events, input{event: e}) }
+// postLocked queues an event for the machine.
+func (d *Driver) postLocked(e ownership.Event) { d.events = append(d.events, input{event: e}) }
 
-// run steps the machine until no event is left.
-func (d *Driver) run() {
+// runLocked steps the machine until no event is left.
+func (d *Driver) runLocked() {
 	for len(d.events) > 0 { // a step can queue more
 		in := d.events[0]
 		d.events[0] = input{} // so that its counters can be collected
 		d.events = d.events[1:]
-		_ = d.step(in) // only an eviction fails, and that is not queued
+		_ = d.stepLocked(in) // only an eviction fails, and that is not queued
 	}
 }
 
-// step feeds the machine one event and carries out its output. Messages are only queued:
+// stepLocked feeds the machine one event and carries out its output. Messages are only queued:
 // they leave after the new authority is published.
-func (d *Driver) step(in input) error {
+func (d *Driver) stepLocked(in input) error {
 	out := d.machine.Step(d.now(), in.event)
 	d.stale = true
 	d.wake = out.Wake
 	for _, op := range out.Ops {
-		d.apply(op, in)
+		d.applyLocked(op, in)
 	}
 
 	for i := range out.Messages {
-		d.dispatch(out.Messages[i])
+		d.dispatchLocked(out.Messages[i])
 	}
 	for _, request := range out.Place {
-		d.place(request)
+		d.placeLocked(request)
 	}
 
 	if out.Save != nil {
@@ -124,7 +124,7 @@ func (d *Driver) step(in input) error {
 
 	if out.Reconcile != 0 {
 		d.reconcile = out.Reconcile
-		d.checkReconciled()
+		d.checkReconciledLocked()
 	}
 	return out.Err
 }
@@ -133,11 +133,11 @@ func (d *Driver) step(in input) error {
 // of whether the escrow has been reconciled.
 const pollInterval = 25 * time.Millisecond
 
-// setTimer schedules the next tick, for the machine, a poll or a probe, whichever is due first.
-func (d *Driver) setTimer() {
+// setTimerLocked schedules the next tick, for the machine, a poll or a probe, whichever is due first.
+func (d *Driver) setTimerLocked() {
 	now := d.now()
 	wake := d.wake
-	connecting := d.active() && (d.unidentified > 0 || !d.published.Load().inCluster())
+	connecting := d.activeLocked() && (d.unidentified > 0 || !d.published.Load().inCluster())
 	if d.reconcile != 0 || connecting {
 		// Use a multiple of the interval, so that frequent updates do not keep postponing the poll.
 		nextPoll := (now/pollInterval + 1) * pollInterval
@@ -163,16 +163,16 @@ func (d *Driver) timerFired() {
 	}
 	d.update(func() {
 		d.tickWaits.Store(false)
-		d.tick()
+		d.tickLocked()
 	})
 }
 
-// tick wakes the machine. It also tells it how many partitions to hand off at a time, which depends
+// tickLocked wakes the machine. It also tells it how many partitions to hand off at a time, which depends
 // on how many counters they have now.
-func (d *Driver) tick() {
+func (d *Driver) tickLocked() {
 	if n := d.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
 		d.maxTransfers = n
-		d.post(ownership.MaxTransfers(n))
+		d.postLocked(ownership.MaxTransfers(n))
 	}
-	d.post(ownership.Tick{})
+	d.postLocked(ownership.Tick{})
 }

@@ -38,7 +38,8 @@ func (o *Owner) copyUsage(p int, r *ledger.UsageReader) error {
 	return o.unchanged(p, term)
 }
 
-// Erase applies [ledger.Machine.Erase], and waits until the owner's and the replicas' disks have the result.
+// Erase applies [ledger.Machine.Erase], and waits until the owner's and the replicas' disks have
+// the result.
 func (o *Owner) Erase(fingerprint limiter.Subject, within time.Duration) (found bool, err error) {
 	_, err = o.open(ring.Partition(fingerprint.Point()))
 	if errors.Is(err, errMoving) {
