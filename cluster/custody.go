@@ -19,9 +19,9 @@ type CustodyOptions struct {
 	// Table holds the counters. It has ring.Partitions partitions, all closed at
 	// first. Required.
 	Table *limiter.Table
-	// Clock is the Owner's. Required.
+	// Clock must be the same as OwnerOptions.Clock. Required.
 	Clock *Clock
-	// Journal is the Owner's. Nil: there is none.
+	// Journal stores the durable counters. If it is nil, calls with a durable limit fail.
 	Journal Journal
 	// Standby gives each partition a replica on another member, which takes over after
 	// a crash. Nil: the counters of a member that crashes are lost.
@@ -91,17 +91,19 @@ func (c *Custody) Remains(partitions []int) { c.impl().Remains(partitions) }
 // knows no other has all its partitions when Follow returns, and the rest happens in the background.
 func (c *Custody) Follow(v *View) { c.impl().Follow(v.impl()) }
 
-// Receive handles a protocol message from a member, and returns the reply. It does not block.
+// Receive handles a message that a member has sent with [Peer.Post], and returns the reply. It does
+// not wait for the network or the disk.
 func (c *Custody) Receive(from string, b []byte) (answer []byte) { return c.impl().Receive(from, b) }
 
-// Rules reports whether this node currently decides for a partition with whole limits. It is
-// never true on two nodes at once.
+// Rules reports whether this node currently admits a partition's available limits in full. That is
+// true on at most one node, except that each side of a long network split can have one.
 func (c *Custody) Rules(partition int) bool { return c.impl().Rules(partition) }
 
-// Settled reports whether this node has all its partitions.
+// Settled reports whether this node has an ownership lease and all its partitions. It is also true
+// for a node that expects no partitions, such as a client or a leaving node.
 func (c *Custody) Settled() bool { return c.impl().Settled() }
 
-// Settle waits until this node has all its partitions. The error is ctx's.
+// Settle waits until Settled is true, or returns ctx's error.
 func (c *Custody) Settle(ctx context.Context) error { return c.impl().Settle(ctx) }
 
 // Trouble describes why some keys are not counted at their owner or with their whole limit, as
@@ -112,8 +114,8 @@ func (c *Custody) Trouble() string { return c.impl().Trouble() }
 // It is empty if none is known to be.
 func (c *Custody) ClockSkew() string { return c.impl().ClockSkew() }
 
-// Keeps reports whether this node has durable counters on its disk that no other node is known
-// to have.
+// Keeps reports whether this node still has durable counters on its disk. After Drain, those may be
+// the only copy.
 func (c *Custody) Keeps() bool { return c.impl().Keeps() }
 
 // Repay waits until the pending usage of a leaving node has been charged to the owners, for at

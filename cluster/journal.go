@@ -37,7 +37,7 @@ const journalTimeout = 10 * time.Second
 func startLedger(o ledger.Options, j Journal, clock *Clock) *ledger.Runner {
 	var store ledger.Store
 	if j != nil {
-		store = journalStore{j, clock, o.Table, make(map[string][]byte)}
+		store = journalStore{journal: j, clock: clock, table: o.Table, state: make(map[string][]byte)}
 	}
 	o.StoresOnlyMarks = true
 	o.Journal, _ = j.(ledger.JournalHistory)
@@ -72,6 +72,8 @@ func (s journalStore) Write(entries map[ledger.Key]ledger.Value) error {
 	return nil
 }
 
+// startWrites passes the entries to the journal, and returns the functions that wait for the writes.
+// Some of those may be nil.
 func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes []Kept) {
 	full, isFull := s.journal.(fullJournal)
 	if isFull {
@@ -79,7 +81,8 @@ func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes [
 		defer full.EndGroup()
 	}
 	for id, value := range entries {
-		if known := id.Algorithm.Windowed() || (isFull && id.IsCallRecord()); !known {
+		storable := id.Algorithm.Windowed() || (isFull && id.IsCallRecord())
+		if !storable {
 			continue
 		}
 		if isFull && value.Units == 0 {

@@ -22,7 +22,7 @@ const (
 	StateJoining State = 1 + iota
 	// StateActive owns partitions, unless its role is client.
 	StateActive
-	// StateLeaving is alive and owns nothing any more.
+	// StateLeaving is alive and off the ring. It may still be handing off its partitions.
 	StateLeaving
 	// StateLeft has gone on purpose.
 	StateLeft
@@ -64,7 +64,7 @@ type MemberStatus struct {
 	// Reachable is set while this node's session to the member is up. It is always set for
 	// this node, and never for other members in the client role, to which no sessions are kept.
 	Reachable bool
-	// Placed is set when the member owns partitions.
+	// Placed is set if the member is on the ring.
 	Placed bool
 	// Owned is its share of all partitions, 0 to 1.
 	Owned float64
@@ -84,12 +84,12 @@ type Readiness struct {
 
 // Condition is one health check of a Readiness.
 type Condition struct {
-	// Name is "joined", "settled" or "peers", or of a node with a data directory
-	// "data_dir". A node whose forwarded checks are late also has "deadline", and
-	// one that knows of a wrong wall clock has "clock".
+	// Name is "joined", "settled" or "peers". A node with a data directory also has "data_dir".
+	// Three more appear only while there is a problem: "deadline" if forwarded checks are late,
+	// "clock" if a wall clock is wrong, and "table" if a table of counters is full.
 	Name string
-	// OK is set if the check passed. The conditions "peers", "deadline", "clock" and
-	// "data_dir" do not affect Ready, nor does "settled" once the node has been ready.
+	// OK is set if the check passed. Only "joined" and "settled" affect Ready, and "settled" only
+	// until the node has been ready once.
 	OK bool
 	// Detail explains the condition to a person. It may be empty.
 	Detail string

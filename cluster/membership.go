@@ -161,8 +161,8 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 // View returns the current view of the cluster, never nil.
 func (m *Membership) View() *View { return m.view.Load() }
 
-// Digest identifies the placement. Nodes with equal digests know the same incarnations of the
-// same members, and so agree on every owner.
+// Digest returns the Epoch of the current View. Nodes with equal results know the same incarnations
+// of the same members, and so have the same ring.
 func (m *Membership) Digest() uint64 { return m.View().Epoch }
 
 // Members returns the members that are alive or in the ring, including this node, sorted by ID.

@@ -104,7 +104,8 @@ func (m *Overrides) Close(ctx context.Context) error { return m.impl().Close(ctx
 // of 0 means never. The change is durable when Set returns, and goes to the other nodes with the
 // next message to each.
 //
-// The error is ErrOverridesFull or the store's, and nothing has changed then.
+// Set fails with ErrOverridesFull, ErrOverridesClosed or the store's error, or if value is longer than
+// MaxOverrideBytes. Nothing has changed then.
 func (m *Overrides) Set(subject limiter.Subject, value []byte, expiresIn time.Duration, instead ...limiter.Subject) (Override, error) {
 	o, err := m.impl().Set(subject, value, expiresIn, instead...)
 	return Override(o), err

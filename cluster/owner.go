@@ -29,7 +29,8 @@ type Journal interface {
 	Forget(ids []limiter.CounterID)
 }
 
-// Kept waits at most the given time for a write to reach the disk, and returns why it did not.
+// Kept waits at most the given time for a call or a write to complete, usually on the disk or at the
+// standby. It returns an error if that does not happen.
 //
 // Deprecated: Set murmurate.Options.DataDir.
 type Kept = func(within time.Duration) error
@@ -62,7 +63,8 @@ type OwnerOptions struct {
 	Clock *Clock
 	// Custody knows the owners of the counters that are not in Table. Nil: Table has all counters.
 	Custody *Custody
-	// Journal keeps durable counters. Nil: durable limits are not decided.
+	// Journal stores the durable counters. If it is nil, calls with a durable limit fail. It is
+	// ignored if Custody is set: the Owner then uses CustodyOptions.Journal.
 	Journal Journal
 	// Share decides while this node may spend only a fraction of the limits. Nil: such calls fail.
 	Share *Share
@@ -95,9 +97,9 @@ func NewOwner(o OwnerOptions) *Owner {
 	return &Owner{impl: impl, clock: clock, hot: hot, share: o.Share}
 }
 
-// Do decides a call. It returns an *[ElsewhereError] if this node does not have the
-// counters of its subject, the table's error, or [ErrNotKept] if it needs a journal and has
-// none; nothing is charged then.
+// Do decides a call. It returns an *[ElsewhereError] if this node may not decide the subject, or the
+// table's error. It returns [ErrNotKept] if a durable or conserved limit cannot be decided safely, for
+// example without a journal or a majority. Nothing is charged after these errors.
 //
 // Do does not wait. If kept is not nil, the caller must call it and leave results
 // alone until it returns; they are the answer if it returns nil. A call with a

@@ -11,17 +11,17 @@ import (
 //
 // A Peer may also have a method Refused() bool, like transport.Client's. With it, nodes
 // that have lost their majority tell dead members from silent ones, and recover sooner.
-// With Alive() bool, a call that the peer has not taken is sent again while that is true.
+// It may have a method Alive() bool too. While that returns true, the router waits for the peer,
+// and repeats a call that the peer has not accepted.
 //
 // Deprecated: Use murmurate.Start, with Options.Network to replace the connections.
 type Peer interface {
 	// Do asks the peer to decide call and fills results, which has one
 	// element for each charge. It returns by the deadline or when ctx ends.
 	//
-	// *ElsewhereError: answered, nothing charged. limiter.ErrFull: answered,
-	// nothing charged. ErrNotSent: not taken, nothing charged. Every other error
-	// means that the peer is unreachable for this call; the call may have been
-	// charged if its bytes were sent. Do never sends a call twice.
+	// After an *ElsewhereError or limiter.ErrFull, which are the peer's answers, and after
+	// ErrNotSent, nothing was charged. Any other error means that the peer is unreachable for this
+	// call, which may have been charged if its bytes were sent. Do never sends a call twice.
 	Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error
 	// DoEach is Do for many calls at once. It sets the Err of each job.
 	DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job)

@@ -72,8 +72,8 @@ func NewRouter(o RouterOptions) *Router {
 // Do has call decided and fills results, which has one element for each
 // charge. It returns within the deadline.
 //
-// limiter.ErrFull: the owner has no room, nothing was charged. Otherwise an
-// *UnreachableError; the call may have been charged if it was sent.
+// It returns limiter.ErrFull if the owner has no room, and nothing was charged then. Other failures
+// are an *UnreachableError, and the call may have been charged if it was sent.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
 	return r.impl.Do(ctx, call, results)
 }
@@ -93,8 +93,8 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 // and Acquires are all or nothing, and other calls are independent. It returns within the deadline,
 // with the results of every ask filled in.
 //
-// Between the nodes of this module, calls that are far from their limits are charged at once, and
-// taken back if another is denied.
+// Calls that are far from their limits are charged at all owners at once, and taken back if one is
+// denied. That needs owners and sessions that support tentative charges.
 //
 // Other Takes are held one after another, the smallest capacity first. The last is taken, and then the
 // others are confirmed together; Acquires work the same way. The first denial cancels all holds, and
@@ -115,7 +115,7 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 }
 
 // Immediate reports whether DoAll could now decide asks without waiting for another member or a disk.
-// It does not account for an Acquire, which also waits for the standby.
+// It does not account for an Acquire, a Release, a Reset or a refund, which also wait for the standby.
 func (r *Router) Immediate(asks []Ask) bool { return r.impl.Immediate(internalAsks(asks)) }
 
 // Ask is one of several calls that are decided together.

@@ -78,7 +78,8 @@ func TestRouterFollowsTheReleasedRedirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := wireByHand(t)
 		var err error
-		if n.view, err = cluster.AloneView("a"); err != nil { // the Custody still knows that b has the key
+		n.view, err = cluster.AloneView("a") // the Custody still knows that b has the key
+		if err != nil {
 			t.Fatal(err)
 		}
 		call, results := takeOne()

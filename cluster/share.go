@@ -19,6 +19,9 @@ var ErrConserved = fallback.ErrConserved
 // time (see [limiter.Limit.Share]). An owner that still runs across a network split
 // admits the limit once more.
 //
+// A limit with a capacity of 10 or less is not divided, unless it is a durable, conserved or
+// concurrency limit. Each node can then admit that whole capacity.
+//
 // A share that is too small for a call still admits it if the key has used none of the
 // share and the whole limit could admit it. That adds at most one call per process, key
 // and period. Durable and conserved limits have no such first call.
@@ -38,7 +41,8 @@ func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
 
 // Do decides call from the share and fills results. A share starts unused. A denial's
 // RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
-// What the share admits is charged to the owner either way: a [Router] undoes the other charge.
+// What the share admits is later charged to the owner in either case. If the owner's late reply
+// shows that it has charged the call, the [Router] refunds that charge.
 //
 // Do returns [ErrNoOwner] if this node does not yet know how many nodes share the limit,
 // [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.

@@ -18,7 +18,7 @@ type View struct {
 	// Ring assigns partitions to the placed members. A client that knows no
 	// owner yet has a ring without members.
 	Ring *ring.Ring
-	// Digest identifies the placement: equal digests, equal owners.
+	// Digest identifies the placement. Views with equal digests have the same ring.
 	Digest uint64
 	// Epoch identifies the placement and the incarnations of its members, so it also changes
 	// when a member restarts. It is never 0.
@@ -41,7 +41,7 @@ func AloneView(self string) (*View, error) {
 	return exportView(v), nil
 }
 
-// Peers returns the sessions to the other owners that gossip knows.
+// Peers returns the sessions to the other members of the ring. It omits members that have none.
 func (v *View) Peers() []Peer {
 	sessions := v.impl().Peers()
 	peers := make([]Peer, len(sessions))
@@ -51,7 +51,8 @@ func (v *View) Peers() []Peer {
 	return peers
 }
 
-// OwnerID returns the name of the member that owns subject, or "" if there is none.
+// OwnerID returns the name of the member to which the ring assigns subject, or "" if the ring is
+// empty. During a handoff or after a crash, another member may decide the subject's calls.
 func (v *View) OwnerID(subject limiter.Subject) string { return v.impl().OwnerID(subject) }
 
 func exportView(v *base.View) *View {
@@ -73,7 +74,9 @@ func (v *View) impl() *base.View {
 	if v.source != nil {
 		*edited = *v.source
 	}
-	edited.Self, edited.Role, edited.Ring = v.Self, base.Role(v.Role), v.Ring
+	edited.Self = v.Self
+	edited.Role = base.Role(v.Role)
+	edited.Ring = v.Ring
 	edited.Digest = v.Digest
 	edited.Epoch = v.Epoch
 	edited.Clients = v.Clients
