@@ -5,23 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/ops"
-	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-const (
-	// confirmDivisor reserves a quarter of the time until the deadline for confirmations.
-	confirmDivisor = 4
-	// serialDivisor limits the holds that are made one by one to the first sixteenth of that time.
-	serialDivisor = 16
-	// lapseSlack is how long a hold outlives the check's deadline. A table's clock can be a
-	// millisecond ahead, and a confirmation that is on time must still find the hold.
-	lapseSlack = 5 * time.Millisecond
-	// minContentionPause is the shortest pause before a contended call is retried.
-	minContentionPause = time.Millisecond
-)
+// confirmDivisor reserves a quarter of the time until the deadline for confirmations.
+const confirmDivisor = 4
 
 // DoAll routes the asks to the owners of their subjects. Takes and Acquires are charged all or
 // none; other calls are independent. All asks must have the same Op. DoAll returns by the
@@ -29,10 +20,10 @@ const (
 //
 // Far from the limits, DoAll charges the owners at once (atonce.go).
 //
-// Otherwise it holds the Takes one after the other, in the order of [CompareCalls]. It charges the last one
-// directly and then confirms the others concurrently. Acquires work the same way, with Occupy
-// as the confirmation. The first denial cancels all holds, and the results show the counters
-// after the cancellation. A call that is denied only because of other requests' holds is
+// Otherwise it holds the Takes one after the other, in the order of [CompareCalls] (holds.go). It
+// charges the last one directly and then confirms the others concurrently. Acquires work the same
+// way, with Occupy as the confirmation. The first denial cancels all holds, and the results show the
+// counters after the cancellation. A call that is denied only because of other requests' holds is
 // retried once. A single call needs no hold. Shadow calls come last.
 //
 // If the owners are slow, the remaining holds are made concurrently, so that the wait does not
@@ -45,25 +36,38 @@ const (
 //
 // Each subject is charged at most once, and none is charged if a hold is denied. If the last
 // Take or a confirmation gets no answer, instead is called with a Take. If it denies, the
-// charges of the other calls are taken back as by [Router.Undo]. So are they if a hold
-// has expired and its limits have no room left.
-// Durable calls also count all or none if this node dies between them (joint.go).
+// charges of the other calls are taken back as by [Router.Undo]. The same happens if a hold has
+// expired and its limits have no room left. Durable calls count all or none even if this node
+// dies between them (joint.go).
+//
 // Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
 		return
 	}
-	t := &transaction{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
+
+	t := &transaction{
+		router:  r,
+		ctx:     ctx,
+		asks:    asks,
+		op:      asks[0].Call.Op,
+		began:   r.clock.Now(),
+		instead: instead,
+	}
+
 	t.deadline = r.callDeadline(ctx, time.Time{}, t.began.Mono)
 	defer t.returnTickets()
 	for i := range asks {
 		a := &asks[i]
 		a.Err = nil
 		a.Taken = false
+
+		// A ticket that the caller has issued is the caller's to return.
 		if a.Call.Stamp != nil && !hasTicket(a.Call) {
 			t.stamped = append(t.stamped, a.Call)
 		}
 	}
+
 	if !ops.Of(t.op).Charges {
 		enforced, shadow := t.untaken()
 		t.decideEach(append(enforced, shadow...), t.op, t.deadline)
@@ -72,17 +76,24 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 
 	tentative := t.takeAtOnce()
 	if len(tentative) > 0 {
+		// takeRest may still take these charges back, so owners must not yet hear that they are final.
 		defer r.undecided.end(t.tentativeID)
 	}
 	if len(tentative) < len(asks) {
 		t.takeRest(tentative)
 	}
+	if invariants.Enabled {
+		t.checkInvariants()
+	}
+
 	for i := range asks {
 		r.forecast.learn(&asks[i])
-		c := asks[i].Call
-		c.Op = t.op
-		c.Hold = limiter.HoldID{}
-		c.Lapse = 0
+
+		// The call still describes its last step, and the caller may use it again, as for Undo.
+		call := asks[i].Call
+		call.Op = t.op
+		call.Hold = limiter.HoldID{}
+		call.Lapse = 0
 	}
 }
 
@@ -91,7 +102,7 @@ func (t *transaction) untaken() (enforced, shadow []*Ask) {
 	enforced = make([]*Ask, 0, len(t.asks))
 	for i := range t.asks {
 		switch a := &t.asks[i]; {
-		case a.Taken:
+		case a.Taken: // charged tentatively
 		case a.Shadow:
 			shadow = append(shadow, a)
 		default:
@@ -101,7 +112,8 @@ func (t *transaction) untaken() (enforced, shadow []*Ask) {
 	return enforced, shadow
 }
 
-// takeRest decides the asks other than the tentative ones, and takes those back if the request is denied.
+// takeRest decides the asks that were not charged tentatively. If they deny the request, it takes
+// the tentative charges back.
 func (t *transaction) takeRest(tentative []*Ask) {
 	enforced, shadow := t.untaken()
 	switch {
@@ -109,32 +121,43 @@ func (t *transaction) takeRest(tentative []*Ask) {
 		slices.SortFunc(enforced, compareAsks)
 		t.holdAndTake(enforced)
 	case len(tentative) > 0:
+		// One ask needs no hold, but its denial must leave time to refund the tentative charges.
 		t.reserve(enforced, t.op, t.reserveBy(time.Now()))
 	default:
 		t.decideEach(enforced, t.op, t.deadline)
 	}
+
 	admitted := !slices.ContainsFunc(enforced, denied)
 	t.endJoint(admitted)
 	if admitted {
 		t.decideEach(shadow, t.op, t.deadline)
 		return
 	}
+
 	t.takeBack(tentative)
 	for _, a := range tentative {
 		a.Err = nil // its owner did decide, even if the refund has failed
 	}
 	t.decideEach(shadow, limiter.Peek, t.deadline)
 	for _, a := range t.unanswered {
-		a.Taken = true // it may have slots
+		a.Taken = true // the owner may have given it slots, which the caller must release
 	}
 }
 
-// reserveBy returns the deadline for a step that another may have to follow.
+// reserveBy returns the deadline for a hold or a tentative charge. It is earlier than the request's,
+// which leaves time for the confirmation or refund.
 func (t *transaction) reserveBy(now time.Time) time.Time {
 	return t.deadline.Add(-t.deadline.Sub(now) / confirmDivisor)
 }
 
-// transaction holds the state of one DoAll call.
+// transaction holds the state of one DoAll call. Only that call's goroutine changes it; a goroutine
+// of sendAll writes only to its own ask.
+//
+// Invariants:
+//
+//   - unanswered is empty unless the request has tried tentative charges, and so has a tentativeID.
+//   - Every call in stamped keeps its stamp, although it may lose its ticket.
+//   - Those of [joint].
 type transaction struct {
 	router   *Router
 	ctx      context.Context
@@ -149,8 +172,8 @@ type transaction struct {
 
 	// tentativeID identifies the request's tentative charges.
 	tentativeID limiter.HoldID
-	// unanswered are the asks whose tentative charge or its refund has failed. Their owners may have
-	// the charge, so they are left to their failure modes.
+	// unanswered holds the asks whose tentative charge or its refund has failed. Their owners may have
+	// the charge, so these asks are not sent again, and their failure modes decide them.
 	unanswered []*Ask
 }
 
@@ -179,225 +202,22 @@ func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 	}
 }
 
-// holdAndTake holds every ask but the last in the given order, charges the last, and then
-// confirms the holds. It cancels them at the first denial.
-func (t *transaction) holdAndTake(order []*Ask) {
-	last := len(order) - 1
-	now := time.Now()
-	serialUntil := now.Add(t.deadline.Sub(now) / serialDivisor)
-	holdBy := t.reserveBy(now)
-	if t.router.Immediate(t.asks) {
-		// A batch decides such requests one after the other, so each only pauses once for a hold.
-		setImmediate(order, true)
-		defer setImmediate(order, false)
-	}
-	for i := 0; i <= last; {
-		step := order[i : i+1]
-		op := limiter.Hold
-		if i == last {
-			op = t.op
-			t.join(order)
-		} else if i > 0 && time.Now().After(serialUntil) {
-			// Only slow requests overlap their holds, because a hold that follows a denied one
-			// keeps units from other requests until it is canceled.
-			step = untilCooldown(order[i:last])
-		}
-		step = t.reserve(step, op, holdBy)
-		i += len(step)
-		if slices.ContainsFunc(step, denied) {
-			t.cancel(order[:i])
-			t.decideEach(order[i:], limiter.Peek, t.deadline)
-			return
-		}
-	}
-	first := order[last].Call.Receipt.First(&order[last].Results[0]) // so that all attempts with one ID charge under one receipt
-	for _, a := range order[:last] {
-		a.Call.Receipt = first
-	}
-	t.confirm(order[:last])
-	t.conclude(order)
-}
-
-func setImmediate(asks []*Ask, immediate bool) {
-	for _, a := range asks {
-		a.Call.Immediate = immediate
-	}
-}
-
-// conclude follows the owners' last answers. It confirms what the failure modes hold of the joint, or
-// takes back all asks if one was denied.
-func (t *transaction) conclude(asks []*Ask) {
-	t.joint.leaveOwners()
-	_, held := splitByDecider(t.joint.asks)
-	for len(held) > 0 && !slices.ContainsFunc(asks, denied) {
-		t.fallBack(t.confirmOp(), held[0])
-		held = held[1:]
-	}
-	if slices.ContainsFunc(asks, denied) {
-		t.cancel(held)
-		t.undo(slices.DeleteFunc(slices.Clone(asks), func(a *Ask) bool { return slices.Contains(held, a) }))
-	}
-}
-
-// undo refunds the charges of a request that was denied at a confirmation.
-func (t *transaction) undo(asks []*Ask) {
-	for _, a := range asks {
-		call := a.Call
-		if a.Err != nil && call.Stamp != nil {
-			// A void takes back the owner's attempt, and the durable share undoes its own part.
-			call = withoutDurableCosts(call)
-		}
-		if a.Results[0].Source <= limiter.SourceShare {
-			t.router.Undo(call, a.Results, t.began)
-		}
-	}
-}
-
-func withoutDurableCosts(call *limiter.Call) *limiter.Call {
-	rest := *call
-	rest.Stamp = nil
-	rest.Charges = slices.Clone(call.Charges)
-	for i, c := range rest.Charges {
-		if c.Limit.Durable {
-			rest.Charges[i].Cost = 0
-		}
-	}
-	return &rest
-}
-
-// reserve makes holds or a charge, and returns the prefix of asks that it has decided.
-//
-// If only other requests' holds cause denials, it retries the first denied ask once. It cancels
-// the holds after that ask beforehand, so that two requests never wait for each other. There
-// is no retry if the failure mode decided one of those, because its decision is final.
-func (t *transaction) reserve(asks []*Ask, op limiter.Op, deadline time.Time) []*Ask {
-	began := time.Now()
-	t.reserveOnce(asks, op, deadline)
-	i := slices.IndexFunc(asks, denied)
-	if i < 0 || slices.ContainsFunc(asks[i:], func(a *Ask) bool { return a.Err != nil || (denied(a) && !a.contended()) }) {
-		return asks
-	}
-	took := time.Since(began)
-	t.cancel(asks[i+1:])
-	if t.pause(took, deadline) {
-		t.reserveOnce(asks[i:i+1], op, deadline)
-	}
-	return asks[:i+1]
-}
-
-// reserveOnce makes one attempt at each hold or charge, and applies the failure mode if an
-// owner does not decide.
-func (t *transaction) reserveOnce(asks []*Ask, op limiter.Op, deadline time.Time) {
-	if op == limiter.Hold {
-		for _, a := range asks {
-			t.prepareHold(a)
-		}
-	}
-	t.decideEach(asks, op, deadline)
-}
-
-func (t *transaction) prepareHold(a *Ask) {
-	a.Call.Op = limiter.Hold
-	a.Call.Hold = token.RandomID[limiter.HoldID]()
-	a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
-}
-
-// pause waits as long as the last attempt took, so that other requests can finish their holds.
-// It returns false if there is no time for the pause and another attempt, or if the context
-// ends.
-func (t *transaction) pause(took time.Duration, deadline time.Time) bool {
-	took = max(took, minContentionPause)
-	if time.Until(deadline) < 2*took {
-		return false
-	}
-	timer := time.NewTimer(took)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
-}
-
-// confirm turns the holds into charges or occupied slots. It ignores cancellation of the
-// context, because the last call is already charged.
-//
-// After a stall or a failover a hold may be gone, and other requests may have taken its units. So
-// a confirmation can be denied.
-func (t *transaction) confirm(held []*Ask) {
-	op := t.confirmOp()
-	for _, a := range held {
-		a.Taken = true
-	}
-	owners, modes := splitByDecider(held)
-	modes = slices.DeleteFunc(modes, func(a *Ask) bool { return isJoined(a.Call) }) // see conclude
-	t.fallBack(op, modes...)
-	heldDelays := delays(owners)
-	for _, a := range owners {
-		a.Call.Recheck = true
-	}
-	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op, t.confirmDeadline())
-	t.fallBack(t.op, failed...) // the owner may or may not have charged these
-	for i, a := range owners {
-		a.Call.Recheck = false
-		if a.Err == nil && a.Admitted() {
-			for j := range a.Results {
-				a.Results[j].Delay = heldDelays[i][j]
-			}
-		}
-	}
-}
-
-func (t *transaction) confirmOp() limiter.Op {
-	if t.op == limiter.Acquire {
-		return limiter.Occupy
-	}
-	return limiter.Confirm
-}
-
-// confirmDeadline returns the deadline for confirmations. If this node has stalled beyond the request's,
-// they get new time. Otherwise none would be sent, and a share would admit the request although the
-// owners are well and may have given its units to others.
-func (t *transaction) confirmDeadline() time.Time {
-	if now := time.Now(); now.After(t.deadline) {
-		return now.Add(t.router.deadline / confirmDivisor)
-	}
-	return t.deadline
-}
-
-// cancel releases the holds of the asks that were admitted.
-func (t *transaction) cancel(asks []*Ask) {
-	held := slices.DeleteFunc(slices.Clone(asks), denied)
-	owners, modes := splitByDecider(held)
-	t.fallBack(limiter.Cancel, modes...)
-	t.sendAll(context.WithoutCancel(t.ctx), owners, limiter.Cancel, t.deadline)
-	for _, a := range held {
-		for i := range a.Results { // the hold was admitted, whatever others have spent since
-			r := &a.Results[i]
-			r.Allowed = true
-			r.Contended = false
-			r.Cooling = false
-			r.RetryAfter = 0
-			r.Delay = 0
-		}
-		if a.Err != nil && !slices.Contains(modes, a) {
-			a.Err = nil // the owner did decide; the hold lapses
-		}
-	}
-}
-
 // decideEach decides op for each ask independently, with the failure mode as the fallback.
 func (t *transaction) decideEach(asks []*Ask, op limiter.Op, deadline time.Time) {
 	for _, a := range asks {
 		if len(t.asks) > 1 && a.Call.Stamp == nil {
+			// Near a limit, the owner would otherwise wait for this node's earlier tentative charges.
 			a.Call.FinalUpTo = t.router.undecided.finalUpTo()
 		}
 	}
-	t.fallBack(op, t.sendAll(t.ctx, asks, op, deadline)...)
+
+	failed := t.sendAll(t.ctx, asks, op, deadline)
+	t.fallBack(op, failed...)
+
 	for _, a := range asks {
 		a.Call.FinalUpTo = limiter.HoldID{}
-		a.Taken = op == t.op && (a.Err != nil || a.Admitted())
+		mayHaveCounted := a.Err != nil || a.Admitted()
+		a.Taken = op == t.op && mayHaveCounted
 	}
 }
 
@@ -408,12 +228,17 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 	for i, a := range asks {
 		a.Call.Op = op
 		if slices.Contains(t.unanswered, a) {
-			continue
+			continue // a second call could charge it twice; its Err is still set
 		}
 		if a.Call.Stamp != nil {
+			// If DoBy issued the ticket, it would also return it, and the charge could not be voided.
 			t.router.IssueTicket(a.Call)
 		}
-		if i == len(asks)-1 || (t.router.immediate(a.Call) && !ops.Of(op).Occupies) {
+
+		// A call needs no goroutine if no other follows it, or if it will not wait. One that occupies
+		// slots waits for the standby even if it is local.
+		isLast := i == len(asks)-1
+		if isLast || (t.router.immediate(a.Call) && !ops.Of(op).Occupies) {
 			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
 			continue
 		}
@@ -424,6 +249,7 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
 		}()
 	}
+
 	for _, done := range running {
 		<-done
 	}

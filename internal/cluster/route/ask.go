@@ -35,13 +35,14 @@ func denied(a *Ask) bool { return !a.Admitted() }
 
 // contended reports whether only the open holds of others denied the call.
 func (a *Ask) contended() bool {
-	return a.Err == nil && !a.Admitted() &&
-		!slices.ContainsFunc(a.Results, func(r limiter.Result) bool { return !r.Allowed && !r.Contended })
+	exhausted := func(r limiter.Result) bool { return !r.Allowed && !r.Contended }
+	return a.Err == nil && !a.Admitted() && !slices.ContainsFunc(a.Results, exhausted)
 }
 
 // CompareCalls gives the order in which DoAll decides calls: by the smallest capacity among their
-// limits and then by subject. Durable calls come last, so that the others are only held if a disk fails.
-// All nodes use the same order, so competing requests conflict at their first call.
+// limits and then by subject. Durable calls come last, so that if a disk fails, the other calls are
+// still holds that can be canceled. All nodes use the same order, so competing requests conflict at
+// their first call.
 func CompareCalls(a, b *limiter.Call) int {
 	if durable := base.Durable(a); durable != base.Durable(b) {
 		if durable {

@@ -14,17 +14,21 @@ import (
 // Far from its limits, a request charges all of its owners at once, tentatively. If all accept, it
 // sends nothing more. If one refuses, it takes the others back and starts again with holds.
 //
-// So a request that is denied can have units for two round trips. That denies nobody: an owner makes a
-// call that lacks just those units wait until the tentative charges are final or taken back.
+// So a request that ends up denied can keep units for two round trips. No other call is denied because
+// of that: if a call lacks only those units, the owner makes it wait until the tentative charges are
+// final or taken back.
 
-// mayBeTentative reports whether nobody would notice a charge of call that is taken back. A durable count
-// is billed, a threshold is reported only once, and a repeat would rely on the record of an ID.
+// mayBeTentative reports whether a charge of call can be taken back without a trace. That is not so for
+// a durable count, which may be billed; for a threshold, which is reported only once; or for a call with
+// an ID, whose repeat would be admitted without a charge. Conserved calls are never tentative.
 func mayBeTentative(call *limiter.Call) bool {
 	if call.Conserve || call.ID != (limiter.CallID{}) {
 		return false
 	}
 	for i := range call.Charges {
-		if l := call.Charges[i].Limit; l.Durable || l.Billed() || l.NotifyAt[0] != 0 {
+		limit := call.Charges[i].Limit
+		hasThresholds := limit.NotifyAt[0] != 0
+		if limit.Durable || limit.Billed() || hasThresholds {
 			return false
 		}
 	}
@@ -58,6 +62,7 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 		}
 		switch {
 		case !promising && !a.Shadow:
+			// One refusal would cost a refund at every other owner. A shadow ask cannot refuse the request.
 			return nil
 		case promising && mayBeTentative(a.Call):
 			chosen = append(chosen, a)
@@ -70,7 +75,8 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 	return chosen
 }
 
-// takeAtOnce charges what it can of the asks tentatively, and returns those that are charged.
+// takeAtOnce charges suitable asks tentatively, in one round trip, and returns those that are charged.
+// If it returns any, the caller must end t.tentativeID once the request is decided.
 func (t *transaction) takeAtOnce() (taken []*Ask) {
 	asks := t.chooseTentative()
 	if len(asks) == 0 {
@@ -86,7 +92,9 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 		a.Call.Lapse = lapse
 		jobs[i] = limiter.Job{Call: a.Call, Results: a.Results}
 	}
-	r.DoEachBy(t.ctx, t.reserveBy(r.clock.TimeAt(t.began.Mono)), jobs)
+
+	deadline := t.reserveBy(r.clock.TimeAt(t.began.Mono))
+	r.DoEachBy(t.ctx, deadline, jobs)
 	r.forecast.noteRound(t.began.Mono, r.clock.Now().Mono)
 
 	refused := false
@@ -95,11 +103,14 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 		a.Call.Tentative = false
 		a.Call.Hold = limiter.HoldID{}
 		a.Call.Lapse = 0
+
 		switch err := jobs[i].Err; {
 		case err == nil && a.Admitted():
 			a.Taken = true
 			taken = append(taken, a)
-		case err == nil, isRedirect(err): // only a share could have decided
+		case err == nil, base.IsElsewhere(err):
+			// Nothing was charged: the key is near its limit, or no owner would decide it and a share
+			// makes no tentative charges. takeRest asks again with an ordinary call.
 			refused = refused || !a.Shadow
 			r.forecast.set(a.Call.Subject, true)
 		default:
@@ -107,6 +118,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 			t.unanswered = append(t.unanswered, a)
 		}
 	}
+
 	if refused {
 		t.takeBack(taken)
 		taken = nil
@@ -117,30 +129,31 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 	return taken
 }
 
-func isRedirect(err error) bool {
-	_, is := errors.AsType[*base.ElsewhereError](err)
-	return is
-}
-
 // takeBack undoes tentative charges. Their results then show the counters without them.
 func (t *transaction) takeBack(taken []*Ask) {
 	r := t.router
 	for _, a := range taken {
 		a.Taken = false
 	}
+
+	// Tokens that came from a loan go back into it if it is still open, and need no call to the owner.
 	taken = slices.DeleteFunc(slices.Clone(taken), func(a *Ask) bool {
 		return a.Results[0].Source == limiter.SourceLease && r.hot.Unspend(a.Call, a.Results)
 	})
 	if len(taken) == 0 {
 		return
 	}
+
 	jobs := make([]limiter.Job, len(taken))
 	for i, a := range taken {
 		jobs[i] = limiter.Job{Call: t.refundOf(a), Results: make([]limiter.Result, len(a.Results))}
 	}
+
+	// The refunds are due even if the caller has gone away.
 	r.DoEachBy(context.WithoutCancel(t.ctx), t.reserveBy(time.Now()), jobs)
 	for i, a := range taken {
 		if err := jobs[i].Err; err != nil {
+			// The reply can arrive after the caller has reused the ask's memory, so this needs copies.
 			r.undoUnlessRefunded(latecall.Clone(a.Call), slices.Clone(a.Results), t.began, err)
 			a.Err = err
 			t.unanswered = append(t.unanswered, a)
@@ -153,12 +166,19 @@ func (t *transaction) takeBack(taken []*Ask) {
 // refundOf returns the call that takes back the tentative charge of a.
 func (t *transaction) refundOf(a *Ask) *limiter.Call {
 	refund := &limiter.Call{
-		Op: limiter.Refund, Tentative: true, Hold: t.tentativeID,
-		Subject: a.Call.Subject, Charges: slices.Clone(a.Call.Charges), Lease: a.Call.Lease, Receipt: a.Call.Receipt,
+		Op:        limiter.Refund,
+		Tentative: true,
+		Hold:      t.tentativeID,
+		Subject:   a.Call.Subject,
+		Charges:   slices.Clone(a.Call.Charges),
+		Lease:     a.Call.Lease,
+		Receipt:   a.Call.Receipt,
 	}
+
 	age := time.Duration(t.router.clock.Now().Mono - t.began.Mono)
 	for i := range refund.Charges {
-		// An owner without a record of the charge would refund other calls' units in place of expired ones.
+		// If the units have expired since the charge, an owner that has no record of it would refund
+		// the units of other calls in their place.
 		if a.Results[i].ResetAfter <= age {
 			refund.Charges[i].Cost = 0
 		}
@@ -166,16 +186,17 @@ func (t *transaction) refundOf(a *Ask) *limiter.Call {
 	return refund
 }
 
-// undoUnlessRefunded follows a refund that has failed with err. Once it is certain that the owner has not
-// applied it, the charge is undone in the background.
+// undoUnlessRefunded handles a refund that has failed with err. Once it is certain that the owner has not
+// applied the refund, it undoes the charge in the background. While that is uncertain it does nothing,
+// because a second refund would give away units.
 func (r *Router) undoUnlessRefunded(charge *limiter.Call, results []limiter.Result, asked limiter.Instant, err error) {
-	if late, is := errors.AsType[*latecall.Error](err); is {
+	if late, unanswered := errors.AsType[*latecall.Error](err); unanswered {
 		late.OnFinish(func() {
 			if late.Refused {
 				r.Undo(charge, results, asked)
 			}
 		})
-	} else if isRedirect(err) || !leavesDoubt(err) {
+	} else if base.IsElsewhere(err) || !leavesDoubt(err) {
 		r.Undo(charge, results, asked)
 	}
 }

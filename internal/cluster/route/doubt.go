@@ -25,11 +25,13 @@ func isUnsent(err error) bool {
 // leavesDoubt reports whether an attempt that has failed with err may have been applied.
 func leavesDoubt(err error) bool {
 	if !errors.Is(err, base.ErrUnreachable) {
-		return false
+		return false // a definite answer, such as a redirect or a full table
 	}
 	if errors.Is(err, base.ErrNotKept) {
+		// The owner could not store the change, and says whether it may count nevertheless.
 		return errors.Is(err, base.ErrInDoubt)
 	}
+
 	refused := errors.Is(err, base.ErrRejected) || errors.Is(err, errors.ErrUnsupported)
 	return !refused && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner)
 }
@@ -39,7 +41,8 @@ func (rt *retrier) noteFailure(err error) {
 	late, unanswered := errors.AsType[*latecall.Error](err)
 	switch {
 	case unanswered && rt.lateAt(rt.to) < 0:
-		rt.late = append(rt.late, attempt{rt.to, late})
+		// try returns the same error each time it polls an attempt, which is recorded only once.
+		rt.late = append(rt.late, attempt{member: rt.to, Error: late})
 	case !unanswered && leavesDoubt(err):
 		rt.doubts++
 		if rt.doubt == nil {
@@ -61,10 +64,14 @@ func (rt *retrier) wouldApplyTwice(member string) bool {
 func (rt *retrier) undoAttempts(err error) {
 	call := rt.job.Call
 	if !hasTicket(call) {
-		for _, a := range rt.late {
-			if err != nil || !rt.recognizesRepeat() {
-				rt.router.undoLate(a, call, rt.began, err == nil && rt.replacesOwnersCharge())
-			}
+		if err == nil && rt.recognizesRepeat() {
+			return
+		}
+
+		// Without a ticket, only an attempt's own reply can tell whether there is a charge to refund.
+		onlyPooled := err == nil && rt.replacesOwnersCharge()
+		for _, late := range rt.late {
+			rt.router.undoLate(late, call, rt.began, onlyPooled)
 		}
 		return
 	}
@@ -73,26 +80,33 @@ func (rt *retrier) undoAttempts(err error) {
 	admitted := err == nil && !slices.ContainsFunc(rt.job.Results, base.Denied)
 	switch {
 	case isJoined(call):
+		// A void would take back the whole request, so the transaction decides; see endJoint.
 		call.Stamp.InDoubt = true
 	case ops.Of(call.Op).Charges && !admitted:
 		rt.router.voidCharge(call)
 	case err != nil:
+		// Other writes, such as settlements, are not taken back. A slot may be reused only once the
+		// outcome of its call is known.
 		discardTicket(call)
 	}
 }
 
-// explainDoubt returns the error of a call with attempts in doubt. That of its last attempt, err, could
-// tell the caller that nothing was charged and that it holds no slots.
+// explainDoubt returns the error for a call that has attempts in doubt. It prefers the error of such an
+// attempt to err, the error of the last one, from which the caller could wrongly conclude that nothing
+// was charged and that it holds no slots.
 func (rt *retrier) explainDoubt(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case !errors.Is(err, base.ErrUnreachable):
+		// An owner's answer, such as limiter.ErrFull, matters to the failure mode and is kept.
 	case len(rt.late) > 0:
-		err = rt.router.export(&base.UnreachableError{Member: rt.late[0].member, Err: rt.late[0].Error})
+		oldest := rt.late[0]
+		err = rt.router.unreachable(oldest.member, oldest.Error)
 	default:
 		err = rt.doubt
 	}
+
 	call := rt.job.Call
 	if call.Stamp != nil && ops.Of(call.Op).Writes {
 		return durable.MaybeApplied(err)
@@ -104,16 +118,17 @@ func (rt *retrier) explainDoubt(err error) error {
 func (rt *retrier) appliedInFull() bool {
 	call := rt.job.Call
 	result := &rt.job.Results[0]
-	return result.Source.Whole() && call.Op != limiter.Hold && (call.Op == limiter.Update || result.Allowed)
+	tookEffect := call.Op == limiter.Update || result.Allowed
+	return result.Source.Whole() && call.Op != limiter.Hold && tookEffect
 }
 
 // recognizesRepeat reports whether all attempts count as one, because the owner recognizes a
-// repeated ID, lease or confirmation. Their charges must not be refunded.
+// repeated ID, concurrency lease or confirmation. Their charges must not be refunded.
 func (rt *retrier) recognizesRepeat() bool {
 	call := rt.job.Call
 	hasID := call.ID != limiter.CallID{}
-	adds := call.Op == limiter.Take || call.Op == limiter.Update
-	return rt.appliedInFull() && (hasID || !adds)
+	addsEachTime := call.Op == limiter.Take || call.Op == limiter.Update
+	return rt.appliedInFull() && (hasID || !addsEachTime)
 }
 
 // replacesOwnersCharge reports whether a standby has taken over and charged the call. It lacks the
@@ -125,7 +140,8 @@ func (rt *retrier) replacesOwnersCharge() bool {
 }
 
 // undoLate reverses any charge, hold or token loan of an unanswered attempt when its reply arrives.
-// With onlyPooled it reverses only the charge of a pool, which is added to the counter later.
+// If onlyPooled is set, it reverses only a charge to the pooled shares of nodes without a majority.
+// Those nodes report their usage to the owner later, so the call would count twice.
 //
 // The refund is recorded before the session reads its next reply. Otherwise the share could
 // reconcile its own charge for the call first, and the owner would count the call twice.
@@ -133,7 +149,8 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 	if r.share == nil || call.Purpose != limiter.ForCheck {
 		return
 	}
-	call = latecall.Clone(call)
+
+	call = latecall.Clone(call) // the caller reuses its memory before the reply arrives
 	late.OnFinish(func() {
 		if late.Results == nil {
 			return
@@ -142,6 +159,8 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 			return
 		}
 		r.share.Undo(call, late.Results, asked)
+
+		// A hold or a token loan that nobody will use keeps units from other calls until it expires.
 		switch lent := int64(late.Results[0].Lent); {
 		case call.Op == limiter.Hold:
 			call.Op = limiter.Cancel
@@ -152,7 +171,9 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		default:
 			return
 		}
-		go func() { // the session is locked here
+
+		// The session is locked while this function runs, so it cannot send the call itself.
+		go func() {
 			if peer := r.view().Sessions[late.member]; peer != nil {
 				sendOnce(peer, call, slices.Clone(late.Results)) // if it is lost, the hold or loan expires
 			}

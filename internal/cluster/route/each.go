@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/limiter"
@@ -24,8 +25,13 @@ func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) {
 func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
 	b := batchPool.Get().(*batch)
 	defer b.release()
-	b.router, b.ctx, b.view, b.now = r, ctx, r.view(), r.clock.Now()
+	b.router = r
+	b.ctx = ctx
+	b.view = r.view()
+	b.now = r.clock.Now()
 	b.deadline = r.callDeadline(ctx, deadline, b.now.Mono)
+
+	// Prefetching runs ahead of the loop, so that a job's counters are in the CPU cache when it is decided.
 	for i := range limiter.PrefetchDistance {
 		b.prefetch(jobs, i)
 	}
@@ -41,25 +47,36 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 			b.queue(j)
 		}
 	}
+	if invariants.Enabled {
+		b.checkInvariants()
+	}
+
 	for i := range b.members {
-		if m := &b.members[i]; i < len(b.members)-1 {
+		m := &b.members[i]
+		if i < len(b.members)-1 {
 			b.wg.Go(func() { b.send(m) })
 		} else {
-			b.send(m)
+			b.send(m) // this goroutine would only wait
 		}
 	}
 	b.wg.Wait()
+
 	for _, call := range b.ticketed {
 		r.ReturnTicket(call)
 	}
 	for i := range jobs {
-		if j := &jobs[i]; (j.Call.Op == limiter.Update || j.Call.Op == limiter.Execute) && j.Err == nil && r.share != nil {
+		j := &jobs[i]
+		updatesValues := j.Call.Op == limiter.Update || j.Call.Op == limiter.Execute
+		if updatesValues && j.Err == nil && r.share != nil {
 			r.share.Updated(j)
 		}
 	}
 }
 
-// batch holds the state of one DoEach call.
+// batch holds the state of one DoEach call. Its lists do not grow once all jobs are queued, and only
+// one goroutine works on a job at a time.
+//
+// Invariant: each element of members has one question for each of its jobs, in the same order.
 type batch struct {
 	router   *Router
 	ctx      context.Context
@@ -108,10 +125,13 @@ func (b *batch) prefetch(jobs []limiter.Job, i int) {
 // goroutine.
 func (b *batch) decideLocally(j *limiter.Job) {
 	r := b.router
-	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve { // such a call hardly ever waits
+	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve {
+		// A contested key goes through the hot-key cache; see DoBy. Such a call hardly ever waits, so
+		// it gets no goroutine.
 		b.doSingle(j)
 		return
 	}
+
 	kept, err := r.local.Do(j.Call, j.Results)
 	j.Err = err
 	if err != nil || kept != nil {
@@ -184,12 +204,15 @@ func (b *batch) send(m *memberCalls) {
 
 // forward makes the first attempt for all of m's calls, hedged if a member has been slow.
 func (b *batch) forward(m *memberCalls) {
-	if r := b.router; r.hedging(b.now.Mono) && r.sharable(m.jobs[0].Call) && m.jobs[0].Call.Op != limiter.Execute {
+	r := b.router
+	first := m.jobs[0].Call
+	if r.hedging(b.now.Mono) && r.sharable(first) && first.Op != limiter.Execute {
 		calls := make([]*limiter.Call, len(m.jobs))
 		for i, j := range m.jobs {
 			calls[i] = j.Call
 		}
-		defer r.hedge(b.ctx, b.deadline, calls...)()
+		stopHedge := r.hedge(b.ctx, b.deadline, calls...)
+		defer stopHedge()
 	}
 	b.view.Sessions[m.to].DoEach(b.ctx, b.deadline, m.jobs)
 }

@@ -17,7 +17,7 @@ import (
 // hedgeFor is how long the router hedges calls after a missed deadline.
 const hedgeFor = 10 * time.Second
 
-// Share is this node's part of the available limits.
+// Share is this node's fraction of each limit that stays available while its owner is unreachable.
 type Share interface {
 	// DoFrom decides call from the share, admitting no more than what remains in left.
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
@@ -74,7 +74,7 @@ func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder
 			return r.share.DoFrom(j.Call, j.Results, left)
 		}
 	}
-	return r.export(&base.UnreachableError{Member: holder, Err: refusal})
+	return r.unreachable(holder, refusal)
 }
 
 // consult asks a member how much of call's limits remains, and caps this node's share at that. It
@@ -91,6 +91,7 @@ func (r *Router) consult(ctx context.Context, deadline time.Time, holder string,
 	return left != nil
 }
 
+// consultStandby is consult for the standby of call's subject.
 func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *limiter.Call) {
 	r.consult(ctx, deadline, r.locator.Standby(call.Subject), call)
 }
@@ -127,6 +128,7 @@ func (r *Router) hedge(ctx context.Context, deadline time.Time, calls ...*limite
 	return func() {
 		cancel()
 		if !timer.Stop() {
+			// The goroutines read the calls, whose memory the caller is about to reuse.
 			for range calls {
 				<-done
 			}

@@ -144,7 +144,8 @@ func TestSlowOwnerIsHedged(t *testing.T) {
 			{"a slow answer long after", time.Second, 40 * time.Millisecond, false},
 		} {
 			time.Sleep(step.pause)
-			takes, share.learned = step.takes, nil
+			takes = step.takes
+			share.learned = nil
 			start := time.Now()
 			err := do()
 			if took := time.Since(start); isEstimate(share.learned) != step.consulted || took != min(takes, 50*time.Millisecond) {

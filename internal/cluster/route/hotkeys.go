@@ -36,15 +36,16 @@ func (r *Router) updateCache(q *hotkey.Question, now int64, err error) {
 	if r.hot == nil {
 		return
 	}
-	if lease, granted := r.hot.Learn(q, now, err == nil); granted {
-		time.AfterFunc(time.Duration(lease.Ends-now), func() { r.returnLoan(lease) })
+	loan, granted := r.hot.Learn(q, now, err == nil)
+	if granted {
+		time.AfterFunc(time.Duration(loan.Ends-now), func() { r.returnLoan(loan) })
 	}
 }
 
 // returnLoan returns the unused tokens of a loan to the owner. It tries once; tokens that do
 // not arrive count as spent.
-func (r *Router) returnLoan(lease hotkey.Lease) {
-	call := lease.End()
+func (r *Router) returnLoan(loan hotkey.Lease) {
+	call := loan.End()
 	if call == nil {
 		return
 	}

@@ -9,14 +9,20 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// joint is the durable asks of a transaction that has several. They count together even if this node
-// dies, because their owners store an intent; see package intent. The zero value has no asks.
+// joint holds the durable asks of a transaction that has several. They count all or none even if this
+// node dies, because their owners store an intent: a list of the request's calls, from which they can
+// complete it (see package intent). The zero value has no asks.
+//
+// Invariants:
+//
+//   - A joint has either no asks and no intent, or an intent and at least two asks.
+//   - Every ask has a stamp, and none is a shadow ask.
 //
 // The owners rely on these rules:
 //
 //   - No ask is charged unless an owner stores the intent, before or with that charge.
 //   - A share stores its asks last, in one write that also voids their tickets.
-//   - Once an owner may have the intent, a slot is reused only if the request was admitted.
+//   - Once an owner may have the intent, a ticket's slot is reused only if the request was admitted.
 type joint struct {
 	asks   []*Ask
 	intent durable.Intent
@@ -24,47 +30,57 @@ type joint struct {
 	exposed bool
 }
 
-// isJoined reports whether call has an intent. Its request then decides what becomes of its ticket.
+// isJoined reports whether call has an intent. If so, only the outcome of the whole request determines
+// whether its ticket is returned or voided.
 func isJoined(call *limiter.Call) bool {
 	return call.Stamp != nil && call.Stamp.Intent != durable.Intent{}
 }
 
-// join makes a joint of the durable asks. All of order are held, except the last.
+// join gives the durable asks in order a common intent, if there are several. It runs when all asks but
+// the last are held, just before the first charge.
 func (t *transaction) join(order []*Ask) {
-	severalDurable := order[len(order)-2].Call.Stamp != nil // they come last
+	// Durable calls sort last, so there are several if the last but one is durable.
+	severalDurable := order[len(order)-2].Call.Stamp != nil
 	if !severalDurable || t.router.newIntent == nil {
 		return
 	}
+
+	// An ask that has failed open is admitted without a charge, so there is nothing to complete for it.
 	asks := slices.DeleteFunc(slices.Clone(order), func(a *Ask) bool {
 		return a.Call.Stamp == nil || (a.Err != nil && a.Results[0].Source == limiter.SourceFailOpen)
 	})
 	if len(asks) < 2 {
 		return
 	}
+
 	calls := make([]*limiter.Call, len(asks))
 	for i, a := range asks {
 		a.Call.Op = t.op
 		t.router.IssueTicket(a.Call)
 		calls[i] = a.Call
 	}
-	in := t.router.newIntent(calls, t.router.clock.Now().Wall+int64(time.Until(t.deadline)))
-	if in == (durable.Intent{}) {
-		return
-	}
-	t.joint = joint{asks: asks, intent: in}
 
-	// Usually only the owner that charges first needs the calls.
-	t.joint.stamp(durable.Intent{DueAt: in.DueAt})
-	calls[len(calls)-1].Stamp.Intent = in
+	wallDeadline := t.router.clock.Now().Wall + int64(time.Until(t.deadline))
+	intent := t.router.newIntent(calls, wallDeadline)
+	if intent == (durable.Intent{}) {
+		return // the calls cannot be stored, so they are charged without an intent
+	}
+	t.joint = joint{asks: asks, intent: intent}
+
+	// The last ask is charged first, and only its owner needs the list of calls. If that charge fails,
+	// noteAttempt gives the list to the others.
+	t.joint.stamp(durable.Intent{DueAt: intent.DueAt})
+	calls[len(calls)-1].Stamp.Intent = intent
 }
 
+// stamp sets the intent that each ask carries.
 func (j *joint) stamp(in durable.Intent) {
 	for _, a := range j.asks {
 		a.Call.Stamp.Intent = in
 	}
 }
 
-// noteAttempt follows the routing of an ask.
+// noteAttempt records whether the owner of a, which has just been routed, may have stored the intent.
 func (j *joint) noteAttempt(a *Ask) {
 	if !isJoined(a.Call) || !ops.Of(a.Call.Op).Charges {
 		return
@@ -73,12 +89,13 @@ func (j *joint) noteAttempt(a *Ask) {
 		j.exposed = true
 	}
 	if a.Err != nil {
-		j.stamp(j.intent) // this owner may lack it
+		j.stamp(j.intent) // this owner may lack the intent, so the next ones must get all of it
 	}
 }
 
-// leaveOwners follows the last charge at an owner. From then on, the asks have the intent only if an
-// owner may have it too. A void passes it on, and a share can tell that it must void the ticket.
+// leaveOwners runs once no more charges will be sent to owners. If an owner may have stored the intent,
+// every ask keeps it: a void then passes it on, and a share can tell that it must void the ask's ticket.
+// Otherwise the asks become independent calls again.
 func (j *joint) leaveOwners() {
 	if j.exposed {
 		j.stamp(j.intent)
@@ -87,7 +104,8 @@ func (j *joint) leaveOwners() {
 	}
 }
 
-// endJoint voids the asks that the owners must not charge.
+// endJoint voids the asks that the owners must not charge when they complete the intent. admitted is the
+// outcome of the request.
 func (t *transaction) endJoint(admitted bool) {
 	t.joint.leaveOwners()
 	if !t.joint.exposed {
@@ -100,6 +118,7 @@ func (t *transaction) endJoint(admitted bool) {
 		case !admitted:
 			t.router.voidCharge(call)
 		case a.Err == nil:
+			// Its owner has charged it, and the charge stays.
 		case a.Results[0].Source == limiter.SourceShare:
 			discardTicket(call) // the share has stored its void
 		default:

@@ -11,8 +11,8 @@ import (
 // program waits out a failover, and is sent again only if it has certainly not run.
 
 const (
-	// outageFor is how long programs stop waiting for a failover after one has found no owner. Each
-	// further one renews it, so it ends soon after the outage.
+	// outageFor is how long programs stop waiting for a failover after one has found no owner. Every
+	// program that finds none restarts this time, so programs wait again soon after the outage.
 	outageFor = 2 * time.Second
 	// replicaWait is the time for reading a replica, after a program's own time has passed.
 	replicaWait = 100 * time.Millisecond
@@ -25,9 +25,10 @@ func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool
 	if isUnanswered(err) {
 		return rt.to, true // only its reply can tell whether the program has run
 	}
+
 	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
 	if !redirected && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner) {
-		return "", false
+		return "", false // the error is final, or the program may have run
 	}
 
 	// A member that is only slow, or expects an owner soon, is no sign of an outage.
@@ -36,21 +37,28 @@ func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool
 	case !redirected:
 		rt.outage = !r.view().Awaits(rt.to)
 	case elsewhere.Holder == rt.to:
-		rt.outage = true
+		rt.outage = true // the member has the keys, but may not decide them
 	case elsewhere.Holder != "":
 		next = elsewhere.Holder
 	}
+
+	// During a known outage, a program does not wait out its deadline. It still follows the first
+	// redirects, which cost no pause and may lead to a new owner.
 	untried := next != rt.to && asked <= eagerRedirects
 	knownOutage := rt.outage && r.clock.Now().Mono < r.outageUntil.Load()
 	return next, untried || !knownOutage
 }
 
-// finishProgram follows the last attempt of an Execute, which has ended with err.
+// finishProgram runs after the last attempt of an Execute, which has ended with err. After a failure it
+// records any outage, and prepares the share to run the program on a copy of its values.
 func (rt *retrier) finishProgram(err error) {
 	if err == nil {
 		return
 	}
-	if r := rt.router; rt.outage && rt.ctx.Err() == nil {
+
+	// If the caller gave up early, a failover might still have come in time.
+	r := rt.router
+	if rt.outage && rt.ctx.Err() == nil {
 		r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
 	}
 	rt.observeFailure(err)
@@ -64,8 +72,13 @@ func (rt *retrier) finishProgram(err error) {
 func (rt *retrier) copyValues() {
 	r := rt.router
 	call := rt.job.Call
-	for _, holder := range [...]string{r.locator.Decider(r.view(), call), r.locator.Standby(call.Subject)} {
-		if rt.lateAt(holder) < 0 && r.consult(rt.ctx, time.Now().Add(replicaWait), holder, call) {
+	holders := [...]string{r.locator.Decider(r.view(), call), r.locator.Standby(call.Subject)}
+	for _, holder := range holders {
+		if rt.lateAt(holder) >= 0 {
+			continue // it has not even answered the program
+		}
+		answered := r.consult(rt.ctx, time.Now().Add(replicaWait), holder, call)
+		if answered {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -19,18 +20,28 @@ const (
 	// or maxPause, whichever is less.
 	pausesPerDeadline = 6
 	maxPause          = 10 * time.Millisecond
+	// maxDoublings keeps the doubled pause from overflowing.
+	maxDoublings = 12
 )
 
-// retrier holds the state of a call whose first attempt has failed.
+// retrier holds the state of a call whose first attempt has failed. One goroutine uses it.
+//
+// Invariants:
+//
+//   - late has at most one attempt for each member.
+//   - doubt is set exactly if doubts is positive.
+//   - outage is set only for an Execute.
 type retrier struct {
 	router   *Router
 	ctx      context.Context
 	deadline time.Time
 	job      *limiter.Job
 	began    limiter.Instant
-	// to is the member that was tried last, and decider the one that the Locator named last.
-	to, decider string
-	// late are the attempts that have no reply yet, oldest first. A member has at most one.
+	// to is the member that was tried last.
+	to string
+	// decider is the member that the Locator named last. After a redirect it can differ from to.
+	decider string
+	// late holds the attempts that have no reply yet, oldest first.
 	late []attempt
 	// doubt is the error of the first attempt that has ended but may have been applied, and doubts
 	// counts such attempts.
@@ -59,6 +70,7 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 		rt.finishProgram(err)
 		return err
 	}
+
 	if rt.inDoubt() {
 		rt.undoAttempts(err)
 		err = rt.explainDoubt(err)
@@ -72,9 +84,11 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 
 // observeFailure reports a forward that got no answer, once for all its attempts.
 func (rt *retrier) observeFailure(err error) {
-	_, redirected := errors.AsType[*base.ElsewhereError](err)
 	switch {
-	case redirected, errors.Is(err, limiter.ErrFull), rt.to == rt.router.view().Self: // answered, or not forwarded
+	case base.IsElsewhere(err), errors.Is(err, limiter.ErrFull):
+		// The member has answered, and observeForward has reported that.
+	case rt.to == rt.router.view().Self:
+		// The last attempt was not a forward.
 	case rt.ctx.Err() != nil:
 		rt.router.observe(ForwardCancelled)
 	default:
@@ -89,6 +103,10 @@ func (rt *retrier) run(err error) error {
 	call := rt.job.Call
 	for asked := 1; err != nil; asked++ {
 		rt.noteFailure(err)
+		if invariants.Enabled {
+			rt.checkInvariants()
+		}
+
 		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
 		var next string
 		var again bool
@@ -96,6 +114,7 @@ func (rt *retrier) run(err error) error {
 		case call.Op == limiter.Execute:
 			next, again = rt.nextForProgram(err, asked)
 		case redirected && elsewhere.Holder == rt.to:
+			// A member redirects to itself if it has the counters but knows no node that may decide them.
 			return r.decideFromShare(rt.ctx, rt.deadline, rt.to, rt.job, err)
 		default:
 			next, again = rt.nextMember(err)
@@ -104,9 +123,14 @@ func (rt *retrier) run(err error) error {
 			// A slow owner has handed off to release 0.3. Only its own reply can end the doubt.
 			next = rt.late[0].member
 		}
-		if !again || !rt.backOff(next, asked) || rt.wouldApplyTwice(next) {
+
+		if again {
+			again = rt.backOff(next, asked)
+		}
+		// The session to next may have opened during the pause, and only then is its release known.
+		if !again || rt.wouldApplyTwice(next) {
 			if redirected {
-				err = r.export(&base.UnreachableError{Member: rt.to, Err: err})
+				err = r.unreachable(rt.to, err) // callers do not follow redirects
 			}
 			return err
 		}
@@ -126,10 +150,14 @@ func (rt *retrier) try(member string) error {
 		rt.to = rt.late[i].member
 		return rt.lateOutcome(i)
 	}
+
 	call := rt.job.Call
-	if call.Op == limiter.Hold && rt.inDoubt() { // the first hold may have been replicated
+	if call.Op == limiter.Hold && rt.inDoubt() {
+		// The first hold may have been replicated to this member. The new one needs its own ID, because
+		// undoLate will cancel the first.
 		call.Hold = token.RandomID[limiter.HoldID]()
 	}
+
 	rt.to = member
 	return rt.router.tryMember(rt.ctx, rt.deadline, member, call, rt.job.Results)
 }
@@ -141,15 +169,21 @@ func (rt *retrier) nextMember(err error) (next string, again bool) {
 	if redirected && elsewhere.Holder != "" {
 		return elsewhere.Holder, true
 	}
+
+	// An attempt has ended if it was sent and no further reply can come. It may have been applied.
 	ended := !redirected && !isUnanswered(err) && !isUnsent(err)
 	if ended && !rt.mayResend(v, err) {
 		return "", false
 	}
+
 	previous := rt.decider
 	rt.decider = rt.router.locator.Decider(v, rt.job.Call)
 	if redirected {
-		return rt.decider, true
+		return rt.decider, true // the member has named no holder, so this node's view is the best guess
 	}
+
+	// Go on if the call may be resent, the key has a new owner, the member is only slow, or its standby is
+	// about to take over. Otherwise waiting would only delay the failure mode.
 	mayAnswer := ended || rt.decider != previous || v.Awaits(rt.to) || rt.awaitsTakeover(v)
 	return rt.decider, mayAnswer && rt.decider != ""
 }
@@ -163,14 +197,18 @@ func (rt *retrier) backOff(next string, asked int) bool {
 		return false
 	}
 	if next != rt.to && next == r.view().Self {
+		// The call has come back to this node, and the counters may still be on their way here.
 		r.locator.AwaitHandoff(rt.ctx, rt.deadline, rt.job.Call.Subject)
 	}
+
 	if next == rt.to || asked > eagerRedirects {
-		var replied chan struct{}
+		var replied chan struct{} // a late reply ends the pause early
 		if len(rt.late) > 0 {
 			replied = rt.late[0].Done
 		}
-		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, maxPause, time.Until(rt.deadline)))
+		doubled := time.Millisecond << min(asked-1, maxDoublings)
+		longest := min(r.deadline/pausesPerDeadline, maxPause)
+		pause := time.NewTimer(min(doubled, longest, time.Until(rt.deadline)))
 		defer pause.Stop()
 		select {
 		case <-pause.C:
@@ -203,12 +241,12 @@ func (rt *retrier) lateOutcome(i int) error {
 			rt.router.observe(ForwardOK)
 			return nil
 		case late.Refused:
-			err = base.ErrNotSent
+			err = base.ErrNotSent // nothing was charged, so the call is safe to send again
 		default:
-			err = late.Cause
+			err = late.Cause // the attempt has ended without a decision, and stays in doubt
 		}
 	}
-	return rt.router.export(&base.UnreachableError{Member: late.member, Err: err})
+	return rt.router.unreachable(late.member, err)
 }
 
 func isClosed(done chan struct{}) bool {

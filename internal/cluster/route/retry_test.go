@@ -72,7 +72,8 @@ func TestWaitForASilentOwner(t *testing.T) {
 				}}
 				f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
 				began := time.Now()
-				f.router.deadline, f.router.locator = latecall.Wait, failingOver{f.owner, began.Add(row.replaced)}
+				f.router.deadline = latecall.Wait
+				f.router.locator = failingOver{f.owner, began.Add(row.replaced)}
 				ctx, cancel := context.WithTimeout(t.Context(), row.callerWaits)
 				defer cancel()
 				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))

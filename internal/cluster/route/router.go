@@ -83,7 +83,10 @@ type Options struct {
 	Export func(*base.UnreachableError) error
 }
 
-// Router sends each call to the owner of its subject.
+// Router sends each call to the owner of its subject. It is safe for concurrent use.
+//
+// The fields that come from [Options] never change, and the others synchronize themselves. The state of
+// a call in progress is in a retrier, a batch or a transaction, each of which lists its invariants.
 type Router struct {
 	view      func() *base.View
 	local     Local
@@ -116,10 +119,20 @@ func New(o Options) *Router {
 	if o.Export == nil {
 		o.Export = func(e *base.UnreachableError) error { return e }
 	}
+
 	return &Router{
-		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, void: o.Void, clock: o.Clock, hot: o.Hot,
-		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export, newIntent: o.NewIntent,
-		forecast: new(forecast),
+		view:      o.View,
+		local:     o.Local,
+		locator:   o.Locator,
+		share:     o.Share,
+		void:      o.Void,
+		newIntent: o.NewIntent,
+		clock:     o.Clock,
+		hot:       o.Hot,
+		deadline:  cmp.Or(o.Deadline, latecall.Wait),
+		observe:   o.Observe,
+		export:    o.Export,
+		forecast:  new(forecast),
 	}
 }
 
@@ -127,7 +140,7 @@ func New(o Options) *Router {
 // returns by the router's deadline or that of ctx, whichever is earlier.
 //
 // It returns limiter.ErrFull if the owner has no room, in which case nothing was charged.
-// Other failures are an *UnreachableError. If a late reply shows that a failed call was
+// Other failures are a [base.UnreachableError]. If a late reply shows that a failed call was
 // charged, the charge is refunded.
 //
 // A call with a stamp is applied at most once. If it fails but may have been applied, the error also
@@ -140,42 +153,56 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 // computed only if the call has to wait, which saves reading the clock.
 func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	if call.Stamp != nil && r.IssueTicket(call) {
-		// A deferred return of the ticket would slow ordinary checks.
+		// The call now has a ticket, so the inner DoBy skips this branch. Returning the ticket with
+		// defer instead would slow ordinary checks.
 		err := r.DoBy(ctx, deadline, call, results)
 		r.ReturnTicket(call)
 		return err
 	}
+
+	// If other nodes are short of tokens for a key, this node's calls go through the hot-key cache
+	// as theirs do. Otherwise they would take every token while the others back off.
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
 		kept, err := r.local.Do(call, results)
 		if err == nil && kept == nil {
 			return nil
 		}
+
 		if kept != nil {
 			deadline = r.localDeadline(ctx, deadline)
 		}
 		err = r.awaitKept(deadline, kept, err)
 		if hasTicket(call) && leavesDoubt(err) {
-			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &limiter.Job{Call: call, Results: results, Err: err})
+			// The write may or may not be stored. The retrier repeats it under its ticket, or voids it.
+			job := limiter.Job{Call: call, Results: results, Err: err}
+			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job)
 		}
 		if !base.IsElsewhere(err) {
 			return err
 		}
+		// The counters have moved since Has, or this node may not decide them. Nothing was charged.
 	}
+
 	v := r.view()
 	now := r.clock.Now()
 	to := v.Self // this node has the counters, or has just handed them off and will redirect
 	if !own {
 		to = r.locator.Decider(v, call)
 	}
+
 	q := newQuestion(v, now.Mono, call, results)
 	q.Own = own
 	if r.answerFromCache(&q, own || v.Reaches(to)) {
 		return nil
 	}
-	err := r.route(ctx, r.callDeadline(ctx, deadline, now.Mono), now, to, call, results)
+
+	deadline = r.callDeadline(ctx, deadline, now.Mono)
+	err := r.route(ctx, deadline, now, to, call, results)
 	r.updateCache(&q, r.clock.Now().Mono, err)
-	if err == nil && call.Op == limiter.Pause && results[0].Source == limiter.SourceShare && r.sharable(call) {
+
+	pausedInShare := err == nil && call.Op == limiter.Pause && results[0].Source == limiter.SourceShare
+	if pausedInShare && r.sharable(call) {
 		// The pause may be in another node's pool, but calls with a receipt use this node's share.
 		return r.share.DoFrom(call, results, nil)
 	}
@@ -195,7 +222,7 @@ func (r *Router) awaitKept(deadline time.Time, kept base.Kept, err error) error 
 		err = kept(time.Until(deadline))
 	}
 	if errors.Is(err, base.ErrNotKept) {
-		return r.export(&base.UnreachableError{Member: r.view().Self, Err: err})
+		return r.unreachable(r.view().Self, err)
 	}
 	return err
 }
@@ -230,7 +257,8 @@ func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Tim
 // route sends call to the member to, and retries if that attempt fails.
 func (r *Router) route(ctx context.Context, deadline time.Time, now limiter.Instant, to string, call *limiter.Call, results []limiter.Result) error {
 	if r.hedging(now.Mono) {
-		defer r.hedge(ctx, deadline, call)()
+		stopHedge := r.hedge(ctx, deadline, call)
+		defer stopHedge()
 	}
 	if err := r.tryMember(ctx, deadline, to, call, results); err != nil {
 		return r.retry(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err})
@@ -244,16 +272,21 @@ func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, c
 	v := r.view()
 	switch {
 	case to == "":
-		return r.export(&base.UnreachableError{Err: base.ErrNoOwner})
+		return r.unreachable("", base.ErrNoOwner)
 	case to == v.Self:
 		return r.decideLocally(deadline, call, results)
 	case !v.Reaches(to) && !v.Awaits(to):
-		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
+		return r.unreachable(to, base.ErrNoSession)
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
 	err = r.observeForward(to, err)
 	discardIgnoredTicket(v.Sessions[to], call, err)
 	return err
+}
+
+// unreachable returns the error that callers see if member has not decided a call because of cause.
+func (r *Router) unreachable(member string, cause error) error {
+	return r.export(&base.UnreachableError{Member: member, Err: cause})
 }
 
 // sendOnce sends call to a member without retrying, and ignores the outcome.
@@ -272,7 +305,7 @@ func (r *Router) observeForward(to string, err error) error {
 	case errors.Is(err, limiter.ErrFull):
 		r.observe(ForwardFull)
 	default: // retry reports this if no later attempt succeeds
-		return r.export(&base.UnreachableError{Member: to, Err: err})
+		return r.unreachable(to, err)
 	}
 	return err
 }

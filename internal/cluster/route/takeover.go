@@ -13,13 +13,17 @@ import (
 // enough for a failover, and does not multiply the load on a failing disk.
 const maxResends = 2
 
-// awaitsTakeover reports whether the member that was tried last has only just died, so that its
-// standby is about to decide. The wait leaves time to read the replica if it is in vain.
+// awaitsTakeover reports whether the call should wait for a standby to take over, because the member
+// that was tried last has only just died.
 func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	call := rt.job.Call
-	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund || time.Until(rt.deadline) <= replicaWait {
-		return false
+	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund {
+		return false // only the calls that a client has asked for are worth the wait
 	}
+	if time.Until(rt.deadline) <= replicaWait {
+		return false // prepareFallback needs the remaining time to read the replica
+	}
+
 	inLedger := hasTicket(call) && !ignoresStamps(v.Sessions[rt.to])
 	if call.Op == limiter.Settle && !inLedger {
 		// The standby may lack the latest charges, and would use up the receipt without a refund.
@@ -40,8 +44,9 @@ func (rt *retrier) mayResend(v *base.View, err error) bool {
 		return (repeatable || hasTicket(call)) && rt.doubts <= maxResends
 	}
 
-	// An ordinary Take that waits for the takeover can count twice, but so would the share's charge
-	// in its place.
+	// The dead owner may have charged an ordinary Take and replicated it, so a second attempt can count
+	// twice. That is accepted only if the share would decide otherwise, because the share's charge would
+	// be added to the counter too.
 	fallsToShare := rt.router.sharable(call) && !call.Unpooled
 	brokeOnce := rt.doubts == 1 && !v.Reaches(rt.to)
 	return (repeatable || call.Op == limiter.Take) && fallsToShare && brokeOnce && rt.awaitsTakeover(v)

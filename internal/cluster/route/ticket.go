@@ -21,7 +21,8 @@ import (
 //   - The call is voided, stays in doubt, or may have been applied by a release without tickets. The
 //     ticket is discarded, and its slot is never used again.
 
-// ticketPool holds the latest ticket of each free slot. The zero value is empty.
+// ticketPool holds the latest ticket of each free slot; see [durable.Ticket]. A slot is either in the
+// pool or in one call, and its numbers only increase. The zero value is empty.
 type ticketPool struct {
 	mu   sync.Mutex
 	free [][]durable.Ticket // by partition; nil before the first durable call
@@ -42,6 +43,7 @@ func (p *ticketPool) take(partition int) durable.Ticket {
 	return ticket
 }
 
+// put frees the slot of ticket for the partition's next call.
 func (p *ticketPool) put(partition int, ticket durable.Ticket) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,6 +51,7 @@ func (p *ticketPool) put(partition int, ticket durable.Ticket) {
 	*free = append(*free, ticket)
 }
 
+// freeLocked returns the list of a partition's free slots.
 func (p *ticketPool) freeLocked(partition int) *[]durable.Ticket {
 	if p.free == nil {
 		p.free = make([][]durable.Ticket, ring.Partitions)
@@ -62,8 +65,8 @@ func isStamped(call *limiter.Call) bool {
 	return call.Stamp != nil && call.Purpose == limiter.ForCheck && call.Op != limiter.Refund
 }
 
-// hasTicket reports whether call is a stamped write with a ticket. In the other steps of a transaction
-// a ticket has no meaning.
+// hasTicket reports whether call is a stamped write with a ticket. It is false while a transaction uses
+// the call for a step that writes nothing, even if the stamp still holds a ticket.
 func hasTicket(call *limiter.Call) bool {
 	return isStamped(call) && ops.Of(call.Op).Writes && call.Stamp.Ticket != durable.Ticket{}
 }
@@ -87,6 +90,7 @@ func (r *Router) ReturnTicket(call *limiter.Call) {
 	}
 }
 
+// discardTicket removes call's ticket without freeing its slot.
 func discardTicket(call *limiter.Call) { call.Stamp.Ticket = durable.Ticket{} }
 
 // ignoresStamps reports whether a peer runs a release without tickets.
@@ -95,15 +99,16 @@ func ignoresStamps(peer base.Peer) bool {
 	return canTell && p.IgnoresStamps()
 }
 
-// discardIgnoredTicket follows an attempt that has ended with err. If the peer may have applied the call
-// without its ticket, no owner would recognize a second attempt or a void.
+// discardIgnoredTicket discards call's ticket if peer ignores tickets and may have applied the attempt
+// that has ended with err. No owner would then recognize a second attempt or a void.
 func discardIgnoredTicket(peer base.Peer, call *limiter.Call, err error) {
 	if hasTicket(call) && ignoresStamps(peer) && (err == nil || leavesDoubt(err)) {
 		discardTicket(call)
 	}
 }
 
-// voidCharge has a charge with a ticket taken back, whether or not it has reached an owner.
+// voidCharge takes back, in the background, a charge that has a ticket. That works whether or not the
+// charge has reached an owner.
 func (r *Router) voidCharge(call *limiter.Call) {
 	r.void(newVoid(call))
 	discardTicket(call)
@@ -137,9 +142,9 @@ func (r *Router) Undo(call *limiter.Call, results []limiter.Result, asked limite
 	}
 }
 
-// mayBeCharged reports whether a charge that an owner has answered leaves something to void. A repeat
-// does, because it keeps the first attempt's charge in place. A late Occupy can be charged although it
-// gets no slot.
+// mayBeCharged reports whether a call that an owner has answered with results may have left a charge to
+// void. That includes an admitted repeat of an ID, which keeps the first attempt's charge in place, and
+// a denied Occupy, which can be charged although it came too late to get a slot.
 func mayBeCharged(call *limiter.Call, results []limiter.Result) bool {
 	admitted := !slices.ContainsFunc(results, base.Denied)
 	return admitted || call.Op == limiter.Occupy

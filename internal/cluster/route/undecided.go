@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -11,13 +12,17 @@ import (
 // undecided tracks the requests that may still take back tentative charges. The calls that a router
 // makes near a limit tell the owner which have ended, so that a denial seldom has to wait for them.
 //
-// The Hi of a request's ID identifies the router, and Lo counts its requests. The zero value is ready for use.
+// The Hi of a request's ID identifies the router, and Lo counts its requests. The zero value is ready
+// for use.
+//
+// Invariant: open is strictly ascending, and its numbers are between 1 and latest.Lo.
 type undecided struct {
 	mu     sync.Mutex
-	latest limiter.HoldID
-	open   []uint64 // the Lo of each, ascending
+	latest limiter.HoldID // the ID of the request that began last
+	open   []uint64       // the Lo of each request that has not ended
 }
 
+// begin returns the ID for a new request's tentative charges. The caller must pass it to end.
 func (u *undecided) begin() limiter.HoldID {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -26,9 +31,13 @@ func (u *undecided) begin() limiter.HoldID {
 	}
 	u.latest.Lo++
 	u.open = append(u.open, u.latest.Lo)
+	if invariants.Enabled {
+		u.checkInvariantsLocked()
+	}
 	return u.latest
 }
 
+// end records that a request will take back no more charges.
 func (u *undecided) end(id limiter.HoldID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
