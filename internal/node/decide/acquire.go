@@ -44,7 +44,8 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	c := checkPool.Get().(*check)
 	c.action = action{op: limiter.Acquire, waiting: waiting, payLater: r.Peek && r.Receipt}
 	a.check = c
-	r.Peek = false
+	r.Peek = false // the slots are taken now, even if the rest is paid later
+
 	if err := e.resolve(c, &r); err != nil {
 		return a, d, err
 	}
@@ -52,6 +53,7 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	if err != nil {
 		return a, d, err
 	}
+
 	e.resolveAtOwners(ctx, c, &r)
 	e.deductEnclosing(ctx, c, &r)
 	if err := e.prepare(c, &r); err != nil {
@@ -61,31 +63,43 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	var sent limiter.Instant
 	if r.ID == "" {
 		a.Lease = token.RandomID[limiter.LeaseID]()
-	} else { // every attempt gets the same lease
+	} else {
+		// Every attempt with this ID gets the same concurrency lease, so a repeat takes no second slot.
 		a.Lease = limiter.LeaseID(c.id)
 		sent = e.options.Clock.Now()
 	}
+
 	for _, p := range c.counted {
 		p.call.Lease = a.Lease
 		p.call.TTL = a.TTL
 		e.options.Router.IssueTicket(&p.call) // the refund below needs it
 	}
+
 	a.Asks = c.buildAsks()
 	a.Sent = time.Now()
 	e.routeTogether(ctx, c, a.Asks)
 	err = e.finish(c, &r, &d)
 
-	if d.Allowed && r.ID != "" && cancelled(ctx) && !slices.ContainsFunc(c.counted, (*part).isSharedWithOwners) {
-		e.refund(c, sent) // a release could take the slots away from a retry
+	// The caller has gone away and will not use its slots. It may already be repeating the request under
+	// the same concurrency lease, and a release would take the slots away from that repeat. So this
+	// attempt is refunded instead.
+	abandoned := d.Allowed && r.ID != "" && cancelled(ctx)
+	if abandoned && !slices.ContainsFunc(c.counted, (*part).isSharedWithOwners) {
+		e.refund(c, sent)
 		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry}
 		d = policy.Decision{Policy: d.Policy, Result: denial}
 		err = c.explainRefusal(ctx.Err())
 	}
+
 	for _, p := range c.counted {
 		e.options.Router.ReturnTicket(&p.call)
 	}
-	if e.details != nil && (err == nil || e.observeFailure(ctx, err)) {
-		e.details.CheckDuration(e.Stopwatch()-began, 1)
+
+	if e.details != nil {
+		decided := err == nil || e.observeFailure(ctx, err)
+		if decided {
+			e.details.CheckDuration(e.Stopwatch()-began, 1)
+		}
 	}
 	return a, d, err
 }
@@ -119,13 +133,15 @@ func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error
 				continue
 			}
 			if r.TTL > l.Period {
-				return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at most %d, the ttl of limit %q of policy %q", l.Period.Milliseconds(), l.Name, p.Name)}
+				detail := fmt.Sprintf("must be at most %d, the ttl of limit %q of policy %q", l.Period.Milliseconds(), l.Name, p.Name)
+				return 0, &policy.InputError{Field: "ttl_ms", Detail: detail}
 			}
 			if shortest == 0 || l.Period < shortest {
 				shortest = l.Period
 			}
 		}
 	}
+
 	if shortest == 0 && first != "" {
 		return 0, &policy.InputError{Field: "policy", Detail: fmt.Sprintf(
 			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", first)}

@@ -30,19 +30,26 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	if _, err := e.policies().AdjustmentCosts(a, nil); err != nil { // before any owner is asked
+
+	// Invalid costs are refused before any owner is asked.
+	if _, err := e.policies().AdjustmentCosts(a, nil); err != nil {
 		return policy.Decision{}, err
 	}
 	if len(lookups) == 0 { // the request is exempt
 		return e.emptyCounters(&a.Target, false).Decision, nil
 	}
+
 	target, err := e.findAdjusted(ctx, a, lookups)
 	if err != nil {
 		return policy.Decision{}, explainAdjustment(a, err)
 	}
+
+	// Nothing is added for an unlimited key. But it may have usage to subtract from the time when it was
+	// limited, or this may repeat an adjustment from that time.
 	if target.applied.Unlimited && !a.Subtracts() && !target.repeated {
 		return e.emptyCounters(&a.Target, false).Decision, nil
 	}
+
 	change, err := e.changeOf(a, target)
 	if err != nil {
 		return policy.Decision{}, err
@@ -54,7 +61,9 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 	if err != nil {
 		return policy.Decision{}, explainAdjustment(a, err)
 	}
+
 	if !p.results[0].Allowed {
+		// Limits never deny an adjustment, so a denial means that its ID belongs to another one.
 		return policy.Decision{}, errAdjustmentIDReused
 	}
 	e.tellShare(p)
@@ -64,8 +73,8 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 	return d, nil
 }
 
-// changeOf returns what a adds to each limit of target. It unlinks the limits that a changes separately.
-// The error is a policy.ErrInput.
+// changeOf returns what a adds to each limit of target. If a gives separate costs for a limit and the one
+// that it spills to, changeOf removes that link from target.limits. The error is a policy.ErrInput.
 func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*durable.Adjustment, error) {
 	costs, err := e.policies().AdjustmentCosts(a, target.limits)
 	if err != nil {
@@ -80,11 +89,14 @@ func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*durable.Adju
 
 		l := &target.limits[i]
 		to := slices.IndexFunc(target.limits, func(other limiter.Limit) bool { return other.Name == l.SpillTo })
+		countIsGuessed := target.guessed&(1<<i) != 0
 		switch {
 		case to < 0:
+			// The limit does not spill.
 		case costs[to].Name != "" && costs[to].Name != cost.Name:
 			l.SpillTo = ""
-		case cost.Units > 0 && target.guessed>>i&1 != 0 && !target.repeated:
+		case cost.Units > 0 && countIsGuessed && !target.repeated:
+			// The count determines how much spills over, so a wrong guess would charge the wrong limit.
 			return nil, &policy.InputError{Field: "tier", Detail: fmt.Sprintf(
 				"is required: limit %q spills to %q, and no check has shown this key's allowance yet; give its tier (%q for none), or the attributes of its requests",
 				l.Name, l.SpillTo, policy.NoTier)}
@@ -105,12 +117,14 @@ func (e *Engine) adjustmentPart(a *policy.Adjustment, l *lookup, limits []limite
 	if _, isFingerprint := limiter.ParseSubject(applied.Key); isFingerprint {
 		applied.Key = "" // it must not be stored or reported as the key's text
 	}
+
 	for i := range p.call.Charges {
-		p.call.Charges[i].Cost = 0
+		p.call.Charges[i].Cost = 0 // the units travel in the stamp, because they can be negative
 	}
 	if a.ID != "" {
 		p.call.ID = limiter.CallID(e.options.Identity.Subject(adjustmentNamespace, a.ID))
 	}
+
 	e.stampCheck(p, &l.request, nil)
 	p.stamp.Adjustment = change
 	return p

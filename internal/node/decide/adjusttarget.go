@@ -13,7 +13,7 @@ import (
 // An adjustment often says less than a check. Its key may be "acme" for "attr:customer=acme", and it may
 // lack the tier. The owners are then asked which counters the key uses, and under which counts.
 
-// adjusted is one form of an adjustment's key.
+// adjusted is one form that an adjustment's key may have, with what its owner knows about that form.
 type adjusted struct {
 	lookup
 	// tiers has the limits of each tier that the key may be in. The first are those of the lookup.
@@ -28,7 +28,7 @@ type adjusted struct {
 	guessed uint64
 }
 
-// How much speaks for a counter or a key.
+// The levels of evidence that an adjustment means a certain counter or key, from weakest to strongest.
 const (
 	neverUsed = iota
 	usedEarlier
@@ -57,6 +57,7 @@ func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups
 			best = form
 		}
 	}
+
 	e.chooseLimits(&a.Target, best)
 	return best, nil
 }
@@ -88,8 +89,10 @@ func (e *Engine) survey(ctx context.Context, a *policy.Adjustment, form *adjuste
 			limits = append(limits, l)
 		}
 	}
+
 	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
-		p := e.adjustmentPart(a, &form.lookup, chunk, &durable.Adjustment{Survey: true, Units: make([]int64, len(chunk))})
+		question := &durable.Adjustment{Survey: true, Units: make([]int64, len(chunk))}
+		p := e.adjustmentPart(a, &form.lookup, chunk, question)
 		if err := e.send(ctx, time.Time{}, p); err != nil {
 			return err
 		}
@@ -101,6 +104,7 @@ func (e *Engine) survey(ctx context.Context, a *policy.Adjustment, form *adjuste
 	return nil
 }
 
+// evidence returns the strongest evidence that the survey has found for form.
 func (form *adjusted) evidence() int {
 	if form.repeated {
 		return alreadyAdjusted
@@ -112,6 +116,7 @@ func (form *adjusted) evidence() int {
 	return most
 }
 
+// evidenceOf interprets one result of a survey, in which Allowed means that the key has used the limit.
 func evidenceOf(counter limiter.Result) int {
 	switch {
 	case !counter.Allowed:
@@ -157,10 +162,12 @@ func (e *Engine) chooseLimits(t *policy.Target, form *adjusted) {
 		supplied, overridden := e.countSources(t.Policy, l)
 		uncertain := byTier || supplied || overridden || !isCounted(&form.applied)
 
-		switch last := form.counters[l.Tag()].Limit; {
+		lastCount := form.counters[l.Tag()].Limit
+		switch {
 		case !l.Durable || !uncertain:
-		case last != durable.UnknownCount:
-			l.Count = last
+			// The configured count stays.
+		case lastCount != durable.UnknownCount:
+			l.Count = lastCount
 		case byTier || (supplied && t.Attributes == nil):
 			form.guessed |= 1 << i
 		}
@@ -180,7 +187,11 @@ func (e *Engine) countSources(policyName string, l *limiter.Limit) (supplied, ov
 	for _, tier := range p.Tiers.Sets {
 		defaults = append(defaults, tier.Limits...)
 	}
-	if !slices.ContainsFunc(defaults, func(other limiter.Limit) bool { return isSame(other) && other.Count == l.Count }) {
+
+	hasDefaultCount := slices.ContainsFunc(defaults, func(other limiter.Limit) bool {
+		return isSame(other) && other.Count == l.Count
+	})
+	if !hasDefaultCount {
 		return false, false
 	}
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -36,7 +37,13 @@ func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []po
 	return outcomes
 }
 
-// batch is the state of one chunk of checks.
+// batch is the state of one chunk of checks. requests, checks and the caller's outcomes share their indexes.
+//
+// Invariants, once prepare has run:
+//
+//   - jobs[k] is the only call of checks[single[k]].
+//   - A check in multiple has several calls. So no check is in both lists, and the two lists can be
+//     decided concurrently.
 type batch struct {
 	requests [chunkSize]policy.Request // copies, because resolve may change them
 	checks   [chunkSize]check
@@ -52,9 +59,14 @@ var batchPool = sync.Pool{New: func() any { return new(batch) }}
 // run decides at most chunkSize requests, and fills outcomes. The checks that make only one call
 // are routed as one batch.
 func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
-	rs = b.requests[:copy(b.requests[:], rs)]
+	n := copy(b.requests[:], rs)
+	rs = b.requests[:n]
 	deadline := b.resolve(ctx, e, outcomes)
 	b.prepare(e, deadline, outcomes)
+	if invariants.Enabled {
+		b.checkInvariants()
+	}
+
 	var multiple sync.WaitGroup
 	if len(b.multiple) > 0 {
 		multiple.Go(func() { b.decideMultiple(ctx, e, outcomes) })
@@ -62,12 +74,14 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 	if !e.closed() {
 		e.options.Router.DoEachBy(ctx, deadline, b.jobs)
 	}
+
 	b.fallBack(ctx, e)
 	b.allocateLimits(outcomes)
 	for _, i := range b.single {
 		outcomes[i].Err = e.finish(&b.checks[i], &rs[i], &outcomes[i].Decision)
 	}
 	multiple.Wait()
+
 	for i := range rs { // the pool must not keep keys
 		clear(b.checks[i].applied)
 	}
@@ -78,7 +92,7 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 // returns the deadline that the rest of the batch must keep, and otherwise zero.
 func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
 	var former formerKeys
-	matched := false
+	anyAttributes := false
 	for i := range outcomes {
 		r := &b.requests[i]
 		c := &b.checks[i]
@@ -90,12 +104,14 @@ func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcom
 		o.Err = e.resolve(c, r)
 		if o.Err == nil && r.Attributes != nil {
 			former.add(e, c.applied)
-			matched = true
+			anyAttributes = true
 		}
 	}
-	if !matched {
+	if !anyAttributes {
 		return time.Time{}
 	}
+
+	// These are the steps of resolveAtOwners, each with one round of peeks for the whole batch.
 	deadline := former.use(ctx, e)
 	var covered coveredChecks
 	for i := range outcomes {
@@ -127,9 +143,13 @@ func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome
 		case len(c.counted) == 1:
 			p := c.counted[0]
 			b.single = append(b.single, i)
+
+			// The job is filled in place, because a copy measurably slows a batch.
 			b.jobs = append(b.jobs, limiter.Job{})
-			job := &b.jobs[len(b.jobs)-1]                                  // filled in place, because a copy measurably slows a batch
-			job.Call, job.Results, job.Err = &p.call, p.results, ErrClosed // the router overwrites Err
+			job := &b.jobs[len(b.jobs)-1]
+			job.Call = &p.call
+			job.Results = p.results
+			job.Err = ErrClosed // the router overwrites this, unless the node has closed
 		default:
 			b.multiple = append(b.multiple, i)
 		}
@@ -147,9 +167,12 @@ func (b *batch) allocateLimits(outcomes []policy.Outcome) {
 	if total == 0 {
 		return
 	}
+
 	limits := make([]policy.LimitResult, total)
 	for k, i := range b.single {
-		if d, n := &outcomes[i].Decision, len(b.jobs[k].Results); cap(d.Limits) < n {
+		d := &outcomes[i].Decision
+		n := len(b.jobs[k].Results)
+		if cap(d.Limits) < n {
 			d.Limits = limits[:0:n]
 			limits = limits[n:]
 		}
@@ -170,6 +193,7 @@ func (b *batch) fallBack(ctx context.Context, e *Engine) {
 			e.fallBack(ctx, p)
 			continue
 		}
+
 		at := slices.IndexFunc(byKey, func(same []*part) bool { return same[0].call.Subject == p.call.Subject })
 		if at < 0 {
 			at = len(byKey)
@@ -177,6 +201,7 @@ func (b *batch) fallBack(ctx context.Context, e *Engine) {
 		}
 		byKey[at] = append(byKey[at], p)
 	}
+
 	if groups := byKey; groups != nil { // the copy keeps byKey off the heap
 		InParallel(len(groups), func(k int) {
 			for _, p := range groups[k] {
@@ -213,14 +238,19 @@ func (b *batch) decideMultiple(ctx context.Context, e *Engine, outcomes []policy
 func InParallel(n int, do func(i int)) {
 	var next atomic.Int64
 	work := func() {
-		for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
+		for {
+			i := next.Add(1) - 1
+			if i >= int64(n) {
+				return
+			}
 			do(int(i))
 		}
 	}
+
 	var workers sync.WaitGroup
 	for range min(maxWorkers, n) - 1 {
 		workers.Go(work)
 	}
-	work()
+	work() // this goroutine is one of the workers
 	workers.Wait()
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -73,13 +74,20 @@ func (a action) chargesNow() bool {
 	return ops.Of(a.op).Charges && !a.payLater
 }
 
-// isLookup reports whether r only selects counters, and so needs no price.
+// isLookup reports whether r only selects counters, and so needs no price. That is so for a reset, a
+// pause, and the plain peek of a caller that waits, as in [Engine.Preview].
 func (a action) isLookup(r *policy.Request) bool {
 	return a.op == limiter.Reset || a.op == limiter.Pause || (a.waiting && a.op == limiter.Peek && !r.Receipt)
 }
 
 // check is the state of one request while it is decided. The request is passed beside it,
 // because a pointer in pooled memory would move every request to the heap.
+//
+// Invariants, from prepare until finish signs the receipt:
+//
+//   - parts[i] belongs to applied[i].
+//   - counted points to exactly the parts whose counts field is set, in their order.
+//   - If there is a receipt, it has one part for each element of counted.
 type check struct {
 	action
 	// deadline is set if the check has already used some of its time. If it is zero, the
@@ -127,8 +135,9 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 	c := checkPool.Get().(*check)
 	defer c.release()
 	c.action = a
+
 	var began time.Duration
-	var weight int
+	var weight int // how many checks this one's duration stands for
 	timed := e.details != nil && c.asksAdmission(r)
 	if timed {
 		weight = c.sampler.next(e)
@@ -148,12 +157,17 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 	if err := e.prepare(c, r); err != nil {
 		return err
 	}
+
 	e.route(ctx, c)
 	err := e.finish(c, r, d)
 
-	if timed && (err == nil || e.observeFailure(ctx, err)) && weight > 0 {
-		c.sampler.record(began)
-		e.details.CheckDuration(e.Stopwatch()-began, weight)
+	if timed {
+		// Every cancellation is counted, also in a check that the sampler has skipped.
+		decided := err == nil || e.observeFailure(ctx, err)
+		if decided && weight > 0 {
+			c.sampler.record(began)
+			e.details.CheckDuration(e.Stopwatch()-began, weight)
+		}
 	}
 	return err
 }
@@ -206,6 +220,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	c.counted = c.counted[:0]
 	c.receipt = nil
 	c.id = limiter.CallID{}
+
 	blocked := false
 	for i := range c.parts {
 		p := &c.parts[i]
@@ -213,6 +228,8 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		p.applied = a
 		p.err = nil
 		p.cancelled = false
+
+		// A reset also clears what a key had used before it became blocked, exempt or unlimited.
 		p.counts = isCounted(a) || c.op == limiter.Reset
 		if p.counts {
 			p.fingerprint = e.fingerprint(a, c.byFingerprint)
@@ -220,11 +237,16 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 			continue
 		}
 		if a.CooldownOnly {
+			// findBans has kept this policy only because it has banned the key.
 			p.results = c.bans[0]
 			c.bans = c.bans[1:]
 		}
-		blocked = blocked || ((a.Blocked || a.CooldownOnly) && !a.Plan.Policy().Shadow)
+		denies := a.Blocked || a.CooldownOnly
+		if denies && !a.Plan.Policy().Shadow {
+			blocked = true
+		}
 	}
+
 	if r.Receipt {
 		c.receipt, err = e.newReceipt(c, r)
 		if err != nil {
@@ -235,7 +257,9 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	if r.ID != "" {
 		e.setCallID(c, r)
 	}
-	if blocked && c.op != limiter.Pause { // the request will be denied, so the other policies must not charge it
+
+	if blocked && c.op != limiter.Pause {
+		// The request will be denied, so the other policies must not charge it.
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
@@ -243,6 +267,9 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		if p.applied.Plan.Durable() {
 			e.stampCheck(p, r, c.receipt)
 		}
+	}
+	if invariants.Enabled {
+		c.checkInvariants()
 	}
 	return nil
 }
@@ -294,9 +321,12 @@ func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) 
 		e.fallBack(ctx, p)
 		p.shared = nil
 	})
+
 	e.endShared(ctx, c, asks)
 	for i, p := range c.counted {
 		a := &asks[i]
+		// The router sets Taken after any failure. If the failure mode has then denied the call, p.err
+		// tells whether it may have been applied.
 		p.taken = a.Taken && (a.Err == nil || a.Admitted())
 	}
 }
@@ -322,11 +352,16 @@ func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask
 // finish builds the decision in d, signs its receipt, and reports it and its events. It returns the
 // error of the first call that its owner did not decide.
 func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err error) {
+	if invariants.Enabled {
+		c.checkInvariants()
+	}
+
 	if len(c.parts) == 1 {
 		c.parts[0].buildDecision(d)
 	} else {
 		c.combineDecisions(r, d)
 	}
+
 	for _, p := range c.counted {
 		if p.err == nil {
 			e.noteTimely(p)
@@ -335,6 +370,9 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 			err = p.err
 		}
 	}
+
+	// Most checks have neither thresholds nor amounts, and skip this. A failed call cannot, because its
+	// late answer may report a threshold.
 	if err != nil || hasDetails(d) {
 		e.publishChecked(c)
 		if !d.Allowed || !c.chargesNow() {
@@ -347,6 +385,7 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	if c.receipt != nil && d.Allowed {
 		d.Receipt = e.signReceipt(c)
 	}
+
 	if c.asksAdmission(r) {
 		e.observe(c, r, d)
 		if record := charged.RecordOf(r.Attributes); record != nil && d.Allowed {
@@ -382,15 +421,16 @@ func (c *check) combineDecisions(r *policy.Request, d *policy.Decision) {
 			limited = append(limited, *own)
 		}
 	}
+
 	switch {
 	case len(limited) > 1:
-		*d = policy.Combine(limited[0], limited[1:]...) // which copies the limits
+		*d = policy.Combine(limited[0], limited[1:]...) // Combine copies the limits
 	case len(limited) == 1:
 		*d = limited[0]
-		d.Limits = slices.Clone(d.Limits)
-	case len(c.decisions) > 0:
+		d.Limits = slices.Clone(d.Limits) // the next check reuses the original
+	case len(c.decisions) > 0: // the key is exempt or unlimited in every policy
 		*d = c.decisions[0]
-	default:
+	default: // no policy applies
 		*d = policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
 	}
 }

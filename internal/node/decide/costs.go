@@ -9,7 +9,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Actual is what a request has really cost.
+// Actual is what a request has really cost, as its settlement reports it. [OneCost], [NamedCosts] and
+// [ProviderUsage] make the valid combinations of its fields.
 type Actual struct {
 	named bool
 	cost  int64        // of every limit, unless named
@@ -49,10 +50,11 @@ func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, er
 		b.actual[i] = make([]int64, len(p.Limits))
 		for j := range p.Limits {
 			c, err := actual.of(p, j, usage, policies)
-			if err != nil && p.Shadow { // a shadow policy must not fail the others
-				c.Units = p.Estimate(j)
-			} else if err != nil {
-				return nil, err
+			if err != nil {
+				if !p.Shadow {
+					return nil, err
+				}
+				c.Units = p.Estimate(j) // a shadow policy must not make the settlement fail for the others
 			}
 			b.actual[i][j] = c.Units
 			if actual.named {

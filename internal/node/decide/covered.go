@@ -12,8 +12,9 @@ import (
 )
 
 // coveredChecks resolves the policies that cover a request with their cooldown but do not count
-// it (policy.Applied.CooldownOnly). Such a policy applies only while its key is banned. Asking
-// that with a peek keeps the other policies' calls out of a transaction. The zero value is empty.
+// it (policy.Applied.CooldownOnly). Such a policy applies only while its key is banned. A separate
+// peek finds that out beforehand, so that a request with one counting policy still needs no
+// transaction. The zero value is empty.
 type coveredChecks struct {
 	checks []*check
 	peeks  []limiter.Job // one for each covering policy of checks, in order
@@ -25,7 +26,8 @@ func (cc *coveredChecks) add(e *Engine, c *check, r *policy.Request) {
 	for i := range c.applied {
 		if a := &c.applied[i]; a.CooldownOnly {
 			p := newPart(limiter.Peek, a, e.counterSubject(r, a, c.byFingerprint))
-			cc.peeks = append(cc.peeks, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed}) // the router overwrites Err
+			// The router overwrites Err, unless the node has closed.
+			cc.peeks = append(cc.peeks, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed})
 		}
 	}
 	if len(cc.peeks) > before {
@@ -43,7 +45,9 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 	if deadline.IsZero() {
 		deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
 	}
-	if !e.closed() { // a silent owner must leave time for the policies that count the request
+
+	if !e.closed() {
+		// The peeks get half of the time, so that a silent owner leaves some for the policies that count.
 		e.options.Router.DoEachBy(ctx, halfway(ctx, deadline), cc.peeks)
 	}
 	peeks := cc.peeks
@@ -53,7 +57,8 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 	return deadline
 }
 
-// keepBans applies the first of peeks to the covering policies of c, and returns the rest.
+// keepBans removes from c the covering policies that have not banned the key. It consumes one element
+// of peeks for each covering policy, and returns the rest.
 func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []limiter.Job {
 	all := c.applied
 	c.applied = all[:0]
@@ -63,14 +68,20 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 			c.applied = append(c.applied, a)
 			continue
 		}
-		if peek := &peeks[0]; peek.Err != nil {
+
+		peek := &peeks[0]
+		peeks = peeks[1:]
+		if peek.Err != nil {
 			e.warnings.banUnknown(ctx, a.Plan.Namespace(), peek.Err)
-		} else if slices.ContainsFunc(peek.Results, func(r limiter.Result) bool { return r.Cooling }) {
+			continue
+		}
+		banned := slices.ContainsFunc(peek.Results, func(r limiter.Result) bool { return r.Cooling })
+		if banned {
 			c.applied = append(c.applied, a)
 			c.bans = append(c.bans, peek.Results)
 		}
-		peeks = peeks[1:]
 	}
+
 	clear(all[len(c.applied):]) // the pool must not keep keys
 	return peeks
 }

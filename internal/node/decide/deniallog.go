@@ -32,6 +32,7 @@ func (d *denialLog) add(kind denial, inline *limiter.Limit, retryAfter time.Dura
 	if kind.shadow {
 		message = "would be denied: the policy is in shadow"
 	}
+
 	attributes := []any{"policy", kind.policy, "limit", kind.limit, "key", fingerprint().String(), "more_since_last_line", skipped}
 	if inline != nil && inline.Name != "" {
 		attributes = append(attributes, "inline_name", inline.Name)

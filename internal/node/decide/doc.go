@@ -1,21 +1,38 @@
 // Package decide turns requests into decisions for one node.
 //
-// Every check takes the same four steps, which are in check.go:
+// # One check
 //
-//  1. resolve finds the policies that apply to the request. One that only covers it with a
-//     cooldown applies while the key is banned.
-//  2. prepare makes one call for each policy that counts it.
-//  3. route sends the calls to their owners, which charge all of them or none. If an owner
-//     does not answer, the policy's failure mode decides.
-//  4. finish builds the decision, signs its receipt, notifies the observer, and publishes an
-//     event for each threshold that an owner reports.
+// Suppose that a request matches two policies, one keyed by address and one by API key.
+// [Engine.Check] takes it through four steps, which are in check.go:
 //
-// A batch takes each step for many checks at once, and [Engine.Acquire] adds a concurrency
-// lease to the calls.
+//  1. resolve finds the two policies, with the request's key, limits and costs in each. A policy
+//     that only covers the request with a cooldown applies while the key is banned (covered.go).
+//     What enclosing middleware has already charged is deducted (nested.go).
+//  2. prepare makes a part for each policy (part.go). The part holds a [limiter.Call] with the
+//     key's fingerprint, the limits and the costs. A durable call also gets a stamp (stamp.go).
+//  3. route gives the calls to the router, which has their owners charge both or neither. If an
+//     owner does not answer, that policy's failure mode allows, denies or uses this node's share
+//     of the limit (failure.go).
+//  4. finish combines the results into one decision. It publishes an event for each threshold that
+//     was crossed (thresholds.go), signs the receipt if one was requested (receipts.go), and
+//     notifies the observer (observe.go).
 //
-// Two kinds of work have no policies to resolve, and so go straight to the router. A
-// settlement takes its limits from its receipt, and has no failure mode because it can be
-// repeated. The Redis and Envoy listeners bring their own keys and limits (listener*.go).
+// # Other requests
 //
-// The engine does not know which node counts a key, and it never retries a denial.
+// Peeks, resets and pauses take the same steps with another operation. A batch takes each step for
+// many checks at once (batch.go), and [Engine.Acquire] adds a concurrency lease to the calls.
+//
+// A settlement takes its limits from its receipt (settle.go), and an adjustment first asks the owners
+// which counters its key uses (adjust.go). Neither fails open or closed: the caller gets an error and
+// can repeat the request. The Redis and Envoy listeners bring their own keys and limits, and go
+// straight to the router (listener*.go, execute.go).
+//
+// # What is not promised
+//
+//   - An error does not mean a denial. If an owner fails, a check returns both the error and the
+//     failure mode's decision.
+//   - An error does not mean that nothing was charged; see [NotCharged].
+//   - The checks of a batch are independent, and need not be decided in order.
+//   - The engine never retries a denial, and leaves it to the router to find a key's owner.
+//   - [Engine.SettleSoon] keeps a settlement only in memory, and gives up after a few attempts.
 package decide

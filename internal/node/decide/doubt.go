@@ -22,10 +22,13 @@ func explainFailure(err error, partly bool) error {
 // explainRefusal is explainFailure for a check that was not admitted. It returns err unchanged if
 // the check has no durable limit.
 func (c *check) explainRefusal(err error) error {
-	if !slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.Stamp != nil }) {
+	hasDurable := slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.Stamp != nil })
+	if !hasDurable {
 		return err
 	}
-	err = explainFailure(err, slices.ContainsFunc(c.counted, (*part).mayBeApplied))
+
+	partly := slices.ContainsFunc(c.counted, (*part).mayBeApplied)
+	err = explainFailure(err, partly)
 	switch {
 	case !errors.Is(err, durable.ErrMaybeApplied):
 		return err

@@ -16,6 +16,7 @@ import (
 func (e *Engine) decideFromDurableShare(ctx context.Context, p *part) bool {
 	err := e.options.DurableShare.Do(ctx, p.shared, &p.call, p.results)
 	if errors.Is(err, base.ErrInDoubt) {
+		// The share's own write may count, so the error must not say that nothing has changed.
 		p.err = fmt.Errorf("%w; %w", p.err, err)
 	}
 	return err == nil
@@ -34,25 +35,29 @@ func (e *Engine) tellShare(p *part) {
 	}
 }
 
-// shareSettlement follows the attempt to settle an owner's receipt. Under a policy that uses the durable
-// share, a settlement that has not reached the owner is stored for later, as a check would be.
+// shareSettlement runs after the attempt to settle s at its owner, and matters only if the policy uses the
+// durable share. It tells the share the owner's answer. If the settlement has failed, it asks the share
+// to store it for later, as it would a check.
 func (e *Engine) shareSettlement(ctx context.Context, s *settlement) {
 	if !base.Durable(&s.call) || s.call.Conserve || s.part.Inline {
 		return
 	}
 	current, err := e.policies().Policy(s.part.Policy)
 	if err != nil {
-		return
+		return // a reload has removed the policy, and the receipt does not record its failure mode
 	}
+
 	mode := current.OnUnreachable
 	if mode == policy.Local {
 		mode = durableDefault(&s.call)
 	}
-	switch {
-	case mode != policy.Share:
-	case s.err == nil:
+	if mode != policy.Share {
+		return
+	}
+
+	if s.err == nil {
 		e.options.DurableShare.Heard(&s.call, s.results)
-	default:
+	} else {
 		s.err = e.options.DurableShare.Postpone(ctx, &s.call, s.results, s.err)
 	}
 }

@@ -24,7 +24,7 @@ import (
 // ErrClosed means that the node is closed.
 var ErrClosed = errors.New("murmurate: the node is closed")
 
-// Options configures an Engine. Every field but MaxDebt and Observer is required.
+// Options configures an Engine. Every field but Deadline, MaxDebt, Runner and Observer is required.
 type Options struct {
 	// Name is the node's ID.
 	Name string
@@ -45,7 +45,7 @@ type Options struct {
 	Share  *fallback.Share
 	// DurableShare is the Share of durable limits.
 	DurableShare *durableshare.Share
-	// Deadline must equal the Router's deadline.
+	// Deadline must equal the Router's route.Options.Deadline. Zero means the same default.
 	Deadline time.Duration
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
@@ -62,6 +62,9 @@ type Options struct {
 }
 
 // Engine decides requests for one node. It is safe for concurrent use.
+//
+// It holds no counters, and its options never change. The state of a request in progress is in a check
+// or a batch, each of which lists its invariants.
 type Engine struct {
 	options Options
 	// These are the optional interfaces of the Observer. Each is nil if the Observer lacks it.
@@ -85,10 +88,17 @@ type Engine struct {
 // New returns an Engine. Close it while the router still works.
 func New(o Options) *Engine {
 	e := &Engine{
-		options: o, started: time.Now(), receipts: receipt.NewSigner(o.Tokens),
-		warnings: warnings{log: o.Logger}, denials: denialLog{log: o.Logger}, mistakes: newMistakes(&o),
-		settling: make(chan struct{}, maxSettling), retrying: make(chan struct{}, maxRetrying), closing: make(chan struct{}),
+		options:  o,
+		started:  time.Now(),
+		receipts: receipt.NewSigner(o.Tokens),
+		warnings: warnings{log: o.Logger},
+		denials:  denialLog{log: o.Logger},
+		mistakes: newMistakes(&o),
+		settling: make(chan struct{}, maxSettling),
+		retrying: make(chan struct{}, maxRetrying),
+		closing:  make(chan struct{}),
 	}
+
 	e.details, _ = o.Observer.(DetailObserver)
 	e.checks, _ = o.Observer.(CheckObserver)
 	e.keys, _ = o.Observer.(KeyObserver)

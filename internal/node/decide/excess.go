@@ -9,7 +9,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// addExcess sets Excess in each exhausted limit of d, which is a peek of l, unless its owner has.
+// addExcess sets Excess, the usage beyond the limit, in each exhausted limit of d for which the owner
+// has not reported it. d is the decision of a peek at l.
 //
 // A result's Remaining stops at 0, so a window is read again with the highest count. That
 // is the same counter, and owners of every release can answer.
@@ -17,11 +18,15 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 	for i := range d.Limits {
 		r := &d.Limits[i]
 		limit, defined := r.Definition()
-		if _, known := r.Used(); !defined || !known || r.Remaining > 0 || r.ResetAfter == 0 || r.Excess > 0 {
+		_, known := r.Used()
+		exhausted := r.Remaining <= 0 && r.ResetAfter != 0
+		if !defined || !known || !exhausted || r.Excess > 0 {
 			continue
 		}
+
 		switch limit.Algorithm {
 		case limiter.TokenBucket, limiter.LeakyBucket:
+			// A bucket needs no second peek, because the time until it is full shows its usage.
 			used := math.Round(float64(r.ResetAfter) / float64(limit.Period) * float64(limit.Count))
 			r.Excess = max(int64(min(used, limiter.MaxCount))-r.Capacity, 0)
 			continue
@@ -32,9 +37,13 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 		default:
 			limit.Count = limiter.MaxCount
 		}
+
 		p := e.partsFor(limiter.Peek, l, []limiter.Limit{limit})[0]
-		if e.send(ctx, time.Time{}, p) == nil && p.results[0].Source.Whole() && !p.results[0].Cooling {
-			r.Excess = max(limit.Count-p.results[0].Remaining-r.Capacity, 0)
+		err := e.send(ctx, time.Time{}, p)
+		result := &p.results[0]
+		if err == nil && result.Source.Whole() && !result.Cooling {
+			used := limit.Count - result.Remaining
+			r.Excess = max(used-r.Capacity, 0)
 		}
 	}
 }

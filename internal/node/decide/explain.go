@@ -14,6 +14,7 @@ func (e *Engine) Explain(r policy.Request) []policy.Explanation {
 	if r.Costs != nil {
 		o.Costs = *r.Costs
 	}
+
 	all := e.policies().Explain(r.Attributes, o)
 	for i := range all {
 		if a := &all[i].Applied; a.Key != "" {

@@ -33,7 +33,8 @@ func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 // durableDefault returns the failure mode that replaces Local for a call with durable limits. They
 // get a share only if all of them are soft, and are not conserved.
 func durableDefault(call *limiter.Call) policy.Unreachable {
-	if call.Conserve || slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable && !c.Limit.Soft }) {
+	isHardDurable := func(c limiter.Charge) bool { return c.Limit.Durable && !c.Limit.Soft }
+	if call.Conserve || slices.ContainsFunc(call.Charges, isHardDurable) {
 		return policy.Deny
 	}
 	return policy.Share
@@ -50,6 +51,7 @@ func conserves(a *policy.Applied, r *policy.Request) bool {
 // fallBack applies the failure mode to a policy's call that has failed with p.err, and counts
 // the failure against the owner if its answer was late.
 func (e *Engine) fallBack(ctx context.Context, p *part) {
+	// The end of a hold still has the error of the hold itself, which was counted then.
 	if !endsHold(p.call.Op) {
 		e.noteLate(ctx, p.err)
 	}
@@ -67,25 +69,33 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	case endsHold(p.call.Op):
 		// The failure mode made the hold, and must end it even if the caller has gone.
 	case p.cancelled:
+		// Nobody will use an admission, so the share is not charged. Nor is the owner at fault.
 		mode = policy.Deny
 	default:
 		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.err)
 	}
+
 	if mode != policy.Allow && mode != policy.Deny {
 		if e.decideFromShare(ctx, p) {
 			return
 		}
-		if p.allSoft() && !errors.Is(p.err, ErrClosed) { // a closed node sends its callers elsewhere
+
+		// The share could not decide either. Soft limits never deny, so the call passes uncounted. A closed
+		// node still refuses it, so that the caller turns to another node.
+		if p.allSoft() && !errors.Is(p.err, ErrClosed) {
 			mode = policy.Allow
 		}
 	}
+
 	if mode == policy.Allow {
 		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
-	} else {
-		p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
-		if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
-			p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
-		}
+		return
+	}
+
+	p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
+	if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
+		// A denied caller gets no receipt, and so cannot settle an estimate that the owner has charged.
+		p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
 	}
 }
 

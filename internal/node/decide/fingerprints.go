@@ -31,12 +31,14 @@ func (e *Engine) resolveFingerprint(r *policy.Request) error {
 	if err := policy.CheckLookup(r.Key); err != nil {
 		return err
 	}
-	s, ok := limiter.ParseSubject(r.Key)
-	if !ok {
+
+	fingerprint, isFingerprint := limiter.ParseSubject(r.Key)
+	if !isFingerprint {
 		return nil
 	}
-	if c, ok := e.configuredOverrideKeys()[s]; ok && (r.Policy == "" || r.Policy == c.policy) {
-		r.Key = c.key
+	override, found := e.configuredOverrideKeys()[fingerprint]
+	if found && (r.Policy == "" || r.Policy == override.policy) {
+		r.Key = override.key
 	}
 	return nil
 }
@@ -54,11 +56,13 @@ func (e *Engine) configuredOverrideKeys() map[limiter.Subject]overrideKey {
 			keys, _ := set.OverrideKeys(p.Name, p.Overrides[i].Key) // cannot fail for a policy of the set
 			for _, key := range keys {
 				if key != "" { // a prefix override has no key
-					index.keys[e.options.Identity.Subject(p.Name, key)] = overrideKey{p.Name, key}
+					fingerprint := e.options.Identity.Subject(p.Name, key)
+					index.keys[fingerprint] = overrideKey{policy: p.Name, key: key}
 				}
 			}
 		}
 	}
+
 	e.overrideKeys.Store(index)
 	return index.keys
 }
@@ -91,10 +95,12 @@ func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerpr
 // fingerprint instead of the key isolates lookups by fingerprint too. Unnamed
 // limits need none of this, because policies cannot be named policy.InlineName.
 func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.Subject) limiter.Subject {
-	if !r.Isolated || r.Limit == nil || a.Plan.Namespace() == policy.InlineName {
+	isolated := r.Isolated && r.Limit != nil && a.Plan.Namespace() != policy.InlineName
+	if !isolated {
 		s.Hi ^= e.options.Overrides.Salt(a.Plan.Namespace())
 		return s
 	}
+
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:8], s.Hi)
 	binary.LittleEndian.PutUint64(b[8:], s.Lo)
@@ -118,7 +124,7 @@ func (e *Engine) SubjectOf(policyName, key string) (limiter.Subject, error) {
 // ConfiguredOverride is policy.Set.ConfiguredOverride for a target whose key may be a fingerprint.
 func (e *Engine) ConfiguredOverride(t policy.Target) (policy.Override, bool) {
 	r := policy.Request{Policy: t.Policy, Key: t.Key}
-	if e.resolveFingerprint(&r) == nil {
+	if err := e.resolveFingerprint(&r); err == nil {
 		t.Key = r.Key
 	}
 	return e.policies().ConfiguredOverride(&t)

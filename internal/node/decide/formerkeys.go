@@ -36,8 +36,8 @@ func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 // there. The peeks and the checks share one deadline, which use returns. It is zero if there was
 // no peek.
 //
-// A key stays if the owner of its former key does not answer. Charging the former key
-// then could open a second quota for the client.
+// If the owner of the former key does not answer, the policy keeps its current key. Charging the
+// former key without knowing that it is in use could open a second quota for the client.
 func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
 	if len(f.peeks) == 0 || e.closed() {
 		return time.Time{}
@@ -45,8 +45,12 @@ func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
 	deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
 	e.options.Router.DoEachBy(ctx, deadline, f.peeks)
 	for i, peek := range f.peeks {
+		if peek.Err != nil {
+			continue
+		}
 		for k, c := range peek.Call.Charges {
-			if peek.Err == nil && c.Limit.Durable && peek.Results[k].ResetAfter > 0 {
+			hasUsage := peek.Results[k].ResetAfter > 0
+			if c.Limit.Durable && hasUsage {
 				f.applied[i].Key = f.applied[i].FormerKey
 			}
 		}

@@ -22,22 +22,29 @@ func (e *Engine) setCallID(c *check, r *policy.Request) {
 	var buf [256]byte
 	b := binary.AppendUvarint(buf[:0], uint64(len(r.ID)))
 	b = append(b, r.ID...)
-	// The key counts by itself too, because a global policy has one subject for all keys.
+
+	// The key is hashed too, because a global policy has one subject for all keys. Two clients that
+	// choose the same ID must not be taken for one.
 	b = binary.AppendUvarint(b, uint64(len(r.Key)))
-	b = append(append(b, r.Key...), r.DefaultKey...)
+	b = append(b, r.Key...)
+	b = append(b, r.DefaultKey...)
+
 	var scope limiter.Subject // a sum, so that the order of the policies does not matter
 	for i := range c.applied {
 		if a := &c.applied[i]; !a.Exempt && !a.Unlimited && !a.CooldownOnly {
 			s := e.counterSubject(r, a, c.byFingerprint)
-			scope.Hi = scope.Hi + s.Hi
-			scope.Lo = scope.Lo + s.Lo
+			scope.Hi += s.Hi
+			scope.Lo += s.Lo
 		}
 	}
-	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, scope.Hi), scope.Lo)
+
+	b = binary.LittleEndian.AppendUint64(b, scope.Hi)
+	b = binary.LittleEndian.AppendUint64(b, scope.Lo)
 	c.id = limiter.CallID(e.options.Identity.Subject(idNamespace, string(b)))
 	if c.receipt == nil {
 		return
 	}
+
 	// The owner remembers the expiry, so a repeat gets the same receipt, and a later use of the
 	// ID a new one.
 	c.receipt.ID = limiter.ReceiptID{Hi: c.id.Hi, Lo: uint64(c.receipt.Expires.UnixMilli())}
@@ -46,10 +53,14 @@ func (e *Engine) setCallID(c *check, r *policy.Request) {
 // checkIDReuse empties d and returns an input error if d denies because its ID belongs to a
 // different call. Otherwise it returns err, and leaves d.Repeated set only if nothing was charged.
 func checkIDReuse(d *policy.Decision, err error) error {
-	if !d.Allowed && slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool { return l.Repeated && !l.Allowed && !l.Shadow }) {
+	refusesID := func(l policy.LimitResult) bool { return l.Repeated && !l.Allowed && !l.Shadow }
+	if !d.Allowed && slices.ContainsFunc(d.Limits, refusesID) {
 		*d = policy.Decision{}
 		return errIDReused
 	}
-	d.Repeated = d.Repeated && d.Allowed && !slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool { return l.Allowed && !l.Repeated })
+
+	// An earlier attempt may have reached only some owners. This one has then charged the others.
+	chargedNow := func(l policy.LimitResult) bool { return l.Allowed && !l.Repeated }
+	d.Repeated = d.Repeated && d.Allowed && !slices.ContainsFunc(d.Limits, chargedNow)
 	return err
 }

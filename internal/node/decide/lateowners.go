@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -28,6 +29,11 @@ const (
 
 // lateOwners finds the owners that keep answering checks after the deadline. The zero
 // value is ready for use.
+//
+// Invariants:
+//
+//   - byID is nil, not an empty map, if there are no records. That keeps noteTimely cheap.
+//   - Each record's lead is between 1 and maxLead.
 type lateOwners struct {
 	// byID is nil while no answer is late. A stored map is never changed, so checks
 	// read it without a lock.
@@ -38,9 +44,9 @@ type lateOwners struct {
 
 // lateness is the record of one owner.
 type lateness struct {
-	lead  int // late answers less timely ones
-	first time.Time
-	slow  bool
+	lead  int       // late answers minus timely ones
+	first time.Time // when the first late answer was counted
+	slow  bool      // once set, it stays set until the record is dropped
 	// expires is when the record is dropped. It can be read without the lock.
 	expires atomic.Pointer[time.Time]
 }
@@ -63,22 +69,25 @@ func (l *lateOwners) late(owner string, now time.Time) bool {
 	if fresh {
 		r = &lateness{first: now}
 	}
+
 	r.expires.Store(new(now.Add(lateMemory)))
 	r.lead = min(r.lead+1, maxLead)
-	r.slow = r.slow || (r.lead >= slowLead && now.Sub(r.first) >= slowAfter)
+	if r.lead >= slowLead && now.Sub(r.first) >= slowAfter {
+		r.slow = true
+	}
 	if fresh {
-		l.replace(owner, r, now)
+		l.replaceLocked(owner, r, now)
 	}
 	return r.slow
 }
 
 // timely counts an answer in time. It locks only if there is a record to change.
 func (l *lateOwners) timely(owner string, now time.Time) {
-	stale := false
+	needsChange := false
 	for id, r := range l.records() {
-		stale = stale || id == owner || r.expired(now)
+		needsChange = needsChange || id == owner || r.expired(now)
 	}
-	if !stale {
+	if !needsChange {
 		return
 	}
 	l.mu.Lock()
@@ -87,21 +96,23 @@ func (l *lateOwners) timely(owner string, now time.Time) {
 		r.lead--
 		return
 	}
-	l.replace(owner, nil, now)
+	l.replaceLocked(owner, nil, now)
 }
 
-// replace sets an owner's record, or removes it if r is nil, and drops expired records.
-// The caller holds mu.
-func (l *lateOwners) replace(owner string, r *lateness, now time.Time) {
+// replaceLocked sets an owner's record, or removes it if r is nil, and drops expired records.
+func (l *lateOwners) replaceLocked(owner string, r *lateness, now time.Time) {
 	next := make(map[string]*lateness)
 	maps.Copy(next, l.records())
 	next[owner] = r
 	maps.DeleteFunc(next, func(_ string, r *lateness) bool { return r == nil || r.expired(now) })
 	if len(next) == 0 {
 		l.byID.Store(nil)
-		return
+	} else {
+		l.byID.Store(&next)
 	}
-	l.byID.Store(&next)
+	if invariants.Enabled {
+		l.checkInvariantsLocked()
+	}
 }
 
 // slow returns the slow owners in order.
@@ -124,12 +135,17 @@ func (e *Engine) SlowOwners() []string { return e.late.slow(time.Now()) }
 // noteLate counts a call that failed with err, if it missed the cluster's deadline and
 // not an earlier one of the caller's.
 func (e *Engine) noteLate(ctx context.Context, err error) {
-	failure, ok := errors.AsType[*cluster.UnreachableError](err)
+	failure, unreachable := errors.AsType[*cluster.UnreachableError](err)
 	refused, answered := errors.AsType[*transport.RefusedError](err)
 	late := errors.Is(err, transport.ErrDeadline) || (answered && refused.Code == transport.CodeLate)
 	end, limited := ctx.Deadline()
-	callersOwn := ctx.Err() != nil || (limited && !time.Now().Before(end))
-	if ok && late && !callersOwn && e.late.late(failure.Member, time.Now()) {
+	callerGaveUp := ctx.Err() != nil || (limited && !time.Now().Before(end))
+	if !unreachable || !late || callerGaveUp {
+		return
+	}
+
+	slow := e.late.late(failure.Member, time.Now())
+	if slow {
 		e.warnings.slowOwner(failure.Member)
 	}
 }

@@ -51,6 +51,7 @@ func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 	if e.checks != nil {
 		e.checks.CheckOutcome(string(outcome))
 	}
+
 	for i := range decisions {
 		d := &decisions[i]
 		o.Decision(d.Label, string(d.Outcome), d.Source)

@@ -113,6 +113,8 @@ func (m *mistakes) missingCost(policyName, limit string) {
 	if reported {
 		return
 	}
+
+	// Another check may have reported the policy since the read lock was released.
 	m.mu.Lock()
 	reported = m.missingCosts[policyName]
 	m.missingCosts[policyName] = true

@@ -27,7 +27,11 @@ func (e *Engine) deductEnclosing(ctx context.Context, c *check, r *policy.Reques
 	c.applied = all[:0]
 	for i := range all {
 		a := &all[i]
-		if !isCounted(a) || e.deduct(ctx, c, r, record, a) {
+		keep := true
+		if isCounted(a) {
+			keep = e.deduct(ctx, c, r, record, a)
+		}
+		if keep {
 			c.applied = append(c.applied, *a)
 		}
 	}
@@ -47,12 +51,13 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 		checked = checked || earlier.Checked
 	}
 	if !checked {
-		return true
+		return true // no enclosing middleware has applied this policy to this key
 	}
 	if r.Receipt {
 		e.refundEnclosing(ctx, record, subject)
 	}
 
+	// The record is read again, because a refund has just changed it if there was one.
 	due := make([]int64, len(charges))
 	for i, charge := range charges {
 		earlier := record.Total(subject, charge.Tag)
@@ -64,11 +69,15 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 			totals[i] = earlier.Units
 		}
 	}
+
+	// Limits that spill into each other share one cost, and stay in the call together. A limit that was
+	// checked without the rest of its chain could deny what the next one would take.
 	for _, chain := range spillChains(a) {
-		for _, i := range chain { // a limit that was checked without the rest of its chain could deny
+		for _, i := range chain {
 			due[i] = due[chain[0]]
 		}
 	}
+
 	if r.Receipt {
 		// The settlement replaces the whole estimate, whichever middleware has charged it.
 		whole.applied = new(a.WithUnits(totals))
@@ -77,6 +86,7 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 	if slices.Max(due) == paidInFull {
 		return false
 	}
+
 	*a = a.WithUnits(due)
 	return true
 }
@@ -87,7 +97,7 @@ func unitsDue(charge limiter.Charge, total int64, earlier charged.Total) int64 {
 	case !earlier.Checked:
 		return charge.Cost
 	case charge.Limit.Algorithm == limiter.Concurrency:
-		return paidInFull
+		return paidInFull // a request needs only one slot
 	case total > earlier.Units:
 		return total - earlier.Units
 	case earlier.Usage > charge.Limit.Capacity() && !charge.Limit.Soft:

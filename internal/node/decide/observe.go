@@ -16,11 +16,13 @@ func (c *check) asksAdmission(r *policy.Request) bool { return isCheck(r) && c.o
 
 // observe reports a check with the decision d to the observer and the log.
 func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
-	// The caller acts on a final decision: it has not gone away, and will not retry.
-	final := (d.Allowed || !c.waiting) && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
+	// A decision is final if the caller acts on it: it will not retry, and has not gone away.
+	willRetry := c.waiting && !d.Allowed
+	final := !willRetry && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
 	if final && e.checks != nil {
 		e.checks.CheckOutcome(string(outcomeOf(d)))
 	}
+
 	for i := range c.parts {
 		p := &c.parts[i]
 		own := d
@@ -40,7 +42,7 @@ func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 // observePolicy reports one policy's decision to the observer and the log.
 func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.Decision) {
 	if d.Source == limiter.SourceFailClosed && p.cancelled {
-		return
+		return // observeFailure counts this as a cancellation, and it is no fault of the owner's
 	}
 	if o := e.options.Observer; o != nil {
 		label := policyLabel(r, d)
@@ -102,7 +104,8 @@ func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
 			continue
 		}
 		if used, ok := l.Used(); ok {
-			e.options.Observer.QuotaUsed(d.Policy, plan.Policy().Limits[i].Name, float64(used)/float64(l.Capacity), l.ResetAfter)
+			fraction := float64(used) / float64(l.Capacity)
+			e.options.Observer.QuotaUsed(d.Policy, plan.Policy().Limits[i].Name, fraction, l.ResetAfter)
 		}
 	}
 }
@@ -110,13 +113,16 @@ func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
 // nearLimit reports whether the key has used at least 90% of one of its limits.
 func nearLimit(d *policy.Decision) bool {
 	for i := range d.Limits {
-		if l := &d.Limits[i]; l.Remaining <= l.Capacity/10 {
-			if all, ok := l.Combined(); !ok || all.Remaining > l.Capacity/10 {
-				continue // the key has allowance or credits left
-			}
-			if used, known := l.Used(); known && used > 0 {
-				return true
-			}
+		l := &d.Limits[i]
+		lastTenth := l.Capacity / 10
+		if l.Remaining > lastTenth {
+			continue
+		}
+		if all, ok := l.Combined(); !ok || all.Remaining > lastTenth {
+			continue // the key has allowance or credits left
+		}
+		if used, known := l.Used(); known && used > 0 {
+			return true
 		}
 	}
 	return false
@@ -129,6 +135,7 @@ func (e *Engine) recordKey(r *policy.Request, p *part, d *policy.Decision) {
 	if !p.counts {
 		c.Fingerprint = e.fingerprint(a, false)
 	}
+
 	if i := denyingLimit(d); i >= 0 {
 		c.Denied = true
 		c.Shadow = d.Shadow
@@ -136,8 +143,10 @@ func (e *Engine) recordKey(r *policy.Request, p *part, d *policy.Decision) {
 			c.Limit = a.Plan.Policy().Limits[i].Name
 		}
 	}
+
 	if r.Limit != nil {
-		c.Policy, c.InlineName = policy.InlineName, c.Policy
+		c.InlineName = c.Policy
+		c.Policy = policy.InlineName
 		if c.Denied {
 			c.Limit = policy.InlineName // its own name may point into the caller's buffer
 		}
@@ -151,7 +160,10 @@ func denyingLimit(d *policy.Decision) int {
 	found := -1
 	for i := range d.Limits {
 		l := &d.Limits[i]
-		if !l.Allowed && l.Source != limiter.SourceFailClosed && (found < 0 || policy.Closer(&l.Result, &d.Limits[found].Result)) {
+		if l.Allowed || l.Source == limiter.SourceFailClosed {
+			continue
+		}
+		if found < 0 || policy.Closer(&l.Result, &d.Limits[found].Result) {
 			found = i
 		}
 	}

@@ -11,7 +11,13 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// part is one policy's part of a check.
+// part is one policy's part of a check: the call to its key's owner, and the answer.
+//
+// Invariants, if counts is set:
+//
+//   - results has one element for each charge of call.
+//   - call.Stamp is nil or points to stamp, so a stamped part must not be copied.
+//   - shared is nil, except while the failure mode decides the call.
 type part struct {
 	applied *policy.Applied
 	// err is why the owner did not decide the call. The results are then the failure mode's.
@@ -52,6 +58,7 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 			}
 		}
 	}
+
 	call := &p.call
 	*call = limiter.Call{}
 	call.Op = c.op
@@ -60,6 +67,8 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	call.ID = c.id
 	call.Patient = c.waiting
 	call.Conserve = conserves(p.applied, r)
+
+	// The owner needs the receipt to record a charge under it, or to give a repeated ID the same one.
 	if c.receipt != nil && (c.chargesNow() || c.id != limiter.CallID{}) {
 		call.Receipt = c.receipt.ID
 	}
@@ -69,11 +78,14 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	if c.op == limiter.Pause {
 		call.TTL = r.TTL
 	}
+
 	p.mode = failureMode(p.applied, r)
 	if p.mode == policy.Local && p.applied.Plan.Durable() {
 		p.mode = durableDefault(call)
 	}
+	// A caller that has chosen to allow or deny must get that, and not the answer of pooled shares.
 	call.Unpooled = p.mode == policy.Allow || p.mode == policy.Deny
+
 	p.results = append(p.results[:0], make([]limiter.Result, len(charges))...)
 }
 
@@ -89,15 +101,21 @@ func (p *part) buildDecision(d *policy.Decision) {
 		a.AdjustWaits(d, time.Now)
 		return
 	}
+
 	a.Plan.DecideInto(d, a.Cost, p.results)
 	a.AdjustWaits(d, time.Now)
-	if costs := a.LimitCosts(); costs != nil { // d has the numbers of the closest limit, so also its cost
+	if costs := a.LimitCosts(); costs != nil {
+		// d shows the numbers of the limit that is closest to denying, so it shows that limit's cost too.
 		d.Cost = costs[d.Closest()].Units
 		setAmounts(d, p.results, func(i int) int64 { return costs[i].Units })
-		for i := range d.Limits { // a budget is soft for a free call, which keeps it out of the headers
+
+		// A call that costs no money treats a budget as soft. The decision says so too, which keeps that
+		// budget out of the response's headers.
+		for i := range d.Limits {
 			d.Limits[i].Soft = p.call.Charges[i].Limit.Soft
 		}
 	}
+
 	d.OnUnreachable = p.mode
 	if p.usesDurableShare() && p.results[0].Source == limiter.SourceFailClosed {
 		d.OnUnreachable = policy.Deny // the share could not decide either

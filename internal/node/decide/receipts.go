@@ -19,9 +19,12 @@ func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, erro
 		Node:            e.options.Name,
 		HasFingerprints: true,
 	}
+
 	for _, counted := range c.counted {
 		draft.Parts = append(draft.Parts, e.receiptPart(r, counted))
 	}
+
+	// signReceipt may add every prepaid part, and must not fail then.
 	longest := *draft
 	longest.Parts = append(slices.Clip(longest.Parts), c.prepaid...)
 	if err := longest.Fits(); err != nil {
@@ -56,19 +59,32 @@ func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 	a := counted.applied
 	p := a.Plan.Policy()
 	recorded := receipt.Part{
-		Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r), Inline: r.Limit != nil,
-		Subject: e.storedSubject(r, a, counted.fingerprint), Charged: a.Cost, Limits: settleable(p.Limits), Costs: estimates(a),
-		Quote: a.Quote(), Client: e.eventClient(counted),
-		Recorded: a.Plan.Durable(), // for the length; signReceipt knows the outcome
+		Policy:   p.Name,
+		Shadow:   p.Shadow,
+		Conserve: conserves(a, r),
+		Inline:   r.Limit != nil,
+		Subject:  e.storedSubject(r, a, counted.fingerprint),
+		Charged:  a.Cost,
+		Limits:   settleable(p.Limits),
+		Costs:    estimates(a),
+		Quote:    a.Quote(),
+		Client:   e.eventClient(counted),
+		// This reserves room in the receipt. signReceipt sets the real value.
+		Recorded: a.Plan.Durable(),
 	}
+
 	for i := range recorded.Limits {
 		l := &recorded.Limits[i]
 		l.SpillTo = spillingToCounter(l, p.Limits).SpillTo
 	}
 	if !recorded.Inline && recorded.Subject != counted.fingerprint {
+		// A reset of the whole policy has salted the subject. The settlement needs the fingerprint to tell
+		// whether there has been another reset since.
 		recorded.Client.Fingerprint = counted.fingerprint
 	}
-	if key := storedKey(counted); key != "" { // the settlement may be the first call that counts
+
+	if key := storedKey(counted); key != "" {
+		// The settlement may be the first call that counts, and must then bring the key to store.
 		recorded.Client = receipt.Client{Fingerprint: counted.fingerprint, Key: key}
 	}
 	return recorded
@@ -89,10 +105,13 @@ func (e *Engine) signReceipt(c *check) string {
 			p.ClearEstimates()
 		}
 	}
+
 	c.addPrepaid()
 	if c.id != (limiter.CallID{}) {
 		c.useFirstReceipt()
 	}
+
+	// A policy with only concurrency limits has nothing to settle.
 	c.receipt.Parts = slices.DeleteFunc(c.receipt.Parts, func(p receipt.Part) bool { return len(p.Limits) == 0 })
 	text, _ := e.receipts.Sign(c.receipt) // newReceipt has checked the length
 	return text
@@ -103,12 +122,15 @@ func (c *check) useFirstReceipt() {
 	for _, p := range c.counted {
 		if r := &p.results[0]; r.Repeated && r.Allowed {
 			c.receipt.ID = p.call.Receipt.First(r)
-			c.receipt.Expires = time.UnixMilli(int64(c.receipt.ID.Lo))
+			c.receipt.Expires = time.UnixMilli(int64(c.receipt.ID.Lo)) // see setCallID
 			break
 		}
 	}
-	if !slices.ContainsFunc(c.receipt.Parts, func(p receipt.Part) bool { return p.Place == receipt.Share }) {
-		c.receipt.Node = "" // only a share is settled by a particular node
+
+	// A repeat may arrive at another node, so the receipt names none, unless this node's share must settle it.
+	usesShare := slices.ContainsFunc(c.receipt.Parts, func(p receipt.Part) bool { return p.Place == receipt.Share })
+	if !usesShare {
+		c.receipt.Node = ""
 	}
 }
 

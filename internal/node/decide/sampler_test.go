@@ -15,8 +15,8 @@ func TestSamplerTimesAllButBusyCallers(t *testing.T) {
 		for i := range rate * seconds {
 			if weight := s.next(engine); weight > 0 {
 				s.record(time.Duration(i) * time.Second / time.Duration(rate))
-				timed = timed + 1
-				counted = counted + weight
+				timed++
+				counted += weight
 			}
 		}
 		if counted+s.skipped != rate*seconds || s.skipped >= sampleEvery {

@@ -50,8 +50,10 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 		}
 	}()
 	if actual.cost < 0 || actual.cost > limiter.MaxCount {
-		return nil, &policy.InputError{Field: "cost", Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual.cost)}
+		detail := fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual.cost)
+		return nil, &policy.InputError{Field: "cost", Detail: detail}
 	}
+
 	r, err := e.receipts.Open(receiptText, e.Now())
 	if err != nil {
 		return nil, &policy.InputError{Field: "receipt", Detail: err.Error(), Expired: errors.Is(err, receipt.ErrExpired)}
@@ -63,6 +65,8 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 	if !actual.named || !actual.skipsUnpriced {
 		return newBill(r, actual, set)
 	}
+
+	// This caller cannot correct its costs. Leaving out those without a price lets the others be settled.
 	skipped, err := unpriced.Skip(actual.costs, func(costs policy.Costs) (err error) {
 		actual.costs = costs
 		b, err = newBill(r, actual, set)
@@ -74,7 +78,8 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 	return b, err
 }
 
-// useCurrentNames gives the limits of p the names that their counters have in set.
+// useCurrentNames gives the limits of p the names that they have in set. A receipt knows a limit only by
+// its counter, which keeps the old name when the limit is renamed.
 func useCurrentNames(p *receipt.Part, set *policy.Set) {
 	current, err := set.Policy(p.Policy)
 	if err != nil || p.Inline {
@@ -82,8 +87,10 @@ func useCurrentNames(p *receipt.Part, set *policy.Set) {
 	}
 	for i := range p.Limits {
 		l := &p.Limits[i]
-		if j := slices.IndexFunc(current.Limits, func(own limiter.Limit) bool { return own.Counter == l.Name }); j >= 0 {
-			l.Name, l.Counter = current.Limits[j].Name, l.Name
+		j := slices.IndexFunc(current.Limits, func(own limiter.Limit) bool { return own.Counter == l.Name })
+		if j >= 0 {
+			l.Counter = l.Name
+			l.Name = current.Limits[j].Name
 		}
 	}
 }
@@ -112,14 +119,45 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	if e.closed() {
 		return policy.Decision{}, ErrClosed
 	}
+
 	parts := make([]settlement, len(r.Parts))
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
 		parts[i].call.Unawaited = b.unawaited
 		e.stampSettlement(&parts[i], r)
 	}
-	e.joinSettlements(parts)
 
+	e.joinSettlements(parts)
+	e.sendSettlements(ctx, r, parts)
+
+	// Events are published even if another part has failed. When the caller repeats the settlement, the
+	// parts that have succeeded will cross no threshold.
+	for i := range parts {
+		s := &parts[i]
+		e.publish(&s.call, s.plan.Policy(), s.part.Client, s.results, s.err)
+	}
+	if err := settlementError(parts); err != nil {
+		return policy.Decision{}, err // the tickets are not returned; see joinSettlements
+	}
+
+	decisions := make([]policy.Decision, len(parts))
+	for i := range parts {
+		s := &parts[i]
+		e.options.Router.ReturnTicket(&s.call)
+		e.logCappedDebt(s, b.actual[i])
+		if r.HasFingerprints {
+			e.showCurrentCounters(ctx, s)
+		}
+		e.finishSettlement(s, b.actual[i], &decisions[i])
+	}
+
+	d := policy.Combine(decisions[0], decisions[1:]...)
+	d.Repeated = allRepeated(parts)
+	return d, nil
+}
+
+// sendSettlements settles each part of r where it was charged, and sets its results or its error.
+func (e *Engine) sendSettlements(ctx context.Context, r *receipt.Receipt, parts []settlement) {
 	var asks []route.Ask
 	var asked []int // the index in parts of each ask
 	for i := range r.Parts {
@@ -130,51 +168,44 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 			parts[i].err = e.settleWithoutOwner(ctx, r, &parts[i])
 		}
 	}
+
 	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
 	for j, i := range asked {
 		parts[i].err = asks[j].Err
 		e.shareSettlement(ctx, &parts[i])
 	}
-	for i := range parts { // even if another part has failed, because a repeat crosses nothing
-		s := &parts[i]
-		e.publish(&s.call, s.plan.Policy(), s.part.Client, s.results, s.err)
-	}
-	if err := settlementError(parts); err != nil {
-		return policy.Decision{}, err
-	}
-	decisions := make([]policy.Decision, len(parts))
-	for i := range parts {
-		e.options.Router.ReturnTicket(&parts[i].call)
-		e.logCappedDebt(&parts[i], b.actual[i])
-		if r.HasFingerprints {
-			e.showCurrentCounters(ctx, &parts[i])
-		}
-		decisions[i] = parts[i].plan.Decide(0, parts[i].results)
-		decisions[i].Cost = b.actual[i][decisions[i].Closest()]
-		setAmounts(&decisions[i], parts[i].results, func(j int) int64 { return b.actual[i][j] })
-		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // an inline limit's name must not become a label
-			e.observeQuotas(parts[i].plan, &decisions[i])
-		}
-	}
-	d := policy.Combine(decisions[0], decisions[1:]...)
-	d.Repeated = allRepeated(parts)
-	return d, nil
 }
 
-// showCurrentCounters replaces the results of s if its policy was reset since the check. They are then
-// of counters that the key no longer uses.
+// finishSettlement sets d to the decision of a part that was settled at the actual costs, and reports
+// the usage of its quotas.
+func (e *Engine) finishSettlement(s *settlement, actual []int64, d *policy.Decision) {
+	*d = s.plan.Decide(0, s.results)
+	d.Cost = actual[d.Closest()]
+	setAmounts(d, s.results, func(i int) int64 { return actual[i] })
+
+	// Only a configured policy is reported, because the name of an inline limit must not become a label.
+	_, err := e.policies().Policy(s.part.Policy)
+	if err == nil && e.options.Observer != nil {
+		e.observeQuotas(s.plan, d)
+	}
+}
+
+// showCurrentCounters updates the results of s from a peek if its whole policy was reset since the
+// check. The settlement has then changed counters that the key no longer uses.
 func (e *Engine) showCurrentCounters(ctx context.Context, s *settlement) {
 	current := cmp.Or(s.part.Client.Fingerprint, s.part.Subject)
 	current.Hi ^= e.options.Overrides.Salt(s.part.Policy)
 	if current == s.part.Subject || s.part.Inline || !s.results[0].Source.Whole() {
 		return
 	}
+
 	peek := limiter.Call{Op: limiter.Peek, Subject: current, Conserve: s.call.Conserve, Charges: s.plan.Charges(nil, 0)}
 	asks := []route.Ask{{Call: &peek, Results: make([]limiter.Result, len(s.results))}}
 	e.options.Router.DoAll(ctx, asks, func(int) {})
 	if asks[0].Err != nil {
 		return // the settlement has succeeded all the same
 	}
+
 	for i, r := range asks[0].Results {
 		shown := &s.results[i]
 		shown.Remaining = r.Remaining
@@ -202,9 +233,12 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 	for i, c := range s.call.Charges {
 		l := c.Limit
 		r := &s.results[i]
-		if c.Cost <= s.call.Charged || (l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket) {
+		exceedsEstimate := c.Cost > s.call.Charged
+		isBucket := l.Algorithm == limiter.TokenBucket || l.Algorithm == limiter.LeakyBucket
+		if !exceedsEstimate || !isBucket {
 			continue
 		}
+
 		maxDebt := cmp.Or(e.options.MaxDebt, l.DefaultMaxDebt())
 		if r.Remaining == 0 && r.NextUnit >= maxDebt-l.RefillTime(1) { // not one more unit fits
 			key := s.part.Subject
@@ -223,6 +257,8 @@ func (e *Engine) settleWithoutOwner(ctx context.Context, r *receipt.Receipt, s *
 	if s.part.Place == receipt.Share && r.Node == e.options.Name {
 		return e.options.Share.Do(&s.call, s.results, false)
 	}
+
+	// Nothing was charged, or the charge is in another node's share, which this node cannot change.
 	for i := range s.results {
 		s.results[i] = limiter.Result{Allowed: true, Source: limiter.SourceFailOpen, Limit: s.part.Limits[i].Count}
 	}
@@ -254,6 +290,7 @@ func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
 		Receipt:  r.ID,
 		Charges:  s.plan.Charges(nil, 0),
 	}
+
 	for j := range s.call.Charges {
 		s.call.Charged = max(s.call.Charged, s.part.Estimate(j))
 	}
@@ -282,6 +319,7 @@ func settlementError(parts []settlement) error {
 	if causes == nil {
 		return nil
 	}
+
 	also := ""
 	if done != nil {
 		also = fmt.Sprintf(" (settled for %s)", strings.Join(done, ", "))
@@ -291,7 +329,9 @@ func settlementError(parts []settlement) error {
 	if errors.Is(cause, durable.ErrMaybeApplied) {
 		outcome = "possibly not settled"
 	}
-	if slices.ContainsFunc(parts, func(s settlement) bool { return s.call.Stamp != nil }) {
+
+	hasDurable := slices.ContainsFunc(parts, func(s settlement) bool { return s.call.Stamp != nil })
+	if hasDurable {
 		cause = explainFailure(cause, done != nil)
 	}
 	return fmt.Errorf("murmurate: %s for %s%s; settle again with the same receipt: %w",

@@ -29,11 +29,13 @@ func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 		e.warnings.unsettled(err)
 		return
 	}
+
 	b.unawaited = true
 	if e.settlesLocally(b.receipt) {
 		e.settleOrRetry(b)
 		return
 	}
+
 	select {
 	case e.settling <- struct{}{}:
 		go func() {
@@ -41,6 +43,7 @@ func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 			e.settleOrRetry(b)
 		}()
 	default:
+		// Too many settlements are in the background, or Close has taken all tokens. The caller waits.
 		e.settleOrRetry(b)
 	}
 }
@@ -57,6 +60,7 @@ func (e *Engine) settleOrRetry(b *bill) {
 			}()
 			return
 		default:
+			// There is no room to repeat it, so this failure is final.
 		}
 	}
 	e.reportSettlement(err)
@@ -71,7 +75,9 @@ func (e *Engine) retrySettlement(b *bill) error {
 		case <-e.closing:
 			last = true
 		}
-		if _, err := e.settleAll(context.Background(), b); err == nil || last {
+
+		_, err := e.settleAll(context.Background(), b)
+		if err == nil || last {
 			return err
 		}
 	}
@@ -102,7 +108,11 @@ func (e *Engine) settlesLocally(r *receipt.Receipt) bool {
 // attempt. Later ones block their callers, and are not repeated.
 func (e *Engine) Close(ctx context.Context) error {
 	e.closeOnce.Do(func() { close(e.closing) })
-	return cmp.Or(fillSemaphore(ctx, e.settling), fillSemaphore(ctx, e.retrying))
+
+	// First attempts are awaited first, because one that fails needs a token of retrying.
+	settlingErr := fillSemaphore(ctx, e.settling)
+	retryingErr := fillSemaphore(ctx, e.retrying)
+	return cmp.Or(settlingErr, retryingErr)
 }
 
 // fillSemaphore takes all tokens of a semaphore, and so waits for their holders.

@@ -47,7 +47,9 @@ func newUsageCosts(a Actual, policies *policy.Set) (*usageCosts, error) {
 	case usage == nil && a.model == "":
 		return nil, nil
 	}
-	if err := (&policy.Request{Costs: &a.costs}).Validate(); err != nil {
+
+	request := policy.Request{Costs: &a.costs}
+	if err := request.Validate(); err != nil {
 		return nil, err
 	}
 	u := &usageCosts{
@@ -57,9 +59,12 @@ func newUsageCosts(a Actual, policies *policy.Set) (*usageCosts, error) {
 		costs:         make(policy.Costs),
 		skipsUnpriced: a.skipsUnpriced,
 	}
+
 	for name, units := range a.costs {
 		if _, reported := usage[name]; reported {
-			usage[name] = units // it stays a part of its parent, and so is not priced twice
+			// The caller's number replaces the provider's. It stays in usage, where cached tokens, for
+			// example, are known to be a part of the input, and so are not priced twice.
+			usage[name] = units
 		} else {
 			u.costs[name] = units
 		}
@@ -73,6 +78,9 @@ func (u *usageCosts) of(p *receipt.Part, i int) (policy.LimitCost, error) {
 	if l.Unit == limiter.Money {
 		return u.amount(p, policy.LimitCost{Name: l.UnitLabel(), Units: p.Estimate(i)}, l.UnitName)
 	}
+
+	// The limit's own name takes precedence over its unit. For each of the two, a cost that the caller
+	// has given takes precedence over the usage object.
 	c := settledCost(p, i, u.costs, u.policies)
 	for _, name := range [...]string{c.Name, c.Unit} {
 		if _, given := u.costs[name]; given || u.usage == nil {
@@ -100,11 +108,14 @@ func (u *usageCosts) amount(p *receipt.Part, c policy.LimitCost, currency string
 		u.noteIgnoring(p)
 		return c, nil
 	}
+
+	// Each source of costs overrides the one before: the estimates, the usage object, the caller's costs.
 	quote := u.quoteFor(p, currency)
 	costs := make(policy.Costs)
 	if isPriceOfEstimates(p.Quote, c) {
 		costs = estimatesOf(quote) // another model changes their price, even if nothing else is reported
 	}
+
 	maps.Copy(costs, u.split(p, quote))
 	maps.Copy(costs, u.costs)
 
@@ -118,13 +129,14 @@ func (u *usageCosts) amount(p *receipt.Part, c policy.LimitCost, currency string
 	if !slices.ContainsFunc(quote.Items, hasPrice) {
 		return c, nil // the check gave an amount in place of a known model, and that must not be refunded
 	}
+
 	var err error
 	c.Units, err = quote.Settle(c, costs)
 	return c, err
 }
 
-// quoteFor returns the prices of the model that has answered, with the estimates of p. They are those
-// of the check unless the model has another set.
+// quoteFor returns the prices of the model that has answered, with the estimates of p. These are the
+// prices of the check, unless the model has another price set.
 func (u *usageCosts) quoteFor(p *receipt.Part, currency string) *policy.Quote {
 	if u.model == "" {
 		return p.Quote
@@ -139,14 +151,21 @@ func (u *usageCosts) quoteFor(p *receipt.Part, currency string) *policy.Quote {
 	if p.IsPricedBy(quote.Set) {
 		return p.Quote
 	}
+
+	// The new set may price other kinds of tokens, so each estimate moves to the nearest kind that it prices.
 	estimates := make(policy.Costs)
 	for _, item := range p.Quote.Items {
 		name := cmp.Or(tokenusage.Nearest(item.Name, pricedIn(quote)), item.Name)
 		estimates[name] += item.Units
 	}
-	if fee := limiter.Requests.String(); !pricedIn(p.Quote)(fee) {
+
+	fee := limiter.Requests.String()
+	checkHadFee := pricedIn(p.Quote)(fee)
+	if !checkHadFee {
+		// The new set may have a fee per request, for which the check made no estimate.
 		estimates[fee] = max(estimates[fee], 1)
 	}
+
 	for i := range quote.Items {
 		quote.Items[i].Units = estimates[quote.Items[i].Name]
 	}
@@ -158,7 +177,8 @@ func (u *usageCosts) split(p *receipt.Part, quote *policy.Quote) policy.Costs {
 	if u.usage == nil {
 		return nil
 	}
-	var takesUsage, awaitsCost bool
+	takesUsage := false // some price is for a kind of token that usage objects report
+	awaitsCost := false // some price, other than the fee per request, has no cost from the caller
 	for _, item := range quote.Items {
 		_, given := u.costs[item.Name]
 		takesUsage = takesUsage || tokenusage.IsKind(item.Name)
@@ -167,16 +187,19 @@ func (u *usageCosts) split(p *receipt.Part, quote *policy.Quote) policy.Costs {
 			u.misnamed = append(u.misnamed, item.Name)
 		}
 	}
+
 	if !takesUsage {
 		if awaitsCost {
 			u.noteIgnoring(p)
 		}
 		return nil
 	}
+
 	u.taken = true
 	return u.usage.Split(pricedIn(quote), estimatesOf(quote)[tokenusage.Tokens])
 }
 
+// noteIgnoring records that a limit of p counts tokens or money, but takes nothing from the usage object.
 func (u *usageCosts) noteIgnoring(p *receipt.Part) {
 	if u.usage != nil && !p.Shadow {
 		u.ignoring = append(u.ignoring, p.Policy)
@@ -193,6 +216,7 @@ func (u *usageCosts) checkTaken() error {
 		"no limit or price of policy %q takes it: name its costs input_tokens and output_tokens, or give costs or amounts instead", u.ignoring[0])}
 }
 
+// unpricedError returns the InputError for a cost without a price. It names the field that gave the cost.
 func (u *usageCosts) unpricedError(p *receipt.Part, name string) error {
 	field := "model"
 	if _, given := u.costs[name]; given {
@@ -234,6 +258,7 @@ func isPriceOfEstimates(quote *policy.Quote, c policy.LimitCost) bool {
 	return c.Units == 0 || (err == nil && price == c.Units)
 }
 
+// estimatesOf returns the estimated units of each cost in quote.
 func estimatesOf(quote *policy.Quote) policy.Costs {
 	costs := make(policy.Costs, len(quote.Items))
 	for _, item := range quote.Items {

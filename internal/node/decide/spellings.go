@@ -35,26 +35,39 @@ func (s *spellings) watches(r *policy.Request, p *policy.Policy) bool {
 	case len(p.Key) != 1:
 		return false
 	}
+
+	// Add counts this check, and the Load before it avoids that write once recent is full. This is one
+	// expression so that the function can be inlined.
 	const most = int64(len(s.recent))
 	return s.sawRequest.Load() || (s.keyed.Load() < most && s.keyed.Add(1) <= most)
 }
 
 var spellingSeed = maphash.MakeSeed()
 
+// withSourceBit is set in an element of spellings.recent if the value came with its source.
+const withSourceBit = 1
+
 // conflicts reports whether the same value was last charged in its other spelling, such as k1
 // instead of header:x-api-key=k1. If charged is set, it remembers key's spelling.
 func (s *spellings) conflicts(policyName, key string, charged bool) bool {
 	value, withSource := valueOf(key)
-	hash := (maphash.String(spellingSeed, value) ^ bits.RotateLeft64(maphash.String(spellingSeed, policyName), 17)) &^ 1
+
+	// The rotation keeps a value that equals the policy's name from hashing to zero.
+	policyHash := bits.RotateLeft64(maphash.String(spellingSeed, policyName), 17)
+	hash := (maphash.String(spellingSeed, value) ^ policyHash) &^ withSourceBit
 	if withSource {
-		hash |= 1
+		hash |= withSourceBit
 	}
-	slot := &s.recent[hash>>1%uint64(len(s.recent))]
+
+	// The index leaves that bit out, so both spellings of a value share a slot.
+	slot := &s.recent[(hash>>1)%uint64(len(s.recent))]
 	last := slot.Load()
 	if charged && last != hash {
 		slot.Store(hash)
 	}
-	return last == hash^1
+
+	otherSpelling := hash ^ withSourceBit
+	return last == otherSpelling
 }
 
 // valueOf returns VALUE and true for a key of the form SOURCE=VALUE. It returns any other key
@@ -64,7 +77,8 @@ func valueOf(key string) (value string, withSource bool) {
 	if !found || strings.Contains(value, "&") {
 		return key, false
 	}
-	switch kind, _, _ := strings.Cut(source, ":"); policy.KeyKind(kind) {
+	kind, _, _ := strings.Cut(source, ":")
+	switch policy.KeyKind(kind) {
 	case policy.KeyIP:
 		return strings.TrimSuffix(value, "/32"), true
 	case policy.KeyHeader, policy.KeyCookie, policy.KeyQuery, policy.KeyAttr, policy.KeyJWT, policy.KeyBody, policy.KeyPath, policy.KeyHost:

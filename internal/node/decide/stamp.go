@@ -13,8 +13,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// stampCheck stamps p's call if it has a durable limit. draft is the check's receipt, or nil. The router
-// adds the ticket.
+// stampCheck gives p's call a stamp if it has a durable limit. The stamp holds what the owner's ledger needs
+// besides the limits; the router adds the ticket. draft is the check's unsigned receipt, or nil.
 func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) {
 	if !base.Durable(&p.call) {
 		return
@@ -22,23 +22,28 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 	p.stamp = durable.Stamp{FailsClosed: p.mode == policy.Deny}
 	p.call.Stamp = &p.stamp
 	e.label(&p.call, p.applied.Plan.Policy(), e.eventClient(p))
-	if r.Limit == nil { // an inline limit may have a policy's name, and yet outlive its reset
+	if r.Limit == nil {
+		// Only a policy has a scope. An inline limit may have the same name, and must outlive its reset.
 		p.stamp.Scope = e.options.Overrides.Scope(p.applied.Plan.Namespace())
 		p.stamp.Listing = e.listing(p.applied.Plan.Policy(), storedKey(p))
 	}
+
 	linkByCounter(p.call.Charges, p.applied)
 	p.taken = false
+
 	if draft == nil {
 		p.stamp.CheckedAt = e.options.Clock.Now().Wall
-	} else {
-		p.stamp.CheckedAt = draft.CheckedAt()
+		return
 	}
-	if draft != nil && p.call.Op != limiter.Peek {
+
+	p.stamp.CheckedAt = draft.CheckedAt()
+	switch {
+	case p.call.Op != limiter.Peek:
 		// Even if the check charges nothing, the owner records the period that its settlement belongs to.
 		p.call.Receipt = draft.ID
-	}
-	// With an ID, only a request that is denied anyway stays a peek; see recordPeek.
-	if draft != nil && r.Peek && r.ID == "" && p.call.Op == limiter.Peek {
+	case r.Peek && r.ID == "":
+		// recordPeek has left this a peek, whose receipt the owner records too. In the remaining cases the
+		// call is a peek only because the request is blocked, and its receipt will never be issued.
 		p.call.Receipt = draft.ID
 		p.stamp.Recorded = true
 	}
@@ -75,11 +80,16 @@ func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
 	if current, err := e.policies().Policy(s.part.Policy); err == nil {
 		s.stamp.Listing = e.listing(current, s.part.Client.Key)
 	}
-	s.stamp.Salt = s.part.Subject.Hi ^ cmp.Or(s.part.Client.Fingerprint, s.part.Subject).Hi
+
+	// The subject is the key's fingerprint with the salt that the policy had at the check; see storedSubject.
+	// Each reset of the whole policy changes that salt.
+	fingerprint := cmp.Or(s.part.Client.Fingerprint, s.part.Subject)
+	s.stamp.Salt = s.part.Subject.Hi ^ fingerprint.Hi
 	resetSince := s.stamp.Salt != e.options.Overrides.Salt(s.part.Policy)
 	if r.HasFingerprints && !resetSince {
 		s.stamp.Scope = e.options.Overrides.Scope(s.part.Policy) // in case the settlement overtakes its check
 	}
+
 	e.label(&s.call, s.plan.Policy(), s.part.Client)
 	if s.part.Place == receipt.Share {
 		for i := range s.call.Charges {
@@ -100,6 +110,7 @@ func (e *Engine) joinSettlements(parts []settlement) {
 	if len(joined) < 2 {
 		return
 	}
+
 	calls := make([]*limiter.Call, len(joined))
 	for i, s := range joined {
 		e.options.Router.IssueTicket(&s.call)
@@ -108,7 +119,10 @@ func (e *Engine) joinSettlements(parts []settlement) {
 			calls[i] = durableshare.OwnersPart(&s.call)
 		}
 	}
-	in := intent.New(calls, e.options.Clock.Now().Wall) // an early completion does no harm
+
+	// The intent's deadline is now. Unlike a check, a settlement cannot be denied, so it does no harm if
+	// the owners complete it while this node is still sending it.
+	in := intent.New(calls, e.options.Clock.Now().Wall)
 	for _, s := range joined {
 		s.stamp.Intent = in
 	}

@@ -29,6 +29,7 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 	if t.Network.IsValid() {
 		return nil, &policy.InputError{Field: "cidr", Detail: "only overrides apply to a network: give a key or attributes"}
 	}
+
 	lookups := make([]lookup, len(keys))
 	for i, key := range keys {
 		l := &lookups[i]
@@ -36,6 +37,7 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 		l.request = byKey.Request()
 		l.shown = t.Attributes == nil
 		if t.Attributes != nil && i == 0 {
+			// The first key is the one that the attributes give today. Any other is a former key.
 			l.request = t.Request()
 			l.shown = true
 		}
@@ -63,17 +65,24 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 			requests = append(requests, l.request)
 		}
 	}
+
 	var failure error
-	networks := e.options.Overrides.Limits(t.Policy, limiter.Subject{})
-	c, err := e.policies().Lookup(t, requests, *e.options.Overrides.MatchOptions(true), networks, func(applied []policy.Applied) (decisions []policy.Decision) {
+	peek := func(applied []policy.Applied) (decisions []policy.Decision) {
 		decisions, failure = e.peekEach(ctx, applied)
 		return decisions
-	})
+	}
+
+	networks := e.options.Overrides.Limits(t.Policy, limiter.Subject{})
+	c, err := e.policies().Lookup(t, requests, *e.options.Overrides.MatchOptions(true), networks, peek)
 	if err != nil {
 		return policy.Counters{}, err
 	}
-	found := e.emptyCounters(t, failure == nil && e.unused(ctx, lookups))
-	c.NotFound, c.Hint, c.Needs = found.NotFound, cmp.Or(found.Hint, c.Hint), found.Needs
+
+	notFound := failure == nil && e.unused(ctx, lookups)
+	empty := e.emptyCounters(t, notFound)
+	c.NotFound = empty.NotFound
+	c.Hint = cmp.Or(empty.Hint, c.Hint)
+	c.Needs = empty.Needs
 	return c, failure
 }
 
@@ -102,7 +111,9 @@ func (e *Engine) ResetTarget(ctx context.Context, t *policy.Target) (policy.Coun
 	if err != nil {
 		return policy.Counters{}, err
 	}
-	c := e.emptyCounters(t, e.unused(ctx, lookups))
+
+	notFound := e.unused(ctx, lookups) // asked first, because every key is unused after its reset
+	c := e.emptyCounters(t, notFound)
 	if len(lookups) > 0 {
 		c.Decision, err = e.reset(ctx, lookups)
 	}
@@ -125,7 +136,10 @@ func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters 
 		Decision: policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy},
 		NotFound: notFound,
 	}
-	if notFound || t.Attributes == nil { // requests may lack a part of the key, and are counted so
+
+	// Attributes that lack a part of the key are no mistake if they find counters, because requests
+	// without that part are counted under the same key.
+	if notFound || t.Attributes == nil {
 		c.Hint, c.Needs = e.policies().TargetHint(t)
 	}
 	return c
@@ -136,12 +150,13 @@ func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters 
 // the request resolves to it.
 func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.Decision, err error) {
 	isDurable := slices.ContainsFunc(lookups, func(l lookup) bool { return l.applied.Plan.Durable() })
-	begun := false
+	begun := false // some counters have been cleared
 	defer func() {
 		if err != nil && isDurable && !errors.Is(err, policy.ErrInput) {
 			err = fmt.Errorf("%w; repeat the reset", explainFailure(err, begun))
 		}
 	}()
+
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
 		var d policy.Decision
@@ -149,6 +164,8 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 			return d, err
 		}
 		begun = true
+
+		// run has cleared only the limits in force. The key may also have counters from another tier.
 		for _, p := range e.partsFor(limiter.Reset, l, e.otherLimits(l)) {
 			if err := e.send(ctx, time.Time{}, p); err != nil {
 				return d, err
@@ -167,8 +184,10 @@ func (e *Engine) unused(ctx context.Context, lookups []lookup) bool {
 	mayBeUsed := func(r limiter.Result) bool { return !r.Source.Whole() || r.ResetAfter > 0 || r.Cooling }
 	for i := range lookups {
 		l := &lookups[i]
-		for _, p := range e.partsFor(limiter.Peek, l, slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))) {
-			if e.send(ctx, time.Time{}, p) != nil || slices.ContainsFunc(p.results, mayBeUsed) {
+		limits := slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))
+		for _, p := range e.partsFor(limiter.Peek, l, limits) {
+			err := e.send(ctx, time.Time{}, p)
+			if err != nil || slices.ContainsFunc(p.results, mayBeUsed) {
 				return false
 			}
 		}
@@ -200,6 +219,7 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 	if err != nil { // a reload has just removed it
 		return nil
 	}
+
 	seen := make(map[uint64]bool)
 	for i := range inForce.Limits {
 		seen[inForce.Limits[i].Tag()] = true
@@ -218,6 +238,7 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 			}
 		}
 	}
+
 	add(p.Limits)
 	for i := range p.Tiers.Sets {
 		add(p.Tiers.Sets[i].Limits)
@@ -225,6 +246,7 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 	for i := range p.Overrides {
 		add(p.Overrides[i].Limits)
 	}
+
 	add(e.options.Overrides.Limits(p.Name, e.fingerprint(&l.applied, true)))
 	return others
 }

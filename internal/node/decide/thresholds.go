@@ -12,8 +12,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// label lets the owner of a stamped call store the events of the thresholds that it crosses.
-// client is zero if the call causes no events.
+// label adds to the stamp of call what its owner needs to store an event for each threshold that the
+// call crosses. client is zero if the call causes no events.
 func (e *Engine) label(call *limiter.Call, of *policy.Policy, client receipt.Client) {
 	if client != (receipt.Client{}) {
 		source := threshold.Source{Policy: of, Fingerprint: client.Fingerprint, Key: client.Key}

@@ -25,7 +25,12 @@ func (e *Engine) observeBatch(ctx context.Context, began time.Duration, rs []pol
 	took := e.Stopwatch() - began
 	checks := 0
 	for i := range rs {
-		if err := outcomes[i].Err; isCheck(&rs[i]) && (err == nil || e.observeFailure(ctx, err)) {
+		if !isCheck(&rs[i]) {
+			continue
+		}
+		err := outcomes[i].Err
+		decided := err == nil || e.observeFailure(ctx, err)
+		if decided {
 			checks++
 		}
 	}

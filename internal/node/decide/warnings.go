@@ -32,7 +32,7 @@ func (w *warnings) ownerFailed(owner string, err error) {
 	case errors.Is(err, cluster.ErrNotKept):
 		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
 	}
-	if skipped, due := w.lines.Due(warning{owner, message}, time.Now()); due {
+	if skipped, due := w.lines.Due(warning{owner: owner, message: message}, time.Now()); due {
 		w.log.Warn(message, "owner", owner, "error", err, "more_since_last_line", skipped)
 	}
 }
@@ -40,7 +40,7 @@ func (w *warnings) ownerFailed(owner string, err error) {
 // slowOwner logs that an owner keeps answering after the deadline.
 func (w *warnings) slowOwner(owner string) {
 	const message = "forwarded checks take longer than cluster.deadline allows; give the owner more CPU, or fix the network"
-	if skipped, due := w.lines.Due(warning{owner, message}, time.Now()); due {
+	if skipped, due := w.lines.Due(warning{owner: owner, message: message}, time.Now()); due {
 		w.log.Warn(message, "owner", owner, "more_since_last_line", skipped)
 	}
 }
