@@ -62,10 +62,24 @@ func (f figures) runsTable(runs []string) *table {
 	return t
 }
 
+// repeatedRuns measure the same load as another run, so that each ratio has two runs that were made
+// back to back. The page leaves out their rates, or it would give several rates for one load.
+var repeatedRuns = []string{
+	oneVsThree.ours.name,
+	oneVsThree.baseline.name,
+	batchOneVsThree.ours.name,
+	batchOneVsThree.baseline.name,
+	checkVsLease.ours.name,
+	ordinaryRun.name,
+}
+
+// throughputTable has one row for each server and load.
 func (f figures) throughputTable() *table {
 	var runs []string
 	for _, r := range comparedRuns() {
-		runs = append(runs, r.name)
+		if !slices.Contains(repeatedRuns, r.name) {
+			runs = append(runs, r.name)
+		}
 	}
 	return f.runsTable(runs)
 }
