@@ -23,8 +23,8 @@ var ErrNoSession = errors.New("not connected")
 // not have the counters. Nothing was charged.
 type ElsewhereError struct {
 	// Holder is the ID of the member that has the counters or is about to, as far as this node
-// knows. It is empty if no such member is known yet, and the router then tries again. If it names
-// the answering node itself, no owner is expected soon, and the router falls back to its share.
+	// knows. It is empty if no such member is known yet, and the router then tries again. If it names
+	// the answering node itself, no owner is expected soon, and the router falls back to its share.
 	Holder string
 }
 

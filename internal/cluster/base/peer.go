@@ -22,14 +22,14 @@ type Peer interface {
 	Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error
 	// DoEach is like Do for a batch of calls. It sets each job's Err to what Do would return.
 	DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job)
-// Post sends a transport message to the peer's driver, and returns the answer by the deadline
+	// Post sends a transport message to the peer's driver, and returns the answer by the deadline
 	// or when ctx ends. After any error but ErrNotSent, the peer may have received the message.
 	// Post never sends a message twice.
 	Post(ctx context.Context, deadline time.Time, message []byte) (answer []byte, err error)
 	// Reachable reports whether the session is up now.
 	Reachable() bool
-// Fresh reports whether the session is up, and the peer has answered something that was
-// sent within the given time.
+	// Fresh reports whether the session is up, and the peer has answered something that was
+	// sent within the given time.
 	Fresh(within time.Duration) bool
 	// Lasts returns how long the session has been up without a break, or 0 if it is down.
 	Lasts() time.Duration
