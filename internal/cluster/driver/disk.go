@@ -95,13 +95,15 @@ func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
 // saveHeaderLocked schedules a write of the partition header that op changed.
 func (d *Driver) saveHeaderLocked(op ownership.Op) {
-	d.unsaved.pages[op.Partition/partitionsPerPage] = true
+	p := op.Partition // a closure that captured op would move it to the heap on every call
+	d.unsaved.pages[p/partitionsPerPage] = true
+
 	removes := op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard
 	if removes && d.store == nil {
-		d.laterLocked(op.Partition, func(limiter.Instant) { d.releaseBooksLocked(op.Partition) })
+		d.laterLocked(p, func(limiter.Instant) { d.releaseBooksLocked(p) })
 	} else if removes {
-		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)
-		d.dropping[op.Partition]++
+		d.unsaved.dropped = append(d.unsaved.dropped, p)
+		d.dropping[p]++
 	}
 	d.saveSoon()
 }

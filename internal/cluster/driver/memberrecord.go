@@ -62,7 +62,7 @@ func (p *headerPage) code(c *coder) {
 
 // encodePage returns a page of the current headers, or nil if it is empty.
 func (t *tables) encodePage(page int) []byte {
-	var headers headerPage
+	headers := headerPage{copies: make([]ownership.Copy, 0, partitionsPerPage)}
 	first := page * partitionsPerPage
 	for p := first; p < min(first+partitionsPerPage, ring.Partitions); p++ {
 		h := &t.partitions[p]
