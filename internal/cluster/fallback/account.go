@@ -11,9 +11,9 @@ import (
 
 // account is the pending usage of one key.
 type account struct {
-	// amounts are the charges and refunds that need no call of their own.
+	// amounts are the charges and refunds that can be summed before they are sent.
 	amounts []amount
-	// entries are those that do, oldest first.
+	// entries are those that each need a call of their own, oldest first.
 	entries []entry
 	// counter is set if the key is a plain counter. There are no amounts or entries then.
 	counter *counter.Local
@@ -55,21 +55,34 @@ func (a *account) durable() bool {
 
 // backlog returns how long the bucket of b needs to drain the pending charges.
 func (a *account) backlog(b *amount) time.Duration {
+	// The end of a charge includes the backlog before it, so only the newest of each list matters.
 	ends := b.at
-	newest := func(amounts []amount) bool {
-		for i := range slices.Backward(amounts) {
-			if other := &amounts[i]; other.units > 0 && other.sameCounter(b) {
-				ends = max(ends, other.ends)
-				return true
-			}
-		}
-		return false
+	if charge := newestCharge(a.amounts, b); charge != nil {
+		ends = max(ends, charge.ends)
 	}
-	newest(a.amounts)
-	for i := len(a.entries) - 1; i >= 0 && !newest(a.entries[i].amounts); {
-		i--
+	for i := range slices.Backward(a.entries) {
+		if charge := newestCharge(a.entries[i].amounts, b); charge != nil {
+			ends = max(ends, charge.ends)
+			break
+		}
 	}
 	return time.Duration(ends - b.at)
+}
+
+// newestCharge returns the last of amounts that charges the counter of b, or nil.
+func newestCharge(amounts []amount, b *amount) *amount {
+	for i := range slices.Backward(amounts) {
+		other := &amounts[i]
+		if other.units > 0 && other.sameCounter(b) {
+			return other
+		}
+	}
+	return nil
+}
+
+// indexOfCounter returns the index of the first of amounts that has the counter of b, or -1.
+func indexOfCounter(amounts []amount, b *amount) int {
+	return slices.IndexFunc(amounts, func(other amount) bool { return other.sameCounter(b) })
 }
 
 // add merges b into the amounts.
@@ -82,14 +95,18 @@ func (a *account) add(b amount) {
 	a.amounts = append(a.amounts, b)
 }
 
-// cancel adds a refund. The owner's charge stands for one that the share has admitted since,
-// usually that of the same call, so the two cancel out and neither is sent.
+// cancel adds a refund of what the owner has charged for a call that it answered too late. The share
+// has usually admitted that same call since. The refund and the share's charge then cancel out,
+// and neither is sent.
 func (a *account) cancel(refund amount) {
 	for i := range slices.Backward(a.amounts) {
-		if charge := &a.amounts[i]; charge.units > 0 && charge.sameCounter(&refund) && charge.at >= refund.at {
+		charge := &a.amounts[i]
+		chargedSince := charge.units > 0 && charge.at >= refund.at
+		if chargedSince && charge.sameCounter(&refund) {
 			refund.units += charge.reduce(-refund.units)
 		}
 	}
+
 	a.amounts = slices.DeleteFunc(a.amounts, func(b amount) bool { return b.units == 0 })
 	if refund.units < 0 {
 		a.add(refund)
@@ -98,24 +115,26 @@ func (a *account) cancel(refund amount) {
 
 // settle adds a settlement, unless it is a repeat. If the estimate is still pending, what the
 // settlement gives back is never charged.
-func (a *account) settle(s entry) {
+func (a *account) settle(settlement entry) {
 	for i := range slices.Backward(a.entries) {
-		e := &a.entries[i]
-		if e.receipt != s.receipt {
+		earlier := &a.entries[i]
+		if earlier.receipt != settlement.receipt {
 			continue
 		}
-		if e.op == limiter.Settle {
+		if earlier.op == limiter.Settle {
 			return
 		}
-		for j := range s.amounts {
-			diff := &s.amounts[j]
-			if k := slices.IndexFunc(e.amounts, func(b amount) bool { return b.sameCounter(diff) }); k >= 0 && diff.units < 0 {
-				diff.units += e.amounts[k].reduce(-diff.units)
+
+		for j := range settlement.amounts {
+			difference := &settlement.amounts[j]
+			k := indexOfCounter(earlier.amounts, difference)
+			if k >= 0 && difference.units < 0 {
+				difference.units += earlier.amounts[k].reduce(-difference.units)
 			}
 		}
 		break
 	}
-	a.entries = append(a.entries, s)
+	a.entries = append(a.entries, settlement)
 }
 
 // dropExpired removes what no longer counts at now.
@@ -143,44 +162,47 @@ func (a *account) peek(subject limiter.Subject) *limiter.Call {
 }
 
 // calls returns the calls that bring the owner up to date at now, without their numbers.
-func (a *account) calls(subject limiter.Subject, now limiter.Instant) (calls []*usageCall) {
+func (a *account) calls(subject limiter.Subject, now limiter.Instant) []*usageCall {
 	if a.counter != nil {
-		if op, due := a.counter.Pending(now.Wall); due {
-			u := &usageCall{Call: countercall.New(a.origin, subject, []counter.Op{op}), taken: now, lifetimes: []time.Duration{resendFor}}
-			u.Charges = slices.Clone(u.Charges) // trim writes to them
-			calls = append(calls, u)
+		op, due := a.counter.Pending(now.Wall)
+		if !due {
+			return nil
 		}
-		return calls
+		u := &usageCall{
+			Call:      countercall.New(a.origin, subject, []counter.Op{op}),
+			taken:     now,
+			lifetimes: []time.Duration{resendFor},
+		}
+		u.Charges = slices.Clone(u.Charges) // all Updates share their charges, and trim writes to them
+		return []*usageCall{u}
 	}
-	var refunds []*usageCall // they go first, to make room
+
+	var refunds, others []*usageCall
 	for _, e := range append(a.totals(now.Wall), a.entries...) {
-		switch u := e.call(subject, now, a.conserve, a.origin); {
-		case len(u.Charges) == 0:
+		u := e.call(subject, now, a.conserve, a.origin)
+		switch {
+		case len(u.Charges) == 0: // all of it has expired
 		case e.op == limiter.Refund:
 			refunds = append(refunds, u)
 		default:
-			calls = append(calls, u)
+			others = append(others, u)
 		}
 	}
-	return append(refunds, calls...)
+	return append(refunds, others...) // the refunds go first, to make room
 }
 
 // totals sums the amounts by counter, and returns them as charges and refunds.
 func (a *account) totals(now int64) (entries []entry) {
 	var charges, refunds []amount
 	for _, b := range a.amounts {
-		sums := &charges
 		b.units = b.left(now)
 		if b.units < 0 {
-			sums = &refunds
-		}
-		if i := slices.IndexFunc(*sums, func(sum amount) bool { return sum.sameCounter(&b) }); i >= 0 {
-			b.units, b.ends = b.units+(*sums)[i].units, max(b.ends, (*sums)[i].ends)
-			(*sums)[i] = b
-		} else if b.units != 0 {
-			*sums = append(*sums, b)
+			refunds = addToSums(refunds, b)
+		} else {
+			charges = addToSums(charges, b)
 		}
 	}
+
 	for part := range slices.Chunk(charges, limiter.MaxCharges) {
 		entries = append(entries, entry{op: limiter.Confirm, amounts: part})
 	}
@@ -190,34 +212,69 @@ func (a *account) totals(now int64) (entries []entry) {
 	return entries
 }
 
+// addToSums adds b to sums, which has one amount for each counter. The sum takes the limit of b.
+func addToSums(sums []amount, b amount) []amount {
+	if i := indexOfCounter(sums, &b); i >= 0 {
+		b.units += sums[i].units
+		b.ends = max(b.ends, sums[i].ends)
+		sums[i] = b
+	} else if b.units != 0 {
+		sums = append(sums, b)
+	}
+	return sums
+}
+
 // call returns the call for what is left of e at now.
 func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool, origin limiter.Origin) *usageCall {
-	u := &usageCall{taken: now, Call: limiter.Call{
-		Op: e.op, Subject: subject, ID: e.id, Receipt: e.receipt, Lease: e.lease, TTL: e.ttl, Charged: e.charged,
+	u := &usageCall{taken: now}
+	u.Call = limiter.Call{
+		Op:       e.op,
+		Subject:  subject,
+		ID:       e.id,
+		Receipt:  e.receipt,
+		Lease:    e.lease,
+		TTL:      e.ttl,
+		Charged:  e.charged,
 		Conserve: conserve && e.op != limiter.Refund, // a refund that is lost exceeds no limit
-	}}
-	isTotal := e.id == limiter.CallID{} && e.receipt == limiter.ReceiptID{}
+	}
+
 	for _, b := range e.amounts {
-		units := b.left(now.Wall)
-		if isTotal || e.id != (limiter.CallID{}) || (e.op == limiter.Settle && b.units < 0) {
-			units = b.units // a total has faded already; the owner compares an ID's cost, and fades an estimate itself
+		units := e.unitsToSend(&b, now.Wall)
+		if e.op == limiter.Refund {
+			units = -units // the cost of a Refund is positive
 		}
+
 		life := time.Duration(b.ends - now.Wall)
 		if b.limit.Algorithm == limiter.SlidingWindow && !u.Conserve && b.units > 0 {
 			// The usage fades during the next window, but a resend would charge it in full.
 			// Only a conserved limit prefers that to losing it.
 			life = min(life, b.limit.WindowEnd(now))
 		}
-		if e.op == limiter.Refund {
-			units = -units
-		}
 		if e.op == limiter.Pause {
 			u.TTL = min(life, limiter.MaxPause)
 		}
+
 		if life > 0 {
-			u.Charges = append(u.Charges, limiter.Charge{Limit: b.limit, Tag: b.tag, Cost: e.charged + units, Origin: origin})
+			charge := limiter.Charge{Limit: b.limit, Tag: b.tag, Cost: e.charged + units, Origin: origin}
+			u.Charges = append(u.Charges, charge)
 			u.lifetimes = append(u.lifetimes, life)
 		}
 	}
 	return u
+}
+
+// unitsToSend returns how many units of b, an amount of e, the owner is told about at now.
+func (e *entry) unitsToSend(b *amount, now int64) int64 {
+	switch {
+	case e.id != limiter.CallID{}:
+		// The owner compares the cost with that of other calls with this ID.
+		return b.units
+	case e.receipt == limiter.ReceiptID{}:
+		// These are concurrency slots, or a total that already excludes what has expired.
+		return b.units
+	case e.op == limiter.Settle && b.units < 0:
+		// The owner itself works out how much of the estimate has expired.
+		return b.units
+	}
+	return b.left(now)
 }

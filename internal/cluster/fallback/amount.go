@@ -11,6 +11,10 @@ import (
 // maxLifetime bounds the lifetime of an amount, so that sums of times do not overflow.
 const maxLifetime = 50 * 365 * 24 * time.Hour
 
+// stepsPerPeriod bounds the amounts of a sliding log or sliding window. Charges whose ends differ by
+// at most one step of the period are kept as one amount.
+const stepsPerPeriod = 64
+
 // amount is a number of units of one limit that the owner's counter does not show yet.
 // It expires as it would have in that counter.
 type amount struct {
@@ -36,25 +40,32 @@ func (a *amount) sameCounter(b *amount) bool {
 func lifeOf(l *limiter.Limit, units int64, now limiter.Instant, backlog time.Duration) time.Duration {
 	switch {
 	case isBucket(l):
-		return min(min(l.RefillTime(units), maxLifetime)+backlog, maxLifetime)
+		drainTime := min(l.RefillTime(units), maxLifetime)
+		return min(drainTime+backlog, maxLifetime)
 	case l.Algorithm == limiter.SlidingWindow:
-		return l.WindowEnd(now) + l.Period
+		return l.WindowEnd(now) + l.Period // they fade during the next window
 	}
 	return l.WindowEnd(now)
 }
 
 // left returns the units that still count at now, rounded away from zero.
 func (a *amount) left(now int64) int64 {
-	rest := a.ends - now
-	size := max(a.units, -a.units)
-	switch l := a.limit; {
-	case rest <= 0:
+	timeLeft := a.ends - now
+	if timeLeft <= 0 {
 		return 0
-	case isBucket(l) && l.Count > 0:
-		size = min(size, scaleUp(l.Count, rest, int64(l.Period)))
-	case l.Algorithm == limiter.SlidingWindow:
-		size = min(size, scaleUp(size, rest, int64(l.Period)))
 	}
+
+	l := a.limit
+	size := max(a.units, -a.units)
+	switch {
+	case isBucket(l) && l.Count > 0:
+		// What is still in the bucket is what drains in the time left.
+		size = min(size, scaleUp(l.Count, timeLeft, int64(l.Period)))
+	case l.Algorithm == limiter.SlidingWindow:
+		// The units fade evenly during their last period.
+		size = min(size, scaleUp(size, timeLeft, int64(l.Period)))
+	}
+
 	if a.units < 0 {
 		return -size
 	}
@@ -71,20 +82,28 @@ func scaleUp(n, num, den int64) int64 {
 	return int64(min(quotient, math.MaxInt64-1) + min(rest, 1))
 }
 
-// absorb adds b, which is newer, to a if they expire alike. It reports whether it has.
+// absorb adds b, which is newer, to a if one amount can describe how both expire. It reports
+// whether it has added b.
 func (a *amount) absorb(b *amount) bool {
-	switch {
-	case !a.sameCounter(b) || (a.units < 0) != (b.units < 0) || a.ends <= b.at:
+	sameSign := (a.units < 0) == (b.units < 0)
+	expired := a.ends <= b.at
+	if !a.sameCounter(b) || !sameSign || expired {
 		return false
+	}
+
+	switch {
 	case isBucket(a.limit):
 		a.units = a.left(b.at)
 		a.ends = max(a.ends, b.ends)
-	case !a.limit.Algorithm.Windowed() && b.ends-a.ends > int64(a.limit.Period/64):
+	case a.limit.Algorithm.Windowed(): // a has not ended, so b is in the same window
+	case b.ends-a.ends > int64(a.limit.Period/stepsPerPeriod):
 		return false
 	}
+
 	a.limit = b.limit
 	a.at = b.at
-	a.units = min(max(a.units+b.units, -limiter.MaxCount), math.MaxInt64/2)
+	a.units = max(a.units+b.units, -limiter.MaxCount)
+	a.units = min(a.units, math.MaxInt64/2) // which leaves room for the next sum
 	return true
 }
 

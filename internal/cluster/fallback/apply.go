@@ -15,6 +15,7 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 	if l.numKeys.Load() == 0 || !table.Has(ring.Partition(subject.Point())) {
 		return
 	}
+
 	// The lock is held until the usage is charged, so a concurrent check waits for it.
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -22,14 +23,17 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 	if !pending || a.conserve || a.durable() {
 		return
 	}
+
 	for _, u := range a.calls(subject, now) {
-		u.Hold = token.RandomID[limiter.HoldID]()
-		u.Quiet = true
-		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
-			l.count(subject, false, 1) // the counters have just been handed off
+		u.Hold = token.RandomID[limiter.HoldID]() // a Confirm needs one, and charges even if it is unknown
+		u.Quiet = true                            // nobody reads the results
+		results := make([]limiter.Result, len(u.Charges))
+		if err := table.Do(now, &u.Call, results); err != nil {
+			// The counters have just been handed off, or the table is full. The next pass sends the call.
+			l.countLocked(subject, false, 1)
 			l.unapplied = append(l.unapplied, u)
 			base.Signal(l.wake)
 		}
 	}
-	l.replace(subject, &a, new(account))
+	l.replaceLocked(subject, &a, new(account))
 }

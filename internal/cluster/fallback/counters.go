@@ -47,10 +47,11 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 			edit(a.counter, now.Wall)
 			return
 		}
+
 		local := s.loadCopy(now, subject)
 		edit(&local, now.Wall)
 		switch {
-		case !local.Changed():
+		case !local.Changed(): // a read leaves nothing to reconcile
 		case s.pending.size >= maxPending: // the owner never hears of it
 			s.storeCopy(now, a.origin, subject, local.Get(now.Wall))
 		default:

@@ -28,6 +28,7 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 		s.update(call, results, false)
 		return nil
 	}
+
 	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
@@ -38,8 +39,10 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 	return nil
 }
 
+// decide is [Decide] on the share's table.
 func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if left != nil {
+		// Decide peeks and then charges. Two calls at once could both take the last unit of left.
 		s.decideMu.Lock()
 		defer s.decideMu.Unlock()
 	}
@@ -58,14 +61,17 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 	if left == nil || !canDeny(call.Op) {
 		return doFraction(table, now, call, results, f)
 	}
+
+	// The table knows nothing of left, so peek first, and charge only if the call fits both.
 	peek := *call
 	peek.Op = limiter.Peek
 	if err := doFraction(table, now, &peek, results, f); err != nil {
 		return err
 	}
-	if results[0].Repeated { // it needs no room
+	if results[0].Repeated { // a repeat charges nothing, so it needs no room
 		return doFraction(table, now, call, results, f)
 	}
+
 	reduced, admits := reduceCall(call, f)
 	room := make([]int64, len(results))
 	fits := true
@@ -76,23 +82,24 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 		if admits[i] {
 			capacity = c.Limit.Capacity()
 		}
-		room[i] = max(left[i].Remaining-max(capacity-r.Remaining, 0), 0)
+
+		// left does not include what this table has admitted.
+		spent := max(capacity-r.Remaining, 0)
+		room[i] = max(left[i].Remaining-spent, 0)
 		r.Excess = max(r.Excess, left[i].Excess)
 		r.Remaining = min(r.Remaining, room[i])
-		if left[i].Cooling || (r.Allowed && needsRoom(*c) && units(c) > room[i]) {
-			r.Allowed = false
-			r.Cooling = left[i].Cooling
+
+		exceedsRoom := r.Allowed && needsRoom(*c) && units(c) > room[i]
+		if left[i].Cooling || exceedsRoom {
+			denyFromEstimate(r, &left[i], c.Limit, now)
 			fits = false
-			r.RetryAfter = left[i].RetryAfter
-			if r.RetryAfter <= 0 {
-				r.RetryAfter = c.Limit.WindowEnd(now)
-			}
-			r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
 		}
 	}
 	if !fits || call.Op == limiter.Peek {
 		return nil
 	}
+
+	// The charge overwrites the results, so they are capped again.
 	err := doFraction(table, now, call, results, f)
 	for i := range results {
 		if c := &call.Charges[i]; c.Cost > 0 {
@@ -102,6 +109,18 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 		results[i].Excess = max(results[i].Excess, left[i].Excess)
 	}
 	return err
+}
+
+// denyFromEstimate turns r into a denial because of left, a replica's answer for the limit.
+func denyFromEstimate(r, left *limiter.Result, limit *limiter.Limit, now limiter.Instant) {
+	r.Allowed = false
+	r.Cooling = left.Cooling
+
+	wait := left.RetryAfter
+	if wait <= 0 { // the replica names no time, for example because it would admit the call
+		wait = limit.WindowEnd(now)
+	}
+	r.RetryAfter = min(wait, maxRetryAfter)
 }
 
 // needsRoom reports whether c is denied when its counter has too few units left.

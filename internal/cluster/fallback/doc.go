@@ -13,6 +13,9 @@
 // A plain counter has no share: the node counts on a copy, and reconciles that in the same way.
 // Redis scripts also run on copies, but those are never reconciled.
 //
+// A conserved limit must hold across a network split; see [limiter.Call.Conserve]. Any other limit
+// is called available here. When in doubt, this package charges conserved usage twice rather than lose it.
+//
 // Pending usage is kept in memory and is bounded: a crash or an overflow loses it. A call
 // is not sent again once its usage has expired, nor after 24 hours unless it is conserved.
 package fallback

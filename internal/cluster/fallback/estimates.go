@@ -22,6 +22,7 @@ type estimates struct {
 	newer, older map[limiter.Subject]estimate
 }
 
+// estimate is what a replica has left of a key's limits. tags and left have an element for each limit.
 type estimate struct {
 	tags []uint64
 	left []limiter.Result
@@ -38,15 +39,19 @@ func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 		s.learnValues(call)
 		return
 	}
+
 	e := estimate{left: left, at: s.clock.Now().Mono}
 	for _, c := range call.Charges {
 		e.tags = append(e.tags, c.Tag)
 	}
+
 	known := &s.estimates
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if known.newer == nil || len(known.newer) == maxEstimates {
-		known.newer, known.older = make(map[limiter.Subject]estimate), known.newer
+		// Dropping a whole generation bounds the memory without a sweep.
+		known.older = known.newer
+		known.newer = make(map[limiter.Subject]estimate)
 	}
 	known.newer[call.Subject] = e
 }
@@ -59,8 +64,10 @@ func (known *estimates) lookup(call *limiter.Call, now limiter.Instant) []limite
 	if !ok {
 		e = known.older[call.Subject]
 	}
+
 	sameLimits := slices.EqualFunc(e.tags, call.Charges, func(tag uint64, c limiter.Charge) bool { return tag == c.Tag })
-	if !sameLimits || now.Mono-e.at > int64(estimateTTL) {
+	expired := now.Mono-e.at > int64(estimateTTL)
+	if !sameLimits || expired {
 		return nil
 	}
 	return e.left

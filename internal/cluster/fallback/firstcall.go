@@ -15,17 +15,22 @@ import (
 func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
 	local, admits := reduceCall(call, f)
 	if call.Conserve || base.Durable(call) {
+		// The shares of these limits must never add up to more than the whole.
 		return doReduced(table, now, call, local, admits, results)
 	}
+
+	// reduceCall has made the call a Peek if a share is empty. The loop gives such a share room.
 	local.Op = call.Op
 	var extra [limiter.MaxCharges]int64 // capacity beyond that of a call of cost 1
 	for i := range min(len(call.Charges), len(extra)) {
 		whole := call.Charges[i].Limit
 		share := local.Charges[i].Limit
 		units := firstUnits(call.Op, &call.Charges[i])
-		if whole.Capacity() == 0 || !needsRoom(call.Charges[i]) || (admits[i] && share.Capacity() >= units) {
+		fitsShare := admits[i] && share.Capacity() >= units
+		if fitsShare || whole.Capacity() == 0 || !needsRoom(call.Charges[i]) {
 			continue
 		}
+
 		if !admits[i] {
 			// A bucket refills at its share of the rate, and by at least one unit a period.
 			share.Count = max(share.Count, 1)
@@ -33,13 +38,17 @@ func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, r
 		}
 		extra[i] = units - share.Capacity()
 		setCapacity(share, units)
-		// A second call does not exceed the whole limit, so its denial starts no cool-down.
 		admits[i] = true
+
+		// A second call does not exceed the whole limit, so its denial starts no cooldown.
 		local.Patient = true
 	}
+
 	if err := doReduced(table, now, call, local, admits, results); err != nil {
 		return err
 	}
+
+	// The extra capacity exists only for this call, so the results must not offer it to the next.
 	for i := range results {
 		r := &results[i]
 		if r.Remaining < extra[i] {

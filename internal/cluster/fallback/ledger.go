@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
@@ -25,10 +26,18 @@ const (
 //
 // It is separate from the share's counters, which keep their count after reconciliation.
 // Otherwise a flapping network would give the node a new share with every split.
+//
+// Invariants:
+//   - No stored account is empty, so size is at least the number of accounts.
+//   - numKeys is the number of accounts.
+//   - Usage counts in open and total until it is charged or dropped: first as an account, and
+//     then as the calls that were made from that account.
+//   - The conserved counts are never negative, and never exceed the counts of all usage.
 type ledger struct {
 	clock *base.Clock
 	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
 
+	// mu guards the fields below. The atomic ones can be read without it.
 	mu       sync.Mutex
 	accounts map[limiter.Subject]account
 	numKeys  atomic.Int64 // len(accounts)
@@ -47,48 +56,61 @@ type ledger struct {
 
 func newLedger(clock *base.Clock) *ledger {
 	return &ledger{
-		clock: clock, wake: make(chan struct{}, 1),
-		limits: make(map[limiter.Limit]*limiter.Limit), accounts: make(map[limiter.Subject]account),
+		clock:    clock,
+		wake:     make(chan struct{}, 1),
+		limits:   make(map[limiter.Limit]*limiter.Limit),
+		accounts: make(map[limiter.Subject]account),
 	}
 }
 
-// edit changes the account of a key. A full ledger keeps an account from growing.
+// edit runs change on the account of a key, with the lock held. If the ledger is full, it discards a
+// change that makes the account larger.
 func (l *ledger) edit(subject limiter.Subject, change func(a *account, now limiter.Instant)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	before := l.accounts[subject]
 	after := before
 	full := l.size >= maxPending
 	if full {
-		after.amounts, after.entries = slices.Clone(after.amounts), slices.Clone(after.entries)
+		// The change may be discarded, so it must not write to the stored account's slices.
+		after.amounts = slices.Clone(after.amounts)
+		after.entries = slices.Clone(after.entries)
 	}
 	change(&after, l.clock.Now())
 	if full && after.size() > before.size() {
 		return
 	}
-	l.replace(subject, &before, &after)
+
+	l.replaceLocked(subject, &before, &after)
 	if after.size() > 0 {
 		base.Signal(l.wake)
 	}
 }
 
-// replace stores an account, or removes it if it is empty. The caller holds mu.
-func (l *ledger) replace(subject limiter.Subject, before, after *account) {
+// replaceLocked stores an account, or removes it if it is empty.
+func (l *ledger) replaceLocked(subject limiter.Subject, before, after *account) {
 	if after.size() > 0 {
 		l.accounts[subject] = *after
-		l.count(subject, after.conserve, 1) // first, so that conserved does not touch 0
+		// Count up before counting down. PendingConserved takes no lock, and must not see 0 in between.
+		l.countLocked(subject, after.conserve, 1)
 	} else {
 		delete(l.accounts, subject)
 	}
 	if before.size() > 0 {
-		l.count(subject, before.conserve, -1)
+		l.countLocked(subject, before.conserve, -1)
 	}
+
 	l.size += after.size() - before.size()
 	l.numKeys.Store(int64(len(l.accounts)))
+
+	if invariants.Enabled {
+		l.checkInvariantsLocked(subject)
+	}
 }
 
-// count adds n to the open count of a key's partition. The caller holds mu.
-func (l *ledger) count(subject limiter.Subject, conserve bool, n int32) {
+// countLocked adds n to the open count of a key's partition.
+func (l *ledger) countLocked(subject limiter.Subject, conserve bool, n int32) {
 	l.total.Add(int64(n))
 	open := &l.open[ring.Partition(subject.Point())]
 	open.all += n
@@ -98,9 +120,8 @@ func (l *ledger) count(subject limiter.Subject, conserve bool, n int32) {
 	}
 }
 
-// amountOf returns an amount for c's limit. It copies the limit, which the caller may reuse. The
-// caller holds mu.
-func (l *ledger) amountOf(c *limiter.Charge, units, at int64) amount {
+// amountOfLocked returns an amount for c's limit. It copies the limit, which the caller may reuse.
+func (l *ledger) amountOfLocked(c *limiter.Charge, units, at int64) amount {
 	limit := l.limits[*c.Limit]
 	if limit == nil {
 		if len(l.limits) == maxLimits {
@@ -139,16 +160,19 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 	l := s.pending
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	a := l.accounts[subject]
 	now := s.clock.Now()
 	if a.counter != nil {
+		// If the owner is late again, the next call counts on from this value.
 		s.storeCopy(now, a.origin, subject, a.counter.Get(now.Wall))
 	}
+
 	calls := a.calls(subject, now)
 	for _, u := range calls {
-		l.count(subject, u.Conserve, 1)
+		l.countLocked(subject, u.Conserve, 1)
 	}
-	l.replace(subject, &a, new(account))
+	l.replaceLocked(subject, &a, new(account))
 	return calls
 }
 
@@ -171,7 +195,10 @@ func (l *ledger) done(calls ...*usageCall) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, u := range calls {
-		l.count(u.Subject, u.Conserve, -1)
+		l.countLocked(u.Subject, u.Conserve, -1)
+		if invariants.Enabled {
+			l.checkInvariantsLocked(u.Subject)
+		}
 	}
 }
 
@@ -188,7 +215,7 @@ func (l *ledger) dropExpired() {
 		after := before
 		after.dropExpired(now)
 		if after.size() < before.size() {
-			l.replace(subject, &before, &after)
+			l.replaceLocked(subject, &before, &after)
 		}
 	}
 }

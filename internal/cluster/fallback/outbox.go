@@ -28,19 +28,21 @@ type usageCall struct {
 // the next charge expires, or 0 if there is nothing left to send.
 func (u *usageCall) trim(now limiter.Instant) (left time.Duration) {
 	age := time.Duration(now.Wall - u.taken.Wall)
-	n := 0
+	kept := 0
 	left = math.MaxInt64
 	for i, lifetime := range u.lifetimes {
 		if age < lifetime {
-			u.Charges[n] = u.Charges[i]
-			u.lifetimes[n] = lifetime
+			u.Charges[kept] = u.Charges[i]
+			u.lifetimes[kept] = lifetime
 			left = min(left, lifetime-age)
-			n++
+			kept++
 		}
 	}
-	u.Charges = u.Charges[:n]
-	u.lifetimes = u.lifetimes[:n]
-	if n == 0 || (!u.Conserve && time.Duration(now.Mono-u.taken.Mono) >= resendFor) {
+	u.Charges = u.Charges[:kept]
+	u.lifetimes = u.lifetimes[:kept]
+
+	ownerMayHaveForgotten := time.Duration(now.Mono-u.taken.Mono) >= resendFor
+	if kept == 0 || (ownerMayHaveForgotten && !u.Conserve) {
 		return 0
 	}
 	if u.Op == limiter.Pause {
@@ -59,9 +61,13 @@ func sequenceOf(call *limiter.Call) reconcile.Sequence {
 	return seq
 }
 
-// outbox numbers reconcile calls and keeps them until they are answered.
+// outbox numbers reconcile calls and keeps them until they are answered. Only [Share.Pass] uses it,
+// and holds mu throughout.
+//
+// Invariants:
+//   - Every unanswered call has its number, and a lifetime for each charge.
+//   - The sequence of every unanswered call is blocked.
 type outbox struct {
-	// mu is held for a whole [Share.Pass].
 	mu      sync.Mutex
 	numbers reconcile.Numbers
 

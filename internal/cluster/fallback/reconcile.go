@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
@@ -19,10 +20,16 @@ func (s *Share) Wake() <-chan struct{} { return s.pending.wake }
 func (s *Share) Pass(ctx context.Context, r reconcile.Sender) {
 	s.outbox.mu.Lock()
 	defer s.outbox.mu.Unlock()
+
+	// The unanswered calls go first, because they block the new batches of their sequences.
 	s.resend(ctx, r)
 	s.pending.dropExpired()
 	s.sendUnapplied(ctx, r)
 	s.sendPending(ctx, r)
+	if invariants.Enabled {
+		s.outbox.checkInvariants()
+	}
+
 	if s.pending.total.Load() > 0 {
 		base.Signal(s.pending.wake)
 	}
@@ -34,7 +41,8 @@ func (s *Share) resend(ctx context.Context, r reconcile.Sender) {
 		var due []*usageCall
 		now := s.clock.Now()
 		for _, u := range batch {
-			switch left := u.trim(now); {
+			left := u.trim(now)
+			switch {
 			case left <= 0:
 				s.pending.done(u)
 			case left < reconcile.SendTimeout: // it could arrive in the next window
@@ -58,6 +66,8 @@ func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
 		owner := v.OwnerID(subject)
 		byOwner[owner] = append(byOwner[owner], subject)
 	}
+
+	// Calls to an unreachable owner can fail at once. The pauses bound the rate of such failures.
 	failedSincePause := 0
 	for _, subjects := range byOwner {
 		for batch := range slices.Chunk(subjects, reconcile.BatchSize) {
@@ -68,6 +78,7 @@ func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
 			if ctx.Err() != nil {
 				return
 			}
+
 			failed := s.sendBatch(ctx, r, batch)
 			failedSincePause += failed
 			if failed == len(batch) {
@@ -81,15 +92,19 @@ func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
 // and returns how many keys failed.
 func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []limiter.Subject) (failed int) {
 	peeks := s.pending.peeks(subjects)
-	failed = len(peeks)
+	pendingKeys := len(peeks)
 	peeks = slices.DeleteFunc(peeks, func(j limiter.Job) bool { return s.outbox.blocked[sequenceOf(j.Call)] })
-	failed -= len(peeks)
+	failed = pendingKeys - len(peeks)
+
+	// Usage that has been sent must be kept apart under its number until it is answered. So a peek
+	// first finds out whether the owner is back. Until then, the ledger goes on summing the usage.
 	r.DoEachBy(ctx, time.Time{}, peeks)
 
 	var calls []*usageCall
 	batch := s.outbox.numbers.NewBatch()
 	for _, peek := range peeks {
-		if peek.Err != nil || !peek.Results[0].Source.Whole() || s.awaitsMerge(peek.Call) {
+		ownerIsBack := peek.Err == nil && peek.Results[0].Source.Whole()
+		if !ownerIsBack || s.awaitsMerge(peek.Call) {
 			failed++
 			continue
 		}
@@ -100,7 +115,9 @@ func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []li
 			calls = append(calls, u)
 		}
 	}
-	return min(failed+s.send(ctx, r, calls), len(subjects))
+
+	failed += s.send(ctx, r, calls)
+	return min(failed, len(subjects)) // a key can have several calls
 }
 
 // sendUnapplied sends the calls that [Share.Apply] could not charge.
@@ -121,20 +138,21 @@ func (s *Share) awaitsMerge(call *limiter.Call) bool {
 	return core != nil && !call.Conserve && (*core).Unmerged(ring.Partition(call.Subject.Point()))
 }
 
-// send sends numbered calls. It keeps those that fail in the outbox and returns their
-// number. Available usage that a full table refuses is dropped, as is a refund or pause for
-// an owner that is too old to know it.
+// send sends numbered calls. It keeps those that must be sent again in the outbox, and returns how
+// many they are.
 func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall) (failed int) {
 	jobs := make([]limiter.Job, len(calls))
 	for i, u := range calls {
 		jobs[i] = newJob(&u.Call)
 	}
 	reconcile.Send(ctx, r, jobs)
+
 	for i, u := range calls {
-		if u.Op == limiter.Update && jobs[i].Err == nil {
+		err := jobs[i].Err
+		if u.Op == limiter.Update && err == nil {
 			s.learnCounter(u.Subject, &jobs[i].Results[0])
 		}
-		if err := jobs[i].Err; err == nil || (!u.Conserve && errors.Is(err, limiter.ErrFull)) || ((u.Op == limiter.Refund || u.Op == limiter.Pause) && errors.Is(err, errors.ErrUnsupported)) {
+		if err == nil || u.isDroppedAfter(err) {
 			s.pending.done(u)
 		} else {
 			s.outbox.keep(u)
@@ -144,6 +162,17 @@ func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall
 	return failed
 }
 
+// isDroppedAfter reports whether u is given up when it fails with err. That applies to available
+// usage that a full table refuses, and to a refund or pause for an owner that is too old to know it.
+func (u *usageCall) isDroppedAfter(err error) bool {
+	if !u.Conserve && errors.Is(err, limiter.ErrFull) {
+		return true
+	}
+	needsNewOwner := u.Op == limiter.Refund || u.Op == limiter.Pause
+	return needsNewOwner && errors.Is(err, errors.ErrUnsupported)
+}
+
+// newJob marks call as [limiter.ForReconcile], and returns a job for it.
 func newJob(call *limiter.Call) limiter.Job {
 	call.Purpose = limiter.ForReconcile
 	return limiter.Job{Call: call, Results: make([]limiter.Result, len(call.Charges))}

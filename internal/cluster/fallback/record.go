@@ -17,14 +17,14 @@ func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots 
 	case call.Op == limiter.Reset:
 		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
 	case call.Op == limiter.Pause:
-		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.pause(a, call, now) })
+		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.pauseLocked(a, call, now) })
 	case call.Op == limiter.Settle || base.Charged(call, results):
-		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.charge(a, call, now, withSlots) })
+		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.chargeLocked(a, call, now, withSlots) })
 	}
 }
 
-// charge adds the units of an admitted call or a settlement to a. The caller holds mu.
-func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
+// chargeLocked adds the units of an admitted call or a settlement to a.
+func (l *ledger) chargeLocked(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
 	a.origin = call.Charges[0].Origin
 	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
 	if call.Op == limiter.Settle {
@@ -36,30 +36,36 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 		e.lease = call.Lease
 		e.ttl = call.TTL
 	}
+
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		b := l.amountOf(c, c.Cost-e.charged, now.Wall)
+		b := l.amountOfLocked(c, c.Cost-e.charged, now.Wall)
 		switch {
 		case c.Limit.Algorithm == limiter.Concurrency:
+			// Slots go into this entry only if the call has an ID. recordSlots handles the others.
 			if !withSlots || e.op != limiter.Occupy {
 				continue
 			}
 			b.ends = now.Wall + int64(call.TTL)
 		case b.units > 0:
-			b.ends = now.Wall + int64(lifeOf(c.Limit, b.units, now, a.backlog(&b)))
+			life := lifeOf(c.Limit, b.units, now, a.backlog(&b))
+			b.ends = now.Wall + int64(life)
 		case e.op == limiter.Settle:
+			// The actual cost is at most the estimate. The owner can refund for as long as it has the receipt.
 			b.ends = now.Wall + int64(limiter.ReceiptLife)
 		default:
 			continue
 		}
 		e.amounts = append(e.amounts, b)
 	}
+
 	a.conserve = a.conserve || call.Conserve
 	switch {
 	case len(e.amounts) == 0:
 	case e.op == limiter.Settle:
 		a.settle(e)
 	case e.id != limiter.CallID{} || e.receipt != limiter.ReceiptID{}:
+		// A retry or a settlement may reach the owner later, and must find this very charge.
 		a.entries = append(a.entries, e)
 	default:
 		for _, b := range e.amounts {
@@ -68,13 +74,15 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 	}
 }
 
-// pause adds a pause to a, or lengthens the one that it has. The caller holds mu.
-func (l *ledger) pause(a *account, call *limiter.Call, now limiter.Instant) {
-	b := l.amountOf(&call.Charges[0], 0, now.Wall)
+// pauseLocked adds a pause to a, or lengthens the one that it has.
+func (l *ledger) pauseLocked(a *account, call *limiter.Call, now limiter.Instant) {
+	b := l.amountOfLocked(&call.Charges[0], 0, now.Wall)
 	a.origin = call.Charges[0].Origin
 	b.ends = now.Wall + int64(call.TTL)
 	e := entry{op: limiter.Pause, amounts: []amount{b}}
-	if i := slices.IndexFunc(a.entries, func(e entry) bool { return e.op == limiter.Pause }); i < 0 {
+
+	i := slices.IndexFunc(a.entries, func(e entry) bool { return e.op == limiter.Pause })
+	if i < 0 {
 		a.entries = append(a.entries, e)
 	} else if a.entries[i].amounts[0].ends < b.ends {
 		a.entries[i] = e
@@ -94,22 +102,19 @@ func (l *ledger) recordSlots(call *limiter.Call) {
 		return
 	}
 	l.edit(call.Subject, func(a *account, now limiter.Instant) {
-		pending := a.size() > 0
-		for i := range a.entries {
-			if e := &a.entries[i]; e.op == limiter.Occupy {
-				e.amounts = slices.DeleteFunc(e.amounts, func(b amount) bool {
-					return b.limit.Algorithm == limiter.Concurrency && (e.lease == call.Lease || b.ends <= now.Wall)
-				})
-			}
-		}
-		a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return len(e.amounts) == 0 })
-		if call.Op == limiter.Release || (call.Op == limiter.Renew && !pending) {
+		hadUsage := a.size() > 0
+		a.dropSlots(call.Lease, now.Wall)
+		if call.Op == limiter.Release {
 			return
 		}
+		if call.Op == limiter.Renew && !hadUsage { // there were no pending slots to prolong
+			return
+		}
+
 		e := entry{op: limiter.Occupy, lease: call.Lease, ttl: call.TTL}
 		for i := range call.Charges {
 			if c := &call.Charges[i]; c.Limit.Algorithm == limiter.Concurrency {
-				b := l.amountOf(c, c.Cost, now.Wall)
+				b := l.amountOfLocked(c, c.Cost, now.Wall)
 				b.ends = now.Wall + int64(call.TTL)
 				e.amounts = append(e.amounts, b)
 			}
@@ -122,10 +127,25 @@ func (l *ledger) recordSlots(call *limiter.Call) {
 	})
 }
 
+// dropSlots removes the pending slots of a concurrency lease, and all slots that have expired at now.
+func (a *account) dropSlots(lease limiter.LeaseID, now int64) {
+	for i := range a.entries {
+		e := &a.entries[i]
+		if e.op != limiter.Occupy {
+			continue
+		}
+		e.amounts = slices.DeleteFunc(e.amounts, func(b amount) bool {
+			isSlot := b.limit.Algorithm == limiter.Concurrency
+			return isSlot && (e.lease == lease || b.ends <= now)
+		})
+	}
+	a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return len(e.amounts) == 0 })
+}
+
 // Undo takes back what was charged for a call whose caller was told otherwise. results are the
 // answer that the caller did not get, and asked is when the call was made.
 //
-// The slots of a lease stay, unless the call has an ID: without one, its caller releases them.
+// The slots of a concurrency lease stay, unless the call has an ID: without one, its caller releases them.
 func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
 	if call.Op == limiter.Update {
 		s.undoUpdate(call, results, asked)
@@ -134,12 +154,13 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 	if !base.Charged(call, results) {
 		return
 	}
+
 	l := s.pending
 	l.edit(call.Subject, func(a *account, _ limiter.Instant) {
 		e := entry{op: limiter.Refund, id: call.ID, lease: call.Lease}
 		for i := range call.Charges {
 			c := &call.Charges[i]
-			b := l.amountOf(c, -c.Cost, asked.Wall)
+			b := l.amountOfLocked(c, -c.Cost, asked.Wall)
 			b.ends = asked.Wall + int64(refundLife(call, c, &results[i]))
 			switch {
 			case c.Cost == 0:

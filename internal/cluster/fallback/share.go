@@ -40,7 +40,7 @@ type Share struct {
 	core      atomic.Pointer[Core]
 	estimates estimates
 	copies    valueCopies
-	// decideMu serializes the decisions that read two counters.
+	// decideMu serializes the decisions that must also stay within a replica's answer.
 	decideMu sync.Mutex
 	// inUseUntil is the Instant.Mono until which Status reports the share as in use.
 	inUseUntil atomic.Int64
@@ -70,9 +70,13 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	case f.N == 0:
 		return base.ErrNoOwner
 	case call.Conserve && call.Op != limiter.Settle && slices.ContainsFunc(call.Charges, needsRoom):
+		// A settlement or a soft limit is never denied, so a share admits no more than the owner would.
+		// Any other call could exceed the limit.
 		return ErrConserved
 	}
-	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
+
+	left := s.estimates.lookup(call, s.clock.Now())
+	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
 	s.record(call, results, false)
@@ -107,7 +111,7 @@ func (s *Share) fractionOf(subject limiter.Subject) Fraction {
 			return f
 		}
 	}
-	return Fraction{1, countShares(s.view())}
+	return Fraction{K: 1, N: countShares(s.view())}
 }
 
 // ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
@@ -138,6 +142,7 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 		r := &results[i]
 		whole := call.Charges[i].Limit
 		if !admits[i] && local.Op == limiter.Peek {
+			// This share is empty, so it denies whatever the table has answered.
 			*r = limiter.Result{RetryAfter: limiter.Never, NextUnit: whole.WindowEnd(now)}
 		}
 		if !r.Allowed && r.RetryAfter == limiter.Never && call.Charges[i].Cost <= whole.Capacity() {
@@ -145,24 +150,27 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 			r.RetryAfter = whole.WindowEnd(now)
 		}
 		r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
+
 		r.Limit = whole.Count
-		if r.Excess > 0 { // beyond the fraction
-			r.Excess = max(r.Excess+local.Charges[i].Limit.Count-whole.Count, 0)
+		if r.Excess > 0 {
+			// The table has reported the usage beyond the fraction, not beyond the whole limit.
+			used := local.Charges[i].Limit.Count + r.Excess
+			r.Excess = max(used-whole.Count, 0)
 		}
 	}
 	return nil
 }
 
 // reduceCall returns call with every limit reduced to a fraction, and whether each reduced
-// limit can admit anything. If one cannot, the call becomes a peek and charges nothing.
-// Renew, Release and Settle are exempt: they concern earlier charges, which stay valid
-// even if the fraction has shrunk since. So is Pause, which charges nothing.
+// limit can admit anything. If one cannot, the call becomes a peek and charges nothing, but see
+// [worksOnEmptyShare].
 func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
 	local.Loan = limiter.Loan{} // a share makes no loans
 	local.Quiet = true          // thresholds are those of the whole limit
 	local.Charges = make([]limiter.Charge, len(call.Charges))
+
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))
 	ordinary := !call.Conserve && !base.Durable(call)
@@ -173,13 +181,21 @@ func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 			admits[i] = true
 		}
 		admits[i] = admits[i] || c.CooldownOnly
+
 		local.Charges[i] = c
 		local.Charges[i].Limit = &limits[i]
-		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle && call.Op != limiter.Pause {
+		if !admits[i] && !worksOnEmptyShare(call.Op) {
 			local.Op = limiter.Peek
 		}
 	}
 	return local, admits
+}
+
+// worksOnEmptyShare reports whether op is applied even to a share that can admit nothing. Renew,
+// Release and Settle concern earlier charges, which stay valid if the fraction has shrunk since.
+// Pause charges nothing.
+func worksOnEmptyShare(op limiter.Op) bool {
+	return op == limiter.Renew || op == limiter.Release || op == limiter.Settle || op == limiter.Pause
 }
 
 // smallLimit is the largest limit that is not divided. The ownership protocol assumes the same.

@@ -18,7 +18,8 @@ type Status struct {
 // Status returns a snapshot. It takes no lock.
 func (s *Share) Status() Status {
 	until := s.inUseUntil.Load()
-	return Status{InUse: until != 0 && s.clock.Now().Mono < until, Pending: int(s.pending.total.Load())}
+	inUse := until != 0 && s.clock.Now().Mono < until
+	return Status{InUse: inUse, Pending: int(s.pending.total.Load())}
 }
 
 // noteUse records a call that the share has decided. Settlements and renewals do not count,

@@ -23,7 +23,8 @@ type valueCopies struct {
 	turns keyspace.Turns
 }
 
-// A key has notes under other keys, which differ from it by these bits.
+// A note is a fact about a key that expires. It is stored in the table of copies as a value of its
+// own, under the key's Subject.Hi XOR one of these constants.
 const (
 	// copiedNote lives as long as the replica's value that was copied, so that a key which is deleted
 	// here is not copied again.
@@ -37,19 +38,24 @@ func (s *Share) execute(call *limiter.Call, results []limiter.Result) error {
 	s.noteUse(limiter.Take)
 	defer markShare(results)
 	step := func() error { return s.stepOnCopies(call, results) }
-	if err := step(); err != nil || call.Program.Status != keyspace.Busy {
+	if err := step(); err != nil {
 		return err
+	}
+	if call.Program.Status != keyspace.Busy {
+		return nil
 	}
 	return s.copies.turns.Finish(call.Program, call.Subject.Lo, latecall.Wait, step)
 }
 
+// stepOnCopies submits an Execute to the table of copies once. It does not wait for a slow program.
 func (s *Share) stepOnCopies(call *limiter.Call, results []limiter.Result) error {
 	c := &s.copies
 	now := s.clock.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.table == nil {
-		c.table = limiter.NewTable(limiter.TableOptions{MaxKeys: (s.table.Options().MaxKeys + 1) / 2, Partitions: ring.Partitions})
+		maxKeys := (s.table.Options().MaxKeys + 1) / 2
+		c.table = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
 	}
 	c.inUse[ring.Partition(call.Subject.Point())].Store(true)
 	c.table.Sweep(now, 1) // nothing else sweeps this table
@@ -79,11 +85,14 @@ func (edit editor) Run(p *keyspace.Program, _ time.Duration) bool {
 	return true
 }
 
+// editCopy runs edit on the copy of key and on one of its notes, as one step.
 func (s *Share) editCopy(key limiter.Subject, note uint64, edit editor) {
-	call := countercall.Execute(key.Lo, &keyspace.Program{Keys: []uint64{key.Hi, key.Hi ^ note}, Runner: edit})
+	program := &keyspace.Program{Keys: []uint64{key.Hi, key.Hi ^ note}, Runner: edit}
+	call := countercall.Execute(key.Lo, program)
 	_ = s.stepOnCopies(&call, make([]limiter.Result, 1)) // without room, the key starts empty
 }
 
+// noteUntil returns a note that expires at end, in Unix ms.
 func noteUntil(end int64) keyspace.Value {
 	return keyspace.Value{Kind: keyspace.Integer, Expires: true, End: end}
 }
@@ -98,19 +107,20 @@ func (s *Share) learnValues(peek *limiter.Call) {
 		}
 		s.editCopy(limiter.Subject{Hi: key, Lo: peek.Subject.Lo}, copiedNote, func(value, note *keyspace.Value) {
 			if value.Kind == keyspace.Missing && note.Kind == keyspace.Missing {
-				*value, *note = theirs, noteUntil(theirs.End)
+				*value = theirs
+				*note = noteUntil(theirs.End)
 			}
 		})
 	}
 }
 
-// noteValue records that key is no plain counter, for the Update that has asked a replica.
+// noteValue records that key is not a plain counter, for the Update that has asked a replica.
 func (s *Share) noteValue(key limiter.Subject) {
 	end := (time.Duration(s.clock.Now().Wall) + 2*latecall.Wait).Milliseconds()
 	s.editCopy(key, valueNote, func(_, note *keyspace.Value) { *note = noteUntil(end) })
 }
 
-// isValue reports whether key is known to be no plain counter.
+// isValue reports whether key is known to be not a plain counter.
 func (s *Share) isValue(key limiter.Subject) (is bool) {
 	if s.copies.inUse[ring.Partition(key.Point())].Load() {
 		s.editCopy(key, valueNote, func(value, note *keyspace.Value) {
