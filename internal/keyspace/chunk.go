@@ -6,12 +6,16 @@ import (
 	"unsafe"
 )
 
-const offsetBytes, scoreBytes = 4, 8
+const (
+	offsetBytes = 4
+	scoreBytes  = 8
+)
 
 // chunk is a sequence of elements, encoded as the package comment describes. It holds all of a small
 // collection, or a part of a large one. Its methods need only the first offset to be valid.
 type chunk string
 
+// word returns the offset that is stored at a byte position. Unlike offset, it does not bound it.
 func (c chunk) word(at int) uint32 { return binary.LittleEndian.Uint32([]byte(c[at : at+offsetBytes])) }
 
 // count returns the number of elements.
@@ -42,7 +46,8 @@ func (c chunk) sizeOf(from, to int) int {
 	return (to-from)*offsetBytes + c.offset(to, n) - c.offset(from, n)
 }
 
-// hasValidCount reports whether the first offset is that of one or more entries of width elements.
+// hasValidCount reports whether the first offset lies within c, and implies one or more whole
+// entries. width is the number of elements in an entry.
 func (c chunk) hasValidCount(width int) bool {
 	if len(c) < offsetBytes {
 		return false
@@ -70,8 +75,14 @@ func (c chunk) find(kind Kind, name string) int {
 	for i := 0; i < n; i += width {
 		from := c.offset(i, n) + prefix
 		to := c.offset(i+1, n)
+		if to-from != len(name) {
+			continue
+		}
 		// The members of a log are mostly timestamps, which differ at their ends.
-		if to-from == len(name) && (name == "" || c[to-1] == name[len(name)-1]) && string(c[from:to]) == name {
+		if name != "" && c[to-1] != name[len(name)-1] {
+			continue
+		}
+		if string(c[from:to]) == name {
 			return i
 		}
 	}
@@ -83,7 +94,9 @@ func (c chunk) rank(score Score, member string) int {
 	n := c.count()
 	return sort.Search(n, func(i int) bool {
 		// The score mostly decides, and that does not need the end of the element.
-		if other, _ := cutScore(string(c[c.offset(i, n):])); other != score {
+		rest := c[c.offset(i, n):]
+		other, _ := cutScore(string(rest))
+		if other != score {
 			return other > score
 		}
 		return !sortsBefore(c.element(i, n), score, member)
@@ -93,19 +106,21 @@ func (c chunk) rank(score Score, member string) int {
 // edited returns c with the parts of the edits that fall within it, given that its first element
 // has the position start. It reports false if it meets a damaged offset.
 func (c chunk) edited(start int, edits []Edit) (chunk, bool) {
+	// The first pass measures the result, so that it takes one allocation of the exact size.
 	n := c.count()
 	count := n
 	size := len(c)
-	end := n * offsetBytes
+	previousEnd := n * offsetBytes
 	for i := range edits {
 		e := &edits[i]
 		from, to := e.within(start, n)
 		first := c.offset(from, n)
 		last := c.offset(to, n)
-		if first < end || last < first {
+		if first < previousEnd || last < first {
 			return "", false
 		}
-		end = last
+		previousEnd = last
+
 		count -= to - from
 		size -= (to-from)*offsetBytes + last - first
 		if e.insertsFrom(start) {
@@ -114,6 +129,7 @@ func (c chunk) edited(start int, edits []Edit) (chunk, bool) {
 		}
 	}
 
+	// The second pass copies the elements between the edits, and inserts the new ones.
 	w := newChunkWriter(count, size)
 	next := 0
 	for i := range edits {
@@ -148,6 +164,8 @@ func (w *chunkWriter) copy(c chunk, from, to int) {
 	n := c.count()
 	first := c.offset(from, n)
 	last := c.offset(to, n)
+
+	// All elements move by the same distance. If it is negative, the addition wraps around.
 	shift := uint32(w.elementAt - first)
 	old := c[from*offsetBytes : to*offsetBytes]
 	offsets := w.buf[w.offsetAt:]

@@ -25,5 +25,6 @@ const (
 	Flush
 )
 
-// Optional reports whether an owner that ignores c, as release 0.3 does, still runs the program correctly.
+// Optional reports whether the program still runs correctly on an owner that ignores c, as
+// release 0.3 does.
 func (c *Control) Optional() bool { return c.Action == Run && len(c.Versions) == 0 }

@@ -12,13 +12,16 @@ import (
 //	delta  = oldCount oldSize {splice}
 //	splice = kept removed inserted {length element}
 //
-// Each splice keeps so many elements of the old version, removes the next ones, and inserts its own.
+// kept, removed and inserted are numbers of elements. A splice skips the kept elements of the old
+// version, removes the next ones, and inserts its own in their place.
 
 // DeltaFrom returns the delta from old to t. It skips the nodes that the trees share, so its time
 // and size depend on what has changed.
 func (t *Tree) DeltaFrom(old *Tree) string {
 	d := differ{buf: make([]byte, 0, 64), old: Elements{tree: old}, new: Elements{tree: t}}
 	d.write(old.root.count, old.root.size)
+
+	// A shared node has the same height in both trees, so descend the taller tree to that of the other.
 	before := []*node{old.root}
 	after := []*node{t.root}
 	for range old.root.height() - t.root.height() {
@@ -59,6 +62,8 @@ func (d *differ) compare(before, after []*node) {
 	for i, n := range before {
 		places[n] = i
 	}
+
+	// The shared nodes divide both runs. Only what lies between them can differ.
 	beforeDone := 0
 	afterDone := 0
 	for j, n := range after {
@@ -75,9 +80,12 @@ func (d *differ) compare(before, after []*node) {
 // compareUnshared is like compare for runs that have no node in common.
 func (d *differ) compareUnshared(before, after []*node) {
 	if len(before) > 0 && len(after) > 0 && !before[0].isLeaf() {
+		// Branches that differ can still share children.
 		d.compare(childrenOf(before), childrenOf(after))
 		return
 	}
+
+	// An edit copies its whole leaf. Leave the equal elements at both ends out of the splice.
 	removed := countOf(before)
 	inserted := countOf(after)
 	for min(removed, inserted) > 0 && d.equalAhead(0, 0) {
@@ -91,16 +99,19 @@ func (d *differ) compareUnshared(before, after []*node) {
 		removed--
 		inserted--
 	}
+
 	if removed > 0 || inserted > 0 {
 		d.splice(removed, inserted)
 	}
 	d.keep(equalAtEnd)
 }
 
+// equalAhead compares the elements at the given distances from the current positions.
 func (d *differ) equalAhead(inOld, inNew int) bool {
 	return d.old.element(d.oldAt+inOld) == d.new.element(d.newAt+inNew)
 }
 
+// splice writes a splice at the current positions, and moves past it.
 func (d *differ) splice(removed, inserted int) {
 	d.write(d.kept, removed, inserted)
 	for i := range inserted {
@@ -142,12 +153,15 @@ func (v *Value) ApplyDelta(delta string) bool {
 	default:
 		return false
 	}
+
 	edits, ok := readDelta(delta, root)
 	if !ok {
 		return false
 	}
+
 	root = root.edited(edits)
-	if root == nil || root.count%v.Kind.Width() != 0 || exceedsBounds(v.Kind, root.count, root.size) {
+	hasWholeEntries := root != nil && root.count%v.Kind.Width() == 0
+	if !hasWholeEntries || exceedsBounds(v.Kind, root.count, root.size) {
 		return false
 	}
 	v.setRoot(root)
@@ -157,17 +171,23 @@ func (v *Value) ApplyDelta(delta string) bool {
 // readDelta returns the edits that a delta makes to old.
 func readDelta(delta string, old *node) (edits []Edit, ok bool) {
 	r := codec.Reader{Rest: []byte(delta)}
-	if r.Uvarint() != uint64(old.count) || r.Uvarint() != uint64(old.size) {
+	oldCount := r.Uvarint()
+	oldSize := r.Uvarint()
+	if oldCount != uint64(old.count) || oldSize != uint64(old.size) {
 		return nil, false
 	}
+
 	for at := 0; len(r.Rest) > 0; {
 		kept := r.Uvarint()
 		removed := r.Uvarint()
 		inserted := r.Uvarint()
 		left := uint64(old.count - at)
-		if kept > left || removed > left-kept || inserted > uint64(len(r.Rest)) {
+		withinOld := kept <= left && removed <= left-kept
+		withinDelta := inserted <= uint64(len(r.Rest)) // each element takes at least a byte
+		if !withinOld || !withinDelta {
 			return nil, false
 		}
+
 		at += int(kept)
 		for range inserted {
 			element := viewChunk(r.Bytes(len(r.Rest)))

@@ -38,8 +38,9 @@ var (
 	ErrTooLarge = errors.New("the collection would be too large")
 )
 
-// Store sets v to e with a list of edits, or to the zero Value if they leave no element. It keeps
-// no reference to their texts. e goes on reading the old version. After an error, v is unchanged.
+// Store applies a list of edits to the elements of e, and puts the result in v. If no element is
+// left, v becomes the zero Value. Store keeps no reference to the texts of the edits, and e goes on
+// reading the old version. After an error, v is unchanged.
 //
 // In a hash or set, the edits may only remove whole entries, replace the values of fields, and add
 // whole entries at the end.
@@ -47,6 +48,7 @@ func (e *Elements) Store(v *Value, edits []Edit) error {
 	if e.tree != nil {
 		return e.storeTree(v, edits)
 	}
+
 	c, ok := e.chunk.edited(0, edits)
 	switch {
 	case !ok:
@@ -57,6 +59,8 @@ func (e *Elements) Store(v *Value, edits []Edit) error {
 		v.Kind = e.kind
 		v.Data = string(c)
 	case !c.isCollection(e.kind):
+		// The collection is about to become a tree, whose code trusts every offset. So far only
+		// the offsets next to the edits have been checked.
 		return ErrDamaged
 	case exceedsBounds(e.kind, c.count(), len(c)):
 		return ErrTooLarge
@@ -67,6 +71,7 @@ func (e *Elements) Store(v *Value, edits []Edit) error {
 	return nil
 }
 
+// storeTree is [Elements.Store] for a large collection.
 func (e *Elements) storeTree(v *Value, edits []Edit) error {
 	root := e.tree.root.edited(edits)
 	if root == nil {
@@ -76,11 +81,13 @@ func (e *Elements) storeTree(v *Value, edits []Edit) error {
 	if exceedsBounds(e.kind, root.count, root.size) {
 		return ErrTooLarge
 	}
+
 	v.setRoot(root)
 	if v.Tree != nil && e.kind != List {
 		// Even a write that finds nothing by name builds the index. Otherwise such writes could keep
 		// replacing the version that a slow program is indexing, and that program would never finish.
-		v.Tree.index.Store(e.index().edited(e.kind, edits, root))
+		next := e.index().edited(e.kind, edits, root)
+		v.Tree.index.Store(next)
 	}
 	return nil
 }

@@ -41,8 +41,9 @@ func (e *Elements) Len() int { return e.count }
 // IsLarge reports whether the collection is a tree. [Elements.Find] scans one that is not.
 func (e *Elements) IsLarge() bool { return e.tree != nil }
 
+// element returns element i, including any score.
 func (e *Elements) element(i int) string {
-	if i < e.start || i >= e.end {
+	if i < e.start || i >= e.end { // only in a tree: the chunk of a small collection has all elements
 		leaf, start := e.tree.root.leafAt(i)
 		e.chunk = leaf.chunk
 		e.start = start
@@ -54,7 +55,8 @@ func (e *Elements) element(i int) string {
 // Text returns element i without its score.
 func (e *Elements) Text(i int) string {
 	element := e.element(i)
-	return element[min(e.kind.prefix(), len(element)):]
+	start := min(e.kind.prefix(), len(element)) // a damaged element can be shorter than a score
+	return element[start:]
 }
 
 // Score returns the score of element i of a sorted set.
@@ -87,6 +89,8 @@ func (e *Elements) Find(name string) int {
 	return e.chunk.find(e.kind, name)
 }
 
+// index returns the index of the tree, and builds it on first use. Two programs may build it at the
+// same time, which is harmless because they build equal ones.
 func (e *Elements) index() *index {
 	x := e.tree.index.Load()
 	if x == nil {

@@ -20,7 +20,9 @@ func (v Value) AppendFlagged(b []byte, flag bool) []byte {
 	if v.Expires {
 		kind |= expiresFlag
 	}
-	b = codec.AppendFlagged(append(b, kind), uint64(v.End), flag)
+	b = append(b, kind)
+	b = codec.AppendFlagged(b, uint64(v.End), flag)
+
 	if v.Kind == Integer {
 		return binary.AppendVarint(b, v.Int)
 	}
@@ -41,13 +43,20 @@ func ReadValue(r *codec.Reader) Value {
 func ReadFlaggedValue(r *codec.Reader) (Value, bool) {
 	kind := r.Uint8()
 	end, flag := r.Flagged()
-	v := Value{Kind: Kind(kind &^ expiresFlag), Expires: kind&expiresFlag != 0, End: int64(min(end, counter.MaxExpiry))}
+	v := Value{
+		Kind:    Kind(kind &^ expiresFlag),
+		Expires: kind&expiresFlag != 0,
+		End:     int64(min(end, counter.MaxExpiry)),
+	}
 	if v.Kind == Integer {
 		v.Int = r.Varint()
 		return v, flag
 	}
+
+	// Both branches copy the data, so the value does not keep the reader's buffer.
 	data := r.Bytes(len(r.Rest))
-	if c := viewChunk(data); len(c) > maxFlatBytes && c.isCollection(v.Kind) {
+	c := viewChunk(data)
+	if len(c) > maxFlatBytes && c.isCollection(v.Kind) {
 		v.setRoot(buildTree(c))
 	} else {
 		v.Data = string(data)
@@ -68,6 +77,7 @@ func CutSection(state []byte) (section, rest []byte) {
 	if r.Uint8() != SectionMark {
 		return nil, state
 	}
-	r.Take(r.Uint64())
+	length := r.Uint64()
+	r.Take(length)
 	return state[:len(state)-len(r.Rest)], r.Rest
 }

@@ -27,6 +27,9 @@ const (
 	serialBytesPerEntry = 16
 )
 
+// entriesPerRemovedName bounds the removed names that an index keeps before it is built again.
+const entriesPerRemovedName = 4
+
 var nameSeed = maphash.MakeSeed()
 
 func hashName(name string) uint64 { return maphash.String(nameSeed, name) }
@@ -35,14 +38,20 @@ func buildIndex(e *Elements) *index {
 	width := e.kind.Width()
 	entries := make([]trieEntry, e.count/width)
 	for i := range entries {
-		entries[i] = trieEntry{hashName(e.Text(i * width)), Score(i)}
+		name := e.Text(i * width)
+		entries[i] = trieEntry{hash: hashName(name), score: Score(i)}
 		if e.kind == SortedSet {
 			entries[i].score = e.Score(i)
 		}
 	}
+
 	n := len(entries)
-	x := &index{scores: buildTrie(entries, make([]trieEntry, n), 0), names: n}
+	scratch := make([]trieEntry, n)
+	x := &index{scores: buildTrie(entries, scratch, 0), names: n}
+
 	if e.kind != SortedSet {
+		// The serial numbers form a sorted set with empty members. The rank of a serial number is
+		// then the position of its entry, however many earlier entries have been removed.
 		w := newChunkWriter(n, n*(offsetBytes+scoreBytes))
 		for serial := range Score(n) {
 			w.insert(&Edit{Scored: true, Score: serial})
@@ -59,6 +68,7 @@ func (x *index) find(e *Elements, name string) int {
 	if !known {
 		return -1
 	}
+
 	var at int
 	if e.kind == SortedSet {
 		at = e.Rank(score, name)
@@ -66,7 +76,7 @@ func (x *index) find(e *Elements, name string) int {
 		at = e.kind.Width() * x.serials.rank(score, "")
 	}
 	if at == e.count || e.Text(at) != name {
-		return -1
+		return -1 // the name has been removed, but is still in the index
 	}
 	return at
 }
@@ -79,20 +89,25 @@ func (x *index) edited(kind Kind, edits []Edit, root *node) *index {
 	} else {
 		next.editEntries(edits, kind.Width())
 	}
+
 	entries := root.count / kind.Width()
-	if next.names > entries+entries/4 {
+	removedNames := next.names - entries
+	if removedNames > entries/entriesPerRemovedName {
 		return nil
 	}
 	return &next
 }
 
+// add records the score of a name. lowest is the lowest score in the collection, so any name with a
+// lower one has been removed and can be dropped.
 func (x *index) add(name string, score, lowest Score) {
-	scores, growth := x.scores.with(trieEntry{hashName(name), score}, lowest, 0)
+	entry := trieEntry{hash: hashName(name), score: score}
+	scores, growth := x.scores.with(entry, lowest, 0)
 	x.scores = scores
 	x.names += growth
 }
 
-// addMembers follows the edits of a sorted set.
+// addMembers updates the index for the edits of a sorted set.
 func (x *index) addMembers(edits []Edit, root *node) {
 	lowest, _ := cutScore(root.first())
 	for _, e := range edits {
@@ -102,7 +117,7 @@ func (x *index) addMembers(edits []Edit, root *node) {
 	}
 }
 
-// editEntries follows the edits of a hash or set.
+// editEntries updates the index for the edits of a hash or set.
 func (x *index) editEntries(edits []Edit, width int) {
 	lowest, _ := cutScore(x.serials.first())
 	serialEdits := make([]Edit, 0, 4)

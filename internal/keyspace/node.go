@@ -3,6 +3,8 @@ package keyspace
 import (
 	"slices"
 	"sort"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // An edit copies one leaf and the branches above it, so both are small.
@@ -14,9 +16,12 @@ const (
 // node is a node of a B-tree that holds elements by position. It never changes, so the versions of a
 // collection share most of their nodes.
 //
+// Siblings that fit in one node are joined when their parent is edited, so nodes are about half full or more.
+//
+// Invariants:
 //   - No node is empty, and all leaves have the same depth.
 //   - A leaf has intact offsets, and at most maxLeafBytes unless it has a single element.
-//   - Siblings that fit in one node are joined when their parent is edited, so nodes are about half full or more.
+//   - A branch has at most maxChildren children.
 type node struct {
 	// chunk holds the elements of a leaf. A branch has the chunk of its first leaf, for searches.
 	chunk    chunk
@@ -25,7 +30,13 @@ type node struct {
 	count, size, widest int
 }
 
-func newLeaf(c chunk) *node { return &node{chunk: c, count: c.count(), size: len(c), widest: len(c)} }
+func newLeaf(c chunk) *node {
+	n := &node{chunk: c, count: c.count(), size: len(c), widest: len(c)}
+	if invariants.Enabled {
+		n.checkInvariants()
+	}
+	return n
+}
 
 func newBranch(children []*node) *node {
 	n := &node{chunk: children[0].chunk, children: children}
@@ -33,6 +44,9 @@ func newBranch(children []*node) *node {
 		n.count += child.count
 		n.size += child.size
 		n.widest = max(n.widest, child.widest)
+	}
+	if invariants.Enabled {
+		n.checkInvariants()
 	}
 	return n
 }
@@ -57,6 +71,8 @@ func rootOf(level []*node) *node {
 	for len(level) > 1 {
 		level = appendBranches(nil, level)
 	}
+
+	// Removals can leave a chain of branches with one child each.
 	root := level[0]
 	for len(root.children) == 1 {
 		root = root.children[0]
@@ -117,12 +133,14 @@ func (n *node) edited(edits []Edit) *node { return rootOf(n.appendEdited(nil, 0,
 // appendEdited appends the nodes that replace n, whose first element has the position start.
 // The first edit can begin before n, and the last can end after it.
 func (n *node) appendEdited(level []*node, start int, edits []Edit) []*node {
+	// A node that is removed as a whole is not visited, so a large removal takes little time.
 	if len(edits) == 1 && !edits[0].insertsFrom(start) {
 		from, to := edits[0].within(start, n.count)
 		if to-from == n.count {
 			return level
 		}
 	}
+
 	if n.isLeaf() {
 		c, _ := n.chunk.edited(start, edits) // a leaf is intact
 		switch {
@@ -138,6 +156,8 @@ func (n *node) appendEdited(level []*node, start int, edits []Edit) []*node {
 	for i, child := range n.children {
 		end := start + child.count
 		isLast := i == len(n.children)-1 // it also takes the insertions at its end
+
+		// The first own edits concern this child. Without any, the new version shares the child.
 		own := 0
 		for own < len(edits) && (isLast || edits[own].From < end) {
 			own++

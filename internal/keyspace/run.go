@@ -9,28 +9,42 @@ import (
 // Step brings p to an outcome without blocking, given the current value of each key. The table calls
 // it with its lock held, and stores p.Values if p.Status is then Done. After Busy, see [Turns.Finish].
 func (p *Program) Step(now int64, load func(key uint64) Value) {
-	wrote := p.Status == computed && !slices.Equal(p.Values, p.Loaded)
-	changed := false
+	ranUnlocked := p.Status == computed
+	wrote := ranUnlocked && !slices.Equal(p.Values, p.Loaded)
+
+	// After a run without the lock, Loaded still has the values from which that run began.
+	keysChanged := false
 	p.Loaded = slices.Grow(p.Loaded[:0], len(p.Keys))[:len(p.Keys)]
 	for i, key := range p.Keys {
 		v := load(key)
-		changed = changed || v != p.Loaded[i]
+		keysChanged = keysChanged || v != p.Loaded[i]
 		p.Loaded[i] = v
 	}
 	p.Now = now
+
 	switch {
 	case p.Runner == nil:
 		p.Status = NoRunner
-	case p.Status == computed && !wrote: // its reply was true when it began
+	case ranUnlocked && !wrote:
+		// The run has only read, and its reply was true when it began. Its values may be out of
+		// date, so the table must not store them over another call's writes.
 		p.Status = Done
 		p.Values = append(p.Values[:0], p.Loaded...)
-	case wrote && !changed, p.run(0):
+	case wrote && !keysChanged:
+		// No other call has written meanwhile, so the run counts as one atomic step.
 		p.Status = Done
 	default:
-		p.Status = Busy
+		// The program has no finished run, or another call has changed the values that it read.
+		finished := p.run(0)
+		if finished {
+			p.Status = Done
+		} else {
+			p.Status = Busy
+		}
 	}
 }
 
+// run discards the effects of any earlier run, and runs p from its loaded values.
 func (p *Program) run(within time.Duration) (finished bool) {
 	p.Values = append(p.Values[:0], p.Loaded...)
 	p.Reply = p.Reply[:0]
@@ -66,6 +80,7 @@ type turn struct {
 func (t *Turns) Finish(p *Program, tag uint64, within time.Duration, step func() error) error {
 	deadline := time.Now().Add(within)
 	defer p.ReleaseTrees()
+
 	turn := t.join(tag)
 	defer t.leave(tag, turn)
 	select {
@@ -74,18 +89,28 @@ func (t *Turns) Finish(p *Program, tag uint64, within time.Duration, step func()
 	case <-time.After(within):
 		return nil
 	}
+
 	for {
+		// The first step loads what the previous turn has written. Each later one stores the run
+		// before it, or loads the keys again if they have changed.
 		if err := step(); err != nil {
 			p.Status = Busy
 			return err
 		}
-		if left := time.Until(deadline); p.Status != Busy || left <= 0 || !p.run(left) {
+		left := time.Until(deadline)
+		if p.Status != Busy || left <= 0 {
+			return nil
+		}
+
+		finished := p.run(left)
+		if !finished {
 			return nil
 		}
 		p.Status = computed
 	}
 }
 
+// join returns the turn of a tag, which is kept until all its users have called leave.
 func (t *Turns) join(tag uint64) *turn {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,6 +12,8 @@ const signBit = 1 << 63
 
 // ScoreOf encodes a number, which must not be NaN.
 func ScoreOf(number float64) Score {
+	// The bits of a float grow with its magnitude. Inverting them reverses that order for negative
+	// numbers, and the sign bit puts all other numbers above those.
 	if number < 0 {
 		return Score(^math.Float64bits(number))
 	}

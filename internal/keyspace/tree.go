@@ -19,7 +19,8 @@ type Tree struct {
 // setRoot gives v the elements of a tree, in the form that suits their size.
 func (v *Value) setRoot(root *node) {
 	if root.size < minTreeBytes {
-		v.Data = string(viewChunk(root.appendChunk(nil)))
+		encoded := root.appendChunk(nil)
+		v.Data = string(viewChunk(encoded))
 		v.Tree = nil
 	} else {
 		v.Data = ""
@@ -29,7 +30,8 @@ func (v *Value) setRoot(root *node) {
 
 // isCollection reports whether c is an undamaged collection of a kind that this release knows.
 func (c chunk) isCollection(kind Kind) bool {
-	return Hash <= kind && kind <= Set && c.hasValidCount(kind.Width()) && c.intact(0, c.count())
+	knownKind := Hash <= kind && kind <= Set
+	return knownKind && c.hasValidCount(kind.Width()) && c.intact(0, c.count())
 }
 
 // Size returns the length of a string, or of the encoding of a collection.
@@ -48,7 +50,8 @@ func (v *Value) Memory() int {
 	}
 	root := v.Tree.root
 	tree := root.size + root.size/3 // with half-full leaves, and the allocator's rounding
-	switch entries := root.count / v.Kind.Width(); v.Kind {
+	entries := root.count / v.Kind.Width()
+	switch v.Kind {
 	case List:
 		return tree
 	case SortedSet:
@@ -58,16 +61,19 @@ func (v *Value) Memory() int {
 	}
 }
 
-// Work estimates the time to find or edit so many elements of v, as a number of bytes to scan or copy.
+// Work estimates the time to find or edit the given number of elements of v. Its unit is the time
+// to scan or copy one byte.
 func (v *Value) Work(elements int) int {
 	const workToIndex = 64 // for each element
 	if v.Tree == nil {
 		return len(v.Data)
 	}
+
+	// At worst, each element is in a leaf of its own.
 	root := v.Tree.root
-	leaves := min(int64(elements)*int64(root.widest), int64(root.size))
+	leafBytes := min(int64(elements)*int64(root.widest), int64(root.size))
 	if v.Kind != List && v.Tree.index.Load() == nil {
-		return int(leaves) + root.count*workToIndex
+		return int(leafBytes) + root.count*workToIndex
 	}
-	return int(leaves)
+	return int(leafBytes)
 }

@@ -19,7 +19,8 @@ type trieEntry struct {
 	score Score
 }
 
-func branchOf(hash uint64, depth int) uint64 { return hash >> (depth * trieBits) % trieFanout }
+// branchOf returns which child of a trie at the given depth holds hash.
+func branchOf(hash uint64, depth int) uint64 { return (hash >> (depth * trieBits)) % trieFanout }
 
 // buildTrie returns a trie of the entries. It overwrites both slices, which have the same length.
 func buildTrie(entries, scratch []trieEntry, depth int) trie {
@@ -43,6 +44,7 @@ func buildTrie(entries, scratch []trieEntry, depth int) trie {
 		next[branch]++
 	}
 
+	// The two slices swap roles at each level, so no level allocates its own.
 	children := new([trieFanout]trie)
 	for i := range children {
 		from := starts[i]
@@ -64,8 +66,9 @@ func (t trie) get(hash uint64) (Score, bool) {
 	return 0, false
 }
 
-// with returns a trie that has e, and how many more entries that has than t. From the one bucket
-// that it copies, it drops the entries with a score below floor.
+// with returns a copy of t that includes e. It copies only the bucket of e and the path to it, and
+// drops the entries of that bucket whose score is below floor. growth is the change in the number
+// of entries, and can be negative.
 func (t trie) with(e trieEntry, floor Score, depth int) (next trie, growth int) {
 	if t.children != nil {
 		children := *t.children
@@ -73,6 +76,7 @@ func (t trie) with(e trieEntry, floor Score, depth int) (next trie, growth int) 
 		children[branch], growth = children[branch].with(e, floor, depth+1)
 		return trie{children: &children}, growth
 	}
+
 	bucket := make([]trieEntry, 0, len(t.bucket)+1)
 	for _, old := range t.bucket {
 		if old.hash != e.hash && old.score >= floor {
@@ -81,6 +85,7 @@ func (t trie) with(e trieEntry, floor Score, depth int) (next trie, growth int) 
 	}
 	bucket = append(bucket, e)
 	growth = len(bucket) - len(t.bucket)
+
 	if len(bucket) > maxBucket {
 		return buildTrie(bucket, slices.Clone(bucket), depth), growth
 	}
