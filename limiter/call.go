@@ -86,7 +86,7 @@ const (
 // OfHold reports whether op requires [Call.Hold].
 func (op Op) OfHold() bool { return ops.Of(op).NeedsHold }
 
-// OfLease reports whether op requires [Call.Lease].
+// OfLease reports whether op requires [Call.Lease], the ID of a concurrency lease.
 func (op Op) OfLease() bool { return ops.Of(op).NeedsLease }
 
 // asksAdmission reports whether op is a new request, which the limits may deny.
@@ -152,8 +152,8 @@ type Call struct {
 	Charges []Charge
 	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. See also [ForReconcile].
 	Hold HoldID
-	// FinalUpTo is for the node's own use. It says that no tentative charge will be taken back whose
-	// Hold has this Hi, and this Lo or less.
+	// FinalUpTo is for the node's own use. It tells the table which Tentative charges will no longer
+	// be taken back: those whose Hold has the same Hi as FinalUpTo, and the same or a lower Lo.
 	FinalUpTo HoldID
 	// Lapse is how long a Hold stays open, at most [MaxLapse]. See also Tentative.
 	Lapse time.Duration
@@ -174,8 +174,8 @@ type Call struct {
 	// forwarded call.
 	Recheck bool
 	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
-	// the same Hold may take back within its Lapse. Such a call is charged only far from its limits.
-	// Otherwise it changes nothing, and its results are empty but for Contended.
+	// the same Hold may take back within its Lapse. Such a call is charged only if its counters are
+	// far from their limits. Otherwise it changes nothing, and its results have only Contended set.
 	Tentative bool
 	// Immediate is set if the caller must not wait for other nodes to end their holds. It is for the
 	// node's own use, and is not sent to peers.

@@ -7,9 +7,11 @@ func (t *Table) execute(s *shard, now Instant, call *Call, results []Result) (er
 	p := call.Program
 	tag := call.Subject.Lo
 	results[0] = Result{Allowed: true}
+
 	switch {
 	case p.Action == keyspace.Flush:
-		s.flush(p.Database, t.partitions.matcher(int(t.partitions.of(tag))))
+		partition := int(t.partitions.of(tag))
+		s.flush(p.Database, t.partitions.matcher(partition))
 		p.Status = keyspace.Done
 	case p.Action == keyspace.Watch:
 		err = s.watch(now, tag, p)
@@ -20,6 +22,7 @@ func (t *Table) execute(s *shard, now Instant, call *Call, results []Result) (er
 	default:
 		err = s.execute(now, call, results)
 	}
+
 	for _, key := range p.Keys {
 		s.labelValue(Subject{Hi: key, Lo: tag}, p.Database)
 	}

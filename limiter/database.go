@@ -34,13 +34,19 @@ func (s *shard) flush(database counter.Database, match func(lo uint64) bool) {
 	all := database == counter.NoDatabase
 	for i := range s.slots.len() {
 		e := s.slots.at(i)
-		if s.slots.full(i) && e.isRedisCounter() && match(e.id.lo) && (all || e.pace == pace(database)) {
+		if !s.slots.full(i) || !e.isRedisCounter() {
+			continue
+		}
+		inDatabase := all || e.pace == pace(database)
+		if inDatabase && match(e.id.lo) {
 			s.markDirty(e)
 			s.remove(i)
 		}
 	}
+
 	for key, v := range s.allValues() {
-		if v.Kind != keyspace.Missing && match(key.Lo) && (all || v.database == uint8(database)) {
+		inDatabase := all || v.database == uint8(database)
+		if v.Kind != keyspace.Missing && inDatabase && match(key.Lo) {
 			s.evictValue(key)
 		}
 	}

@@ -44,28 +44,33 @@ func (c *Call) validate(results int) error {
 	case c.Op == Execute && c.Program != nil && results == 1:
 		return nil
 	case (c.Op > Pause && !c.isAdjustment()) || c.Op == Update:
-		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)}
+		// Update, Execute and Adjust need fields that only this module can fill. Without those they
+		// count as unknown, and the message does not offer them.
+		return callErrorf("op", "must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)
 	case c.Op.OfLease() && c.Lease == LeaseID{}:
-		return &CallError{"lease", "acquiring, renewing and releasing need the lease's id, 128 random bits"}
+		return callErrorf("lease", "acquiring, renewing and releasing need the lease's id, 128 random bits")
 	case c.Op.OfLease() && c.Op != Release && c.TTL <= 0:
-		return &CallError{"ttl", fmt.Sprintf("must be more than 0, got %v", c.TTL)}
+		return callErrorf("ttl", "must be more than 0, got %v", c.TTL)
 	case c.Hold == HoldID{} && (c.Op.OfHold() || (c.Op == Refund && c.Purpose == ForReconcile)):
-		return &CallError{"hold", "holding, confirming and cancelling need the hold's id, 128 random bits"}
+		// A reconciled Refund needs its batch number, so that it is applied only once.
+		return callErrorf("hold", "holding, confirming and cancelling need the hold's id, 128 random bits")
 	case c.Op == Hold && (c.Lapse <= 0 || c.Lapse > MaxLapse):
-		return &CallError{"lapse", fmt.Sprintf("must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)}
+		return callErrorf("lapse", "must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)
 	case c.Op == Pause && (c.TTL <= 0 || c.TTL > MaxPause):
-		return &CallError{"ttl", fmt.Sprintf("a pause must be more than 0 and at most %v, got %v", MaxPause, c.TTL)}
+		return callErrorf("ttl", "a pause must be more than 0 and at most %v, got %v", MaxPause, c.TTL)
 	case c.Op == Settle && c.Receipt == ReceiptID{}:
-		return &CallError{"receipt", "settling needs the id of the charge"}
+		return callErrorf("receipt", "settling needs the id of the charge")
 	case c.Op == Settle && c.Charged < 0:
-		return &CallError{"charged", fmt.Sprintf("must not be negative, got %d", c.Charged)}
+		return callErrorf("charged", "must not be negative, got %d", c.Charged)
 	case len(c.Charges) == 0:
-		return &CallError{"charges", "a call needs at least one"}
+		return callErrorf("charges", "a call needs at least one")
 	case len(c.Charges) > MaxCharges:
-		return &CallError{"charges", fmt.Sprintf("at most %d, got %d", MaxCharges, len(c.Charges))}
+		return callErrorf("charges", "at most %d, got %d", MaxCharges, len(c.Charges))
 	case results != len(c.Charges):
-		return &CallError{"results", fmt.Sprintf("must be as long as charges, %d, got %d", len(c.Charges), results)}
+		return callErrorf("results", "must be as long as charges, %d, got %d", len(c.Charges), results)
 	}
+
+	const maxDays = MaxCooldown / (24 * time.Hour)
 	for i := range c.Charges {
 		charge := &c.Charges[i]
 		switch {
@@ -78,19 +83,22 @@ func (c *Call) validate(results int) error {
 		case charge.Origin > OriginEnvoy || charge.Origin != c.origin():
 			return chargeError(i, "origin", "must be a known origin, and the same in all charges")
 		case charge.Cooldown < 0 || charge.Cooldown > MaxCooldown:
-			return chargeError(i, "cooldown", fmt.Sprintf("must be 0 to %d days, got %v", MaxCooldown/(24*time.Hour), charge.Cooldown))
+			return chargeError(i, "cooldown", fmt.Sprintf("must be 0 to %d days, got %v", maxDays, charge.Cooldown))
 		case charge.CooldownOnly && (charge.Cooldown == 0 || charge.Cost != 0):
 			return chargeError(i, "cooldown_only", "needs a cooldown, and a cost of 0")
 		case charge.Escalation != nil && (charge.Cooldown == 0 || !charge.Escalation.valid()):
-			return chargeError(i, "escalation", fmt.Sprintf("needs a cooldown and at most %d more; each, and the time to forget them, must be more than 0 and at most %d days", MaxEscalations, MaxCooldown/(24*time.Hour)))
+			const format = "needs a cooldown and at most %d more; each, and the time to forget them, must be more than 0 and at most %d days"
+			return chargeError(i, "escalation", fmt.Sprintf(format, MaxEscalations, maxDays))
 		case c.Op == Settle && charge.Limit.Algorithm == Concurrency:
 			return chargeError(i, "limit", "a concurrency limit has slots, which are released, and no units to settle")
 		case (c.Op == Renew || c.Op == Release) && !charge.occupies():
 			return chargeError(i, "limit", "only the slot of a concurrency limit can be renewed or released, at a cost of 1")
 		}
+
 		for j := range i {
 			// Two charges to one counter could each fit and together exceed the limit.
-			if other := &c.Charges[j]; other.Tag == charge.Tag && other.Limit.Algorithm == charge.Limit.Algorithm {
+			other := &c.Charges[j]
+			if other.Tag == charge.Tag && other.Limit.Algorithm == charge.Limit.Algorithm {
 				return chargeError(i, "tag", fmt.Sprintf("is the same counter as charges[%d]; give each limit of a subject its own name", j))
 			}
 		}
@@ -98,7 +106,12 @@ func (c *Call) validate(results int) error {
 	return nil
 }
 
+// callErrorf returns a CallError with a formatted detail.
+func callErrorf(field, format string, args ...any) error {
+	return &CallError{Field: field, Detail: fmt.Sprintf(format, args...)}
+}
+
 // chargeError returns a CallError for a field of the i-th charge.
 func chargeError(i int, field, detail string) error {
-	return &CallError{fmt.Sprintf("charges[%d].%s", i, field), detail}
+	return &CallError{Field: fmt.Sprintf("charges[%d].%s", i, field), Detail: detail}
 }

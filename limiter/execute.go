@@ -11,16 +11,19 @@ func (s *shard) execute(now Instant, call *Call, results []Result) error {
 		s.readValues(now, call, results)
 		return nil
 	}
+
 	p := call.Program
 	tag := call.Subject.Lo
 	results[0] = Result{Allowed: true}
 	p.Step(now.Wall, func(key uint64) keyspace.Value { return s.loadKey(now, Subject{Hi: key, Lo: tag}) })
-	if p.Status != keyspace.Busy {
+	if p.Status != keyspace.Busy { // a Busy program still needs its values, to run without the lock
 		defer p.ReleaseTrees()
 	}
 	if p.Status != keyspace.Done {
 		return nil
 	}
+
+	// Reserve room for all values before writing any, so that the program is stored whole or not at all.
 	growth := 0
 	for i := range p.Values {
 		v := p.Values[i].Used(now.Wall, p.MaxLife)
@@ -32,9 +35,12 @@ func (s *shard) execute(now Instant, call *Call, results []Result) error {
 		}
 		defer s.budget.release(growth) // writeValue takes what it needs
 	}
+
 	for i, key := range p.Keys {
-		if v := p.Values[i].Used(now.Wall, p.MaxLife); v != p.Loaded[i] {
-			s.writeValue(now, Subject{Hi: key, Lo: tag}, v, p.Values[i] == p.Loaded[i])
+		v := p.Values[i].Used(now.Wall, p.MaxLife)
+		if v != p.Loaded[i] {
+			onlyProlonged := p.Values[i] == p.Loaded[i]
+			s.writeValue(now, Subject{Hi: key, Lo: tag}, v, onlyProlonged)
 		}
 	}
 	return nil
@@ -53,7 +59,10 @@ func (s *shard) loadKey(now Instant, key Subject) keyspace.Value {
 // the reply is reported as missing.
 func (s *shard) readValues(now Instant, call *Call, results []Result) {
 	p := call.Program
-	results[0], p.Status, p.Reply = Result{Allowed: true}, keyspace.Done, p.Reply[:0]
+	results[0] = Result{Allowed: true}
+	p.Status = keyspace.Done
+	p.Reply = p.Reply[:0]
+
 	const maxHeaderBytes = 24 // of an encoded value
 	room := keyspace.MaxReplyBytes - len(p.Keys)*maxHeaderBytes
 	for _, key := range p.Keys {
@@ -66,15 +75,19 @@ func (s *shard) readValues(now Instant, call *Call, results []Result) {
 	}
 }
 
-// updateValue runs an Update on a key that holds the value before. Only an integer takes one, and
-// not as an estimate: a node without its owner must use the copy that its scripts use.
+// updateValue runs an Update on a key that holds the value before. If that is not an integer, the
+// answer is NeedsProgram. An estimate always gets that answer, because a node that cannot reach the
+// owner must count on the same copy as its scripts.
 func (s *shard) updateValue(now Instant, call *Call, results []Result, before keyspace.Value) {
 	if before.Kind != keyspace.Integer || call.Purpose == ForEstimate {
 		setCounters(results, counter.Result{NeedsProgram: true})
 		return
 	}
+
 	after := applyOps(now, call, results, before.Counter())
-	if v := keyspace.FromCounter(after).Used(now.Wall, call.Counter[0].MaxLife); v != before {
-		s.writeValue(now, call.Subject, v, after == before.Counter())
+	v := keyspace.FromCounter(after).Used(now.Wall, call.Counter[0].MaxLife)
+	if v != before {
+		onlyProlonged := after == before.Counter()
+		s.writeValue(now, call.Subject, v, onlyProlonged)
 	}
 }

@@ -76,8 +76,14 @@ func (s *shard) addSettled(c settledCharge) {
 	if s.hasTooManySettled() {
 		s.shedSettled()
 	}
+
+	// A receipt that another table has sent as a digest has no whole ID to keep.
 	g := s.receipts.generationFor(c)
-	if c.id.Hi != digestMarker && s.budget.settled.reserveUpTo(wholeIDBytes, wholeIDsUpTo) {
+	keepWhole := false
+	if c.id.Hi != digestMarker {
+		keepWhole = s.budget.settled.reserveUpTo(wholeIDBytes, wholeIDsUpTo)
+	}
+	if keepWhole {
 		g.ids[c.id] = c.lo
 	} else {
 		g.digests.add(digestOf(c.id, c.lo))
@@ -88,11 +94,15 @@ func (s *shard) addSettled(c settledCharge) {
 
 // generationFor returns a generation with room that ends at c.ends, rounded up.
 func (b *receiptStore) generationFor(c settledCharge) *generation {
-	ends := -epochStart(-c.ends, generationSpan)
+	ends := -epochStart(-c.ends, generationSpan) // epochStart rounds down, so this rounds up
+
+	// The generations are sorted by their ends, and a new receipt usually belongs in the last.
 	at := len(b.settled)
 	for at > 0 && b.settled[at-1].ends > ends {
 		at--
 	}
+
+	// Only the newest generation of the same origin is filled, so that the order stays that of age.
 	for _, g := range slices.Backward(b.settled[:at]) {
 		if g.inline != c.inline {
 			continue
@@ -102,11 +112,13 @@ func (b *receiptStore) generationFor(c settledCharge) *generation {
 		}
 		break
 	}
+
 	g := &generation{ends: ends, ids: make(map[ReceiptID]uint64), inline: c.inline}
 	b.settled = slices.Insert(b.settled, at, g)
 	return g
 }
 
+// hasTooManySettled reports whether the shard must forget settled receipts before it adds one.
 func (s *shard) hasTooManySettled() bool {
 	var own int64
 	for _, g := range s.receipts.settled {
@@ -127,10 +139,13 @@ func (s *shard) shedSettled() {
 			counts[key] += len(run)
 		}
 	}
+
+	// A flood on one key must not cost the other keys their protection against repeats.
 	most := slices.Max(slices.Collect(maps.Values(counts)))
 	isBusy := func(lo uint64) bool { return counts[prefixOf(lo)] > most/2 }
 	for _, g := range s.receipts.settled {
-		if freed := g.discard(isBusy); freed > 0 {
+		freed := g.discard(isBusy)
+		if freed > 0 {
 			s.budget.settled.release(freed)
 			break
 		}
@@ -141,11 +156,13 @@ func (s *shard) shedSettled() {
 // discardSettled forgets the settled receipts of the subjects that match selects.
 func (s *shard) discardSettled(match func(lo uint64) bool) {
 	for _, g := range s.receipts.settled {
-		s.budget.settled.release(g.discard(match))
+		freed := g.discard(match)
+		s.budget.settled.release(freed)
 	}
 	s.dropGenerations(func(g *generation) bool { return g.bytes() == 0 })
 }
 
+// dropGenerations removes the selected generations, and returns their bytes to the budget.
 func (s *shard) dropGenerations(selects func(*generation) bool) {
 	s.receipts.settled = slices.DeleteFunc(s.receipts.settled, func(g *generation) bool {
 		if !selects(g) {
@@ -166,7 +183,7 @@ func (s *shard) packSettled(now Instant, match func(lo uint64) bool, p *snapshot
 		}
 		for id, lo := range g.ids {
 			if match(lo) {
-				p.settled = append(p.settled, settledCharge{id, lo, g.ends, g.inline})
+				p.settled = append(p.settled, settledCharge{id: id, lo: lo, ends: g.ends, inline: g.inline})
 			}
 		}
 		for key, run := range g.digests.runs {
@@ -175,9 +192,10 @@ func (s *shard) packSettled(now Instant, match func(lo uint64) bool, p *snapshot
 			}
 			packed[key] += len(run)
 			for _, d := range run {
-				p.settled = append(p.settled, settledCharge{ReceiptID{digestMarker, d.hash()}, key.lo(), g.ends, g.inline})
+				id := ReceiptID{Hi: digestMarker, Lo: d.hash()}
+				p.settled = append(p.settled, settledCharge{id: id, lo: key.lo(), ends: g.ends, inline: g.inline})
 			}
 		}
 	}
-	slices.Reverse(p.settled) // the receiver takes the order for their age
+	slices.Reverse(p.settled) // the receiver expects the oldest first
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // digest stands for a settled receipt in 12 bytes: 32 bits of its key, and a 64-bit hash of its ID.
@@ -20,7 +22,7 @@ func prefixOf(lo uint64) keyPrefix { return keyPrefix(pointOf(lo) >> 32) }
 // lo returns a Subject.Lo that has the prefix.
 func (k keyPrefix) lo() uint64 {
 	const inverseOfPoint = 0xf1de83e19937733d // undoes the multiplication in pointOf
-	return uint64(k) << 32 * inverseOfPoint
+	return (uint64(k) << 32) * inverseOfPoint
 }
 
 // digestMarker is the Hi of a ReceiptID whose Lo is the hash of a digest. An encoded state has digests
@@ -51,7 +53,11 @@ const (
 	digestBlockGrowth = 8
 )
 
-// digestSet is a sorted list of digests, in blocks of which none is empty.
+// digestSet is a sorted list of digests, divided into blocks.
+//
+// Invariants:
+//   - Each block has at least one digest, and fewer than maxDigestBlock.
+//   - The digests are in order, within each block and from one block to the next.
 type digestSet struct {
 	blocks [][]digest
 	len    int
@@ -59,6 +65,7 @@ type digestSet struct {
 
 // find returns where d is or belongs. The set must not be empty.
 func (s *digestSet) find(d digest) (block, at int, found bool) {
+	// d belongs in the first block whose successor begins after it, or else in the last.
 	block = sort.Search(len(s.blocks)-1, func(i int) bool { return d.compare(s.blocks[i+1][0]) < 0 })
 	at, found = slices.BinarySearchFunc(s.blocks[block], d, digest.compare)
 	return block, at, found
@@ -78,16 +85,23 @@ func (s *digestSet) add(d digest) {
 		s.blocks = [][]digest{{d}}
 		return
 	}
+
 	i, at, _ := s.find(d)
 	block := s.blocks[i]
 	if len(block) == cap(block) {
-		block = append(slices.Grow([]digest(nil), len(block)+digestBlockGrowth), block...)
+		larger := slices.Grow([]digest(nil), len(block)+digestBlockGrowth)
+		larger = append(larger, block...)
+		block = larger
 	}
 	block = slices.Insert(block, at, d)
 	s.blocks[i] = block
+
 	if len(block) == maxDigestBlock {
 		const half = maxDigestBlock / 2
 		s.blocks = slices.Replace(s.blocks, i, i+1, slices.Clone(block[:half]), slices.Clone(block[half:]))
+	}
+	if invariants.Enabled {
+		s.checkInvariants(i)
 	}
 }
 
@@ -111,7 +125,7 @@ func (s *digestSet) discard(match func(lo uint64) bool) {
 		kept := slices.DeleteFunc(block, func(d digest) bool { return match(d.key.lo()) })
 		if len(kept) < len(block) {
 			s.len -= len(block) - len(kept)
-			s.blocks[i] = slices.Clone(kept)
+			s.blocks[i] = slices.Clone(kept) // to free the memory of the removed digests
 		}
 	}
 	s.blocks = slices.DeleteFunc(s.blocks, func(block []digest) bool { return len(block) == 0 })

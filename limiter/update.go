@@ -23,7 +23,9 @@ const (
 )
 
 func packCounter(c counter.State) state {
-	s := state{a: c.End, b: counterMark | c.Value>>32&math.MaxUint32, c: c.Value & math.MaxUint32 << 1}
+	upper := (c.Value >> 32) & math.MaxUint32
+	lower := c.Value & math.MaxUint32
+	s := state{a: c.End, b: counterMark | upper, c: lower << 1}
 	if c.Expires {
 		s.c |= 1
 	}
@@ -31,7 +33,7 @@ func packCounter(c counter.State) state {
 }
 
 func unpackCounter(s state) counter.State {
-	return counter.State{Value: s.b<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
+	return counter.State{Value: (s.b << 32) | (s.c >> 1), End: s.a, Expires: s.c&1 != 0}
 }
 
 // isCounter reports whether s holds a plain counter, rather than a real sliding window.
@@ -40,14 +42,14 @@ func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 // validateUpdate is [Call.validate] for an Update.
 func (c *Call) validateUpdate(results int) error {
 	if n := len(c.Counter); n > MaxCharges || n != len(c.Charges) || n != results {
-		return &CallError{"counter", fmt.Sprintf("needs one charge and one result for each of at most %d operations", MaxCharges)}
+		return callErrorf("counter", "needs one charge and one result for each of at most %d operations", MaxCharges)
 	}
 	if c.origin() > OriginEnvoy {
 		return chargeError(0, "origin", "must be a known origin")
 	}
 	for i := range c.Counter {
 		if !c.Counter[i].Valid() {
-			return &CallError{fmt.Sprintf("counter[%d]", i), "is not a known operation"}
+			return &CallError{Field: fmt.Sprintf("counter[%d]", i), Detail: "is not a known operation"}
 		}
 	}
 	return nil
@@ -58,8 +60,10 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 	if call.Purpose != ForReconcile || call.Hold == (HoldID{}) {
 		return s.updateCounter(now, call, results)
 	}
+
 	record, repeat := s.batchRecordOf(now, partition, call)
 	if repeat {
+		// The sender has missed the first reply, and still needs the value to refresh its copy.
 		s.readCounter(now, call.Subject, results)
 		return nil
 	}
@@ -107,18 +111,22 @@ func applyOps(now Instant, call *Call, results []Result, c counter.State) counte
 
 // updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
 func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
-	if v, found := s.findValue(call.Subject); found && v.At(now.Wall).Kind != keyspace.Missing {
+	// A key that a program has written is stored as a value, which hides any plain counter.
+	v, found := s.findValue(call.Subject)
+	if found && v.At(now.Wall).Kind != keyspace.Missing {
 		s.updateValue(now, call, results, v.Value)
 		s.labelValue(call.Subject, call.Counter[0].Database)
 		return nil
 	}
+
 	id := slotKeyOf(call.Subject, counter.Tag)
 	before, at := s.loadCounter(now, id)
-	after := applyOps(now, call, results, before).Used(now.Wall, call.Counter[0].MaxLife)
+	after := applyOps(now, call, results, before)
+	after = after.Used(now.Wall, call.Counter[0].MaxLife)
 	switch {
 	case after == before:
 		return nil
-	case after == counter.State{}:
+	case after == counter.State{}: // the operations have deleted the counter
 		s.markDirty(s.slots.at(at))
 		s.remove(at)
 		return nil
@@ -128,13 +136,19 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		}
 		at = s.insert(id, counterAlgorithm, call.origin())
 	}
+
 	e := s.slots.at(at)
 	e.state = packCounter(after)
 	e.labelCounter(call.Counter[0].Database)
 	s.setOrigin(e, max(e.origin(), call.origin())) // an older node forwards Envoy's calls as Redis calls
-	if after.End != before.End {                   // otherwise a clock that was set back would prolong it
-		rest := min(after.End-now.Wall/int64(time.Millisecond), math.MaxInt64/int64(time.Millisecond))
-		e.expires = expiry(now.Mono, time.Duration(rest)*time.Millisecond)
+
+	// End is wall time, but a slot expires by monotonic time. Converting an unchanged End again would
+	// prolong the counter if the wall clock has been set back.
+	if after.End != before.End {
+		const maxMillis = math.MaxInt64 / int64(time.Millisecond)
+		nowMillis := now.Wall / int64(time.Millisecond)
+		millisLeft := min(after.End-nowMillis, maxMillis)
+		e.expires = expiry(now.Mono, time.Duration(millisLeft)*time.Millisecond)
 		s.noteCounterWritten(now, call.Subject)
 	}
 	s.markDirty(e)

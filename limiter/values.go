@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
@@ -17,6 +18,10 @@ const (
 	tombstoneLife = 5 * 60 * 1000
 	// valueSample is how many live values one sweep of a shard examines.
 	valueSample = 32
+	// valueSampleGrowth is how many more it examines for each ended value that it finds.
+	valueSampleGrowth = 8
+	// maxValuesSwept bounds the values, live or ended, that one sweep examines.
+	maxValuesSwept = 4 * maxVisit
 )
 
 // storedValue is the value of a Redis key. If its Kind is Missing, it is a tombstone: until End, it
@@ -73,24 +78,34 @@ func (s *shard) liveValue(now Instant, key Subject) keyspace.Value {
 }
 
 // writeValue replaces the value or plain counter of key with v, even if that exceeds the table's
-// bound. If touched is set, only the end of its maximum life has changed.
-func (s *shard) writeValue(now Instant, key Subject, v keyspace.Value, touched bool) {
+// bound. onlyProlonged says that nothing but the end of its maximum life has changed.
+func (s *shard) writeValue(now Instant, key Subject, v keyspace.Value, onlyProlonged bool) {
 	old, found := s.findValue(key)
 	next := storedValue{Value: v, written: nextWritten(now, old.written), database: old.database}
 	switch {
 	case !found:
-	case touched:
+	case onlyProlonged:
+		// A read must not make this value win a merge against a write on another node.
 		next.written = old.written
-	case v.Kind == keyspace.Missing && s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2: // tombstones never fill a table
+	case v.Kind == keyspace.Missing && s.hasRoomForTombstone():
 		next.End = min(old.End, now.Wall/int64(time.Millisecond)+tombstoneLife)
 	}
 	s.removeCounter(key)
 	s.setValue(key, next)
-	if old.Tree != nil && v.Tree != nil && old.Kind == v.Kind && !old.ended(now) {
+
+	// A delta needs the old version on the replicas, which may have swept it if it has ended.
+	canSendDelta := old.Tree != nil && v.Tree != nil && old.Kind == v.Kind && !old.ended(now)
+	if canSendDelta {
 		s.changes.addValueEdit(key, &old)
 	} else {
 		s.changes.addValue(key)
 	}
+}
+
+// hasRoomForTombstone reports whether the table uses less than half of what Redis keys may fill.
+// Beyond that a deletion is not remembered, so tombstones never fill a table.
+func (s *shard) hasRoomForTombstone() bool {
+	return s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2
 }
 
 // removeCounter deletes the plain counter of key, if it has one.
@@ -108,7 +123,8 @@ func (s *shard) setValue(key Subject, v storedValue) {
 		if s.values == nil {
 			s.values = &valueStore{byKey: make(map[Subject]*valueRecord)}
 		}
-		growth -= s.values.put(key, &v)
+		replaced := s.values.put(key, &v)
+		growth -= replaced
 	} else if old, found := s.findValue(key); found {
 		growth -= entriesOf(&old.Value)
 		delete(s.values.byKey, key)
@@ -117,6 +133,10 @@ func (s *shard) setValue(key Subject, v storedValue) {
 			s.values = nil
 		}
 	}
+	if invariants.Enabled && s.values != nil {
+		s.values.checkInvariants(key)
+	}
+
 	if growth != 0 {
 		s.budget.add(growth)
 		s.budget.entries[OriginRedis].Add(int64(growth))
@@ -146,17 +166,24 @@ func (s *shard) allValues() iter.Seq2[Subject, storedValue] {
 	}
 }
 
-// mergeValue stores v, a value of p, unless the shard has a later write. An incremental state always overwrites.
+// mergeValue stores v, a value of p, unless the shard has a later write. The values of an
+// incremental state are always stored.
 func (s *shard) mergeValue(now Instant, v *keyedValue, p *snapshot) {
 	if v.isDelta() {
-		if !s.applyDelta(now, v) {
+		applied := s.applyDelta(now, v)
+		if !applied {
 			p.missed = true
 		}
 		return
 	}
-	if old, found := s.findValue(v.key); !p.incremental && found && !old.ended(now) && !v.outranks(&old) {
+
+	old, found := s.findValue(v.key)
+	ownWins := !p.incremental && found && !old.ended(now) && !v.outranks(&old)
+	if ownWins {
 		return
 	}
+
+	// Only a live value replaces a plain counter. A deleted key may have become a counter since.
 	if v.At(now.Wall).Kind != keyspace.Missing {
 		s.removeCounter(v.key)
 	}
@@ -164,8 +191,8 @@ func (s *shard) mergeValue(now Instant, v *keyedValue, p *snapshot) {
 	s.changes.addValue(v.key)
 }
 
-// sweepValues removes ended values from a sample, since iteration starts at a random place.
-// The more it finds, the longer it goes on. It returns their number.
+// sweepValues removes the ended values in a sample, and returns their number. The sample is random
+// because the iteration of a map starts at a random place.
 func (s *shard) sweepValues(now Instant) (dropped int) {
 	live := 0
 	for key, v := range s.allValues() {
@@ -175,7 +202,7 @@ func (s *shard) sweepValues(now Instant) (dropped int) {
 		} else {
 			live++
 		}
-		if live >= valueSample+8*dropped || live+dropped >= 4*maxVisit {
+		if live >= valueSample+valueSampleGrowth*dropped || live+dropped >= maxValuesSwept {
 			break
 		}
 	}

@@ -10,8 +10,8 @@ import (
 type keyedValue struct {
 	key Subject
 	storedValue
-	// base is set if only the delta from that version is sent. Once decoded, it has only its
-	// written, and Data holds the delta.
+	// base is set if only the delta from that version is sent. After decoding, only base.written
+	// is set, and Data holds the delta.
 	base *storedValue
 }
 
@@ -24,12 +24,14 @@ const deltaKind keyspace.Kind = 0x7f
 // values writes the section that [keyspace.CutSection] finds.
 func (w *writer) values(values []keyedValue) {
 	w.byte(keyspace.SectionMark)
-	w.fixed64(0)
+	lengthAt := len(w.buf)
+	w.fixed64(0) // the length is filled in below
+
 	start := len(w.buf)
 	for i := range values {
 		w.value(&values[i])
 	}
-	binary.LittleEndian.PutUint64(w.buf[start-8:], uint64(len(w.buf)-start))
+	binary.LittleEndian.PutUint64(w.buf[lengthAt:], uint64(len(w.buf)-start))
 }
 
 // values reads the section of values, if the input begins with one.
@@ -38,8 +40,10 @@ func (r *reader) values() (all []keyedValue) {
 	if len(section) == 0 {
 		return nil
 	}
+
 	r.Rest = section
-	for r.Take(keyspace.SectionHeaderBytes); len(r.Rest) > 0; {
+	r.Take(keyspace.SectionHeaderBytes)
+	for len(r.Rest) > 0 {
 		all = append(all, r.value())
 	}
 	if !r.Bad {
@@ -57,15 +61,19 @@ func (w *writer) value(v *keyedValue) {
 		w.buf = v.AppendFlagged(w.buf, v.database != 0)
 		return
 	}
+
 	delta := keyspace.Value{Kind: deltaKind, Expires: v.Expires, End: v.End, Data: v.Tree.DeltaFrom(v.base.Tree)}
 	w.buf = delta.AppendFlagged(w.buf, v.database != 0)
 	w.wall(v.base.written)
 }
 
+// value reads what [writer.value] has written.
 func (r *reader) value() (v keyedValue) {
-	v.key = Subject{Lo: r.lo(), Hi: r.Uint64()}
+	v.key.Lo = r.lo()
+	v.key.Hi = r.Uint64()
 	written := r.wall()
 	v.written = written &^ (writtenStep - 1)
+
 	var hasDatabase bool
 	v.Value, hasDatabase = keyspace.ReadFlaggedValue(&r.Reader)
 	if hasDatabase {

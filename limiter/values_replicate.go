@@ -44,8 +44,9 @@ func (s *shard) addBases(match func(lo uint64) bool) {
 		v, _ := s.findValue(key)
 		switch {
 		case !match(key.Lo) || v == bases[len(bases)-1]:
+			// The full state gives the replicas no new version of this key.
 		case v.Tree == nil || len(bases) == maxBases:
-			delete(all, key)
+			delete(all, key) // without a base, the flush sends the whole value
 		default:
 			all[key] = append(bases, v)
 		}
@@ -81,8 +82,8 @@ func (p *snapshot) addDeltas(key Subject, bases []storedValue, current storedVal
 	}
 }
 
-// takeTurnToSendWhole reports whether this flush may send all of v. A value that release 0.3 could
-// hold never waits.
+// takeTurnToSendWhole reports whether this flush may send all of v. If so, it sets the time before
+// which v is not sent whole again. A value that release 0.3 could hold never waits.
 func (s *shard) takeTurnToSendWhole(now Instant, key Subject, v *storedValue) bool {
 	if v.Tree == nil || v.Size() <= keyspace.MaxValueBytes {
 		return true
@@ -100,10 +101,14 @@ func (s *shard) applyDelta(now Instant, delta *keyedValue) bool {
 	v, found := s.findValue(delta.key)
 	switch {
 	case !found:
+		// The replica may have swept the value. Nothing is missing if the new version has ended too.
 		return delta.ended(now)
 	case v.written != delta.base.written:
 		return v.written >= delta.written // then a full state has brought this change already
-	case !v.ApplyDelta(delta.Data):
+	}
+
+	applied := v.ApplyDelta(delta.Data)
+	if !applied {
 		return false
 	}
 	v.Expires = delta.Expires

@@ -6,10 +6,15 @@ import (
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
-// valueStore holds the values of a shard. A live value hides a plain counter of its key.
+// valueStore holds the values of a shard, whose lock guards it. A live value hides a plain counter of
+// its key.
+//
+// Invariants:
+//   - The store is not empty: a shard without values has none. peak is at least its number of keys.
+//   - Every record has an end.
+//   - A key is in large if and only if its record has isLarge.
 type valueStore struct {
 	byKey map[Subject]*valueRecord
-	// large has an entry for each record with isLarge.
 	large map[Subject]*largeValue
 	// peak is the most keys that byKey has had. A map never shrinks.
 	peak int
@@ -34,6 +39,7 @@ type largeValue struct {
 	nextWhole int64
 }
 
+// unpack returns the value of key, whose record is r.
 func (b *valueStore) unpack(key Subject, r *valueRecord) (v storedValue) {
 	v.Kind = r.kind
 	v.Expires = r.expires
@@ -57,6 +63,7 @@ func (b *valueStore) put(key Subject, v *storedValue) (replaced int) {
 		b.peak = max(b.peak, len(b.byKey))
 	}
 	old := b.unpack(key, r)
+
 	switch {
 	case v.Tree != nil && r.isLarge:
 		b.large[key].tree = v.Tree
@@ -68,9 +75,16 @@ func (b *valueStore) put(key Subject, v *storedValue) (replaced int) {
 	case r.isLarge:
 		delete(b.large, key)
 	}
+
 	*r = valueRecord{
-		kind: v.Kind, expires: v.Expires, isLarge: v.Tree != nil, database: v.database,
-		end: v.End, integer: v.Int, data: v.Data, written: v.written,
+		kind:     v.Kind,
+		expires:  v.Expires,
+		isLarge:  v.Tree != nil,
+		database: v.database,
+		end:      v.End,
+		integer:  v.Int,
+		data:     v.Data,
+		written:  v.written,
 	}
 	return entriesOf(&old.Value)
 }

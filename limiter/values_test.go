@@ -154,7 +154,8 @@ func TestValueInUseOutlivesItsMaximumLife(t *testing.T) {
 
 func TestValuesLeaveRoomForPolicies(t *testing.T) {
 	t.Parallel()
-	v, large := newValueTable(t, limiter.TableOptions{MaxKeys: 1000}), stringValue(strings.Repeat("x", 512)) // 10 entries
+	v := newValueTable(t, limiter.TableOptions{MaxKeys: 1000})
+	large := stringValue(strings.Repeat("x", 512)) // 10 entries
 	v.ReserveForPolicies(true)
 	for key := range uint64(50) {
 		testkit.Must(t, v.trySet(key, large))
