@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/batchnumber"
 )
 
 // A table recognizes repeated [ForReconcile] calls by one record per sequence and
 // partition. The records are replicated and handed over with the partition's counters,
 // and do not count toward MaxKeys.
 const (
-	// batchCalls is the number of calls that a batch can have.
-	batchCalls = 64
 	// batchRetention is how long a record is kept after its last charge, in ns. It is an hour
 	// longer than ForReconcile promises, because the sender uses another clock.
 	batchRetention = int64(25 * time.Hour)
@@ -58,10 +58,11 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 // batchRecordOf returns a record that marks call as charged, and whether the shard has charged
 // it before. call is a [ForReconcile] call, whose Hold carries its sequence and number.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
+	number := batchnumber.FromHold(call.Hold)
 	record = batchRecord{
-		sequence: call.Hold.Hi,
-		number:   call.Hold.Lo / batchCalls,
-		charged:  1 << (call.Hold.Lo % batchCalls),
+		sequence: number.Sequence,
+		number:   number.Batch,
+		charged:  1 << number.Place,
 		lo:       call.Subject.Lo,
 		expires:  now.Mono + batchRetention,
 		conserve: call.Conserve,

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/batchnumber"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
@@ -57,7 +58,7 @@ func (c *Call) validateUpdate(results int) error {
 
 // update runs an Update. A numbered [ForReconcile] call is applied only once.
 func (s *shard) update(now Instant, partition uint, call *Call, results []Result) error {
-	if call.Purpose != ForReconcile || call.Hold == (HoldID{}) {
+	if call.Purpose != ForReconcile || batchnumber.FromHold(call.Hold).IsZero() {
 		return s.updateCounter(now, call, results)
 	}
 

@@ -98,5 +98,5 @@ func (o *outbox) drain() (calls []*usageCall) {
 // number gives u the next place of seq in a batch.
 func (u *usageCall) number(batch reconcile.Batch, seq reconcile.Sequence) {
 	u.sequence = seq
-	u.Hold = batch.Next(seq)
+	u.Hold = batch.Next(seq).ToHold()
 }

@@ -3,6 +3,7 @@ package ledger
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/batchnumber"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -69,14 +70,18 @@ func (t *ticketEntry) encode() string {
 	return string(b)
 }
 
-// ticket returns the call's ticket. A reconciled call has one in its Hold; see [limiter.ForReconcile].
+// ticket returns the call's ticket. A reconciled call without one gets it from its batch number.
 func (d *draft) ticket() durable.Ticket {
-	const batchCalls = 64
-	hold := d.call.Hold
-	if d.stamp.Ticket == (durable.Ticket{}) && d.call.Purpose == limiter.ForReconcile && hold != (limiter.HoldID{}) {
-		return durable.Ticket{Slot: hashOf(hold.Hi, hold.Lo%batchCalls), Number: hold.Lo/batchCalls + 1}
+	if d.stamp.Ticket != (durable.Ticket{}) || d.call.Purpose != limiter.ForReconcile {
+		return d.stamp.Ticket
 	}
-	return d.stamp.Ticket
+	number := batchnumber.FromHold(d.call.Hold)
+	if number.IsZero() {
+		return durable.Ticket{}
+	}
+
+	// Each place of a sequence is a slot, which the next batch reuses. Ticket numbers begin at 1.
+	return durable.Ticket{Slot: hashOf(number.Sequence, number.Place), Number: number.Batch + 1}
 }
 
 func (d *draft) ticketKey() Key { return d.m.partitionKey(d.h.partition, kindTicket, d.ticket().Slot) }

@@ -1,15 +1,18 @@
 package reconcile
 
-import "github.com/murmurate/murmurate/limiter"
+import "github.com/murmurate/murmurate/internal/base/batchnumber"
 
 // SequenceCalls is the number of calls that one batch can have under one sequence ID.
-const SequenceCalls = 64
+const SequenceCalls = batchnumber.Places
 
 // Sequence identifies calls of one partition whose batches must be charged in order. A sequence with
 // an unanswered call must not join a new batch, or the owner would take that call for a repeat.
 type Sequence uint16
 
-// Numbers numbers the calls of one source, as [limiter.ForReconcile] describes.
+// sequenceBits is the size of a Sequence.
+const sequenceBits = 16
+
+// Numbers numbers the calls of one source, as limiter.ForReconcile describes.
 type Numbers struct {
 	// Sender is random, so that the sequence IDs of different sources and processes differ.
 	Sender    uint64
@@ -25,15 +28,16 @@ type Batch struct {
 // NewBatch starts the next batch.
 func (n *Numbers) NewBatch() Batch {
 	n.lastBatch++
-	return Batch{n.Sender, n.lastBatch, make(map[Sequence]uint64)}
+	return Batch{sender: n.Sender, serial: n.lastBatch, numbered: make(map[Sequence]uint64)}
 }
 
-// Next returns the number of another call of seq. Each further SequenceCalls calls use another sequence ID.
-func (b Batch) Next(seq Sequence) limiter.HoldID {
-	n := b.numbered[seq]
+// Next returns the number of another call of seq.
+func (b Batch) Next(seq Sequence) batchnumber.Number {
+	earlier := b.numbered[seq]
 	b.numbered[seq]++
-	return limiter.HoldID{
-		Hi: b.sender ^ (n/SequenceCalls<<16 | uint64(seq)),
-		Lo: b.serial*SequenceCalls + n%SequenceCalls,
-	}
+
+	// When the places of a sequence ID are used up, the batch goes on under another ID.
+	filledIDs := earlier / SequenceCalls
+	id := (filledIDs << sequenceBits) | uint64(seq)
+	return batchnumber.Number{Sequence: b.sender ^ id, Batch: b.serial, Place: earlier % SequenceCalls}
 }

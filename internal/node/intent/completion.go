@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/batchnumber"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -97,7 +98,8 @@ func (c *Completion) applyRest() {
 		}
 		call.Purpose = limiter.ForReconcile
 		if call.Op == limiter.Confirm {
-			call.Hold = limiter.HoldID{Hi: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
+			number := batchnumber.Number{Sequence: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
+			call.Hold = number.ToHold()
 		}
 		c.sendWithIntent(&call)
 	}

@@ -56,7 +56,7 @@ func (m *Machine) number(box *outbox, seq reconcile.Sequence) {
 	for _, e := range front(&box.checks, reconcile.SequenceCalls) {
 		// Voids go first, or the count would have a check twice for a moment, and could cross a threshold.
 		if m.voidsOf[e.call.Subject] == 0 {
-			e.call.Hold = batch.Next(seq)
+			e.call.Hold = batch.Next(seq).ToHold()
 			deleteIf(m.mergeable, e.call.Subject, e)
 			m.save(e)
 		}
