@@ -202,7 +202,8 @@ type Call struct {
 	// Loan borrows or returns tokens. It is ignored unless [Call.Lendable] reports true.
 	Loan Loan
 	// Counter holds the operations of an Update, which run in order and as one step on the
-	// subject's plain counter. Charges has a placeholder for each. Other calls have none.
+	// subject's plain counter. Each receives its own result, and has a placeholder in Charges.
+	// Other calls have none.
 	Counter []counter.Op
 	// Program is what an Execute runs, and receives its outcome. Charges has one placeholder.
 	Program *keyspace.Program

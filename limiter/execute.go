@@ -80,7 +80,7 @@ func (s *shard) readValues(now Instant, call *Call, results []Result) {
 // owner must count on the same copy as its scripts.
 func (s *shard) updateValue(now Instant, call *Call, results []Result, before keyspace.Value) {
 	if before.Kind != keyspace.Integer || call.Purpose == ForEstimate {
-		setCounters(results, counter.Result{NeedsProgram: true})
+		answerOps(call, results, counter.Result{NeedsProgram: true})
 		return
 	}
 

@@ -19,8 +19,9 @@ func (v *valueTable) useKept(key uint64) (sum int64, err error) {
 	results := make([]limiter.Result, 1)
 	if key%2 == 0 {
 		add := counter.Op{Kind: counter.Add, Value: 1, MaxLife: counter.Forever}
-		err = v.Do(v.now, new(countercall.New(limiter.OriginRedis, limiter.Subject{Hi: key}, []counter.Op{add})), results)
-		return countercall.Result(&results[0]).Value, err
+		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: key}, []counter.Op{add})
+		err = v.Do(v.now, &call, results)
+		return call.Counter[0].Result.Value, err
 	}
 	add := valueFunc(func(value *keyspace.Value, _ time.Duration) bool {
 		sum = value.Int + 1

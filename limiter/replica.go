@@ -279,7 +279,7 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	now = t.advance(s, now.clamp())
 
 	if call.Op == Update {
-		s.readCounter(now, call.Subject, results)
+		s.readCounter(now, call, results)
 		return nil
 	}
 	if call.Op == Execute {

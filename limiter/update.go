@@ -65,7 +65,7 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 	record, repeat := s.batchRecordOf(now, partition, call)
 	if repeat {
 		// The sender has missed the first reply, and still needs the value to refresh its copy.
-		s.readCounter(now, call.Subject, results)
+		s.readCounter(now, call, results)
 		return nil
 	}
 	err := s.updateCounter(now, call, results)
@@ -84,28 +84,33 @@ func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
 	return c, at
 }
 
-// readCounter fills every result with the answer to a Get.
-func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
-	c, _ := s.loadCounter(now, slotKeyOf(subject, counter.Tag))
-	_, r := new(counter.Op).Apply(c, now.Wall)
-	if s.liveValue(now, subject).Kind != keyspace.Missing {
-		r = counter.Result{NeedsProgram: true}
+// readCounter answers every operation of an Update as if it were a Get.
+func (s *shard) readCounter(now Instant, call *Call, results []Result) {
+	if s.liveValue(now, call.Subject).Kind != keyspace.Missing {
+		answerOps(call, results, counter.Result{NeedsProgram: true})
+		return
 	}
-	setCounters(results, r)
+
+	c, _ := s.loadCounter(now, slotKeyOf(call.Subject, counter.Tag))
+	get := counter.Op{Kind: counter.Get}
+	_, answer := get.Apply(c, now.Wall)
+	answerOps(call, results, answer)
 }
 
-func setCounters(results []Result, r counter.Result) {
-	for i := range results {
-		results[i].setCounter(r)
+// answerOps gives every operation of an Update the same answer.
+func answerOps(call *Call, results []Result, answer counter.Result) {
+	for i := range call.Counter {
+		call.Counter[i].Result = answer
+		results[i] = Result{Allowed: true}
 	}
 }
 
-// applyOps runs the operations of call on c, and returns what they leave.
+// applyOps runs the operations of an Update on c, answers them, and returns the state that they leave.
 func applyOps(now Instant, call *Call, results []Result, c counter.State) counter.State {
 	for i := range call.Counter {
-		var r counter.Result
-		c, r = call.Counter[i].Apply(c, now.Wall)
-		results[i].setCounter(r)
+		op := &call.Counter[i]
+		c, op.Result = op.Apply(c, now.Wall)
+		results[i] = Result{Allowed: true}
 	}
 	return c
 }
@@ -154,13 +159,4 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	}
 	s.markDirty(e)
 	return nil
-}
-
-// setCounter stores the answer to a counter operation in the fields of r, as
-// internal/counter/countercall reads them.
-func (r *Result) setCounter(c counter.Result) {
-	*r = Result{Allowed: c.Applied, Contended: c.NeedsProgram, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
-	if c.Existed {
-		r.NextUnit = 1
-	}
 }

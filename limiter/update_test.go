@@ -29,8 +29,9 @@ func counterTable(ops ...counter.Op) *limiter.Table {
 func readCounter(t *testing.T, table *limiter.Table, now limiter.Instant) counter.Result {
 	t.Helper()
 	results := make([]limiter.Result, 1)
-	testkit.Must(t, table.Do(now, countercall.Get(counterKey, limiter.ForCheck), results))
-	return countercall.Result(&results[0])
+	call := countercall.Get(counterKey, limiter.ForCheck)
+	testkit.Must(t, table.Do(now, call, results))
+	return call.Counter[0].Result
 }
 
 // setCounter returns a Set operation. ttl is in milliseconds, or counter.NoExpiry.

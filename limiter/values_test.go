@@ -69,7 +69,7 @@ func (v *valueTable) add(n int64) counter.Result {
 	call := countercall.New(limiter.OriginRedis, counterKey, []counter.Op{{Kind: counter.Add, Value: n}})
 	results := make([]limiter.Result, 1)
 	testkit.Must(v.t, v.Do(v.now, &call, results))
-	return countercall.Result(&results[0])
+	return call.Counter[0].Result
 }
 
 func intValue(n int64) keyspace.Value     { return keyspace.Value{Kind: keyspace.Integer, Int: n} }

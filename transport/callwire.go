@@ -171,7 +171,7 @@ type callBuffer struct {
 	call    limiter.Call
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
-	ops     [limiter.MaxCharges]counter.Op
+	ops     []counter.Op
 	// stamp and estimates are the memory of call.Stamp.
 	stamp     durable.Stamp
 	estimates [limiter.MaxCharges]int64

@@ -146,11 +146,16 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 		}
 		verdict := c.decide(&e, arrived)
 		results := c.results[:len(c.decoded.call.Charges)]
+		ops := c.decoded.call.Counter
 		program := c.decoded.call.Program
 		if verdict.Later != nil {
-			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results, program) {
+			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results, ops, program) {
+				// The deferred call keeps the memory that receives its outcome.
 				c.results = c.results[len(results):]
 				c.decoded.program = nil
+				if ops != nil {
+					c.decoded.ops = nil
+				}
 				continue
 			}
 			verdict = verdict.Later(0)
@@ -161,6 +166,7 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 				return err
 			}
 		}
+		packCounterResults(verdict, ops, results)
 		c.replies = appendOutcome(appendReply(c.replies, e.slot, c.downgrade(verdict, results), results), verdict, program)
 	}
 	if d.Bad {

@@ -3,6 +3,8 @@ package transport
 import (
 	"encoding/binary"
 	"math"
+	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/counter"
@@ -41,8 +43,10 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 	if n == 0 || n > countercall.MaxOps {
 		return false
 	}
-	for i := range s.ops[:n] {
+	s.ops = slices.Grow(s.ops[:0], n)[:n]
+	for i := range s.ops {
 		op := &s.ops[i]
+		op.Result = counter.Result{}
 		op.Kind = counter.Kind(d.Uint8())
 		op.Expiry.When = counter.When(d.Uint8())
 		flags, hasDatabase := d.Flagged()
@@ -60,7 +64,48 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 			return false
 		}
 	}
-	s.call = countercall.New(limiter.OriginRedis, subject, s.ops[:n])
+	s.call = countercall.New(limiter.OriginRedis, subject, s.ops)
 	s.call.Hold = hold
 	return s.decodePurpose(d)
+}
+
+// A reply does not name its operation, so the protocol sends each counter.Result in the fields of a
+// limiter.Result. Only the two functions below know which field stands for which.
+
+// packCounterResults overwrites the results of an Update with the wire form of its operations'
+// results. ops is empty for other calls.
+func packCounterResults(v Verdict, ops []counter.Op, results []limiter.Result) {
+	if v.Code != CodeOK {
+		return
+	}
+	for i := range ops {
+		r := &ops[i].Result
+		results[i] = limiter.Result{
+			Source:     results[i].Source,
+			Allowed:    r.Applied,
+			Contended:  r.NeedsProgram,
+			Limit:      r.Before,
+			Remaining:  r.Value,
+			ResetAfter: time.Duration(r.TTL),
+		}
+		if r.Existed {
+			results[i].NextUnit = 1
+		}
+	}
+}
+
+// unpackCounterResults reverses packCounterResults.
+func unpackCounterResults(ops []counter.Op, results []limiter.Result) {
+	for i := range min(len(ops), len(results)) {
+		packed := &results[i]
+		ops[i].Result = counter.Result{
+			Applied:      packed.Allowed,
+			NeedsProgram: packed.Contended,
+			Before:       packed.Limit,
+			Value:        packed.Remaining,
+			TTL:          int64(packed.ResetAfter),
+			Existed:      packed.NextUnit != 0,
+		}
+		results[i] = limiter.Result{Allowed: true, Source: packed.Source}
+	}
 }

@@ -47,16 +47,17 @@ func TestUpdateOnTheWire(t *testing.T) {
 func TestUpdateInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	want := counter.Result{Applied: true, Existed: true, Before: math.MinInt64, Value: -1, TTL: counter.NoExpiry}
-	answer := handlerFunc(func(_ *limiter.Call, results []limiter.Result) Code {
-		results[1] = countercall.Answer(want, limiter.SourceOwner)
+	answer := handlerFunc(func(call *limiter.Call, _ []limiter.Result) Code {
+		call.Counter[1].Result = want
 		return CodeOK
 	})
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		_, c := pair(t, ServerOptions{Handler: answer}, oldPeer(latest))
 		results := make([]limiter.Result, 2)
-		err := c.Do(t.Context(), time.Now().Add(time.Minute), sampleUpdate(), results)
-		if err != nil || countercall.Result(&results[1]) != want {
-			t.Errorf("protocol %d: %+v, %v", latest, results[1], err)
+		update := sampleUpdate()
+		err := c.Do(t.Context(), time.Now().Add(time.Minute), update, results)
+		if err != nil || update.Counter[1].Result != want {
+			t.Errorf("protocol %d: %+v, %v", latest, update.Counter[1].Result, err)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -26,7 +27,7 @@ const maxDeferred = 8192
 
 // deferReply starts a goroutine that calls later(left) and writes the reply. It reports false,
 // and does nothing, if too many calls are waiting.
-func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, program *keyspace.Program) bool {
+func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, ops []counter.Op, program *keyspace.Program) bool {
 	l := &c.deferred
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,6 +37,7 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	l.unresolved++
 	l.waiting.Go(func() {
 		verdict := c.downgrade(later(left), results)
+		packCounterResults(verdict, ops, results)
 		reply := appendOutcome(appendReply(nil, slot, verdict, results), verdict, program)
 		l.mu.Lock()
 		l.unresolved--

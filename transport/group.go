@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
@@ -37,6 +38,7 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 	p := &g.calls[len(g.calls)-1]
 	p.group = g
 	p.results = results
+	p.ops = call.Counter
 	p.program = call.Program
 	p.appliesUnkept = protocol < protocolV10 && call.Stamp != nil && (call.Op == limiter.Reset || call.Op == limiter.Settle)
 	encoded, err := encodeCall(g.encoded, call, protocol)
@@ -156,6 +158,10 @@ func (s *session) abandon(g *callGroup, err error) int {
 	unsent := notSent(err)
 	for i := range g.calls {
 		p := &g.calls[i]
+
+		// The caller will reuse its memory, so a late reply must not write there.
+		ops := p.ops
+		p.ops = nil
 		if p.program != nil {
 			p.program = new(keyspace.Program)
 		}
@@ -166,7 +172,8 @@ func (s *session) abandon(g *callGroup, err error) int {
 			p.progress = abandoned
 			p.err = unsent
 		case s.health.patience > 0:
-			p.late = &latecall.Error{Cause: err, Done: make(chan struct{}), Program: p.program}
+			p.ops = slices.Clone(ops)
+			p.late = &latecall.Error{Cause: err, Done: make(chan struct{}), Counter: p.ops, Program: p.program}
 			p.err = p.late
 		default:
 			p.progress = abandoned

@@ -11,7 +11,8 @@ type Handler interface {
 	// Handle decides call and fills results, which holds one zero value per charge. It may
 	// charge only if the verdict is CodeOK, CodeNotKept or CodeInDoubt. It runs in the connection's read
 	// loop, so it must not block. call and everything it points to are valid only until Handle
-	// returns; results and call.Program are valid until Handle or its verdict's Later returns.
+	// returns; results, call.Counter and call.Program, which receive the outcome, are valid until
+	// Handle or its verdict's Later returns.
 	Handle(call *limiter.Call, results []limiter.Result) Verdict
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -34,6 +35,8 @@ type pending struct {
 	call          []byte // encoded
 	sentAt        time.Duration
 	results       []limiter.Result // the caller's; must not be written once the call is abandoned
+	// ops receives the results of an Update. It is replaced when the caller leaves.
+	ops []counter.Op
 	// program receives the outcome of an Execute. It is replaced when the caller leaves.
 	program *keyspace.Program
 	err     error

@@ -65,8 +65,7 @@ func (r *reply) next(d *codec.Reader) error {
 	return nil
 }
 
-// The first byte of a result; 0 is a denial. Protocol 1 reads whatever is not
-// an admission as a denial.
+// The first byte of a result; 0 is a denial.
 const (
 	flagAllowed   = 1
 	flagContended = 2 // a denial that only open holds cause

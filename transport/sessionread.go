@@ -94,6 +94,7 @@ func (s *session) deliverReply(d *codec.Reader, r *reply, now time.Duration) err
 		p.finish(nil, ErrBroken)
 		return fmt.Errorf("%w: %d results for %d limits", errMalformed, len(r.results), charges)
 	default:
+		unpackCounterResults(p.ops, r.results)
 		p.finish(r.results, nil)
 	}
 	return nil

@@ -111,6 +111,10 @@ type Op struct {
 	// creating it, setting it or removing its expiry. Additions do not prolong that.
 	// 0 is [DefaultMaxLife]. See also [Forever].
 	MaxLife int64
+
+	// Result receives the answer when the Op is decided as part of a limiter.Call. So calls that run
+	// at the same time must not share an Op. [Op.Apply] neither reads nor sets it.
+	Result Result
 }
 
 // DefaultMaxLife is a day, in ms.

@@ -47,8 +47,7 @@ func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transp
 		late := chargesLate(call)
 		verdict.Later = func(within time.Duration) transport.Verdict { return awaitKept(kept, late, within) }
 	case h.awaitsLease(call, verdict):
-		call := latecall.Clone(call)
-		verdict.Later = func(within time.Duration) transport.Verdict { return h.hold(call, results, within) }
+		verdict.Later = h.holdLater(call, results)
 	}
 	return verdict
 }
@@ -58,6 +57,15 @@ func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transp
 func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 	return v.Code == transport.CodeElsewhere && v.Holder == "" && call.Purpose == limiter.ForCheck &&
 		h.Table.Has(ring.Partition(call.Subject.Point()))
+}
+
+// holdLater returns the deferred verdict of a call that waits for the ownership lease.
+func (h peerHandler) holdLater(call *limiter.Call, results []limiter.Result) transport.Later {
+	// The connection reuses the call's memory, except for the parts that receive the outcome. It
+	// encodes the reply from those, so the copy must share them.
+	held := latecall.Clone(call)
+	held.Counter = call.Counter
+	return func(within time.Duration) transport.Verdict { return h.hold(held, results, within) }
 }
 
 // hold retries a check until the ownership lease is renewed. Leases lapse when round trips are

@@ -17,7 +17,8 @@ type Buffer struct {
 	limits []limiter.Limit
 }
 
-// Copy returns a deep copy of call, which is valid until the next Copy.
+// Copy returns a deep copy of call, which is valid until the next Copy. The copy of an Update has
+// its own operations, so deciding it does not answer the original. A Program is shared.
 func (b *Buffer) Copy(call *limiter.Call) *limiter.Call {
 	charges := b.call.Charges[:0]
 	charges = append(charges, call.Charges...)

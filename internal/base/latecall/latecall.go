@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -38,6 +39,8 @@ type Error struct {
 	Done chan struct{}
 	// Results is the peer's decision, or nil if there is none.
 	Results []limiter.Result
+	// Counter is a copy of the operations of an Update. It has their results, if there are Results.
+	Counter []counter.Op
 	// Program has the outcome of an Execute, if there are Results.
 	Program *keyspace.Program
 	// Refused is set if the peer has certainly not charged the call.

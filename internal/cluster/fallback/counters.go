@@ -13,26 +13,31 @@ import (
 
 // update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
 func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool) {
+	for i := range results {
+		results[i] = limiter.Result{Allowed: true, Source: limiter.SourceShare}
+	}
 	if s.isValue(call.Subject) {
-		for i := range results {
-			results[i] = countercall.Answer(counter.Result{NeedsProgram: true}, limiter.SourceShare)
+		for i := range call.Counter {
+			call.Counter[i].Result = counter.Result{NeedsProgram: true}
 		}
 		return
 	}
+
 	s.noteUse(limiter.Take)
 	s.editCounter(call, func(local *counter.Local, now int64) {
 		for i := range call.Counter {
-			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, unsure), limiter.SourceShare)
+			op := &call.Counter[i]
+			op.Result = local.Apply(*op, now, unsure)
 		}
 	})
 }
 
 // undoUpdate is [Share.Undo] for an Update. Only additions need it: other operations can be
 // applied twice.
-func (s *Share) undoUpdate(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
+func (s *Share) undoUpdate(call *limiter.Call, asked limiter.Instant) {
 	s.editCounter(call, func(local *counter.Local, now int64) {
-		for i := range call.Counter {
-			local.Discount(call.Counter[i], countercall.Result(&results[i]), asked.Wall, now)
+		for _, op := range call.Counter {
+			local.Discount(op, op.Result, asked.Wall, now)
 		}
 	})
 }
@@ -48,7 +53,7 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 			return
 		}
 
-		local := s.loadCopy(now, subject)
+		local := s.loadCopyLocked(now, subject)
 		edit(&local, now.Wall)
 		switch {
 		case !local.Changed(): // a read leaves nothing to reconcile
@@ -61,32 +66,35 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 }
 
 // learnCounter updates this node's copy of a plain counter from an owner's or replica's answer.
-func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
-	if countercall.Result(answer).NeedsProgram {
+func (s *Share) learnCounter(subject limiter.Subject, theirs counter.Result) {
+	if theirs.NeedsProgram {
 		s.noteValue(subject)
 		return
 	}
+
 	l := s.pending
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := s.clock.Now()
-	theirs := countercall.Result(answer)
 	if local := l.accounts[subject].counter; local != nil {
 		local.Refresh(theirs, now.Wall)
 		return
 	}
 	if l.size >= maxPending { // the copy may have additions that nobody else knows
-		local := s.loadCopy(now, subject)
+		local := s.loadCopyLocked(now, subject)
 		local.Refresh(theirs, now.Wall)
 		theirs = local.Get(now.Wall)
 	}
 	s.storeCopy(now, limiter.OriginRedis, subject, theirs) // a copy keeps a higher origin
 }
 
-func (s *Share) loadCopy(now limiter.Instant, subject limiter.Subject) counter.Local {
-	var answer [1]limiter.Result
-	_ = s.table.Look(now, countercall.Get(subject, limiter.ForCheck), answer[:]) // the call is valid
-	return counter.NewLocal(countercall.Result(&answer[0]), now.Wall)
+// loadCopyLocked returns the copy of a counter that the share's table has. It needs the ledger's lock.
+func (s *Share) loadCopyLocked(now limiter.Instant, subject limiter.Subject) counter.Local {
+	get := s.pending.getOp[:]
+	call := countercall.New(limiter.OriginRedis, subject, get)
+	var results [1]limiter.Result
+	_ = s.table.Look(now, &call, results[:]) // the call is valid
+	return counter.NewLocal(get[0].Result, now.Wall)
 }
 
 // storeCopy keeps a counter's value. One without an expiry is kept only briefly, because the
@@ -110,8 +118,8 @@ func (s *Share) Updated(j *limiter.Job) {
 	}
 	for i := range j.Call.Counter {
 		op := &j.Call.Counter[i]
-		r := &j.Results[i]
-		if op.Kind != counter.Expire || countercall.Result(r).Existed || countercall.Result(r).NeedsProgram || j.Call.Purpose != limiter.ForCheck {
+		foundNothing := !op.Result.Existed && !op.Result.NeedsProgram
+		if op.Kind != counter.Expire || !foundNothing || j.Call.Purpose != limiter.ForCheck {
 			continue
 		}
 		if status := s.Status(); status.InUse || status.Pending > 0 {

@@ -20,10 +20,13 @@ func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
 // Spend decides call from a fraction of its limits, and records what it admits as pending
 // usage. left is a replica's answer to a peek, or nil if there is no replica. The share
 // admits no more than left allows, less what it has admitted already.
+//
+// For an Update with a left, the replica's answer is the Result of the call's first operation,
+// where [limiter.Table.Look] puts it.
 func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if call.Op == limiter.Update {
 		if left != nil {
-			s.learnCounter(call.Subject, &left[0])
+			s.learnCounter(call.Subject, call.Counter[0].Result)
 		}
 		s.update(call, results, false)
 		return nil

@@ -29,10 +29,11 @@ type estimate struct {
 	at   int64 // Instant.Mono
 }
 
-// Learn records a replica's answer to a peek, for the [Share.Do] that follows.
+// Learn records a replica's answer to a peek, for the [Share.Do] that follows. The answer to an
+// Update or Execute is in the call itself.
 func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	if call.Op == limiter.Update {
-		s.learnCounter(call.Subject, &left[0])
+		s.learnCounter(call.Subject, call.Counter[0].Result)
 		return
 	}
 	if call.Op == limiter.Execute {

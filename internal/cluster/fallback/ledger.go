@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -46,6 +47,8 @@ type ledger struct {
 	unapplied []*usageCall
 	// limits interns the limits that amounts point to.
 	limits map[limiter.Limit]*limiter.Limit
+	// getOp is the Get that reads the copy of a plain counter. Reusing it saves an allocation.
+	getOp [1]counter.Op
 	// open counts the accounts and the unanswered calls of each partition.
 	open [ring.Partitions]struct{ all, conserved int32 }
 	// conserved is the sum of open[p].conserved.

@@ -143,12 +143,13 @@ func (a *account) dropSlots(lease limiter.LeaseID, now int64) {
 }
 
 // Undo takes back what was charged for a call whose caller was told otherwise. results are the
-// answer that the caller did not get, and asked is when the call was made.
+// answer that the caller did not get, and asked is when the call was made. For an Update, that
+// answer must be in the call's operations.
 //
 // The slots of a concurrency lease stay, unless the call has an ID: without one, its caller releases them.
 func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
 	if call.Op == limiter.Update {
-		s.undoUpdate(call, results, asked)
+		s.undoUpdate(call, asked)
 		return
 	}
 	if !base.Charged(call, results) {

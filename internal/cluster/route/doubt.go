@@ -118,8 +118,7 @@ func (rt *retrier) explainDoubt(err error) error {
 func (rt *retrier) appliedInFull() bool {
 	call := rt.job.Call
 	result := &rt.job.Results[0]
-	tookEffect := call.Op == limiter.Update || result.Allowed
-	return result.Source.Whole() && call.Op != limiter.Hold && tookEffect
+	return result.Source.Whole() && call.Op != limiter.Hold && result.Allowed
 }
 
 // recognizesRepeat reports whether all attempts count as one, because the owner recognizes a
@@ -158,6 +157,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		if onlyPooled && late.Results[0].Source != limiter.SourceShare {
 			return
 		}
+		copy(call.Counter, late.Counter) // an Update is undone by what this attempt has added
 		r.share.Undo(call, late.Results, asked)
 
 		// A hold or a token loan that nobody will use keeps units from other calls until it expires.

@@ -20,6 +20,7 @@ const hedgeFor = 10 * time.Second
 // Share is this node's fraction of each limit that stays available while its owner is unreachable.
 type Share interface {
 	// DoFrom decides call from the share, admitting no more than what remains in left.
+	// For an Update, the replica's answer is the Result of the call's first operation.
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	// Learn limits the share to left, a replica's answer to the peek of a call that the failure mode
 	// is about to decide.
@@ -70,7 +71,11 @@ func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string
 // counters. It is used when the holder may not decide; refusal is the holder's answer.
 func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
 	if r.sharable(j.Call) && !j.Call.Tentative {
-		if left := r.estimate(ctx, deadline, holder, peekOf(j.Call)); left != nil {
+		peek := peekOf(j.Call)
+		if left := r.estimate(ctx, deadline, holder, peek); left != nil {
+			if j.Call.Op == limiter.Update {
+				j.Call.Counter[0].Result = peek.Counter[0].Result // the value that the share counts on from
+			}
 			return r.share.DoFrom(j.Call, j.Results, left)
 		}
 	}

@@ -234,6 +234,7 @@ func (rt *retrier) lateOutcome(i int) error {
 		switch {
 		case late.Results != nil:
 			copy(rt.job.Results, late.Results)
+			copy(rt.job.Call.Counter, late.Counter)
 			if p := rt.job.Call.Program; p != nil {
 				p.Status = late.Program.Status
 				p.Reply = late.Program.Reply

@@ -26,7 +26,7 @@ func placeholdersOf(o limiter.Origin) []limiter.Charge {
 }
 
 // New returns the call that runs 1 to [MaxOps] operations on the counter of subject. Any origin
-// but Envoy means Redis.
+// but Envoy means Redis. Deciding the call sets the Result of each element of ops.
 func New(o limiter.Origin, subject limiter.Subject, ops []counter.Op) limiter.Call {
 	n := len(ops)
 	return limiter.Call{Op: limiter.Update, Subject: subject, Counter: ops, Charges: placeholders[max(o, limiter.OriginRedis)][:n:n]}
@@ -37,25 +37,14 @@ func Execute(tag uint64, p *keyspace.Program) limiter.Call {
 	return limiter.Call{Op: limiter.Execute, Subject: limiter.Subject{Lo: tag}, Program: p, Charges: placeholders[limiter.OriginRedis][:1:1]}
 }
 
-var get = []counter.Op{{Kind: counter.Get}}
-
-// Get returns the call that reads the counter of subject.
+// Get returns the call that reads the counter of subject. Its answer is in Counter[0].Result.
 func Get(subject limiter.Subject, purpose limiter.Purpose) *limiter.Call {
-	call := New(limiter.OriginRedis, subject, get)
-	call.Purpose = purpose
-	return &call
-}
-
-// Result unpacks the result of an operation.
-func Result(r *limiter.Result) counter.Result {
-	return counter.Result{Applied: r.Allowed, Existed: r.NextUnit != 0, Before: r.Limit, Value: r.Remaining, TTL: int64(r.ResetAfter), NeedsProgram: r.Contended}
-}
-
-// Answer packs the result of an operation, as a limiter.Table does.
-func Answer(c counter.Result, source limiter.Source) limiter.Result {
-	r := limiter.Result{Allowed: c.Applied, Contended: c.NeedsProgram, Source: source, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
-	if c.Existed {
-		r.NextUnit = 1
+	var get struct { // one allocation for both
+		call limiter.Call
+		ops  [1]counter.Op
 	}
-	return r
+	get.ops[0].Kind = counter.Get
+	get.call = New(limiter.OriginRedis, subject, get.ops[:])
+	get.call.Purpose = purpose
+	return &get.call
 }

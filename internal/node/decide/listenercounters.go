@@ -27,9 +27,9 @@ const MinCountWait = 500 * time.Millisecond
 type Command struct {
 	// Key is from [Engine.Key].
 	Key limiter.Subject
-	Op  counter.Op
+	// Op is the operation. [Engine.Count] sets its Result.
+	counter.Op
 
-	Result counter.Result
 	// Source is SourceOwner, SourceStandby, or SourceShare if a node counted by itself.
 	Source limiter.Source
 	// Err means that there is no Result: limiter.ErrFull if no room is left for a new counter,
@@ -152,7 +152,7 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		}
 		for n, i := range r.indexes[k] {
 			c := &commands[i]
-			c.Result = countercall.Result(&j.Results[n])
+			c.Result = j.Call.Counter[n].Result
 			c.Source = j.Results[n].Source
 			c.Err = j.Err
 		}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+	"github.com/murmurate/murmurate/transport"
+)
+
+func TestHeldUpdateReceivesItsResult(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
+		h := peerHandler{Owner: owner, Table: table}
+		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
+		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
+
+		later := h.holdLater(&call, make([]limiter.Result, 1))
+		verdict := later(time.Second)
+		if verdict.Code != transport.CodeOK || ops[0].Result.Value != 3 {
+			t.Errorf("code %v, result %+v; want the value 3", verdict.Code, ops[0].Result)
+		}
+	})
+}
