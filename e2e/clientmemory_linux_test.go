@@ -84,7 +84,8 @@ func unfinishedStreams(path string, streams, size int) func(net.Conn) {
 					}
 				}
 				frames.WriteData(id, false, piece)
-				windows[0], windows[id] = windows[0]-len(piece), windows[id]-len(piece)
+				windows[0] -= len(piece)
+				windows[id] -= len(piece)
 			}
 		}
 	}

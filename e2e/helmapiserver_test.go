@@ -160,16 +160,19 @@ func firstPod(workload kubeValue) kubeValue {
 	text, _ := json.Marshal(workload.at("spec", "template").v)
 	json.Unmarshal(text, &pod.v)
 	name := workload.at("metadata", "name").String()
-	pod.fields()["apiVersion"], pod.fields()["kind"] = "v1", "Pod"
+	pod.fields()["apiVersion"] = "v1"
+	pod.fields()["kind"] = "Pod"
 	metadata := pod.at("metadata").fields()
 	spec := pod.at("spec").fields()
-	metadata["name"], metadata["namespace"] = name+"-0", workload.at("metadata", "namespace").v
+	metadata["name"] = name + "-0"
+	metadata["namespace"] = workload.at("metadata", "namespace").v
 	for _, claim := range workload.at("spec", "volumeClaimTemplates").list() {
 		volume := claim.at("metadata", "name").String()
 		spec["volumes"] = append(spec["volumes"].([]any), map[string]any{
 			"name": volume, "persistentVolumeClaim": map[string]any{"claimName": volume + "-" + name + "-0"},
 		})
-		spec["hostname"], spec["subdomain"] = name+"-0", workload.at("spec", "serviceName").v
+		spec["hostname"] = name + "-0"
+		spec["subdomain"] = workload.at("spec", "serviceName").v
 		pod.at("metadata", "labels").fields()["controller-revision-hash"] = name + "-0123456789"
 	}
 	return pod

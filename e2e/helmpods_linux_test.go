@@ -85,9 +85,10 @@ func TestDeployHelmDeployment(t *testing.T) {
 	pods[0].eventually("learn a peer's zone", func() bool { return strings.Contains(pods[0].said(), "zone=zone-2") })
 	pods[0].exec("/murmurate", "config", "validate")
 	pods[0].exec("/murmurate", "reset", "other", "--policy", "api")
-	if response, err := client.Post("http://"+pods[0].http+"/v1/reset", "application/json", strings.NewReader(`{"policy":"api","all":true}`)); err != nil {
-		t.Fatal(err)
-	} else if response.Body.Close(); response.StatusCode != http.StatusUnauthorized {
+	response, err := client.Post("http://"+pods[0].http+"/v1/reset", "application/json", strings.NewReader(`{"policy":"api","all":true}`))
+	testkit.Must(t, err)
+	response.Body.Close()
+	if response.StatusCode != http.StatusUnauthorized {
 		t.Errorf("a reset without the admin token got %s", response.Status)
 	}
 

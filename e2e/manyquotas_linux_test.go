@@ -220,8 +220,11 @@ func (c *quotaCluster) during(via []*node, change func()) (q quotaTraffic) {
 			q.slowest = max(q.slowest, time.Since(began))
 			if a.Allowed {
 				c.used[key].Add(1)
-			} else if q.failed++; began.After(q.lastFailure) {
-				q.lastFailure = began
+			} else {
+				q.failed++
+				if began.After(q.lastFailure) {
+					q.lastFailure = began
+				}
 			}
 		})
 	})

@@ -44,7 +44,8 @@ func startMonitored(t *testing.T, speedup time.Duration, env ...string) *monitor
 	c := &monitoredCluster{}
 	gossip := []string{lastingAddr(t), lastingAddr(t), lastingAddr(t)}
 	for i := range gossip {
-		c.addrs, c.configs = append(c.addrs, lastingAddr(t)), append(c.configs, written(t, monitoredConfig))
+		c.addrs = append(c.addrs, lastingAddr(t))
+		c.configs = append(c.configs, written(t, monitoredConfig))
 		c.setups = append(c.setups, setup{
 			name: fmt.Sprint("n", i+1),
 			env:  append([]string{"MURMURATE_NODE_DATA_DIR=" + t.TempDir()}, env...),

@@ -69,7 +69,10 @@ func TestCertificateUnderLoad(t *testing.T) {
 		pool.AppendCertsFromPEM(cert)
 		return map[string]string{"tls.crt": string(cert), "tls.key": string(key)}
 	}
-	first, second, third := secret(1), secret(2), secret(3) // the pool is complete before it is read
+	// Create all three now, so that the pool is complete before it is read.
+	first := secret(1)
+	second := secret(2)
+	third := secret(3)
 	volume := mount(t, first)
 	n := start(t, setup{name: "n1", env: []string{
 		"MURMURATE_HTTP_TLS_CERT=" + volume.file("tls.crt"), "MURMURATE_HTTP_TLS_KEY=" + volume.file("tls.key"),

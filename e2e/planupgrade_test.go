@@ -130,7 +130,8 @@ func newPlanUpgrade(t *testing.T, old string) *planUpgrade {
 	dirs := map[string]string{"n1": t.TempDir(), "n2": t.TempDir(), "n3": t.TempDir()}
 	u.fleet = newFleet(t, len(dirs), func(name string) setup {
 		s := configs[u.binary]
-		s.program, s.args = u.binary, append(slices.Clone(s.args), "--data-dir", dirs[name])
+		s.program = u.binary
+		s.args = append(slices.Clone(s.args), "--data-dir", dirs[name])
 		return s
 	})
 	for _, kind := range planKinds {

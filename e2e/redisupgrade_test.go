@@ -142,7 +142,8 @@ func testScriptsBesideOldNodes(u *redisUpgrade) {
 		u.t.Errorf("a script on a tagged key: %v", err)
 	}
 
-	keys, ran := numbered(2000), 0 // enough for many partitions to hold both kinds
+	keys := numbered(2000) // enough for many partitions to hold both kinds
+	ran := 0
 	sha := testkit.Value(clients[2].ScriptLoad(ctx, script).Result())
 	for _, key := range keys {
 		if err := clients[2].EvalSha(ctx, sha, []string{"hash:" + key}).Err(); err == nil {

@@ -149,7 +149,8 @@ func TestThrottledPastTheDeadline(t *testing.T) {
 				late := 0
 				for _, key := range c.keyOfEach(p) {
 					got := c.ask(c.Nodes(), p, slices.Repeat([]string{key}, 61), 1, time.Second)
-					admitted[key], late = got.admitted, late+got.errors
+					admitted[key] = got.admitted
+					late += got.errors
 				}
 				c.require(late > 0, "%d calls missed the deadline, want some", late)
 				c.requireCharged(p, admitted)

@@ -42,7 +42,8 @@ func TestRestoreRefusesImpossibleRecords(t *testing.T) {
 		}
 		ending := func(created, end time.Duration) change {
 			return func(m *backupfile.Manifest, c *limiter.WindowCount) {
-				m.Created, c.End = m.Created.Add(created), m.Created.Add(end).UnixNano()
+				c.End = m.Created.Add(end).UnixNano()
+				m.Created = m.Created.Add(created)
 			}
 		}
 		value := func(text string) change {

@@ -22,7 +22,8 @@ func BenchmarkCheckDurable(b *testing.B) {
 	}
 	node := start(b, murmurate.Options{Alone: true, DataDir: b.TempDir(), Policies: policies(b,
 		quota("plain", 1_000_000, false), quota("durable", 1_000_000, true))})
-	list, used := keys(1_000_000), 0 // each of them is used up once
+	list := keys(1_000_000) // each of them is used up once
+	used := 0
 	for _, width := range []int{1, 64} {
 		for _, name := range []string{"plain", "durable"} {
 			b.Run(map[int]string{1: "one caller", 64: "64 callers"}[width]+"/"+name, func(b *testing.B) {

@@ -162,7 +162,8 @@ func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 
 // If a caller leaves between two policies, the first one's hold in a share must not deny others.
 func TestCancelledCheckEndsItsHoldInAShare(t *testing.T) {
-	narrow, broad := apiOf(1), apiOf(1000) // one forgotten hold uses up narrow
+	narrow := apiOf(1) // one forgotten hold uses up narrow
+	broad := apiOf(1000)
 	narrow.Name = "narrow"
 	broad.Name = "broad"
 	runMonitored(t, 3, withPolicies(narrow, broad), func(t *testing.T, c *monitored) {

@@ -269,10 +269,12 @@ func TestLayersAgainstAModel(t *testing.T) {
 				var err error
 				switch random.IntN(8) {
 				case 0:
-					*layer, *base = modelOverride{}, modelOverride{Override: effect()}
+					*layer = modelOverride{}
+					*base = modelOverride{Override: effect()}
 					_, err = n.SetTargetOverride(targets[i], base.Override, 0)
 				case 1, 2:
-					*layer, *base = modelOverride{}, modelOverride{effect(), time.Now().Add(life)}
+					*layer = modelOverride{}
+					*base = modelOverride{effect(), time.Now().Add(life)}
 					_, err = n.SetTargetOverride(targets[i], base.Override, life)
 				case 3, 4, 5:
 					*layer = modelOverride{layerOf(effect()), time.Now().Add(life)}

@@ -79,7 +79,8 @@ func (c *planCluster) first() *testcluster.Node { return c.Nodes()[0] }
 
 // stranger returns the owner of a key, and another node.
 func (c *planCluster) stranger(policyName, key string) (owner string, other *testcluster.Node) {
-	owner, nodes := testkit.Value(c.first().OwnerOf(policyName, key)), c.Nodes()
+	owner = testkit.Value(c.first().OwnerOf(policyName, key))
+	nodes := c.Nodes()
 	return owner, nodes[slices.IndexFunc(nodes, func(n *testcluster.Node) bool { return n.Name() != owner })]
 }
 

@@ -54,7 +54,8 @@ func appendWord(t *testing.T, n *testcluster.Node, key limiter.Subject, word str
 func TestParallelProgramsAreAtomic(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
-		key, padding := counterKey(c.Node("n1"), 0), strings.Repeat("x", 5000) // the log ends near the size limit
+		key := counterKey(c.Node("n1"), 0)
+		padding := strings.Repeat("x", 5000) // the log ends near the size limit
 		var (
 			calls  sync.WaitGroup
 			places [logLimit]int

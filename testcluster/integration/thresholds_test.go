@@ -166,7 +166,8 @@ func TestSlowCallbackDelaysNoCheck(t *testing.T) {
 		wantValue(t, "calls before Close returned", calls, 20_001)
 		wantValue(t, "warnings", len(log.Lines("OnThreshold is too slow")), 1)
 	}, func(o *testcluster.Options) {
-		o.Logger, o.OnThreshold = log.Logger(), func(policy.ThresholdEvent) {
+		o.Logger = log.Logger()
+		o.OnThreshold = func(policy.ThresholdEvent) {
 			<-resume
 			calls++
 		}

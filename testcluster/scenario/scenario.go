@@ -66,7 +66,8 @@ func Parse(name, text string) (*Scenario, error) {
 func (l *line) parse() error {
 	code := l.text
 	if i := commentAt(code); i >= 0 {
-		code, l.comment = code[:i], code[i:]
+		l.comment = code[i:]
+		code = code[:i]
 	}
 	var expect string
 	l.command, expect, l.expects = strings.Cut(code, arrow)

@@ -29,7 +29,8 @@ type conn struct {
 func (n *Network) connect(from *Host, to *listener, owner *Transport) (near, far *conn) {
 	there := newFlow(n, from.addr, to.host.addr)
 	back := newFlow(n, to.host.addr, from.addr)
-	there.back, back.back = back, there
+	there.back = back
+	back.back = there
 	s := &stream{}
 	near = &conn{stream: s, host: from, owner: owner, local: netip.AddrPortFrom(from.addr, from.nextPort()), remote: to.addr, in: back, out: there}
 	far = &conn{stream: s, host: to.host, owner: to.owner, local: near.remote, remote: near.local, in: there, out: back}

@@ -226,7 +226,8 @@ func (f *flow) nextWakeup() time.Time {
 // dropInFlight discards the segments that have not arrived yet.
 func (f *flow) dropInFlight() {
 	f.deliverDue(time.Now())
-	f.inFlight, f.unread = nil, f.arrived.len()
+	f.inFlight = nil
+	f.unread = f.arrived.len()
 }
 
 // reset aborts the flow, as a firewall does. Both ends get ECONNRESET.
