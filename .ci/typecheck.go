@@ -1,11 +1,12 @@
-// Typecheck reports the compile errors that the module has on the architectures in its arguments,
-// and calls that need a 64-bit alignment which 32-bit platforms do not give. It takes seconds,
-// while a cross build takes minutes to compile the standard library and the dependencies.
+// Typecheck reports the compile errors that the module has on the platforms in its arguments, such
+// as linux/386, and calls that need a 64-bit alignment which 32-bit platforms do not give. It takes
+// seconds, while a cross build takes minutes to compile the standard library and the dependencies.
 package main
 
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -17,6 +18,8 @@ import (
 	"path/filepath"
 	"strings"
 )
+
+var withTests = flag.Bool("tests", false, "also check the test files")
 
 // listed is a package as "go list" describes it.
 type listed struct {
@@ -32,13 +35,19 @@ func (f importer) Import(path string) (*types.Package, error) { return f(path) }
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 2 {
-		log.Fatal("usage: go run .ci/typecheck.go GOARCH...")
+	flag.Parse()
+	if flag.NArg() == 0 {
+		log.Fatal("usage: go run .ci/typecheck.go [-tests] GOOS/GOARCH...")
 	}
+
 	failed := false
-	for _, arch := range os.Args[1:] {
-		check(arch, func(err error) {
-			log.Printf("%s: %v", arch, err)
+	for _, platform := range flag.Args() {
+		system, arch, ok := strings.Cut(platform, "/")
+		if !ok {
+			log.Fatalf("%q is not a platform such as linux/386", platform)
+		}
+		check(system, arch, func(err error) {
+			log.Printf("%s: %v", platform, err)
 			failed = true
 		})
 	}
@@ -47,9 +56,10 @@ func main() {
 	}
 }
 
-func check(arch string, report func(error)) {
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", "./...")
-	list.Env = append(os.Environ(), "GOARCH="+arch, "CGO_ENABLED=0")
+func check(system, arch string, report func(error)) {
+	list := exec.Command("go", "list", "-deps", fmt.Sprint("-test=", *withTests),
+		"-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", "./...")
+	list.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
@@ -62,14 +72,16 @@ func check(arch string, report func(error)) {
 		if err := packages.Decode(&p); err != nil {
 			log.Fatal(err)
 		}
-		if checked[p.ImportPath] != nil {
+		isGeneratedTestMain := strings.HasSuffix(p.ImportPath, ".test")
+		if isGeneratedTestMain || checked[p.ImportPath] != nil {
 			continue
 		}
 		config := types.Config{
 			Sizes: types.SizesFor("gc", arch), IgnoreFuncBodies: p.DepOnly, Error: report,
 			Importer: importer(func(path string) (*types.Package, error) {
-				if vendored, ok := p.ImportMap[path]; ok {
-					path = vendored
+				// The map leads to a vendored package, or to one that includes its test files.
+				if actual, ok := p.ImportMap[path]; ok {
+					path = actual
 				}
 				return checked[path], nil
 			}),

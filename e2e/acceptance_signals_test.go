@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -76,8 +75,8 @@ func TestAcceptanceLeaveAfterStall(t *testing.T) {
 			runTrial(t, trialOptions{size: 3}, func(c *trial) {
 				spent := c.spend("daily", 300, trialLimit)
 				for _, peer := range []*node{c.nodes[0], c.nodes[2]} {
-					peer.signal(syscall.SIGSTOP)
-					time.AfterFunc(500*time.Millisecond, func() { _ = peer.cmd.Process.Signal(syscall.SIGCONT) })
+					peer.signal(sigStop)
+					time.AfterFunc(500*time.Millisecond, func() { _ = peer.cmd.Process.Signal(sigCont) })
 				}
 				time.Sleep(leaveAt)
 				c.end(c.nodes[1])

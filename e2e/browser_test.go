@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -85,7 +84,7 @@ func (s *site) run(t *testing.T, calls []browserFetch) {
 	cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CONFIG_HOME="+dir, "XDG_CACHE_HOME="+dir)
 	cmd.Stderr = &log
 	cmd.WaitDelay = patience
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	useOwnProcessGroup(cmd)
 	s.calls <- calls
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -95,7 +94,7 @@ func (s *site) run(t *testing.T, calls []browserFetch) {
 	case seen = <-s.seen:
 	case <-time.After(4 * patience):
 	}
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // with its helper processes
+	killProcessGroup(cmd) // with its helper processes
 	_ = cmd.Wait()
 	if len(seen) != len(calls) {
 		t.Fatalf("the script reported %d of %d calls; Chromium said:\n%s", len(seen), len(calls), &log)

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -42,7 +41,7 @@ func retryAtAnotherNode(t *testing.T, afterPause bool) {
 		}
 	}
 	impatient := &http.Client{Timeout: 300 * time.Millisecond, Transport: client.Transport}
-	paused.signal(syscall.SIGSTOP)
+	paused.signal(sigStop)
 	time.Sleep(100 * time.Millisecond) // until all its threads have stopped
 	var running sync.WaitGroup
 	for _, u := range all {
@@ -56,7 +55,7 @@ func retryAtAnotherNode(t *testing.T, afterPause bool) {
 	}
 	running.Wait()
 	if afterPause {
-		paused.signal(syscall.SIGCONT)
+		paused.signal(sigCont)
 		time.Sleep(time.Second)
 	}
 	for _, u := range all {
@@ -69,7 +68,7 @@ func retryAtAnotherNode(t *testing.T, afterPause bool) {
 		})
 	}
 	running.Wait()
-	paused.signal(syscall.SIGCONT)
+	paused.signal(sigCont)
 	c.agree()
 
 	groups := make(map[string]*callers)

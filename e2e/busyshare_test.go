@@ -3,7 +3,6 @@ package e2e
 import (
 	"net/http"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -32,10 +31,10 @@ func TestBusyTwoNodesShare(t *testing.T) {
 	})
 	t.Run("falls silent", func(t *testing.T) {
 		c, g := twoNodesWithUsage(t)
-		c.nodes[0].signal(syscall.SIGSTOP)
+		c.nodes[0].signal(sigStop)
 		time.Sleep(time.Second)
 		g.takeEach(c, c.nodes[1], 60, 50)
-		c.nodes[0].signal(syscall.SIGCONT)
+		c.nodes[0].signal(sigCont)
 		c.agree()
 		c.requireCharged(g)
 	})

@@ -76,9 +76,9 @@ func (c *chaos) stall(d time.Duration) {
 	p.stalled = true
 	c.mu.Unlock()
 	c.markOnset()
-	p.signal(syscall.SIGSTOP)
+	p.signal(sigStop)
 	time.Sleep(d)
-	p.signal(syscall.SIGCONT)
+	p.signal(sigCont)
 	c.mu.Lock()
 	p.stalled = false
 	p.resumed = time.Now()

@@ -22,7 +22,7 @@ func TestLongFailover(t *testing.T) {
 	long(t)
 	const rounds = 15 // the phase of the heartbeats moves a round by up to 50 ms
 	results := make(map[string][]failover)
-	for fault, signal := range map[string]syscall.Signal{"hung": syscall.SIGSTOP, "killed": syscall.SIGKILL} {
+	for fault, signal := range map[string]syscall.Signal{"hung": sigStop, "killed": syscall.SIGKILL} {
 		for range rounds {
 			t.Run(fault, func(t *testing.T) {
 				for asker, f := range measureFailover(t, signal) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -172,9 +171,9 @@ func TestLongStop(t *testing.T) {
 	load := &traffic{perSecond: 500, keys: numbered(200), body: `{"policy":"stop","key":%q}`}
 	load.start(t, others...)
 	time.Sleep(3 * time.Second) // before, during and after
-	stopped.signal(syscall.SIGSTOP)
+	stopped.signal(sigStop)
 	time.Sleep(10 * time.Second)
-	stopped.signal(syscall.SIGCONT)
+	stopped.signal(sigCont)
 	time.Sleep(5 * time.Second)
 	got := load.end()
 	f.agree()

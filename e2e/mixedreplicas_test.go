@@ -56,8 +56,8 @@ func TestDeployReplicasBesideTheLastRelease(t *testing.T) {
 					f.begin("n3")
 				case step%400 == 0:
 					stalled := f.nodes[random.IntN(len(f.nodes))]
-					stalled.signal(syscall.SIGSTOP)
-					time.AfterFunc(60*time.Millisecond, func() { stalled.signal(syscall.SIGCONT) })
+					stalled.signal(sigStop)
+					time.AfterFunc(60*time.Millisecond, func() { stalled.signal(sigCont) })
 				}
 			}
 			f.agree()

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -50,9 +49,9 @@ func throttleWithSeed(t *testing.T, seed uint64, nodes ...*node) (stop func()) {
 				}
 				pause := least + upTo(most-least)
 				began := time.Now()
-				_ = n.cmd.Process.Signal(syscall.SIGSTOP) // fails only if the node has ended
+				_ = n.cmd.Process.Signal(sigStop) // fails only if the node has ended
 				time.Sleep(pause)
-				_ = n.cmd.Process.Signal(syscall.SIGCONT)
+				_ = n.cmd.Process.Signal(sigCont)
 				runs = period - pause
 				longest[i] = max(longest[i], time.Since(began))
 			}

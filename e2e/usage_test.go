@@ -185,12 +185,12 @@ func (c *billingCluster) killAll() {
 func (c *billingCluster) stallUntil(until time.Time) {
 	holder := c.nodes[0]
 	others := c.nodes[1:]
-	signalAll(others, syscall.SIGSTOP)
+	signalAll(others, sigStop)
 	time.Sleep(faultLead + time.Second)
-	holder.signal(syscall.SIGSTOP)
-	signalAll(others, syscall.SIGCONT)
+	holder.signal(sigStop)
+	signalAll(others, sigCont)
 	time.Sleep(time.Until(until))
-	holder.signal(syscall.SIGCONT)
+	holder.signal(sigCont)
 }
 
 func signalAll(nodes []*node, s syscall.Signal) {

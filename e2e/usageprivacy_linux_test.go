@@ -75,12 +75,12 @@ func TestOnlyStoredKeysReachDisksAndPeers(t *testing.T) {
 	}
 	searchFiles("after the calls")
 
-	signalAll(c.nodes[1:], syscall.SIGSTOP)
+	signalAll(c.nodes[1:], sigStop)
 	for policy, prefix := range prefixes {
 		c.chargeShare(c.nodes[0], policy, keysLike(prefix+"-shared"))
 	}
 	searchFiles("while a share has usage")
-	signalAll(c.nodes[1:], syscall.SIGCONT)
+	signalAll(c.nodes[1:], sigCont)
 	c.agree()
 	for policy, prefix := range prefixes {
 		c.awaitHistory(c.nodes[1], policy, keysLike(prefix+"-shared"))
@@ -138,21 +138,21 @@ func eraseAndSearch(t *testing.T, oneIsDown bool) {
 	others := []*node{first, second}
 
 	// These keys are erased after the share has delivered their usage.
-	signalAll(others, syscall.SIGSTOP)
+	signalAll(others, sigStop)
 	c.chargeShare(holder, "stored", shared)
 	c.requireInFiles(holder, shared)
-	signalAll(others, syscall.SIGCONT)
+	signalAll(others, sigCont)
 	c.agree()
 	c.awaitHistory(first, "stored", slices.Concat(moved, shared))
 
 	// These are erased before it can, and must not come back with that usage.
-	signalAll(others, syscall.SIGSTOP)
+	signalAll(others, sigStop)
 	c.chargeShare(holder, "stored", pending)
 	c.requireInFiles(holder, pending)
-	holder.signal(syscall.SIGSTOP)
-	signalAll(others, syscall.SIGCONT)
+	holder.signal(sigStop)
+	signalAll(others, sigCont)
 	c.erase(first, pending)
-	holder.signal(syscall.SIGCONT)
+	holder.signal(sigCont)
 	c.agree()
 
 	if oneIsDown {
