@@ -37,7 +37,12 @@ func Build(ids []string) (*Ring, error) {
 		return nil, errors.New("a member's id must not be empty")
 	}
 	r := &Ring{members: members, owned: make([]int, len(members))}
-	if len(members) > 0 {
+	switch {
+	case len(members) == 1:
+		// Every node starts with a ring of itself. That needs no hashing, because
+		// each entry of r.owners is already 0, the index of the only member.
+		r.owned[0] = Partitions
+	case len(members) > 1:
 		if err := r.assign(); err != nil {
 			return nil, fmt.Errorf("assign partitions to %d members: %w", len(members), err)
 		}

@@ -100,6 +100,13 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
+func TestOnlyMemberOwnsEverything(t *testing.T) {
+	t.Parallel()
+	if got := build(t, ids(1)).Owned(0); got != 1 {
+		t.Errorf("Owned(0) = %v, want 1", got)
+	}
+}
+
 func TestRingWithoutMembers(t *testing.T) {
 	t.Parallel()
 	r := build(t, nil)
