@@ -15,7 +15,10 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.TuneForClusters()
+	testkit.Main(m)
+}
 
 // virtual marks a test that runs in a bubble.
 func virtual(t *testing.T) {

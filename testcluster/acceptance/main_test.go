@@ -22,7 +22,13 @@ import (
 
 var long = flag.Bool("long", false, "also run the tests that take minutes")
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if !*long { // the largest clusters need the memory
+		testkit.TuneForClusters()
+	}
+	testkit.Main(m)
+}
 
 // expensive skips a test unless -long is set.
 func expensive(t *testing.T) {

@@ -16,7 +16,10 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.TuneForClusters()
+	testkit.Main(m)
+}
 
 // patience bounds every wait for something that must happen in the end.
 const patience = testkit.Timeout

@@ -18,7 +18,13 @@ var (
 	file   = flag.String("file", "", "a scenario to play instead of those in testdata")
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if !*mutations { // TestMutations runs programs from t.TempDir, which /dev/shm may forbid
+		testkit.TuneForClusters()
+	}
+	testkit.Main(m)
+}
 
 // virtual skips tests in bubbles under the race detector, which is too slow
 // for whole clusters.

@@ -1,0 +1,39 @@
+package testkit
+
+import (
+	"flag"
+	"os"
+	"runtime/debug"
+
+	"github.com/murmurate/murmurate/internal/base/race"
+)
+
+// clusterGCPercent trades memory for time. A cluster that forms allocates many times what it keeps.
+const clusterGCPercent = 300
+
+// TuneForClusters makes it cheaper to run many clusters on virtual time. Call it from TestMain.
+//
+// It collects garbage less often, unless GOGC is set. It also puts t.TempDir in memory where it
+// can, unless GOTMPDIR is set. Syncing a real disk takes no virtual time, and does not affect
+// what a simulated crash leaves behind.
+//
+// It does nothing for benchmarks, which must measure real costs, or under the race detector, for
+// which a slow disk gives more interleavings.
+func TuneForClusters() {
+	flag.Parse()
+	benchmarking := flag.Lookup("test.bench").Value.String() != ""
+	if benchmarking || race.Enabled {
+		return
+	}
+
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(clusterGCPercent)
+	}
+
+	dir := memoryDir()
+	if dir != "" && os.Getenv("GOTMPDIR") == "" {
+		if err := os.Setenv("GOTMPDIR", dir); err != nil {
+			panic(err)
+		}
+	}
+}
