@@ -14,3 +14,11 @@ func deployment(t *testing.T) {
 		t.Skip("set E2E_DEPLOY to run")
 	}
 }
+
+// untimedDeployment is deployment for a test that only runs tools to completion, so that a busy
+// machine cannot make it fail. Such tests run in parallel, after the other TestDeploy tests.
+func untimedDeployment(t *testing.T) {
+	t.Helper()
+	deployment(t)
+	t.Parallel()
+}

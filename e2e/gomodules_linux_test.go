@@ -52,7 +52,7 @@ func (o gitOrigin) goCommand(dir string, args ...string) *exec.Cmd {
 
 // Every committed module can be added to a user's module, where its replace directive has no effect.
 func TestDeployGoGet(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	origin := newGitOrigin(t)
 	pattern := "contrib/*/go.mod"
 	if os.Getenv("E2E_LONG") != "" {

@@ -31,6 +31,9 @@ const patience = testkit.Timeout
 // program is the binary under test: built from this tree, unless E2E_PROGRAM names another.
 var program string
 
+// buildDir holds the binaries that tests share. It is removed after the last test.
+var buildDir string
+
 func TestMain(m *testing.M) {
 	if seed := os.Getenv(holderJoins); seed != "" { // see TestKilledHolder
 		os.Exit(holdSlot(seed))
@@ -45,6 +48,7 @@ func build(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
+	buildDir = dir
 	program = os.Getenv("E2E_PROGRAM")
 	if program != "" {
 		return m.Run()

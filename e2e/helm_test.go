@@ -18,7 +18,7 @@ import (
 )
 
 func TestDeployHelmLint(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	for _, values := range []string{"", "persistence: {enabled: true}", helmValues(t, "everything")} {
 		helm.run(values, "lint", "--strict", chartDir)
@@ -64,7 +64,7 @@ func TestDeployHelmSchema(t *testing.T) {
 }
 
 func TestDeployHelmRefusesBadValues(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	const limit = "limits: [{algorithm: token_bucket, rate: 1/s}]"
 	for values, want := range map[string]string{
@@ -100,7 +100,7 @@ func TestDeployHelmRefusesBadValues(t *testing.T) {
 // TestDeployHelmDurableLimits checks that the chart refuses a policy without persistence
 // exactly when a node without a data directory would.
 func TestDeployHelmDurableLimits(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	for policy, needsDisk := range map[string]bool{
 		"limits: [{algorithm: quota, rate: 9/day}]":                                true,
@@ -146,7 +146,7 @@ func printConfig(t *testing.T, text string) (kubeValue, error) {
 // TestDeployHelmKeepsPolicies checks that a node reads the same policies from the
 // ConfigMap as from a file, with large numbers and with braces in their text.
 func TestDeployHelmKeepsPolicies(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	example, err := os.ReadFile("../config.example.yaml")
 	if err != nil {
@@ -192,7 +192,7 @@ func TestDeployHelmReloadsDefaults(t *testing.T) {
 }
 
 func TestDeployHelmRestartsOnlyWhenNeeded(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	before := helm.render("").podTemplate().String()
 	for values, restarts := range map[string]bool{
@@ -216,7 +216,7 @@ func TestDeployHelmRestartsOnlyWhenNeeded(t *testing.T) {
 }
 
 func TestDeployHelmNames(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	valid := regexp.MustCompile(`^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$`)
 	long := strings.Repeat("x", 52)
@@ -238,7 +238,7 @@ func TestDeployHelmNames(t *testing.T) {
 }
 
 func TestDeployHelmNetworkPolicy(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	const (
 		peers    = "[map[podSelector:map[matchLabels:map[app.kubernetes.io/instance:murmurate app.kubernetes.io/name:murmurate]]]]"
@@ -267,7 +267,7 @@ func TestDeployHelmNetworkPolicy(t *testing.T) {
 
 // TestDeployHelmPageExamples renders the values files in docs/guides/kubernetes.md.
 func TestDeployHelmPageExamples(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	helm := newHelm(t)
 	page, err := os.ReadFile("../docs/guides/kubernetes.md")
 	if err != nil {

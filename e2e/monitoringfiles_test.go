@@ -179,7 +179,7 @@ func monitoredMetrics(t *testing.T) []string {
 }
 
 func TestDeployAlertRules(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	for _, args := range [][]string{
 		{"check", "config", "--lint-fatal", scrapeFile},
 		append([]string{"test", "rules"}, alertTestFiles(t)...),

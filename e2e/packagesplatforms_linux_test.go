@@ -94,7 +94,7 @@ func TestDeployPackagesPlatforms(t *testing.T) {
 
 // The commands that deploy/packages/build prints install the daemon with no registry.
 func TestDeployPackagesFromCheckout(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	out := filepath.Join(t.TempDir(), "my packages")
 	printed := stdoutOf(t, exec.Command("../deploy/packages/build", "--out", out, "--binary", standInDaemon(t, "built here")))
 

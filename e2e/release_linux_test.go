@@ -72,7 +72,7 @@ func wantVersion(t *testing.T, cmd *exec.Cmd, version string) {
 }
 
 func TestDeployReleaseFilesLint(t *testing.T) {
-	deployment(t)
+	untimedDeployment(t)
 	workflows, _ := filepath.Glob("../.github/workflows/*.yml")
 	run(t, "", "actionlint", workflows...)
 	run(t, "", "goreleaser", "check", "../.goreleaser.yaml")

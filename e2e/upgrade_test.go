@@ -34,12 +34,23 @@ const secondRelease = "069f779"
 // after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
 const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
 
-// buildCommit builds the program at a commit from the repository's history.
+// buildingCommit keeps a test from using a binary that another test is still building.
+var buildingCommit sync.Mutex
+
+// buildCommit builds the program at a commit from the repository's history. All tests share the binary.
 func buildCommit(t *testing.T, commit string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+
+	buildingCommit.Lock()
+	defer buildingCommit.Unlock()
+	binary := filepath.Join(buildDir, "murmurate-"+commit)
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+
 	dir := t.TempDir()
 	run := func(in string, line ...string) error {
 		cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
@@ -50,7 +61,6 @@ func buildCommit(t *testing.T, commit string) string {
 		return nil
 	}
 	archive := filepath.Join(dir, "source.tar")
-	binary := filepath.Join(dir, "murmurate-"+commit)
 	if err := run("..", "git", "archive", "-o", archive, commit); err != nil {
 		if os.Getenv("CI") == "true" {
 			t.Fatalf("CI needs the full git history: %v", err)
@@ -59,7 +69,8 @@ func buildCommit(t *testing.T, commit string) string {
 	}
 	for _, line := range [][]string{
 		{"tar", "-xf", archive},
-		{"go", "build", "-buildvcs=false", "-o", binary, "./cmd/murmurate"},
+		// With -trimpath, the build cache applies although dir differs in each run.
+		{"go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/murmurate"},
 	} {
 		if err := run(dir, line...); err != nil {
 			t.Fatal(err)
