@@ -15,7 +15,7 @@ import (
 
 var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAuthority plays")
 
-// I3, I4: at no instant do two nodes decide for a key by its whole limit, however the
+// At no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
 func TestOneAuthority(t *testing.T) {
 	testkit.FullOnly(t)

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// I12: a slot is granted when the owner's standby has it, so a crash in the very
+// A slot is granted when the owner's standby has it, so a crash in the very
 // next moment frees none: nor does the crash of that standby after it.
 func TestSlotsSurviveCrashes(t *testing.T) {
 	t.Parallel()
@@ -38,7 +38,7 @@ func TestSlotsSurviveCrashes(t *testing.T) {
 	}, atOnce("api", slots))
 }
 
-// I12: slots that the smaller side of a cut has granted count when it has healed, and are renewed
+// Slots that the smaller side of a network split has granted count when it has healed, and are renewed
 // and released as any others.
 func TestSlotsSurviveSplits(t *testing.T) {
 	testkit.FullOnly(t)

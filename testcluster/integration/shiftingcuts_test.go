@@ -27,7 +27,7 @@ const (
 	shiftNoticed = 4 * time.Second
 )
 
-// I3, I13: cuts that change their shape, or heal in steps, keep to their bounds,
+// Network splits that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {
 	testkit.FullOnly(t)
