@@ -12,7 +12,7 @@ import (
 // IdentityKeyBytes is the length of an identity key.
 const IdentityKeyBytes = 16
 
-var errIdentityKey = errors.New("an identity key has 16 bytes")
+var errIdentityKey = errors.New("an identity key needs at least 16 bytes")
 
 // Identity turns keys into subjects: SipHash-2-4 with 128 bits of output
 // (Aumasson and Bernstein, 2012) under a key that the whole cluster shares.

@@ -9,7 +9,7 @@ import "github.com/murmurate/murmurate/internal/base/invariants"
 func (s *shard) checkInvariants() {
 	s.slots.checkInvariants()
 
-	// Other shards change the budgets concurrently, but only add to this shard's part of them.
+	// Other shards change the budgets concurrently, but their parts are never negative.
 	if s.holds != nil {
 		s.holds.checkInvariants()
 		subjects := int64(len(s.holds.open)) // each has at least one hold

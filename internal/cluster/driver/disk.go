@@ -31,6 +31,7 @@ type disk struct {
 	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
 	// savedMain is the main part of the member record on disk, or nil if that is uncertain.
+	// Only the saver uses it, so Driver.mu does not guard it.
 	savedMain []byte
 	saves     ledger.Writes
 	// diskState is what the machine was last told.

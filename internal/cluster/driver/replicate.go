@@ -38,7 +38,7 @@ var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 // takesEditsLocked reports whether the changes of a partition may be sent as edits.
 func (d *Driver) takesEditsLocked(r *routing, scope ownership.Scope, p int) bool {
 	if r.Apart(scope) {
-		return false // the apartTableLocked has nothing to apply them to
+		return false // the changedApart table has nothing to apply them to
 	}
 	_, replicas, _ := r.Header(scope, p, ownership.Available)
 	for _, id := range replicas {

@@ -122,9 +122,9 @@ func (d *Driver) reportLeaseLocked(r *routing) {
 
 	// A lease also lapses for a moment when the members change. Checks wait for that to end, so warn
 	// only if the node reaches no quorum either.
-	cutOffLocked := d.leaseLost && r.CutOffAt() != ownership.Never
+	cutOff := d.leaseLost && r.CutOffAt() != ownership.Never
 	switch {
-	case cutOffLocked && !d.cutOffReported:
+	case cutOff && !d.cutOffReported:
 		d.cutOffReported = true
 		d.log.Warn("this node has lost contact with a majority of the members; limits are reduced to its share")
 	case has && d.cutOffReported:

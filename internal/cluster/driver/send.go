@@ -144,7 +144,7 @@ func (d *Driver) exchangeLocked(peer base.Peer, h header, items func() []byte, w
 	})
 }
 
-// transmitLocked is exchange on a link. done is told whether the peer has accepted the transport message.
+// transmitLocked is exchangeLocked on a link. done is told whether the peer has accepted the transport message.
 func (d *Driver) transmitLocked(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
 	sent := d.now()
 	d.exchangeLocked(l.peer, h, items, within, func(a *answer) {

@@ -233,7 +233,7 @@ type payload struct {
 	Marks []limiter.WindowCount
 	// LoweredIn is the sender's entry of Driver.loweredIn.
 	LoweredIn uint64
-	// ChangedApart is the state in the sender's apartTableLocked, if the scope is apart.
+	// ChangedApart is the state in the sender's changedApart table, if the scope is apart.
 	ChangedApart []byte
 	// LastChange is the number of the last change that was sent before State.
 	LastChange uint64
