@@ -20,7 +20,7 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if !*mutations { // TestMutations runs programs from t.TempDir, which /dev/shm may forbid
+	if !*mutations && !*searched { // TestMutations runs programs from t.TempDir, which /dev/shm may forbid
 		testkit.TuneForClusters()
 	}
 	testkit.Main(m)
