@@ -15,6 +15,7 @@ import (
 
 var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAuthority plays")
 
+// Invariants I3 and I4 in cluster/RUNTIME.md:
 // At no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
 func TestOneAuthority(t *testing.T) {

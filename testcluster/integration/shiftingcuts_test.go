@@ -27,6 +27,7 @@ const (
 	shiftNoticed = 4 * time.Second
 )
 
+// Invariants I3 and I13 in cluster/RUNTIME.md:
 // Network splits that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {
