@@ -2,7 +2,6 @@ package ownership
 
 import (
 	"cmp"
-	"slices"
 )
 
 // Authority says how this node handles each partition. It is immutable and safe
@@ -36,16 +35,22 @@ type view struct {
 	side     *side // nil with a quorum
 	// returning is set while a voter that was down has yet to hand in its strays.
 	returning bool
-	// share is this node's part of the members that may be alive, and votersShare that
-	// of all voters. A node that is no member has no share.
+	// share is this node's fraction of an available limit: 1/N for N members that may be alive, and
+	// at most half. votersShare is the fraction of all voters together. Both are 0 on a non-member.
 	share, votersShare Fraction
 }
 
-// Authority returns the result of the steps so far.
+// Authority returns a snapshot of what the node may decide after the steps so far.
 func (m *Machine) Authority() *Authority {
-	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure(), unreplicated: m.unreplicated}
-	a.parted = m.primary.config.Chain.Follows(m.partedAt.Chain)
+	a := &Authority{
+		primary:      m.primary.view(),
+		escrow:       m.escrow,
+		departure:    m.primary.departure(),
+		unreplicated: m.unreplicated,
+		parted:       m.primary.config.Chain.Follows(m.partedAt.Chain),
+	}
 	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
+
 	if g := m.provisional; g != nil {
 		a.provisional = new(g.view())
 		a.departure = g.departure()
@@ -69,7 +74,8 @@ func (a *Authority) HasLease(s Scope, now Time) bool {
 // not change the slice.
 func (a *Authority) Reachable() []ID { return a.primary.reachable }
 
-// CutOffAt returns since when the node has reached no quorum of the group that it leaves, or Never.
+// CutOffAt returns when the node lost contact with a quorum, or Never if it reaches one. It refers
+// to the provisional group if there is one, and otherwise to the primary.
 func (a *Authority) CutOffAt() Time { return cmp.Or(a.provisional, &a.primary).cutOffAt }
 
 // IsVoter reports whether this process is a voter in one of the scopes.
@@ -89,7 +95,8 @@ func (a *Authority) Unmerged(partition int) bool {
 		return false // no merge is coming
 	}
 	r := a.primary.routes.at(partition)
-	return a.provisional == nil && (r.hasStray || (r.Role != None && !a.primary.joined))
+	willBecomeStray := r.Role != None && !a.primary.joined // when the node is admitted again
+	return a.provisional == nil && (r.hasStray || willBecomeStray)
 }
 
 // Role returns the node's role for a partition.
@@ -102,17 +109,19 @@ func (a *Authority) Role(s Scope, partition int) Role {
 
 func (g *group) view() view {
 	c := g.config
-	elsewhere := c.count(func(m *Member) bool {
-		return m.Status == Down && !m.Replaced && (g.unreplicated || !slices.Contains(g.members.Dead, m.ID))
-	})
 	v := view{
-		scope: g.scope, self: g.self.Process, config: c, routes: g.buildRoutes(), leaseEnd: g.leasedUntil(), joined: g.joined(),
+		scope:      g.scope,
+		self:       g.self.Process,
+		config:     c,
+		routes:     g.buildRoutes(),
+		leaseEnd:   g.leasedUntil(),
+		joined:     g.joined(),
 		returning:  c.returning(),
 		side:       g.side(),
 		reachable:  make([]ID, 0, len(g.peers)),
-		recovering: g.hasQuorum && (!g.placed || (g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters())),
+		recovering: g.recovering(),
+		cutOffAt:   Never,
 	}
-	v.cutOffAt = Never
 	if !g.hasQuorum {
 		v.cutOffAt = g.quorumChanged
 	}
@@ -121,13 +130,30 @@ func (g *group) view() view {
 			v.reachable = append(v.reachable, p.ID)
 		}
 	}
+
 	if me := c.Member(g.self.ID); me != nil && me.Status != Left {
+		// A down member may be spending its share on the other side of a network split.
+		elsewhere := c.count(func(m *Member) bool {
+			return m.Status == Down && !m.Replaced && (g.unreplicated || !g.knownDead(m.ID))
+		})
 		voters := Fraction(c.voters())
 		all := voters + Fraction(elsewhere)
 		v.share = min(Whole/all, Whole/2)
 		v.votersShare = Whole * voters / all
 	}
 	return v
+}
+
+// recovering reports whether the owners of this epoch are unknown, but will be known soon.
+func (g *group) recovering() bool {
+	if !g.hasQuorum {
+		return false
+	}
+	if !g.placed {
+		return true
+	}
+	// Recovery needs a report from every voter, so it cannot finish while one is unreachable.
+	return g.joined() && !g.recovered && g.reachesAllVoters()
 }
 
 func (a *Authority) view(s Scope) *view {

@@ -7,54 +7,66 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// found returns the first configuration of a chain. This node and the peers that
-// it reaches are the voters, and the other known members are down.
-func (m *Machine) found(l Chain, known []Identity) *Config {
-	l.Founder = m.self.Process
-	c := &Config{Version: Version{l, 1}}
+// firstConfig returns the first configuration of a chain that this node founds. This node and the
+// peers that it reaches are the voters, and the other known members are down.
+func (m *Machine) firstConfig(chain Chain, known []Identity) *Config {
+	chain.Founder = m.self.Process
+	c := &Config{Version: Version{Chain: chain, Epoch: firstEpoch}}
 	add := func(i Identity, s Status) {
 		if c.Member(i.ID) == nil && c.named(i.Name) == nil {
-			c.add(Member{Identity: i, Status: s, Since: 1})
+			c.add(Member{Identity: i, Status: s, Since: firstEpoch})
 		}
 	}
+
 	add(m.self, Active)
 	var successors []Identity
 	var slowest time.Duration
 	for _, p := range m.primary.peers {
-		if h := p.beat.Health; p.reachable && !h.is(Drained) && !h.resigned() {
+		h := p.beat.Health
+		aboutToStop := h.is(Drained) || h.resigned()
+		if p.reachable && !aboutToStop {
 			add(h.identity(p.Process), Active)
 			successors = append(successors, h.Successors...)
 			slowest = max(slowest, p.lastRoundTrip)
 		}
 	}
+
+	// After a whole cluster has stopped, the first nodes to restart may be ones that had left and
+	// handed their counters to others. Listing those others as down makes quotas wait for them.
 	if m.primary.config.Epoch == 0 {
 		known = append(successors, known...)
 	}
 	for _, i := range known {
 		add(i, Down)
 	}
+
 	for i := range c.Members {
 		c.Members[i].Escrow = Whole / Fraction(len(c.Members))
 		if c.Members[i].Status == Down {
-			c.Members[i].Removed = 1
+			c.Members[i].Removed = firstEpoch
 		}
 	}
+
 	// Only a quorum can lengthen the lease later, and too short a lease would prevent a quorum.
 	c.Lease = max(m.timing.lease(c.voters(), slowest), m.primary.lease()).granted()
 	c.Holdoff = c.Lease
 	return c
 }
 
+// bootstrap starts a new cluster, unless this node already knows one.
 func (m *Machine) bootstrap(e Bootstrap) {
 	if m.primary.config.Epoch > 0 {
 		return
 	}
+
 	absent := slices.Clone(m.remaining)
 	for _, name := range e.Absent {
 		// The real member replaces this placeholder by name when it joins.
-		absent = append(absent, Identity{Process: Process{ID: ID(xxhash.Sum64String(name))}, Name: name})
+		placeholder := Process{ID: ID(xxhash.Sum64String(name))}
+		absent = append(absent, Identity{Process: placeholder, Name: name})
 	}
-	m.primary.install(m.found(Chain{Rank: 1, Founded: e.Wall}, absent))
+	first := m.firstConfig(Chain{Rank: unforcedRank, Founded: e.Wall}, absent)
+	m.primary.install(first)
 }
 
 // adopts reports whether to install the configuration attached to m.
@@ -64,22 +76,30 @@ func (g *group) adopts(m *Message) bool {
 	if g.scope == Provisional || mine.Epoch == 0 || mine.Chain == theirs.Chain {
 		return theirs.after(mine.Version)
 	}
-	// A working cluster never gives way to one that may be dead.
+
+	// Two primary chains have met. A working cluster never gives way to one that may be dead.
 	beat, _ := m.Body.(Heartbeat)
 	working := beat.Health.is(HasLease)
 
 	// A new chain cannot work until its founding voters have adopted it.
 	me := theirs.Member(g.self.ID)
-	invited := me.votes() && me.Since == 1 && !g.hasLeft(theirs.Chain) && (mine.Epoch == 1 || !g.hasQuorum)
+	foundingVoter := me.votes() && me.Since == firstEpoch
+	invited := foundingVoter && !g.hasLeft(theirs.Chain) && (mine.Epoch == firstEpoch || !g.hasQuorum)
+	lostQuorumLongAgo := !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
+
 	switch {
 	case mine.Chain.Follows(theirs.Chain):
+		// This node's chain replaced theirs on the assumption that it was dead.
 		return working
 	case theirs.Chain.Follows(mine.Chain):
-		return !g.hasQuorum && (invited || (working && g.now >= g.quorumChanged+g.timing.DeadAfter))
+		// They took this node's chain for dead. If it still has a quorum, they must give way.
+		return (invited && !g.hasQuorum) || (working && lostQuorumLongAgo)
 	case theirs.outranks(mine):
 		return working || invited || mine.Lone()
+	default:
+		// This node's chain has precedence, unless it has stopped working.
+		return working && !theirs.Lone() && lostQuorumLongAgo
 	}
-	return working && !theirs.Lone() && !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
 }
 
 // Lone reports whether c has one member, like that of a node that found no seed.
@@ -97,7 +117,10 @@ func (c *Config) outranks(o *Config) bool {
 // abandon records that this node forgets its vote in a chain.
 func (m *Machine) abandon(v Version) {
 	superseded := func(o Version) bool { return o.Chain == v.Chain && o.Epoch <= v.Epoch }
-	m.abandoned = append(slices.DeleteFunc(slices.Clone(m.abandoned), superseded), v)
+
+	// The slice is cloned because a State that is being saved may share it.
+	m.abandoned = slices.DeleteFunc(slices.Clone(m.abandoned), superseded)
+	m.abandoned = append(m.abandoned, v)
 }
 
 func (m *Machine) hasLeft(c Chain) bool {
@@ -107,7 +130,10 @@ func (m *Machine) hasLeft(c Chain) bool {
 // abstains reports whether this node has returned to a chain that still lists it
 // from before it left. It has forgotten its vote, so it must be removed and readmitted.
 func (g *group) abstains() bool {
-	return g.scope == Primary && slices.ContainsFunc(g.abandoned, func(v Version) bool {
+	if g.scope != Primary {
+		return false
+	}
+	return slices.ContainsFunc(g.abandoned, func(v Version) bool {
 		m := g.config.Member(g.self.ID)
 		return v.Chain == g.config.Chain && m.votes() && m.Since <= v.Epoch
 	})

@@ -22,7 +22,7 @@ type Process struct {
 // OnlyInstance is the Instance of a process whose ID ends with it.
 const OnlyInstance = math.MaxUint64
 
-// Diskless reports whether p is known to have no data directory. Release 0.3 does not tell.
+// Diskless reports whether p is known to have no data directory. It is false for any node of release 0.3.
 func (p Process) Diskless() bool { return p.Instance == OnlyInstance }
 
 // Identity is a process and its place in the cluster.
@@ -45,9 +45,9 @@ const (
 	Active Status = iota
 	// Leaving members hand their partitions off, in order to stop or because they are slow.
 	Leaving
-	// Down members were removed for silence. They may still have counters.
+	// Down members were removed because they fell silent, withdrew or resigned. They may still have counters.
 	Down
-	// Left members have nothing. The next configuration omits them.
+	// Left members have handed off all their counters. The next configuration omits them.
 	Left
 )
 
@@ -75,8 +75,20 @@ func (m *Member) downBy(epoch uint64) bool { return m.Since < m.Removed && m.Rem
 
 func (m *Member) votes() bool { return m != nil && m.Status <= Leaving }
 
+// downSinceFounding reports whether m is down, and has not caught up since the chain was founded.
+func (m *Member) downSinceFounding() bool { return m.Status == Down && m.Removed == firstEpoch }
+
+func (m *Member) isActive() bool { return m.Status == Active }
+
 // remains reports whether m is a member that may have counters.
 func (m *Member) remains() bool { return m != nil && m.Status != Left }
+
+const (
+	// firstEpoch is the epoch of a chain's first configuration. Epoch 0 means that no cluster is known.
+	firstEpoch = 1
+	// unforcedRank is the rank of a primary chain that no forced eviction has preceded.
+	unforcedRank = 1
+)
 
 // Chain identifies a sequence of configurations, each agreed by the voters of
 // the one before.
@@ -133,7 +145,7 @@ func (c *Config) Valid() bool {
 			return false
 		}
 		previous = m.ID
-		escrow = escrow + int64(m.Escrow)
+		escrow += int64(m.Escrow)
 	}
 	return c.Epoch > 0 && c.voters() > 0 && escrow <= int64(Whole) && c.Lease >= minLease && c.Holdoff >= 0
 }
@@ -170,7 +182,7 @@ func (c *Config) KeepsVotersOf(old *Config) bool {
 	if c.Version == old.Version {
 		return true
 	}
-	isNext := c.Version == Version{old.Chain, old.Epoch + 1}
+	isNext := c.Chain == old.Chain && c.Epoch == old.Epoch+1
 	removed := func(m *Member) bool { return m.votes() && !continues(old, c, m.ID) }
 	return isNext && old.count(removed) == 0
 }
@@ -186,6 +198,7 @@ func (c *Config) count(match func(*Member) bool) (n int) {
 
 func (c *Config) voters() int { return c.count((*Member).votes) }
 
+// returning reports whether a voter that was down has yet to catch up.
 func (c *Config) returning() bool {
 	return c.count(func(m *Member) bool { return m.votes() && m.reserved() }) > 0
 }
@@ -229,6 +242,7 @@ func (c *Config) add(m Member) {
 	c.Members = slices.Insert(c.Members, i, m)
 }
 
+// named returns the member that currently has a name, or nil.
 func (c *Config) named(name string) *Member {
 	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name && !m.Replaced }); i >= 0 {
 		return &c.Members[i]

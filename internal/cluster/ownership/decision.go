@@ -26,14 +26,14 @@ type Mode uint8
 const (
 	// Unavailable means that the policy's failure mode decides.
 	Unavailable Mode = iota
-	// Full means that the node charges its copy. No other node of its chain does.
+	// Full means that the node is the owner, and charges its copy. No other node of its chain does.
 	Full
 	// Share means that the node spends from its fallback table, and reconciles later.
 	// If an available call was forwarded and Pooled is not set, the node only returns its
-	// count, and the caller spends its own share from there: see [Authority.Fallback].
+	// count, and the caller spends its own share on top of that count: see [Authority.Fallback].
 	Share
-	// Redirect means that the caller asks Decision.To. If that is 0, or leads in a
-	// circle, the partition is about to arrive and the caller tries again shortly.
+	// Redirect means that the caller asks Decision.To. If that is 0, or the redirects form a
+	// loop, the partition is changing owner and the caller tries again shortly.
 	Redirect
 )
 
@@ -44,8 +44,8 @@ type Decision struct {
 	// Scope selects the table with the node's copy. HasCopy says whether there is one.
 	Scope   Scope
 	HasCopy bool
-	// UsedUpAt, if it is not 0, is when to take a conserved counter as used up,
-	// because its earlier count is missing.
+	// UsedUpAt is set if the earlier counts of a conserved limit are missing. The caller must then
+	// assume that the whole limit was spent at that time.
 	UsedUpAt Time
 	// Incomplete says that strays may yet be merged into the copy. Reconciling must
 	// wait, because a merge keeps only the higher count.
@@ -77,16 +77,20 @@ func (d *Decision) Room(limit, used, spent int64) int64 {
 	part := d.Part.of(limit)
 	if d.class == Available {
 		part = max(part, min(limit, 1)) // a first call passes if the whole limit would let it
+		if limit <= smallLimit {
+			part = limit
+		}
 	}
-	if d.class == Available && limit <= smallLimit {
-		part = limit
-	}
+
 	switch {
 	case d.UsesShare, d.Mode == Share && d.class == Available:
+		// A share cannot admit more than the copy has left of the whole limit.
 		return max(min(part, limit-used)-spent, 0)
 	case d.Mode == Full:
 		return max(part-used, 0)
 	case d.Mode == Share:
+		// This is escrow. The owner may not have reserved it, so the count in the copy and this
+		// node's spending must fit into it together.
 		return max(part-used-spent, 0)
 	}
 	return 0
@@ -95,17 +99,21 @@ func (d *Decision) Room(limit, used, spent int64) int64 {
 // Decide says how this node handles a call at now.
 func (a *Authority) Decide(partition int, class Class, now Time) Decision {
 	if v := a.provisional; v != nil && class == Available {
-		if d := a.decideIn(v, partition, class, now); d.Mode != Share || d.HasCopy {
+		// If the provisional group offers neither an owner nor a copy, the primary may have a copy.
+		d := a.decideIn(v, partition, class, now)
+		if d.Mode != Share || d.HasCopy {
 			return d
 		}
 	}
 	return a.decideIn(&a.primary, partition, class, now)
 }
 
+// decideIn is Decide for one group.
 func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Decision {
 	r := v.routes.at(partition)
 	switch {
 	case a.unreplicated && r.Role == Owner && r.acting:
+		// The real owner is down, and without a standby this node would count from zero.
 		return Decision{}
 	case a.unreplicated && r.Role == Owner && r.Gap != Complete && r.target != v.self.ID:
 		return Decision{Mode: Redirect} // the member with the counts is back
@@ -114,13 +122,16 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 	case class == Available && v.side != nil:
 		return a.onSide(v, partition)
 	case r.Role == Owner:
+		// The lease has expired, and this node knows of no other owner to ask. It uses its share.
 	case v.reaches(r.target):
 		return Decision{Mode: Redirect, To: r.target}
 	case v.reaches(r.owner) && v.config.Member(r.owner).votes():
+		// The target is out of reach, but the partition may not have been handed to it yet.
 		return Decision{Mode: Redirect, To: r.owner}
 	case v.recovering:
 		return Decision{Mode: Redirect}
 	case r.Role == None && v.reaches(r.standby):
+		// No owner is reachable. The standby at least knows the count.
 		return Decision{Mode: Redirect, To: r.standby}
 	}
 	return a.share(v, partition, class)
@@ -129,7 +140,8 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 // Forward is a shortcut for the usual call whose counters are elsewhere. If it returns a
 // member, Decide redirects there at any time and for any class. Otherwise it returns 0.
 func (a *Authority) Forward(partition int) ID {
-	if r := a.primary.routes.at(partition); a.provisional == nil && r.Role != Owner && a.primary.reaches(r.target) {
+	r := a.primary.routes.at(partition)
+	if a.provisional == nil && r.Role != Owner && a.primary.reaches(r.target) {
 		return r.target
 	}
 	return 0
@@ -140,20 +152,37 @@ func (v *view) reaches(id ID) bool {
 	return found
 }
 
+// full returns the decision of an owner that has a lease, or needs none.
 func (a *Authority) full(v *view, partition int, class Class) Decision {
 	r := v.routes.at(partition)
 	d := Decision{
-		Mode: Full, Scope: v.scope, HasCopy: true, Incomplete: r.Gap != Complete, Acting: r.acting, Part: Whole, class: class,
-		Write: Write{v.self, v.scope, v.config.Version, partition, r.Term, class}, Replicas: r.replicas,
+		Mode:       Full,
+		Scope:      v.scope,
+		HasCopy:    true,
+		Incomplete: r.Gap != Complete,
+		Acting:     r.acting,
+		Part:       Whole,
+		Write:      Write{From: v.self, Scope: v.scope, Version: v.config.Version, Partition: partition, Term: r.Term, Class: class},
+		Replicas:   r.replicas,
+		class:      class,
 	}
+
 	switch {
 	case class == Available:
 		if d.Incomplete && (v.votersShare < Whole || v.returning) {
-			d.Part, d.UsesShare = min(v.votersShare, Whole/2), true // the other side may have the real count
+			// The real count may be on the other side of a network split, or on its way back from
+			// there. Admitting the whole limit from zero would admit it twice.
+			d.Part = min(v.votersShare, Whole/2)
+			d.UsesShare = true
 		}
 	case len(r.replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:
-		return Decision{Mode: Redirect} // a standby is about to be chosen
-	case class == Durable && r.Gap == AllLost, class == Conserved && a.escrow.blocks():
+		// A standby is about to be chosen. A write confirmed now would exist only on this node.
+		return Decision{Mode: Redirect}
+	case class == Durable && r.Gap == AllLost:
+		// The count may be on the disk of a down member, so the quota must not start from zero.
+		return Decision{}
+	case class == Conserved && a.escrow.blocks():
+		// This node may have spent escrow that is neither in the copy nor reserved.
 		return Decision{}
 	case class == Conserved:
 		d.Part = v.config.unreserved()
@@ -172,6 +201,8 @@ func (a *Authority) Fallback(partition int, class Class) Decision {
 	return a.share(&a.primary, partition, class)
 }
 
+// share returns the decision of a node that cannot rely on an owner. It spends its share of an
+// available limit, or its escrow of a conserved one. Other calls are Unavailable.
 func (a *Authority) share(v *view, partition int, class Class) Decision {
 	r := v.routes.at(partition)
 	d := Decision{Mode: Share, Scope: v.scope, HasCopy: r.Role != None, class: class}
@@ -179,6 +210,7 @@ func (a *Authority) share(v *view, partition int, class Class) Decision {
 	case class == Available:
 		d.Part = v.share
 	case class == Conserved && d.HasCopy && r.Gap == Complete && a.escrow.state == escrowOpen:
+		// Escrow is safe only on top of the last confirmed count, so it needs a complete copy.
 		d.Part = a.escrow.limit
 	default:
 		return Decision{}
@@ -217,12 +249,13 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	}
 	v := a.view(s)
 	r := v.routes.at(partition)
-	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
+	w = Write{From: v.self, Scope: s, Version: v.config.Version, Partition: partition, Term: r.Term, Class: class}
+	return w, r.replicas, true
 }
 
-// Continues reports whether the sender and a receiver of a write have been voters ever
-// since. Otherwise the sender must not count a confirmation: the receiver may have spent and
-// reconciled escrow before the write reached it.
+// Continues reports whether the sender and a receiver of a write have both been voters since the
+// write was made. Otherwise the sender must not count a confirmation: the receiver may have spent
+// and reconciled escrow before the write reached it.
 func (a *Authority) Continues(w Write, to Process) bool {
 	v := a.view(w.Scope)
 	if v == nil || !v.joined || w.Version.Chain != v.config.Chain {
@@ -262,13 +295,17 @@ func (a *Authority) Replicate(w Write, spent bool) (apply bool, reply Reply) {
 	if v == nil || !a.Continues(w, v.self) {
 		return false, Refuse
 	}
-	// A later term came by a handoff from the sender, which included the write.
-	switch r := v.routes.at(w.Partition); {
+
+	r := v.routes.at(w.Partition)
+	switch {
 	case w.Class == Conserved && spent && a.escrow.blocks():
+		// The owner admitted the call without knowing what this node has spent.
 		return a.Follows(w.Scope, w.Partition, w.Term), Refuse
 	case r.Role == None || r.Term < w.Term:
 		return false, Behind
 	default:
+		// If this node has a later term, that came by a handoff from the sender, which included the
+		// write. The node then confirms the write without applying it again.
 		return a.Follows(w.Scope, w.Partition, w.Term), Confirm
 	}
 }

@@ -66,6 +66,7 @@ func (g *group) addPeer(id ID) *peer {
 	return g.peers[i]
 }
 
+// meet records which peers the membership layer lists, and adds the new ones.
 func (g *group) meet(live []ID) {
 	for _, p := range g.peers {
 		p.listed = false
@@ -93,6 +94,7 @@ func (g *group) roundCost() time.Duration {
 	return min(time.Duration(extraPeers*slowdown)*costPerPeer, g.lease().heartbeat()*3/4)
 }
 
+// hears reports whether p's latest heartbeat arrived less than a lease ago, and p has not exited.
 func (g *group) hears(p *peer) bool {
 	return p.heard > 0 && !g.passed(p.heard+g.lease().granted()) && !g.exited(p.ID)
 }
@@ -110,7 +112,7 @@ func (g *group) sendHeartbeats() {
 	g.beatsPaidUntil = max(g.beatsPaidUntil, g.now) + g.roundCost()
 	g.nextBeat = g.now + g.lease().heartbeat()
 	g.nextWatchBeat = g.now + g.lease().watchBeat()
-	g.passed(g.nextBeat)
+	g.wakeAt(g.nextBeat)
 }
 
 func (g *group) sendHeartbeat(p *peer) {
@@ -126,64 +128,97 @@ func (g *group) sendHeartbeat(p *peer) {
 	g.send(p.Process, beat)
 }
 
+// hasLaterBeat reports whether a later heartbeat of p has overtaken beat, which m carries.
+func (p *peer) hasLaterBeat(m *Message, beat *Heartbeat) bool {
+	if m.From.Instance != p.Instance {
+		return m.From.Instance < p.Instance
+	}
+	earlierEpoch := m.Version.Chain == p.version.Chain && m.Version.Epoch < p.version.Epoch
+	return beat.Sent < p.beat.Sent || earlierEpoch
+}
+
 func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	p := g.addPeer(m.From.ID)
-	if m.From.Instance < p.Instance || (m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || (p.version.Chain == m.Version.Chain && p.version.Epoch > m.Version.Epoch))) {
-		return // overtaken
+	if p.hasLaterBeat(m, &beat) {
+		return
 	}
 	if m.To != g.self.Process {
-		beat.Echo, beat.Grant = 0, false // a reading of an earlier run's clock
+		// The peer answers an earlier run of this node, whose clock readings mean nothing now.
+		beat.Echo = 0
+		beat.Grant = false
 	}
+
+	newProcess := p.Process != m.From
 	if !g.hears(p) {
-		g.beatSoon()
-		if p.Process == m.From {
+		g.beatSoon() // the peer needs an echo before it counts this node as reachable
+		if !newProcess {
 			g.healedAt = g.now
 		}
 	}
-	if p.Process != m.From || p.version != m.Version || !p.beat.Health.equal(beat.Health) {
+	if newProcess || p.version != m.Version || !p.beat.Health.equal(beat.Health) {
 		g.upToDate = false
 	}
-	if p.Process != m.From {
+	if newProcess {
 		p.pace = pace{}
 	}
 	g.testDiskWith(p.beat.Health, beat.Health)
+
 	sinceLast := g.now - p.heard
 	p.Process = m.From
 	p.version = m.Version
 	p.beat = beat
 	p.heard = g.now
+
 	if beat.Echo > 0 {
-		roundTrip := max(g.now-beat.Echo-beat.Held, 0)
-		p.lastRoundTrip = roundTrip
-		// A peer that was frozen may answer before it reads what has arrived meanwhile. If it echoes
-		// a heartbeat that is two intervals old, the later ones are waiting there, and so are checks.
-		unread := max(beat.Held-2*g.lease().heartbeat(), 0)
-		p.sample(roundTrip+unread, maxDrift(beat.Held), sinceLast)
-		// The estimate falls at once and rises slowly, so that a stall does not count,
-		// nor the heartbeats that arrive together after it.
-		p.roundTrip = min(roundTrip, p.roundTrip+min(p.roundTrip/4+g.lease().roundTripStep(), sinceLast))
+		g.measureRoundTrip(p, sinceLast)
 		g.noteGrants(p)
 	}
 	g.noteWatch(p)
 }
 
+// measureRoundTrip updates p's round trips from its latest heartbeat, which arrived sinceLast after
+// the previous one.
+func (g *group) measureRoundTrip(p *peer, sinceLast time.Duration) {
+	beat := &p.beat
+	roundTrip := max(g.now-beat.Echo-beat.Held, 0)
+	p.lastRoundTrip = roundTrip
+
+	// A peer that was frozen may answer before it reads what has arrived meanwhile. If it echoes
+	// a heartbeat that is two intervals old, the later ones are waiting there, and so are checks.
+	unread := max(beat.Held-2*g.lease().heartbeat(), 0)
+	p.sample(roundTrip+unread, maxDrift(beat.Held), sinceLast)
+
+	// The estimate falls at once and rises slowly, so that a stall does not count,
+	// nor the heartbeats that arrive together after it.
+	maxRise := min(p.roundTrip/4+g.lease().roundTripStep(), sinceLast)
+	p.roundTrip = min(roundTrip, p.roundTrip+maxRise)
+}
+
 // detect updates reachability and forgets peers that are gone.
 func (g *group) detect() {
-	g.peers = slices.DeleteFunc(g.peers, func(p *peer) bool { return !p.listed && !g.hears(p) && g.passed(p.given) })
+	// A peer is kept until this node's grant to it has expired, because its removal must wait for that.
+	gone := func(p *peer) bool { return !p.listed && !g.hears(p) && g.passed(p.given) }
+	g.peers = slices.DeleteFunc(g.peers, gone)
+
 	for _, p := range g.peers {
-		if reachable := p.beat.Echo > 0 && g.hears(p); reachable != p.reachable {
+		hearsThisNode := p.beat.Echo > 0
+		reachable := hearsThisNode && g.hears(p)
+		if reachable != p.reachable {
 			p.reachable = reachable
 			p.changed = g.now
 			g.upToDate = false
 		}
-		before := p.serving
+
+		wasServing := p.serving
 		p.serving = p.reachable && p.beat.Health.is(HasLease)
-		if p.serving && !before {
-			g.fillBatch()
+		if p.serving && !wasServing {
+			g.fillBatch() // transfers may have been waiting for the peer's lease
 		}
 	}
-	if has := g.config.quorum(g.reachesVoter); has != g.hasQuorum {
-		g.hasQuorum = has
+
+	hasQuorum := g.config.quorum(g.reachesVoter)
+	if hasQuorum != g.hasQuorum {
+		g.hasQuorum = hasQuorum
 		g.quorumChanged = g.now
 	}
 }
@@ -199,27 +234,42 @@ func (g *group) reach(id ID) (Process, *Health) {
 	return Process{}, nil
 }
 
+// reachesVoter reports whether m is reachable and able to vote in this chain. m may be this node.
 func (g *group) reachesVoter(m *Member) bool {
 	if m.ID == g.self.ID {
 		return g.mayVote(g.self.Process)
 	}
 	p := g.peer(m.ID)
-	return p != nil && p.reachable && g.mayVote(p.Process) && p.version.Chain == g.config.Chain && !p.beat.Health.is(Abstains)
+	if p == nil || !p.reachable {
+		return false
+	}
+	return g.mayVote(p.Process) && p.version.Chain == g.config.Chain && !p.beat.Health.is(Abstains)
 }
 
-// current returns a reachable voter's health if it refers to this epoch, or nil.
-func (g *group) current(m *Member) *Health {
-	if p := g.peer(m.ID); !g.reachesVoter(m) || (p != nil && p.version != g.config.Version) {
+func (g *group) reachesAllVoters() bool { return g.config.count(g.reachesVoter) == g.config.voters() }
+
+// currentHealth returns a reachable voter's health if it refers to this epoch, or nil.
+func (g *group) currentHealth(m *Member) *Health {
+	if !g.reachesVoter(m) {
+		return nil
+	}
+	if p := g.peer(m.ID); p != nil && p.version != g.config.Version {
 		return nil
 	}
 	_, h := g.reach(m.ID)
 	return h
 }
 
+// candidates returns the reachable nodes that could be admitted as voters.
 func (g *group) candidates() (ids []ID) {
 	for _, p := range g.peers {
+		m := g.config.Member(p.ID)
+		if !p.reachable || m.votes() {
+			continue
+		}
 		// A drained node that is not down has left, or never joined.
-		if m := g.config.Member(p.ID); p.reachable && !m.votes() && (!p.beat.Health.is(Drained) || (m != nil && m.Status == Down)) {
+		isDown := m != nil && m.Status == Down
+		if isDown || !p.beat.Health.is(Drained) {
 			ids = append(ids, p.ID)
 		}
 	}
@@ -233,6 +283,7 @@ func (g *group) withdraws() bool {
 	if !g.joined() || g.unreplicated {
 		return false
 	}
+
 	broken := 0
 	latestName := true
 	since := Never
@@ -241,20 +292,29 @@ func (g *group) withdraws() bool {
 			continue
 		}
 		if m := g.config.Member(p.ID); m.votes() && g.heardByOthers(p.ID) {
-			broken = broken + 1
+			broken++
 			latestName = latestName && m.Name < g.self.Name
 			since = min(since, p.changed)
 		}
 	}
+
+	// Both ends see a broken link. The end with the better reason to go waits less, so that its
+	// removal ends the wait of the other.
+	var place int
 	switch {
 	case broken > 1 && latestName:
-		return g.passed(since + g.lease().brokenLink(0))
+		place = 0
 	case broken > 1:
-		return g.passed(since + g.lease().brokenLink(1))
+		place = 1
+	case broken == 1 && latestName:
+		place = 2
+	default:
+		return false
 	}
-	return broken == 1 && latestName && g.passed(since+g.lease().brokenLink(2))
+	return g.passed(since + g.lease().brokenLink(place))
 }
 
+// heardByOthers reports whether another voter still gets lease requests from a member.
 func (g *group) heardByOthers(id ID) bool {
 	return g.anyVoter(func(m *Member, h *Health) bool { return m.ID != g.self.ID && !slices.Contains(h.Silent, id) })
 }
@@ -262,7 +322,7 @@ func (g *group) heardByOthers(id ID) bool {
 // anyVoter reports whether the health of some voter in this epoch matches.
 func (g *group) anyVoter(match func(*Member, *Health) bool) bool {
 	return g.config.count(func(m *Member) bool {
-		h := g.current(m)
+		h := g.currentHealth(m)
 		return h != nil && match(m, h)
 	}) > 0
 }

@@ -12,6 +12,18 @@
 // best copy of each orphaned partition becomes its owner (recovery.go). The new
 // owner sends a snapshot to a new standby (replication.go).
 //
+// The code uses these terms:
+//
+//   - An epoch is the lifetime of one [Config], and a [Chain] is a sequence of epochs.
+//   - A lease is a quorum's promise not to remove a voter before some time. A grant is one
+//     voter's part of that promise. Neither is related to the leases of concurrency limits.
+//   - A partition's target is the member that should own it, and its standby the member that
+//     should be its replica.
+//   - A [Copy] is the counters of an owner or a replica. It has a [Gap] if it may lack counts.
+//   - A [Stray] is counters that get no more writes, and wait to be merged into the owner's copy.
+//   - A share is the part of an available limit that a node may admit without an owner. Escrow is
+//     the same for a conserved limit. To reconcile is to charge that usage to the owner later.
+//
 // The package holds no counters and encodes no messages. It does not defend
 // against a peer that lies, or against two live processes with one [ID].
 package ownership

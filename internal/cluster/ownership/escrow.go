@@ -18,10 +18,10 @@ func (f Fraction) of(n int64) int64 {
 // escrow is the state of this node's part of the conserved limits.
 type escrow struct {
 	state escrowState
-	// limit is the most that it spends. Within an epoch it only shrinks.
+	// limit is the most that the node may spend. Within an epoch it only shrinks.
 	limit Fraction
-	// covered is set while the configuration reserves that part, and this node has
-	// not yet said that it may stop.
+	// covered is set while the owners are sure to leave that part unused: the configuration
+	// reserves it, and this node has not yet reconciled, which lets the voters end the reservation.
 	covered bool
 	// serial numbers the requests to reconcile.
 	serial uint64
@@ -39,6 +39,7 @@ const (
 // for. It then confirms no conserved call, and keeps its copies.
 func (e *escrow) blocks() bool { return e.state != escrowClosed && !e.covered }
 
+// settled reports whether this node has no escrow to reconcile with the group.
 func (g *group) settled() bool {
 	m := g.config.Member(g.self.ID)
 	return g.scope != Primary || g.escrow.state == escrowClosed || m == nil || m.Status == Left
@@ -58,6 +59,7 @@ func (g *group) caughtUp() bool {
 	return true
 }
 
+// restartEscrow takes this node's escrow from the configuration that has replaced old.
 func (g *group) restartEscrow(old *Config) {
 	if g.scope != Primary {
 		return
@@ -70,13 +72,22 @@ func (g *group) restartEscrow(old *Config) {
 		return
 	}
 	e.limit = m.Escrow
+
+	// A node that has stayed a voter does not become covered again. It may already have announced
+	// that it has caught up, so the reservation can end at any time.
 	e.covered = m.reserved() && (e.covered || !continues(old, g.config, m.ID))
 }
 
+// advanceEscrow opens the escrow when the lease ends, and asks the driver to reconcile it when the
+// lease is back.
 func (g *group) advanceEscrow() {
-	switch e := &g.escrow; {
-	case g.scope != Primary:
+	if g.scope != Primary {
+		return
+	}
+	e := &g.escrow
+	switch {
 	case g.resigned && e.state == escrowClosed:
+		// The node is about to stop, and could not reconcile any further spending.
 		e.limit = 0
 	case !g.hasLease():
 		e.state = escrowOpen
@@ -87,17 +98,21 @@ func (g *group) advanceEscrow() {
 	}
 }
 
+// reconciled closes the escrow when the driver has answered the latest request to reconcile.
 func (g *group) reconciled(serial uint64) {
-	if e := &g.escrow; e.state == escrowReconciling && e.serial == serial {
-		e.state = escrowClosed
-		e.covered = false
-		g.finishDrops()
+	e := &g.escrow
+	if e.state != escrowReconciling || e.serial != serial {
+		// The lease has ended again since that request, so the node may have spent more.
+		return
 	}
+	e.state = escrowClosed
+	e.covered = false
+	g.finishDrops()
 }
 
-// declareEscrow gives up what exceeds an equal part once the candidates have
-// joined, and returns the rest. So a newcomer's escrow comes only from members
-// that have agreed to spend less.
+// declareEscrow returns the escrow that this node announces in its heartbeats. If it has spent
+// nothing, it first lowers its escrow to what an equal part will be after the candidates have
+// joined. So a newcomer's escrow comes only from members that have agreed to spend less.
 func (g *group) declareEscrow(candidates []ID) Fraction {
 	if g.scope != Primary {
 		return 0
@@ -125,6 +140,7 @@ func (c *Config) unreserved() Fraction {
 	return rest
 }
 
+// equalEscrow divides the unreserved escrow among the voters that have caught up and the newcomers.
 func (c *Config) equalEscrow(newcomers int) Fraction {
 	n := newcomers + c.count(func(m *Member) bool { return m.votes() && !m.reserved() })
 	return c.unreserved() / Fraction(max(n, 1))
@@ -137,17 +153,23 @@ func divideEscrow(next *Config, o opinions) {
 	for i := range next.Members {
 		m := &next.Members[i]
 		h := o.of(m.ID)
-		if h != nil && (!m.reserved() || h.resigned() || h.Disk == DiskBroken) && o.config.voter(m.Process) != nil {
-			m.Escrow = min(m.Escrow, h.Escrow)
+		if h != nil && o.config.voter(m.Process) != nil {
+			// Reserved escrow may have been spent, so it stays as it is. Only a member that resigns
+			// or stands down can give it back.
+			mayShrink := !m.reserved() || h.resigned() || h.Disk == DiskBroken
+			if mayShrink {
+				m.Escrow = min(m.Escrow, h.Escrow)
+			}
 		}
 		free -= m.Escrow
 	}
+
 	equal := next.equalEscrow(0)
 	for i := range next.Members {
 		if m := &next.Members[i]; m.votes() && !m.reserved() && m.Escrow < equal {
 			more := min(free, equal-m.Escrow)
-			m.Escrow = m.Escrow + more
-			free = free - more
+			m.Escrow += more
+			free -= more
 		}
 	}
 }

@@ -46,7 +46,7 @@ type Saved struct{ Serial uint64 }
 type Reconciled struct{ Serial uint64 }
 
 // StreamBroken says that ordered messages or writes to a peer were lost. The driver
-// sends it nothing more of the current epochs, and the machine asks for new ones.
+// sends that peer nothing more in the current epoch of either group, and the machine asks for new epochs.
 type StreamBroken struct{ Peer ID }
 
 // Congested lists the peers that have yet to handle a [Transfer]. They are sent no further ones.

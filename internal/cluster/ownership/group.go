@@ -6,6 +6,14 @@ import (
 )
 
 // group is a node's state in one scope.
+//
+// Invariants, between steps:
+//   - peers is sorted by ID, without duplicates.
+//   - Only a voter that has not resigned has a lease.
+//   - A proposal belongs to this process, and its round is at most the highest seen.
+//   - An acceptance waits to be sent only if a value has been accepted.
+//   - The partitions are recovered only after they have been placed.
+//   - The node watches watchersEach neighbors, or none.
 type group struct {
 	*Machine
 	scope Scope
@@ -35,6 +43,7 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 	g.abandoned = d.State.Abandoned
 	switch c := d.State.Config; {
 	case c == nil:
+		// The node has never been in a cluster.
 	case d.State.Departed:
 		// The node had left, so it starts as a newcomer. If it finds no cluster, it
 		// must still wait for the counters that it left with the others.
@@ -43,23 +52,30 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 	default:
 		g.config = c
 		g.vote = d.State.Vote
-		g.holdoffEnd = g.now + c.Holdoff
+		g.holdoffEnd = g.now + c.Holdoff // the grants of the last run are forgotten, but may be in use
 		g.quorumChanged = g.now
 		g.noteDown()
 	}
+
 	for _, c := range d.Copies {
 		if !g.valid(c.Partition) {
 			return fmt.Errorf("partition %d does not exist", c.Partition)
 		}
+
+		// Only durable counters survive a restart, so another node may have a better copy.
+		// Recovery decides who owns the partition.
 		c.Role = Replica
 		c.Gap = max(c.Gap, MemoryLost)
 		c.GapEpoch = 0
 		p := &g.partitions[c.Partition]
 		p.Copy = c
+
+		// The owners waited for this copy up to the saved epoch, unless the node was down in between.
 		if g.config.Member(g.self.ID).votes() && c.Span == g.span() {
 			p.coverage.extend(c.Gap, g.config.Epoch)
 		}
 	}
+
 	for _, s := range strays {
 		if !g.valid(s.Partition) {
 			return fmt.Errorf("partition %d does not exist", s.Partition)
@@ -69,6 +85,7 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 	return nil
 }
 
+// lease returns the lease duration of this epoch, from which the short intervals are derived.
 func (g *group) lease() lease {
 	if g.config.Epoch == 0 && g.crowded() {
 		return lease(largeClusterLease)
@@ -100,7 +117,13 @@ func (g *group) joined() bool { return g.config.voter(g.self.Process) != nil && 
 // run of a voter does, because a member that keeps its ID has its vote on disk.
 func (g *group) mayVote(p Process) bool {
 	m := g.config.Member(p.ID)
-	return m.votes() && (g.scope == Primary || m.Instance == p.Instance) && (p.ID != g.self.ID || !g.abstains())
+	if !m.votes() {
+		return false
+	}
+	if g.scope != Primary && m.Instance != p.Instance {
+		return false
+	}
+	return p.ID != g.self.ID || !g.abstains()
 }
 
 // install starts the epoch of c.
@@ -116,11 +139,13 @@ func (g *group) install(c *Config) {
 		}
 	}
 	g.configSerial = g.save()
+
 	g.restartLeases(old)
 	g.restartWatching()
 	g.noteDown()
 	g.restartEscrow(old)
 	g.restartHoldings(old)
+
 	// Before it adopted the chain, this node may have ignored messages of the epoch.
 	g.wantsEpoch = c.Chain != old.Chain && c.Chain.Founder != g.self.Process
 	g.nextBeat = g.now
@@ -134,20 +159,27 @@ func continues(old, next *Config, id ID) bool {
 	return old.Chain == next.Chain && before.votes() && after.votes() && before.Since == after.Since
 }
 
-// save has the state written to disk. It returns the serial number, or 0 if there
+// save asks the driver to write the state to disk. It returns the serial number, or 0 if there
 // is no write to wait for.
 func (g *group) save() uint64 {
 	if g.scope != Primary || !g.hasDisk {
 		return 0
 	}
 	g.written++
-	g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote, Abandoned: g.abandoned, Departed: g.departed}
+	g.out.Save = &State{
+		Serial:    g.written,
+		Config:    g.config,
+		Vote:      g.vote,
+		Abandoned: g.abandoned,
+		Departed:  g.departed,
+	}
 	return g.written
 }
 
 // unsaved reports whether a crash would take this node back to an earlier configuration.
 func (g *group) unsaved() bool { return g.saved < g.configSerial }
 
+// noteSaved records that the State with this serial number is on disk.
 func (g *group) noteSaved(serial uint64) {
 	wasUnsaved := g.unsaved()
 	g.saved = max(g.saved, serial)
@@ -155,16 +187,25 @@ func (g *group) noteSaved(serial uint64) {
 		g.yield() // the time spent on the disk does not count against the ballot
 	}
 	if wasUnsaved && !g.unsaved() && g.peerWaitsToStop() {
-		g.nextBeat = g.now
+		g.nextBeat = g.now // the peer may stop once it hears that its departure is saved
 	}
 }
 
 func (g *group) send(to Process, b Body) {
 	m := Message{From: g.self.Process, To: to, Scope: g.scope, Version: g.config.Version, Body: b}
-	if p := g.peer(to.ID); g.config.Epoch > 0 && to.ID != g.self.ID && (p == nil || p.version.Chain != g.config.Chain || p.version.Epoch < g.config.Epoch) {
+	if g.mayLackConfig(to.ID) {
 		m.Config = g.config
 	}
 	g.out.Messages = append(g.out.Messages, m)
+}
+
+// mayLackConfig reports whether a message to a node must carry this node's configuration.
+func (g *group) mayLackConfig(id ID) bool {
+	if g.config.Epoch == 0 || id == g.self.ID {
+		return false
+	}
+	p := g.peer(id)
+	return p == nil || p.version.Chain != g.config.Chain || p.version.Epoch < g.config.Epoch
 }
 
 func (g *group) receive(m *Message) {
@@ -175,12 +216,14 @@ func (g *group) receive(m *Message) {
 		g.receiveHeartbeat(m, beat)
 		return
 	}
+
 	switch {
 	case m.Version != g.config.Version:
 		// Each epoch starts agreement and replication afresh.
 	case !m.Ordered():
 		g.receivePaxos(m.From, m.Body)
 	case m.To == g.self.Process && g.joined() && g.config.voter(m.From) != nil:
+		// A vote survives a restart, but a replication stream connects two particular processes.
 		g.receiveOrdered(m.From.ID, m.Body)
 	}
 }
@@ -193,10 +236,12 @@ func (g *group) advance() {
 	g.resumeTransfers()
 	g.updateHealth()
 	g.advanceAgreement()
+
 	if g.scope == Primary && !g.departed && g.departure() == Departed && g.mayForgetCluster() {
 		g.departed = true
 		g.save()
 	}
+
 	if len(g.peers) > 0 && g.passed(g.nextBeat) {
 		g.judgePace()
 		g.sendHeartbeats()
@@ -204,41 +249,51 @@ func (g *group) advance() {
 	g.sendWatchBeats()
 }
 
-// updateHealth brings the next heartbeat forward if there is news.
+// updateHealth recomputes what this node says in its heartbeats. If that has changed, it brings
+// the next heartbeats forward.
 func (g *group) updateHealth() {
 	h := Health{
-		Name: g.self.Name, Zone: g.self.Zone, Address: g.self.Address,
-		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
-		Watches: true, Slow: g.slowPeers(), GapEpoch: g.latestGap(),
+		Name:       g.self.Name,
+		Zone:       g.self.Zone,
+		Address:    g.self.Address,
+		Silent:     g.silentVoters(),
+		Candidates: g.candidates(),
+		Lease:      g.neededLease(),
+		Watches:    true,
+		Slow:       g.slowPeers(),
+		GapEpoch:   g.latestGap(),
 	}
 	if g.needsDisk() {
 		h.Disk = g.disk
 	}
 	h.Suspects, h.Fenced = g.watchReport()
+
 	for _, id := range h.Candidates {
 		if i, found := slices.BinarySearch(g.endorsed, id); !found {
 			g.endorsed = slices.Insert(g.endorsed, i, id)
 		}
 	}
 	if g.resigned {
-		h.Lease = 0
+		h.Lease = 0 // see Health.resigned
 	}
 	if !g.joined() {
 		h.Successors = g.remaining
 	} else if g.scope == Primary {
 		g.remaining = nil
 	}
+
 	standsDown := g.standsDown()
 	if standsDown && g.escrow.state == escrowClosed {
 		g.escrow.limit = 0 // so that the owners need not reserve it
 	}
 	h.Escrow = g.declareEscrow(h.Candidates)
+
 	set := func(f Flags, on bool) {
 		if on {
 			h.Flags |= f
 		}
 	}
-	connected, drained := g.applies()
+	connected, drained := g.updateApplication()
 	set(HasLease, g.hasLease())
 	set(Withdrawn, g.resigned || g.abstains() || g.withdraws() || standsDown)
 	set(Abstains, g.abstains())
@@ -247,6 +302,7 @@ func (g *group) updateHealth() {
 	set(CaughtUp, g.caughtUp())
 	set(WantsEpoch, g.wantsEpoch)
 	set(Connected, connected)
+
 	if !g.health.equal(&h) {
 		g.health = new(h)
 		g.upToDate = false

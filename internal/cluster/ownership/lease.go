@@ -31,11 +31,14 @@ func (g *group) leaseless() bool {
 	return !g.hasLease() && !slices.ContainsFunc(g.peers, func(p *peer) bool { return p.serving })
 }
 
+// restartLeases begins the grants of the epoch that follows old.
 func (g *group) restartLeases(old *Config) {
 	g.holdoffEnd = g.now + g.config.Holdoff
 	for _, p := range g.peers {
 		p.received = 0
 	}
+
+	// A node that stays a voter keeps its lease, because the holdoff protects that in the new epoch.
 	if !g.joined() || !continues(old, g.config, g.self.ID) {
 		g.leaseEnd = 0
 	}
@@ -44,7 +47,8 @@ func (g *group) restartLeases(old *Config) {
 // granting reports whether this node grants leases. It stops once its acceptance of
 // the next configuration is on disk, so that the leases of this epoch run out.
 func (g *group) granting() bool {
-	return g.mayVote(g.self.Process) && (g.vote.Value == nil || g.saved < g.acceptSerial)
+	acceptanceSaved := g.vote.Value != nil && g.saved >= g.acceptSerial
+	return !acceptanceSaved && g.mayVote(g.self.Process)
 }
 
 // noteGrants records the request and the grant in a peer's latest heartbeat.
@@ -53,13 +57,16 @@ func (g *group) noteGrants(p *peer) {
 		p.requested = g.now + g.lease().granted()
 	}
 	if p.beat.Grant && p.version == g.config.Version {
+		// The grant counts from when this node sent its request. Counted from now, a delayed grant
+		// would last longer here than at the peer.
 		p.received = max(p.received, p.beat.Echo+g.lease().usable())
 	}
 }
 
-// grant answers the request in a peer's latest heartbeat.
+// grant answers the request in a peer's latest heartbeat. It reports whether it has granted it.
 func (g *group) grant(p *peer) bool {
-	if !g.granting() || p.beat.Echo == 0 || p.beat.Health.is(Withdrawn) || g.config.voter(p.Process) == nil {
+	requested := p.beat.Echo != 0 && !p.beat.Health.is(Withdrawn)
+	if !requested || !g.granting() || g.config.voter(p.Process) == nil {
 		return false
 	}
 	p.given = max(p.given, p.heard+g.lease().granted())
@@ -72,8 +79,10 @@ func (g *group) renewLease() {
 		return
 	}
 	if !g.granting() {
+		// A node that was a quorum by itself has a lease without an end. That must run out too.
 		g.leaseEnd = min(g.leaseEnd, g.now+g.lease().usable())
 	}
+
 	var buffer [smallCluster]Time
 	ends := buffer[:0]
 	for i := range g.config.Members {
@@ -81,10 +90,13 @@ func (g *group) renewLease() {
 			ends = append(ends, end)
 		}
 	}
+
 	// A quorum needs half of the voters, so the search starts that far from the latest end.
 	slices.Sort(ends)
-	for i := len(ends) - (g.config.voters()+1)/2; i >= 0; i-- {
-		if g.config.quorum(func(m *Member) bool { return g.grantFrom(m.ID) >= ends[i] }) {
+	half := (g.config.voters() + 1) / 2
+	for i := len(ends) - half; i >= 0; i-- {
+		grantsThatLong := func(m *Member) bool { return g.grantFrom(m.ID) >= ends[i] }
+		if g.config.quorum(grantsThatLong) {
 			g.leaseEnd = ends[i]
 			return
 		}
@@ -103,7 +115,7 @@ func (g *group) grantFrom(id ID) Time {
 	return 0
 }
 
-// endOfGrant is when every lease that this node may have helped to give has expired.
+// endOfGrant is when every lease of a member that may rest on a grant of this node has expired.
 func (g *group) endOfGrant(id ID) Time {
 	end := g.holdoffEnd
 	if id == g.self.ID {
@@ -115,6 +127,7 @@ func (g *group) endOfGrant(id ID) Time {
 	return end
 }
 
+// silentVoters returns the voters that have exited, or have stopped asking this node for a lease.
 func (g *group) silentVoters() (ids []ID) {
 	awaitsHoldoff := false
 	for i := range g.config.Members {
@@ -127,6 +140,7 @@ func (g *group) silentVoters() (ids []ID) {
 		case g.exited(m.ID):
 			ids = append(ids, m.ID)
 		case p != nil && !g.passed(p.requested):
+			// Its latest request is less than a lease old.
 		case g.passed(g.holdoffEnd):
 			ids = append(ids, m.ID)
 		default:
@@ -140,8 +154,7 @@ func (g *group) silentVoters() (ids []ID) {
 	return ids
 }
 
-// neededLease is the lease that suits this node's round trips. It keeps the
-// current one unless that is too short, or would suit twice the round trip.
+// neededLease returns the lease duration that suits this node's round trips.
 func (g *group) neededLease() time.Duration {
 	var slowest time.Duration
 	for _, p := range g.peers {
@@ -154,11 +167,16 @@ func (g *group) neededLease() time.Duration {
 			slowest = max(slowest, p.delay)
 		}
 	}
+
 	voters := g.config.voters()
 	if voters <= smallCluster && g.crowded() {
 		voters = smallCluster + 1
 	}
-	needed := min(max(g.lease(), g.timing.lease(voters, slowest)), g.timing.lease(voters, 2*slowest))
+
+	// Each change takes a new epoch, so the current lease stays while it is within these bounds.
+	shortest := g.timing.lease(voters, slowest)
+	longest := g.timing.lease(voters, 2*slowest)
+	needed := min(max(g.lease(), shortest), longest)
 	if needed < g.lease() && g.copying() {
 		// Another lease takes a new epoch, which starts the copying again. Since copying
 		// lengthens round trips, a lease that followed them could keep it from ever ending.

@@ -18,7 +18,7 @@ const (
 	Resigned
 )
 
-// Departure reports whether the node may stop.
+// Departure returns the progress of leaving, which tells the driver whether the node may stop.
 func (a *Authority) Departure() Departure { return a.departure }
 
 func (g *group) departure() Departure {
@@ -27,11 +27,15 @@ func (g *group) departure() Departure {
 	case !g.leaving:
 		return Staying
 	case me.votes():
+		// A peer that has just left is waiting for this node to save that.
 		owesSave := g.unsaved() && g.disk != DiskBroken && g.peerWaitsToStop()
 		if c.voters() == 1 && !g.expectsVoter() && !owesSave {
 			return LastNode
 		}
-	case g.applied, c.Epoch > 0 && !g.announced():
+	case g.applied:
+	// The voters may still admit this node, and would then need its vote.
+	case c.Epoch > 0 && !g.announced():
+		// The voters may not know yet that this node has lost its vote.
 	case !me.remains() && g.drained():
 		return Departed
 	case g.resigned:
@@ -41,13 +45,13 @@ func (g *group) departure() Departure {
 }
 
 // announced reports whether the voters have this node's configuration. Until a quorum has saved it,
-// they may need its vote. Until all that it reaches have it, they may send it calls.
+// they may need this node's vote. Until every reachable voter has it, one may still send calls here.
 func (g *group) announced() bool {
 	savedIfAble := func(m *Member) bool {
-		h := g.current(m)
+		h := g.currentHealth(m)
 		return h != nil && (!g.peer(m.ID).beat.Unsaved || h.Disk == DiskBroken)
 	}
-	unaware := func(m *Member) bool { return g.reachesVoter(m) && g.current(m) == nil }
+	unaware := func(m *Member) bool { return g.reachesVoter(m) && g.currentHealth(m) == nil }
 	return g.config.quorum(savedIfAble) && g.config.count(unaware) == 0
 }
 
@@ -55,7 +59,7 @@ func (g *group) announced() bool {
 // it keeps its configuration, for voters with failing disks that restart with an earlier one.
 func (g *group) mayForgetCluster() bool {
 	hasSaved := func(m *Member) bool {
-		h := g.current(m)
+		h := g.currentHealth(m)
 		return h != nil && h.Disk == DiskWorks && !g.peer(m.ID).beat.Unsaved
 	}
 	return g.config.Epoch == 0 || g.config.quorum(hasSaved)
@@ -71,14 +75,26 @@ func (g *group) peerWaitsToStop() bool {
 // expectsVoter reports whether another node may soon be admitted: one that waits for that, or
 // one that has just gone down and may only be slow. Without this node it would have no quorum.
 func (g *group) expectsVoter() bool {
+	if g.scope != Primary {
+		return false
+	}
+
 	waits := func(id ID) bool {
 		_, h := g.reach(id)
 		return h != nil && !h.resigned() && h.Disk != DiskBroken
 	}
-	return g.scope == Primary && (slices.ContainsFunc(g.candidates(), waits) || g.config.count(func(m *Member) bool {
-		return m.Status == Down && m.Removed > 1 && !m.Replaced && !g.hasResigned(m) &&
-			!slices.Contains(g.members.Dead, m.ID) && !g.passed(g.absences[m.ID].since+g.timing.DeadAfter)
-	}) > 0)
+	if slices.ContainsFunc(g.candidates(), waits) {
+		return true
+	}
+
+	mayBeStalled := func(m *Member) bool {
+		wentDown := m.Status == Down && m.Removed > firstEpoch
+		if !wentDown || m.Replaced || g.hasResigned(m) || g.knownDead(m.ID) {
+			return false
+		}
+		return !g.passed(g.absences[m.ID].since + g.timing.DeadAfter)
+	}
+	return g.config.count(mayBeStalled) > 0
 }
 
 // resign ends this process's leases for good. If it has no escrow to reconcile, it spends none again.
@@ -104,19 +120,33 @@ func (g *group) hasResigned(m *Member) bool {
 // dismissed reports whether to remove a voter that has resigned, without waiting for it to
 // fall silent. All voters must be heard, or else those that remain might be no quorum.
 func (g *group) dismissed(m *Member, o opinions) bool {
-	return g.hasResigned(m) && (m.Status != Leaving || !o.of(m.ID).is(Drained)) &&
-		g.config.count(func(v *Member) bool { return v.votes() && o.of(v.ID) == nil }) == 0
+	if !g.hasResigned(m) {
+		return false
+	}
+	if m.Status == Leaving && o.of(m.ID).is(Drained) {
+		return false // it has finished after all, and becomes Left instead of Down
+	}
+	unheard := func(v *Member) bool { return v.votes() && o.of(v.ID) == nil }
+	return g.config.count(unheard) == 0
 }
 
-// applies reports whether this node asks to be admitted, and whether it has nothing left to hand
-// off. The voters may act on a request until the epoch ends, so it is not taken back before.
-func (g *group) applies() (connected, drained bool) {
-	drained = g.leaving && g.drained() && (!g.applied || g.config.Member(g.self.ID).remains())
-	connected = !g.joined() && g.config.count(g.reachesVoter) == g.config.voters() && (!g.resigned || g.applied)
-	if connected && !g.applied && g.staysOut() {
-		connected = false
+// updateApplication returns the flags Connected, with which this node asks to be admitted, and
+// Drained. It sets applied if the voters can act on that request. They may do so until the epoch
+// ends, so the node does not take the request back before then.
+func (g *group) updateApplication() (connected, drained bool) {
+	isMember := g.config.Member(g.self.ID).remains()
+
+	// The voters do not count a drained newcomer as a candidate, so that flag would take back its request.
+	newcomerApplied := g.applied && !isMember
+	drained = g.leaving && g.drained() && !newcomerApplied
+
+	connected = !g.joined() && g.reachesAllVoters()
+	if connected && !g.applied {
+		connected = !g.resigned && !g.staysOut()
 	}
-	if connected && g.config.Epoch > 0 && (!drained || g.config.Member(g.self.ID).remains()) {
+
+	isCandidate := !drained || isMember
+	if connected && isCandidate && g.config.Epoch > 0 {
 		g.applied = true
 	}
 	return connected, drained

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // Options configures a Machine.
@@ -29,6 +31,14 @@ type Disk struct {
 }
 
 // Machine is one node's state in the protocol. It is not safe for concurrent use.
+//
+// Invariants, between steps:
+//   - A node that has resigned or departed is leaving.
+//   - A node without a disk saves no state.
+//   - A provisional group exists only on a node that has standbys and knows a cluster. Its chain is
+//     later than every provisional chain that the node has left.
+//   - The node's escrow is at most what the configuration gives it, and is covered only while the
+//     configuration reserves it.
 type Machine struct {
 	self    Identity
 	timing  Timing
@@ -48,12 +58,16 @@ type Machine struct {
 	partedAt Version
 	// abandoned is State.Abandoned.
 	abandoned []Version
-	// remaining are the members that were left when this node departed in its last run.
-	remaining                   []Identity
-	escrow                      escrow
-	members                     Peers
-	congested                   Congested
-	maxTransfers                int
+	// remaining are the members that stayed behind when this node departed in its last run.
+	remaining []Identity
+	escrow    escrow
+
+	// These are the latest events of their types.
+	members      Peers
+	congested    Congested
+	maxTransfers int
+
+	// leaving is set by Leave or Resign, and resigned by Resign. departed is State.Departed.
 	leaving, resigned, departed bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
@@ -71,7 +85,15 @@ func New(now Time, o Options) (*Machine, error) {
 	if err := o.Timing.validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, unreplicated: o.Unreplicated, maxTransfers: o.Partitions, now: now}
+
+	m := &Machine{
+		self:         o.Self,
+		timing:       o.Timing,
+		hasDisk:      o.Disk != nil,
+		unreplicated: o.Unreplicated,
+		maxTransfers: o.Partitions,
+		now:          now,
+	}
 	m.primary = newGroup(m, Primary, o.Partitions)
 	if err := m.primary.restore(cmp.Or(o.Disk, new(Disk)), o.Strays); err != nil {
 		return nil, fmt.Errorf("invalid stored ownership state: %w", err)
@@ -83,11 +105,18 @@ func New(now Time, o Options) (*Machine, error) {
 func (m *Machine) Step(now Time, e Event) Output {
 	m.now = now
 	m.out = Output{Ops: m.out.Ops[:0], Messages: m.out.Messages[:0], Wake: Never}
+
 	m.handle(e)
 	m.primary.advance()
+
+	// Each of these is a way to go on after the primary group has lost its quorum.
 	m.advanceSuccession()
 	m.replaceDead()
 	m.advanceProvisional()
+
+	if invariants.Enabled {
+		m.checkInvariants()
+	}
 	return m.out
 }
 
@@ -154,8 +183,13 @@ func (m *Machine) group(s Scope) *group {
 // passed reports whether t has come. If not, the machine is woken at t. Every
 // timeout goes through here, so none needs a timer of its own.
 func (m *Machine) passed(t Time) bool {
+	m.wakeAt(t)
+	return t <= m.now
+}
+
+// wakeAt asks the driver for a step no later than t, unless t has come.
+func (m *Machine) wakeAt(t Time) {
 	if t > m.now {
 		m.out.Wake = min(m.out.Wake, t)
 	}
-	return t <= m.now
 }

@@ -56,7 +56,7 @@ type Heartbeat struct {
 	Watch time.Duration
 	// GraceOver says that the sender needs short leases for the rest of this epoch.
 	GraceOver bool
-	// Unsaved says that the sender's configuration is not on its disk yet. Release 0.3 does not tell.
+	// Unsaved says that the sender's configuration is not on its disk yet. Release 0.3 never sets it.
 	Unsaved bool
 	Health  *Health
 }
@@ -91,7 +91,9 @@ type Health struct {
 	GapEpoch uint64
 }
 
-func (h *Health) identity(p Process) Identity { return Identity{p, h.Name, h.Zone, h.Address} }
+func (h *Health) identity(p Process) Identity {
+	return Identity{Process: p, Name: h.Name, Zone: h.Zone, Address: h.Address}
+}
 
 // Flags is a set of facts about a node.
 type Flags uint8
@@ -112,13 +114,21 @@ func (h *Health) is(f Flags) bool { return h != nil && h.Flags&f != 0 }
 
 func (h *Health) resigned() bool { return h.is(Withdrawn) && h.Lease == 0 }
 
+// equal compares the fields whose change is news to the other nodes.
 func (h *Health) equal(o *Health) bool {
 	if h == o || h == nil || o == nil {
 		return h == o
 	}
-	return h.Flags == o.Flags && h.Escrow == o.Escrow && h.Lease == o.Lease && h.Disk == o.Disk && h.GapEpoch == o.GapEpoch &&
-		slices.Equal(h.Silent, o.Silent) && slices.Equal(h.Candidates, o.Candidates) &&
-		slices.Equal(h.Suspects, o.Suspects) && slices.Equal(h.Fenced, o.Fenced) && slices.Equal(h.Slow, o.Slow)
+	return h.Flags == o.Flags &&
+		h.Escrow == o.Escrow &&
+		h.Lease == o.Lease &&
+		h.Disk == o.Disk &&
+		h.GapEpoch == o.GapEpoch &&
+		slices.Equal(h.Silent, o.Silent) &&
+		slices.Equal(h.Candidates, o.Candidates) &&
+		slices.Equal(h.Suspects, o.Suspects) &&
+		slices.Equal(h.Fenced, o.Fenced) &&
+		slices.Equal(h.Slow, o.Slow)
 }
 
 // Ballot orders the attempts to agree on one configuration.
@@ -178,7 +188,7 @@ type Ack struct{ Partition int }
 type Fetch struct {
 	Partition int
 	// IntactSince is the epoch of the partition's latest gap, after which it has lost no confirmed
-	// write. It is 0 while that gap is open, and from release 0.3.
+	// write. It is 0 while that gap is open. Release 0.3 never sets it.
 	IntactSince uint64
 }
 

@@ -32,12 +32,15 @@ func (p *partition) intactSince() uint64 {
 	return p.GapEpoch
 }
 
+// answerFetch says which of a stray's counters the driver must send.
 func (g *group) answerFetch(f Fetch) Merge {
 	p := &g.partitions[f.Partition]
 	merge := Merge{Partition: f.Partition, Coverage: p.strayCoverage}
 	switch {
 	case !g.superseded(f):
+		// The owner may lack any of them.
 	case p.strayDeposed:
+		// The owner can lack only what this node admitted just before its removal.
 		merge.OwnedIn = p.stray.Term
 	default:
 		merge.OnlyChanges = true
@@ -53,6 +56,7 @@ func (g *group) superseded(f Fetch) bool {
 	}
 	origin := stray.Origin
 	if origin.Chain != g.config.Chain && origin.Chain.Follows(g.partedAt.Chain) {
+		// The stray comes from a successor chain, whose counters began as copies of the chain it left.
 		origin = g.partedAt
 	}
 	return origin.Chain == g.config.Chain && origin.Epoch >= f.IntactSince

@@ -1,5 +1,7 @@
 package ownership
 
+import "github.com/murmurate/murmurate/internal/base/invariants"
+
 // Role is a node's state for one partition.
 type Role uint8
 
@@ -43,9 +45,9 @@ type Copy struct {
 	GapEpoch uint64
 }
 
-// Coverage says how recent a node's counters are. Coverage[gap] is an epoch of the current
-// chain, or 0. Of the writes that were confirmed before that epoch, the counters lack no
-// more than a copy with that gap does.
+// Coverage says how recent a node's counters are. They have every write that was confirmed before
+// the epoch Coverage[Complete], and every durable write that was confirmed before the epoch
+// Coverage[MemoryLost]. The epochs are those of the current chain, and 0 means unknown.
 type Coverage [AllLost]uint64
 
 // extend records that the counters had at most the given gap in an epoch.
@@ -61,7 +63,8 @@ func (c *Coverage) merge(other Coverage) {
 	}
 }
 
-// An epoch has at most two changes of a partition's owner.
+// A partition changes its owner at most twice in an epoch: by recovery, and then by a transfer.
+// So each epoch has two terms.
 func recoveryTerm(epoch uint64) uint64 { return 2 * epoch }
 func transferTerm(epoch uint64) uint64 { return 2*epoch + 1 }
 func epochOfTerm(term uint64) uint64   { return term / 2 }
@@ -71,8 +74,8 @@ func epochOfTerm(term uint64) uint64   { return term / 2 }
 type Stray struct {
 	Partition int
 	Term      uint64
-	// Foreign strays have counts that the cluster never waited for. Others are
-	// needed only to fill a gap.
+	// Foreign says that the stray may have counts that even a complete copy lacks, so the owner
+	// always fetches it. Other strays are needed only to fill a gap.
 	Foreign bool
 	// Origin is when the counters were a copy of the cluster's. It is zero if that is unknown, or they
 	// come from several chains. It is saved, but not sent.
@@ -82,7 +85,7 @@ type Stray struct {
 // holdings is a node's state for all partitions.
 type holdings struct {
 	partitions []partition
-	// placed and recovered say how far this epoch has come.
+	// placed is set once the targets of this epoch are known, and recovered once its owners are.
 	placed, recovered bool
 	reports           map[ID]Report
 	// wantsEpoch is set if the reports must be repeated, as when strays were added.
@@ -102,6 +105,12 @@ type holdings struct {
 	hasGaps bool
 }
 
+// partition is a node's state for one partition.
+//
+// Invariants, checked whenever the driver is told of a change:
+//   - The copy and the stray carry the partition's number.
+//   - A node without a copy has the zero Copy, so it has no term and no gap.
+//   - An owner is a voter, and has been one without a break since it got its copy.
 type partition struct {
 	Copy
 	gapSince Time // when this node learned of the gap
@@ -126,10 +135,17 @@ type partition struct {
 
 func (g *group) valid(partition int) bool { return partition >= 0 && partition < len(g.partitions) }
 
-func (g *group) span() Span { return Span{g.config.Chain, g.config.Member(g.self.ID).Since} }
+// span returns this node's current period as a voter. The node must be a member.
+func (g *group) span() Span {
+	return Span{Chain: g.config.Chain, Since: g.config.Member(g.self.ID).Since}
+}
 
-// apply has the driver change the tables to match partition i.
+// apply asks the driver to change the tables to match partition i.
 func (g *group) apply(kind OpKind, i int) {
+	if invariants.Enabled {
+		g.checkPartition(i)
+	}
+
 	op := Op{Kind: kind, Scope: g.scope, Partition: i, Copy: g.partitions[i].Copy}
 	if s := g.partitions[i].stray; s != nil {
 		op.Stray = *s
@@ -141,6 +157,7 @@ func (g *group) apply(kind OpKind, i int) {
 	g.routes.invalidate(i)
 }
 
+// setCopy gives the copy of partition i a new header, and asks the driver to carry out kind.
 func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 	p := &g.partitions[i]
 	if gap != p.Gap || kind == OpInstall || p.gapSince == 0 {
@@ -177,7 +194,10 @@ func (g *group) importFrom(other *group) {
 // drained reports whether this node has nothing that the group needs, and will be
 // given nothing in this epoch.
 func (g *group) drained() bool {
-	if m := g.config.Member(g.self.ID); (m != nil && g.config.assignable(m)) || !g.settled() {
+	if me := g.config.Member(g.self.ID); me != nil && g.config.assignable(me) {
+		return false
+	}
+	if !g.settled() {
 		return false
 	}
 	for i := range g.partitions {

@@ -54,37 +54,49 @@ func (g *group) receivePaxos(from Process, body Body) {
 	switch b := body.(type) {
 	case Prepare:
 		if g.promise(from, b.Ballot) {
-			g.reply = Promise{g.vote}
+			g.reply = Promise{Vote: g.vote}
 			g.save()
 		}
 	case Accept:
 		if g.promise(from, b.Ballot) {
-			first := g.vote.Value == nil
-			g.vote.Accepted = b.Ballot
-			g.vote.Value = b.Value
-			g.reply = Accepted{b.Ballot}
-			g.revokeWatches(b.Value)
-			if serial := g.save(); first {
-				g.acceptSerial = serial
-			}
+			g.accept(b)
 		}
 	case Refusal:
 		g.round = max(g.round, b.Round)
 	case Promise:
-		if p := g.proposal; p != nil && p.value == nil && p.ballot == b.Vote.Promised {
+		p := g.proposal
+		collectsPromises := p != nil && p.value == nil
+		if collectsPromises && p.ballot == b.Vote.Promised {
 			g.countPromise(p, from.ID, b.Vote)
 		}
 	case Accepted:
-		if p := g.proposal; p != nil && p.value != nil && p.ballot == b.Ballot && g.countAnswer(p, from.ID) {
-			g.install(p.value)
+		p := g.proposal
+		collectsAcceptances := p != nil && p.value != nil
+		if collectsAcceptances && p.ballot == b.Ballot {
+			g.countAcceptance(p, from.ID)
 		}
+	}
+}
+
+// accept votes for a proposed configuration. The answer is sent once mayReply allows it.
+func (g *group) accept(a Accept) {
+	first := g.vote.Value == nil
+	g.vote.Accepted = a.Ballot
+	g.vote.Value = a.Value
+	g.reply = Accepted{Ballot: a.Ballot}
+	g.revokeWatches(a.Value)
+
+	serial := g.save()
+	if first {
+		// A later acceptance must not raise this, or the node would grant leases again during that write.
+		g.acceptSerial = serial
 	}
 }
 
 // promise raises the promised ballot to b, or refuses b and reports false.
 func (g *group) promise(from Process, b Ballot) bool {
 	if b.before(g.vote.Promised) {
-		g.send(from, Refusal{g.vote.Promised.Round})
+		g.send(from, Refusal{Round: g.vote.Promised.Round})
 		return false
 	}
 	g.vote.Promised = b
@@ -98,28 +110,42 @@ func (g *group) promise(from Process, b Ballot) bool {
 // yield gives the current ballot time to finish.
 func (g *group) yield() { g.proposeAt = g.now + g.lease().ballot(g.round) }
 
+// proposerTurn is how long this node lets other voters propose first, so that ballots rarely compete.
 func (g *group) proposerTurn() Time {
 	return g.turn(func(p *peer) bool { return g.mayVote(p.Process) && !g.suspected(p.ID) })
 }
 
-func (g *group) countAnswer(p *proposal, from ID) (quorum bool) {
-	p.answered = append(p.answered, from)
+// quorumAnswered reports whether a quorum has answered the current phase of p.
+func (g *group) quorumAnswered(p *proposal) bool {
 	return g.config.quorum(func(m *Member) bool { return slices.Contains(p.answered, m.ID) })
 }
 
+// countPromise records a promise, and proposes a configuration once a quorum has promised.
 func (g *group) countPromise(p *proposal, from ID, v Vote) {
 	if p.highest.Accepted.before(v.Accepted) {
 		p.highest = v
 	}
-	if !g.countAnswer(p, from) {
+	p.answered = append(p.answered, from)
+	if !g.quorumAnswered(p) {
 		return
 	}
+
+	// A value that a voter has accepted may already have been chosen, so it must be proposed again.
 	p.value = p.highest.Value
 	p.answered = nil
 	if p.value == nil {
 		p.value, _ = g.nextConfig()
 	}
-	g.sendToVoters(Accept{p.ballot, p.value})
+	g.sendToVoters(Accept{Ballot: p.ballot, Value: p.value})
+}
+
+// countAcceptance records an acceptance, and starts the next epoch once a quorum has accepted.
+// The other nodes get the configuration with this node's next message.
+func (g *group) countAcceptance(p *proposal, from ID) {
+	p.answered = append(p.answered, from)
+	if g.quorumAnswered(p) {
+		g.install(p.value)
+	}
 }
 
 func (g *group) sendToVoters(b Body) {
@@ -130,11 +156,13 @@ func (g *group) sendToVoters(b Body) {
 	}
 }
 
+// advanceAgreement sends the answer that was held back, and starts a ballot, if either is due.
 func (g *group) advanceAgreement() {
 	if g.reply != nil && g.mayReply() {
 		g.send(g.replyTo, g.reply)
 		g.reply = nil
 	}
+
 	if !g.wantsBallot() {
 		g.proposeAt = 0
 		return
@@ -147,31 +175,49 @@ func (g *group) advanceAgreement() {
 			g.proposeAt += g.lease().watchBeat()
 		}
 	}
-	if g.passed(g.proposeAt+g.proposerTurn()) && (g.reply == nil || g.scope != Primary || g.saved == g.written) {
-		g.round = max(g.round, g.vote.Promised.Round) + 1
-		g.proposal = &proposal{ballot: Ballot{g.round, g.self.Process}}
-		g.sendToVoters(Prepare{g.proposal.ballot})
-		g.yield()
-		g.passed(g.proposeAt)
+
+	// A new ballot would replace the answer that waits for the disk, and need another write. With a
+	// slow disk, no answer would then ever be sent.
+	replyAwaitsDisk := g.reply != nil && g.scope == Primary && g.saved != g.written
+	if g.passed(g.proposeAt+g.proposerTurn()) && !replyAwaitsDisk {
+		g.startBallot()
 	}
 }
 
-// mayReply holds an answer back until it is on disk, and an acceptance until this
-// node's grants to the voters that it removes have expired or cannot be used.
+func (g *group) startBallot() {
+	g.round = max(g.round, g.vote.Promised.Round) + 1
+	ballot := Ballot{Round: g.round, Proposer: g.self.Process}
+	g.proposal = &proposal{ballot: ballot}
+	g.sendToVoters(Prepare{Ballot: ballot})
+
+	g.yield()
+	g.wakeAt(g.proposeAt)
+}
+
+// mayReply reports whether the answer in reply may be sent.
 func (g *group) mayReply() bool {
+	// A voter that answered first and then crashed could contradict its answer after the restart.
 	if g.scope == Primary && g.saved < g.written {
 		return false
 	}
-	_, accepts := g.reply.(Accepted)
-	return !accepts || g.config.count(func(m *Member) bool {
-		removed := m.votes() && g.vote.Value.removes(m.ID)
-		if removed && (g.hasResigned(m) || g.exited(m.ID) || g.fenced(m.ID)) {
-			return false
-		}
-		return removed && !g.passed(g.endOfGrant(m.ID))
-	}) == 0
+	if _, accepts := g.reply.(Accepted); !accepts {
+		return true
+	}
+	return g.config.count(g.delaysAcceptance) == 0
 }
 
+// delaysAcceptance reports whether the accepted configuration removes m while m may still use a
+// lease. If that configuration took effect now, m's partitions could have two owners.
+func (g *group) delaysAcceptance(m *Member) bool {
+	removed := m.votes() && g.vote.Value.removes(m.ID)
+	if !removed {
+		return false
+	}
+	cannotUseLease := g.hasResigned(m) || g.exited(m.ID) || g.fenced(m.ID)
+	return !cannotUseLease && !g.passed(g.endOfGrant(m.ID))
+}
+
+// wantsBallot reports whether this node has a reason to end the epoch, and a quorum to do it with.
 func (g *group) wantsBallot() bool {
 	if !g.mayVote(g.self.Process) || !g.hasQuorum {
 		return false
@@ -179,9 +225,13 @@ func (g *group) wantsBallot() bool {
 	if g.vote.Value != nil {
 		return true // this node grants no lease until the epoch ends
 	}
+
+	// After a network split, the peers come back one by one. The last ones must not be removed for that.
 	if g.config.voters() > 1 && !g.passed(g.quorumChanged+g.lease().reconnect()) {
 		return false
 	}
+
+	// An eviction becomes due without any news in a heartbeat, so the cached result does not cover it.
 	if !g.upToDate || g.config.count(g.overdue) > 0 {
 		_, g.changeNeeded = g.nextConfig()
 		g.upToDate = true

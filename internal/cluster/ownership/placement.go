@@ -11,11 +11,11 @@ func (g *group) requestRing() {
 			names = append(names, m.Name)
 		}
 	}
-	g.out.Place = append(g.out.Place, Place{g.scope, g.config.Version, names})
+	g.out.Place = append(g.out.Place, Place{Scope: g.scope, Version: g.config.Version, Names: names})
 }
 
-// assignable reports whether m is given partitions. Leaving members are only if
-// there are no others.
+// assignable reports whether m is given partitions. A leaving member is given some only if
+// no member is active.
 func (c *Config) assignable(m *Member) bool {
 	return m.Status == Active || (m.Status == Leaving && !c.has(Active))
 }
@@ -26,6 +26,7 @@ func (g *group) place(homes []string) {
 	if g.placed || len(homes) != len(g.partitions) {
 		return
 	}
+
 	var choices []choice
 	byName := make(map[string]*Member)
 	for i := range g.config.Members {
@@ -34,9 +35,10 @@ func (g *group) place(homes []string) {
 			byName[m.Name] = m
 		}
 		if g.config.assignable(m) {
-			choices = append(choices, choice{m, xxhash.Sum64String(m.Name)})
+			choices = append(choices, choiceOf(m))
 		}
 	}
+
 	for i, home := range homes {
 		p := &g.partitions[i]
 		target := byName[home]
@@ -50,6 +52,7 @@ func (g *group) place(homes []string) {
 			p.standby = standby.ID
 		}
 	}
+
 	g.placed = true
 	g.routes = nil
 	g.recoverPartitions()
@@ -61,7 +64,7 @@ func (g *group) place(homes []string) {
 func Successor(partition int, names []string) string {
 	choices := make([]choice, len(names))
 	for i, name := range names {
-		choices[i] = choice{&Member{Identity: Identity{Name: name}}, xxhash.Sum64String(name)}
+		choices[i] = choiceOf(&Member{Identity: Identity{Name: name}})
 	}
 	if m := standbyFor(new(Member), partition, choices); m != nil {
 		return m.Name
@@ -69,19 +72,25 @@ func Successor(partition int, names []string) string {
 	return ""
 }
 
+// choice is a member that rendezvous hashing can pick, with the hash of its name.
 type choice struct {
 	*Member
 	hash uint64
 }
 
+func choiceOf(m *Member) choice { return choice{Member: m, hash: xxhash.Sum64String(m.Name)} }
+
 // standbyFor picks another member by rendezvous hashing, in another zone if there
 // is one. It returns nil if there is no other member.
 func standbyFor(owner *Member, partition int, choices []choice) (best *Member) {
+	const otherZone = 1 << 63
+
 	var highest uint64
 	for _, c := range choices {
+		// The shift keeps the score below otherZone, and adding 1 lets it beat the initial 0.
 		score := mix(c.hash+uint64(partition))>>2 + 1
 		if c.Zone != owner.Zone {
-			score |= 1 << 63
+			score |= otherZone
 		}
 		if c.Member != owner && score > highest {
 			best = c.Member

@@ -24,12 +24,14 @@ func (m *Machine) Progress() Progress {
 	g := m.primary
 	var s Progress
 	for i := range g.config.Members {
-		if member := &g.config.Members[i]; member.votes() && member.ID != m.self.ID && !g.reachesVoter(member) {
+		member := &g.config.Members[i]
+		if member.votes() && member.ID != m.self.ID && !g.reachesVoter(member) {
 			s.Unreachable = append(s.Unreachable, member.Name)
 		}
 	}
 	slices.Sort(s.Unreachable)
 	s.Returning = g.config.returning()
+
 	if m.provisional != nil {
 		g = m.provisional
 	}

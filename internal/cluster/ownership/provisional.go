@@ -1,19 +1,21 @@
 package ownership
 
-import "slices"
-
 // stranded reports whether this node has lost the primary group.
 func (m *Machine) stranded() bool {
 	g := m.primary
 	return !m.unreplicated && g.config.Epoch > 0 && !g.hasQuorum && g.leaseless()
 }
 
-// joinProvisional creates the provisional group, if c is a reason to. The group
-// starts from copies of the primary counters, which stay as they are.
+// joinProvisional creates the provisional group with the configuration c, if this node has lost the
+// primary group. The group starts from copies of the primary counters, which stay as they are.
 func (m *Machine) joinProvisional(c *Config) {
-	if m.provisional != nil || c == nil || !m.stranded() || c.Chain.compare(m.retired) <= 0 {
+	if m.provisional != nil || c == nil || !m.stranded() {
 		return
 	}
+	if c.Chain.compare(m.retired) <= 0 {
+		return // this node may have voted in that chain, and has forgotten how
+	}
+
 	m.strandedAt = m.primary.config.Version
 	m.provisional = newGroup(m, Provisional, len(m.primary.partitions))
 	m.provisional.importFrom(m.primary)
@@ -25,11 +27,13 @@ func (m *Machine) joinProvisional(c *Config) {
 func (m *Machine) advanceProvisional() {
 	if m.provisional != nil && m.primary.hasLease() {
 		m.primary.importFrom(m.provisional)
-		m.primary.wantsEpoch = true
+		m.primary.wantsEpoch = true // owners learn of the new strays only from the reports of a new epoch
 		m.retired = m.provisional.config.Chain
 		m.provisional = nil
 		m.primary.advance()
 	}
+
+	// A provisional group can lose its quorum too. It is then replaced after the same wait.
 	g := m.primary
 	latest := m.retired
 	if m.provisional != nil {
@@ -40,7 +44,8 @@ func (m *Machine) advanceProvisional() {
 	if m.leaving || g.hasQuorum || !m.stranded() || !m.passed(g.giveUpAt()) {
 		return
 	}
-	c := m.found(Chain{Rank: latest.Rank + 1}, nil)
+
+	c := m.firstConfig(Chain{Rank: latest.Rank + 1}, nil)
 	if m.provisional == nil {
 		m.joinProvisional(c)
 	} else {
@@ -53,7 +58,7 @@ func (m *Machine) advanceProvisional() {
 func (g *group) giveUpAt() Time {
 	silent := g.config.count(func(m *Member) bool {
 		_, h := g.primary.reach(m.ID) // if it answers but not in this group, it is as good as dead
-		return m.votes() && h == nil && m.ID != g.self.ID && !slices.Contains(g.members.Dead, m.ID)
+		return m.votes() && h == nil && m.ID != g.self.ID && !g.knownDead(m.ID)
 	})
 	minority := 2*g.config.count(g.reachesVoter) < g.config.voters()
 	wait := g.timing.FullAfter

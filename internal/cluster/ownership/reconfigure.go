@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// opinions are the healths of the reachable voters that are in this epoch, in the
-// order of Config.Members. Other entries are nil.
+// opinions holds the latest Health of each reachable voter that is in this epoch, in the
+// order of Config.Members. The entries of other members are nil.
 type opinions struct {
 	config *Config
 	health []*Health
@@ -24,11 +24,15 @@ func (o opinions) of(id ID) *Health {
 // reports whether there is a reason to propose it.
 func (g *group) nextConfig() (next *Config, needed bool) {
 	c := g.config
-	o := opinions{c, make([]*Health, len(c.Members))}
+	o := opinions{config: c, health: make([]*Health, len(c.Members))}
 	for i := range c.Members {
-		o.health[i] = g.current(&c.Members[i])
+		o.health[i] = g.currentHealth(&c.Members[i])
 	}
-	next = &Config{Version: Version{c.Chain, c.Epoch + 1}, Members: make([]Member, 0, len(c.Members))}
+
+	next = &Config{
+		Version: Version{Chain: c.Chain, Epoch: c.Epoch + 1},
+		Members: make([]Member, 0, len(c.Members)),
+	}
 	for _, m := range c.Members {
 		if m.Status != Left && !g.overdue(&m) {
 			next.Members = append(next.Members, m)
@@ -39,32 +43,45 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 			g.reviewVoter(next, m, o)
 		}
 	}
-	next.Members = slices.DeleteFunc(next.Members, func(m Member) bool { return m.Status == Down && g.leftNothing(m.ID) })
+
+	// A member that has exited cannot return, so it is evicted in the same epoch as it is removed.
+	goneForGood := func(m Member) bool { return m.Status == Down && g.leftNothing(m.ID) }
+	next.Members = slices.DeleteFunc(next.Members, goneForGood)
+
 	g.admit(next, o)
 	g.reviewPace(next, o)
 	divideEscrow(next, o)
 	next.Lease = g.nextLease(next, o)
 	next.Holdoff = max(c.Lease, next.Lease, g.holdoffEnd-g.now)
 
+	// Dropping the members that have left is not worth an epoch of its own.
 	before := c.Members
 	if c.has(Left) {
 		before = slices.DeleteFunc(slices.Clone(before), func(m Member) bool { return m.Status == Left })
 	}
-	return next, !slices.Equal(before, next.Members) || next.Lease != c.Lease ||
-		slices.ContainsFunc(o.health, func(h *Health) bool { return h.is(WantsEpoch) })
+	changed := !slices.Equal(before, next.Members) || next.Lease != c.Lease
+	requested := slices.ContainsFunc(o.health, func(h *Health) bool { return h.is(WantsEpoch) })
+	return next, changed || requested
 }
 
-// reviewVoter applies a restart, a silence or a step of leaving to m.
+// reviewVoter updates m, an entry of next, if that voter has fallen silent, restarted, made progress
+// in leaving or caught up. It never removes the last voter.
 func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 	process, latest := g.reach(m.ID)
 	h := o.of(m.ID)
 	another := func(match func(*Member) bool) bool {
 		return next.count(func(other *Member) bool { return other != m && match(other) }) > 0
 	}
+	mustGo := g.silenced(m.ID, o) || g.suspected(m.ID) || g.dismissed(m, o)
+	restarted := process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m))
+
 	switch {
-	case (g.silenced(m.ID, o) || g.suspected(m.ID) || g.dismissed(m, o)) && another((*Member).votes):
-		m.Status, m.Removed = Down, cmp.Or(m.Removed, next.Epoch)
-	case process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m)):
+	case mustGo && another((*Member).votes):
+		m.Status = Down
+		// If it has not caught up since an earlier removal, the gaps of that time still wait for it.
+		m.Removed = cmp.Or(m.Removed, next.Epoch)
+	case restarted:
+		// Since stays: no durable write was confirmed without it, so the copies on its disk are current.
 		m.Process = process
 		m.Zone = latest.Zone
 		m.Address = latest.Address
@@ -76,76 +93,94 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 		m.Status = Left
 		m.Escrow = 0
 		m.Removed = 0
-	case m.Status == Active && h.is(WantsLeave) && another(func(other *Member) bool { return other.Status == Active }):
+	case m.Status == Active && h.is(WantsLeave) && another((*Member).isActive):
 		m.Status = Leaving
 	case h.is(CaughtUp):
 		m.Removed = 0
 	}
 }
 
-// silenced reports whether a quorum with this node has stopped granting a voter its lease.
+// silenced reports whether both this node and a quorum have stopped granting a voter its lease.
+// A voter that has withdrawn counts toward that quorum itself.
 func (g *group) silenced(id ID, o opinions) bool {
-	return slices.Contains(g.health.Silent, id) && g.config.quorum(func(m *Member) bool {
+	agrees := func(m *Member) bool {
 		h := o.of(m.ID)
-		return h != nil && (slices.Contains(h.Silent, id) || (m.ID == id && h.is(Withdrawn)))
-	})
+		if h == nil {
+			return false
+		}
+		return slices.Contains(h.Silent, id) || (m.ID == id && h.is(Withdrawn))
+	}
+	return slices.Contains(g.health.Silent, id) && g.config.quorum(agrees)
 }
 
 // admit adds the candidates that reach every voter and each other.
 func (g *group) admit(next *Config, o opinions) {
 	for _, id := range g.health.Candidates {
 		process, h := g.reach(id)
-		if !h.is(Connected) || g.peer(id).version != g.config.Version || next.count(func(m *Member) bool {
-			theirs := o.of(m.ID)
-			if m.Since == next.Epoch {
-				_, theirs = g.reach(m.ID) // an earlier candidate
-			}
-			return m.votes() && (theirs == nil || !slices.Contains(theirs.Candidates, id))
-		}) > 0 {
+		applies := h.is(Connected) && g.peer(id).version == g.config.Version
+		if !applies || !g.endorsedByAll(id, next, o) {
 			continue
 		}
+
 		switch namesake := next.named(h.Name); {
 		case namesake == nil || namesake.ID == id:
+			// No other member has the name.
 		case namesake.Status != Down:
-			continue
-		case namesake.Instance == 0 || slices.Contains(g.members.Dead, namesake.ID):
+			continue // names are unique, so the candidate waits until the other member is down or gone
+		case namesake.Instance == 0 || g.knownDead(namesake.ID):
 			next.remove(namesake.ID) // a placeholder, or a process that has made way
 		default:
 			namesake.Replaced = true // it may be running on the other side of a split
 		}
+
 		m := Member{Identity: h.identity(process), Since: next.Epoch}
 		if down := next.Member(id); down != nil {
+			// It may have spent its escrow, which stays reserved until it has caught up.
 			m.Escrow = down.Escrow
 			m.Removed = down.Removed
 			next.remove(id)
 		}
 		if h.is(WantsLeave) || h.Disk != DiskWorks {
-			m.Status = Leaving
+			m.Status = Leaving // it joins only to hand in its strays, and gets no partition
 		}
 		next.add(m)
+
 		if g.awaited(id, h.Name) {
+			// The cluster has waited for this member's counters, but it may have handed them to others.
 			next.await(h.Successors)
 		}
 	}
 }
 
+// endorsedByAll reports whether every voter of next reaches a candidate.
+func (g *group) endorsedByAll(id ID, next *Config, o opinions) bool {
+	objects := func(m *Member) bool {
+		h := o.of(m.ID)
+		if m.Since == next.Epoch {
+			_, h = g.reach(m.ID) // it has only just been admitted, so o lacks its health
+		}
+		return m.votes() && (h == nil || !slices.Contains(h.Candidates, id))
+	}
+	return next.count(objects) == 0
+}
+
 // awaited reports whether a member has been down since the chain was founded.
 func (g *group) awaited(id ID, name string) bool {
 	m := cmp.Or(g.config.Member(id), g.config.named(name))
-	return m != nil && m.Status == Down && m.Removed == 1
+	return m != nil && m.downSinceFounding()
 }
 
 // await adds the members that c lacks as down since its first epoch, which keeps gaps open.
 func (c *Config) await(members []Identity) {
 	for _, i := range members {
 		if c.Member(i.ID) == nil && c.named(i.Name) == nil {
-			c.add(Member{Identity: i, Status: Down, Since: 1, Removed: 1})
+			c.add(Member{Identity: i, Status: Down, Since: firstEpoch, Removed: firstEpoch})
 		}
 	}
 }
 
-// nextLease is the longest lease that a voter needs. It does not shrink on the
-// word of only some of them.
+// nextLease returns the longest lease that a voter needs. A voter that has not been heard in this
+// epoch is assumed to need the current one.
 func (g *group) nextLease(next *Config, o opinions) time.Duration {
 	d := g.timing.lease(next.voters(), 0).granted()
 	for i := range next.Members {

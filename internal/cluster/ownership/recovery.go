@@ -9,6 +9,7 @@ import (
 func (g *group) restartHoldings(old *Config) {
 	g.holdings = holdings{partitions: g.partitions, reports: make(map[ID]Report)}
 	g.requestRing()
+
 	joined := g.joined()
 	before := old.Member(g.self.ID)
 	var report Report
@@ -16,34 +17,33 @@ func (g *group) restartHoldings(old *Config) {
 		p := &g.partitions[i]
 		p.offers = nil
 		p.dropFor = 0
-		wasCurrent := before.votes() && p.Span == Span{old.Chain, before.Since}
+
+		// A copy is current if the node has been a voter ever since it got the copy.
+		wasCurrent := before.votes() && p.Span == Span{Chain: old.Chain, Since: before.Since}
 		if wasCurrent && p.Gap != AllLost {
 			p.completeIn = old.Version
 		}
 		if old.Chain != g.config.Chain {
+			// The epochs of different chains cannot be compared.
 			p.coverage = Coverage{}
 			p.strayCoverage = Coverage{}
 		}
+
 		if p.Role == Owner && (!joined || p.Span != g.span()) {
+			// This node has been removed, even if it is back already. Another may own the partition now.
 			p.Role = Replica
 			p.replicas = nil
 			p.deposed = g.scope == Primary
 		}
 		if joined && p.Role != None && p.Span != g.span() {
-			// Owners did not wait for this node while it was down. If it was evicted
-			// too, they have stopped expecting its counts.
-			foreign := p.deposed || p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved()
-			p.strayDeposed = p.deposed && p.stray == nil && p.Span.Chain == g.config.Chain
-			p.stray = p.AsStray(foreign).With(p.stray)
-			p.strayCoverage.merge(p.coverage)
-			p.Copy = Copy{}
-			p.deposed = false
-			g.apply(OpDemote, i)
+			// The owners did not wait for this node while it was down, so the copy has missed writes.
+			g.demoteToStray(i)
 		}
 		if joined && p.Role != None {
 			p.coverage.extend(p.Gap, g.config.Epoch)
 		}
 		g.reviewReplicas(p, old)
+
 		if p.Role != None {
 			report.Copies = append(report.Copies, p.Copy)
 		}
@@ -51,6 +51,7 @@ func (g *group) restartHoldings(old *Config) {
 			report.Strays = append(report.Strays, *p.stray)
 		}
 	}
+
 	if !joined {
 		return
 	}
@@ -62,19 +63,42 @@ func (g *group) restartHoldings(old *Config) {
 	g.replicateAll()
 }
 
+// demoteToStray merges the copy of partition i into its stray, when this node is admitted again.
+func (g *group) demoteToStray(i int) {
+	p := &g.partitions[i]
+	sameChain := p.Span.Chain == g.config.Chain
+
+	// If this node was evicted, the owners have closed their gaps without its counts.
+	evicted := !g.config.Member(g.self.ID).reserved()
+	foreign := p.deposed || !sameChain || evicted
+
+	p.strayDeposed = p.deposed && p.stray == nil && sameChain
+	p.stray = p.AsStray(foreign).With(p.stray)
+	p.strayCoverage.merge(p.coverage)
+
+	p.Copy = Copy{}
+	p.deposed = false
+	g.apply(OpDemote, i)
+}
+
 func (g *group) receiveReport(from ID, r Report) {
-	if slices.ContainsFunc(r.Copies, func(c Copy) bool { return !g.valid(c.Partition) }) ||
-		slices.ContainsFunc(r.Strays, func(s Stray) bool { return !g.valid(s.Partition) }) {
+	invalidCopy := func(c Copy) bool { return !g.valid(c.Partition) }
+	invalidStray := func(s Stray) bool { return !g.valid(s.Partition) }
+	if slices.ContainsFunc(r.Copies, invalidCopy) || slices.ContainsFunc(r.Strays, invalidStray) {
 		return
 	}
 	g.reports[from] = r
+
+	// An owner keeps its partition in recovery, so calls can go there before all reports are in.
 	for _, c := range r.Copies {
 		if c.Role == Owner && g.partitions[c.Partition].owner != from {
 			g.partitions[c.Partition].owner = from
 			g.routes.invalidate(c.Partition)
 		}
 	}
-	if g.recoverPartitions() {
+
+	justRecovered := g.recoverPartitions()
+	if justRecovered {
 		g.replicateAll()
 	}
 }
@@ -88,18 +112,27 @@ type claim struct {
 // better orders claims: an owner, then the replica with the least loss and the
 // latest term, then a stray.
 func (c claim) better(o claim) bool {
-	return o.holder == 0 ||
-		cmp.Or(cmp.Compare(c.Role, o.Role), cmp.Compare(o.Gap, c.Gap), cmp.Compare(c.Term, o.Term), cmp.Compare(o.holder, c.holder)) > 0
+	if o.holder == 0 {
+		return true
+	}
+	order := cmp.Or(
+		cmp.Compare(c.Role, o.Role),
+		cmp.Compare(o.Gap, c.Gap),
+		cmp.Compare(c.Term, o.Term),
+		cmp.Compare(o.holder, c.holder), // so that all voters break a tie alike
+	)
+	return order > 0
 }
 
 // recoverPartitions gives every partition an owner, once all voters have reported.
-// Each voter finds the same result, so none has to announce it.
+// Each voter finds the same result, so none has to announce it. It reports whether this call did that.
 func (g *group) recoverPartitions() (done bool) {
 	if g.recovered || !g.placed || len(g.reports) < g.config.voters() {
 		return false
 	}
+
 	best := make([]claim, len(g.partitions))
-	others := make([][]ID, len(g.partitions))
+	others := make([][]ID, len(g.partitions)) // the other voters with a copy
 	consider := func(c claim) {
 		if c.better(best[c.Partition]) {
 			best[c.Partition] = c
@@ -107,34 +140,41 @@ func (g *group) recoverPartitions() (done bool) {
 	}
 	for _, m := range g.config.Members {
 		for _, c := range g.reports[m.ID].Copies {
-			consider(claim{c, m.ID})
+			consider(claim{Copy: c, holder: m.ID})
 			if m.ID != g.self.ID {
 				others[c.Partition] = append(others[c.Partition], m.ID)
 			}
 		}
 		for _, s := range g.reports[m.ID].Strays {
-			consider(claim{Copy{Partition: s.Partition, Term: s.Term}, m.ID})
+			consider(claim{Copy: Copy{Partition: s.Partition, Term: s.Term}, holder: m.ID})
 			if p := &g.partitions[s.Partition]; p.target == g.self.ID {
 				p.offers = append(p.offers, offer{holder: m.ID, foreign: s.Foreign})
 			}
 		}
 	}
+
 	for i, c := range best {
 		p := &g.partitions[i]
 		p.owner = cmp.Or(c.holder, p.target)
-		switch term := recoveryTerm(g.config.Epoch); {
-		case p.owner != g.self.ID || c.Role == Owner:
+		if p.owner != g.self.ID || c.Role == Owner {
 			continue
-		case c.Role == Replica:
+		}
+
+		// This node becomes the owner.
+		term := recoveryTerm(g.config.Epoch)
+		if c.Role == Replica {
 			p.GapEpoch = cmp.Or(c.GapEpoch, g.config.Epoch)
 			g.setCopy(OpLabel, i, Owner, term, c.Gap)
-		default:
+		} else {
 			p.GapEpoch = g.config.Epoch
 			p.coverage = Coverage{}
 			g.setCopy(OpOpen, i, Owner, term, AllLost)
 		}
+
+		// A later recovery could pick any of the other copies, so they must get every write.
 		p.replicas = staleReplicas(others[i])
 	}
+
 	g.recovered = true
 	g.routes = nil
 	clear(g.reports)
@@ -164,11 +204,12 @@ func (g *group) collectStrays(i int) {
 		case o.state != offered:
 		case o.foreign || p.Gap != Complete:
 			o.state = fetching
-			g.stream(o.holder, Fetch{i, p.intactSince()})
+			g.stream(o.holder, Fetch{Partition: i, IntactSince: p.intactSince()})
 		default:
-			o.state = merged
+			o.state = merged // a complete copy has all that this stray has
 		}
 	}
+
 	if p.Gap == Complete || p.fetching() {
 		return
 	}
@@ -183,7 +224,10 @@ func (g *group) collectStrays(i int) {
 // merged strays were current.
 func (p *partition) remainingGap(c *Config) Gap {
 	for gap := range p.Gap {
-		if c.count(func(m *Member) bool { return m.Status == Down && m.Removed <= p.GapEpoch && !m.downBy(p.coverage[gap]) }) == 0 {
+		couldFill := func(m *Member) bool {
+			return m.Status == Down && m.Removed <= p.GapEpoch && !m.downBy(p.coverage[gap])
+		}
+		if c.count(couldFill) == 0 {
 			return gap
 		}
 	}
@@ -196,25 +240,30 @@ func (p *partition) fetching() bool {
 
 func (g *group) receiveMerge(from ID, m Merge) {
 	p := &g.partitions[m.Partition]
-	if j := slices.IndexFunc(p.offers, func(o offer) bool { return o.holder == from && o.state == fetching }); j >= 0 {
-		p.offers[j].state = merged
-		p.coverage.merge(m.Coverage)
-		g.apply(OpMerge, m.Partition)
-		p.resync()
+	j := slices.IndexFunc(p.offers, func(o offer) bool { return o.holder == from && o.state == fetching })
+	if j < 0 {
+		return
 	}
+
+	p.offers[j].state = merged
+	p.coverage.merge(m.Coverage)
+	g.apply(OpMerge, m.Partition)
+	p.resync() // the replicas lack the merged counts
 }
 
-// releaseStrays is for an owner whose replicas have all that it has merged.
+// releaseStrays lets the holders discard their strays, once all are merged. The replicas must be in
+// sync, or a crash of this owner would lose the merged counts.
 func (g *group) releaseStrays(i int) {
 	if p := &g.partitions[i]; !p.fetching() {
 		for _, o := range p.offers {
-			g.stream(o.holder, Discard{i})
+			g.stream(o.holder, Discard{Partition: i})
 		}
 		p.offers = nil
 	}
 }
 
 func (g *group) receiveDiscard(i int) {
+	// If this node wants a new epoch, the stray may have gained counters since the owner fetched it.
 	if p := &g.partitions[i]; p.stray != nil && !g.wantsEpoch {
 		g.discardStray(i)
 	}

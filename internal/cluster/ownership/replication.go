@@ -15,9 +15,9 @@ const (
 	stale        replicaState = iota // it needs a snapshot
 	syncing                          // it has not acknowledged the snapshot yet
 	syncingStale                     // it needs another snapshot after that
-	synced
-	dropping
-	lost // its stream is broken until the next epoch
+	synced                           // it has acknowledged the snapshot
+	dropping                         // it has not acknowledged Drop yet
+	lost                             // its stream is broken until the next epoch
 )
 
 func staleReplicas(ids []ID) []replica {
@@ -40,7 +40,7 @@ func (p *partition) inSync() bool {
 	return !slices.ContainsFunc(p.replicas, func(r replica) bool { return r.state != synced })
 }
 
-// resync has every replica sent a new snapshot.
+// resync marks every replica as needing a new snapshot.
 func (p *partition) resync() {
 	for i := range p.replicas {
 		switch r := &p.replicas[i]; r.state {
@@ -53,12 +53,14 @@ func (p *partition) resync() {
 	}
 }
 
-// reviewReplicas forgets the replicas that were removed. It starts again with those
-// that have restarted or had a message under way, which the new epoch may void.
+// reviewReplicas forgets the replicas that were removed. A replica needs a new snapshot if it has
+// restarted, or if a message to or from it was under way, because the new epoch ignores that message.
 func (g *group) reviewReplicas(p *partition, old *Config) {
 	p.replicas = slices.DeleteFunc(p.replicas, func(r replica) bool { return !continues(old, g.config, r.id) })
 	for i := range p.replicas {
-		if r := &p.replicas[i]; r.state != synced || old.Member(r.id).Instance != g.config.Member(r.id).Instance {
+		r := &p.replicas[i]
+		restarted := old.Member(r.id).Instance != g.config.Member(r.id).Instance
+		if r.state != synced || restarted {
 			r.state = stale
 		}
 	}
@@ -102,6 +104,7 @@ func (g *group) awaitsPartitions() bool {
 	return false
 }
 
+// stream sends an ordered message to the process that the configuration lists for a voter.
 func (g *group) stream(to ID, b Body) { g.send(g.config.Member(to).Process, b) }
 
 func (g *group) replicateAll() {
@@ -117,6 +120,7 @@ func (g *group) replicate(i int) {
 	if p.Role != Owner {
 		return
 	}
+
 	isTarget := p.target == g.self.ID
 	wanted := p.target
 	if isTarget {
@@ -126,15 +130,19 @@ func (g *group) replicate(i int) {
 		p.replicas = append(p.replicas, replica{id: wanted})
 		g.routes.invalidate(i)
 	}
+
 	if g.recovered && isTarget {
 		g.collectStrays(i)
 	}
 	for j := range p.replicas {
 		if r := &p.replicas[j]; r.state == stale {
 			r.state = syncing
-			g.stream(r.id, Snapshot{i, p.Term, p.Gap, p.GapEpoch, p.coverage})
+			g.stream(r.id, Snapshot{Partition: i, Term: p.Term, Gap: p.Gap, GapEpoch: p.GapEpoch, Coverage: p.coverage})
 		}
 	}
+
+	// The remaining steps give up the ownership, a stray or a replica. That is safe only when every
+	// replica has all the counts.
 	if !g.placed || !p.inSync() {
 		return
 	}
@@ -142,11 +150,12 @@ func (g *group) replicate(i int) {
 		g.transfer(i)
 		return
 	}
+
 	g.releaseStrays(i)
 	for j := range p.replicas {
 		if r := &p.replicas[j]; r.id != wanted {
 			r.state = dropping
-			g.stream(r.id, Drop{i})
+			g.stream(r.id, Drop{Partition: i})
 		}
 	}
 }
@@ -155,20 +164,24 @@ func (g *group) replicate(i int) {
 // is lost with the epoch, recovery finds this copy to be the best.
 func (g *group) transfer(i int) {
 	p := &g.partitions[i]
-	if target := g.peer(p.target); target == nil || !target.serving || g.batchFull {
-		return
+	if target := g.peer(p.target); target == nil || !target.serving {
+		return // without a lease, the target could not decide the partition
 	}
-	if slices.Contains(g.congested, p.target) {
-		return
+	if g.batchFull || slices.Contains(g.congested, p.target) {
+		return // fillBatch tries again
 	}
+
 	g.transfers++
-	g.lastTransfer, g.batchFull = g.now, g.transfers >= g.transferBatch()
+	g.lastTransfer = g.now
+	g.batchFull = g.transfers >= g.transferBatch()
+
 	t := Transfer{Partition: i}
 	for _, r := range p.replicas {
 		if r.id != p.target {
 			t.Replicas = append(t.Replicas, r.id)
 		}
 	}
+
 	p.replicas = nil
 	p.owner = p.target
 	g.setCopy(OpLabel, i, Replica, transferTerm(g.config.Epoch), p.Gap)
@@ -177,7 +190,11 @@ func (g *group) transfer(i int) {
 
 // transferBatch is how many partitions are transferred before a pause. Nobody decides a
 // partition while its Transfer waits in the target's queue, so that queue must stay short.
-func (g *group) transferBatch() int { return max(min(len(g.partitions)/64, g.maxTransfers), 1) }
+func (g *group) transferBatch() int {
+	const minBatches = 64 // to transfer all partitions
+	size := min(len(g.partitions)/minBatches, g.maxTransfers)
+	return max(size, 1)
+}
 
 // pauseTransfers is called when the epoch is about to end. A Transfer that is under way then leaves
 // its partition without an owner until the slowest voter has reported.
@@ -205,13 +222,16 @@ func (g *group) fillBatch() {
 	}
 }
 
+// receiveOrdered handles a message on the replication stream of a voter in this epoch.
 func (g *group) receiveOrdered(from ID, body Body) {
+	// at handles a message about partition i, and then takes the steps that this has made possible.
 	at := func(i int, handle func(p *partition)) {
 		if g.valid(i) {
 			handle(&g.partitions[i])
 			g.replicate(i)
 		}
 	}
+
 	switch b := body.(type) {
 	case Report:
 		g.receiveReport(from, b)
@@ -221,14 +241,15 @@ func (g *group) receiveOrdered(from ID, body Body) {
 			p.GapEpoch = b.GapEpoch
 			p.coverage = b.Coverage
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
-			g.stream(from, Ack{b.Partition})
+			g.stream(from, Ack{Partition: b.Partition})
 		})
 	case Transfer:
-		if slices.ContainsFunc(b.Replicas, func(id ID) bool { return !g.config.Member(id).votes() }) {
+		notVoter := func(id ID) bool { return !g.config.Member(id).votes() }
+		if slices.ContainsFunc(b.Replicas, notVoter) {
 			return
 		}
 		at(b.Partition, func(p *partition) {
-			sender := replica{from, synced}
+			sender := replica{id: from, state: synced}
 			if slices.Contains(g.brokenStreams, from) {
 				sender.state = lost // it will miss the writes of this epoch
 			}
@@ -271,7 +292,7 @@ func (g *group) finishDrop(i int) {
 	if p.dropFor == 0 || (g.scope == Primary && g.escrow.blocks()) {
 		return
 	}
-	g.stream(p.dropFor, Ack{i})
+	g.stream(p.dropFor, Ack{Partition: i})
 	p.Copy = Copy{}
 	p.dropFor = 0
 	g.apply(OpDrop, i)

@@ -37,32 +37,45 @@ func (t routeTable) invalidate(partition int) {
 // routeOf returns the route of p, reusing an equal one if possible.
 func (g *group) routeOf(p *partition) *route {
 	key := routeKey{
-		owner: p.owner, standby: p.standby, target: p.target,
-		Term: p.Term, Role: p.Role, Gap: p.Gap, acting: p.acting, hasStray: p.stray != nil,
+		owner:    p.owner,
+		standby:  p.standby,
+		target:   p.target,
+		Term:     p.Term,
+		Role:     p.Role,
+		Gap:      p.Gap,
+		acting:   p.acting,
+		hasStray: p.stray != nil,
 	}
 	if p.Gap != Complete {
 		key.gapSince = p.gapSince
 	}
+
 	r := g.sharedRoutes[key]
-	if r != nil && slices.EqualFunc(r.replicas, p.replicas, func(id ID, other replica) bool { return id == other.id }) {
+	sameID := func(id ID, other replica) bool { return id == other.id }
+	if r != nil && slices.EqualFunc(r.replicas, p.replicas, sameID) {
 		return r
 	}
+
 	r = &route{routeKey: key}
 	for _, replica := range p.replicas {
 		r.replicas = append(r.replicas, replica.id)
 	}
-	if g.sharedRoutes == nil || len(g.sharedRoutes) > len(g.partitions) { // some are no longer in use
+
+	// With more routes than partitions, some are no longer in use. Starting again bounds the map.
+	if g.sharedRoutes == nil || len(g.sharedRoutes) > len(g.partitions) {
 		g.sharedRoutes = make(map[routeKey]*route)
 	}
 	g.sharedRoutes[key] = r
 	return r
 }
 
-// buildRoutes returns a table that later changes leave alone.
+// buildRoutes rebuilds the chunks that have changed, and updates hasGaps. Later steps do not change
+// the table that it returns.
 func (g *group) buildRoutes() routeTable {
 	if g.routes == nil {
 		g.routes = make(routeTable, (len(g.partitions)+routeChunk-1)/routeChunk)
 	}
+
 	changed := false
 	for i, chunk := range g.routes {
 		if chunk != nil {
@@ -75,11 +88,18 @@ func (g *group) buildRoutes() routeTable {
 			g.routes[i][j] = g.routeOf(&partitions[j])
 		}
 	}
-	for i := 0; changed && i < len(g.partitions); i++ {
-		g.hasGaps = g.partitions[i].Gap != Complete
-		if g.hasGaps {
-			break
-		}
+
+	if changed {
+		g.hasGaps = g.anyGap()
 	}
 	return slices.Clone(g.routes)
+}
+
+func (g *group) anyGap() bool {
+	for i := range g.partitions {
+		if g.partitions[i].Gap != Complete {
+			return true
+		}
+	}
+	return false
 }

@@ -1,9 +1,5 @@
 package ownership
 
-import (
-	"github.com/cespare/xxhash/v2"
-)
-
 // smallLimit is the largest available limit that shares do not divide. A part of it would deny
 // users who stay well within it.
 const smallLimit = 10
@@ -14,18 +10,21 @@ const smallLimit = 10
 type side struct {
 	// nodes can count a partition whose target and standby are both elsewhere.
 	nodes []choice
-	// shares is the size of the pool.
+	// shares is the number of shares in the pool.
 	shares int
 }
 
-// side returns nil if this node reaches a quorum, or no node may stand in for another.
+// side returns this node's side of a network split. It returns nil if the node reaches a quorum,
+// knows no cluster, or has no standbys.
 func (g *group) side() *side {
 	if g.hasQuorum || g.config.Epoch == 0 || g.unreplicated {
 		return nil
 	}
+
 	var members, newcomers []choice
 	add := func(id ID, name string) {
-		node := choice{&Member{Identity: Identity{Process: Process{ID: id}, Name: name}}, xxhash.Sum64String(name)}
+		identity := Identity{Process: Process{ID: id}, Name: name}
+		node := choiceOf(&Member{Identity: identity})
 		if g.config.Member(id).remains() {
 			members = append(members, node)
 		} else {
@@ -38,13 +37,15 @@ func (g *group) side() *side {
 			add(p.ID, p.beat.Health.Name)
 		}
 	}
+
 	if len(members) == 0 {
 		return &side{nodes: newcomers}
 	}
 	// Newcomers only forward, so that a count does not move each time one arrives.
 	s := &side{nodes: members, shares: len(members)}
 
-	// While sides keep changing, each would have another node count, with an unused pool.
+	// If the sides keep changing, each new side may choose another node to count, whose pool is still
+	// unused. The pool is then only one share, so that the excess stays bounded.
 	flapping := g.healedAt != 0 && g.quorumChanged-g.healedAt < g.timing.DeadAfter
 	if flapping {
 		s.shares = 1
@@ -58,17 +59,21 @@ func (a *Authority) onSide(v *view, partition int) Decision {
 	r := v.routes.at(partition)
 	switch self := v.self.ID; {
 	case r.target == self:
+		// This node counts.
 	case v.reaches(r.target):
 		return Decision{Mode: Redirect, To: r.target, Pooled: r.Role == Owner}
 	case r.standby == self:
+		// This node counts, because the target is on another side.
 	case v.reaches(r.standby):
 		return Decision{Mode: Redirect, To: r.standby, Pooled: r.Role != None}
 	case v.scope == Primary:
+		// Both are on another side.
 		chosen := standbyFor(new(Member), partition, v.side.nodes)
 		if chosen.ID != v.self.ID {
 			return Decision{Mode: Redirect, To: chosen.ID, Pooled: true}
 		}
 	}
+
 	d := a.share(v, partition, Available)
 	d.Pooled = true
 	d.Part = min(v.share*Fraction(v.side.shares), Whole/2)

@@ -15,7 +15,7 @@ const (
 	lagFactor = 4
 	// While the median peer is busy too, it must also exceed severeLag.
 	severeLag = 100 * time.Millisecond
-	// It is slow once it has lagged for slowAfter, until it has not for recoveredAfter.
+	// It becomes slow after lagging for slowAfter, and recovers after recoveredAfter without lag.
 	slowAfter      = 3 * time.Second
 	recoveredAfter = 10 * time.Second
 	// The mean covers about meanOver. A round trip counts as at most maxSample, so that a single
@@ -44,6 +44,8 @@ func (p *pace) sample(roundTrip, drift, sinceLast time.Duration) {
 	if p.fastest == 0 || roundTrip < p.fastest {
 		p.fastest = roundTrip
 	}
+
+	// The mean is weighted by time, but the first sample after a long silence must not replace it.
 	weight := min(float64(sinceLast)/float64(meanOver), 0.5)
 	p.delay += time.Duration(weight * float64(roundTrip-p.delay))
 	p.drift += time.Duration(weight * float64(min(drift, roundTrip)-p.drift))
@@ -75,6 +77,7 @@ func (g *group) judgePace() {
 	if median == nil {
 		return
 	}
+
 	threshold := max(minLag, lagFactor*median.delay)
 	// A handoff costs CPU at both ends. If the others are short of it too, checks would miss their deadline.
 	othersAreBusy := median.queueing() > minLag
@@ -82,6 +85,7 @@ func (g *group) judgePace() {
 		if !g.heardLately(p) {
 			continue
 		}
+
 		delay := p.delay
 		if p.beat.Health.Zone != g.self.Zone {
 			delay = p.queueing() // the distance to another zone is intended
@@ -90,11 +94,13 @@ func (g *group) judgePace() {
 		if p.lagging {
 			delay *= 2 // so that a few quick answers do not restart the wait
 		}
+
 		tolerated := othersAreBusy && !p.slow && p.delay < severeLag
 		p.judge(g.now, delay > threshold && !tolerated)
 	}
 }
 
+// judge records whether the peer lags now, and changes slow once that has lasted long enough.
 func (p *pace) judge(now Time, lagging bool) {
 	if lagging != p.lagging {
 		p.lagging = lagging
@@ -109,6 +115,7 @@ func (p *pace) judge(now Time, lagging bool) {
 	}
 }
 
+// slowPeers returns Health.Slow.
 func (g *group) slowPeers() (ids []ID) {
 	for _, p := range g.peers {
 		// After a rollback, no node would make a member of release 0.3 Active again.
@@ -153,5 +160,6 @@ func (c *Config) canSpare(m *Member) bool {
 	if len(zones) < minActive || 2*len(zones) <= c.voters() {
 		return false
 	}
-	return slices.Contains(zones, m.Zone) || len(slices.Compact(zones)) > 1
+	zoneStaysActive := slices.Contains(zones, m.Zone)
+	return zoneStaysActive || len(slices.Compact(zones)) > 1
 }

@@ -24,15 +24,19 @@ func (g *group) standsDown() bool {
 	if g.disk != DiskBroken || !g.needsDisk() || !g.joined() || !g.recovered {
 		return false
 	}
+
 	// This node cannot save a vote, so the others must be able to remove it by themselves.
 	if !g.config.quorum(g.canTakeOver) {
 		return false
 	}
+
+	// A node that was admitted only to hand in its strays must stay until it has; see staysOut.
 	me := g.config.Member(g.self.ID)
 	handsInStrays := me.Status == Leaving && (me.reserved() || g.leaving) && !g.hasCopies()
 	if handsInStrays {
 		return false
 	}
+
 	// Two voters that went together could take both copies of a partition with them.
 	anotherGoesFirst := g.anyVoter(func(m *Member, h *Health) bool {
 		return m.ID < g.self.ID && h.Disk == DiskBroken && (m.Status == Active || h.is(Withdrawn))
@@ -45,7 +49,7 @@ func (g *group) needsDisk() bool { return g.scope == Primary && !g.unreplicated 
 
 // canTakeOver reports whether m is another voter that this node reaches, and whose disk works.
 func (g *group) canTakeOver(m *Member) bool {
-	h := g.current(m)
+	h := g.currentHealth(m)
 	return m.ID != g.self.ID && !m.Diskless() && h != nil && h.Disk == DiskWorks
 }
 
@@ -80,12 +84,16 @@ func (g *group) staysOut() bool {
 	}
 	me := g.config.Member(g.self.ID)
 	if me == nil || me.Status != Down {
+		// A newcomer stays out. A voter that has restarted is still in the cluster.
 		return !me.votes()
 	}
+
 	awaited := g.anyVoter(func(_ *Member, h *Health) bool { return h.GapEpoch >= me.Removed })
 	if !awaited && !g.leaving {
 		return true
 	}
+
+	// This node cannot save a vote, so the others must still be a quorum after admitting it.
 	withMe := &Config{Members: slices.Clone(g.config.Members)}
 	withMe.Member(me.ID).Status = Leaving
 	return !withMe.quorum(g.canTakeOver)

@@ -17,12 +17,14 @@ func (g *group) noteExits() {
 	forgotten := func(id ID) bool { return !g.exited(id) }
 	g.witnessed = slices.DeleteFunc(g.witnessed, forgotten)
 	g.indebted = slices.DeleteFunc(g.indebted, forgotten)
+
 	for _, id := range g.members.Exited {
 		p := g.peer(id)
 		if p == nil || p.beat.Echo == 0 || slices.Contains(g.witnessed, id) {
 			continue
 		}
 		if h := p.beat.Health; h.resigned() && h.Escrow > 0 {
+			// It has not given its escrow back, so it has spent some that no owner knows of.
 			g.indebted = append(g.indebted, id)
 		}
 		// The echo is a time of this node, so heartbeats that waited out a stall do not look recent.
@@ -39,15 +41,18 @@ func (m *Machine) advanceSuccession() {
 	if g.hasQuorum || g.config.Epoch == 0 || m.leaving || g.highestRank() > g.config.Chain.Rank {
 		return
 	}
+
 	turn := g.turn(anyPeer)
 	if g.joined() {
 		turn = g.proposerTurn()
 	}
-	// Waiting for a lease lets all leases of the old chain end, and all exits become known.
+
+	// The wait of one lease duration lets all leases of the old chain end, and all exits become known.
 	afterExits := g.quorumChanged + g.lease().granted() + turn
 	afterSilence := g.quorumChanged + m.timing.EvictAfter + g.turn(anyPeer)
 	switch {
 	case !g.leaseless():
+		// The old chain is still deciding calls.
 	case g.quorumExited() && m.passed(afterExits):
 		m.succeed(g.leftNothing)
 	case g.missesOnlyDiskless() && m.passed(afterSilence):
@@ -65,12 +70,14 @@ func (l Chain) Follows(o Chain) bool {
 
 func anyPeer(*peer) bool { return true }
 
+// missing reports whether a node is unreachable.
 func (g *group) missing(id ID) bool {
 	_, h := g.reach(id)
 	return h == nil
 }
 
-// quorumExited reports whether no node that this one does not reach can continue the chain.
+// quorumExited reports whether the chain has ended for good: every node that could continue it is
+// either reachable or has exited. cluster/DESIGN.md argues this under "Why it is safe".
 func (g *group) quorumExited() bool {
 	if len(g.witnessed) == 0 {
 		return false
@@ -79,15 +86,18 @@ func (g *group) quorumExited() bool {
 	if !g.joined() && c.count(g.reachesVoter) > 0 {
 		return false // only a voter knows which nodes may have been admitted
 	}
+
 	silentVoter := func(m *Member) bool { return m.votes() && !g.reachesVoter(m) && !g.exited(m.ID) }
 	silentCandidate := func(id ID) bool { return g.missing(id) && !g.exited(id) }
 	if c.count(silentVoter) > 0 || slices.ContainsFunc(g.endorsed, silentCandidate) {
 		return false
 	}
+
 	// Voters that were out of reach before they exited may have handed over to unknown nodes.
 	return c.quorum(func(m *Member) bool { return g.reachesVoter(m) || slices.Contains(g.witnessed, m.ID) })
 }
 
+// missesOnlyDiskless reports whether every member with a disk is a reachable voter.
 func (g *group) missesOnlyDiskless() bool {
 	return g.config.count(func(m *Member) bool { return m.remains() && !m.Diskless() && !g.reachesVoter(m) }) == 0
 }
@@ -102,7 +112,8 @@ func (m *Machine) succeed(gone func(ID) bool) {
 	for m.hasLeft(chain) { // this node has succeeded the same chain before
 		chain.Founded++
 	}
-	next := m.found(chain, nil)
+
+	next := m.firstConfig(chain, nil)
 	for i := range next.Members {
 		next.Members[i].Escrow = 0
 	}
@@ -112,12 +123,13 @@ func (m *Machine) succeed(gone func(ID) bool) {
 		}
 		if next.Member(old.ID) == nil {
 			replaced := old.Replaced || next.named(old.Name) != nil
-			next.add(Member{Identity: old.Identity, Status: Down, Since: 1, Replaced: replaced})
+			next.add(Member{Identity: old.Identity, Status: Down, Since: firstEpoch, Replaced: replaced})
 		}
 		member := next.Member(old.ID)
 		member.Escrow = old.Escrow
-		member.Removed = 1
+		member.Removed = firstEpoch
 	}
+
 	g.install(next)
 	g.advance()
 }

@@ -70,15 +70,19 @@ func (t Timing) lease(voters int, roundTrip time.Duration) lease {
 	if voters > smallCluster {
 		d = largeClusterLease
 	}
-	for d < max(min(t.Deadline, time.Second), 6*roundTrip) && d < maxLease {
+	needed := max(t.coveredDeadline(), 6*roundTrip)
+	for d < needed && d < maxLease {
 		d *= 2
 	}
 	return lease(d)
 }
 
+// coveredDeadline is the part of the deadline that a lease must outlast.
+func (t Timing) coveredDeadline() time.Duration { return min(t.Deadline, time.Second) }
+
 // shortLease returns what a watcher grants a neighbor with the given mean round trip.
 func (t Timing) shortLease(long lease, roundTrip time.Duration) time.Duration {
-	return max(4*long.watchBeat(), min(t.Deadline, time.Second), 12*roundTrip)
+	return max(4*long.watchBeat(), t.coveredDeadline(), 12*roundTrip)
 }
 
 // Lease returns the shortest lease of a cluster of that many voters.
@@ -124,7 +128,8 @@ func (l lease) reconnect() time.Duration { return time.Duration(l / 2) }
 // ballot is the time allowed for a Paxos round. Later rounds get more, so that one
 // succeeds however slow the network and the disks are.
 func (l lease) ballot(round uint64) time.Duration {
-	return time.Duration(l/2) * time.Duration(min(round, 32))
+	const longestRound = 32
+	return time.Duration(l/2) * time.Duration(min(round, longestRound))
 }
 
 // brokenLink is how long a voter with a broken link waits before it withdraws. Each

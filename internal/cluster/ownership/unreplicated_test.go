@@ -12,7 +12,8 @@ func TestAnUnreplicatedOwnerNeedsNoLease(t *testing.T) {
 	t.Parallel()
 	for _, unreplicated := range []bool{false, true} {
 		o := options()
-		o.Self, o.Unreplicated = identity(3), unreplicated // n2 holds the tie-break
+		o.Self = identity(3) // n2 holds the tie-break
+		o.Unreplicated = unreplicated
 		d := newDriver(t, o)
 		c := &Config{Version: Version{Chain{Rank: 1}, 1}, Lease: minLease, Members: []Member{
 			{Identity: identity(2), Since: 1}, {Identity: o.Self, Since: 1},

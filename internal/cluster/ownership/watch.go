@@ -43,6 +43,7 @@ type watch struct {
 	revoked bool
 }
 
+// restartWatching finds this node's neighbors in a new epoch, and starts its grace period.
 func (g *group) restartWatching() {
 	g.watching = watching{graceEnd: g.now + g.lease().usable()}
 	if g.config.voters() <= smallCluster {
@@ -93,13 +94,16 @@ func (g *group) noteWatch(p *peer) {
 	}
 	w.grant = 0
 	if !p.beat.Health.Watches {
-		w.received = Never // it fences nobody
+		// A node of release 0.3 fences nobody, so its grant is taken to last forever.
+		w.received = Never
 		return
 	}
 	if p.version != g.config.Version || p.beat.Echo == 0 {
+		// A neighbor in another epoch may have other watchers, and a grant needs an echo to count from.
 		return
 	}
 	w.received = max(w.received, p.beat.Echo+lease(p.beat.Watch).usable())
+
 	if w.given == 0 {
 		w.given = g.now
 		// The neighbor's grace period began before it sent this heartbeat.
@@ -108,6 +112,7 @@ func (g *group) noteWatch(p *peer) {
 	if p.beat.GraceOver {
 		w.graceEnd = 0
 	}
+
 	if !w.revoked {
 		w.grant = g.timing.shortLease(g.lease(), p.delay)
 		w.given = max(w.given, g.now+w.grant)
@@ -122,6 +127,7 @@ func (g *group) watchedUntil() Time {
 	return max(g.graceEnd, g.shortLeaseEnd())
 }
 
+// shortLeaseEnd is the latest time that watchersToHold watchers have granted.
 func (g *group) shortLeaseEnd() Time {
 	var ends [watchersEach]Time
 	for i := range g.watches {
@@ -159,6 +165,8 @@ func (g *group) watchReport() (suspects, fenced []ID) {
 			continue
 		}
 		end := max(w.given, w.graceEnd)
+
+		// Suspicion begins a heartbeat early, so that the voters can agree while the grant runs out.
 		if g.passed(end - g.lease().watchBeat()) {
 			suspects = append(suspects, w.neighbor.ID)
 		}
@@ -187,7 +195,7 @@ func (g *group) watchersList(id ID, list func(*Health) []ID) bool {
 	}
 	count := 0
 	for _, watcher := range watchers {
-		h := g.current(g.config.Member(watcher))
+		h := g.currentHealth(g.config.Member(watcher))
 		if h != nil && slices.Contains(list(h), id) {
 			count++
 		}
@@ -207,5 +215,5 @@ func (g *group) sendWatchBeats() {
 		}
 	}
 	g.nextWatchBeat = g.now + g.lease().watchBeat()
-	g.passed(g.nextWatchBeat)
+	g.wakeAt(g.nextWatchBeat)
 }
