@@ -1,9 +1,6 @@
 package boltfile
 
-import (
-	"bytes"
-	"hash/fnv"
-)
+import "bytes"
 
 const (
 	guardPages = 3
@@ -13,9 +10,9 @@ const (
 	guardNote = "\nThis file keeps earlier releases of Murmurate from starting without the data in murmurate.wal.\n"
 )
 
-// Guard returns a data file with which releases 475bc80 and 069f779 cannot start.
+// Guard returns a data file with which releases 0.1 and 0.2 cannot start.
 //
-// Release 475bc80 sets aside any file or directory that it finds damaged, and starts without counts.
+// Release 0.1 sets aside any file or directory that it finds damaged, and starts without counts.
 // But neither release examines the free list. So the guard is an intact, empty database whose free
 // list lies beyond its end. bbolt faults when it opens that, before it writes anything. A page of the
 // wrong kind would cause only a panic, during which those releases can exit with status 0.
@@ -30,21 +27,20 @@ func Guard() []byte {
 		native.PutUint64(page, id)
 		copy(page[headerBytes+metaBytes:], guardNote)
 		if id == root {
-			native.PutUint16(page[8:], leafPage)
+			native.PutUint16(page[kindAt:], leafPage)
 			continue
 		}
-		native.PutUint16(page[8:], metaPage)
+
+		native.PutUint16(page[kindAt:], metaPage)
 		meta := page[headerBytes:]
 		native.PutUint32(meta, magic)
-		native.PutUint32(meta[4:], formatVersion)
-		native.PutUint32(meta[8:], pageBytes)
-		native.PutUint64(meta[16:], root)
-		native.PutUint64(meta[32:], freeList)
-		native.PutUint64(meta[40:], guardPages)
-		native.PutUint64(meta[48:], id) // the transaction
-		sum := fnv.New64a()
-		_, _ = sum.Write(meta[:metaBytes-8]) // never fails
-		native.PutUint64(meta[metaBytes-8:], sum.Sum64())
+		native.PutUint32(meta[versionAt:], formatVersion)
+		native.PutUint32(meta[pageSizeAt:], pageBytes)
+		native.PutUint64(meta[rootAt:], root)
+		native.PutUint64(meta[freeListAt:], freeList)
+		native.PutUint64(meta[pagesAt:], guardPages)
+		native.PutUint64(meta[transactionAt:], id)
+		native.PutUint64(meta[metaSumAt:], metaSum(meta))
 	}
 	return file
 }

@@ -25,6 +25,8 @@ const (
 	headerBytes  = 16
 	elementBytes = 16
 	metaBytes    = 64
+	// A file begins with metaPages meta pages.
+	metaPages = 2
 
 	magic         = 0xED0CDAED
 	formatVersion = 2
@@ -36,6 +38,24 @@ const (
 	leafPage   = 2
 	metaPage   = 4
 	bucketFlag = 1
+)
+
+// The offsets of the fields in a page header.
+const (
+	kindAt     = 8
+	elementsAt = 10
+	overflowAt = 12
+)
+
+// The offsets of the fields in a meta page, after its header.
+const (
+	versionAt     = 4
+	pageSizeAt    = 8
+	rootAt        = 16
+	freeListAt    = 32
+	pagesAt       = 40
+	transactionAt = 48
+	metaSumAt     = 56
 )
 
 var native = binary.NativeEndian
@@ -55,15 +75,28 @@ type meta struct{ root, pages, transaction uint64 }
 // parseMeta parses and validates a meta page.
 func parseMeta(page []byte) (meta, error) {
 	b := page[headerBytes : headerBytes+metaBytes]
-	sum := fnv.New64a()
-	_, _ = sum.Write(b[:metaBytes-8]) // never fails
-	switch {
-	case native.Uint32(b) != magic || native.Uint32(b[4:]) != formatVersion || native.Uint32(b[8:]) != pageBytes:
+	knownFormat := native.Uint32(b) == magic &&
+		native.Uint32(b[versionAt:]) == formatVersion &&
+		native.Uint32(b[pageSizeAt:]) == pageBytes
+	if !knownFormat {
 		return meta{}, errors.New("invalid file header")
-	case native.Uint64(b[metaBytes-8:]) != sum.Sum64():
+	}
+	if native.Uint64(b[metaSumAt:]) != metaSum(b) {
 		return meta{}, errors.New("the file header does not match its checksum")
 	}
-	return meta{root: native.Uint64(b[16:]), pages: native.Uint64(b[40:]), transaction: native.Uint64(b[48:])}, nil
+
+	return meta{
+		root:        native.Uint64(b[rootAt:]),
+		pages:       native.Uint64(b[pagesAt:]),
+		transaction: native.Uint64(b[transactionAt:]),
+	}, nil
+}
+
+// metaSum returns the checksum of the fields of a meta page.
+func metaSum(fields []byte) uint64 {
+	sum := fnv.New64a()
+	_, _ = sum.Write(fields[:metaSumAt]) // never fails
+	return sum.Sum64()
 }
 
 // page is a branch or leaf page, including its overflow pages.
@@ -76,17 +109,21 @@ type page struct {
 // readPage reads the page with the given ID. pages is the number of pages in use.
 func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error) {
 	var header [headerBytes]byte
-	if id < 2 || id >= pages {
+	if id < metaPages || id >= pages {
 		return page{}, 0, fmt.Errorf("page %d is out of range", id)
 	}
 	if _, err := f.ReadAt(header[:], int64(id*pageBytes)); err != nil {
 		return page{}, 0, fmt.Errorf("page %d: %w", id, err)
 	}
-	p = page{kind: native.Uint16(header[8:]), count: int(native.Uint16(header[10:]))}
-	overflow = uint64(native.Uint32(header[12:]))
-	if native.Uint64(header[:]) != id || (p.kind != branchPage && p.kind != leafPage) || overflow >= pages-id {
+
+	p = page{kind: native.Uint16(header[kindAt:]), count: int(native.Uint16(header[elementsAt:]))}
+	overflow = uint64(native.Uint32(header[overflowAt:]))
+	storedID := native.Uint64(header[:])
+	inTree := p.kind == branchPage || p.kind == leafPage
+	if storedID != id || !inTree || overflow >= pages-id {
 		return page{}, 0, fmt.Errorf("page %d has an invalid header", id)
 	}
+
 	p.bytes = make([]byte, (1+overflow)*pageBytes)
 	if _, err := f.ReadAt(p.bytes, int64(id*pageBytes)); err != nil {
 		return page{}, 0, fmt.Errorf("page %d: %w", id, err)
@@ -96,10 +133,10 @@ func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error)
 
 // inlinePage parses the leaf page that is embedded in the value of a small bucket.
 func inlinePage(b []byte) (page, error) {
-	if len(b) < headerBytes || native.Uint16(b[8:]) != leafPage {
+	if len(b) < headerBytes || native.Uint16(b[kindAt:]) != leafPage {
 		return page{}, errors.New("an inline bucket is invalid")
 	}
-	return page{kind: leafPage, count: int(native.Uint16(b[10:])), bytes: b}, nil
+	return page{kind: leafPage, count: int(native.Uint16(b[elementsAt:])), bytes: b}, nil
 }
 
 // element is one entry of a page.
@@ -118,7 +155,9 @@ func (p *page) element(i int) (element, error) {
 	}
 	b := p.bytes[at:]
 	if p.kind == branchPage {
-		key, err := slice(b, uint64(native.Uint32(b)), uint64(native.Uint32(b[4:])))
+		offset := uint64(native.Uint32(b))
+		keyLength := uint64(native.Uint32(b[4:]))
+		key, err := slice(b, offset, keyLength)
 		return element{key: key, child: native.Uint64(b[8:])}, err
 	}
 	return leafElement(b)
@@ -132,14 +171,16 @@ func leafElement(b []byte) (element, error) {
 	flags := native.Uint32(b)
 	offset := uint64(native.Uint32(b[4:]))
 	keyLength := uint64(native.Uint32(b[8:]))
+	valueLength := uint64(native.Uint32(b[12:]))
 	if flags > bucketFlag {
 		return element{}, errFlags
 	}
+
 	key, err := slice(b, offset, keyLength)
 	if err != nil {
 		return element{}, err
 	}
-	value, err := slice(b, offset+keyLength, uint64(native.Uint32(b[12:])))
+	value, err := slice(b, offset+keyLength, valueLength)
 	return element{key: key, value: value, bucket: flags == bucketFlag}, err
 }
 

@@ -25,7 +25,8 @@ func (w *walker) rescue(whole map[string]map[string][]byte) {
 			found[bucket] = make(map[string][]byte)
 		}
 	}
-	for id := uint64(2); len(found) > 0; id++ {
+
+	for id := uint64(metaPages); len(found) > 0; id++ {
 		b := w.rawPage(id)
 		if len(b) == 0 {
 			break
@@ -36,6 +37,7 @@ func (w *walker) rescue(whole map[string]map[string][]byte) {
 			}
 		}
 	}
+
 	for bucket, records := range found {
 		maps.Copy(records, whole[bucket])
 		whole[bucket] = records
@@ -76,12 +78,19 @@ func recoverEntry(found map[string]map[string][]byte, e *element) {
 // window, and in one window the higher count, so that recovery errs toward denial. Values of
 // overrides begin with their time, big-endian. For placements, any value will do.
 func isNewer(bucket string, a, b []byte) bool {
-	const endAt, countAt, counterBytes = 1, 9, 17
+	// A counter's value is a version byte, the end of its window, and its count.
+	const (
+		endAt        = 1
+		countAt      = 9
+		counterBytes = 17
+	)
 	if bucket != "counters" || len(a) != counterBytes || len(b) != counterBytes {
 		return bytes.Compare(a, b) > 0
 	}
 	compare := func(at int) int {
-		return cmp.Compare(int64(binary.LittleEndian.Uint64(a[at:])), int64(binary.LittleEndian.Uint64(b[at:])))
+		inA := int64(binary.LittleEndian.Uint64(a[at:]))
+		inB := int64(binary.LittleEndian.Uint64(b[at:]))
+		return cmp.Compare(inA, inB)
 	}
 	return cmp.Or(compare(endAt), compare(countAt)) > 0
 }

@@ -12,9 +12,13 @@ const sealBytes = 8
 // the CRCs of similar records cancel out in a bucket's sum.
 func checksum(bucket string, key, value []byte) uint64 {
 	b := make([]byte, 0, 2*binary.MaxVarintLen64+len(bucket)+len(key)+len(value))
-	b = append(binary.AppendUvarint(b, uint64(len(bucket))), bucket...)
-	b = append(binary.AppendUvarint(b, uint64(len(key))), key...)
-	sum := sha256.Sum256(append(b, value...))
+	b = binary.AppendUvarint(b, uint64(len(bucket)))
+	b = append(b, bucket...)
+	b = binary.AppendUvarint(b, uint64(len(key)))
+	b = append(b, key...)
+	b = append(b, value...)
+
+	sum := sha256.Sum256(b)
 	return binary.BigEndian.Uint64(sum[:])
 }
 

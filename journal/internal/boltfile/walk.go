@@ -18,9 +18,12 @@ func Read(f *os.File) (records map[string]map[string][]byte, damage error) {
 	if info, err := f.Stat(); err == nil && info.Size() == 0 {
 		return nil, errors.New("the file is empty")
 	}
+
 	w := walker{
-		file: f, seen: make(map[uint64]bool), complete: make(map[string]bool),
-		found: make(map[string]map[string][]byte),
+		file:     f,
+		seen:     make(map[uint64]bool),
+		complete: make(map[string]bool),
+		found:    make(map[string]map[string][]byte),
 	}
 	if newest, ok := w.readMeta(); ok {
 		w.pages = newest.pages
@@ -30,6 +33,7 @@ func Read(f *os.File) (records map[string]map[string][]byte, damage error) {
 			w.fail(errors.New("all buckets are missing"))
 		}
 	}
+
 	whole := w.verify()
 	if w.problem != nil {
 		w.rescue(whole)
@@ -59,7 +63,7 @@ func (w *walker) fail(err error) {
 // readMeta reads both meta pages and returns the current one. Damage to either is reported,
 // whereas bbolt would silently fall back to the older one.
 func (w *walker) readMeta() (newest meta, ok bool) {
-	for i := range int64(2) {
+	for i := range int64(metaPages) {
 		b := make([]byte, pageBytes)
 		if _, err := w.file.ReadAt(b, i*pageBytes); err != nil {
 			w.fail(fmt.Errorf("header page %d: %w", i, err))
@@ -97,6 +101,8 @@ func (w *walker) walkTree(id uint64, visit func(element), least, below []byte) {
 		w.fail(err)
 		return
 	}
+
+	// A damaged page number could otherwise make the walk loop forever.
 	for i := range overflow + 1 {
 		if w.seen[id+i] {
 			w.fail(fmt.Errorf("page %d is referenced twice", id+i))
@@ -104,10 +110,12 @@ func (w *walker) walkTree(id uint64, visit func(element), least, below []byte) {
 		}
 		w.seen[id+i] = true
 	}
+
 	if p.kind == leafPage {
 		w.walkLeaf(&p, visit, least, below)
 		return
 	}
+
 	if p.count == 0 {
 		w.fail(fmt.Errorf("branch page %d is empty", id))
 	}
@@ -158,6 +166,7 @@ func (w *walker) readBucket(e element) {
 		w.fail(errors.New("a bucket is invalid"))
 		return
 	}
+
 	records := make(map[string][]byte)
 	w.found[string(e.key)] = records
 	visit := func(e element) {
@@ -167,6 +176,7 @@ func (w *walker) readBucket(e element) {
 		}
 		records[string(e.key)] = e.value
 	}
+
 	if root := native.Uint64(e.value); root != 0 {
 		w.walkTree(root, visit, nil, nil)
 		return
@@ -196,10 +206,13 @@ func (w *walker) verify() map[string]map[string][]byte {
 			}
 			whole[bucket][key] = value
 		}
-		if sum != sumOf(totals[bucket]) {
+
+		sumMatches := sum == sumOf(totals[bucket])
+		if !sumMatches {
 			w.fail(fmt.Errorf("records of %s are missing", bucket))
 		}
-		w.complete[bucket] = totals[bucket] != nil && sum == sumOf(totals[bucket]) && len(whole[bucket]) == len(w.found[bucket])
+		allIntact := len(whole[bucket]) == len(w.found[bucket])
+		w.complete[bucket] = totals[bucket] != nil && sumMatches && allIntact
 		delete(totals, bucket)
 	}
 	if len(totals) > 0 {
