@@ -7,14 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 const (
 	// minDirtyBytes is the smallest total size of the segments that triggers a compaction.
 	minDirtyBytes = 1 << 20
-	// Within busyFor of compacting a small base that hardly grows, that size is busyDirtyBytes. A few busy keys would
-	// otherwise cause several compactions a second, whose syncs delay the commits.
+	// If the base is small and hardly grows, the threshold rises to busyDirtyBytes for busyFor after each
+	// compaction. A few busy keys would otherwise cause several compactions a second, whose syncs delay the commits.
 	busyFor        = 5 * time.Second
 	busyDirtyBytes = 16 << 20
 	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
@@ -36,8 +38,8 @@ type compaction struct {
 	failedAt int64
 }
 
-// sizes returns the bytes of the base and of the segments.
-func (l *Log) sizes() (base, dirty int64) {
+// sizesLocked returns the bytes of the base and of the segments.
+func (l *Log) sizesLocked() (base, dirty int64) {
 	for _, f := range l.files {
 		if f.ext == extBase {
 			base += f.size
@@ -48,45 +50,51 @@ func (l *Log) sizes() (base, dirty int64) {
 	return base, dirty
 }
 
-// compactIfDue starts a background compaction if the segments have grown enough. The caller must
-// hold l.mu.
-func (l *Log) compactIfDue() {
-	base, dirty := l.sizes()
+// compactIfDueLocked starts a background compaction if one was requested, or the segments have grown enough.
+func (l *Log) compactIfDueLocked() {
+	base, dirty := l.sizesLocked()
 	least := int64(minDirtyBytes)
+	smallBase := base/2 < minDirtyBytes
 	beingFilled := base-l.previousBase > minDirtyBytes/4
-	if base/2 < least && !beingFilled && time.Since(l.begunAt) < busyFor {
+	if smallBase && !beingFilled && time.Since(l.begunAt) < busyFor {
 		least = busyDirtyBytes
 	}
+
+	// After a failure, only further growth counts. Otherwise a full disk would cause constant retries.
 	hasGrown := dirty-l.failedAt >= max(base/2, least)
 	due := hasGrown || l.requested
 	if l.running || l.ctx.Err() != nil || !due {
 		return
 	}
+
 	l.requested = false
 	l.running = true
 	l.begunAt = time.Now()
 	l.previousBase = base
-	l.compactors.Go(func() {
-		err := l.compact(nil)
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.running = false
-		l.failedAt = 0
-		if err != nil && l.ctx.Err() == nil {
-			_, l.failedAt = l.sizes()
-			l.logger.Warn("cannot compact the data directory, so it grows; free some space or repair the disk", "dir", l.dir.Name(), "error", err)
-		}
-		l.compactIfDue()
-	})
+	l.compactors.Go(l.compactInBackground)
+}
+
+func (l *Log) compactInBackground() {
+	err := l.compact(nil)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.running = false
+	l.failedAt = 0
+	if err != nil && l.ctx.Err() == nil {
+		_, l.failedAt = l.sizesLocked()
+		l.logger.Warn("cannot compact the data directory, so it grows; free some space or repair the disk", "dir", l.dir.Name(), "error", err)
+	}
+	l.compactIfDueLocked() // another may have become due meanwhile
 }
 
 // CompactSoon starts a background compaction, after any that is running, unless the log has not changed.
 func (l *Log) CompactSoon() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, dirty := l.sizes()
+	_, dirty := l.sizesLocked()
 	l.requested = dirty > 0
-	l.compactIfDue()
+	l.compactIfDueLocked()
 }
 
 // Compact rewrites the log with only its live records, and waits for that. If drop is not nil,
@@ -97,12 +105,14 @@ func (l *Log) Compact(drop func(Record) bool, extra ...Record) error {
 	return l.compact(drop, extra...)
 }
 
+// compact begins a new segment, and replaces all earlier files with one base.
 func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 	sealed, err := l.rotate()
 	if err != nil {
 		return err
 	}
-	base, err := writeBase(l.dir, sealed[len(sealed)-1].number+1, func(add func(Record) error) error {
+
+	fill := func(add func(Record) error) error {
 		for _, r := range extra {
 			if err := add(r); err != nil {
 				return err
@@ -114,15 +124,23 @@ func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 			}
 			return add(r)
 		})
-	})
+	}
+	number := sealed[len(sealed)-1].number + 1 // that of the new segment
+	base, err := writeBase(l.dir, number, fill)
 	if err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	l.files = slices.Replace(l.files, 0, len(sealed), base)
 	l.damaged = false
+	if invariants.Enabled {
+		l.checkInvariantsLocked()
+	}
 	l.mu.Unlock()
 
+	// A replay may still be reading the old files. The directory is listed so that the files left by
+	// a crash or a failed compaction are removed too.
 	l.reading.Lock()
 	defer l.reading.Unlock()
 	all, err := listFiles(l.dir)
@@ -137,8 +155,9 @@ func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 // rotate begins a new segment, and returns the files before it.
 func (l *Log) rotate() (sealed []file, err error) {
 	l.mu.Lock()
-	next := file{number: l.last().number + 1, ext: extSegment}
+	next := file{number: l.lastLocked().number + 1, ext: extSegment}
 	l.mu.Unlock()
+
 	if err := createSegment(l.dir, next.number); err != nil {
 		return nil, err
 	}
@@ -147,19 +166,43 @@ func (l *Log) rotate() (sealed []file, err error) {
 		return nil, err
 	}
 
-	l.mu.Lock()
-	if l.appended || !l.damaged { // otherwise the next Open must find the damage again if this compaction fails
-		err = l.rollBack()
+	sealed, previous, err := l.switchSegment(next, f)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
 	}
-	if err == nil {
-		sealed = slices.Clone(l.files)
-		l.files, l.active, f = append(l.files, next), f, l.active
-		l.allocated = minExtension
-		l.torn = false
-	}
-	l.mu.Unlock()
-	return sealed, errors.Join(err, f.Close())
+	return sealed, previous.Close()
 }
+
+// switchSegment directs further commits to next, which is open as f. It returns the earlier files,
+// and the previous active file for the caller to close.
+func (l *Log) switchSegment(next file, f *os.File) (sealed []file, previous *os.File, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	// A torn commit must be erased, because it counts as damage in any segment but the last. A repair
+	// leaves the segment as it is: if the repair fails, the next Open must find the damage again.
+	repairing := l.damaged && !l.appended
+	if !repairing {
+		if err := l.rollBackLocked(); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	sealed = slices.Clone(l.files)
+	previous = l.active
+	l.files = append(l.files, next)
+	l.active = f
+	l.allocated = minExtension
+	l.torn = false
+
+	if invariants.Enabled {
+		l.checkInvariantsLocked()
+	}
+	return sealed, previous, nil
+}
+
+// keyID is a 128-bit hash of a record's bucket and key.
+type keyID [2]uint64
 
 // merge calls add with the live records of files. It uses about 40 bytes of memory per key in
 // the segments, and none for keys in the base.
@@ -167,7 +210,7 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 	read := 0
 	var name []byte // the bucket and key, which are not always stored alike
-	scan := func(f file, visit func(id [2]uint64, e *entry) error) error {
+	scan := func(f file, visit func(id keyID, e *entry) error) error {
 		_, err := f.scanIn(l.dir, func(e *entry) error {
 			read++
 			if read%pauseEvery == 0 {
@@ -177,27 +220,37 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 				time.Sleep(pause)
 			}
 			if len(e.Bucket) == 0 || !e.intact() {
-				return nil
+				return nil // one of the log's own records, or a damaged one
 			}
-			name = append(le.AppendUint32(name[:0], uint32(len(e.Bucket))), e.Bucket...)
+
+			name = le.AppendUint32(name[:0], uint32(len(e.Bucket)))
+			name = append(name, e.Bucket...)
 			name = append(name, e.Key...)
-			id := [2]uint64{maphash.Bytes(seeds[0], name), maphash.Bytes(seeds[1], name)}
+			id := keyID{maphash.Bytes(seeds[0], name), maphash.Bytes(seeds[1], name)}
 			return visit(id, e)
 		})
 		return err
 	}
 
-	changes := make(map[[2]uint64]uint32) // how many records of a key the segments have
+	// The first pass counts the records of each key in the segments.
+	changes := make(map[keyID]uint32)
+	count := func(id keyID, _ *entry) error {
+		changes[id]++
+		return nil
+	}
 	for _, f := range files {
 		if f.ext == extBase {
 			continue
 		}
-		if err := scan(f, func(id [2]uint64, _ *entry) error { changes[id]++; return nil }); err != nil {
+		if err := scan(f, count); err != nil {
 			return err
 		}
 	}
+
+	// The second pass counts them down again. A record is live if no later one of its key is left,
+	// and it is not a deletion.
 	for _, f := range files {
-		if err := scan(f, func(id [2]uint64, e *entry) error {
+		addIfLive := func(id keyID, e *entry) error {
 			later := changes[id]
 			if f.ext == extSegment && later > 0 {
 				later--
@@ -207,7 +260,8 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 				return nil
 			}
 			return add(e.Record)
-		}); err != nil {
+		}
+		if err := scan(f, addIfLive); err != nil {
 			return err
 		}
 	}
@@ -216,11 +270,13 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 
 // writeBase writes the records that fill adds as a base. Its name appears only once it is complete.
 func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) error) (base file, err error) {
-	base, draft := file{number: number, ext: extBase}, file{number: number, ext: extDraft}.name()
-	f, err := dir.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	base = file{number: number, ext: extBase}
+	f, err := atomicfile.CreateIn(dir, base.name(), base.draftName())
 	if err != nil {
 		return base, err
 	}
+	defer f.Discard()
+
 	e := encoder{start: position{file: number}}
 	flush := func() error {
 		if _, err := f.WriteAt(e.buf, base.size); err != nil {
@@ -229,27 +285,32 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 		base.size += int64(len(e.buf))
 		e.buf = e.buf[:0]
 		e.start.offset = base.size
-		return syncData(f)
+		return nil
 	}
-	e.add(formatRecord())
-	err = fill(func(r Record) error {
+	add := func(r Record) error {
+		// The flush comes first, so that the last record is still in the buffer when finish marks it.
 		if len(e.buf) >= syncBytes {
 			if err := flush(); err != nil {
+				return err
+			}
+			if err := syncData(f.File); err != nil {
 				return err
 			}
 		}
 		e.add(r)
 		return nil
-	})
-	if err == nil {
-		e.finish()
-		err = flush()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = dir.Rename(draft, base.name())
+
+	e.add(formatRecord())
+	if err := fill(add); err != nil {
+		return base, err
 	}
-	if err != nil {
-		_ = dir.Remove(draft) // or the next compaction does
+	e.finish()
+	if err := flush(); err != nil {
+		return base, err
+	}
+
+	if err := f.Commit(); err != nil {
 		return base, err
 	}
 	return base, dirsync.Sync(dir.Open, ".")

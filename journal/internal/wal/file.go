@@ -29,6 +29,9 @@ type file struct {
 
 func (f file) name() string { return fmt.Sprintf("%08d%s", f.number, f.ext) }
 
+// draftName is the name of f until it is complete.
+func (f file) draftName() string { return file{number: f.number, ext: extDraft}.name() }
+
 // listFiles returns the files of a log by number, each base before its segment.
 func listFiles(dir *os.Root) (files []file, err error) {
 	entries, err := fs.ReadDir(dir.FS(), ".")
@@ -36,8 +39,9 @@ func listFiles(dir *os.Root) (files []file, err error) {
 		digits, ext, _ := strings.Cut(e.Name(), ".")
 		f := file{ext: "." + ext}
 		f.number, _ = strconv.ParseUint(digits, 10, 64)
-		if f.name() != e.Name() || !slices.Contains([]string{extBase, extSegment, extDraft}, f.ext) {
-			continue
+		knownExt := f.ext == extBase || f.ext == extSegment || f.ext == extDraft
+		if !knownExt || f.name() != e.Name() {
+			continue // it is not one of the log's files
 		}
 		info, err := e.Info()
 		if err != nil {
@@ -46,7 +50,10 @@ func listFiles(dir *os.Root) (files []file, err error) {
 		f.size = info.Size()
 		files = append(files, f)
 	}
-	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.ext, b.ext)) })
+
+	slices.SortFunc(files, func(a, b file) int {
+		return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.ext, b.ext))
+	})
 	return files, err
 }
 
@@ -62,8 +69,9 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		if err != nil {
 			return unreadable, err
 		}
-		length := bodyBytes(position{f.number, offset}, header)
+		length := bodyBytes(position{file: f.number, offset: offset}, header)
 		if length == 0 || offset+headerBytes+length > f.size {
+			// No whole record begins here. After damage, the next one can be at any offset.
 			offset++
 			if header[0] != 0 {
 				unreadable++
@@ -71,14 +79,16 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 			_, _ = in.Discard(1) // it is buffered
 			continue
 		}
+
 		e.offset = offset
-		e.size = le.Uint32(header[4:])
-		e.sum = le.Uint32(header[8:])
+		e.size = le.Uint32(header[sizeAt:])
+		e.sum = le.Uint32(header[bodySumAt:])
 		_, _ = in.Discard(headerBytes)
 		e.body = slices.Grow(e.body[:0], int(length))[:length]
 		if _, err := io.ReadFull(in, e.body); err != nil {
 			return unreadable, err
 		}
+
 		e.parse()
 		if err := visit(&e); err != nil {
 			return unreadable, err
@@ -88,12 +98,12 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 	return unreadable, nil
 }
 
-// bodyBytes returns the size of the record that begins at a position, or 0 if none does.
+// bodyBytes returns the size of the body of the record that begins at a position, or 0 if none does.
 func bodyBytes(at position, header []byte) int64 {
 	if len(header) < headerBytes {
 		return 0
 	}
-	length := le.Uint32(header[4:]) & sizeMask
+	length := le.Uint32(header[sizeAt:]) & sizeMask
 	if length == 0 || le.Uint32(header) != headerSum(at, header) {
 		return 0
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/invariants"
 )
 
 // maxIdleBuffer bounds the memory that is kept between commits.
@@ -23,6 +24,12 @@ const maxIdleBuffer = 1 << 20
 var ErrClosed = errors.New("the data directory is closed")
 
 // Log is an open log. It is safe for concurrent use, by one process.
+//
+// Invariants:
+//   - files ends with a segment, and only its first file can be a base.
+//   - The numbers of the files increase, except that a base shares its number with its segment.
+//   - The records of the last segment end within allocated.
+//   - Once this process has made a commit, at least tailBytes are allocated after the records.
 type Log struct {
 	// dir stays the same directory if an operator moves it.
 	dir    *os.Root
@@ -87,28 +94,44 @@ func Created(path string) (bool, error) {
 // Open opens the log in a directory, and needs no free space for that. damage describes what
 // cannot be read, apart from a torn commit. It is found again at every Open until [Log.Compact].
 func Open(path string, logger *slog.Logger) (l *Log, damage, err error) {
+	// No other goroutine has l yet, so the methods that need its lock are safe to call.
 	l = &Log{logger: logger}
 	l.dir, err = os.OpenRoot(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	damage, err = l.recover()
+
+	damage, err = l.recoverLocked()
 	if err == nil {
-		l.active, err = l.dir.OpenFile(l.last().name(), os.O_RDWR|os.O_CREATE, 0o600)
-	}
-	if err == nil { // the previous process may have been killed between a write and its sync
-		err = errors.Join(l.active.Sync(), dirsync.Sync(l.dir.Open, "."))
+		err = l.openActiveLocked()
 	}
 	if err != nil {
-		_, _ = l.active.Close(), l.dir.Close() // err is the error to report
+		// err is the error to report. Closing a nil file does nothing.
+		_ = l.active.Close()
+		_ = l.dir.Close()
 		return nil, nil, err
 	}
+
 	l.damaged = damage != nil
 	l.ctx, l.cancel = context.WithCancel(context.Background())
+	if invariants.Enabled {
+		l.checkInvariantsLocked()
+	}
 	return l, damage, nil
 }
 
-func (l *Log) last() *file { return &l.files[len(l.files)-1] }
+// openActiveLocked opens the last segment for commits.
+func (l *Log) openActiveLocked() (err error) {
+	l.active, err = l.dir.OpenFile(l.lastLocked().name(), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	// The previous process may have been killed between a write and its sync. This one reads that
+	// write and relies on it, so a power loss must not undo it.
+	return errors.Join(l.active.Sync(), dirsync.Sync(l.dir.Open, "."))
+}
+
+func (l *Log) lastLocked() *file { return &l.files[len(l.files)-1] }
 
 // Append commits records, and returns once they are on disk. After a crash the log has all of
 // them or none. A commit that fails is removed as soon as the disk allows. Append does not keep
@@ -119,10 +142,11 @@ func (l *Log) Append(records iter.Seq[Record]) error {
 	if l.active == nil {
 		return ErrClosed
 	}
-	if err := l.rollBack(); err != nil {
+	if err := l.rollBackLocked(); err != nil {
 		return err
 	}
-	e := l.encoder()
+
+	e := l.encoderLocked()
 	for r := range records {
 		if err := r.check(); err != nil {
 			return err
@@ -133,20 +157,29 @@ func (l *Log) Append(records iter.Seq[Record]) error {
 		return nil
 	}
 	if !l.appended {
-		e.add(formatRecord()) // the base may be of the previous format, whose release must not read on
+		// The base may have the previous format. This record makes the release that wrote it refuse
+		// the log, instead of misreading the new records.
+		e.add(formatRecord())
 	}
-	if err := l.commit(&e); err != nil {
+
+	if err := l.commitLocked(&e); err != nil {
 		l.torn = true
-		_ = l.rollBack() // if it fails, the next Append tries again and reports it
+		_ = l.rollBackLocked() // if it fails, the next Append tries again and reports it
 		return err
 	}
 	l.appended = true
-	l.compactIfDue()
+	if invariants.Enabled {
+		l.checkInvariantsLocked()
+	}
+
+	l.compactIfDueLocked()
 	return nil
 }
 
-func (l *Log) encoder() encoder {
-	return encoder{buf: l.buf[:0], start: position{l.last().number, l.last().size}}
+// encoderLocked returns an encoder for the next commit.
+func (l *Log) encoderLocked() encoder {
+	last := l.lastLocked()
+	return encoder{buf: l.buf[:0], start: position{file: last.number, offset: last.size}}
 }
 
 // Replay calls visit with the intact records of a bucket, oldest first. A later record replaces
@@ -168,14 +201,17 @@ func (l *Log) ReplayAll(buckets []string, visit func(Record)) error {
 	if closed {
 		return ErrClosed
 	}
+
 	for _, f := range files {
 		lost := false
 		unreadable, err := f.scanIn(l.dir, func(e *entry) error {
-			switch {
-			case !slices.ContainsFunc(buckets, func(b string) bool { return b == string(e.Bucket) }):
-			case e.intact():
+			wanted := slices.ContainsFunc(buckets, func(b string) bool { return b == string(e.Bucket) })
+			if !wanted {
+				return nil
+			}
+			if e.intact() {
 				visit(e.Record)
-			default:
+			} else {
 				lost = true
 			}
 			return nil
@@ -201,10 +237,12 @@ func (l *Log) Check() error {
 	if err != nil {
 		return err
 	}
-	switch now, err := os.Stat(filepath.Join(l.dir.Name(), l.last().name())); {
+
+	atPath, err := os.Stat(filepath.Join(l.dir.Name(), l.lastLocked().name()))
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s was removed while the node was running, so new counts will be lost when it stops; restore the directory and restart the node", l.dir.Name())
-	case err != nil || !os.SameFile(now, opened):
+	case err != nil || !os.SameFile(atPath, opened):
 		return errors.Join(fmt.Errorf("%s was replaced while the node was running; restart the node to use the new files", l.dir.Name()), err)
 	}
 	return nil
@@ -212,22 +250,39 @@ func (l *Log) Check() error {
 
 // Close abandons a compaction, and waits for a commit in progress.
 func (l *Log) Close() error {
+	// Compactions start under the lock, so none starts after this. One that is running needs the
+	// lock in order to finish.
 	l.mu.Lock()
 	l.cancel()
 	l.mu.Unlock()
 	l.compactors.Wait()
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.active == nil {
 		return nil
 	}
+
 	var err error
-	if e := l.encoder(); l.appended && l.rollBack() == nil {
-		e.add(Record{})
-		e.finish()
-		_, err = l.active.WriteAt(e.buf, e.start.offset) // without it, damage to the last commit looks like a crash
+	if l.appended {
+		err = l.markCleanEndLocked()
 	}
 	err = errors.Join(err, l.active.Close(), l.dir.Close())
 	l.active = nil
+	return err
+}
+
+// markCleanEndLocked appends an empty commit. Without it, the next Open would take damage to the last
+// real commit for a crash, and drop that commit without a report.
+func (l *Log) markCleanEndLocked() error {
+	_ = l.rollBackLocked() // Append has already reported the failed commit
+	if l.torn {
+		return nil
+	}
+
+	e := l.encoderLocked()
+	e.add(Record{})
+	e.finish()
+	_, err := l.active.WriteAt(e.buf, e.start.offset)
 	return err
 }

@@ -289,7 +289,7 @@ func TestOverwritesAreCompactedEveryFewSeconds(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		l.compactors.Wait()
-		if compactions := l.last().number - 1; compactions != 2 {
+		if compactions := l.lastLocked().number - 1; compactions != 2 {
 			t.Errorf("%d compactions in 4 s, want 2", compactions)
 		}
 	})

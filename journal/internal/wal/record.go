@@ -16,7 +16,12 @@ type Record struct {
 	Value []byte
 }
 
-const headerBytes = 12
+// A header has three words: its own checksum, the size word, and the checksum of the body.
+const (
+	sizeAt      = 4
+	bodySumAt   = 8
+	headerBytes = 12
+)
 
 // The bits of a header's size word.
 const (
@@ -28,8 +33,8 @@ const (
 
 var le = binary.LittleEndian
 
-// Nearly all records are in commonBucket, so shortName stands for its length and name. That is a length
-// of 0 in two bytes, which no other bucket has. Format 3 spells the name out.
+// Nearly all records are in commonBucket, so they store shortName instead of its length and name.
+// shortName is the length 0 as a two-byte uvarint, which is never written otherwise. Format 3 spells the name out.
 var (
 	commonBucket = []byte("counters")
 	shortName    = []byte{0x80, 0}
@@ -51,11 +56,13 @@ type position struct {
 	offset int64
 }
 
+// headerSum returns the checksum of a header. It includes the position, so that a copy of a record
+// at another place is not valid.
 func headerSum(at position, header []byte) uint32 {
 	var b [24]byte
 	le.PutUint64(b[:], at.file)
 	le.PutUint64(b[8:], uint64(at.offset))
-	copy(b[16:], header[4:headerBytes])
+	copy(b[16:], header[sizeAt:headerBytes])
 	return uint32(xxhash.Sum64(b[:]))
 }
 
@@ -77,10 +84,11 @@ func (e *encoder) add(r Record) {
 	if bytes.Equal(r.Bucket, commonBucket) {
 		b = append(b, shortName...)
 	} else {
-		b = append(binary.AppendUvarint(b, uint64(len(r.Bucket))), r.Bucket...)
+		b = appendField(b, r.Bucket)
 	}
-	b = append(binary.AppendUvarint(b, uint64(len(r.Key))), r.Key...)
+	b = appendField(b, r.Key)
 	b = append(b, r.Value...)
+
 	body := b[at+headerBytes:]
 	size := uint32(len(body))
 	if r.Value == nil {
@@ -89,7 +97,8 @@ func (e *encoder) add(r Record) {
 	if !e.begun {
 		size |= flagFirst
 	}
-	le.PutUint32(b[at+8:], uint32(xxhash.Sum64(body)))
+	le.PutUint32(b[at+bodySumAt:], uint32(xxhash.Sum64(body)))
+
 	e.buf = b
 	e.newest = at
 	e.begun = true
@@ -97,12 +106,17 @@ func (e *encoder) add(r Record) {
 }
 
 // finish marks the newest record as the last of the commit.
-func (e *encoder) finish() { e.setSize(le.Uint32(e.buf[e.newest+4:]) | flagLast) }
+func (e *encoder) finish() {
+	size := le.Uint32(e.buf[e.newest+sizeAt:])
+	e.setSize(size | flagLast)
+}
 
+// setSize sets the size word of the newest record, and updates the checksum of its header.
 func (e *encoder) setSize(size uint32) {
 	header := e.buf[e.newest:]
-	le.PutUint32(header[4:], size)
-	le.PutUint32(header, headerSum(position{e.start.file, e.start.offset + int64(e.newest)}, header))
+	at := position{file: e.start.file, offset: e.start.offset + int64(e.newest)}
+	le.PutUint32(header[sizeAt:], size)
+	le.PutUint32(header, headerSum(at, header))
 }
 
 // entry is a record as it was read. Its header is intact, and its body is not checked yet.
@@ -130,10 +144,16 @@ func (e *entry) parse() {
 	if bytes.HasPrefix(e.body, shortName) {
 		bucket = commonBucket
 	}
-	e.Record = Record{bucket, key, value}
+	e.Record = Record{Bucket: bucket, Key: key, Value: value}
 	if e.size&flagDelete != 0 {
 		e.Value = nil
 	}
+}
+
+// appendField appends the length of field as a uvarint, and then field.
+func appendField(b, field []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(field)))
+	return append(b, field...)
 }
 
 // cutField returns the field that b begins with, and the rest. Both are nil if there is none.

@@ -2,9 +2,9 @@ package wal
 
 import (
 	"bytes"
-	"errors"
 	"os"
 
+	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
 )
 
@@ -15,7 +15,8 @@ const (
 	// tailBytes is the least number of zeros at the end of a segment.
 	tailBytes = 256
 	// A segment is extended by twice the last commit, within these bounds.
-	minExtension, maxExtension = 32 << 10, 1 << 20
+	minExtension = 32 << 10
+	maxExtension = 1 << 20
 	// The sync after an extension is slow. So an extension also makes room for about
 	// commitsPerExtension further commits, but for no more than maxSpare bytes.
 	commitsPerExtension = 64
@@ -28,29 +29,31 @@ var zeroPage [4096]byte
 // returns the offset reached. It writes page by page: Linux caches a larger write in one piece,
 // and counts all of it as written at every sync.
 func writeZeros(f *os.File, from, to int64) (end int64, err error) {
-	for end = from; end < to && err == nil; {
-		var n int
-		n, err = f.WriteAt(zeroPage[end%int64(len(zeroPage)):], end)
+	end = from
+	for end < to {
+		restOfPage := zeroPage[end%int64(len(zeroPage)):]
+		n, err := f.WriteAt(restOfPage, end)
 		end += int64(n)
+		if err != nil {
+			return end, err
+		}
 	}
-	return end, err
+	return end, nil
 }
 
 // createSegment makes a segment of minExtension zeros. Its name appears only once they are on disk.
 func createSegment(dir *os.Root, number uint64) error {
-	draft := file{number: number, ext: extDraft}.name()
-	f, err := dir.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	segment := file{number: number, ext: extSegment}
+	f, err := atomicfile.CreateIn(dir, segment.name(), segment.draftName())
 	if err != nil {
 		return err
 	}
-	if _, err = writeZeros(f, 0, minExtension); err == nil {
-		err = f.Sync()
+	defer f.Discard()
+
+	if _, err := writeZeros(f.File, 0, minExtension); err != nil {
+		return err
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = dir.Rename(draft, file{number: number, ext: extSegment}.name())
-	}
-	if err != nil {
-		_ = dir.Remove(draft) // or the next compaction does
+	if err := f.Commit(); err != nil {
 		return err
 	}
 	return dirsync.Sync(dir.Open, ".")
@@ -72,15 +75,18 @@ func (f file) endsWithZeros(dir *os.Root) (bool, error) {
 	return bytes.Equal(tail[:], zeroPage[:tailBytes]), err
 }
 
-// commit writes and syncs the records of e after the last commit.
-func (l *Log) commit(e *encoder) (err error) {
+// commitLocked writes and syncs the records of e after the last commit.
+func (l *Log) commitLocked(e *encoder) (err error) {
 	e.finish()
 	end := e.start.offset + int64(len(e.buf))
 	ahead := min(max(2*int64(len(e.buf)), minExtension), maxExtension)
 	if cap(e.buf) <= maxIdleBuffer {
 		l.buf = e.buf
 	}
-	// Only a commit that is larger than the last ones needs two syncs. The second tail is room for Close.
+
+	// If the commit does not fit, more zeros must be synced before it is written. That extra sync is
+	// rare, because the segment is extended in advance below. One tail stays empty, and the other is
+	// room for the commit that Close appends.
 	if l.allocated < end+2*tailBytes {
 		l.allocated, err = writeZeros(l.active, l.allocated, end+ahead)
 		if err != nil {
@@ -90,9 +96,12 @@ func (l *Log) commit(e *encoder) (err error) {
 			return err
 		}
 	}
+
 	if _, err := l.active.WriteAt(e.buf, e.start.offset); err != nil {
 		return err
 	}
+
+	// Zeros that are written now share this commit's sync.
 	if l.allocated < end+ahead*3/4 {
 		spare := min(max(commitsPerExtension*int64(len(e.buf)), minExtension), maxSpare)
 		l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+spare)
@@ -100,21 +109,26 @@ func (l *Log) commit(e *encoder) (err error) {
 			return err
 		}
 	}
+
 	if err := syncData(l.active); err != nil {
 		return err
 	}
-	l.last().size = end
+	l.lastLocked().size = end
 	return nil
 }
 
-// rollBack overwrites what follows the last complete commit. A failed commit can be readable
+// rollBackLocked overwrites what follows the last complete commit. A failed commit can be readable
 // although it never reaches the disk, and its remains would look like damage.
-func (l *Log) rollBack() error {
+func (l *Log) rollBackLocked() error {
 	if !l.torn {
 		return nil
 	}
-	end, err := writeZeros(l.active, l.last().size, l.allocated)
+
+	end, err := writeZeros(l.active, l.lastLocked().size, l.allocated)
 	l.allocated = max(l.allocated, end)
+
+	// writeZeros goes on to the end of the page, which can fail on a full disk. That does no harm
+	// once the whole commit is erased.
 	if err != nil && end < l.allocated {
 		return err
 	}
