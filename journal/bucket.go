@@ -23,7 +23,7 @@ type Records struct {
 }
 
 // Bucket returns the records of the named bucket.
-func (j *Journal) Bucket(name Bucket) *Records { return &Records{j, name} }
+func (j *Journal) Bucket(name Bucket) *Records { return &Records{journal: j, name: name} }
 
 // All reads all records from the disk, and returns them by their keys.
 func (r *Records) All() (map[string][]byte, error) {
@@ -41,7 +41,8 @@ func (r *Records) All() (map[string][]byte, error) {
 // Put writes records atomically. They are durable when it returns nil. A nil value deletes its
 // key. Keys must not be empty.
 func (r *Records) Put(records map[string][]byte) error {
-	return r.journal.commit(changes{r.name: records}.records)
+	edits := changes{r.name: records}
+	return r.journal.commit(edits.records)
 }
 
 // PutSoon is like Put, but does not wait. The records are written no later than

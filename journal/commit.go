@@ -74,11 +74,14 @@ func (b *backlog) putBack(c changes) {
 	b.changes = &c
 }
 
-// commit atomically appends the backlog and then records to the log. If records is nil, it only
-// writes the backlog and finishes rolling back a failed commit.
+// writeBacklog commits the backlog, if there is one, and finishes rolling back a failed commit.
+func (j *Journal) writeBacklog() error { return j.commit(nil) }
+
+// commit atomically appends the backlog and then records, which may be nil, to the log.
 func (j *Journal) commit(records iter.Seq[wal.Record]) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+
 	earlier := j.backlog.take()
 	err := j.log.Append(func(yield func(wal.Record) bool) {
 		for r := range earlier.records {
@@ -90,6 +93,7 @@ func (j *Journal) commit(records iter.Seq[wal.Record]) error {
 			records(yield)
 		}
 	})
+
 	if err != nil {
 		j.backlog.putBack(earlier)
 	} else if earlier == nil && records == nil {

@@ -57,7 +57,8 @@ func counterRecords(counters []counter) iter.Seq[wal.Record] {
 		value := make([]byte, counterValueBytes)
 		for i := range counters {
 			r := &counters[i]
-			if !yield(wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}) {
+			record := wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}
+			if !yield(record) {
 				return
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -19,13 +20,15 @@ const counterBucket Bucket = "counters"
 type Counters struct {
 	records *Records
 	log     *slog.Logger
-	now     func() int64 // Unix ns; see Reopen for steps
+	now     func() int64 // Unix ns; if it steps back, the user of c calls Reopen
 	// wentBack is set at the start if the history shows that the clock was once ahead.
 	wentBack bool
 
-	// groups is read-locked by each open group, and locked before mu to start a commit.
+	// groups keeps a commit from starting in the middle of a group of changes. Each open group holds
+	// a read lock, and startBatch takes the write lock, before mu.
 	groups sync.RWMutex
 
+	// mu guards the fields below, apart from the channels. The types mark and marks list the invariants.
 	mu      sync.Mutex
 	marks   marks
 	refunds map[limiter.CounterID]refund // refunds that are not written yet
@@ -33,7 +36,7 @@ type Counters struct {
 	writing *batch                       // the latest batch whose commit has started
 	stats   Stats
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
-	future  map[limiter.CounterID][]counter // see ledger.Retirement.Future
+	future  map[limiter.CounterID][]counter // windows that were used while the clock was ahead
 	// versions has the keys of the versions that a node's ledger has stored, by ring.Partition.
 	versions map[int][]limiter.CounterID
 	// lapsed are the stored windows that had ended at the start. Reopen needs them, and
@@ -88,15 +91,18 @@ func chunkOf(count int64) int64 { return max(count/1000, 1) }
 func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (kept func(within time.Duration) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.markOf(id, w)
-	c.recordUsage(id, m, w.Used, count)
+
+	m := c.markOfLocked(id, w)
+	c.recordUsageLocked(id, m, w.Used, count)
+
 	switch {
 	case w.Used <= m.durable:
 		return nil
 	case w.Used <= m.writing.count():
+		// The commit in progress covers this usage, so the caller need not wait for the next.
 		return c.writing.waitFunc
 	case w.Used > m.pending.count():
-		c.schedule(id, m, reservedMark(w.Used, count))
+		c.scheduleLocked(id, m, reservedMark(w.Used, count))
 	}
 	return c.next.waitFunc
 }
@@ -108,13 +114,16 @@ func (c *Counters) BeginGroup() { c.groups.RLock() }
 // EndGroup lets the changes since [Counters.BeginGroup] be written.
 func (c *Counters) EndGroup() { c.groups.RUnlock() }
 
-// recordUsage records a counter's usage. It schedules the next chunk if the stored mark covers
+// recordUsageLocked records a counter's usage. It schedules the next chunk if the stored mark covers
 // the usage with less than half a chunk to spare.
-func (c *Counters) recordUsage(id limiter.CounterID, m *mark, used, limit int64) {
+func (c *Counters) recordUsageLocked(id limiter.CounterID, m *mark, used, limit int64) {
 	m.counted = max(m.counted, used)
+
+	nearlyUsedUp := used <= m.durable && used > m.durable-chunkOf(limit)/2
 	ahead := reservedMark(used, limit)
-	if used <= m.durable && used > m.durable-chunkOf(limit)/2 && m.writing.count() < ahead && m.pending.count() < ahead {
-		c.schedule(id, m, ahead)
+	alreadyReserved := m.writing.count() >= ahead || m.pending.count() >= ahead
+	if nearlyUsedUp && !alreadyReserved {
+		c.scheduleLocked(id, m, ahead)
 	}
 }
 
@@ -124,27 +133,31 @@ func (c *Counters) recordUsage(id limiter.CounterID, m *mark, used, limit int64)
 func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept func(within time.Duration) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	w := read()
-	m := c.marks.get(id)
-	if m == nil {
+	if c.marks.get(id) == nil {
 		return nil // it is not on disk
 	}
-	m = c.markOf(id, w)
+	m := c.markOfLocked(id, w)
 	m.counted = w.Used
+
 	to := reservedMark(w.Used, count)
-	if !m.stale && w.Used <= m.durable && m.highest() <= to {
-		return nil
+	covered := !m.stale && w.Used <= m.durable
+	if covered && m.highest() <= to {
+		return nil // the stored mark is within a chunk of the usage, and no write will raise it further
 	}
-	c.lower(id, m, to)
+	c.lowerLocked(id, m, to)
 	return c.next.waitFunc
 }
 
-// lower is like schedule, for a value that may be less than the stored one.
-func (c *Counters) lower(id limiter.CounterID, m *mark, to int64) {
-	m.durable = min(m.durable, to) // higher usage must not rely on the record that is being replaced
+// lowerLocked is like scheduleLocked, for a value that may be less than the stored one.
+func (c *Counters) lowerLocked(id limiter.CounterID, m *mark, to int64) {
+	// A later Keep must not rely on the higher value that is on disk or being written, because this
+	// write is about to replace it.
+	m.durable = min(m.durable, to)
 	m.writing = noTarget
 	m.stale = true
-	c.schedule(id, m, to)
+	c.scheduleLocked(id, m, to)
 }
 
 // reservedMark returns the mark to store for a usage, including the reserved chunk.
@@ -155,17 +168,25 @@ func reservedMark(used, count int64) int64 {
 	return used + chunkOf(count) - 1
 }
 
-// markOf returns a counter's mark in w's window, creating or resetting it if necessary. If w is
+// markOfLocked returns a counter's mark in w's window, creating or resetting it if necessary. If w is
 // unused, an existing mark keeps its window.
-func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
+func (c *Counters) markOfLocked(id limiter.CounterID, w limiter.Window) *mark {
 	m := c.marks.get(id)
 	if m == nil {
-		m = c.marks.add(id, mark{end: w.End, inherited: w.End <= c.now()}) // handed over by a node with another clock
+		// A window that has already ended was handed over by a node with another clock.
+		inherited := w.End <= c.now()
+		m = c.marks.add(id, mark{end: w.End, inherited: inherited})
 	}
-	if m.end != w.End && w.Used > 0 {
+	if invariants.Enabled {
+		c.checkInvariantsLocked(m)
+	}
+
+	newWindow := m.end != w.End && w.Used > 0
+	if newWindow {
 		if m.inherited && m.end <= c.now() {
+			// The old window may only seem to have ended, if this process's clock is ahead.
 			edits := make(changes)
-			c.retireEnded(edits, id, m)
+			c.retireEndedLocked(edits, id, m)
 			c.records.journal.backlog.add(edits)
 		}
 		*m = mark{end: w.End, stale: true}
@@ -173,13 +194,17 @@ func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 	return m
 }
 
-// schedule sets the value that the next batch writes for a counter, and wakes the flusher.
-func (c *Counters) schedule(id limiter.CounterID, m *mark, to int64) {
-	c.dropVersion(id)
+// scheduleLocked sets the value that the next batch writes for a counter, and wakes the flusher.
+func (c *Counters) scheduleLocked(id limiter.CounterID, m *mark, to int64) {
+	c.dropVersionLocked(id)
 	if m.pending == noTarget {
 		c.next.counters = append(c.next.counters, id)
 	}
 	m.pending = targetOf(to)
+	if invariants.Enabled {
+		c.checkInvariantsLocked(m)
+	}
+
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -196,6 +221,7 @@ func (b *batch) wait(within time.Duration) error {
 		return b.err
 	default:
 	}
+
 	timer := time.NewTimer(within)
 	defer timer.Stop()
 	select {
@@ -238,7 +264,9 @@ func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.S
 // [Counters.Close] before closing the journal.
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
-		records: j.Bucket(counterBucket), log: log, now: now,
+		records:   j.Bucket(counterBucket),
+		log:       log,
+		now:       now,
 		marks:     newMarks(partition),
 		refunds:   make(map[limiter.CounterID]refund),
 		retries:   make(map[limiter.CounterID]struct{}),
@@ -265,41 +293,63 @@ func (c *Counters) load(now int64) error {
 		return err
 	}
 	j.loadUptime(history[uptimeKey])
+
+	// No other goroutine has c yet, so the methods that need its lock are safe to call.
+	ended, err := c.replayLocked(now)
+	if err != nil {
+		return err
+	}
 	edits := make(changes)
-	ended := make(map[limiter.CounterID]counter)
+	c.loadHistoryLocked(history, ended, now, edits)
+	c.lapsed = ended
+
+	j.backlog.add(edits)
+	_ = j.writeBacklog() // retried every sweep, and reported by Trouble
+	return nil
+}
+
+// replayLocked reads the stored counters. It creates marks for those whose window is open at now,
+// and returns the others.
+func (c *Counters) replayLocked(now int64) (ended map[limiter.CounterID]counter, err error) {
+	ended = make(map[limiter.CounterID]counter)
 	unknown := 0
-	if err := j.log.Replay(string(counterBucket), func(key, value []byte) {
+	visit := func(key, value []byte) {
 		r, ok := decodeCounter(key, value)
 		if ledger.IsPrivate(r.id) {
-			c.noteVersion(r.id)
+			// A node's ledger has used this directory. The entry is its bookkeeping, not a counter.
+			c.noteVersionLocked(r.id)
 			return
 		}
+
+		// The record replaces any earlier one of its counter, whether that was open or had ended.
 		delete(ended, r.id)
 		if ok && r.end > now {
-			c.inherit(r)
+			c.inheritLocked(r)
 			return
 		}
 		if c.marks.get(r.id) != nil {
 			c.marks.drop(r.id)
 		}
-		if ok {
+
+		switch {
+		case ok:
 			ended[r.id] = r
-		} else if value != nil && (len(key) != counterKeyBytes || !isCounterValue(value)) {
+		case value == nil:
+		// The counter was deleted.
+		case len(key) != counterKeyBytes || !isCounterValue(value):
 			unknown++
 		}
-	}); err != nil {
-		return err
+	}
+
+	if err := c.records.journal.log.Replay(string(counterBucket), visit); err != nil {
+		return nil, err
 	}
 	logUnknown(c.log, unknown)
-	c.loadHistory(history, ended, now, edits)
-	c.lapsed = ended
-	j.backlog.add(edits)
-	_ = j.commit(nil) // retried every sweep, and reported by Trouble
-	return nil
+	return ended, nil
 }
 
-// inherit sets a counter's state in memory from r, a record that was read from the disk.
-func (c *Counters) inherit(r counter) {
+// inheritLocked sets a counter's state in memory from r, a record that was read from the disk.
+func (c *Counters) inheritLocked(r counter) {
 	m := c.marks.get(r.id)
 	if m == nil {
 		m = c.marks.add(r.id, mark{})

@@ -47,7 +47,8 @@ func linkOrCopy(from, to string) error {
 		return err
 	}
 	_, err = io.Copy(dst, src)
-	if err = errors.Join(err, dst.Sync(), dst.Close()); err != nil {
+	err = errors.Join(err, dst.Sync(), dst.Close())
+	if err != nil {
 		return errors.Join(err, os.Remove(to))
 	}
 	return nil

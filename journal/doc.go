@@ -17,6 +17,6 @@
 // the damaged records, though an earlier value of one may come back. Open reports damage; damage
 // that happens while the process runs may go unnoticed.
 //
-// [Journal.Trouble] reports within a second that a write has failed, or, while a [Counters] is
-// open, that the directory was removed or replaced.
+// [Journal.Trouble] reports that a write has failed. While a node or a [Counters] uses the journal,
+// it also reports within a second that the directory was removed or replaced.
 package journal

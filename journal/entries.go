@@ -12,8 +12,8 @@ import (
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
-// entryStore stores the ledger of a node. Its periods are in historyBucket, and all other entries in
-// counterBucket, in the form that [Counters] reads too.
+// entryStore stores the ledger of a node. The ledger's retired periods are in historyBucket, and all
+// its other entries in counterBucket, in a form that [Counters] reads too.
 type entryStore struct {
 	journal *Journal
 	log     *slog.Logger
@@ -44,7 +44,7 @@ func (s *entryStore) maintain() {
 	for {
 		select {
 		case <-seconds:
-			_ = s.journal.commit(nil) // checkDisk logs the error
+			_ = s.journal.writeBacklog() // checkDisk logs the error
 			s.journal.checkDisk(s.log)
 			if s.Loss() != nil {
 				s.readLoss() // the operator may have deleted the file
@@ -102,13 +102,14 @@ func (s *entryStore) loadPeriod(r wal.Record, now int64, visit func(ledger.Entry
 	if string(r.Key) == uptimeKey {
 		s.journal.loadUptime(r.Value)
 	}
-	if len(r.Key) != counterKeyBytes+8 {
+	if len(r.Key) != historyKeyBytes {
 		return
 	}
 	end := int64(binary.BigEndian.Uint64(r.Key[counterKeyBytes:]))
 	if end <= now {
 		return
 	}
+
 	record, ok := decodeRetired(string(r.Key), r.Value)
 	if !ok { // a deletion
 		record.counter, _ = decodeCounter(r.Key[:counterKeyBytes], nil)
@@ -128,9 +129,11 @@ func (s *entryStore) Write(entries map[ledger.Key]ledger.Value) error {
 			}
 		}
 		if s.repaired {
+			// The ledger's first write records the damage itself, so the marker is deleted in that commit.
 			yield(wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey)})
 		}
 	})
+
 	if err != nil {
 		s.journal.checkDisk(s.log)
 		return err

@@ -52,12 +52,12 @@ func (c *Counters) releaseChunks() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, m := range c.marks.all() {
-		will := m.durable
+		finalMark := m.durable // what the disk would hold without this call
 		if m.pending != noTarget {
-			will = m.pending.count()
+			finalMark = m.pending.count()
 		}
-		if will != m.counted || m.stale {
-			c.lower(id, m, m.counted)
+		if finalMark != m.counted || m.stale {
+			c.lowerLocked(id, m, m.counted)
 		}
 	}
 }
@@ -68,6 +68,7 @@ func (c *Counters) writeNext() {
 	if len(records) == 0 {
 		return
 	}
+
 	b.err = c.records.journal.commit(counterRecords(records))
 	c.finishBatch(b, len(records))
 	close(b.done)
@@ -82,18 +83,25 @@ func (c *Counters) startBatch() (*batch, []counter) {
 	defer c.groups.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	b := c.next
 	if len(b.counters) > 0 {
-		c.scheduleRetries() // b may lower a count whose call record a failed commit was to delete
+		// A failed commit may have been meant to delete the record of a call. If b lowers that
+		// call's count, the deletion must not reach the disk later than b does.
+		c.scheduleRetriesLocked()
 	}
-	c.writing, c.next = b, newBatch(b.journal)
+	c.writing = b
+	c.next = newBatch(b.journal)
+
 	records := make([]counter, 0, len(b.counters))
 	for _, id := range b.counters {
-		if m := c.marks.get(id); m != nil && m.pending != noTarget { // otherwise a new window has begun
-			m.writing = m.pending
-			m.pending = noTarget
-			records = append(records, counter{id, m.end, m.writing.count()})
+		m := c.marks.get(id)
+		if m == nil || m.pending == noTarget {
+			continue // a new window has begun, or the ID is a duplicate
 		}
+		m.writing = m.pending
+		m.pending = noTarget
+		records = append(records, counter{id: id, end: m.end, mark: m.writing.count()})
 	}
 	return b, records
 }
@@ -102,25 +110,29 @@ func (c *Counters) startBatch() (*batch, []counter) {
 func (c *Counters) finishBatch(b *batch, records int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.stats.Syncs++
 	c.stats.Records += int64(records)
 	if b.err != nil {
 		c.stats.Failures++
 	}
+
 	for _, id := range b.counters {
 		m := c.marks.get(id)
 		if m == nil || m.writing == noTarget {
 			continue // it was reset meanwhile, or a new window has begun
 		}
+
 		if b.err == nil {
 			m.durable = m.writing.count()
 			m.stale = false
 		}
 		m.writing = noTarget
+
 		if m.stale {
 			c.retries[id] = struct{}{}
 		} else if m.durable == 0 && m.pending == noTarget {
-			c.marks.drop(id)
+			c.marks.drop(id) // the counter has no record on disk
 		}
 	}
 }
@@ -130,14 +142,14 @@ func (c *Counters) finishBatch(b *batch, records int) {
 func (c *Counters) retryStale() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.scheduleRetries()
+	c.scheduleRetriesLocked()
 }
 
-// scheduleRetries is retryStale for a caller that holds mu.
-func (c *Counters) scheduleRetries() {
+// scheduleRetriesLocked is retryStale for a caller that holds mu.
+func (c *Counters) scheduleRetriesLocked() {
 	for id := range c.retries {
 		if m := c.marks.get(id); m != nil && m.stale && m.pending == noTarget {
-			c.lower(id, m, m.counted)
+			c.lowerLocked(id, m, m.counted)
 		}
 	}
 	clear(c.retries)
@@ -148,10 +160,13 @@ func (c *Counters) scheduleRetries() {
 func (c *Counters) sweep(now int64) {
 	for range sweepRounds {
 		many := c.dropEnded(now)
-		if c.records.journal.commit(nil) != nil || !many { // the next sweep tries again, and checkDisk logs the error
+		if err := c.records.journal.writeBacklog(); err != nil {
+			return // the next sweep tries again, and checkDisk logs the error
+		}
+		if !many {
 			return
 		}
-		c.writeNext()
+		c.writeNext() // so that callers do not wait for the whole sweep
 	}
 }
 
@@ -160,6 +175,7 @@ func (c *Counters) sweep(now int64) {
 func (c *Counters) dropEnded(now int64) (many bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	edits := make(changes)
 	looked := 0
 	for id, m := range c.marks.all() {
@@ -167,12 +183,14 @@ func (c *Counters) dropEnded(now int64) (many bool) {
 		if looked > sweepCounters {
 			break
 		}
-		if m.end <= now && m.writing == noTarget && m.pending == noTarget {
-			c.retireEnded(edits, id, m)
+		idle := m.writing == noTarget && m.pending == noTarget
+		if idle && m.end <= now {
+			c.retireEndedLocked(edits, id, m)
 			c.marks.drop(id)
 			edits.add(changes{counterBucket: {counterKey(id): nil}})
 		}
 	}
+
 	c.records.journal.backlog.add(edits)
 	return len(edits[counterBucket]) >= sweepCounters/4
 }

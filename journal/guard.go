@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/journal/internal/boltfile"
 )
 
-// Releases 0.1 and 0.2 start without counts if their data file is missing, so a guard takes its place:
-// see boltfile.Guard. Release 0.3 refuses a directory that has both such a file and a log.
+// Releases 0.1 and 0.2 would start without counts if their data file were missing. So a guard takes its
+// place: a file with which they cannot start (see boltfile.Guard). Release 0.3 refuses a directory
+// that has both such a file and a log.
 const (
 	// oldName is the data file of those releases.
 	oldName = "murmurate.db"
@@ -26,6 +28,7 @@ type oldFile int
 
 const (
 	noOldFile oldFile = iota
+	// oldData is the data file of release 0.1 or 0.2, or any other file that is not a guard.
 	oldData
 	// staleGuard is a guard that is damaged or of data format 3.
 	staleGuard
@@ -37,6 +40,7 @@ func examineOldFile(path string) (oldFile, error) {
 	if filepath.ToSlash(target) == guardTarget {
 		return staleGuard, nil
 	}
+
 	f, err := os.Open(path) //nolint:gosec // the operator named the directory
 	if errors.Is(err, fs.ErrNotExist) {
 		if entries, _ := os.ReadDir(path + draftSuffix); len(entries) > 0 {
@@ -48,6 +52,7 @@ func examineOldFile(path string) (oldFile, error) {
 		return 0, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
+
 	start, err := io.ReadAll(io.LimitReader(f, boltfile.GuardBytes))
 	switch {
 	case err != nil:
@@ -60,17 +65,9 @@ func examineOldFile(path string) (oldFile, error) {
 	return oldData, nil
 }
 
-// installGuard replaces whatever is at path with the guard. After an error, that is unchanged.
+// installGuard replaces whatever is at path with the guard. After an error, path is unchanged.
 func installGuard(path string) error {
-	draft := path + ".tmp"
-	err := writeSynced(draft, boltfile.Guard())
-	if err == nil {
-		err = os.Rename(draft, path)
-	}
-	if err != nil {
-		_ = os.Remove(draft) // or the next start replaces it
-	}
-	return err
+	return atomicfile.Write(path, path+".tmp", boltfile.Guard())
 }
 
 // writeSynced writes a file and syncs its content, but not its name.

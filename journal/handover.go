@@ -15,15 +15,19 @@ func (c *Counters) Forget(ids []limiter.CounterID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range ids {
-		if m := c.marks.get(id); m != nil {
-			delete(c.refunds, id)
-			if m.restored {
-				c.handedOff[id] = limiter.Window{Used: m.counted, End: m.end}
-			}
-			m.counted = 0
-			m.restored = false
-			c.lower(id, m, 0)
+		m := c.marks.get(id)
+		if m == nil {
+			continue
 		}
+
+		delete(c.refunds, id)
+		if m.restored {
+			// Rewind needs this window if the counter comes back with a later one.
+			c.handedOff[id] = limiter.Window{Used: m.counted, End: m.end}
+		}
+		m.counted = 0
+		m.restored = false
+		c.lowerLocked(id, m, 0)
 	}
 }
 

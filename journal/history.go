@@ -22,9 +22,11 @@ import (
 // A history key is the counter's key and the window's end (big-endian). The
 // value is the counter's value followed by a little-endian historyFields.
 const (
-	historyBucket Bucket = "history"
+	historyBucket   Bucket = "history"
+	historyKeyBytes        = counterKeyBytes + 8
 	// uptimeKey holds the hours for which nodes have run with a non-empty history.
-	uptimeKey    = "uptime"
+	uptimeKey = "uptime"
+	// historyHours is the running time for which an ended window is kept.
 	historyHours = 7 * 24
 )
 
@@ -42,7 +44,10 @@ type historyFields struct {
 
 // retiredOf returns the record of a counter's period.
 func retiredOf(id limiter.CounterID, p ledger.Period, uptime uint64) retired {
-	return retired{counter{id, p.End, p.Used}, historyFields{uptime, p.Retirement}}
+	return retired{
+		counter:       counter{id: id, end: p.End, mark: p.Used},
+		historyFields: historyFields{Uptime: uptime, Retirement: p.Retirement},
+	}
 }
 
 func (r *retired) period() ledger.Period {
@@ -59,13 +64,15 @@ func (r *retired) historyValue() []byte {
 }
 
 func (r *counter) historyKey() string {
-	return string(binary.BigEndian.AppendUint64([]byte(counterKey(r.id)), uint64(r.end)))
+	key := []byte(counterKey(r.id))
+	key = binary.BigEndian.AppendUint64(key, uint64(r.end))
+	return string(key)
 }
 
 func (r *counter) window() limiter.Window { return limiter.Window{Used: r.mark, End: r.end} }
 
 func decodeRetired(key string, value []byte) (r retired, ok bool) {
-	if len(key) != counterKeyBytes+8 || len(value) < counterValueBytes {
+	if len(key) != historyKeyBytes || len(value) < counterValueBytes {
 		return r, false
 	}
 	r.counter, ok = decodeCounter([]byte(key[:counterKeyBytes]), value[:counterValueBytes])
@@ -73,31 +80,33 @@ func decodeRetired(key string, value []byte) (r retired, ok bool) {
 	return r, ok && err == nil
 }
 
-// retire adds a history record of the window r to the changes in to, so that the window can be
+// retire adds a history record of the window r to edits, so that the window can be
 // restored if the clock turns out to be wrong.
-func (c *Counters) retire(to changes, r counter, how ledger.Retirement) {
+func (c *Counters) retire(edits changes, r counter, how ledger.Retirement) {
 	if r.id.IsCallRecord() {
 		return // it has no period
 	}
-	record := retired{r, historyFields{c.records.journal.uptime.Load(), how}}
-	to.add(changes{historyBucket: {r.historyKey(): record.historyValue()}})
+	fields := historyFields{Uptime: c.records.journal.uptime.Load(), Retirement: how}
+	record := retired{counter: r, historyFields: fields}
+	edits.add(changes{historyBucket: {r.historyKey(): record.historyValue()}})
 }
 
-// retireEnded adds a history record of m's ended window to the changes in to. A window that this
+// retireEndedLocked adds a history record of m's ended window to edits. A window that this
 // process saw from its first charge to its end needs no record.
-func (c *Counters) retireEnded(to changes, id limiter.CounterID, m *mark) {
+func (c *Counters) retireEndedLocked(edits changes, id limiter.CounterID, m *mark) {
 	if m.inherited && m.counted > 0 {
-		c.retire(to, counter{id, m.end, m.counted}, ledger.Retirement{Clock: c.now()})
+		c.retire(edits, counter{id: id, end: m.end, mark: m.counted}, ledger.Retirement{Clock: c.now()})
 	}
 }
 
-// loadHistory retires the stored windows that have ended, brings back the retired
+// loadHistoryLocked retires the stored windows that have ended, brings back the retired
 // ones that are open at now, and adds the records that say so to edits.
-func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.CounterID]counter, now int64, edits changes) {
+func (c *Counters) loadHistoryLocked(history map[string][]byte, ended map[limiter.CounterID]counter, now int64, edits changes) {
 	for id, r := range ended {
 		edits.add(changes{counterBucket: {counterKey(id): nil}})
 		c.retire(edits, r, ledger.Retirement{Clock: now})
 	}
+
 	open := make(map[limiter.CounterID][]ledger.Period)
 	for key, value := range history {
 		r, ok := decodeRetired(key, value)
@@ -105,18 +114,21 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 			open[r.id] = append(open[r.id], r.period())
 		}
 	}
+
 	restored := 0
 	for id, periods := range open {
 		stored := ended[id]
 		if m := c.marks.get(id); m != nil {
-			stored = counter{id, m.end, m.durable}
+			stored = counter{id: id, end: m.end, mark: m.durable}
 		}
-		c.choosePeriod(id, stored.window(), periods, now, edits)
-		if slices.ContainsFunc(periods, func(p ledger.Period) bool { return !p.Future }) {
+		c.choosePeriodLocked(id, stored.window(), periods, now, edits)
+		retiredTooEarly := func(p ledger.Period) bool { return !p.Future }
+		if slices.ContainsFunc(periods, retiredTooEarly) {
 			c.marks.get(id).restored = true
 			restored++
 		}
 	}
+
 	c.wentBack = len(c.future)+restored > 0
 	if restored > 0 {
 		c.log.Warn("the clock is earlier than in a previous run; restored quota periods that had ended by that run's clock",
@@ -124,31 +136,33 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 	}
 }
 
-// choosePeriod applies [ledger.ChoosePeriod] to a counter.
-func (c *Counters) choosePeriod(id limiter.CounterID, stored limiter.Window, open []ledger.Period, now int64, edits changes) {
+// choosePeriodLocked applies [ledger.ChoosePeriod] to a counter.
+func (c *Counters) choosePeriodLocked(id limiter.CounterID, stored limiter.Window, open []ledger.Period, now int64, edits changes) {
 	current, changed := ledger.ChoosePeriod(stored, open, now)
 	if current != stored {
-		c.reinstate(counter{id, current.End, current.Used}, edits)
+		c.reinstateLocked(counter{id: id, end: current.End, mark: current.Used}, edits)
 	}
+
+	// Resume needs the periods that stay in the history because the clock has not reached them yet.
 	others := make(map[int64]ledger.Period)
 	for _, p := range open {
 		others[p.End] = p
 	}
 	for _, p := range changed {
 		others[p.End] = p
-		c.retire(edits, counter{id, p.End, p.Used}, p.Retirement)
+		c.retire(edits, counter{id: id, end: p.End, mark: p.Used}, p.Retirement)
 	}
 	for _, end := range slices.Sorted(maps.Keys(others)) {
 		if p := others[end]; p.Future {
-			c.future[id] = append(c.future[id], counter{id, p.End, p.Used})
+			c.future[id] = append(c.future[id], counter{id: id, end: p.End, mark: p.Used})
 		}
 	}
 }
 
-// reinstate moves a window from the history to the counters.
-func (c *Counters) reinstate(r counter, edits changes) {
-	c.inherit(r)
-	c.dropVersion(r.id)
+// reinstateLocked moves a window from the history to the counters.
+func (c *Counters) reinstateLocked(r counter, edits changes) {
+	c.inheritLocked(r)
+	c.dropVersionLocked(r.id)
 	edits.add(changes{
 		counterBucket: {counterKey(r.id): r.value()},
 		historyBucket: {r.historyKey(): nil},
@@ -160,11 +174,12 @@ func (c *Counters) reinstate(r counter, edits changes) {
 func (c *Counters) Reopen() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	now := c.now()
 	edits := make(changes)
 	for id, r := range c.lapsed {
 		if r.end > now && c.marks.get(id) == nil {
-			c.reinstate(r, edits)
+			c.reinstateLocked(r, edits)
 			delete(c.lapsed, id)
 		}
 	}
@@ -184,6 +199,7 @@ func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Win
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	i := slices.IndexFunc(c.future[id], func(r counter) bool {
 		return now < r.end && open(r.window())
 	})
@@ -192,11 +208,13 @@ func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Win
 	}
 	r := c.future[id][i]
 	c.future[id] = slices.Delete(c.future[id], i, i+1)
+
 	w := r.window()
-	m := c.markOf(id, w)
+	m := c.markOfLocked(id, w)
 	m.counted = max(m.counted, w.Used)
 	m.inherited = true
-	c.lower(id, m, m.counted)
+	c.lowerLocked(id, m, m.counted)
+
 	c.records.journal.backlog.add(changes{
 		counterBucket: {counterKey(id): r.value()},
 		historyBucket: {r.historyKey(): nil},
@@ -213,29 +231,38 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	m := c.marks.get(id)
 	w := table.Window(id)
+
+	// The counter was handed off and has come back. If it now has a later window although the
+	// restored one is still open, the restored one becomes its mark again.
 	if own, ok := c.handedOff[id]; ok && w.Used > 0 {
 		delete(c.handedOff, id)
 		if c.now() < own.End && own.End < w.End {
-			m = c.markOf(id, own)
+			m = c.markOfLocked(id, own)
 			m.counted = own.Used
 			m.inherited = true
 			m.restored = true
-			c.lower(id, m, m.counted)
+			c.lowerLocked(id, m, m.counted)
 		}
 	}
-	if m == nil || !m.restored || m.end <= c.now() || w.End <= m.end {
+
+	restoredIsOpen := m != nil && m.restored && c.now() < m.end
+	if !restoredIsOpen || w.End <= m.end {
 		return
 	}
-	if !slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End }) {
-		later := counter{id, w.End, w.Used}
+
+	// The later window can arrive more than once, but its count must be added only once.
+	alreadyAdded := slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End })
+	if !alreadyAdded {
+		later := counter{id: id, end: w.End, mark: w.Used}
 		edits := make(changes)
 		c.future[id] = append(c.future[id], later)
 		c.retire(edits, later, ledger.Retirement{Future: true, Clock: w.End})
 		c.records.journal.backlog.add(edits)
 		m.counted += min(w.Used, limiter.MaxCount)
-		c.lower(id, m, m.counted)
+		c.lowerLocked(id, m, m.counted)
 	}
 	table.Rewind(id, limiter.Window{Used: m.counted, End: m.end})
 }
@@ -248,7 +275,7 @@ func (c *Counters) ageHistory(now int64) {
 	c.records.journal.ageHistory(now, c.log)
 }
 
-// loadUptime takes in the value of uptimeKey.
+// loadUptime sets the uptime from the stored value of uptimeKey.
 func (j *Journal) loadUptime(hours []byte) {
 	if len(hours) == 8 {
 		j.uptime.Store(binary.BigEndian.Uint64(hours))
@@ -268,10 +295,13 @@ func (j *Journal) ageHistory(now int64, log *slog.Logger) {
 	if len(all) == 0 {
 		return
 	}
+
 	uptime := j.uptime.Add(1)
 	edits := map[string][]byte{uptimeKey: binary.BigEndian.AppendUint64(nil, uptime)}
 	for key, value := range all {
-		if r, ok := decodeRetired(key, value); ok && r.Uptime+historyHours < uptime && r.end <= now {
+		r, ok := decodeRetired(key, value)
+		keptLongEnough := ok && r.Uptime+historyHours < uptime
+		if keptLongEnough && r.end <= now {
 			edits[key] = nil
 		}
 	}

@@ -44,7 +44,8 @@ func Open(dir string, log *slog.Logger) (*Journal, error) {
 	}
 	j := &Journal{path: filepath.Join(dir, logName)}
 	if err := j.open(dir, log); err != nil {
-		return nil, fmt.Errorf("data directory %s: %w", dir, errors.Join(err, j.release()))
+		err = errors.Join(err, j.release())
+		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	return j, nil
 }
@@ -53,18 +54,20 @@ func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	j.lock, err = openLocked(filepath.Join(dir, lockName), os.O_CREATE)
+	j.lock, err = openAndLock(filepath.Join(dir, lockName), os.O_CREATE)
 	if err != nil {
 		return err
 	}
 	if err := prepare(dir, log); err != nil {
 		return err
 	}
+
 	var damage error
 	j.log, damage, err = wal.Open(j.path, log)
 	if err != nil || damage == nil {
 		return err
 	}
+
 	log.Error("the stored data is damaged; the intact records are used. Peers supply the others; on a lone node, restore a backup", "dir", j.path, "damage", damage)
 	if err := j.repair(damage); err != nil {
 		return fmt.Errorf("%s is damaged (%w) and cannot be repaired: %w; no further record is lost, so free space or repair the disk and start again", j.path, damage, err)
@@ -79,17 +82,19 @@ func (j *Journal) repair(damage error) error {
 	if err := recordLoss(filepath.Dir(j.path), damage); err != nil {
 		return err
 	}
+
 	drop := func(r wal.Record) bool {
 		isMember := Bucket(r.Bucket) == Placement && strings.HasPrefix(string(r.Key), memberPrefix)
 		return isMember || Bucket(r.Bucket) == repairBucket
 	}
-	return j.log.Compact(drop, wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey), Value: []byte{1}})
+	marker := wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey), Value: []byte{1}}
+	return j.log.Compact(drop, marker)
 }
 
 // Close writes the records passed to PutSoon, and unlocks the directory. It waits for a Put in
 // progress.
 func (j *Journal) Close() error {
-	_ = j.commit(nil) // nothing that is still unwritten was acknowledged
+	_ = j.writeBacklog() // nothing that is still unwritten was acknowledged
 	return j.release()
 }
 
@@ -105,7 +110,7 @@ func (j *Journal) release() (err error) {
 		err = j.log.Close()
 	}
 	if j.lock != nil {
-		err = errors.Join(err, closeLocked(j.lock))
+		err = errors.Join(err, unlockAndClose(j.lock))
 	}
 	return err
 }

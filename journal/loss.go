@@ -17,12 +17,13 @@ const (
 	// lossReportedFor is the running time after which a node deletes that file.
 	lossReportedFor = 24 * time.Hour
 
-	// repairBucket has the record repairKey from a repair until the ledger has marked its books as damaged.
+	// A repair adds the record repairKey to repairBucket. It stays until the ledger has marked its own
+	// data as damaged, so that a crash in between does not hide the repair.
 	repairBucket Bucket = "repair"
 	repairKey    string = "repaired"
 )
 
-// recordLoss must precede the repair, after which nothing else shows the loss.
+// recordLoss writes the file lossName. It must precede the repair, after which nothing else shows the loss.
 func recordLoss(dir string, cause error) error {
 	causes := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join puts each on a line
 	text := fmt.Sprintf("the start at %s found stored data damaged or missing (%s)\n", time.Now().UTC().Format(time.RFC3339), causes)
@@ -41,8 +42,10 @@ func (s *entryStore) readLoss() {
 		s.loss.Store(nil)
 		return
 	}
+
+	oneLine := strings.Join(strings.Fields(string(text)), " ")
 	loss := fmt.Errorf("counts and overrides may be missing or outdated: %s; restore a backup, or delete %s to accept the loss",
-		strings.Join(strings.Fields(string(text)), " "), s.lossPath())
+		oneLine, s.lossPath())
 	s.loss.Store(&loss)
 }
 

@@ -5,11 +5,19 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // mark is the journal's state for one counter. It has no pointers, so that the garbage collector
 // need not scan millions of them.
+//
+// A value to store moves from pending to writing when its commit starts, and to durable when that succeeds.
+//
+// Invariants:
+//   - If pending is set, Counters.next is not empty. If writing is set, Counters.writing is not nil.
+//     A caller can therefore wait for either value.
+//   - A restored window is inherited.
 type mark struct {
 	end     int64 // the end of the window, in Unix ns
 	counted int64 // the usage last reported for that window
@@ -25,7 +33,7 @@ type mark struct {
 	restored bool
 }
 
-// target is the value that a batch writes for a counter, plus 1.
+// target is the value that a batch writes for a counter, plus 1, so that the zero value means no write.
 type target int64
 
 // noTarget means that the counter is not in the batch.
@@ -41,10 +49,14 @@ func (t target) count() int64 { return int64(t) - 1 }
 func (m *mark) highest() int64 { return max(m.durable, m.writing.count(), m.pending.count()) }
 
 // marks holds the marks of all counters. They are grouped by partition, because a partition's
-// counters change owner together.
+// counters change owner together. Counters.mu guards them.
+//
+// Invariants:
+//   - Each slot of a partition is either in its index or free.
+//   - No partition in parts is empty, and count is the number of marks in all of them.
 type marks struct {
 	partition func(limiter.Subject) int
-	parts     map[int]*partitionMarks // none is empty
+	parts     map[int]*partitionMarks
 	count     int
 }
 
@@ -76,20 +88,35 @@ func (m *marks) add(id limiter.CounterID, one mark) *mark {
 		part = &partitionMarks{index: make(map[limiter.CounterID]uint32)}
 		m.parts[p] = part
 	}
-	at := uint32(len(part.slots))
-	if n := len(part.free); n > 0 {
-		at = part.free[n-1]
-		part.free = part.free[:n-1]
-	} else {
-		if n := len(part.slots); n == cap(part.slots) { // append would double it
-			part.slots = append(make([]mark, 0, n+n/4+1), part.slots...)
-		}
-		part.slots = part.slots[:at+1]
-	}
+
+	at := part.takeSlot()
 	part.index[id] = at
 	part.slots[at] = one
 	m.count++
+
+	if invariants.Enabled {
+		m.checkInvariants(p)
+	}
 	return &part.slots[at]
+}
+
+// takeSlot returns the index of a free slot, or of a new one.
+func (p *partitionMarks) takeSlot() uint32 {
+	if n := len(p.free); n > 0 {
+		at := p.free[n-1]
+		p.free = p.free[:n-1]
+		return at
+	}
+
+	n := len(p.slots)
+	if n == cap(p.slots) {
+		// Grow by a quarter, to save memory. append would double the capacity.
+		larger := make([]mark, n, n+n/4+1)
+		copy(larger, p.slots)
+		p.slots = larger
+	}
+	p.slots = p.slots[:n+1]
+	return uint32(n)
 }
 
 // drop removes the mark of a counter that has one.
@@ -102,6 +129,10 @@ func (m *marks) drop(id limiter.CounterID) {
 		delete(m.parts, p)
 	}
 	m.count--
+
+	if invariants.Enabled {
+		m.checkInvariants(p)
+	}
 }
 
 // inPartition returns the IDs of a partition's counters.

@@ -34,8 +34,11 @@ func prepare(dir string, log *slog.Logger) error {
 		return err
 	}
 	found, err := examineOldFile(old)
+	if err != nil {
+		return err
+	}
+
 	switch {
-	case err != nil:
 	case found == oldData:
 		err = migrate(old, path, hasLog, log)
 	case !hasLog:
@@ -49,6 +52,7 @@ func prepare(dir string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+
 	refusal, err := dirsync.Try(os.Open, dir)
 	if err != nil {
 		return err
@@ -56,7 +60,9 @@ func prepare(dir string, log *slog.Logger) error {
 	if refusal != nil {
 		log.Warn("the file system cannot sync a directory, so a power loss can lose stored data; use a local disk to avoid that", "dir", dir, "error", refusal)
 	}
-	return os.RemoveAll(filepath.Join(path, unfinishedName)) // wal.Open syncs that
+
+	// The guard is on disk now, so a migrated log counts. wal.Open syncs this removal.
+	return os.RemoveAll(filepath.Join(path, unfinishedName))
 }
 
 // prepareEmpty creates an empty log, unless an interrupted start has left a complete draft.
@@ -66,14 +72,21 @@ func prepareEmpty(dir string, guarded bool, log *slog.Logger) error {
 		return err
 	}
 	complete, err := wal.Created(path + draftSuffix)
-	if err == nil && !complete && guarded {
-		log.Error("the stored data is missing; starting without it. Peers supply their copies; on a lone node, restore a backup", "dir", path)
-		err = recordLoss(dir, errors.New(logName+" is missing"))
-	}
-	if err == nil && !complete {
-		err = createDraft(path+draftSuffix, nil)
-	}
 	if err != nil {
+		return err
+	}
+	if complete {
+		return adoptDraft(dir)
+	}
+
+	if guarded {
+		// A guard is installed only after its log, so this directory has had one.
+		log.Error("the stored data is missing; starting without it. Peers supply their copies; on a lone node, restore a backup", "dir", path)
+		if err := recordLoss(dir, errors.New(logName+" is missing")); err != nil {
+			return err
+		}
+	}
+	if err := createDraft(path+draftSuffix, nil); err != nil {
 		return err
 	}
 	return adoptDraft(dir)
@@ -104,7 +117,9 @@ func discardUnfinished(path string) (bool, error) {
 	if err := os.RemoveAll(draft); err != nil {
 		return false, err
 	}
-	// Removed in place, it could lose its mark before its records.
+
+	// The log is renamed first. If it were removed in place, a crash could leave some of its records
+	// without the file unfinishedName, and the next start would take them for a finished log.
 	if err := os.Rename(path, draft); err != nil {
 		return false, err
 	}
@@ -124,19 +139,20 @@ func createDraft(draft string, records changes) error {
 
 // migrate writes the intact records of an earlier release's file to a log at path, and then replaces the file.
 func migrate(old, path string, hasLog bool, log *slog.Logger) error {
-	f, err := openLocked(old, 0) // as that release does while it runs
+	f, err := openAndLock(old, 0) // as that release does while it runs
 	if err != nil {
 		return err
 	}
 	buckets, damage := boltfile.Read(f)
 	if runtime.GOOS == "windows" { // Windows cannot replace an open file, which also keeps other processes out
-		_ = closeLocked(f)
+		_ = unlockAndClose(f)
 	} else {
-		defer func() { _ = closeLocked(f) }() // it was only read
+		defer func() { _ = unlockAndClose(f) }() // it was only read
 	}
 	if _, unreadable := errors.AsType[*fs.PathError](damage); unreadable {
 		return damage // the operating system's error says nothing about the content
 	}
+
 	intact := make(changes)
 	count := 0
 	for name, records := range buckets {
@@ -150,6 +166,7 @@ func migrate(old, path string, hasLog bool, log *slog.Logger) error {
 		case err != nil:
 			return err
 		case discarded:
+			// An earlier migration was interrupted. This one starts again.
 		case count == 0 && damage != nil: // most likely a guard that is damaged beyond recognition
 			if _, err := setAside(old); err != nil {
 				return err
@@ -159,10 +176,12 @@ func migrate(old, path string, hasLog bool, log *slog.Logger) error {
 			return fmt.Errorf("it has both %s of an earlier release and %s; move the one with outdated counts out of it", oldName, logName)
 		}
 	}
+
 	aside, err := replaceOldFile(old, intact, damage)
 	if err != nil {
 		return fmt.Errorf("cannot migrate %s: %w; the file is unchanged, so free space or repair the disk and start again", old, err)
 	}
+
 	switch {
 	case damage == nil:
 		log.Info("migrated the data directory; earlier releases cannot open it any more", "dir", filepath.Dir(old), "records", count)
@@ -179,26 +198,32 @@ func migrate(old, path string, hasLog bool, log *slog.Logger) error {
 func replaceOldFile(old string, records changes, damage error) (aside string, err error) {
 	dir := filepath.Dir(old)
 	draft := filepath.Join(dir, logName+draftSuffix)
-	err = createDraft(draft, records)
-	if err == nil {
-		err = writeSynced(filepath.Join(draft, unfinishedName), nil)
+	defer func() {
+		if err != nil {
+			// The old file is unchanged, so the next start makes all of these again.
+			_ = os.RemoveAll(aside)
+			_ = os.RemoveAll(draft)
+			_, _ = discardUnfinished(filepath.Join(dir, logName))
+		}
+	}()
+
+	if err := createDraft(draft, records); err != nil {
+		return "", err
 	}
-	if err == nil && damage != nil {
+	if err := writeSynced(filepath.Join(draft, unfinishedName), nil); err != nil {
+		return "", err
+	}
+
+	if damage != nil {
 		aside, err = setAside(old)
+		if err != nil {
+			return aside, err
+		}
+		if err := recordLoss(dir, fmt.Errorf("%s: %w", oldName, damage)); err != nil {
+			return aside, err
+		}
 	}
-	if err == nil && damage != nil {
-		err = recordLoss(dir, fmt.Errorf("%s: %w", oldName, damage))
-	}
-	if err == nil {
-		err = adoptDraft(dir)
-	}
-	if err != nil {
-		// The next start makes new ones.
-		_ = os.RemoveAll(aside)
-		_ = os.RemoveAll(draft)
-		_, _ = discardUnfinished(filepath.Join(dir, logName))
-	}
-	return aside, err
+	return aside, adoptDraft(dir)
 }
 
 func syncDir(dir string) error { return dirsync.Sync(os.Open, dir) }

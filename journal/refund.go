@@ -20,7 +20,7 @@ func (c *Counters) LowerSoon(id limiter.CounterID, read func() limiter.Window, c
 	if m == nil {
 		return
 	}
-	c.refunds[id] = refund{read, count}
+	c.refunds[id] = refund{read: read, count: count}
 	if w := read(); w.Used == 0 || w.End == m.end {
 		m.counted = w.Used
 	}
@@ -37,11 +37,13 @@ func (c *Counters) lowerRefunds() {
 		if m == nil || (w.Used > 0 && w.End != m.end) {
 			continue // the refund was for a window that has ended
 		}
-		if w.Used > 0 { // otherwise another node may have it by now
+
+		// An empty window may only mean that the counter has moved to another node since the refund.
+		if w.Used > 0 {
 			m.counted = w.Used
 		}
 		if to := reservedMark(m.counted, r.count); m.highest() > to {
-			c.lower(id, m, to)
+			c.lowerLocked(id, m, to)
 		}
 	}
 	clear(c.refunds)

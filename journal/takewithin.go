@@ -14,21 +14,31 @@ func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *l
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for i := range call.Charges {
-		if charge := &call.Charges[i]; charge.Limit.Durable {
-			m := c.marks.get(charge.ID(call.Subject))
-			if m == nil || charge.Limit.Billed() || (marks[i].End != m.end && marks[i].End != 0) {
-				return false
-			}
-			c.taking[i], marks[i] = m, limiter.Window{Used: min(marks[i].Used, m.durable), End: m.end}
+		charge := &call.Charges[i]
+		if !charge.Limit.Durable {
+			continue
 		}
+		m := c.marks.get(charge.ID(call.Subject))
+		if m == nil || charge.Limit.Billed() {
+			return false
+		}
+		if marks[i].End != 0 && marks[i].End != m.end {
+			return false // the disk covers another window
+		}
+		c.taking[i] = m
+		marks[i] = limiter.Window{Used: min(marks[i].Used, m.durable), End: m.end}
 	}
+
 	if !table.TakeWithin(now, call, results, marks) {
 		return false
 	}
+
 	for i := range call.Charges {
-		if charge := &call.Charges[i]; charge.Limit.Durable && marks[i].Used > c.taking[i].counted {
-			c.recordUsage(charge.ID(call.Subject), c.taking[i], marks[i].Used, charge.Limit.Count)
+		charge := &call.Charges[i]
+		if charge.Limit.Durable && marks[i].Used > c.taking[i].counted {
+			c.recordUsageLocked(charge.ID(call.Subject), c.taking[i], marks[i].Used, charge.Limit.Count)
 		}
 	}
 	return true

@@ -8,17 +8,21 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// noteVersion remembers a stored entry if it is part of the version of a node's book.
-func (c *Counters) noteVersion(key limiter.CounterID) {
+// A node's ledger stores a book for each partition: its durable counters, and a version that says
+// which of two copies is newer. Counters does not maintain versions. So when it changes a counter,
+// it deletes the version of that book. A node then merges the book with other copies by keeping
+// the higher counts.
+
+// noteVersionLocked remembers the key of a stored entry if that is part of a book's version.
+func (c *Counters) noteVersionLocked(key limiter.CounterID) {
 	p := ring.Partition(key.Subject.Point())
 	if ledger.IsVersion(key) && !slices.Contains(c.versions[p], key) {
 		c.versions[p] = append(c.versions[p], key)
 	}
 }
 
-// dropVersion precedes the change of a counter. Its book then no longer has the content that its
-// version stands for. Without a version, a node merges the book with others by the higher count.
-func (c *Counters) dropVersion(id limiter.CounterID) {
+// dropVersionLocked deletes the version of a counter's book. It must precede any change of the counter.
+func (c *Counters) dropVersionLocked(id limiter.CounterID) {
 	p := ring.Partition(id.Subject.Point())
 	for _, key := range c.versions[p] {
 		c.records.PutSoon(map[string][]byte{counterKey(key): nil})
