@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -72,11 +73,15 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		length := bodyBytes(position{file: f.number, offset: offset}, header)
 		if length == 0 || offset+headerBytes+length > f.size {
 			// No whole record begins here. After damage, the next one can be at any offset.
-			offset++
-			if header[0] != 0 {
+			skip := 1
+			if header[0] == 0 {
+				buffered, _ := in.Peek(in.Buffered())
+				skip = zerosToSkip(buffered)
+			} else {
 				unreadable++
 			}
-			_, _ = in.Discard(1) // it is buffered
+			_, _ = in.Discard(skip) // they are buffered
+			offset += int64(skip)
 			continue
 		}
 
@@ -96,6 +101,18 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		offset = e.end()
 	}
 	return unreadable, nil
+}
+
+// zerosToSkip returns how far a scan can advance in b, which begins with a zero and not with a
+// record. Most of a new segment is zeros, and trying each of their offsets would be slow.
+func zerosToSkip(b []byte) int {
+	block := zeroPage[:64]
+	zeros := 0
+	for bytes.HasPrefix(b[zeros:], block) {
+		zeros += len(block)
+	}
+	// A header is never all zeros, but it can begin with some.
+	return max(zeros-headerBytes, 1)
 }
 
 // bodyBytes returns the size of the body of the record that begins at a position, or 0 if none does.
