@@ -5,7 +5,6 @@ package journal
 import (
 	"bytes"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,8 +13,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/cespare/xxhash/v2"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 )
 
@@ -109,7 +109,7 @@ func (m *powerModel) apply(op diskfault.Op, fails bool) {
 	case n.names != nil:
 		n.names = m.entries(n)
 	default:
-		n.synced = n.flushed(func(int64) bool { return true })
+		n.synced = n.flushed(n.cached(), func(int64) bool { return true })
 		n.unsynced = nil
 	}
 }
@@ -121,8 +121,11 @@ func (n *inode) cached() []byte {
 }
 
 // flushed is a file on disk if the unsynced writes to some of its sectors get there.
-func (n *inode) flushed(written func(sector int64) bool) []byte {
-	cached := n.cached()
+// cached is the result of n.cached.
+func (n *inode) flushed(cached []byte, written func(sector int64) bool) []byte {
+	if len(n.unsynced) == 0 && len(n.synced) == len(cached) {
+		return n.synced
+	}
 	b := make([]byte, len(cached))
 	copy(b, n.synced)
 	for _, w := range n.unsynced {
@@ -135,26 +138,44 @@ func (n *inode) flushed(written func(sector int64) bool) []byte {
 	return b
 }
 
-// image is the content of files by their paths. A directory has nil.
+// image is the content of files by their paths. A directory has nil. Images share their
+// contents, which are never modified.
 type image map[string][]byte
+
+// oncePerInode returns a function that remembers the results of f.
+func oncePerInode[T any](f func(*inode) T) func(*inode) T {
+	results := make(map[*inode]T)
+	return func(n *inode) T {
+		result, known := results[n]
+		if !known {
+			result = f(n)
+			results[n] = result
+		}
+		return result
+	}
+}
 
 // images returns what a kill or a power loss could leave now.
 func (m *powerModel) images() (all []image) {
+	// This runs before every system call, so it reads each file and directory only once.
+	entries := oncePerInode(m.entries)
+	cached := oncePerInode((*inode).cached)
+
 	synced := func(dir *inode) map[string]*inode { return dir.names }
 	removalsOnly := func(dir *inode) map[string]*inode {
 		names := maps.Clone(dir.names)
-		now := m.entries(dir)
+		now := entries(dir)
 		maps.DeleteFunc(names, func(name string, n *inode) bool { // a rename replaces a name in one step
 			return now[name] == nil && !slices.Contains(slices.Collect(maps.Values(now)), n)
 		})
 		return names
 	}
-	listings := []func(*inode) map[string]*inode{m.entries, synced, removalsOnly}
+	listings := []func(*inode) map[string]*inode{entries, synced, oncePerInode(removalsOnly)}
 	for _, content := range []func(*inode) []byte{
-		(*inode).cached,
+		cached,
 		func(n *inode) []byte { return n.synced },
-		func(n *inode) []byte { return n.flushed(func(sector int64) bool { return sector%2 == 0 }) },
-		func(n *inode) []byte { return n.flushed(func(sector int64) bool { return sector > 0 }) },
+		func(n *inode) []byte { return n.flushed(cached(n), func(sector int64) bool { return sector%2 == 0 }) },
+		func(n *inode) []byte { return n.flushed(cached(n), func(sector int64) bool { return sector > 0 }) },
 	} {
 		contents := map[*inode][]byte{theLink: theLink.synced}
 		for _, outer := range listings {
@@ -162,7 +183,10 @@ func (m *powerModel) images() (all []image) {
 				files := make(image)
 				add := func(path string, n *inode) {
 					if n.names == nil && contents[n] == nil {
-						contents[n] = append([]byte{}, content(n)...)
+						contents[n] = content(n)
+						if contents[n] == nil {
+							contents[n] = []byte{} // an empty file, not a directory
+						}
 					}
 					files[path] = contents[n]
 				}
@@ -184,7 +208,7 @@ func (m *powerModel) images() (all []image) {
 }
 
 func (files image) digest() uint64 {
-	h := fnv.New64a()
+	h := xxhash.New()
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		fmt.Fprintln(h, path, len(files[path]))
 		h.Write(files[path])
