@@ -77,6 +77,7 @@ func (g *group) buildRoutes() routeTable {
 	}
 
 	changed := false
+	mayHaveGaps := g.hasGaps
 	for i, chunk := range g.routes {
 		if chunk != nil {
 			continue
@@ -86,10 +87,14 @@ func (g *group) buildRoutes() routeTable {
 		g.routes[i] = make([]*route, len(partitions))
 		for j := range partitions {
 			g.routes[i][j] = g.routeOf(&partitions[j])
+			if partitions[j].Gap != Complete {
+				mayHaveGaps = true
+			}
 		}
 	}
 
-	if changed {
+	// If there was no gap before, only a rebuilt chunk can have one. That usually saves the scan.
+	if changed && mayHaveGaps {
 		g.hasGaps = g.anyGap()
 	}
 	return slices.Clone(g.routes)
