@@ -141,7 +141,7 @@ var settingFields = map[string]about{
 	"Cluster.token_leases": {text: "Whether this node borrows tokens from busy buckets on other nodes, to admit requests without a network hop. The limit stays exact."},
 	"Cluster.denied_cache": {text: "Whether this node caches denials from other nodes for up to a second. A reset through another node can take that long to apply."},
 	"Cluster.standby":      {text: "Whether nodes replicate counters and take over from a failed node. Use the same value on every node. If false, a crash loses that node's counters."},
-	"Cluster.evict_after":  {text: "How long the cluster waits for a node that is down before it evicts it; at least 1s. Eviction gives up the node's counters and frees its share of the limits with on_cut: conserve. An evicted node can rejoin. With another value than the default, a minority also waits this long, instead of 15 s, before it admits ordinary limits in full.", pattern: durationPattern},
+	"Cluster.evict_after":  {text: "How long the cluster waits for a node that is down before it evicts it; at least 1s. Eviction gives up the node's counters and frees its share of the limits with on_cut: conserve. An evicted node can rejoin. If you change the default, the smaller side of a network split also waits this long, instead of 15 s, before it admits ordinary limits in full.", pattern: durationPattern},
 
 	"Cluster.secondary_secret": {text: "A second secret that this node accepts from other nodes while you rotate secret. The node never sends with it. Requires identity_key."},
 
@@ -184,7 +184,7 @@ var settingFields = map[string]about{
 	"ClientTLS.ca":          {text: "PEM file of the authorities that signed the server's certificate. If empty, those of the system are used."},
 	"ClientTLS.server_name": {text: "The name that the server's certificate must have. If empty, it is the host of address."},
 
-	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits, and further with a data directory.", min: 1, max: maxMaxKeys},
+	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit, the node lowers the default to the number that fits, which is smaller if it has a data directory.", min: 1, max: maxMaxKeys},
 	"Limiter.max_debt": {text: "The longest time that a key must wait after a settlement has overdrawn its token or leaky bucket. Use the same value on every node. 0s means the longer of 30 days and ten periods of the limit.", pattern: durationPattern},
 
 	"Log.level":  {text: "The lowest severity to log.", choices: logLevels},
