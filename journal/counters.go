@@ -17,6 +17,8 @@ const counterBucket Bucket = "counters"
 // Counters stores the usage of durable counters. The stored value, called the mark, is at least
 // the acknowledged usage and at most one reserved chunk more; see [Counters.Keep]. After
 // [Counters.Close], it equals the usage. Counters is safe for concurrent use.
+//
+// A node does not use Counters. It stores exact counts through [Journal.Entries].
 type Counters struct {
 	records *Records
 	log     *slog.Logger
@@ -195,6 +197,8 @@ func (c *Counters) markOfLocked(id limiter.CounterID, w limiter.Window) *mark {
 }
 
 // scheduleLocked sets the value that the next batch writes for a counter, and wakes the flusher.
+// If a node's ledger has stored a version for the partition, that no longer describes its counts,
+// and is deleted.
 func (c *Counters) scheduleLocked(id limiter.CounterID, m *mark, to int64) {
 	c.dropVersionLocked(id)
 	if m.pending == noTarget {

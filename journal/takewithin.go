@@ -6,6 +6,9 @@ import "github.com/murmurate/murmurate/limiter"
 // followed by Keep. Nothing can lower a mark in between. A mark without an End
 // applies to any window.
 //
+// It also charges nothing and reports false if the clock was once ahead, a durable counter has no mark
+// in that window, or a durable limit is [limiter.Limit.Billed], which rules out reserving in advance.
+//
 // Deprecated: It holds a lock of all counters while the table decides. Call
 // [limiter.Table.Preview], [Counters.Keep] and [limiter.Table.DoReserved].
 func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, marks []limiter.Window) bool {

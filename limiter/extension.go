@@ -74,7 +74,8 @@ func (w *writer) annex(a *annex) {
 	w.extension(a.slotKey, uint64(a.c), third)
 }
 
-// mergeAnnex applies a to its slot, if the shard has that.
+// mergeAnnex applies a to its slot, if the shard has that. The larger word c wins, because it is
+// packed so that a larger one has seen more reports or offenses.
 func (s *shard) mergeAnnex(a *annex) {
 	i := s.slots.find(a.slotKey, a.algorithm)
 	if i < 0 {

@@ -112,7 +112,9 @@ func (d *Driver) reconfiguredLocked(r *routing) {
 	base.Signal(d.chores)
 }
 
-// noteTimeoutLocked recomputes the result of Timeout.
+// noteTimeoutLocked recomputes the result of [Driver.Timeout]. It is at least the lease for a cluster
+// of this size. A longer lease in the configuration means fewer heartbeats, so it raises the timeout,
+// but not beyond the time that calls wait for a silent peer.
 func (d *Driver) noteTimeoutLocked() {
 	owners := 1
 	if v := d.view.Load(); v != nil {

@@ -15,7 +15,7 @@ import (
 // again. So for a short time after such a change, a call that would be refused or decided from a
 // share is told to try again. Checks read this state without the lock.
 type turbulence struct {
-	// wait is the length of that time.
+	// wait is the length of that time. It is also how long calls wait for a silent peer; see latecall.Patience.
 	wait atomic.Int64
 	// changed is when the lease, the reachable peers or the configuration last changed.
 	changed atomic.Int64

@@ -146,7 +146,8 @@ func (b *batch) decideLocally(j *limiter.Job) {
 func (b *batch) doSingle(j *limiter.Job) { j.Err = b.router.DoBy(b.ctx, b.deadline, j.Call, j.Results) }
 
 // queue adds j to the calls for the member that decides it, unless the hot-key cache answers
-// it. If that member is unreachable, j is routed separately.
+// it. If that member is unreachable, j is routed separately. So the cache is asked only while the
+// session to the member is healthy, as answerFromCache requires.
 func (b *batch) queue(j *limiter.Job) {
 	m := b.callsFor(b.router.locator.Decider(b.view, j.Call))
 	if m == nil {
