@@ -339,7 +339,7 @@ func (c *Counters) replayLocked(now int64) (ended map[limiter.CounterID]counter,
 		case ok:
 			ended[r.id] = r
 		case value == nil:
-		// The counter was deleted.
+			// The counter was deleted.
 		case len(key) != counterKeyBytes || !isCounterValue(value):
 			unknown++
 		}

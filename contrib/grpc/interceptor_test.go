@@ -272,11 +272,11 @@ func TestRemoteClient(t *testing.T) {
 	c := remote(t, testnode.WithPolicies(t, perMethod, oneAtATime()))
 	wait := httpapi.WithConcurrency(30 * time.Second)
 	conn := serve(t, murmurategrpc.UnaryServerInterceptor(c, byKey, wait), murmurategrpc.StreamServerInterceptor(c, byKey, wait))
-	a := invoke(t.Context(), conn, "Say", "panic")
-	b := invoke(t.Context(), conn, "Say", "hi")
-	c := chat(t, conn, "hi")
-	if a.Code() != codes.Internal || b.Code() != codes.OK || c.Code() != codes.OK {
-		t.Errorf("got %v, %v, %v", a, b, c)
+	panicked := invoke(t.Context(), conn, "Say", "panic")
+	unary := invoke(t.Context(), conn, "Say", "hi")
+	stream := chat(t, conn, "hi")
+	if panicked.Code() != codes.Internal || unary.Code() != codes.OK || stream.Code() != codes.OK {
+		t.Errorf("got %v, %v, %v", panicked, unary, stream)
 	}
 	if r := invoke(t.Context(), conn, "Say", "hi"); r.Code() != codes.ResourceExhausted || r.retryDelay() < 50*time.Minute {
 		t.Errorf("got %+v", r)

@@ -33,7 +33,7 @@ func (g *group) departure() Departure {
 			return LastNode
 		}
 	case g.applied:
-	// The voters may still admit this node, and would then need its vote.
+		// The voters may still admit this node, and would then need its vote.
 	case c.Epoch > 0 && !g.announced():
 		// The voters may not know yet that this node has lost its vote.
 	case !me.remains() && g.drained():

@@ -44,7 +44,7 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 		}
 	}
 
-	// A member that has exited cannot return, so it is evicted in the same epoch as it is removed.
+	// A member that has exited and left nothing to wait for is evicted in the same epoch as it is removed.
 	goneForGood := func(m Member) bool { return m.Status == Down && g.leftNothing(m.ID) }
 	next.Members = slices.DeleteFunc(next.Members, goneForGood)
 

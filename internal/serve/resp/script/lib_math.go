@@ -36,8 +36,8 @@ func mathLibrary() library {
 		"min":    extreme(func(a, b float64) bool { return a < b }),
 		"random": function(mathRandom),
 		"randomseed": builtin(func(m *machine) int {
-			m.random = uint64(truncate(m.numberArg(1)))<<16 | 0x330E
-			m.seeded = true // POSIX srand48
+			m.random = uint64(truncate(m.numberArg(1)))<<16 | 0x330E // POSIX srand48
+			m.seeded = true
 			return 0
 		}),
 	}
