@@ -1,6 +1,6 @@
 package journal
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariantsLocked checks one mark. There can be millions, so each is checked when it is used.
 func (c *Counters) checkInvariantsLocked(m *mark) {

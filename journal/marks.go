@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
 

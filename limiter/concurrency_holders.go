@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // LeaseID identifies a concurrency lease. The caller generates it from 128 random bits. The

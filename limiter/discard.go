@@ -3,7 +3,7 @@ package limiter
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // discard removes all state of the subjects that match selects, and releases its entries.

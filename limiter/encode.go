@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // An encoded state is a version byte followed by records, each beginning with its kind, in

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // digest stands for a settled receipt in 12 bytes: 32 bits of its key, and a 64-bit hash of its ID.

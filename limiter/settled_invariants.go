@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariants checks the size of block i, and the order of the digests at its ends.
 func (s *digestSet) checkInvariants(i int) {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // blockEntries is the number of entries that makes a logBlock fill one cache line.

@@ -3,7 +3,7 @@ package limiter
 import (
 	"math/bits"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // slotKey is a subject's fingerprint combined with a limit's tag. The fingerprint is keyed,

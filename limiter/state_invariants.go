@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // This file checks the lists that a counter keeps outside its slot, and the snapshots that carry them.
 

@@ -3,7 +3,7 @@ package limiter
 import (
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // A sweep locks one shard per visit. A visit costs at least minVisit slots of the budget,

@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // These checks verify the invariants that the comments of their types list. They run under the
 // shard's lock after most calls, so none of them walks a whole store.

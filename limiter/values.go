@@ -5,8 +5,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
 

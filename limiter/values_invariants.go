@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariants checks the store's size, and a key that has just been written or removed.
 func (b *valueStore) checkInvariants(key Subject) {

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariants checks a new node. Its children were checked when they were made.
 func (n *node) checkInvariants() {

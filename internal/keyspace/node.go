@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // An edit copies one leaf and the branches above it, so both are small.

@@ -3,8 +3,8 @@ package driver
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // inbox is the receiving end of a stream.

@@ -1,8 +1,8 @@
 package driver
 
 import (
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // These methods check the invariants that the comments of their types list. All need the driver's lock.

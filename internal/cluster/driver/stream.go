@@ -4,8 +4,8 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 const (

@@ -3,9 +3,9 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // update runs change under the lock. It then steps the machine, publishes the new authority and sends

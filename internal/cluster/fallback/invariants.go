@@ -1,7 +1,7 @@
 package fallback
 
 import (
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )

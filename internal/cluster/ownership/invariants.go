@@ -1,6 +1,6 @@
 package ownership
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // These checks cover one node. The simulator checks what must hold between nodes, such as that a
 // partition has only one owner with a lease.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // Options configures a Machine.

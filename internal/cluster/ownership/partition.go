@@ -1,6 +1,6 @@
 package ownership
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // Role is a node's state for one partition.
 type Role uint8

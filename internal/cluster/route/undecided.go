@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/invariants"
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -1,6 +1,6 @@
 package decide
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariants may be called once c is prepared, until its receipt is signed.
 func (c *check) checkInvariants() {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 const (

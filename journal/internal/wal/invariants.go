@@ -1,6 +1,6 @@
 package wal
 
-import "github.com/murmurate/murmurate/internal/base/invariants"
+import "github.com/murmurate/murmurate/internal/invariants"
 
 func (l *Log) checkInvariantsLocked() {
 	for i := 1; i < len(l.files); i++ {

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/invariants"
+	"github.com/murmurate/murmurate/internal/invariants"
 )
 
 // maxIdleBuffer bounds the memory that is kept between commits.
