@@ -38,9 +38,17 @@ func (s *entryStore) lossPath() string { return filepath.Join(filepath.Dir(s.jou
 // readLoss updates what Loss returns.
 func (s *entryStore) readLoss() {
 	text, err := os.ReadFile(s.lossPath())
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
 		s.loss.Store(nil)
 		return
+	}
+	if err != nil {
+		// Only deleting the file accepts the loss. A lack of file descriptors, for example, must
+		// neither hide a report nor invent one.
+		if _, statErr := os.Lstat(s.lossPath()); statErr != nil {
+			return
+		}
+		text = fmt.Appendf(nil, "the details cannot be read (%v)", err)
 	}
 
 	oneLine := strings.Join(strings.Fields(string(text)), " ")

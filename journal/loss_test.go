@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,5 +18,19 @@ func TestLossSeparatesItsCauses(t *testing.T) {
 	const want = "(a is missing; b is missing)"
 	if got := s.Loss(); got == nil || !strings.Contains(got.Error(), want) {
 		t.Errorf("got %v, want it to contain %q", got, want)
+	}
+}
+
+func TestAnUnreadableReportOfLossStaysInForce(t *testing.T) {
+	s := &entryStore{journal: &Journal{path: filepath.Join(t.TempDir(), logName)}}
+	testkit.Must(t, os.Mkdir(s.lossPath(), 0o700)) // not even root can read a directory as a file
+	s.readLoss()
+	if s.Loss() == nil {
+		t.Error("a read error has hidden the loss")
+	}
+
+	s.ClearLoss()
+	if err := s.Loss(); err != nil {
+		t.Errorf("after the report was deleted: %v", err)
 	}
 }
