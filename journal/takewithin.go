@@ -12,7 +12,10 @@ import "github.com/murmurate/murmurate/limiter"
 // Deprecated: It holds a lock of all counters while the table decides. Call
 // [limiter.Table.Preview], [Counters.Keep] and [limiter.Table.DoReserved].
 func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, marks []limiter.Window) bool {
-	if c.wentBack || len(call.Charges) > limiter.MaxCharges {
+	if len(call.Charges) > limiter.MaxCharges {
+		return false // the call is invalid
+	}
+	if c.wentBack {
 		return false // the caller must call Rewind and Resume
 	}
 	c.mu.Lock()

@@ -120,6 +120,7 @@ func (s *shard) estimatePace(e *slot, q *request, t params) {
 		count := uint64(owed.durationUp(uint64(life)))
 		e.pace = paceOf(min(count, MaxCount))
 	case owed.sub(capacity).durationUp(t.count)/2 > s.maxDebt(q.limit):
+		// The overdraft is more than twice what a settlement under t can cause.
 		// A check under t has already delayed the expiry, which therefore says nothing about the
 		// former count. Assume that the debt would have drained in one period.
 		e.pace = paceOf(min(uint64(b.spent), MaxCount))

@@ -92,7 +92,8 @@ func awaitKept(kept base.Kept, late bool, within time.Duration) transport.Verdic
 	return verdictOf(kept(within))
 }
 
-// chargesLate reports whether call takes effect only after its wait.
+// chargesLate reports whether call is final only after its wait: a slow program has not run yet, and a
+// durable charge is rolled back if its write is late. Such a wait must leave time for the reply.
 func chargesLate(call *limiter.Call) bool {
 	return call.Op == limiter.Execute || slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
 }

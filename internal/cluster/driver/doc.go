@@ -31,6 +31,7 @@
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
 //   - A scope is one of the two groups that a node can be in: the cluster itself (primary), or the
 //     provisional group that one side of a long network split forms. Each has its own tables.
+//   - A scope is apart while it counts on copies from a cluster that may still be working elsewhere.
 //   - A partition header describes a copy or a stray. A book is the ledger's part of a partition.
 //   - A lease is the ownership lease that a quorum grants to a node, unless a comment says otherwise.
 //   - An ownership message is an [ownership.Message], which one machine sends to another.

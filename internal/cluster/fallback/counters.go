@@ -8,7 +8,7 @@ import (
 
 // A plain counter has no limit to take a share of. A node that cannot reach its owner counts on
 // from the last value that it knows. While the owner has yet to be told, that copy is a
-// counter.Local in the ledger. Afterwards it stays in the share's table until it
+// counter.Local in the pending usage. Afterwards it stays in the share's table until it
 // expires, so that an owner which is always late does not restart the count at every pass.
 
 // update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
@@ -43,7 +43,7 @@ func (s *Share) undoUpdate(call *limiter.Call, asked limiter.Instant) {
 }
 
 // editCounter runs edit on this node's copy of call's counter. A changed copy becomes pending
-// usage, unless the ledger is full.
+// usage, if there is room for that.
 func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, now int64)) {
 	subject := call.Subject
 	s.pending.edit(subject, func(a *account, now limiter.Instant) {
@@ -88,7 +88,7 @@ func (s *Share) learnCounter(subject limiter.Subject, theirs counter.Result) {
 	s.storeCopy(now, limiter.OriginRedis, subject, theirs) // a copy keeps a higher origin
 }
 
-// loadCopyLocked returns the copy of a counter that the share's table has. It needs the ledger's lock.
+// loadCopyLocked returns the copy of a counter that the share's table has. It needs s.pending.mu.
 func (s *Share) loadCopyLocked(now limiter.Instant, subject limiter.Subject) counter.Local {
 	get := s.pending.getOp[:]
 	call := countercall.New(limiter.OriginRedis, subject, get)

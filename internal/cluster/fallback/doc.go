@@ -7,7 +7,7 @@
 // the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
 // counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //
-// [Share.Undo] records a refund in the same ledger, for a call that an owner has charged
+// [Share.Undo] records a refund as pending usage too, for a call that an owner has charged
 // although its caller was told otherwise.
 //
 // A plain counter has no share: the node counts on a copy, and reconciles that in the same way.

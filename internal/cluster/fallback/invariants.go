@@ -6,19 +6,19 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// checkInvariantsLocked checks the ledger's totals, and the counts of the partition of subject.
-func (l *ledger) checkInvariantsLocked(subject limiter.Subject) {
+// checkInvariantsLocked checks the totals, and the counts of the partition of subject.
+func (l *pendingUsage) checkInvariantsLocked(subject limiter.Subject) {
 	accounts := len(l.accounts)
-	invariants.Check(l.size >= accounts, "fallback ledger: no account is empty")
-	invariants.Check(l.numKeys.Load() == int64(accounts), "fallback ledger: numKeys is the number of accounts")
+	invariants.Check(l.size >= accounts, "pendingUsage: no account is empty")
+	invariants.Check(l.numKeys.Load() == int64(accounts), "pendingUsage: numKeys is the number of accounts")
 
 	total := l.total.Load()
 	conserved := l.conserved.Load()
-	invariants.Check(total >= int64(accounts+len(l.unapplied)), "fallback ledger: total includes all accounts and unapplied calls")
-	invariants.Check(0 <= conserved && conserved <= total, "fallback ledger: conserved is a part of total")
+	invariants.Check(total >= int64(accounts+len(l.unapplied)), "pendingUsage: total includes all accounts and unapplied calls")
+	invariants.Check(0 <= conserved && conserved <= total, "pendingUsage: conserved is a part of total")
 
 	open := l.open[ring.Partition(subject.Point())]
-	invariants.Check(0 <= open.conserved && open.conserved <= open.all, "fallback ledger: a partition's conserved count is a part of its count")
+	invariants.Check(0 <= open.conserved && open.conserved <= open.all, "pendingUsage: a partition's conserved count is a part of its count")
 }
 
 func (o *outbox) checkInvariants() {

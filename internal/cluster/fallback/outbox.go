@@ -18,7 +18,7 @@ const resendFor = 24 * time.Hour
 type usageCall struct {
 	limiter.Call
 	sequence reconcile.Sequence
-	// taken is when the usage left the ledger.
+	// taken is when the usage left its account.
 	taken limiter.Instant
 	// lifetimes says, for each charge, for how long after taken it may be sent again.
 	lifetimes []time.Duration

@@ -97,7 +97,7 @@ func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []li
 	failed = pendingKeys - len(peeks)
 
 	// Usage that has been sent must be kept apart under its number until it is answered. So a peek
-	// first finds out whether the owner is back. Until then, the ledger goes on summing the usage.
+	// first finds out whether the owner is back. Until then, the usage goes on adding up in its accounts.
 	r.DoEachBy(ctx, time.Time{}, peeks)
 
 	var calls []*usageCall

@@ -12,7 +12,7 @@ import (
 
 // record adds what call has charged to the share. withSlots says that the owner is to take
 // over the call's slots; see recordSlots.
-func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
+func (l *pendingUsage) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
 	switch {
 	case call.Op == limiter.Reset:
 		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
@@ -24,7 +24,7 @@ func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots 
 }
 
 // chargeLocked adds the units of an admitted call or a settlement to a.
-func (l *ledger) chargeLocked(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
+func (l *pendingUsage) chargeLocked(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
 	a.origin = call.Charges[0].Origin
 	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
 	if call.Op == limiter.Settle {
@@ -75,7 +75,7 @@ func (l *ledger) chargeLocked(a *account, call *limiter.Call, now limiter.Instan
 }
 
 // pauseLocked adds a pause to a, or lengthens the one that it has.
-func (l *ledger) pauseLocked(a *account, call *limiter.Call, now limiter.Instant) {
+func (l *pendingUsage) pauseLocked(a *account, call *limiter.Call, now limiter.Instant) {
 	b := l.amountOfLocked(&call.Charges[0], 0, now.Wall)
 	a.origin = call.Charges[0].Origin
 	b.ends = now.Wall + int64(call.TTL)
@@ -97,7 +97,7 @@ func acquiresWithID(call *limiter.Call) bool {
 
 // recordSlots records how an admitted call changes the slots that the owner has yet to hear of.
 // Their holders will renew them with the owner.
-func (l *ledger) recordSlots(call *limiter.Call) {
+func (l *pendingUsage) recordSlots(call *limiter.Call) {
 	if !call.Op.OfLease() || acquiresWithID(call) {
 		return
 	}

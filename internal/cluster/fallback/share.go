@@ -34,7 +34,7 @@ type Share struct {
 	clock *base.Clock
 	view  func() *base.View
 
-	pending *ledger
+	pending *pendingUsage
 	outbox  outbox
 	// core is nil until Follow is called.
 	core      atomic.Pointer[Core]
@@ -48,7 +48,7 @@ type Share struct {
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	s := &Share{table: table, clock: clock, view: view, pending: newLedger(clock)}
+	s := &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock)}
 	s.outbox.numbers = reconcile.Numbers{Sender: token.RandomID[limiter.HoldID]().Hi}
 	return s
 }

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// maxPending bounds the ledger's amounts, entries and plain counters. Usage beyond that
+	// maxPending bounds the pending amounts, entries and plain counters. Usage beyond that
 	// is never charged to the owner.
 	maxPending = 1 << 17
 	// maxLimits bounds the limits that amounts share a copy of.
 	maxLimits = 1 << 10
 )
 
-// ledger is the pending usage: the difference between what this node's callers were told
+// pendingUsage is the difference between what this node's callers were told
 // and what the owners have counted.
 //
 // It is separate from the share's counters, which keep their count after reconciliation.
@@ -34,7 +34,7 @@ const (
 //   - Usage counts in open and total until it is charged or dropped: first as an account, and
 //     then as the calls that were made from that account.
 //   - The conserved counts are never negative, and never exceed the counts of all usage.
-type ledger struct {
+type pendingUsage struct {
 	clock *base.Clock
 	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
 
@@ -57,8 +57,8 @@ type ledger struct {
 	total atomic.Int64
 }
 
-func newLedger(clock *base.Clock) *ledger {
-	return &ledger{
+func newPendingUsage(clock *base.Clock) *pendingUsage {
+	return &pendingUsage{
 		clock:    clock,
 		wake:     make(chan struct{}, 1),
 		limits:   make(map[limiter.Limit]*limiter.Limit),
@@ -66,9 +66,9 @@ func newLedger(clock *base.Clock) *ledger {
 	}
 }
 
-// edit runs change on the account of a key, with the lock held. If the ledger is full, it discards a
+// edit runs change on the account of a key, with the lock held. If there is no room, it discards a
 // change that makes the account larger.
-func (l *ledger) edit(subject limiter.Subject, change func(a *account, now limiter.Instant)) {
+func (l *pendingUsage) edit(subject limiter.Subject, change func(a *account, now limiter.Instant)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -92,7 +92,7 @@ func (l *ledger) edit(subject limiter.Subject, change func(a *account, now limit
 }
 
 // replaceLocked stores an account, or removes it if it is empty.
-func (l *ledger) replaceLocked(subject limiter.Subject, before, after *account) {
+func (l *pendingUsage) replaceLocked(subject limiter.Subject, before, after *account) {
 	if after.size() > 0 {
 		l.accounts[subject] = *after
 		// Count up before counting down. PendingConserved takes no lock, and must not see 0 in between.
@@ -113,7 +113,7 @@ func (l *ledger) replaceLocked(subject limiter.Subject, before, after *account) 
 }
 
 // countLocked adds n to the open count of a key's partition.
-func (l *ledger) countLocked(subject limiter.Subject, conserve bool, n int32) {
+func (l *pendingUsage) countLocked(subject limiter.Subject, conserve bool, n int32) {
 	l.total.Add(int64(n))
 	open := &l.open[ring.Partition(subject.Point())]
 	open.all += n
@@ -124,7 +124,7 @@ func (l *ledger) countLocked(subject limiter.Subject, conserve bool, n int32) {
 }
 
 // amountOfLocked returns an amount for c's limit. It copies the limit, which the caller may reuse.
-func (l *ledger) amountOfLocked(c *limiter.Charge, units, at int64) amount {
+func (l *pendingUsage) amountOfLocked(c *limiter.Charge, units, at int64) amount {
 	limit := l.limits[*c.Limit]
 	if limit == nil {
 		if len(l.limits) == maxLimits {
@@ -137,14 +137,14 @@ func (l *ledger) amountOfLocked(c *limiter.Charge, units, at int64) amount {
 }
 
 // subjects lists the keys with pending usage, in no particular order.
-func (l *ledger) subjects() []limiter.Subject {
+func (l *pendingUsage) subjects() []limiter.Subject {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.AppendSeq(make([]limiter.Subject, 0, len(l.accounts)), maps.Keys(l.accounts))
 }
 
 // peeks returns a peek for each of the keys that still has pending usage.
-func (l *ledger) peeks(subjects []limiter.Subject) []limiter.Job {
+func (l *pendingUsage) peeks(subjects []limiter.Subject) []limiter.Job {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	jobs := make([]limiter.Job, 0, len(subjects))
@@ -180,7 +180,7 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 }
 
 // takeUnapplied removes and returns the unapplied calls whose sequences can start a batch.
-func (l *ledger) takeUnapplied(blocked map[reconcile.Sequence]bool) (calls []*usageCall) {
+func (l *pendingUsage) takeUnapplied(blocked map[reconcile.Sequence]bool) (calls []*usageCall) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unapplied = slices.DeleteFunc(l.unapplied, func(u *usageCall) bool {
@@ -194,7 +194,7 @@ func (l *ledger) takeUnapplied(blocked map[reconcile.Sequence]bool) (calls []*us
 }
 
 // done reports that calls from take were charged or dropped.
-func (l *ledger) done(calls ...*usageCall) {
+func (l *pendingUsage) done(calls ...*usageCall) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, u := range calls {
@@ -207,7 +207,7 @@ func (l *ledger) done(calls ...*usageCall) {
 
 // dropExpired makes room during a long outage. Until room is short, expired plain counters
 // stay, because the owner may still need their expiry.
-func (l *ledger) dropExpired() {
+func (l *pendingUsage) dropExpired() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.size < maxPending/2 {
