@@ -51,7 +51,9 @@ func (g *group) granting() bool {
 	return !acceptanceSaved && g.mayVote(g.self.Process)
 }
 
-// noteGrants records the request and the grant in a peer's latest heartbeat.
+// noteGrants records the request and the grant in a peer's latest heartbeat. A grant counts only in
+// its own epoch. A request from any epoch of the chain counts, because recording it promises nothing:
+// it only keeps the peer out of silentVoters.
 func (g *group) noteGrants(p *peer) {
 	if !p.beat.Health.is(Withdrawn) && p.version.Chain == g.config.Chain {
 		p.requested = g.now + g.lease().granted()

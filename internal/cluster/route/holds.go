@@ -79,6 +79,7 @@ func setImmediate(asks []*Ask, immediate bool) {
 
 // conclude runs once the owners have answered the last charge and the confirmations. It confirms the
 // joined asks that their failure modes still hold. If any ask was denied, it takes all of them back.
+// See [joint] for what joined asks are, and for the order in which they must be stored.
 func (t *transaction) conclude(asks []*Ask) {
 	t.joint.leaveOwners()
 

@@ -159,7 +159,8 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 	}
 }
 
-// sendRound routes jobs, unless the node has closed.
+// sendRound routes jobs. If the node has closed, it leaves them unchanged, so the caller must set
+// each Err to ErrClosed beforehand.
 func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
 	if e.closed() {
 		return

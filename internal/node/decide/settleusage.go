@@ -229,7 +229,7 @@ func (u *usageCosts) unpricedError(p *receipt.Part, name string) error {
 }
 
 // unpricedCosts returns the costs that have units and need a price that quote lacks. given holds those
-// of costs that the caller has named.
+// of costs that the caller has named. Requests need no price, because a fee per request is optional.
 func unpricedCosts(quote *policy.Quote, costs, given policy.Costs) (names []string) {
 	units := estimatesOf(quote)
 	maps.Copy(units, costs)
@@ -242,7 +242,9 @@ func unpricedCosts(quote *policy.Quote, costs, given policy.Costs) (names []stri
 		delete(units, item.Name)
 	}
 
-	// No set has the remaining costs. A policy that prices some tokens must not miss the others.
+	// No price set of the policy names the remaining costs. If it prices only input tokens, for example,
+	// the output tokens of a usage object would silently be free. Units that the caller has given are
+	// left out, because newBill checks those with [policy.Set.CheckCosts].
 	for _, side := range [...]string{tokenusage.Input, tokenusage.Output} {
 		if pricesTokens && units[side] > given[side] {
 			names = append(names, side)
