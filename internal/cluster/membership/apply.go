@@ -45,9 +45,12 @@ func (m *Membership) apply(entries []wireEntry) error {
 	m.placement = next
 	m.ring = r
 	m.forgetDeparted()
-	base.Signal(m.unsaved)
 	m.buildView(m.table.boots())
-	m.published.Store(&next) // last, because Merge takes it to mean that the View is up to date
+	m.published.Store(&next) // after buildView, because Merge takes it to mean that the View is up to date
+
+	// The saver reads the published placement without the lock. If it woke any earlier, it could
+	// save the previous one and then sleep until the next change.
+	base.Signal(m.unsaved)
 	return nil
 }
 

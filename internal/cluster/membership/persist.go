@@ -28,6 +28,10 @@ func (m *Membership) saveLoop(ctx context.Context) {
 		case <-m.unsaved:
 			m.o.Save(m.State())
 		case <-ctx.Done():
+			// If the placement changed just before the stop, both cases were ready.
+			if len(m.unsaved) > 0 {
+				m.o.Save(m.State())
+			}
 			return
 		}
 	}

@@ -58,3 +58,30 @@ func TestUnreadablePlacementIsIgnored(t *testing.T) {
 		}
 	})
 }
+
+func TestAChangeDuringASlowSaveIsSavedAtTheStop(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		for range 10 { // select chooses at random between the change and the stop
+			var kept lastSaved
+			diskReady := make(chan struct{})
+			n1 := c.start("n1", 1, nil, func(o *Options) {
+				o.Save = func(state []byte) {
+					<-diskReady
+					kept.state = state
+				}
+			})
+			time.Sleep(time.Millisecond) // the first save begins
+			n2 := c.start("n2", 2, seedsOn(1))
+			c.await(10*time.Second, "the cluster forms", formed("n1 n2", n1, n2))
+			time.AfterFunc(time.Second, func() { close(diskReady) })
+			n1.Close()
+			n2.Close()
+
+			restarted := c.start("n1", 1, nil, kept.option)
+			if got := restarted.owners(); got != "n1 n2" {
+				c.t.Fatalf("the owners after the restart are %q, want n1 and n2", got)
+			}
+			restarted.Close()
+		}
+	})
+}
