@@ -23,7 +23,7 @@ func (s *shard) adjust(now Instant, call *Call, results []Result, changes []dura
 		s.putID(newIDRecord(now, call))
 	}
 
-	s.adjustPinned(now, call, results, changes)
+	s.correctPinned(now, call, results, changes)
 	return nil
 }
 

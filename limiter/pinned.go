@@ -132,7 +132,7 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	case call.Op == Adjust:
 		err = s.adjust(now, call, results, changes)
 	case ops.Of(call.Op).Corrects:
-		s.adjustPinned(now, call, results, changes)
+		s.correctPinned(now, call, results, changes)
 	case chains != nil && call.Purpose != ForReconcile:
 		// A reconciled call is excluded because the ledger divides its cost among the chain's limits.
 		err = s.runSpilling(now, partition, call, chains, results, attempt)
@@ -197,9 +197,9 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 	}
 }
 
-// adjustPinned applies a Settle, a Refund or an Adjust, by adding the Units of changes to the
+// correctPinned applies a Settle, a Refund or an Adjust, by adding the Units of changes to the
 // durable counters. A full table does not stop it, because the units are spent already.
-func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
+func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
 	if call.Op == Refund {
 		// A standby that has taken over may lack the charge, and would refund another call's units.
 		lacksCharge := call.Conserve && call.ID != (CallID{}) && s.findID(now, call) == nil

@@ -110,7 +110,8 @@ func (d *draft) publish() {
 	if len(d.changed) > 0 || bringsMerge {
 		h.advance(len(d.replicas) > 0)
 		if h.version.damaged {
-			// The book is whole on its own branch. A book of an earlier one may still have more.
+			// The damaged book lacks nothing of the branch that it writes now, so its version names only that.
+			// A book of an earlier branch may still have counts that this one has lost.
 			h.version = version{head: h.version.head}
 			h.merged = true
 		}

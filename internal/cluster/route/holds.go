@@ -81,7 +81,7 @@ func setImmediate(asks []*Ask, immediate bool) {
 // joined asks that their failure modes still hold. If any ask was denied, it takes all of them back.
 // See [joint] for what joined asks are, and for the order in which they must be stored.
 func (t *transaction) conclude(asks []*Ask) {
-	t.joint.leaveOwners()
+	t.joint.finishSending()
 
 	// A share can deny its confirmation too, so each one is tested before the next is made.
 	_, held := splitByDecider(t.joint.asks)

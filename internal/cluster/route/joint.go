@@ -93,10 +93,10 @@ func (j *joint) noteAttempt(a *Ask) {
 	}
 }
 
-// leaveOwners runs once no more charges will be sent to owners. If an owner may have stored the intent,
+// finishSending runs once no more charges will be sent to owners. If an owner may have stored the intent,
 // every ask keeps it: a void then passes it on, and a share can tell that it must void the ask's ticket.
 // Otherwise the asks become independent calls again.
-func (j *joint) leaveOwners() {
+func (j *joint) finishSending() {
 	if j.exposed {
 		j.stamp(j.intent)
 	} else {
@@ -107,7 +107,7 @@ func (j *joint) leaveOwners() {
 // endJoint voids the asks that the owners must not charge when they complete the intent. admitted is the
 // outcome of the request.
 func (t *transaction) endJoint(admitted bool) {
-	t.joint.leaveOwners()
+	t.joint.finishSending()
 	if !t.joint.exposed {
 		return
 	}

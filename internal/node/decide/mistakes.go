@@ -98,8 +98,8 @@ func (m *mistakes) unsettledEstimate(policyName string) {
 	}
 }
 
-// unpricedCosts warns that a settlement has left out the named costs.
-func (m *mistakes) unpricedCosts(names []string) {
+// warnOfUnpriced warns that a settlement has left out the named costs.
+func (m *mistakes) warnOfUnpriced(names []string) {
 	if skipped, due := m.unpriced.Due(struct{}{}, time.Now()); due {
 		m.log.Warn(unpriced.Warning, "costs", names, "more_since_last_line", skipped)
 	}

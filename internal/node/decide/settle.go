@@ -73,7 +73,7 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 		return err
 	})
 	if err == nil && len(skipped) > 0 {
-		e.mistakes.unpricedCosts(skipped)
+		e.mistakes.warnOfUnpriced(skipped)
 	}
 	return b, err
 }

@@ -5,7 +5,7 @@ import "time"
 // noteUsage warns about each part of a settlement's usage object or model that could not be charged as reported.
 func (m *mistakes) noteUsage(u *usageCosts) {
 	if len(u.unpriced) > 0 {
-		m.unpricedCosts(u.unpriced)
+		m.warnOfUnpriced(u.unpriced)
 	}
 	for _, policyName := range u.withoutModel {
 		if skipped, due := m.unknownModels.Due(policyName, time.Now()); due {
