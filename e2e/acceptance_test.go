@@ -57,7 +57,7 @@ func newTrial(t *testing.T, o trialOptions) *trial {
 	policies := trialPolicies
 	if o.disks {
 		c.disks = make(map[string]string)
-		policies = policies + trialQuota
+		policies += trialQuota
 	}
 	args := configured(t, cmp.Or(o.config, policies)).args
 	c.fleet = &fleet{t: t, each: func(name string) setup {
@@ -212,7 +212,7 @@ func (c *trial) requireWhole(when string) {
 		for i, denials := 0, 0; denials < len(c.nodes) && count < 4*trialLimit; i++ {
 			denials++
 			if c.take(c.nodes[i%len(c.nodes)], "daily", key, 1).Allowed {
-				count = count + 1
+				count++
 				denials = 0
 			}
 		}

@@ -248,7 +248,7 @@ func (r *chaosRecord) checkKeys(b *strings.Builder, policy string) {
 			byException[exception] = &figures{}
 		}
 		f := byException[exception]
-		f.keys = f.keys + 1
+		f.keys++
 		f.most = max(f.most, admitted)
 		switch {
 		case admitted == chaosLimit:

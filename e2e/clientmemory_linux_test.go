@@ -72,7 +72,7 @@ func unfinishedStreams(path string, streams, size int) func(net.Conn) {
 			id := uint32(2*i + 1)
 			frames.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: head.Bytes(), EndHeaders: true})
 			frames.WriteData(id, false, binary.BigEndian.AppendUint32([]byte{0}, uint32(size+1)))
-			windows[0] = windows[0] - 5
+			windows[0] -= 5
 			windows[id] = 65535 - 5
 			for range size / len(piece) {
 				for min(windows[0], windows[id]) < len(piece) {

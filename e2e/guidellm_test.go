@@ -160,7 +160,7 @@ func (l *chatLoad) provide(w http.ResponseWriter, r *http.Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.calls[n]
-	c.billed = c.billed + c.price(input, output)
+	c.billed += c.price(input, output)
 	c.ended = time.Now()
 }
 

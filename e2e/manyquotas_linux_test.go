@@ -216,7 +216,7 @@ func (c *quotaCluster) during(via []*node, change func()) (q quotaTraffic) {
 			a, _ := check(via[key%len(via)].http, quotaCheck(key))
 			mu.Lock()
 			defer mu.Unlock()
-			q.checks = q.checks + 1
+			q.checks++
 			q.slowest = max(q.slowest, time.Since(began))
 			if a.Allowed {
 				c.used[key].Add(1)

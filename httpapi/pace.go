@@ -157,8 +157,8 @@ func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 	case l.window >= time.Second:
 		// r=0 must mean that nothing is left, and it stops the client for a second.
 		// So keep one unit in reserve.
-		count = count - 1
-		available = available - 1
+		count--
+		available--
 	case l.remaining == 0 && l.nextUnit > 2*period/time.Duration(count): // the client is not pacing
 		return pace{}
 	default:

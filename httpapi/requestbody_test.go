@@ -22,7 +22,7 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 		return 0, errors.New("read after the end")
 	}
 	n, err := b.Reader.Read(p)
-	b.read = b.read + n
+	b.read += n
 	b.ended = err != nil
 	return n, err
 }

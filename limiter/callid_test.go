@@ -42,7 +42,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 			allowed := (known && first.cost == cost) || (!known && used+cost <= l.Count)
 			if allowed && !known {
 				admitted[id] = admission{now, cost}
-				used = used + cost
+				used += cost
 			}
 			call := withID(callOf(limiter.Take, testSubject, l, cost), id)
 			if rng.IntN(2) == 0 {

@@ -23,7 +23,7 @@ func (t *Table) ForgetPaces() {
 		for j := range t.shards[i].slots.entries {
 			e := t.shards[i].slots.at(j)
 			e.pace = 0
-			e.flags = e.flags &^ (lowered | raised)
+			e.flags &^= (lowered | raised)
 		}
 	}
 }

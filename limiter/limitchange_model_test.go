@@ -33,8 +33,8 @@ func (b *idealBucket) remaining(at time.Duration) int64 {
 	for i := range b.queue {
 		q := &b.queue[i]
 		gone := min(drained, q.owed)
-		q.owed = q.owed - gone
-		drained = drained - gone
+		q.owed -= gone
+		drained -= gone
 		room -= q.owed
 	}
 	b.at = at

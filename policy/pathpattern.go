@@ -177,7 +177,7 @@ func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bo
 			if starts != nil {
 				starts[i] = len(path) - len(rest)
 			}
-			i = i + 1
+			i++
 			rest = after
 		case segment == "" && i == len(p.segments):
 			return true

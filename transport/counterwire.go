@@ -96,7 +96,10 @@ func packCounterResults(v Verdict, ops []counter.Op, results []limiter.Result) {
 
 // unpackCounterResults reverses packCounterResults.
 func unpackCounterResults(ops []counter.Op, results []limiter.Result) {
-	for i := range min(len(ops), len(results)) {
+	for i := range ops {
+		if i >= len(results) {
+			return
+		}
 		packed := &results[i]
 		ops[i].Result = counter.Result{
 			Applied:      packed.Allowed,

@@ -120,7 +120,7 @@ func decodeResult(d *codec.Reader, r *limiter.Result) {
 	r.Crossed = 0
 	r.Excess = 0
 	if flags&flagUsage != 0 {
-		flags = flags &^ flagUsage
+		flags &^= flagUsage
 		r.Crossed = d.Uint8()
 		r.Excess = int64(d.Uvarint())
 	}

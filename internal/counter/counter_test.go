@@ -171,12 +171,12 @@ func TestRefreshNeverOvercounts(t *testing.T) {
 				owner, r = op.Apply(owner, start)
 				l.Apply(op, start, true)
 				late = append(late, r)
-				own = own + 1
-				total = total + 1
+				own++
+				total++
 			case 2:
 				l.Apply(op, start, false)
-				own = own + 1
-				total = total + 1
+				own++
+				total++
 			case 3:
 				_, r := new(Op).Apply(owner, start)
 				l.Refresh(r, start)

@@ -47,7 +47,7 @@ func (t *tables) Full() string {
 		}
 		n := t.Owned.Entries(o)
 		used = append(used, fmt.Sprintf("%v %d", o, n))
-		receipts = receipts - n
+		receipts -= n
 		purgeable = purgeable || (o != limiter.OriginPolicy && n > 0)
 	}
 	if full == nil {

@@ -150,7 +150,7 @@ func (s *shifts) ask(policyName string, keys int) {
 			if !d.Allowed {
 				break
 			}
-			a.units = a.units + cost
+			a.units += cost
 			a.source = d.Source
 		}
 		if a.units > 0 {

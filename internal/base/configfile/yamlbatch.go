@@ -40,7 +40,7 @@ func parseBatched(data []byte, size int) (n Node, ok bool) {
 			remainder = append(remainder, text...)
 		}
 		data = data[len(text):]
-		line = line + breaks
+		line += breaks
 	}
 	document, _ := yamlDocument(remainder)
 	if document == nil {

@@ -133,7 +133,7 @@ func splitRow(cells []string, s string, delimiter byte) ([]string, error) {
 			if !isQuoted(s[end:]) {
 				break
 			}
-			end = end + 1
+			end++
 			doubled = true
 		}
 		cell := s[1 : end-1]

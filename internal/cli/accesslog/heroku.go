@@ -62,7 +62,7 @@ func (p *parser) skipsHeroku() bool {
 			}
 			prefix, _, _ := strings.Cut(next.text, "=")
 			h.hasRouter = herokuSourceOf(prefix) == herokuRouter
-			size = size + len(next.text)
+			size += len(next.text)
 		}
 	}
 	return h.source == herokuPlatform || h.hasRouter

@@ -182,14 +182,14 @@ func (j *jsonSplitter) copyEntry(out []byte, c byte) ([]byte, bool) {
 	case '"':
 		v.inString = true
 	case '{':
-		v.depth = v.depth + 1
-		v.isArray = v.isArray << 1
+		v.depth++
+		v.isArray <<= 1
 	case '[':
-		v.depth = v.depth + 1
+		v.depth++
 		v.isArray = v.isArray<<1 | 1
 	case '}', ']':
-		v.depth = v.depth - 1
-		v.isArray = v.isArray >> 1
+		v.depth--
+		v.isArray >>= 1
 		if v.depth <= 0 {
 			out = j.endEntry(out, betweenEntries)
 		}

@@ -163,7 +163,7 @@ func (l *lineReader) fill() {
 	if i := bytes.LastIndexByte(l.buf[old:], l.newline); i >= 0 {
 		end := old + i + 1
 		l.block = string(l.buf[:end])
-		l.blocks = l.blocks + 1
+		l.blocks++
 		l.buf = l.buf[:copy(l.buf, l.buf[end:])]
 	}
 }

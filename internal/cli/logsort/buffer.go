@@ -67,7 +67,7 @@ func (b *buffer) writeRun(w *bufio.Writer) (size int64, err error) {
 			return 0, err
 		}
 		previous = e.sec
-		size = size + int64(len(out))
+		size += int64(len(out))
 	}
 	b.entries = b.entries[:0]
 	b.data = b.data[:0]

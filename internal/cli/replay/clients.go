@@ -159,7 +159,7 @@ func (t *clientTable) record(c *client, key string, like *denialRecord) *denialR
 	last := len(t.records) - 1
 	if last < 0 || len(t.records[last]) == recordChunk {
 		t.records = append(t.records, make([]denialRecord, 0, recordChunk))
-		last = last + 1
+		last++
 	}
 	t.records[last] = append(t.records[last], *like)
 	n := len(t.records[last])
@@ -174,7 +174,7 @@ func (t *clientTable) addKey(key string) keyRef {
 	last := len(t.keys) - 1
 	if last < 0 || len(t.keys[last])+len(key) > keyChunk {
 		t.keys = append(t.keys, make([]byte, 0, keyChunk))
-		last = last + 1
+		last++
 	}
 	ref := keyRef{uint32(last), uint16(len(t.keys[last])), uint16(len(key))}
 	t.keys[last] = append(t.keys[last], key...)

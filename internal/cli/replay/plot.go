@@ -123,7 +123,7 @@ func compact(n int64) string {
 	suffix := ""
 	for _, next := range []string{"k", "M", "G"} {
 		if value >= 1000 {
-			value = value / 1000
+			value /= 1000
 			suffix = next
 		}
 	}

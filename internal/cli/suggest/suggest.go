@@ -140,7 +140,7 @@ func (r *Result) collect(log Log, request *logrequest.Request, addresses *logreq
 		for i := range applied {
 			if a := &applied[i]; !a.Exempt {
 				key = a.Key
-				routes = routes | 1<<index[a.Plan.Policy().Name]
+				routes |= 1 << index[a.Plan.Policy().Name]
 			}
 		}
 		coverage.add(key)

@@ -182,7 +182,7 @@ func (t *traffic) replay(limits []limit) (total Denied, byRoute []Denied) {
 			for i := range e.routes().all() {
 				if !buckets[i].admits(e.at) {
 					admitted = false
-					deniedBy = deniedBy | 1<<i
+					deniedBy |= 1 << i
 					byRoute[i].Requests++
 				}
 			}

@@ -107,7 +107,7 @@ func TestRefundsDuringAJoinSurviveTheMerge(t *testing.T) {
 			owner := a
 			if b.owner.Has(c.subject) {
 				owner = b
-				moved = moved + 1
+				moved++
 			}
 			owner.wantLeft(m.t, c, 60)
 		}

@@ -34,7 +34,7 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 	if len(jobs) == 0 {
 		return
 	}
-	o.calls = o.calls + len(jobs)
+	o.calls += len(jobs)
 	o.widest = max(o.widest, len(jobs))
 	time.Sleep(roundTrip)
 	for i := range jobs {

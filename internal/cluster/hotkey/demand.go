@@ -51,6 +51,6 @@ func (d *demand) add(now, cost int64) {
 		}
 		*d = next
 	}
-	d.calls = d.calls + 1
+	d.calls++
 	d.units = min(d.units+cost, limiter.MaxCount)
 }

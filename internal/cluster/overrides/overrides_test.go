@@ -382,7 +382,7 @@ func TestSinceRespectsItsLimit(t *testing.T) {
 			if len(out)-len(prefix) > 1000 && len(updates) > 1 {
 				t.Errorf("%d bytes in %d records", len(out), len(updates))
 			}
-			records = records + len(updates)
+			records += len(updates)
 			told = upTo
 		}
 		if records != 101 {

@@ -180,7 +180,7 @@ func TestTransfersLeaveInBatches(t *testing.T) {
 		if n > 64 {
 			t.Fatalf("%d transfers at once, want at most 64", n)
 		}
-		due = due - n
+		due -= n
 		d.clock = wake
 	}
 	if due != 0 {

@@ -353,7 +353,7 @@ func TestIdleMessagesPerNode(t *testing.T) {
 		}
 		w.Run(4 * time.Second)
 		for _, h := range hosts {
-			mean = mean + h.node.sent
+			mean += h.node.sent
 			busiest = max(busiest, h.node.sent)
 		}
 		return mean / len(hosts) / 4, busiest / 4

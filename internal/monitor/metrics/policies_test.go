@@ -26,8 +26,8 @@ func sum(text, prefix string) (total float64, series int) {
 		if strings.HasPrefix(line, prefix) {
 			var value float64
 			fmt.Sscan(line[strings.LastIndexByte(line, ' '):], &value)
-			total = total + value
-			series = series + 1
+			total += value
+			series++
 		}
 	}
 	return total, series

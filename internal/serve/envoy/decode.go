@@ -174,7 +174,7 @@ func checkJSONCounts(body []byte) error {
 			depth++
 			switch depth {
 			case descriptorDepth:
-				descriptors = descriptors + 1
+				descriptors++
 				entries = 0
 			case entryDepth:
 				entries++

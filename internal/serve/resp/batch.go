@@ -157,8 +157,8 @@ func (b *batch) add(args []string) protocol.Failure {
 	f := cmd.run(c, args)
 	if f == "" {
 		c.Key = b.conn.subject(keys[0])
-		c.Op.MaxLife = b.conn.server.maxLife.Load()
-		c.Op.Database = counter.DatabaseOf(b.conn.database)
+		c.MaxLife = b.conn.server.maxLife.Load()
+		c.Database = counter.DatabaseOf(b.conn.database)
 		if len(b.tasks.list) > 0 && b.tasks.use(c.Key) {
 			f = needsValue // an operation would overtake that task
 		}

@@ -56,7 +56,7 @@ func (c *call) apply(op counter.Op, reply replyFunc) protocol.Failure {
 
 func (c *call) applyToValue() protocol.Failure {
 	v := c.value
-	adds := c.Op.Kind == counter.Add || c.Op.Kind == counter.Throttle
+	adds := c.Kind == counter.Add || c.Kind == counter.Throttle
 	switch {
 	case isCollection(v) && (adds || c.command.flags&stringsOnly != 0):
 		return protocol.ErrWrongType
@@ -68,11 +68,11 @@ func (c *call) applyToValue() protocol.Failure {
 		state.End = math.MaxInt64 // the table decides when such a value ends
 	}
 	c.before = *v
-	state, c.Result = c.Op.Apply(state, c.now)
+	state, c.Result = c.Apply(state, c.now)
 	switch {
-	case !c.Result.Applied || c.Op.Kind == counter.Get:
+	case !c.Result.Applied || c.Kind == counter.Get:
 		return c.reply(c)
-	case c.Op.Kind == counter.Expire && c.Result.TTL != counter.Missing:
+	case c.Kind == counter.Expire && c.Result.TTL != counter.Missing:
 		v.Expires = state.Expires
 		v.End = state.End
 	default:

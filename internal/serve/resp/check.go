@@ -36,7 +36,7 @@ func (c *checks) next(s *Server) (*policy.Request, *policy.Outcome) {
 		c.unanswered = c.outcomes
 	}
 	outcome := &c.unanswered[0]
-	c.answered = c.answered + 1
+	c.answered++
 	c.unanswered = c.unanswered[1:]
 	return &rest[0], outcome
 }

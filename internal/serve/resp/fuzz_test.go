@@ -83,7 +83,7 @@ func FuzzCommands(f *testing.F) {
 		var commands, replies int
 		for rest := in[:c.parsed]; rest != ""; {
 			args, size, _ := parse(rest, nil, &trusted)
-			commands = commands + min(len(args), 1)
+			commands += min(len(args), 1)
 			rest = rest[size:]
 		}
 		for r := bufio.NewReader(bytes.NewReader(out)); ; replies++ {

@@ -136,7 +136,7 @@ func parseInline(in string, args []string, limits *clientLimits) ([]string, int,
 			if !ok {
 				return args, 0, errQuotes
 			}
-			word = word + quoted
+			word += quoted
 			rest = after
 		}
 		args = append(args, word)

@@ -47,8 +47,8 @@ const maxRefill = int64(200 * 365 * 24 * time.Hour)
 
 func replyThrottle(c *call) protocol.Failure {
 	interval := c.interval
-	cost := c.Op.Value
-	tolerance := c.Op.Max
+	cost := c.Value
+	tolerance := c.Max
 	debt := c.Result.Value
 	limited := int64(0)
 	retry := int64(-1)

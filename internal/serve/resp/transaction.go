@@ -70,9 +70,9 @@ func (b *batch) queue(cmd *command, args []string, text string) {
 			ops = 16 * len(args) // for the memory of the reply
 		}
 		size := 2*len(text) + ops*queuedOpBytes // the text is copied by EXEC
-		tx.commands = tx.commands + 1
-		tx.ops = tx.ops + ops
-		tx.held = tx.held + size
+		tx.commands++
+		tx.ops += ops
+		tx.held += size
 		switch allowed := b.conn.hold(size); {
 		case tx.ops > maxQueued:
 			b.reject(cmd, errQueueFull)
@@ -187,7 +187,7 @@ func (b *batch) sendAtomically() bool {
 		op.Source = step.Source
 		op.Err = step.Err
 		if isPlainAdd(&op.Op) && op.Result.Applied {
-			op.Result.Value = op.Result.Before + op.Op.Value
+			op.Result.Value = op.Result.Before + op.Value
 			step.Result.Before = op.Result.Value
 		}
 	}

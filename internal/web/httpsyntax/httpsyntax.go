@@ -128,7 +128,7 @@ func Unescape(s string) string {
 		if c == '%' && i+2 < len(s) {
 			if decoded, err := strconv.ParseUint(s[i+1:i+3], 16, 8); err == nil {
 				c = byte(decoded)
-				i = i + 2
+				i += 2
 			}
 		}
 		b = append(b, c)

@@ -187,7 +187,7 @@ func (p *Pool) pick(tried []*endpoint) (best *endpoint, spares int) {
 		return nil, 0
 	}
 	p.turn++
-	best.inFlight = best.inFlight + 1
+	best.inFlight++
 	best.picked = p.turn
 	return best, max(spares-1, 0)
 }

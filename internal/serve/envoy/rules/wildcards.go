@@ -48,7 +48,7 @@ func (w *wildcards) extend(text string) *wildcards {
 		if i < 0 {
 			leaf := &wildcards{text: text}
 			w.children = append(w.children, leaf)
-			w.firsts = w.firsts + text[:1]
+			w.firsts += text[:1]
 			return leaf
 		}
 		child := w.children[i]

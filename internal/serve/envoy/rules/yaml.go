@@ -61,7 +61,7 @@ func (m *measurer) measure(n *yaml.Node, depth int) (e extent, ok bool) {
 			m.errorf(child, "<< merges a map or a list of maps: write <<: *name or <<: [*a, *b]")
 			return e, false
 		}
-		e.values = e.values + c.values
+		e.values += c.values
 		e.depth = max(e.depth, c.depth+1)
 	}
 	if n.Anchor != "" {

@@ -65,8 +65,8 @@ func grisu2(f float64) (n uint64, scale int) {
 	exp = max(exp-53, -1074)
 	mantissa := uint64(math.Ldexp(f, -exp))
 	shift := bits.LeadingZeros64(mantissa)
-	mantissa = mantissa << shift
-	exp = exp - shift
+	mantissa <<= shift
+	exp -= shift
 
 	// Numbers that are less than halfway to a neighbor of f read back as f.
 	above := uint64(1) << (shift - 1)
@@ -85,12 +85,12 @@ func grisu2(f float64) (n uint64, scale int) {
 	lost := high % unit
 	scale = -p.decimal
 	for lost > width {
-		lost = lost * 10
-		width = width * 10
-		target = target * 10
+		lost *= 10
+		width *= 10
+		target *= 10
 		n = n*10 + lost/unit
-		lost = lost % unit
-		scale = scale - 1
+		lost %= unit
+		scale--
 	}
 	for scale >= -p.decimal && lost+n%10*unit <= width {
 		lost += (n % 10) * unit
@@ -100,8 +100,8 @@ func grisu2(f float64) (n uint64, scale int) {
 	}
 	// Lower the last digit while that comes closer to f.
 	for lost < target && width-lost >= unit && target-lost > unit/2 {
-		n = n - 1
-		lost = lost + unit
+		n--
+		lost += unit
 	}
 	return n, scale
 }

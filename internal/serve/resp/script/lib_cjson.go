@@ -102,7 +102,7 @@ func (m *machine) jsonArraySize(t *table) int {
 			return 0
 		}
 		size = max(size, i+1)
-		count = count + 1
+		count++
 	}
 	if size > max(10, 2*count) {
 		m.failEncode(t, "excessively sparse array")

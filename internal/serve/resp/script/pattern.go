@@ -99,7 +99,7 @@ func (p *matcher) match(at int, pattern string, depth int) bool {
 			if !p.accepts(at, class) {
 				return false
 			}
-			at = at + 1
+			at++
 			pattern = rest
 		}
 	}
