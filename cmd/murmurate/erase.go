@@ -22,6 +22,8 @@ past periods. That cannot be undone, so bill the usage first. Backups that you
 have already made still hold the key. The command says so if there was nothing
 to erase; the exit code is 0 then too.
 
+Overrides of the key stay, and so do its counters in other policies.
+
 ` + targetHelp + `
 
 It needs an admin token, unless the node listens on loopback and has no tokens.`,
