@@ -64,7 +64,8 @@ func (x uint128) durationUp(d uint64) time.Duration {
 		return 0
 	}
 	quotient, rest := x.quoRem(d)
-	if rest > 0 && quotient < math.MaxUint64 {
+	quotient = min(quotient, math.MaxInt64) // so that rounding up cannot wrap
+	if rest > 0 {
 		quotient++
 	}
 	return time.Duration(min(quotient, math.MaxInt64))
