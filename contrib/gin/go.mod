@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/gin-gonic/gin v1.12.0
-	github.com/murmurate/murmurate v0.0.0-20261230215759-e533f7f3250d
+	github.com/murmurate/murmurate v0.0.0-20261231001113-7cead01c1d90
 )
 
 require (
