@@ -51,6 +51,7 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 	r := t.router
 	v := r.view()
 	anyRemote := false
+	leftOver := 0 // the enforced asks that are not chosen
 	chosen = make([]*Ask, 0, len(t.asks))
 	for i := range t.asks {
 		a := &t.asks[i]
@@ -67,12 +68,28 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 		case promising && mayBeTentative(a.Call):
 			chosen = append(chosen, a)
 			anyRemote = anyRemote || remote
+		case !a.Shadow:
+			leftOver++
 		}
 	}
 	if !anyRemote {
 		return nil
 	}
+
+	// With slow owners, holds are made together. If the request needs holds anyway, tentative charges
+	// then save no round trip, and a refusal would add one that the deadline may have no room for.
+	needsHolds := leftOver > 1
+	if needsHolds && t.ownersAreSlow() {
+		return nil
+	}
 	return chosen
+}
+
+// ownersAreSlow reports whether a recent round trip took longer than the time for which
+// holdAndTake makes holds one by one.
+func (t *transaction) ownersAreSlow() bool {
+	round := time.Duration(t.router.forecast.recentRound(t.began.Mono))
+	return round > time.Until(t.deadline)/serialDivisor
 }
 
 // takeAtOnce charges suitable asks tentatively, in one round trip, and returns those that are charged.
