@@ -90,7 +90,7 @@ func (g *generator) script() []string {
 			argv = append(argv, arg)
 		}
 	}
-	return slices.Concat([]string{g.pick("eval", "eval", "eval", "eval_ro"), source + "return r", strconv.Itoa(len(keys))}, keys, argv)
+	return slices.Concat([]string{g.pick("eval", "eval", "eval", "eval_ro"), source + sortMapsAndSets + "return r", strconv.Itoa(len(keys))}, keys, argv)
 }
 
 // hasForeignKey reports whether damage to a command has put another word in the place of a key.
@@ -98,3 +98,20 @@ func (g *generator) hasForeignKey(cmd *command, args []string) bool {
 	return cmd.flags&(reads|writes) != 0 && len(args) > 1 &&
 		(!strings.HasPrefix(args[1], g.prefix) || (cmd.join != nil && args[len(args)-1] == "nonsense"))
 }
+
+// sortMapsAndSets turns each RESP3 map or set in r that has several entries into its kind and a
+// sorted list. A script holds them as tables, whose order Lua leaves unspecified. The entries are
+// written as numbers, because Redis compares strings by its locale.
+const sortMapsAndSets = `
+for i, reply in ipairs(r) do
+	local entries = {}
+	for key, value in pairs(type(reply) == "table" and (reply.map or reply.set) or {}) do
+		local text = key .. "=" .. tostring(value)
+		entries[#entries+1] = text:gsub(".", function(c) return string.format("%03d", c:byte()) end)
+	end
+	if #entries > 1 then
+		table.sort(entries)
+		r[i] = {reply.map and "map" or "set", entries}
+	end
+end
+`
