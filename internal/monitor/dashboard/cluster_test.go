@@ -28,14 +28,29 @@ type fleet struct {
 	services map[string]*Service
 	starts   int
 	sent     uint64
+	hasDisks bool
 }
 
 func runFleet(t *testing.T, names string, test func(t *testing.T, f *fleet)) {
+	new(fleet).run(t, names, test)
+}
+
+// runFleetWithDisks gives each node a data directory. A killed node then stays a member that is
+// down, whereas one without a directory is evicted at once.
+func runFleetWithDisks(t *testing.T, names string, test func(t *testing.T, f *fleet)) {
+	f := &fleet{hasDisks: true}
+	f.run(t, names, test)
+}
+
+func (f *fleet) run(t *testing.T, names string, test func(t *testing.T, f *fleet)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, taps: make(map[string]*metrics.Tap), services: make(map[string]*Service)}
+		f.t = t
+		f.taps = make(map[string]*metrics.Tap)
+		f.services = make(map[string]*Service)
 		f.Cluster = testcluster.New(t, testcluster.Options{
 			Policies:   []policy.Policy{{Name: "api", Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Second}}}},
 			EvictAfter: 20 * time.Second,
+			Disks:      f.hasDisks,
 			Observer: func(name string) murmurate.Observer {
 				m := metrics.New(metrics.Options{Policies: []string{"api"}})
 				f.taps[name] = m.NewTap()
@@ -213,7 +228,7 @@ func TestReportShowsWhoServesTheKeysOfADeadNode(t *testing.T) {
 
 func TestKilledNodeStaysInTheHistoryThatNobodyWatched(t *testing.T) {
 	long(t)
-	runFleet(t, "a b c", func(t *testing.T, f *fleet) {
+	runFleetWithDisks(t, "a b c", func(t *testing.T, f *fleet) {
 		f.send(21 * time.Second)
 		f.crashService("c")
 		f.Kill("c")
@@ -334,5 +349,19 @@ func TestClientsAndPlainNodes(t *testing.T) {
 			f.report("a")
 		}
 		f.wantProblems("a", "client is down.", "The charts lack the checks of plain.")
+	})
+}
+
+func TestNodeThatIsEvictedAtOnceStaysInTheHistory(t *testing.T) {
+	long(t)
+	runFleet(t, "a b c", func(_ *testing.T, f *fleet) {
+		f.send(21 * time.Second)
+		f.crashService("c")
+		f.Kill("c")
+		time.Sleep(5 * time.Second)
+		f.add("d", cluster.RoleOwner)
+		f.send(25 * time.Second)
+		f.wantTotal(70)
+		f.wantProblems("d")
 	})
 }
