@@ -15,6 +15,10 @@ import (
 
 var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAuthority plays")
 
+// longerThanAnySplit is the EvictAfter for random splits, which can add up to more than 15 s. By
+// default, each side then admits whole limits, and the bounds of shorter splits no longer apply.
+const longerThanAnySplit = time.Hour
+
 // Invariants I3 and I4 in cluster/RUNTIME.md:
 // At no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
@@ -26,7 +30,11 @@ func TestOneAuthority(t *testing.T) {
 	for seed := range *authoritySeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			testcluster.RunWith(t, 5, testcluster.Options{Seed: seed}, func(t *testing.T, c *testcluster.Cluster) {
+			options := testcluster.Options{Seed: seed}
+			if seed > 0 { // the first seed has no long split, and tests the defaults
+				options.EvictAfter = longerThanAnySplit
+			}
+			testcluster.RunWith(t, 5, options, func(t *testing.T, c *testcluster.Cluster) {
 				quarrels(t, c, rand.New(rand.NewPCG(seed, 0)))
 			})
 		})

@@ -44,7 +44,11 @@ func TestShiftingCuts(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			size := []int{5, 3, 5, 4, 5, 7, 5, 6}[seed%8]
-			testcluster.RunWith(t, size, testcluster.Options{Seed: seed, Policies: policies}, func(t *testing.T, c *testcluster.Cluster) {
+			options := testcluster.Options{Seed: seed, Policies: policies}
+			if !slices.Contains(tellingShifts, seed) {
+				options.EvictAfter = longerThanAnySplit
+			}
+			testcluster.RunWith(t, size, options, func(t *testing.T, c *testcluster.Cluster) {
 				s := shifts{t: t, c: c, random: rand.New(rand.NewPCG(seed, 0)), admitted: make(map[shiftKey][]admission), began: time.Now()}
 				s.play()
 				s.judge()
