@@ -115,7 +115,7 @@ func (d *Driver) acknowledgeLocked(ack *ownership.Message) {
 		d.unsaved.acks = append(d.unsaved.acks, ack)
 		d.saveSoon()
 	} else if s := d.streamToLocked(ack.To); s != nil {
-		s.deferred = append(s.deferred, ack)
+		s.deferred.push(ack)
 	}
 }
 
@@ -233,7 +233,7 @@ func (d *Driver) savedLocked(pending *pendingSave, s *ownership.State, err error
 	d.saves.Stored = d.saves.Begun
 	for _, ack := range acks {
 		if s := d.streamToLocked(ack.To); s != nil {
-			s.deferred = append(s.deferred, ack)
+			s.deferred.push(ack)
 		}
 	}
 

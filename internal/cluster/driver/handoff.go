@@ -23,7 +23,7 @@ const (
 type handoff struct {
 	// deferred are the ownership messages that wait for a batch. Their counters are read only when
 	// the batch is built.
-	deferred []*ownership.Message
+	deferred deferredQueue
 	// missed are the full copies that the peer has asked for. They follow the deferred messages.
 	missed []missedItem
 	// lastBatch and lastTransfer are the transport messages in which the latest batch and Transfer end.
@@ -40,9 +40,8 @@ func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
 	}
 
 	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
-	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
-		m := s.deferred[0]
-		s.deferred = s.deferred[1:]
+	for room > 0 && s.deferred.len() > 0 && s.bytes < batchBytes {
+		m := s.deferred.pop()
 		if d.enqueueDeferredLocked(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
@@ -72,18 +71,9 @@ func (d *Driver) enqueueDeferredLocked(s *stream, m *ownership.Message) bool {
 
 // expediteLocked queues a partition's deferred snapshot or Ack at once, because a call waits for it.
 func (d *Driver) expediteLocked(s *stream, scope ownership.Scope, partition int) {
-	s.deferred = slices.DeleteFunc(s.deferred, func(m *ownership.Message) bool {
-		p, needed := carriesCounters(m.Body)
-		if ack, is := m.Body.(ownership.Ack); is {
-			p = ack.Partition
-			needed = true
-		}
-		due := needed && m.Scope == scope && p == partition
-		if due {
-			d.enqueueDeferredLocked(s, m)
-		}
-		return due
-	})
+	for _, m := range s.deferred.takeAwaited(scopedPartition{scope, partition}) {
+		d.enqueueDeferredLocked(s, m)
+	}
 }
 
 // enqueueTransferLocked queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.

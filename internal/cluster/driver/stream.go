@@ -160,7 +160,7 @@ func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
 
 	switch m.Body.(type) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
-		s.deferred = append(s.deferred, m)
+		s.deferred.push(m)
 	case ownership.Ack:
 		d.acknowledgeLocked(m)
 	case ownership.Transfer:
