@@ -11,8 +11,13 @@ import (
 	"github.com/murmurate/murmurate/internal/node/intent"
 )
 
-// lastDeliveryWithin bounds how long a leaving node waits for the owners to take its durable calls.
-const lastDeliveryWithin = time.Second
+// These bound how long a leaving node waits for the owners to take its durable calls.
+const (
+	deliveryBeforeHandoff = time.Second
+	deliveryAfterHandoff  = time.Minute
+	// maxDeliveryStall ends a wait in which the number of pending calls does not fall.
+	maxDeliveryStall = time.Second
+)
 
 // openDurableShare opens the node's share of durable limits, which also keeps its voids.
 func (n *Node) openDurableShare() (err error) {
@@ -40,11 +45,11 @@ func (n *Node) startReconciling() {
 	running.Go(func() { reconcile.Run(ctx, router, intent.Source{Ledger: n.ledger}) })
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
-		n.awaitDurableCalls(closing)
+		awaitDelivery(closing, deliveryBeforeHandoff, n.durableShare.Pending)
 		if n.durableShare.Pending() > 0 {
 			// This disk may never start again, so go on delivering during the handoff.
 			_ = n.Drain(closing) // the next step of closing reports its error
-			n.awaitDurableCalls(closing)
+			awaitDelivery(closing, deliveryAfterHandoff, n.durableShare.Pending)
 		}
 		cancel()
 		running.Wait()
@@ -70,15 +75,22 @@ func (n *Node) awaitReconciled(ctx context.Context) {
 	}
 }
 
-// awaitDurableCalls waits briefly until no durable call is pending. It leaves most of ctx to the handoff.
-func (n *Node) awaitDurableCalls(ctx context.Context) {
-	within := lastDeliveryWithin
+// awaitDelivery waits until no call is pending, or their number has stopped falling. It leaves most of
+// ctx to the later steps of closing.
+func awaitDelivery(ctx context.Context, within time.Duration, pending func() int) {
 	if deadline, ok := ctx.Deadline(); ok {
 		within = min(within, time.Until(deadline)/4)
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	for ctx.Err() == nil && n.durableShare.Pending() > 0 {
+
+	fewest := pending()
+	progressAt := time.Now()
+	for fewest > 0 && ctx.Err() == nil && time.Since(progressAt) < maxDeliveryStall {
 		reconcile.Pause(ctx)
+		if left := pending(); left < fewest {
+			fewest = left
+			progressAt = time.Now()
+		}
 	}
 }
