@@ -56,7 +56,12 @@ func Open(o Options) (s *Share, err error) {
 		}
 	}
 	s = &Share{o: o, wake: make(chan struct{}, 1)}
-	options := share.Options{Partitions: ring.Partitions, Sender: token.RandomID[limiter.HoldID]().Hi, OldOwner: s.hasOldOwner}
+	options := share.Options{
+		Partitions: ring.Partitions,
+		Sender:     token.RandomID[limiter.HoldID]().Hi,
+		Owner:      s.ownerOf,
+		OldOwner:   s.hasOldOwner,
+	}
 	s.machine, err = share.Open(o.Clock.Now(), options, records)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,22 @@ type outbox struct {
 	// retryAt is 0 unless all of the latest calls have failed. The partition then waits until that
 	// Instant.Mono, and tries only one call of each kind.
 	retryAt int64
+	// owner is the partition's owner when Next last looked at it.
+	owner string
+}
+
+func (box *outbox) queues() [4]*list.List {
+	return [...]*list.List{&box.voids, &box.settlements, &box.checks, &box.numbered}
+}
+
+// anyCall returns one of the pending calls, or nil if there is none.
+func (box *outbox) anyCall() *limiter.Call {
+	for _, queue := range box.queues() {
+		if queue.Len() > 0 {
+			return &queue.Front().Value.(*entry).call
+		}
+	}
+	return nil
 }
 
 // Batch is a list of calls for the owners, which may apply them in any order.
@@ -25,24 +41,46 @@ type Batch struct {
 	Jobs    []limiter.Job
 	entries []*entry
 	boxes   []*outbox
-	sentAt  int64
+	sentAt  limiter.Instant
 }
 
 // Next returns the calls to send now. A batch that has any must be passed to Answered before Next is
 // called again. Next also numbers checks, which a batch includes after the next write.
 func (m *Machine) Next(now limiter.Instant) *Batch {
 	m.sweep(now)
-	b := &Batch{sentAt: now.Wall}
+	b := &Batch{sentAt: now}
+	callsTo := make(map[string]int)
+	firstSkipped := -1
 	for range m.outboxes {
 		if m.pending == 0 || len(b.Jobs) >= reconcile.BatchSize {
 			break
 		}
 		p := m.nextOutbox
 		m.nextOutbox = (p + 1) % len(m.outboxes)
-		if box := m.outboxes[p]; box != nil && now.Mono >= box.retryAt {
-			m.number(box, reconcile.Sequence(p))
-			m.collect(now, box, b)
+		box := m.outboxes[p]
+		if box == nil || now.Mono < box.retryAt || box.anyCall() == nil {
+			continue
 		}
+
+		if m.o.Owner != nil {
+			box.owner = m.o.Owner(box.anyCall())
+		}
+		if callsTo[box.owner] >= m.lastBatch.window(box.owner) {
+			if firstSkipped < 0 {
+				firstSkipped = p
+			}
+			continue
+		}
+
+		before := len(b.Jobs)
+		m.number(box, reconcile.Sequence(p))
+		m.collect(now, box, b)
+		callsTo[box.owner] += len(b.Jobs) - before
+	}
+
+	if firstSkipped >= 0 {
+		// Resume there, or the same partitions could fill each window with calls that always fail.
+		m.nextOutbox = firstSkipped
 	}
 	return b
 }
@@ -150,7 +188,7 @@ func (m *Machine) Answered(now limiter.Instant, b *Batch) (done int) {
 		case e.queue == nil || e.delivered:
 			continue
 		case job.Err == nil:
-			m.applied(now, e, job.Results, b.sentAt)
+			m.applied(now, e, job.Results, b.sentAt.Wall)
 		case e.refusedForGood(now, job.Err):
 			m.remove(e)
 		default:
@@ -158,6 +196,11 @@ func (m *Machine) Answered(now limiter.Instant, b *Batch) (done int) {
 		}
 		b.boxes[i].retryAt = 0
 		done++
+	}
+
+	m.lastBatch = b.outcome(now)
+	if m.pending == 0 {
+		m.lastBatch = batchOutcome{} // it says nothing about the owners' speed in the next outage
 	}
 	return done
 }
@@ -201,7 +244,7 @@ func (m *Machine) OldestPending(now limiter.Instant) int64 {
 		if box == nil {
 			continue
 		}
-		for _, queue := range [...]*list.List{&box.voids, &box.settlements, &box.checks, &box.numbered} {
+		for _, queue := range box.queues() {
 			for _, e := range front(queue, queue.Len()) {
 				oldest = min(oldest, e.at, checkedAt(now, &e.call))
 			}

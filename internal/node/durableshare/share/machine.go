@@ -27,6 +27,8 @@ type Options struct {
 	Partitions int
 	// Sender is random, and differs for each start of a node.
 	Sender uint64
+	// Owner names the member that a call is sent to. If it is nil, all calls share one congestion window.
+	Owner func(*limiter.Call) string
 	// OldOwner reports whether the owner of a call's key runs release 0.3, which ignores stamps. It may be nil.
 	OldOwner func(*limiter.Call) bool
 }
@@ -42,6 +44,8 @@ type Machine struct {
 	outboxes []*outbox
 	// nextOutbox is where the next batch starts, so that every partition gets its turn.
 	nextOutbox int
+	// lastBatch is zero at the start of a backlog.
+	lastBatch batchOutcome
 	// delivered has the checks that the owner has applied, and whose IDs can still be repeated.
 	delivered list.List
 	// lastSerial is the serial of the newest entry.
