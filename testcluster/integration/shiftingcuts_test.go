@@ -25,6 +25,9 @@ const (
 	shiftKeys  = 120 // of each kind: several for each pair of an owner and a standby
 	// shiftNoticed is when sessions that can be up again are, and all know their side.
 	shiftNoticed = 4 * time.Second
+	// longSplit is when a side without a quorum begins to admit available limits in full. From then
+	// on they have no common bound, and a key keeps only the higher of the sides' counts.
+	longSplit = 15 * time.Second
 )
 
 // Invariants I3 and I13 in cluster/RUNTIME.md:
@@ -44,12 +47,9 @@ func TestShiftingCuts(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			size := []int{5, 3, 5, 4, 5, 7, 5, 6}[seed%8]
-			options := testcluster.Options{Seed: seed, Policies: policies}
-			if !slices.Contains(tellingShifts, seed) {
-				options.EvictAfter = longerThanAnySplit
-			}
-			testcluster.RunWith(t, size, options, func(t *testing.T, c *testcluster.Cluster) {
+			testcluster.RunWith(t, size, testcluster.Options{Seed: seed, Policies: policies}, func(t *testing.T, c *testcluster.Cluster) {
 				s := shifts{t: t, c: c, random: rand.New(rand.NewPCG(seed, 0)), admitted: make(map[shiftKey][]admission), began: time.Now()}
+				s.alwaysBounded = slices.Contains(tellingShifts, seed)
 				s.play()
 				s.judge()
 			})
@@ -65,6 +65,8 @@ type shifts struct {
 	began    time.Time
 	reshaped time.Duration // when the last cut began
 	admitted map[shiftKey][]admission
+	// alwaysBounded is set for seeds in which available limits are known to keep their bounds to the end.
+	alwaysBounded bool
 }
 
 // shiftKey is a key of which all is taken that there is, or only a unit now and then.
@@ -99,7 +101,8 @@ func (s *shifts) play() {
 		for end := time.Now().Add(lasts); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 			s.ask("conserve", 4)
 		}
-		if lasts == shiftNoticed {
+		bounded := s.alwaysBounded || time.Since(s.began) < longSplit
+		if lasts == shiftNoticed && bounded {
 			s.ask("available", 4*shiftKeys)
 			time.Sleep(200 * time.Millisecond) // until standbys have that, and debts are paid
 		}
