@@ -40,6 +40,8 @@ type conn struct {
 
 	decoded callBuffer
 	results []limiter.Result // space for the next call; a deferred reply keeps its part
+
+	silence silenceWatch
 }
 
 func newConn(s *Server, raw net.Conn) *conn {
@@ -71,6 +73,7 @@ func (c *conn) serve() {
 	}
 	s.log.write(slog.LevelInfo, "peer connected", peer.ID, nil, remote, slog.String("version", peer.Version))
 	c.in = in
+	c.silence.lastArrival = in.source.at
 	c.out = &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
 	c.peer = peer.ID
@@ -94,6 +97,7 @@ func (c *conn) readFrames() error {
 		if err != nil {
 			return err
 		}
+		c.silence.noteFrame(arrived)
 		switch k {
 		case frameCalls:
 			err = c.handleCalls(body, arrived)
@@ -197,6 +201,11 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 	}
 	results := c.results[:len(c.decoded.call.Charges)]
 	clear(results)
+	if c.silence.mayBeStale() {
+		if handler, ok := s.options.Handler.(staleHandler); ok {
+			return handler.HandleMaybeStale(&c.decoded.call, results)
+		}
+	}
 	return s.options.Handler.Handle(&c.decoded.call, results)
 }
 

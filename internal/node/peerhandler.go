@@ -52,6 +52,16 @@ func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transp
 	return verdict
 }
 
+// HandleMaybeStale is Handle for a call that the network may have held back. If this node was cut off
+// meanwhile, the standby has decided the call, and a charge to the pool would count it a second time.
+// A sender that is still waiting sends the call again.
+func (h peerHandler) HandleMaybeStale(call *limiter.Call, results []limiter.Result) transport.Verdict {
+	if h.Owner.UsesPool(call) {
+		return transport.Verdict{Code: transport.CodeElsewhere}
+	}
+	return h.Handle(call, results)
+}
+
 // awaitsLease reports whether this node has the counters of a check, and expects to be allowed
 // to decide it soon.
 func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {

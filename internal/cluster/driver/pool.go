@@ -5,6 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // Nodes that reach each other but no quorum pool their shares: one of them counts a key for all.
@@ -16,6 +17,19 @@ func (o *Owner) decisionFor(r *routing, p int, class ownership.Class, now owners
 		return r.Fallback(p, class)
 	}
 	return decision
+}
+
+// UsesPool reports whether this node would decide call from the pooled shares of its side.
+func (o *Owner) UsesPool(call *limiter.Call) bool {
+	if o.driver == nil {
+		return false
+	}
+	r := o.driver.published.Load()
+	if r == nil {
+		return false
+	}
+	decision := o.decisionFor(r, ring.Partition(call.Subject.Point()), classOf(call), o.driver.now(), call)
+	return decision.Mode == ownership.Share && decision.Pooled
 }
 
 // poolable reports whether another node's share may decide call. A share's receipts and slots must
