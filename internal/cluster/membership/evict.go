@@ -13,6 +13,9 @@ import (
 // DefaultEvictAfter is how long a member may be unreachable before the others evict it.
 const DefaultEvictAfter = 5 * time.Minute
 
+// gossipDelay is the time allowed for gossip to tell every node of a new process.
+const gossipDelay = 2 * time.Second
+
 // Errors returned by [Membership.Evict].
 var (
 	ErrNoMember    = base.ErrNoMember
@@ -71,7 +74,7 @@ func majority(some, all int) bool { return 2*some > all }
 func (m *Membership) applyCoreEvictions(core base.Core, now time.Time) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
-		if m.seemsAlive(id) {
+		if m.seemsAlive(id, now) {
 			continue
 		}
 		since[id] = cmp.Or(m.absences.since[id], now)
@@ -87,13 +90,17 @@ func (m *Membership) applyCoreEvictions(core base.Core, now time.Time) {
 // seemsAlive reports whether this node reaches a member, or gossip lists it. Gossip lists a dead
 // process for many seconds, so it does not count for an incarnation that this node has reached and
 // whose port now refuses. A live member that is evicted reclaims its entry at a higher one.
-func (m *Membership) seemsAlive(id string) bool {
+func (m *Membership) seemsAlive(id string, now time.Time) bool {
 	if m.reaches(id) {
 		return true
 	}
 	s := m.sessions.byID[id]
 	lost := s != nil && s.reached == m.placement.records[id].incarnation && base.Refuses(s.peer)
-	return !lost && m.aliveInGossip(id)
+
+	// A restarted member's entry can arrive over a session before gossip lists its new process. The
+	// core has then evicted the previous process, not this one.
+	justAnnounced := now.Sub(m.placement.records[id].since) < gossipDelay
+	return !lost && (justAnnounced || m.aliveInGossip(id))
 }
 
 // evictAbsent evicts owners that have been unreachable for EvictAfter. If the ownership protocol

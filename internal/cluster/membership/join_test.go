@@ -88,6 +88,19 @@ func TestDroppedNameThatIsOnlySlowStays(t *testing.T) {
 	})
 }
 
+func TestDroppedNameThatHasJustRestartedStays(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		n1, _, _ := c.three()
+		n1.settings.Attach(droppingCore("n4"))
+		announced := entry{1, base.StateActive}
+		if err := n1.Merge(encodePlacement(1, []wireEntry{{id: "n4", entry: announced}})); err != nil {
+			t.Fatal(err)
+		}
+		c.always(1500*time.Millisecond, "n4 keeps its entry", func() bool { return n1.entryOf("n4") == announced })
+		c.await(2*time.Second, "n4 is evicted, since gossip never lists it", func() bool { return n1.entryOf("n4").state.Gone() })
+	})
+}
+
 func TestJoinIsNotRelayed(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		counter := &dialCounter{addr: gossipAt(host(2)).String()}

@@ -41,8 +41,8 @@ type wireEntry struct {
 // record is an entry as a node holds it in memory.
 type record struct {
 	entry
-	// since is when the member left or was evicted, by this node's clock. It is valid only if
-	// the member is gone.
+	// since is when the member left or was evicted, by this node's clock. If the member is
+	// not gone, it is when this node learned of the entry.
 	since time.Time
 }
 
