@@ -1,11 +1,5 @@
 package scenario
 
-import (
-	"slices"
-
-	"github.com/murmurate/murmurate/cluster"
-)
-
 // exitState says what the others know about a diskless owner whose process was killed. They drop
 // it from the ring once they have proof of its exit.
 type exitState int
@@ -51,7 +45,5 @@ func (m *member) listedBy(other *member) bool {
 	if other.state == killed || other.state == stopped {
 		return false
 	}
-	return slices.ContainsFunc(other.node.Members(), func(status cluster.MemberStatus) bool {
-		return status.ID == m.name && status.Placed
-	})
+	return m.statusAt(other).Placed
 }

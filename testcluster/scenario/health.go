@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -150,7 +151,7 @@ func (h *health) update(now time.Time) error {
 		return nil
 	}
 	h.agreeBy = time.Time{}
-	h.stable = h.completeExits()
+	h.stable = h.completeExits() && (h.stable || !h.anyMember(h.stillStarting))
 	if h.healthy || h.faulty() || now.Sub(h.changed) < settleTime || !h.connected() {
 		h.recoveredAt = time.Time{}
 		return nil
@@ -172,6 +173,30 @@ func (h *health) update(now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// stillStarting reports whether m is on some node's ring only through the entry of its previous
+// process. The nodes may drop that entry before they hear of the new one.
+func (h *health) stillStarting(m *member) bool {
+	if m.state != running {
+		return false
+	}
+	incarnation := m.statusAt(m).Incarnation
+	return slices.ContainsFunc(h.run.running(), func(other *member) bool {
+		status := m.statusAt(other)
+		announced := status.Incarnation == incarnation && status.State == cluster.StateActive
+		return other.options.Label == m.options.Label && status.Placed && !announced
+	})
+}
+
+// statusAt returns what other knows of m, which may be nothing.
+func (m *member) statusAt(other *member) cluster.MemberStatus {
+	for _, status := range other.node.Members() {
+		if status.ID == m.name {
+			return status
+		}
+	}
+	return cluster.MemberStatus{}
 }
 
 // disagreement describes how a running member's view is wrong, or returns "". Each must list the
