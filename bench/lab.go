@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/murmurate/murmurate/internal/testkit/freeport"
 )
 
 // lab is where everything is built, runs and is measured. All servers share one processor,
@@ -171,15 +172,15 @@ func (l *lab) await(what string, try func() error) error {
 	}
 }
 
-// addresses finds n free ports on 127.0.0.host.
+// addresses reserves n ports on 127.0.0.host until stopAll.
 func (l *lab) addresses(host, n int) (free []string, err error) {
 	for range n {
-		listener, err := new(net.ListenConfig).Listen(l.ctx, "tcp", fmt.Sprintf("127.0.0.%d:0", host))
+		addr, release, err := freeport.Reserve(fmt.Sprint("127.0.0.", host))
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = listener.Close() }() // when all are found, so that they differ
-		free = append(free, listener.Addr().String())
+		l.cleanups = append(l.cleanups, release)
+		free = append(free, addr)
 	}
 	return free, nil
 }

@@ -128,7 +128,7 @@ func TestUnreadCheckGoesToTheNextAddress(t *testing.T) {
 	}
 	defer func() { _ = silent.Close() }()
 	for name, bad := range map[string]string{
-		"refused":        deadAddress(t),
+		"refused":        "http://" + testkit.FreeAddr(t),
 		"starting":       problem(503),
 		"wrong token":    problem(401),
 		"older node":     problem(400),

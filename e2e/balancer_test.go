@@ -32,7 +32,7 @@ func TestDeployRollingRestartBehindHAProxy(t *testing.T) {
 			t.Parallel()
 			base := configured(t, `http: {shutdown_delay: 3s}
 policies: [{name: api, limits: [{algorithm: fixed_window, rate: 1000000/24h}]}]`)
-			addrs := map[string]string{"n1": lastingAddr(t), "n2": lastingAddr(t), "n3": lastingAddr(t)}
+			addrs := map[string]string{"n1": testkit.FreeAddr(t), "n2": testkit.FreeAddr(t), "n3": testkit.FreeAddr(t)}
 			f := newFleet(t, 3, func(name string) setup {
 				return setup{by: unprivileged, args: append(slices.Clone(base.args), "--http", addrs[name])}
 			})
@@ -93,7 +93,7 @@ func startBalancer(t *testing.T, haproxy string, nodes map[string]string) balanc
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := balancer{lastingAddr(t), lastingAddr(t)}
+	b := balancer{testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	b.start(t, haproxy, text, map[string]string{
 		"127.0.0.1:7379": b.addr, "retries 2": "retries 0",
 		"10.0.0.1:7380": nodes["n1"], "10.0.0.2:7380": nodes["n2"], "10.0.0.3:7380": nodes["n3"],

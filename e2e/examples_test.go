@@ -160,7 +160,7 @@ func TestExampleEmbeddedKeepsCountersOverARestart(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	binary := example(t, "embedded")
-	api := lastingAddr(t)
+	api := testkit.FreeAddr(t)
 	args := configured(t, fmt.Sprintf(`node: {name: app, data_dir: %q}
 http: {listen: %q}
 cluster: {gossip: "127.0.0.1:0", peer: "127.0.0.1:0"}

@@ -110,6 +110,13 @@ func spawn(t *testing.T, s setup) *node {
 	if !strings.Contains(strings.Join(s.args, " "), "--gossip") {
 		args = append(args, "--gossip", "127.0.0.1:0")
 	}
+	// Peers and clients keep calling a node that was killed. With port 0, they could reach
+	// a node of another test, and a restart could find the address taken.
+	for i, arg := range args {
+		if arg == "127.0.0.1:0" {
+			args[i] = testkit.FreeAddr(t)
+		}
+	}
 	n := &node{t: t, name: s.name, tee: s.log, listening: make(chan struct{}), ready: make(chan struct{}), done: make(chan struct{})}
 	line := slices.Concat(s.by, []string{cmp.Or(s.program, program)}, args)
 	n.cmd = exec.Command(line[0], line[1:]...)

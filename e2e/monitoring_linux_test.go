@@ -42,9 +42,9 @@ func startMonitored(t *testing.T, speedup time.Duration, env ...string) *monitor
 	t.Helper()
 	find(t, "prometheus")
 	c := &monitoredCluster{}
-	gossip := []string{lastingAddr(t), lastingAddr(t), lastingAddr(t)}
+	gossip := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	for i := range gossip {
-		c.addrs = append(c.addrs, lastingAddr(t))
+		c.addrs = append(c.addrs, testkit.FreeAddr(t))
 		c.configs = append(c.configs, written(t, monitoredConfig))
 		c.setups = append(c.setups, setup{
 			name: fmt.Sprint("n", i+1),

@@ -30,7 +30,7 @@ var promDuration = regexp.MustCompile(`(\[|offset |for: |_interval: )(\d+)([smhd
 // startPrometheus scrapes three targets. With a speedup of 1 the rules are unchanged.
 func startPrometheus(t *testing.T, speedup time.Duration, targets []string) *promServer {
 	t.Helper()
-	p := &promServer{t: t, addr: lastingAddr(t), speedup: speedup}
+	p := &promServer{t: t, addr: testkit.FreeAddr(t), speedup: speedup}
 	dir := t.TempDir()
 	for _, path := range []string{scrapeFile, alertsFile} {
 		text := strings.Replace(monitoringFile(t, path), "127.0.0.1:7380, 127.0.0.1:7390, 127.0.0.1:7400", strings.Join(targets, ", "), 1)

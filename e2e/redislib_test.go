@@ -220,12 +220,12 @@ func (n *node) localAnswers() (total int) {
 func balancedRedisFleet(t *testing.T) (*fleet, balancer) {
 	_, config, _ := strings.Cut(string(testkit.Value(os.ReadFile("../docs/guides/migrate-redis.md"))), "```haproxy\n")
 	config, _, _ = strings.Cut(config, "```")
-	b := balancer{lastingAddr(t), lastingAddr(t)}
+	b := balancer{testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	setups := map[string]setup{}
 	changes := map[string]string{"127.0.0.1:6379": b.addr}
 	for i := 1; i <= 3; i++ {
-		redisAddr := lastingAddr(t)
-		httpAddr := lastingAddr(t)
+		redisAddr := testkit.FreeAddr(t)
+		httpAddr := testkit.FreeAddr(t)
 		_, port, _ := net.SplitHostPort(httpAddr)
 		changes[fmt.Sprintf("10.0.0.%d:6379 port 7380", i)] = redisAddr + " port " + port
 		s := configured(t, "redis: {single_owner_databases: [1]}")

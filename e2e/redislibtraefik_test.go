@@ -35,7 +35,7 @@ func startRedisTraefik(t *testing.T, redisAddr string) appInstance {
 	for _, rate := range []libraryRate{twoASecond, tenADay, hundredADay} {
 		routes = fmt.Appendf(routes, traefikRoute, rate.limit, rate.seconds, redisAddr)
 	}
-	addr := lastingAddr(t)
+	addr := testkit.FreeAddr(t)
 	file := filepath.Join(t.TempDir(), "routes.toml")
 	testkit.Must(t, os.WriteFile(file, routes, 0o600))
 	runUntilCleanup(t, exec.Command(find(t, "traefik"), "--entryPoints.web.address="+addr, "--providers.file.filename="+file,

@@ -3,8 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -304,7 +301,7 @@ func newUpgrade(t *testing.T, old string, disks bool) *upgrade {
 		policies += upgradeQuota
 	}
 	base := configured(t, policies)
-	seeds := []string{lastingAddr(t), lastingAddr(t), lastingAddr(t)}
+	seeds := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	for i, name := range upgradeNames {
 		args := append(slices.Clone(base.args), "--gossip", seeds[i], "--join", strings.Join(seeds, ","))
 		if disks {
@@ -321,26 +318,6 @@ func newUpgrade(t *testing.T, old string, disks bool) *upgrade {
 		u.charge(60)
 	}
 	return u
-}
-
-var lastingPorts = func() *atomic.Int32 {
-	var next atomic.Int32
-	next.Store(20_000 + rand.Int32N(10_000))
-	return &next
-}()
-
-// lastingAddr returns a free loopback address below the ephemeral ports, so that the
-// kernel gives it to no other socket while its node is down.
-func lastingAddr(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", lastingPorts.Add(1))); err == nil {
-			l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("found no free port")
-	return ""
 }
 
 // take makes one check. Its answer has no status if the node cannot be reached.

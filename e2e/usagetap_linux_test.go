@@ -25,9 +25,9 @@ type peerTap struct {
 
 // attach returns s with the settings that lead connections to the node through the tap.
 func (p *peerTap) attach(t *testing.T, s setup) setup {
-	relay := testkit.Value(net.Listen("tcp", tapHost+":0"))
+	_, port, _ := net.SplitHostPort(testkit.FreeAddr(t))
+	relay := testkit.Value(net.Listen("tcp", net.JoinHostPort(tapHost, port)))
 	t.Cleanup(func() { relay.Close() })
-	_, port, _ := net.SplitHostPort(relay.Addr().String())
 	peer := net.JoinHostPort(tappedHost, port)
 	go p.forward(relay, peer)
 	s.args = append(s.args, "--peer", peer, "--gossip", tapHost+":0")

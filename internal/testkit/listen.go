@@ -3,6 +3,8 @@ package testkit
 import (
 	"net"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit/freeport"
 )
 
 // Listen opens a free TCP port on loopback, and closes it at the end of the test.
@@ -14,11 +16,12 @@ func Listen(t testing.TB) net.Listener {
 	return l
 }
 
-// FreeAddr returns a loopback address that is free at the moment. Another process can take
-// it at any time, so prefer port 0 if the server can report its address.
+// FreeAddr returns a loopback address that no other test can get until this one ends. It refuses
+// connections until the test starts a server there, and again after that server has stopped.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
-	l := Listen(t)
-	Must(t, l.Close())
-	return l.Addr().String()
+	addr, release, err := freeport.Reserve("127.0.0.1")
+	Must(t, err)
+	t.Cleanup(release)
+	return addr
 }

@@ -165,7 +165,7 @@ func joining(t *testing.T) (url string, started <-chan *Server) {
 
 func TestProbesAnswerWhileJoining(t *testing.T) {
 	testkit.FullOnly(t)
-	url, started := joining(t) // not parallel: another test could take the port
+	url, started := joining(t)
 	client := newTestClient(t, nil)
 	get := func(path string) string {
 		response, err := client.Get(url + path)

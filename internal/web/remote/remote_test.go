@@ -30,13 +30,12 @@ func TestNameStandsForAllItsAddresses(t *testing.T) {
 	}
 	t.Parallel()
 	servers := make(map[string]*httptest.Server)
-	port := "0"
+	_, port, _ := net.SplitHostPort(testkit.FreeAddr(t))
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ip+":"+port)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, port, _ = net.SplitHostPort(listener.Addr().String())
 		servers[ip] = &httptest.Server{Listener: listener, Config: &http.Server{ReadHeaderTimeout: time.Minute,
 			Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(ip)) })}}
 		servers[ip].Start()
