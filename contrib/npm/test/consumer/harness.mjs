@@ -2,6 +2,7 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createConnection, createServer as createTCPServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -86,11 +87,21 @@ export async function listen(t, handler) {
   return { address: `127.0.0.1:${server.address().port}`, close, server };
 }
 
-/** Returns an address that refuses connections. */
+/**
+ * Returns an address that refuses connections, unless the test listens on it. The address is the
+ * local end of a connection, so the kernel gives its port to no other socket until the test ends.
+ */
 export async function refusing(t) {
-  const server = await listen(t);
-  server.close();
-  return server;
+  const host = '127.0.0.1';
+  const server = createTCPServer().listen(0, host);
+  await once(server, 'listening');
+  const holder = createConnection({ host, port: server.address().port, localAddress: host });
+  await once(holder, 'connect');
+  t.after(() => {
+    holder.destroy();
+    server.close();
+  });
+  return { address: `${host}:${holder.localPort}`, port: holder.localPort };
 }
 
 /** Forwards to a node and counts POSTs. Once the node has answered, `reply` decides what the caller gets. */

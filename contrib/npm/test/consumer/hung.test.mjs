@@ -8,7 +8,7 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import { expressMiddleware, MurmurateStore } from 'murmurate';
 
-import { connect, eventually, listen, proxy, startCluster, times } from './harness.mjs';
+import { connect, eventually, listen, proxy, refusing, startCluster, times } from './harness.mjs';
 
 const check = { policy: 'api', key: 'k' };
 const defaults = { timeoutMs: undefined, failureMode: undefined };
@@ -95,13 +95,13 @@ test('a node that does not answer', { concurrency: true }, async (t) => {
     }),
 
     t.test('gets the first call after a restart', async (t) => {
-      const node = await proxy(t, healthy);
-      const { port } = node.server.address();
+      const { server, close } = await proxy(t, healthy);
+      close();
+      const node = await refusing(t);
       const client = connect(t, [node], defaults);
-      node.close();
       await client.check(check);
       await eventually('the node to be down', () => changes(node).length === 1);
-      await new Promise((resolve) => node.server.listen(port, '127.0.0.1', resolve));
+      await new Promise((resolve) => server.listen(node.port, '127.0.0.1', resolve));
       assert.equal((await client.check(check)).source, 'owner');
     }),
   ]);
