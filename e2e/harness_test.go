@@ -113,7 +113,11 @@ func spawn(t *testing.T, s setup) *node {
 	// Peers and clients keep calling a node that was killed. With port 0, they could reach
 	// a node of another test, and a restart could find the address taken.
 	for i, arg := range args {
-		if arg == "127.0.0.1:0" {
+		if arg != "127.0.0.1:0" {
+			continue
+		}
+		overridden := slices.Contains(args[i:], args[i-1])
+		if !overridden {
 			args[i] = testkit.FreeAddr(t)
 		}
 	}

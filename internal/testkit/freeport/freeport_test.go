@@ -21,7 +21,7 @@ func reserve(t *testing.T) (addr string, release func()) {
 // rewind makes the next search begin at the port that was reserved last, as another process might.
 func rewind() { tried.Add(-1) }
 
-// With ports from the ephemeral range, the kernel would give away about ten of these.
+// If the reserved ports were ephemeral ones, about ten of the listeners would get one.
 func TestKernelDoesNotAssignReservedPorts(t *testing.T) {
 	reserved := make(map[string]bool)
 	for range 400 {
