@@ -7,10 +7,17 @@ import (
 
 func TestUsedUp(t *testing.T) {
 	t.Parallel()
+	// The monotonic time is negative if the limit was used up before this process started.
+	for _, mono := range []time.Duration{time.Hour, -time.Second, -10 * time.Second, -time.Hour} {
+		t.Run(mono.String(), func(t *testing.T) { checkUsedUp(t, mono) })
+	}
+}
+
+func checkUsedUp(t *testing.T, mono time.Duration) {
 	limit := func(a Algorithm, align Align) *Limit {
 		return &Limit{Algorithm: a, Count: 10, Period: 10 * time.Second, Align: align}
 	}
-	since := Instant{Mono: int64(time.Hour), Wall: int64(time.Hour + 4*time.Second)} // 4 s into a window
+	since := Instant{Mono: int64(mono), Wall: int64(time.Hour + 4*time.Second)} // 4 s into a window
 	for _, row := range []struct {
 		name  string
 		limit *Limit

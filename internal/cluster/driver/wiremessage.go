@@ -62,6 +62,9 @@ var bodies = []bodyFormat{
 		upTo(c, &b.Gap, ownership.AllLost)
 		number(c, &b.GapEpoch)
 		codeCoverage(c, &b.Coverage)
+		if c.appended() {
+			upTo(c, &b.GapAge, ownership.Never)
+		}
 	}),
 	format(func(c *coder, b *ownership.Transfer) {
 		codePartition(c, &b.Partition)

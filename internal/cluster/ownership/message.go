@@ -168,6 +168,8 @@ type Snapshot struct {
 	Gap       Gap
 	GapEpoch  uint64
 	Coverage  Coverage
+	// GapAge is how long ago the gap began, or 0 without a gap. Release 0.3 never sets it.
+	GapAge time.Duration
 }
 
 // Transfer makes a replica the owner. The driver first stops deciding for the

@@ -113,7 +113,9 @@ type holdings struct {
 //   - An owner is a voter, and has been one without a break since it got its copy.
 type partition struct {
 	Copy
-	gapSince Time // when this node learned of the gap
+	// gapSince is when the copy's gap began, if it has one. It can be negative if the gap is older
+	// than this process. It is 0 only until the first call of setCopy.
+	gapSince Time
 	stray    *Stray
 	// coverage is that of the copy, and strayCoverage that of the stray. Neither is saved.
 	coverage, strayCoverage Coverage
@@ -160,7 +162,9 @@ func (g *group) apply(kind OpKind, i int) {
 // setCopy gives the copy of partition i a new header, and asks the driver to carry out kind.
 func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 	p := &g.partitions[i]
-	if gap != p.Gap || kind == OpInstall || p.gapSince == 0 {
+	// A gap that only narrows keeps its start. For a snapshot, the caller has already set the start.
+	newLoss := gap > p.Gap && kind != OpInstall
+	if newLoss || p.gapSince == 0 {
 		p.gapSince = g.now
 	}
 	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap, GapEpoch: p.GapEpoch}

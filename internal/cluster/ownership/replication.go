@@ -1,6 +1,9 @@
 package ownership
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // replica is an owner's record of a node that may have a copy. The owner confirms
 // no write without it until it has dropped the copy or is down.
@@ -137,7 +140,7 @@ func (g *group) replicate(i int) {
 	for j := range p.replicas {
 		if r := &p.replicas[j]; r.state == stale {
 			r.state = syncing
-			g.stream(r.id, Snapshot{Partition: i, Term: p.Term, Gap: p.Gap, GapEpoch: p.GapEpoch, Coverage: p.coverage})
+			g.stream(r.id, g.snapshot(i))
 		}
 	}
 
@@ -222,6 +225,16 @@ func (g *group) fillBatch() {
 	}
 }
 
+// snapshot returns the message that gives a replica this owner's copy of partition i.
+func (g *group) snapshot(i int) Snapshot {
+	p := &g.partitions[i]
+	s := Snapshot{Partition: i, Term: p.Term, Gap: p.Gap, GapEpoch: p.GapEpoch, Coverage: p.coverage}
+	if p.Gap != Complete {
+		s.GapAge = max(g.now-p.gapSince, 0)
+	}
+	return s
+}
+
 // receiveOrdered handles a message on the replication stream of a voter in this epoch.
 func (g *group) receiveOrdered(from ID, body Body) {
 	// at handles a message about partition i, and then takes the steps that this has made possible.
@@ -240,6 +253,10 @@ func (g *group) receiveOrdered(from ID, body Body) {
 			p.owner = from
 			p.GapEpoch = b.GapEpoch
 			p.coverage = b.Coverage
+
+			// Conserved limits refill from the start of a gap, so a new owner must keep that start.
+			// Time in transit only makes it later, which is safe. The value 0 would mean "not set".
+			p.gapSince = cmp.Or(g.now-b.GapAge, 1)
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
 			g.stream(from, Ack{Partition: b.Partition})
 		})
