@@ -2,6 +2,7 @@ package acceptance_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -142,5 +143,33 @@ func TestZoneDies(t *testing.T) {
 		}
 		c.requireFirstCalls(c.ask(c.Nodes(), daily, c.keys(1000), 1, healsWithin), "after the zone died")
 		c.requireCounts(daily, keys, used)
+	})
+}
+
+// A quorum falls silent, and new nodes take its names at other addresses. The old nodes could
+// still be running behind a network split, so the others wait for evict_after.
+func TestSilentQuorumReplacedElsewhere(t *testing.T) {
+	testkit.FullOnly(t)
+	const evictAfter = time.Minute
+	o := bothModes
+	o.EvictAfter = evictAfter
+	run(t, 4, o, func(c *trial) {
+		quorum := []string{"n1", "n4"} // half of the voters, with the first by name
+		for _, name := range quorum {
+			c.PowerOff(name)
+		}
+		evictAt := time.Now().Add(evictAfter)
+		time.Sleep(10 * time.Second)
+		for _, name := range quorum {
+			c.Move(name)
+			c.Restart(name)
+		}
+
+		time.Sleep(time.Until(evictAt) - 15*time.Second)
+		most := slices.Max(c.exhaust(c.Nodes(), conserved, c.keys(10)))
+		c.require(most <= limit/2, "before evict_after, conserve admitted up to %d, want at most %d", most, limit/2)
+
+		time.Sleep(time.Until(evictAt) + healsWithin)
+		c.requireConservedWhole()
 	})
 }

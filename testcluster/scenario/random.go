@@ -65,6 +65,9 @@ type generator struct {
 	leftUnnoticed bool
 	// daily is the limit of the drills' policies. drills counts the drills so far.
 	daily, drills int
+	// silent lists the killed owners that have no disk and whose hosts do not answer.
+	// pinned lists those of them that must restart at their old addresses.
+	silent, pinned []string
 }
 
 func (g *generator) emit(format string, args ...any) {

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,6 +20,17 @@ func (g *generator) act() {
 	}
 	if acts[g.random.IntN(len(acts))]() {
 		g.advanceUpTo(4)
+	}
+	g.pinSilentNodes()
+}
+
+// pinSilentNodes makes the silent nodes restart at their old addresses if faults overlap, because
+// the others may then have lost their quorum. Only a new process at the old address shows them that a
+// node has died. Otherwise they must wait for evict_after, which is longer than any scenario.
+func (g *generator) pinSilentNodes() {
+	overlap := g.cut || len(g.killed)+len(g.paused) > 1
+	if overlap {
+		g.pinned = append(g.pinned, g.silent...)
 	}
 }
 
@@ -155,6 +167,10 @@ func (g *generator) crash(name string) bool {
 	g.killed = append(g.killed, name)
 	if g.chance(30) {
 		g.emit("kill %s silent", name)
+		isOwner := strings.HasPrefix(name, "n")
+		if isOwner && !g.disks {
+			g.silent = append(g.silent, name)
+		}
 		return false
 	}
 	g.emit("kill %s", name)
@@ -166,12 +182,14 @@ func (g *generator) restart() bool {
 		return false
 	}
 	name := g.pick(g.killed)
-	if g.chance(30) {
+	if g.chance(30) && !slices.Contains(g.pinned, name) {
 		g.emit("restart %s moved", name)
 	} else {
 		g.emit("restart %s", name)
 	}
 	g.killed = without(g.killed, name)
+	g.silent = without(g.silent, name)
+	g.pinned = without(g.pinned, name)
 	g.running = append(g.running, name)
 	return true
 }
