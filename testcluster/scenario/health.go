@@ -151,7 +151,8 @@ func (h *health) update(now time.Time) error {
 		return nil
 	}
 	h.agreeBy = time.Time{}
-	h.stable = h.completeExits() && (h.stable || !h.anyMember(h.stillStarting))
+	departed := h.completeExits() && !h.anyMember(h.stillLeaving)
+	h.stable = departed && (h.stable || !h.anyMember(h.stillStarting))
 	if h.healthy || h.faulty() || now.Sub(h.changed) < settleTime || !h.connected() {
 		h.recoveredAt = time.Time{}
 		return nil
@@ -173,6 +174,13 @@ func (h *health) update(now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// stillLeaving reports whether m has no disk, has left unnoticed, and is still on some node's ring.
+// As after a kill, the nodes drop it once they find that it has exited, but not all at the same instant.
+func (h *health) stillLeaving(m *member) bool {
+	exited := m.state == stopped && m.leftUnnoticed && !h.run.cluster.Disks
+	return exited && h.anyMember(m.listedBy)
 }
 
 // stillStarting reports whether m is on some node's ring only through the entry of its previous
