@@ -124,6 +124,9 @@ type Charge struct {
 	// The charge then sees all that they have taken, which reserves the difference for them.
 	// Otherwise a debt beyond the burst means that the limit was lowered, and is capped.
 	LowPriority bool
+	// Group is for the node's own use. Together with Origin, it identifies the policy or inline
+	// limit whose room the counter takes. Zero means that the group is unknown.
+	Group uint32
 	// Escalation lengthens the cooldowns after the first. It is read-only, may be nil, and
 	// requires a Cooldown.
 	Escalation *Escalation
