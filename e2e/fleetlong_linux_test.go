@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"flag"
 	"os"
 	"path/filepath"
@@ -22,7 +23,7 @@ func TestLongFleet(t *testing.T) {
 	if *fleetSize <= smallFleet || *fleetSize > 100 {
 		t.Fatalf("set -fleet-size to a number from %d to 100", smallFleet+1)
 	}
-	binary := buildFleetService(t, *fleetCommit)
+	binary := buildService(t, "fleetservice", *fleetCommit)
 	rows := []struct {
 		name  string
 		hosts int
@@ -68,18 +69,23 @@ func TestLongFleet(t *testing.T) {
 	}
 }
 
-// buildFleetService builds the service against a commit, or the working tree if commit is empty.
-func buildFleetService(t *testing.T, commit string) string {
+// buildService builds a program under e2e against a commit, or the working tree if commit is empty.
+func buildService(t *testing.T, name, commit string) string {
 	t.Helper()
+	buildingCommit.Lock()
+	defer buildingCommit.Unlock()
+	binary := filepath.Join(buildDir, name+"-"+cmp.Or(commit, "tree"))
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
 	source := ".."
 	if commit != "" {
 		source = t.TempDir()
 		archive := filepath.Join(source, "source.tar")
 		run(t, "", "git", "-C", "..", "archive", "-o", archive, commit)
 		run(t, "", "tar", "-C", source, "-xf", archive, "--exclude", "e2e")
-		testkit.Must(t, os.CopyFS(filepath.Join(source, "e2e/fleetservice"), os.DirFS("fleetservice")))
+		testkit.Must(t, os.CopyFS(filepath.Join(source, "e2e", name), os.DirFS(name)))
 	}
-	binary := filepath.Join(t.TempDir(), "fleetservice")
-	run(t, "", "go", "-C", source, "build", "-buildvcs=false", "-o", binary, "./e2e/fleetservice")
+	run(t, "", "go", "-C", source, "build", "-buildvcs=false", "-o", binary, "./e2e/"+name)
 	return binary
 }

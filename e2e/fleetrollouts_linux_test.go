@@ -80,7 +80,7 @@ func rowRolloutByQuarters(f *podFleet) {
 }
 
 func rowUpgrade(f *podFleet) {
-	old := f.start(12, podSpec{program: buildFleetService(f.t, lastRelease)})
+	old := f.start(12, podSpec{program: buildService(f.t, "fleetservice", lastRelease)})
 	users := f.usersWhoSpent("hundred", 200, 100)
 	conserved := f.usersWhoSpent("conserve", 200, 100)
 	stop := f.lightUsers("five")
