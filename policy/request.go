@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -208,3 +209,7 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 // a durable count nevertheless. Repeat the call to remove the doubt, a check with the same ID. The node
 // takes back the charge of a check that is not repeated.
 var ErrMaybeApplied = durable.ErrMaybeApplied
+
+// ErrOverloaded matches the error of a check that an overloaded node could not start in time. Nothing was
+// charged. The check is denied, unless its failure mode is [Allow].
+var ErrOverloaded = admission.ErrOverloaded

@@ -137,7 +137,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
-		DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
+		Queue: n.startQueue(), DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}

@@ -132,6 +132,11 @@ func (b *batch) decideLocally(j *limiter.Job) {
 		return
 	}
 
+	if j.Call.Stamp != nil && tooLateToStore(j.Call, b.deadline) {
+		j.Err = r.unreachable(b.view.Self, errTooLate)
+		return
+	}
+
 	kept, err := r.local.Do(j.Call, j.Results)
 	j.Err = err
 	if err != nil || kept != nil {

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -164,6 +166,9 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	// as theirs do. Otherwise they would take every token while the others back off.
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
+		if call.Stamp != nil && tooLateToStore(call, r.localDeadline(ctx, deadline)) {
+			return r.unreachable(r.view().Self, errTooLate)
+		}
 		kept, err := r.local.Do(call, results)
 		if err == nil && kept == nil {
 			return nil
@@ -207,6 +212,14 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 		return r.share.DoFrom(call, results, nil)
 	}
 	return err
+}
+
+var errTooLate = fmt.Errorf("%w: the deadline has passed", base.ErrNotKept)
+
+// tooLateToStore reports whether a durable call is a check whose time is up. It would only be written
+// and rolled back. The transport drops forwarded calls in the same way.
+func tooLateToStore(call *limiter.Call, deadline time.Time) bool {
+	return ops.Of(call.Op).Asks && !time.Now().Before(deadline)
 }
 
 // decideLocally decides call on this node and waits until the decision is stored.

@@ -54,7 +54,9 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 		return a, d, err
 	}
 
-	e.resolveAtOwners(ctx, c, &r)
+	if e.admit(ctx, c, &r) {
+		e.resolveAtOwners(ctx, c, &r)
+	}
 	e.deductEnclosing(ctx, c, &r)
 	if err := e.prepare(c, &r); err != nil {
 		return a, d, err
@@ -77,7 +79,14 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 
 	a.Asks = c.buildAsks()
 	a.Sent = time.Now()
-	e.routeTogether(ctx, c, a.Asks)
+	if c.refusal == nil {
+		e.routeTogether(ctx, c, a.Asks)
+	} else {
+		c.refuse()
+		for i := range a.Asks {
+			a.Asks[i].Err = c.refusal
+		}
+	}
 	err = e.finish(c, &r, &d)
 
 	// The caller has gone away and will not use its slots. It may already be repeating the request under

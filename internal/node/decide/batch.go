@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -26,15 +27,48 @@ const (
 // CheckAllInto implements murmurate.Node.CheckAllInto.
 func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	outcomes := slices.Grow(old[:0], len(rs))[:len(rs)]
-	b := batchPool.Get().(*batch)
-	defer batchPool.Put(b)
+	var patience admission.Patience
 	for from := 0; from < len(rs); from += chunkSize {
 		to := min(from+chunkSize, len(rs))
 		began := e.Stopwatch()
-		b.run(ctx, e, rs[from:to], outcomes[from:to])
+		e.checkChunk(ctx, &patience, rs[from:to], outcomes[from:to])
 		e.observeBatch(ctx, began, rs[from:to], outcomes[from:to])
 	}
 	return outcomes
+}
+
+// checkChunk decides at most chunkSize requests, and fills outcomes.
+func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, rs []policy.Request, outcomes []policy.Outcome) {
+	for i := range rs {
+		outcomes[i].Err = nil
+		if rs[i].Peek {
+			e.notePeek(&rs[i])
+		}
+	}
+	b := e.newBatch(rs, outcomes)
+
+	var permit admission.Permit
+	defer permit.Release(true) // an observer may panic
+	var gaveUp error
+	demand := b.demand(e)
+	if !e.options.Queue.TryEnter(&demand, &permit) {
+		// A batch takes far more memory than its requests, so it is dropped for the wait and made again.
+		demand.Flow = b.flow()
+		b.release()
+		permit, gaveUp = e.wait(ctx, demand, patience)
+		b = e.newBatch(rs, outcomes)
+	}
+
+	if gaveUp == nil {
+		b.resolveAtOwners(ctx, e)
+	} else {
+		b.giveUp(e, gaveUp)
+	}
+	b.run(ctx, e, outcomes)
+	if permit.Held() {
+		permit.Release(b.answered())
+	}
+	b.release()
 }
 
 // batch is the state of one chunk of checks. requests, checks and the caller's outcomes share their indexes.
@@ -47,6 +81,11 @@ func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []po
 type batch struct {
 	requests [chunkSize]policy.Request // copies, because resolve may change them
 	checks   [chunkSize]check
+	// size is the number of requests, and valid holds the indexes of those whose policies were found.
+	size  int
+	valid []int
+	// deadline is set if the checks have already used some of their time.
+	deadline time.Time
 	// single holds the indexes of the checks that make one call, and jobs holds those calls.
 	single []int
 	jobs   []limiter.Job
@@ -56,13 +95,43 @@ type batch struct {
 
 var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-// run decides at most chunkSize requests, and fills outcomes. The checks that make only one call
-// are routed as one batch.
-func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
-	n := copy(b.requests[:], rs)
-	rs = b.requests[:n]
-	deadline := b.resolve(ctx, e, outcomes)
-	b.prepare(e, deadline, outcomes)
+// newBatch finds the policies and keys of the requests whose outcomes have no error yet.
+func (e *Engine) newBatch(rs []policy.Request, outcomes []policy.Outcome) *batch {
+	b := batchPool.Get().(*batch)
+	b.size = copy(b.requests[:], rs)
+	b.valid = b.valid[:0]
+	b.deadline = time.Time{}
+	for i := range outcomes {
+		r := &b.requests[i]
+		c := &b.checks[i]
+		o := &outcomes[i]
+		if o.Err != nil {
+			continue
+		}
+
+		c.action = actionOf(r)
+		c.deadline = time.Time{}
+		c.refusal = nil
+		o.Err = e.resolve(c, r)
+		if o.Err == nil {
+			b.valid = append(b.valid, i)
+		}
+	}
+	return b
+}
+
+// release drops the keys that b holds, and returns it to the pool.
+func (b *batch) release() {
+	for i := range b.size {
+		clear(b.checks[i].applied)
+	}
+	clear(b.requests[:b.size])
+	batchPool.Put(b)
+}
+
+// run decides the requests, and fills outcomes. The checks that make only one call are routed as one batch.
+func (b *batch) run(ctx context.Context, e *Engine, outcomes []policy.Outcome) {
+	b.prepare(e, outcomes)
 	if invariants.Enabled {
 		b.checkInvariants()
 	}
@@ -72,58 +141,42 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 		multiple.Go(func() { b.decideMultiple(ctx, e, outcomes) })
 	}
 	if !e.closed() {
-		e.options.Router.DoEachBy(ctx, deadline, b.jobs)
+		e.options.Router.DoEachBy(ctx, b.deadline, b.jobs)
 	}
 
 	b.fallBack(ctx, e)
 	b.allocateLimits(outcomes)
 	for _, i := range b.single {
-		outcomes[i].Err = e.finish(&b.checks[i], &rs[i], &outcomes[i].Decision)
+		outcomes[i].Err = e.finish(&b.checks[i], &b.requests[i], &outcomes[i].Decision)
 	}
 	multiple.Wait()
-
-	for i := range rs { // the pool must not keep keys
-		clear(b.checks[i].applied)
-	}
-	clear(rs)
 }
 
-// resolve finds the policies and keys of the requests. If that needs calls to owners, it
-// returns the deadline that the rest of the batch must keep, and otherwise zero.
-func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
+// resolveAtOwners takes the steps of [Engine.resolveAtOwners], each with one round of peeks for the whole batch.
+func (b *batch) resolveAtOwners(ctx context.Context, e *Engine) {
+	var dependent []int
 	var former formerKeys
-	anyAttributes := false
-	for i := range outcomes {
-		r := &b.requests[i]
-		c := &b.checks[i]
-		o := &outcomes[i]
-		if r.Peek {
-			e.notePeek(r)
-		}
-		c.action = actionOf(r)
-		o.Err = e.resolve(c, r)
-		if o.Err == nil && r.Attributes != nil {
+	for _, i := range b.valid {
+		if c := &b.checks[i]; b.requests[i].Attributes != nil && c.dependsOnCounters() {
+			dependent = append(dependent, i)
 			former.add(e, c.applied)
-			anyAttributes = true
 		}
 	}
-	if !anyAttributes {
-		return time.Time{}
-	}
-
-	// These are the steps of resolveAtOwners, each with one round of peeks for the whole batch.
 	deadline := former.use(ctx, e)
+
 	var covered coveredChecks
-	for i := range outcomes {
-		if r := &b.requests[i]; r.Attributes != nil && outcomes[i].Err == nil {
-			covered.add(e, &b.checks[i], r)
-		}
+	for _, i := range dependent {
+		covered.add(e, &b.checks[i], &b.requests[i])
 	}
-	return covered.findBans(ctx, e, deadline)
+	b.deadline = covered.findBans(ctx, e, deadline)
+
+	for _, i := range dependent {
+		e.findSubjects(&b.checks[i], &b.requests[i])
+	}
 }
 
 // prepare builds the calls of the valid requests, and finishes the checks that need none.
-func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome) {
+func (b *batch) prepare(e *Engine, outcomes []policy.Outcome) {
 	b.single = b.single[:0]
 	b.multiple = b.multiple[:0]
 	b.jobs = b.jobs[:0]
@@ -131,13 +184,16 @@ func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome
 		r := &b.requests[i]
 		c := &b.checks[i]
 		o := &outcomes[i]
-		c.deadline = deadline
+		c.deadline = b.deadline
 		if o.Err == nil {
 			o.Err = e.prepare(c, r)
 		}
 		switch {
 		case o.Err != nil:
 			o.Decision = policy.Decision{}
+		case c.refusal != nil:
+			c.refuse()
+			o.Err = e.finish(c, r, &o.Decision)
 		case len(c.counted) == 0:
 			o.Err = e.finish(c, r, &o.Decision)
 		case len(c.counted) == 1:

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -93,6 +94,10 @@ type check struct {
 	// deadline is set if the check has already used some of its time. If it is zero, the
 	// router's deadline applies.
 	deadline time.Time
+	// permit is what a single check holds of the queue, from admit until its calls have ended.
+	permit admission.Permit
+	// refusal is set if the check has given up in the queue, and must make no call.
+	refusal error
 	// id is derived from the request's ID, and is zero if it has none.
 	id limiter.CallID
 	// receipt is the unsigned receipt, or nil if the request asks for none.
@@ -127,6 +132,8 @@ func (c *check) release() {
 	c.prepaid = nil
 	c.unsampled = false
 	c.deadline = time.Time{}
+	c.refusal = nil
+	c.permit.Release(true) // in case it has ended before its calls
 	checkPool.Put(c)
 }
 
@@ -150,8 +157,11 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 	if err := e.resolve(c, r); err != nil {
 		return err
 	}
+	admitted := e.admit(ctx, c, r)
 	if r.Attributes != nil {
-		e.resolveAtOwners(ctx, c, r)
+		if admitted {
+			e.resolveAtOwners(ctx, c, r)
+		}
 		e.deductEnclosing(ctx, c, r)
 	}
 	if err := e.prepare(c, r); err != nil {
@@ -181,13 +191,29 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 	}
 	if c.op != limiter.Take && c.isLookup(r) {
 		c.applied, err = e.lookUp(c.applied[:0], r, c.byFingerprint)
-		return err
+	} else {
+		c.applied, err = e.policies().Apply(c.applied[:0], r, *e.options.Overrides.MatchOptions(c.byFingerprint))
+		if err != nil {
+			e.noteRefusal(r, err)
+		}
 	}
-	c.applied, err = e.policies().Apply(c.applied[:0], r, *e.options.Overrides.MatchOptions(c.byFingerprint))
-	if err != nil {
-		e.noteRefusal(r, err)
+	if err == nil {
+		e.findSubjects(c, r)
 	}
 	return err
+}
+
+// findSubjects gives c a part for each applied policy, with the subject of its key. It must follow every
+// change of c.applied.
+func (e *Engine) findSubjects(c *check, r *policy.Request) {
+	n := len(c.applied)
+	c.parts = slices.Grow(c.parts[:0], n)[:n]
+	for i := range c.parts {
+		p := &c.parts[i]
+		p.applied = &c.applied[i]
+		p.fingerprint = e.fingerprint(p.applied, c.byFingerprint)
+		p.subject = e.storedSubject(r, p.applied, p.fingerprint)
+	}
 }
 
 // resolveAtOwners completes c.applied with what only counters can tell: whether a former key is in
@@ -200,6 +226,7 @@ func (e *Engine) resolveAtOwners(ctx context.Context, c *check, r *policy.Reques
 	var covered coveredChecks
 	covered.add(e, c, r)
 	c.deadline = covered.findBans(ctx, e, deadline)
+	e.findSubjects(c, r)
 }
 
 // dependsOnCounters reports whether a policy of c has a former key, or only covers the request.
@@ -212,11 +239,9 @@ func (c *check) dependsOnCounters() bool {
 	return false
 }
 
-// prepare builds the parts of c, with a call for each policy that counts r. It fails, with a
+// prepare completes the parts of c, with a call for each policy that counts r. It fails, with a
 // policy.ErrInput, only if r asks for a receipt that would be too long.
 func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
-	n := len(c.applied)
-	c.parts = slices.Grow(c.parts[:0], n)[:n]
 	c.counted = c.counted[:0]
 	c.receipt = nil
 	c.id = limiter.CallID{}
@@ -224,15 +249,13 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	blocked := false
 	for i := range c.parts {
 		p := &c.parts[i]
-		a := &c.applied[i]
-		p.applied = a
+		a := p.applied
 		p.err = nil
 		p.cancelled = false
 
 		// A reset also clears what a key had used before it became blocked, exempt or unlimited.
 		p.counts = isCounted(a) || c.op == limiter.Reset
 		if p.counts {
-			p.fingerprint = e.fingerprint(a, c.byFingerprint)
 			c.counted = append(c.counted, p)
 			continue
 		}
@@ -263,7 +286,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
-		p.setCall(c, r, e.storedSubject(r, p.applied, p.fingerprint))
+		p.setCall(c, r, p.subject)
 		if p.applied.Plan.Durable() {
 			e.stampCheck(p, r, c.receipt)
 		}
@@ -281,6 +304,10 @@ func isCounted(a *policy.Applied) bool {
 
 // route fills the results of c's calls, from their owners or else from the failure modes.
 func (e *Engine) route(ctx context.Context, c *check) {
+	if c.refusal != nil {
+		c.refuse()
+		return
+	}
 	if len(c.counted) != 1 {
 		e.routeTogether(ctx, c, c.buildAsks())
 		return
@@ -355,6 +382,9 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	if invariants.Enabled {
 		c.checkInvariants()
 	}
+	if c.permit.Held() {
+		c.permit.Release(c.answered())
+	}
 
 	if len(c.parts) == 1 {
 		c.parts[0].buildDecision(d)
@@ -369,6 +399,10 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		} else if err == nil {
 			err = p.err
 		}
+	}
+
+	if c.refusal != nil && d.Source == limiter.SourceFailClosed {
+		err = c.refusal // a policy that only covers the request has no call that could say so
 	}
 
 	// Most checks have neither thresholds nor amounts, and skip this. A failed call cannot, because its

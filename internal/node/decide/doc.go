@@ -3,17 +3,18 @@
 // # One check
 //
 // Suppose that a request matches two policies, one keyed by address and one by API key.
-// [Engine.Check] takes it through four steps, which are in check.go:
+// [Engine.Check] takes it through five steps, which are in check.go:
 //
-//  1. resolve finds the two policies, with the request's key, limits and costs in each. A policy
-//     that only covers the request with a cooldown applies while the key is banned (covered.go).
-//     What enclosing middleware has already charged is deducted (nested.go).
-//  2. prepare makes a part for each policy (part.go). The part holds a [limiter.Call] with the
+//  1. resolve finds the two policies, with the request's key, limits and costs in each.
+//  2. admit waits in the node's queue if too many checks are in flight (admit.go). After that, owners
+//     say whether a policy that only covers the request has banned the key (covered.go), and what
+//     enclosing middleware has already charged is deducted (nested.go).
+//  3. prepare makes a part for each policy (part.go). The part holds a [limiter.Call] with the
 //     key's fingerprint, the limits and the costs. A durable call also gets a stamp (stamp.go).
-//  3. route gives the calls to the router, which has their owners charge both or neither. If an
+//  4. route gives the calls to the router, which has their owners charge both or neither. If an
 //     owner does not answer, that policy's failure mode allows, denies or uses this node's share
 //     of the limit (failure.go).
-//  4. finish combines the results into one decision. It publishes an event for each threshold that
+//  5. finish combines the results into one decision. It publishes an event for each threshold that
 //     was crossed (thresholds.go), signs the receipt if one was requested (receipts.go), and
 //     notifies the observer (observe.go).
 //

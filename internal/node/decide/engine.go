@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
@@ -40,6 +41,8 @@ type Options struct {
 	View func() *base.View
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
 	Clock *base.Clock
+	// Queue is where checks wait before they start.
+	Queue *admission.Queue
 	// Router sends calls to their owners, and Share decides those that get no answer.
 	Router *route.Router
 	Share  *fallback.Share

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
@@ -17,6 +18,12 @@ import (
 
 // failClosedRetry is the RetryAfter of a denial that was not counted.
 const failClosedRetry = time.Second
+
+// The results of a limit that has not counted a call.
+var (
+	failedOpen   = limiter.Result{Allowed: true, Source: limiter.SourceFailOpen}
+	failedClosed = limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry}
+)
 
 // failureMode returns what decides r if the owner does not; see also durableDefault.
 func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
@@ -88,11 +95,11 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	}
 
 	if mode == policy.Allow {
-		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
+		p.setResults(failedOpen)
 		return
 	}
 
-	p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
+	p.setResults(failedClosed)
 	if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
 		// A denied caller gets no receipt, and so cannot settle an estimate that the owner has charged.
 		p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
@@ -138,7 +145,7 @@ func NotCharged(err error) bool {
 		return false // err may also hold the refusal of a later attempt
 	}
 	for _, certain := range []error{
-		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed,
+		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed, admission.ErrOverloaded,
 		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer, transport.ErrNotSent,
 	} {
 		if errors.Is(err, certain) {

@@ -36,6 +36,7 @@ func (e *Engine) deductEnclosing(ctx context.Context, c *check, r *policy.Reques
 		}
 	}
 	clear(all[len(c.applied):]) // the pool must not keep keys
+	e.findSubjects(c, r)
 }
 
 // deduct reduces a to what is still due, and reports whether it needs a call.

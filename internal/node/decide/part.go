@@ -20,6 +20,9 @@ import (
 //   - shared is nil, except while the failure mode decides the call.
 type part struct {
 	applied *policy.Applied
+	// fingerprint is the subject that operators see. The counters are stored under subject, which may be
+	// derived from it. findSubjects sets both.
+	fingerprint, subject limiter.Subject
 	// err is why the owner did not decide the call. The results are then the failure mode's.
 	err error
 	// cancelled is set if the caller had gone away when the call failed.
@@ -32,12 +35,10 @@ type part struct {
 	// Such a part makes no call, and the fields below are not valid, except the results of a ban.
 	counts bool
 
-	// fingerprint is the subject that operators see. That of call may be derived from it.
-	fingerprint limiter.Subject
-	call        limiter.Call
-	results     []limiter.Result
-	mode        policy.Unreachable
-	stamp       durable.Stamp // the memory of call.Stamp
+	call    limiter.Call
+	results []limiter.Result
+	mode    policy.Unreachable
+	stamp   durable.Stamp // the memory of call.Stamp
 }
 
 // newPart returns a part that runs op on the counters of subject, outside any check.
@@ -95,6 +96,9 @@ func (p *part) buildDecision(d *policy.Decision) {
 	if !p.counts {
 		if a.CooldownOnly {
 			a.Plan.DecideInto(d, a.Cost, p.results)
+			if d.Source == limiter.SourceFailClosed {
+				d.OnUnreachable = policy.Deny // see refuseCovered
+			}
 		} else {
 			*d, _ = a.Uncounted()
 		}

@@ -94,6 +94,7 @@ func (e *Engine) peekEach(ctx context.Context, applied []policy.Applied) ([]poli
 	InParallel(len(applied), func(i int) {
 		r := &policy.Request{Peek: true}
 		c := &check{action: action{op: limiter.Peek, byFingerprint: true}, deadline: deadline, applied: applied[i : i+1]}
+		e.findSubjects(c, r)
 		_ = e.prepare(c, r) // r asks for no receipt
 		e.route(ctx, c)
 		errs[i] = e.finish(c, r, &decisions[i])

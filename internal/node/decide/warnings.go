@@ -37,6 +37,14 @@ func (w *warnings) ownerFailed(owner string, err error) {
 	}
 }
 
+// overloaded logs that checks have given up in the queue.
+func (w *warnings) overloaded() {
+	const message = "overloaded: checks that have waited too long are refused; give the nodes more CPU, or add nodes"
+	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
+		w.log.Warn(message, "more_since_last_line", skipped)
+	}
+}
+
 // slowOwner logs that an owner keeps answering after the deadline.
 func (w *warnings) slowOwner(owner string) {
 	const message = "forwarded checks take longer than cluster.deadline allows; give the owner more CPU, or fix the network"

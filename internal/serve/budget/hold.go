@@ -56,13 +56,9 @@ func (h *Hold) Grow(n int) bool {
 	return h.state != evicted && (n <= 0 || p.shed(h))
 }
 
-// Await notes that the owner waits for its client, so the hold may be evicted. Like Queue and
+// Await notes that the owner waits for its client, so the hold may be evicted. Like
 // Run, it reports false if that has happened.
 func (h *Hold) Await() bool { return h.enter(awaiting) }
-
-// Queue notes that the request is complete and waits for its turn. An eviction does not interrupt
-// that wait, but makes Run fail.
-func (h *Hold) Queue() bool { return h.enter(queued) }
 
 // Run protects the hold from eviction. The owner must not wait for its client until Await.
 func (h *Hold) Run() bool { return h.enter(running) }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/base/resources"
@@ -32,11 +31,10 @@ type front struct {
 	conns     *connlimit.Limiter // of HTTP
 	budget    *budget.Budget     // of HTTP and the services
 	// callers are the tokens of which a check needs one. It is nil if checks need none.
-	callers  atomic.Pointer[token.List]
-	running  sync.WaitGroup
-	failed   chan error // delivers the first listener that broke
-	log      *slog.Logger
-	deadline time.Duration // cluster.deadline; 0 if it is not set
+	callers atomic.Pointer[token.List]
+	running sync.WaitGroup
+	failed  chan error // delivers the first listener that broke
+	log     *slog.Logger
 }
 
 // newFront divides the file descriptors for clients among HTTP and that many services.
@@ -53,7 +51,7 @@ func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 	standard := httpapi.NewServer(nil, f.log)
 	standard.Handler = h // as it is, because fastserve can keep HTTP/1.0 connections open safely
 	server := fastserve.New(l, fastserve.Options{
-		HTTP: standard, TLS: config, Limiter: f.conns, Budget: f.budget, Deadline: f.deadline, Hot: isHot, Admit: f.hasToken,
+		HTTP: standard, TLS: config, Limiter: f.conns, Budget: f.budget, Hot: isHot, Admit: f.hasToken,
 	})
 	f.run(l, server.Serve, func(ctx context.Context) error {
 		if err := server.Shutdown(ctx); err != nil {

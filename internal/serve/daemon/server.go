@@ -130,7 +130,6 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 		return nil, err
 	}
 	s.front = newFront(s.log, len(s.services))
-	s.front.deadline = s.cfg.Cluster.Deadline
 	if err := s.open(ctx, cfg); err != nil {
 		s.abortListeners()
 		s.jwt.Close()

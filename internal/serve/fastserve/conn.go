@@ -46,7 +46,7 @@ type conn struct {
 	request  request
 	response response
 	ctx      watchContext
-	resume   chan struct{} // signals that net/http is done with the connection, or that its turn has come
+	resume   chan struct{} // signals that net/http is done with the connection
 
 	renewAt   time.Time // when to renew the idle and write deadlines; zero if others are set
 	afterPost bool      // the last request was a POST
@@ -168,10 +168,9 @@ func (c *conn) awaitBody(size int, start time.Time) bool {
 // serveFast calls the handler for the parsed request, which is the first size bytes of the input.
 func (c *conn) serveFast(body []byte, size int) bool {
 	counted := c.in.borrowed != nil || c.memory.parsed > 0
-	if !c.awaitTurn(size, counted) {
+	if counted && !c.memory.request.Run() {
 		return c.refuse(outOfMemory)
 	}
-	defer c.server.turns.done(size)
 	r := &c.request
 	w := &c.response
 	r.setBody(body)
@@ -184,20 +183,6 @@ func (c *conn) serveFast(body []byte, size int) bool {
 		c.memory.endRequest()
 	}
 	return w.finish(time.Now(), c.server.closing.Load())
-}
-
-// awaitTurn reports whether the request may be served. One that the budget counts can be evicted
-// while it waits.
-func (c *conn) awaitTurn(size int, counted bool) bool {
-	if counted && !c.memory.request.Queue() {
-		return false
-	}
-	c.server.turns.wait(size, c.resume)
-	if counted && !c.memory.request.Run() {
-		c.server.turns.done(size)
-		return false
-	}
-	return true
 }
 
 func (c *conn) callHandler() {

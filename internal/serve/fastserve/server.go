@@ -29,9 +29,6 @@ type Options struct {
 	// Budget bounds the memory of connections, heads, and bodies on the fast path. Other bodies
 	// are up to the handler; see [budget.Budget.Handler].
 	Budget *budget.Budget
-	// Deadline is how long a handler may wait for a peer. The shorter it is, the fewer hot
-	// requests are served at once. 0 serves as many as 50 ms does, which is the minimum.
-	Deadline time.Duration
 	// Hot reports whether a request for path may take the fast path. bodyPending means
 	// that the fast path would wait for the rest of the body before it calls the handler.
 	Hot func(path string, bodyPending bool) bool
@@ -45,7 +42,6 @@ type Server struct {
 	opts     Options
 	listener net.Listener
 	loans    *loanListener
-	turns    *turns
 	lockstep sched.Lockstep
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -60,7 +56,7 @@ type Server struct {
 func New(l net.Listener, o Options) *Server {
 	o.Budget = budget.OrDefault(o.Budget)
 	s := &Server{
-		opts: o, listener: l, turns: newTurns(o.Deadline), conns: make(map[*conn]struct{}), drained: make(chan struct{}),
+		opts: o, listener: l, conns: make(map[*conn]struct{}), drained: make(chan struct{}),
 		loans: &loanListener{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))
@@ -163,7 +159,6 @@ func (s *Server) stop(end func(*conn)) {
 		close(s.drained)
 	}
 	_ = s.listener.Close() // Serve may have closed it
-	s.turns.close()
 	for c := range s.conns {
 		end(c)
 	}

@@ -1,0 +1,123 @@
+package admission
+
+import (
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// workPerTurn is how many requests each processor serves in a turn: about 2 ms of work.
+	workPerTurn = 64
+	// workPerSample is how many requests there are for each one that looks at the backlog.
+	workPerSample = 32
+	// probeInterval is the least time between two probes.
+	probeInterval = 10 * time.Millisecond
+	// The process is backlogged if a probe has waited for maxLag, and behind the work of maxLagTurns turns.
+	// Time alone would take a throttled container with little traffic for an overloaded one.
+	maxLag      = 20 * time.Millisecond
+	maxLagTurns = 4
+)
+
+// turns keeps clients from starving the rest of the process.
+//
+// The runtime serves ready sockets in order, so a message from a peer waits behind a request from each
+// busy client. With enough clients, forwarded checks would miss their deadline, and then the node would
+// lose its ownership lease. A window does not prevent that, because a check of a local key never blocks.
+//
+// A probe measures how long a ready socket waits. If that is too long, checks start in turns of bounded
+// size. Between two turns, the runtime runs all goroutines whose sockets are ready, and those of clients
+// only join the queue. Turns end when nobody waits.
+//
+// Invariant: waiting is empty unless backlogged is set, and that is set only while polling is.
+type turns struct {
+	size int    // the work of one turn
+	poll func() // see Options.Poll
+
+	backlogged atomic.Bool // changes only under mu
+	_          [64]byte    // every check reads backlogged, so keep the fields that change off its cache line
+
+	mu        sync.Mutex
+	polling   bool // run is active
+	probedAt  time.Time
+	overtaken int // an estimate of the work that has started since probedAt
+	waiting   fairQueue
+}
+
+// tryEnter reports whether work may start without a turn.
+func (t *turns) tryEnter(work int) bool {
+	if t.backlogged.Load() {
+		return false
+	}
+	// A shared count of requests would make the processors contend for it.
+	if int(rand.Uint32()%workPerSample) < work { //nolint:gosec // it is no secret
+		t.sample(max(work, workPerSample))
+	}
+	return true
+}
+
+// sample starts a probe, or sees whether the current one is overdue. work is what the sample stands for.
+func (t *turns) sample(work int) {
+	if !t.mu.TryLock() {
+		return // another sample is doing the same
+	}
+	defer t.mu.Unlock()
+
+	age := time.Since(t.probedAt)
+	switch {
+	case t.polling:
+		t.overtaken += work
+		if age >= maxLag && t.overtaken >= maxLagTurns*t.size {
+			t.backlogged.Store(true)
+		}
+	case age >= probeInterval:
+		t.polling = true
+		t.probedAt = time.Now()
+		t.overtaken = 0
+		go t.run()
+	}
+}
+
+// run makes one probe, and then starts turns for as long as checks wait.
+func (t *turns) run() {
+	t.poll()
+	for t.startTurn() {
+		t.poll()
+	}
+}
+
+// startTurn lets the next checks start, and reports whether any are left for another turn.
+func (t *turns) startTurn() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for left := t.size; left > 0 && !t.waiting.empty(); {
+		w := t.waiting.popOldest()
+		left -= w.demand.work()
+		w.wake()
+	}
+
+	if t.waiting.empty() {
+		t.backlogged.Store(false)
+		t.polling = false
+	}
+	return t.polling
+}
+
+// join queues w, and reports whether that was necessary.
+func (t *turns) join(w *waiter) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.backlogged.Load() {
+		return false
+	}
+	t.waiting.push(w)
+	return true
+}
+
+// withdraw takes w out of the queue. It reports false if w has just been woken.
+func (t *turns) withdraw(w *waiter) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.waiting.remove(w)
+}

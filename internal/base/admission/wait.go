@@ -1,0 +1,159 @@
+package admission
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"time"
+)
+
+// MaxWait is the longest wait of a request. A refusal takes nearly as much work as a check, so a much
+// shorter wait would leave a node with many connections busy refusing.
+const MaxWait = 2 * time.Second
+
+// ErrOverloaded means that a check has given up in the queue.
+var ErrOverloaded = errors.New("the node is overloaded: retry later, or give the cluster more CPU; nothing was charged")
+
+// ErrSilent means that a check has waited in the queue until its deadline, for nodes that have answered
+// nothing in that time. It should be treated as if it had been sent, and had got no answer either.
+var ErrSilent = errors.New("the owner has answered no check in time")
+
+// CallerTimeout is a context key. Its value, a time.Duration, says after how long a remote caller stops
+// waiting. Unlike the context's deadline, it shortens only the wait in the queue.
+type CallerTimeout struct{}
+
+// Patience is how long one request may wait, in all of its calls of [Queue.Wait] together. The zero value
+// allows MaxWait, but at most half of the caller's time, so that the check still has time to run.
+type Patience struct {
+	// Deadline, if it is not zero, replaces that of the context.
+	Deadline time.Time
+
+	spent time.Duration
+}
+
+// limits returns until when the request waits for a busy node, and until when for a silent owner.
+func (p *Patience) limits(ctx context.Context, now time.Time, deadline time.Duration) (busy, silent time.Time) {
+	forBusy := MaxWait
+	forSilent := deadline
+	if timeout, known := ctx.Value(CallerTimeout{}).(time.Duration); known {
+		forBusy = min(forBusy, timeout/2)
+		forSilent = min(forSilent, timeout)
+	}
+	forBusy -= p.spent
+
+	end := p.Deadline
+	if end.IsZero() {
+		end, _ = ctx.Deadline()
+	}
+	if !end.IsZero() {
+		forBusy = min(forBusy, end.Sub(now)/2)
+		forSilent = min(forSilent, end.Sub(now))
+	}
+	return now.Add(forBusy), now.Add(forSilent)
+}
+
+// waiter is a Demand in the queue.
+type waiter struct {
+	demand Demand
+	woken  chan struct{}
+	// busyUntil and silentUntil are the results of Patience.limits.
+	busyUntil, silentUntil time.Time
+
+	// The lock of the turns or the window where it waits guards the rest.
+	place  *list.Element // in its line, or nil
+	joined time.Time     // when it began to wait in its lane
+	permit Permit
+}
+
+func (w *waiter) wake() { w.woken <- struct{}{} }
+
+// sleep reports whether w is woken before the given time, and before ctx ends.
+func (w *waiter) sleep(ctx context.Context, until time.Time) bool {
+	timer := time.NewTimer(time.Until(until))
+	defer timer.Stop()
+	select {
+	case <-w.woken:
+		return true
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// Wait returns when the checks of d may start. The error is [ErrOverloaded], [ErrSilent] or
+// context.Canceled, and comes with a zero permit.
+func (q *Queue) Wait(ctx context.Context, d Demand, patience *Patience) (Permit, error) {
+	began := time.Now()
+	w := &waiter{demand: d, woken: make(chan struct{}, 1)}
+	w.busyUntil, w.silentUntil = patience.limits(ctx, began, q.options.Deadline)
+
+	err := q.wait(ctx, w)
+	patience.spent += time.Since(began)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return Permit{}, context.Canceled
+	}
+	if errors.Is(err, ErrOverloaded) {
+		q.refused.Add(uint64(d.Checks))
+	}
+	return w.permit, err
+}
+
+func (q *Queue) wait(ctx context.Context, w *waiter) error {
+	if !q.reserve(&w.demand) {
+		return ErrOverloaded
+	}
+	defer q.unreserve(&w.demand)
+
+	if !w.awaitTurn(ctx, &q.turns) {
+		return ErrOverloaded
+	}
+	if w.demand.calls == 0 {
+		return nil
+	}
+	return w.awaitRoom(ctx, q.windowFor(&w.demand))
+}
+
+// awaitTurn reports whether w has got a turn, or needs none.
+func (w *waiter) awaitTurn(ctx context.Context, t *turns) bool {
+	if !t.join(w) {
+		return true
+	}
+	if w.sleep(ctx, w.busyUntil) {
+		return true
+	}
+	if t.withdraw(w) {
+		return false
+	}
+	<-w.woken // the turn came just as w gave up, and awaitRoom needs an empty channel
+	return true
+}
+
+// awaitRoom sets w.permit, or returns why it could not.
+func (w *waiter) awaitRoom(ctx context.Context, n *window) error {
+	if !n.join(w) {
+		return nil
+	}
+
+	// Which limit applies shows only later, so look again at the earlier one.
+	until := w.busyUntil
+	if w.silentUntil.Before(until) {
+		until = w.silentUntil
+	}
+	for !w.sleep(ctx, until) {
+		err := ErrOverloaded
+		until = w.busyUntil
+		if n.isSilent(w) {
+			err = ErrSilent
+			until = w.silentUntil
+		}
+		if ctx.Err() == nil && time.Now().Before(until) {
+			continue
+		}
+
+		if n.withdraw(w) {
+			return err
+		}
+		break // the permit came just as w gave up
+	}
+	return nil
+}
