@@ -118,7 +118,7 @@ func freeCharge(c *limiter.Charge) limiter.Charge {
 	}
 	l.Soft = true
 	clear(l.NotifyAt[:])
-	return limiter.Charge{Limit: &l, Tag: c.Tag, Origin: c.Origin}
+	return limiter.Charge{Limit: &l, Tag: c.Tag, Origin: c.Origin, Group: c.Group}
 }
 
 // setCosts gives each limit of a its own cost, if the request or the policy has

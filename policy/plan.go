@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -38,6 +39,7 @@ func NewPlan(p *Policy) *Plan {
 	own.Limits = append(memory.limit[:0], p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
 	escalation := own.Cooldown.escalation()
+	group := room.Group(own.Name)
 	for i := range own.Limits {
 		l := &own.Limits[i]
 		name := own.Name
@@ -58,7 +60,7 @@ func NewPlan(p *Policy) *Plan {
 			cost = 0
 		}
 		plan.charge = append(plan.charge, limiter.Charge{
-			Limit: l, Tag: l.Tag(), Cost: cost,
+			Limit: l, Tag: l.Tag(), Cost: cost, Group: group,
 			Cooldown: own.Cooldown.For, Extend: own.Cooldown.Extend, Escalation: escalation,
 		})
 	}

@@ -40,6 +40,10 @@ const (
 	originBits  = 3 << originShift
 )
 
+// groupBytes is the size of the group that all charges of a call share. If it is known, it is the
+// call's last field. The purpose byte has no bit left to announce it, so the call's length does.
+const groupBytes = 4
+
 // encodeCall appends call to buf in the given protocol version. It omits the optional fields
 // that the version lacks.
 func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
@@ -69,11 +73,13 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 			purpose |= flagLowPriority
 		}
 	}
+	group := call.Charges[0].Group
+	hasGroup := protocol >= protocolV11 && group != 0
 	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
-	} else if purpose != 0 {
+	} else if purpose != 0 || hasGroup {
 		b = append(b, purpose)
 	}
 	if lowPriority != 0 {
@@ -90,6 +96,9 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 		if err != nil {
 			return buf, err
 		}
+	}
+	if hasGroup {
+		b = binary.LittleEndian.AppendUint32(b, group)
 	}
 	return append(buf, b...), nil // b is already in place if buf had room
 }
@@ -253,7 +262,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	return s.decodePurpose(&d)
 }
 
-// decodePurpose reads the optional end of a call: its purpose, origin, ID, priorities and trailer. It
+// decodePurpose reads the optional end of a call: its purpose, origin, ID, priorities, trailer and group. It
 // reports whether they are valid and nothing follows them.
 func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 	call := &s.call
@@ -291,7 +300,24 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 	if call.Op == limiter.Adjust && !decodeAdjustment(d, call) {
 		return false
 	}
-	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()
+	var group uint32
+	if len(d.Rest) == groupBytes {
+		group = binary.LittleEndian.Uint32(d.Take(groupBytes))
+		s.setGroup(group)
+	}
+	needed := purpose != 0 || group != 0
+	return needed && call.Purpose <= limiter.ForReconcile && d.Done()
+}
+
+// setGroup puts all charges of s.call into a group.
+func (s *callBuffer) setGroup(group uint32) {
+	if s.call.Op == limiter.Update || s.call.Op == limiter.Execute { // their charges are shared
+		countercall.SetGroup(&s.call, group, s.charges[:0])
+		return
+	}
+	for i := range s.call.Charges {
+		s.call.Charges[i].Group = group
+	}
 }
 
 // appendEntry appends one call to a frameCalls. left must be at least a microsecond.

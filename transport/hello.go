@@ -23,10 +23,12 @@ const (
 	// protocolV9 added Execute. It is the version of release 0.3.
 	protocolV9 = 9
 	// protocolV10 added what featureOfV10 lists, Unpooled, Recheck, Tentative, FinalUpTo, Stamp,
-	// CodeInDoubt, the database of an Update and the Control of an Execute.
+	// CodeInDoubt, the database of an Update and the Control of an Execute. It is the version of release 0.4.
 	protocolV10 = 10
+	// protocolV11 added the Group of a call's charges.
+	protocolV11 = 11
 
-	maxProtocol = protocolV10
+	maxProtocol = protocolV11
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -383,5 +385,29 @@ func TestNumbersOnTheWire(t *testing.T) {
 	}
 	if n := binary.LittleEndian.Uint32(encodeHello(newHello(node("n"), ""))[5:]); n != magic {
 		t.Errorf("a hello begins with %x", n)
+	}
+}
+
+func TestGroupReachesOnlyPeersThatKnowIt(t *testing.T) {
+	t.Parallel()
+	const group = 0xfeed0001
+	update := countercall.New(limiter.OriginEnvoy, limiter.Subject{Lo: 1}, []counter.Op{{Kind: counter.Get}})
+	var space callBuffer
+	for _, sent := range append(sampleConserving(t), &update) {
+		countercall.SetGroup(sent, group, nil)
+		for protocol, want := range map[uint8]uint32{protocolV10: 0, protocolV11: group} {
+			body, err := encodeCall(nil, sent, protocol)
+			if err != nil || !space.decode(body, new(zoneCache)) {
+				t.Fatalf("protocol %d cannot carry %+v: %v", protocol, sent, err)
+			}
+			for _, c := range space.call.Charges {
+				if c.Group != want {
+					t.Errorf("protocol %d, op %v: group %#x, want %#x", protocol, sent.Op, c.Group, want)
+				}
+			}
+		}
+	}
+	if shared := countercall.New(limiter.OriginEnvoy, update.Subject, update.Counter); shared.Charges[0].Group != 0 {
+		t.Error("the charges that all updates share have changed")
 	}
 }

@@ -6,6 +6,8 @@ type Counter struct {
 	Used, End int64
 	// Reports records the thresholds that the period has crossed, in the table's encoding.
 	Reports int64
+	// Group is the counter's limiter.Charge.Group. It is set only for Table.Pin, which has no charge.
+	Group uint32
 }
 
 // Attempt is what the ledger knows about earlier attempts of a check.
@@ -27,4 +29,6 @@ type Change struct {
 	// Units is what a settlement or a refund adds to the counter; it may be negative. For a check,
 	// the table sets it to what it has charged.
 	Units int64
+	// HasRoom says that the table must not refuse the counter for lack of room.
+	HasRoom bool
 }

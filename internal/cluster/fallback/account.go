@@ -19,8 +19,24 @@ type account struct {
 	counter *counter.Local
 	// conserve is set if the key has spent a share of a conserved limit.
 	conserve bool
-	// origin is the Origin of the key's counters.
+	group    group
+}
+
+// group identifies the policy or limit whose room a key's counters take.
+type group struct {
 	origin limiter.Origin
+	id     uint32
+}
+
+func groupOf(call *limiter.Call) group {
+	return group{call.Charges[0].Origin, call.Charges[0].Group}
+}
+
+// update returns the call that runs op on a plain counter of g.
+func (g group) update(subject limiter.Subject, op counter.Op) limiter.Call {
+	call := countercall.New(g.origin, subject, []counter.Op{op})
+	countercall.SetGroup(&call, g.id, nil)
+	return call
 }
 
 // entry is usage that the owner must be able to recognize, by its receipt, lease or ID.
@@ -169,7 +185,7 @@ func (a *account) calls(subject limiter.Subject, now limiter.Instant) []*usageCa
 			return nil
 		}
 		u := &usageCall{
-			Call:      countercall.New(a.origin, subject, []counter.Op{op}),
+			Call:      a.group.update(subject, op),
 			taken:     now,
 			lifetimes: []time.Duration{resendFor},
 		}
@@ -179,7 +195,7 @@ func (a *account) calls(subject limiter.Subject, now limiter.Instant) []*usageCa
 
 	var refunds, others []*usageCall
 	for _, e := range append(a.totals(now.Wall), a.entries...) {
-		u := e.call(subject, now, a.conserve, a.origin)
+		u := e.call(subject, now, a.conserve, a.group)
 		switch {
 		case len(u.Charges) == 0: // all of it has expired
 		case e.op == limiter.Refund:
@@ -225,7 +241,7 @@ func addToSums(sums []amount, b amount) []amount {
 }
 
 // call returns the call for what is left of e at now.
-func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool, origin limiter.Origin) *usageCall {
+func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool, g group) *usageCall {
 	u := &usageCall{taken: now}
 	u.Call = limiter.Call{
 		Op:       e.op,
@@ -255,7 +271,7 @@ func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool
 		}
 
 		if life > 0 {
-			charge := limiter.Charge{Limit: b.limit, Tag: b.tag, Cost: e.charged + units, Origin: origin}
+			charge := limiter.Charge{Limit: b.limit, Tag: b.tag, Cost: e.charged + units, Origin: g.origin, Group: g.id}
 			u.Charges = append(u.Charges, charge)
 			u.lifetimes = append(u.lifetimes, life)
 		}

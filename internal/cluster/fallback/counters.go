@@ -47,7 +47,7 @@ func (s *Share) undoUpdate(call *limiter.Call, asked limiter.Instant) {
 func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, now int64)) {
 	subject := call.Subject
 	s.pending.edit(subject, func(a *account, now limiter.Instant) {
-		a.origin = call.Charges[0].Origin
+		a.group = groupOf(call)
 		if a.counter != nil {
 			edit(a.counter, now.Wall)
 			return
@@ -58,15 +58,18 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 		switch {
 		case !local.Changed(): // a read leaves nothing to reconcile
 		case s.pending.size >= maxPending: // the owner never hears of it
-			s.storeCopy(now, a.origin, subject, local.Get(now.Wall))
+			s.storeCopy(now, a.group, subject, local.Get(now.Wall))
 		default:
 			a.counter = &local
 		}
 	})
 }
 
-// learnCounter updates this node's copy of a plain counter from an owner's or replica's answer.
-func (s *Share) learnCounter(subject limiter.Subject, theirs counter.Result) {
+// learnCounter updates this node's copy of a plain counter from an owner's or replica's answer,
+// which is the Result of the call's first operation.
+func (s *Share) learnCounter(call *limiter.Call) {
+	subject := call.Subject
+	theirs := call.Counter[0].Result
 	if theirs.NeedsProgram {
 		s.noteValue(subject)
 		return
@@ -85,7 +88,7 @@ func (s *Share) learnCounter(subject limiter.Subject, theirs counter.Result) {
 		local.Refresh(theirs, now.Wall)
 		theirs = local.Get(now.Wall)
 	}
-	s.storeCopy(now, limiter.OriginRedis, subject, theirs) // a copy keeps a higher origin
+	s.storeCopy(now, groupOf(call), subject, theirs) // a copy keeps a higher origin
 }
 
 // loadCopyLocked returns the copy of a counter that the share's table has. It needs s.pending.mu.
@@ -99,13 +102,13 @@ func (s *Share) loadCopyLocked(now limiter.Instant, subject limiter.Subject) cou
 
 // storeCopy keeps a counter's value. One without an expiry is kept only briefly, because the
 // owner's may get one at any moment.
-func (s *Share) storeCopy(now limiter.Instant, o limiter.Origin, subject limiter.Subject, c counter.Result) {
+func (s *Share) storeCopy(now limiter.Instant, g group, subject limiter.Subject, c counter.Result) {
 	op := counter.Op{Kind: counter.Set, Value: c.Value, Expiry: counter.Expiry{When: counter.After, Millis: c.TTL}}
 	if c.TTL == counter.NoExpiry {
 		op.Expiry = counter.Expiry{When: counter.Never}
 		op.MaxLife = estimateTTL.Milliseconds()
 	}
-	call := countercall.New(o, subject, []counter.Op{op})
+	call := g.update(subject, op)
 	_ = s.table.Do(now, &call, make([]limiter.Result, 1)) // without room, counting starts from 0
 }
 

@@ -26,7 +26,7 @@ func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
 func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if call.Op == limiter.Update {
 		if left != nil {
-			s.learnCounter(call.Subject, call.Counter[0].Result)
+			s.learnCounter(call)
 		}
 		s.update(call, results, false)
 		return nil

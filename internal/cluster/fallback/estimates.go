@@ -33,7 +33,7 @@ type estimate struct {
 // Update or Execute is in the call itself.
 func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	if call.Op == limiter.Update {
-		s.learnCounter(call.Subject, call.Counter[0].Result)
+		s.learnCounter(call)
 		return
 	}
 	if call.Op == limiter.Execute {

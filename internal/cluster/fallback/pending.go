@@ -168,7 +168,7 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 	now := s.clock.Now()
 	if a.counter != nil {
 		// If the owner is late again, the next call counts on from this value.
-		s.storeCopy(now, a.origin, subject, a.counter.Get(now.Wall))
+		s.storeCopy(now, a.group, subject, a.counter.Get(now.Wall))
 	}
 
 	calls := a.calls(subject, now)

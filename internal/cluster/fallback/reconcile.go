@@ -150,7 +150,7 @@ func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall
 	for i, u := range calls {
 		err := jobs[i].Err
 		if u.Op == limiter.Update && err == nil {
-			s.learnCounter(u.Subject, u.Counter[0].Result)
+			s.learnCounter(&u.Call)
 		}
 		if err == nil || u.isDroppedAfter(err) {
 			s.pending.done(u)

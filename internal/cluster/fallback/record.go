@@ -25,7 +25,7 @@ func (l *pendingUsage) record(call *limiter.Call, results []limiter.Result, with
 
 // chargeLocked adds the units of an admitted call or a settlement to a.
 func (l *pendingUsage) chargeLocked(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
-	a.origin = call.Charges[0].Origin
+	a.group = groupOf(call)
 	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
 	if call.Op == limiter.Settle {
 		e.op = limiter.Settle
@@ -77,7 +77,7 @@ func (l *pendingUsage) chargeLocked(a *account, call *limiter.Call, now limiter.
 // pauseLocked adds a pause to a, or lengthens the one that it has.
 func (l *pendingUsage) pauseLocked(a *account, call *limiter.Call, now limiter.Instant) {
 	b := l.amountOfLocked(&call.Charges[0], 0, now.Wall)
-	a.origin = call.Charges[0].Origin
+	a.group = groupOf(call)
 	b.ends = now.Wall + int64(call.TTL)
 	e := entry{op: limiter.Pause, amounts: []amount{b}}
 
@@ -122,7 +122,8 @@ func (l *pendingUsage) recordSlots(call *limiter.Call) {
 		if len(e.amounts) > 0 {
 			a.entries = append(a.entries, e)
 			a.conserve = a.conserve || call.Conserve
-			a.origin = max(a.origin, call.Charges[0].Origin) // a renewal has none
+			a.group.id = call.Charges[0].Group
+			a.group.origin = max(a.group.origin, call.Charges[0].Origin) // a renewal has none
 		}
 	})
 }
@@ -158,6 +159,7 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 
 	l := s.pending
 	l.edit(call.Subject, func(a *account, _ limiter.Instant) {
+		a.group = groupOf(call)
 		e := entry{op: limiter.Refund, id: call.ID, lease: call.Lease}
 		for i := range call.Charges {
 			c := &call.Charges[i]

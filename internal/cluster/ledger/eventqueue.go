@@ -87,7 +87,7 @@ func (d *draft) hasRoomForEvents() bool {
 func (d *draft) reportReconciled(c *limiter.Charge) limiter.Result {
 	call := limiter.Call{
 		Op: limiter.Settle, Subject: d.call.Subject, Receipt: limiter.ReceiptID{Lo: 1},
-		Charges: []limiter.Charge{{Limit: c.Limit, Tag: c.Tag, Origin: c.Origin}},
+		Charges: []limiter.Charge{{Limit: c.Limit, Tag: c.Tag, Origin: c.Origin, Group: c.Group}},
 	}
 	key := c.ID(call.Subject)
 	results := make([]limiter.Result, 1)

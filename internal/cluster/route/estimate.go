@@ -40,7 +40,9 @@ func (r *Router) sharable(call *limiter.Call) bool {
 // peekOf returns the call that reads a replica's copy of call's counters.
 func peekOf(call *limiter.Call) *limiter.Call {
 	if call.Op == limiter.Update {
-		return countercall.Get(call.Subject, limiter.ForEstimate)
+		get := countercall.Get(call.Subject, limiter.ForEstimate)
+		get.Charges = call.Charges[:1] // the share keeps the answer in the room of their group
+		return get
 	}
 	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
 	if call.Op == limiter.Execute {

@@ -32,6 +32,21 @@ func New(o limiter.Origin, subject limiter.Subject, ops []counter.Op) limiter.Ca
 	return limiter.Call{Op: limiter.Update, Subject: subject, Counter: ops, Charges: placeholders[max(o, limiter.OriginRedis)][:n:n]}
 }
 
+// SetGroup puts the counter of a call from [New] into a group. The call then needs charges of its
+// own, which SetGroup appends to buf. It returns the extended buf.
+func SetGroup(call *limiter.Call, group uint32, buf []limiter.Charge) []limiter.Charge {
+	if group == 0 {
+		return buf
+	}
+	from := len(buf)
+	for _, c := range call.Charges {
+		c.Group = group
+		buf = append(buf, c)
+	}
+	call.Charges = slices.Clip(buf[from:])
+	return buf
+}
+
 // Execute returns the call that runs p on keys with the given limiter.Subject.Lo. It has one result.
 func Execute(tag uint64, p *keyspace.Program) limiter.Call {
 	return limiter.Call{Op: limiter.Execute, Subject: limiter.Subject{Lo: tag}, Program: p, Charges: placeholders[limiter.OriginRedis][:1:1]}

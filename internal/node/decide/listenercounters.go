@@ -27,6 +27,8 @@ const MinCountWait = 500 * time.Millisecond
 type Command struct {
 	// Key is from [Engine.Key].
 	Key limiter.Subject
+	// Group is the limiter.Charge.Group of the counter. Redis keys have none.
+	Group uint32
 	// Op is the operation. [Engine.Count] sets its Result.
 	counter.Op
 
@@ -90,6 +92,7 @@ type round struct {
 	calls   [chunkSize]limiter.Call
 	jobs    [chunkSize]limiter.Job
 	ops     []counter.Op
+	charges []limiter.Charge
 	results []limiter.Result
 }
 
@@ -132,6 +135,7 @@ func (r *round) group(commands []Command, refused map[limiter.Subject]bool) int 
 func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.Time, r *round, commands []Command) {
 	r.ops = slices.Grow(r.ops[:0], len(commands))
 	r.results = slices.Grow(r.results[:0], len(commands))[:len(commands)]
+	r.charges = r.charges[:0]
 	jobs := r.jobs[:len(r.keys)]
 	for k, key := range r.keys {
 		from := len(r.ops)
@@ -139,6 +143,7 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 			r.ops = append(r.ops, commands[i].Op)
 		}
 		r.calls[k] = countercall.New(o, key, r.ops[from:])
+		r.charges = countercall.SetGroup(&r.calls[k], commands[r.indexes[k][0]].Group, r.charges)
 		j := &jobs[k]
 		j.Call = &r.calls[k]
 		j.Results = r.results[from:len(r.ops)]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
@@ -68,8 +69,10 @@ func Read(r *codec.Reader) limiter.Call {
 		Op: op, Conserve: flags&flagConserve != 0,
 		Subject: readID(r), ID: readID(r), Receipt: readID(r), Lease: readID(r), Hold: readID(r), Charged: r.Varint(),
 	}
+	var group uint32 // not stored, because the stamp names the policy
 	if flags&flagStamp != 0 {
 		c.Stamp = readStamp(r)
+		group = room.GroupOfHash(c.Stamp.Scope.Policy)
 		c.Stamp.Recorded = flags&flagRecorded != 0
 		if flags&flagListing != 0 {
 			c.Stamp.Listing = durable.Listing{Key: readString(r), Keep: r.Varint(), Salt: uint64(r.Varint())}
@@ -80,7 +83,7 @@ func Read(r *codec.Reader) limiter.Call {
 		c.Charges = append(c.Charges, limiter.Charge{
 			CooldownOnly: flags&flagCooldownOnly != 0, LowPriority: flags&flagLowPriority != 0,
 			Origin: limiter.Origin(r.Uint8()), Tag: r.Uint64(), Cost: r.Varint(), Cooldown: time.Duration(r.Varint()),
-			Limit: ReadLimit(r),
+			Limit: ReadLimit(r), Group: group,
 		})
 	}
 	return c

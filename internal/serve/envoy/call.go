@@ -58,6 +58,7 @@ type descriptor struct {
 	rule *rules.Rule
 
 	key    limiter.Subject
+	group  uint32
 	amount uint32
 	window window
 	cost   int64

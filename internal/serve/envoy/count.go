@@ -63,7 +63,7 @@ func (c *call) has(t treatment) bool {
 func (c *call) addToCounters(ctx context.Context, deadline time.Time) error {
 	for i := range c.descriptors {
 		if d := &c.descriptors[i]; d.treatment == byCounter {
-			c.commands = append(c.commands, decide.Command{Key: d.key, Op: d.op()})
+			c.commands = append(c.commands, decide.Command{Key: d.key, Group: d.group, Op: d.op()})
 		}
 	}
 	c.engine.Count(ctx, limiter.OriginEnvoy, deadline, c.commands)

@@ -68,7 +68,7 @@ func (d *descriptor) charge() limiter.Charge {
 	if limit == nil || limit.Algorithm == limiter.FixedWindow {
 		limit = d.window.limit(d.amount)
 	}
-	charge := limiter.Charge{Limit: limit, Tag: limit.Tag(), Origin: limiter.OriginEnvoy}
+	charge := limiter.Charge{Limit: limit, Tag: limit.Tag(), Origin: limiter.OriginEnvoy, Group: d.group}
 	if !d.refund {
 		charge.Cost = min(d.cost, limiter.MaxCount)
 	}

@@ -68,6 +68,7 @@ func (c *call) lookUp(d *descriptor, wire *common.RateLimitDescriptor) {
 		d.rule = rule
 	default:
 		d.rule = rule
+		d.group = rule.Group
 		d.amount = rule.RequestsPerUnit
 		d.window = c.settings.window(rule.Unit, rule.Units())
 		c.prepare(d, wire)
@@ -91,6 +92,7 @@ func (c *call) override(d *descriptor, wire *common.RateLimitDescriptor) (proble
 		return "the window is longer than 366 days: lower unit_multiplier"
 	default:
 		d.rule = overrideRule
+		d.group = c.domain.rules.OverrideGroup()
 		d.amount = limit.GetRequestsPerUnit()
 		d.window = c.settings.window(unit, units)
 	}

@@ -3,9 +3,11 @@ package rules
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -70,6 +72,7 @@ func (c *compiler) add(config *Config) {
 		return
 	case c.domain == nil:
 		c.domain = &Domain{name: config.Domain, label: printable(config.Domain, MaxLabel), source: config.Source}
+		c.domain.root.group = room.Group(config.Domain)
 		c.domains[config.Domain] = c.domain
 	case !c.MergeDomains:
 		c.errorf(config.Line, "duplicate domain '%s' in config file: %s has it too; rename one, or set grpc.merge_domains",
@@ -109,7 +112,7 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 				c.domain.name, label)
 			continue
 		}
-		n := &node{order: c.descriptors}
+		n := &node{order: c.descriptors, group: childGroup(parent.group, composite)}
 		parent.children[composite] = n
 		if strings.Contains(composite, "*") {
 			if parent.wildcards == nil {
@@ -125,10 +128,17 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 		}
 		if d.RateLimit != nil {
 			n.rule = c.rule(d, label)
+			n.rule.Group = n.group
 			c.domain.rules = append(c.domain.rules, n.rule)
 		}
 		c.addChildren(n, label+".", d.Descriptors, depth+1)
 	}
+}
+
+// childGroup returns the group of a descriptor. Its label would not do, because that can hide the
+// values that tell two rules apart.
+func childGroup(parent uint32, composite string) uint32 {
+	return room.Group(strconv.FormatUint(uint64(parent), 10) + "." + composite)
 }
 
 func (c *compiler) rule(d *Descriptor, label string) *Rule {

@@ -60,6 +60,8 @@ func appendText(dst []byte, s string) []byte {
 
 // node is a descriptor in the configuration, or the root of a domain.
 type node struct {
+	// group is a hash of the domain and of the path to this node.
+	group uint32
 	// children are found by composite key: "key_value", or "key" if there is no value.
 	children  map[string]*node
 	wildcards *wildcards // nil if no child has a *

@@ -52,6 +52,7 @@ func TestFields(t *testing.T) {
 		},
 	} {
 		want.Label = "k"
+		want.Group = 4020555464 // all releases must agree on it
 		if got := onlyRule(t, text); !reflect.DeepEqual(got, want) {
 			t.Errorf("%sgot %+v, want %+v", text, got, want)
 		}

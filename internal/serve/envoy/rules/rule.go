@@ -29,6 +29,8 @@ type Rule struct {
 	// With [Options.HideValues] it is the rule's Name, or else "key_(hidden).subkey".
 	// It is printable, at most [MaxLabel] bytes long, and holds nothing from a request.
 	Label string
+	// Group is the limiter.Charge.Group of the rule's counters.
+	Group uint32
 	// Limit is nil for a rule that counts as upstream does. For a rule that names an
 	// algorithm, it is the valid limit to apply. Its Name is empty.
 	Limit *limiter.Limit

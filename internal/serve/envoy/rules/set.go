@@ -54,3 +54,6 @@ func (d *Domain) Label() string { return d.label }
 
 // Rules returns the rules in the order of the configuration. The slice must not be modified.
 func (d *Domain) Rules() []*Rule { return d.rules }
+
+// OverrideGroup returns the limiter.Charge.Group of the limits that come with the domain's requests.
+func (d *Domain) OverrideGroup() uint32 { return d.root.group }

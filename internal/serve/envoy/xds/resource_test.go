@@ -56,9 +56,9 @@ func TestEveryField(t *testing.T) {
 	want := []*rules.Rule{
 		{
 			Label: "route_orders.user", Unit: rules.Minute, RequestsPerUnit: 5, Name: "a", Replaces: []string{"b"},
-			Shadow: true, Quota: true, Metadata: map[string]any{"model": "small"},
+			Shadow: true, Quota: true, Metadata: map[string]any{"model": "small"}, Group: 388445743,
 		},
-		{Label: "admin", Unlimited: true},
+		{Label: "admin", Unlimited: true, Group: 2976076718},
 	}
 	if got := set.Domain("edge").Rules(); !reflect.DeepEqual(got, want) || len(set.Warnings()) > 0 {
 		t.Errorf("got %+v and %+v, with the warnings %v", got[0], got[1], set.Warnings())

@@ -1,0 +1,16 @@
+package room
+
+import "github.com/cespare/xxhash/v2"
+
+// Group returns the limiter.Charge.Group of the policy or limit with the given name. Groups are sent
+// to peers, so all releases must agree on it.
+func Group(name string) uint32 { return GroupOfHash(xxhash.Sum64String(name)) }
+
+// GroupOfHash is like Group for the hash of a name, such as durable.Scope.Policy. It returns 0, the
+// unknown group, only for 0.
+func GroupOfHash(hash uint64) uint32 {
+	if hash == 0 {
+		return 0
+	}
+	return max(uint32(hash), 1)
+}
