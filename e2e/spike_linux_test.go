@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
 )
 
 // plainConn is one HTTP/1.1 connection. It costs far less than an http.Client, so that one core

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	_ "net/http/pprof" //nolint:gosec // served only on the loopback
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,7 +45,8 @@ func main() {
 		options.Join = append(options.Join, strings.Split(list, ",")...)
 		return nil
 	})
-	_ = flag.CommandLine.Parse(os.Args[2:]) // exits on an error
+	_ = flag.CommandLine.Parse(os.Args[2:])                                    // exits on an error
+	options.MaxKeys, _ = strconv.Atoi(os.Getenv("MURMURATE_LIMITER_MAX_KEYS")) // 0 is the default
 
 	if err := serve(context.Background(), *listen, options); err != nil {
 		log.Fatal(err)
