@@ -30,6 +30,7 @@ type budgets struct {
 	shardCells    int64
 	maxDebt       time.Duration // see TableOptions
 	policyReserve atomic.Bool   // see Table.ReserveForPolicies
+	groups        *groups       // nil unless the table forgets
 }
 
 // init sets the bounds of a table with the given numbers of keys and shards.
@@ -37,6 +38,9 @@ func (b *budgets) init(o TableOptions, maxKeys, shards int) {
 	b.limit = int64(maxKeys)
 	b.holds.limit = maxHolds
 	b.maxDebt = o.MaxDebt
+	if o.Forget {
+		b.groups = newGroups()
+	}
 
 	ids := min(max(maxKeys/keysPerID, minIDs), maxIDs)
 	b.ids.limit = int64(ids)
@@ -57,7 +61,7 @@ func (b *budgets) init(o TableOptions, maxKeys, shards int) {
 //
 // Half of the table is reserved for policies, and the other origins share the rest. If they
 // exceed it, as after a handoff, the excess does not count against policies. A sixteenth is
-// reserved for each other origin that is in use.
+// reserved for each other origin that is in use. A table that forgets has other rules; see kept.go.
 func (b *budgets) limitOf(o Origin) int64 {
 	policyReserve := b.limit / 2
 	originReserve := b.limit / 16
@@ -88,12 +92,27 @@ func (b *budgets) hasPolicyReserve() bool {
 	return b.policyReserve.Load() || b.entries[OriginPolicy].Load() > 0
 }
 
-// free returns n entries to the budget, and subtracts them from the count of origin o.
-func (b *budgets) free(o Origin, n int) {
-	if n > 0 {
-		b.entries[o].Add(-int64(n))
-		b.release(n)
+// room implements [Table.Room].
+func (b *budgets) room(o Origin) int64 {
+	switch {
+	case b.groups == nil:
+		return max(b.limitOf(o)-b.used.Load(), 0)
+	case o == OriginRedis:
+		return b.roomForNewKeys(redisAccount)
 	}
+	return b.keptRoom(o)
+}
+
+// reserveIn reserves n entries for an account, and reports whether they fit.
+func (b *budgets) reserveIn(a account, n int) bool {
+	switch {
+	case b.groups == nil:
+		return b.reserveFor(a.origin, n)
+	case a.kept:
+		return b.reserveKept(keptNeed{account: a, entries: int64(n)})
+	}
+	b.add(n)
+	return true
 }
 
 // reserveFor reserves n entries within the limit of origin o, and reports whether they fit.

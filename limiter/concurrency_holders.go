@@ -15,8 +15,10 @@ type LeaseID struct{ Hi, Lo uint64 }
 // holder is a lease that occupies a slot of a concurrency limit.
 type holder struct {
 	lease   LeaseID
-	expires int64 // Instant.Mono
-	inline  bool  // the limit has OriginInline rather than OriginPolicy
+	expires int64  // Instant.Mono
+	inline  bool   // the limit has OriginInline rather than OriginPolicy
+	place   uint8  // account.place; set by shard.countHolder
+	group   uint32 // Charge.Group
 }
 
 // holderStore lists the holders of a shard's concurrency limits.
@@ -72,6 +74,7 @@ func (s *shard) liveHolders(now Instant, id counterKey) []holder {
 	}
 
 	s.budget.release(expired)
+	s.uncountHolders(holders[:expired])
 	return s.setHolders(id, slices.Delete(holders, 0, expired))
 }
 
@@ -80,6 +83,7 @@ func (s *shard) removeHolder(now Instant, id counterKey, lease LeaseID) {
 	holders := s.liveHolders(now, id)
 	if at := holderIndex(holders, lease); at >= 0 {
 		s.budget.release(1)
+		s.uncountHolders(holders[at : at+1])
 		s.setHolders(id, slices.Delete(holders, at, at+1))
 		recordEdit(s.changes, id, holderRemoved(lease))
 	}
@@ -92,6 +96,7 @@ func (s *shard) dropHolders(id counterKey) {
 	}
 	if holders := s.holders.byCounter[id]; len(holders) > 0 {
 		s.budget.release(len(holders))
+		s.uncountHolders(holders)
 		s.setHolders(id, nil)
 	}
 }
@@ -102,7 +107,7 @@ const smallHolderList = 16
 // setHolders stores and returns a counter's holders. It reallocates a list that uses less
 // than a quarter of its capacity.
 func (s *shard) setHolders(id counterKey, holders []holder) []holder {
-	s.countHolders(id, holders)
+	s.countByOrigin(id, holders)
 
 	if len(holders) == 0 {
 		delete(s.holders.byCounter, id)
@@ -133,9 +138,9 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 	return holders
 }
 
-// countHolders updates the entry counts by origin before a counter's holders are replaced.
+// countByOrigin updates the entry counts by origin before a counter's holders are replaced.
 // The old list may have been overwritten, so only its length is read.
-func (s *shard) countHolders(id counterKey, holders []holder) {
+func (s *shard) countByOrigin(id counterKey, holders []holder) {
 	if store := s.holders; store != nil {
 		_, wasInline := store.inline[id]
 		before := len(store.byCounter[id])
@@ -144,6 +149,20 @@ func (s *shard) countHolders(id counterKey, holders []holder) {
 	}
 	if len(holders) > 0 {
 		s.budget.entries[holderOrigin(holders[0].inline)].Add(int64(len(holders)))
+	}
+}
+
+// countHolder adds h to the account of its group.
+func (s *shard) countHolder(h *holder) {
+	a := s.accountFor(holderOrigin(h.inline), label{group: h.group})
+	h.place = a.place
+	s.count(a, 1)
+}
+
+// uncountHolders subtracts holders from their accounts.
+func (s *shard) uncountHolders(holders []holder) {
+	for _, h := range holders {
+		s.count(account{origin: holderOrigin(h.inline), place: h.place, kept: true}, -1)
 	}
 }
 

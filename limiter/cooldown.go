@@ -5,7 +5,7 @@ import "time"
 // MaxCooldown is the longest allowed [Charge.Cooldown].
 const MaxCooldown = MaxPeriod
 
-// cooldownBit is set in slot.algorithm if the slot holds a cooldown. A cooldown has the
+// cooldownBit is set in slot.kind if the slot holds a cooldown. A cooldown has the
 // same slotKey as its counter, so both lookups probe the same group.
 const cooldownBit Algorithm = 1 << 7
 
@@ -109,7 +109,7 @@ func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
 		c := &call.Charges[i]
 		r := &results[i]
 		if c.triggersCooldown(r) && (c.Extend || !active) {
-			s.startCooldown(now, call.Subject, c, r)
+			s.startCooldown(now, call, c, r)
 		}
 	}
 }
@@ -153,16 +153,18 @@ func (c *Charge) triggersCooldown(r *Result) bool {
 
 // startCooldown starts or restarts c's cooldown after the denial r, and updates r. It does
 // nothing if the table is full.
-func (s *shard) startCooldown(now Instant, subject Subject, c *Charge, r *Result) {
+func (s *shard) startCooldown(now Instant, call *Call, c *Charge, r *Result) {
+	subject := call.Subject
 	i := s.findCooldown(subject, c)
 	if i < 0 {
-		if !s.makeRoomForOne(now, c.Origin) {
+		if !s.makeRoomForOne(now, c.Origin, call.banLabel(c)) {
 			return
 		}
-		i = s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin)
+		i = s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin, call.banLabel(c))
 	}
 
 	e := s.slots.at(i)
+	s.correctLabel(e, call, call.banLabel(c))
 
 	// A denial during the cooldown only restarts it. The offenses and the shortfall stay those of
 	// the first denial.

@@ -9,7 +9,7 @@ import (
 // A plain counter has no pace, and keeps its label in that field.
 
 func (e *slot) isRedisCounter() bool {
-	return e.origin() == OriginRedis && e.algorithm == counterAlgorithm && isCounter(&e.state)
+	return e.origin() == OriginRedis && e.algorithm() == counterAlgorithm && isCounter(&e.state)
 }
 
 // labelCounter records the database of a plain counter, if the caller knows it.

@@ -94,6 +94,7 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 
 	p := snapshotPool.Get().(*snapshot)
 	p.values = values
+	labeled := 0 // how many of p.slots the markers have covered
 	for len(r.Rest) > 0 {
 		switch kind := r.Uint8(); kind {
 		case recordHolds:
@@ -121,7 +122,8 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 		case recordChanges:
 			p.incremental = true
 		default:
-			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
+			p.slots = append(p.slots, labeledSlot{slot: r.slot(Algorithm(kind), &p.logs)})
+			labeled += r.labelSlots(p.slots[labeled:])
 		}
 	}
 
@@ -149,7 +151,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 		r.Fail()
 	}
 
-	e := slot{id: r.counter(a).slotKey, algorithm: a}
+	e := slot{id: r.counter(a).slotKey, kind: a}
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	e.expires = tickAfter(r.now, life)
 	e.flags = slotFlags(extras >> extrasFlagsShift)
@@ -272,6 +274,11 @@ func (r *reader) holders() limitHolders {
 		r.Fail()
 	}
 	h.holders = readList(r, r.holder)
+
+	group := r.marker(1).group
+	for i := range h.holders {
+		h.holders[i].group = group
+	}
 	return h
 }
 

@@ -101,9 +101,9 @@ func (s *shard) findOrAddWindow(now Instant, id CounterID) (*slot, error) {
 	if !s.slots.hasRoom(1) {
 		s.rebuild(now, 1)
 	}
-	if !s.budget.reserve(1) {
+	if !s.budget.reserveStored() {
 		return nil, ErrFull
 	}
-	at = s.insert(key, id.Algorithm, OriginPolicy)
+	at = s.insert(key, id.Algorithm, OriginPolicy, label{})
 	return s.slots.at(at), nil
 }

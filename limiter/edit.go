@@ -36,15 +36,23 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 	w.byte(stateVersion)
 
 	var c editedCounter
+	var copied []bool
 	for len(r.Rest) > 0 && isCounterRecord(r.Rest[0]) {
 		c.read(&r)
 		if r.Bad {
 			return nil, ErrState
 		}
 		id := CounterID{Subject: Subject{Hi: c.key.hi, Lo: c.key.lo}, Algorithm: c.key.algorithm}
-		if edit(id, &c.life, c.wall()) {
+		keep := edit(id, &c.life, c.wall())
+		if keep {
 			c.write(&w)
 		}
+		copied = append(copied, keep)
+	}
+
+	copyMarkers(&w, &r, copied)
+	if r.Bad {
+		return nil, ErrState
 	}
 
 	w.buf = append(w.buf, r.Rest...)

@@ -8,7 +8,8 @@ import (
 )
 
 // An encoded state is a version byte followed by records, each beginning with its kind, in
-// any order. Numbers are varints; hashes and IDs are 8 or 16 bytes. Instant.Mono times are
+// any order except for markers; see label_encode.go.
+// Numbers are varints; hashes and IDs are 8 or 16 bytes. Instant.Mono times are
 // relative to the time of encoding, and Instant.Wall times are absolute.
 //
 // Redis values, if there are any, are in a section before the version byte.
@@ -27,7 +28,7 @@ const (
 	recordHolders               // the holders of a concurrency limit
 	recordCharges               // the open charges of a counter
 	recordSettled               // a receipt that was settled
-	recordGone                  // a deleted counter, or a part of an extension
+	recordGone                  // a deleted counter, a marker, or a part of an extension
 	recordChanges               // marks the state as incremental; has no body
 	recordBatch                 // which calls of a reconciled batch were charged
 	recordEdited                // a listEdit; only in changes for a peer that is known to read it
@@ -84,9 +85,7 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 		w.byte(recordGone)
 		w.counter(id)
 	}
-	for i := range p.slots {
-		w.slot(&p.slots[i], &p.logs)
-	}
+	w.labeledSlots(p.slots, &p.logs)
 
 	for i := range p.holds {
 		w.holds(&p.holds[i])
@@ -131,10 +130,10 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 	life := e.expires.remaining(w.now)
 	w.buf = codec.AppendWithExtras(w.buf, uint64(life), e.extras())
 
-	if e.algorithm == SlidingLog {
+	if e.algorithm() == SlidingLog {
 		w.log(loadLog(e.state), logs)
 	} else {
-		w.state(e.algorithm, e.state)
+		w.state(e.algorithm(), e.state)
 	}
 }
 
@@ -145,10 +144,10 @@ const extrasFlagsShift = 16
 // a bucket's pace or a cooldown's shortfall.
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
-	if e.algorithm&cooldownBit != 0 {
+	if e.algorithm()&cooldownBit != 0 {
 		low = uint32(e.state.shortfall())
 	}
-	return uint32(e.flags&^dirty)<<extrasFlagsShift | low
+	return uint32(e.flags&^(dirty|cohortFlags))<<extrasFlagsShift | low
 }
 
 // state writes the state of a counter or cooldown, or the position of an open charge.
@@ -221,6 +220,9 @@ func (w *writer) holders(h *limitHolders) {
 	w.number(int64(len(h.holders)))
 	for _, one := range h.holders {
 		w.holder(one)
+	}
+	if n := len(h.holders); n > 0 {
+		w.marker(marker{label: label{group: h.holders[n-1].group}, lo: h.lo, run: 1})
 	}
 }
 

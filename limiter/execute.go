@@ -30,7 +30,7 @@ func (s *shard) execute(now Instant, call *Call, results []Result) error {
 		growth += entriesOf(&v) - entriesOf(&p.Loaded[i])
 	}
 	if growth > 0 {
-		if !s.budget.reserveFor(OriginRedis, growth) {
+		if !s.budget.reserveIn(redisAccount, growth) {
 			return ErrFull
 		}
 		defer s.budget.release(growth) // writeValue takes what it needs

@@ -1,10 +1,12 @@
 package limiter
 
+import "fmt"
+
 // Reserve makes room for n more slots in every shard.
 func (t *Table) Reserve(n int) {
 	for i := range t.shards {
 		s := &t.shards[i].slots
-		*s = s.rebuilt(n)
+		*s = s.rebuilt(n, t.options.Forget)
 	}
 }
 
@@ -24,6 +26,59 @@ func (t *Table) ForgetPaces() {
 			e := t.shards[i].slots.at(j)
 			e.pace = 0
 			e.flags &^= (lowered | raised)
+		}
+	}
+}
+
+// Audit counts the entries of a table that forgets, and returns an error if a group's counts differ.
+func (t *Table) Audit() error {
+	if !t.options.Forget {
+		return nil
+	}
+
+	entries := make(map[account]int64)
+	slots := make(map[account]int64)
+	for i := range t.shards {
+		t.shards[i].recount(entries, slots)
+	}
+
+	for o := range t.budget.groups {
+		for place := range t.budget.groups[o].used() {
+			ordinary := account{origin: Origin(o), place: uint8(place)}
+			kept := account{origin: Origin(o), place: uint8(place), kept: true}
+			g := t.budget.groups.of(ordinary)
+			got := [...]int64{g.ordinary.Load(), g.slots.Load(), g.kept.Load()}
+			want := [...]int64{entries[ordinary], slots[ordinary], entries[kept]}
+			if got != want {
+				return fmt.Errorf("%+v counts %v ordinary entries, slots and kept entries, but has %v", ordinary, got, want)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *shard) recount(entries, slots map[account]int64) {
+	for i := range s.slots.len() {
+		if e := s.slots.at(i); s.slots.full(i) {
+			slots[s.accountOf(e)]++
+			entries[s.accountOf(e)] += int64(1 + s.blocksOf(e))
+		}
+	}
+	for _, v := range s.allValues() {
+		entries[redisAccount] += int64(entriesOf(&v.Value))
+	}
+	if s.receipts != nil {
+		for _, open := range s.receipts.open {
+			for i := range open {
+				entries[open[i].account]++
+			}
+		}
+	}
+	if s.holders != nil {
+		for _, holders := range s.holders.byCounter {
+			for _, h := range holders {
+				entries[account{origin: holderOrigin(h.inline), place: h.place, kept: true}]++
+			}
 		}
 	}
 }

@@ -44,7 +44,11 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 			decided = err == nil
 		}
 	}
-	s.mu.Unlock()
+	if s.grown > 0 {
+		t.unlockAndForget(s)
+	} else {
+		s.mu.Unlock()
+	}
 	return decided
 }
 

@@ -29,8 +29,10 @@ func FuzzDeposit(f *testing.F) {
 		for partitionOf(other) == partitionOf(testSubject) {
 			other.Lo++
 		}
-		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, MaxKeys: 10})
-		do(t, table, epoch, callOf(limiter.Take, other, perHour(5), 3))
+		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, MaxKeys: 10, Forget: len(state)%2 == 0})
+		bystander := callOf(limiter.Take, other, perHour(5), 3)
+		bystander.Conserve = true // so that it is not forgotten
+		do(t, table, epoch, bystander)
 		now := limiter.At(epoch)
 		p := partitionOf(testSubject)
 		if err := table.Deposit(now, p, state); err != nil && table.Len() != 1 {

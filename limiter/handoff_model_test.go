@@ -47,7 +47,10 @@ func newHandoffModel(c chooser) *handoffModel {
 	}
 	options.Closed = true
 	options.Track = true
-	m.tables = [3]*limiter.Table{limiter.NewTable(options), limiter.NewTable(options), limiter.NewTable(options)}
+	for i := range m.tables {
+		options.Forget = m.choose(4) > 0
+		m.tables[i] = limiter.NewTable(options)
+	}
 	for p := range testPartitions {
 		m.tables[0].Open(p)
 	}
@@ -165,8 +168,9 @@ func (m *handoffModel) call() limiter.Call {
 	}
 	m.ids++
 	call := limiter.Call{
-		Op:      pick(m, limiter.Take, limiter.Take, limiter.Hold, limiter.Acquire, limiter.Peek, limiter.Reset),
-		Subject: pick(m, m.subjects...),
+		Op:       pick(m, limiter.Take, limiter.Take, limiter.Hold, limiter.Acquire, limiter.Peek, limiter.Reset),
+		Subject:  pick(m, m.subjects...),
+		Conserve: m.choose(8) == 0,
 	}
 	switch call.Op {
 	case limiter.Hold:
@@ -184,7 +188,7 @@ func (m *handoffModel) call() limiter.Call {
 	cost := pick(m, int64(1), 1, 2, 3, m.last.Remaining)
 	for _, l := range m.limits {
 		if m.choose(3) > 0 || len(call.Charges) == 0 {
-			charge := limiter.Charge{Limit: l, Tag: l.Tag(), Cost: cost}
+			charge := limiter.Charge{Limit: l, Tag: l.Tag(), Cost: cost, Group: uint32(m.choose(3))}
 			if m.choose(3) == 0 {
 				charge.Cooldown = pick(m, time.Second, time.Minute)
 				charge.Extend = m.choose(2) == 0
@@ -265,6 +269,11 @@ func (m *handoffModel) step() string {
 	}
 	if err == nil && !slices.Equal(got, want) {
 		return fmt.Sprintf("got %+v\nwant %+v", got, want)
+	}
+	for _, table := range m.tables {
+		if err := table.Audit(); err != nil {
+			return err.Error()
+		}
 	}
 	m.last = want[0]
 	return ""

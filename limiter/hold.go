@@ -34,7 +34,9 @@ type hold struct {
 	reserved int    // entries of MaxKeys set aside for charging it
 	units    []heldUnits
 	loanRate refillRate // set only for a loan, which has one element in units
-	origin   Origin     // not encoded
+	// origin and label are those of the counter that a loan may have to create. They are not encoded.
+	origin Origin
+	label  label
 }
 
 // heldUnits is the amount that a hold reserves in one counter.

@@ -50,7 +50,7 @@ func (e *slot) visibleBucket(t params) bucket {
 
 // load returns the state of the counter at e to evaluate q against.
 func (s *shard) load(e *slot, q *request) state {
-	if !e.algorithm.isBucket() {
+	if !e.algorithm().isBucket() {
 		return e.state
 	}
 	return s.loadBucket(e, q)
@@ -132,7 +132,7 @@ func (s *shard) estimatePace(e *slot, q *request, t params) {
 
 // store updates the counter at e from seen, the state that load returned, to next.
 func (s *shard) store(e *slot, q *request, seen, next state) {
-	if !e.algorithm.isBucket() {
+	if !e.algorithm().isBucket() {
 		e.state = next
 	} else if next != seen {
 		s.storeBucket(e, q.now.Mono, q.limit.params(), bucketOf(seen), bucketOf(next))

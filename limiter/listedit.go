@@ -35,12 +35,12 @@ func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
 	if i < 0 {
 		s.rebuildIfFull(now)
 		s.budget.add(1)
-		i = s.insert(id.slotKey, SlidingLog, e.origin)
+		i = s.insert(id.slotKey, SlidingLog, e.origin, label{})
 	}
 	to := s.slots.at(i)
 
 	// A later edit may rebuild the hash table, which must not drop this slot as expired. The logKept
-	// that follows the log's edits sets the real expiry.
+	// that follows the log's edits sets the real expiry, and the label.
 	to.expires = never
 
 	// An earlier message may have been slower than this one.
@@ -83,6 +83,7 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 type logKept struct {
 	units   int64
 	expires tick
+	label   label
 }
 
 func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
@@ -98,7 +99,8 @@ func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
 	log, freed := s.logs.keepNewest(loadLog(to.state), e.units)
 	to.state = log.state()
 	to.expires = e.expires
-	s.budget.free(to.origin(), freed)
+	s.freeBlocks(to, freed)
+	s.adoptLabel(to, to.origin(), e.label)
 	return true
 }
 
@@ -107,6 +109,7 @@ type holderAdded holder
 
 func (e holderAdded) apply(s *shard, now Instant, id counterKey) bool {
 	s.budget.add(1)
+	s.countHolder((*holder)(&e))
 	holders := s.liveHolders(now, id)
 	s.setHolders(id, insertHolder(holders, holder(e)))
 	return true
@@ -138,7 +141,7 @@ func (e chargeOpened) apply(s *shard, _ Instant, id counterKey) bool {
 		s.receipts = newReceiptStore()
 	}
 	s.budget.add(1)
-	s.receipts.open[id] = append(s.receipts.open[id], openCharge(e))
+	s.appendCharge(id, s.receipts.open[id], openCharge(e))
 	return true
 }
 

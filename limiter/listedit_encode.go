@@ -24,8 +24,20 @@ func appendEdits(b []byte, now Instant, edits []counterEdit) []byte {
 		w.byte(recordEdited)
 		w.counter(e.counter)
 		e.write(w, e.counter.algorithm)
+		w.marker(marker{label: labelOfEdit(e.listEdit), lo: e.counter.lo, run: 1})
 	}
 	return w.buf
+}
+
+// labelOfEdit returns the label that an edit carries, or the zero label.
+func labelOfEdit(edit listEdit) label {
+	switch e := edit.(type) {
+	case logKept:
+		return e.label
+	case holderAdded:
+		return label{group: e.group}
+	}
+	return label{}
 }
 
 func (e logPushed) write(w *writer, _ Algorithm) {
@@ -94,9 +106,11 @@ func (r *reader) edit(a Algorithm) listEdit {
 	case kind == kindLogKept && a == SlidingLog:
 		units := r.number(maxSpent)
 		life := r.number(math.MaxInt64)
-		return logKept{units: units, expires: tickAfter(r.now, life)}
+		return logKept{units: units, expires: tickAfter(r.now, life), label: r.marker(1).label}
 	case kind == kindHolderAdded && a == Concurrency:
-		return holderAdded(r.holder())
+		h := r.holder()
+		h.group = r.marker(1).group
+		return holderAdded(h)
 	case kind == kindHolderRemoved && a == Concurrency:
 		return holderRemoved(r.leaseID())
 	case kind == kindChargeOpened && hasCharges:

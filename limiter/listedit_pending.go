@@ -65,7 +65,7 @@ func (s *shard) packChangedLog(now Instant, id counterKey, p *snapshot) {
 		e := s.slots.at(at)
 		e.flags &^= dirty
 		if !e.expires.passed(now.Mono) {
-			kept = logKept{units: loadLog(e.state).units, expires: e.expires}
+			kept = logKept{units: loadLog(e.state).units, expires: e.expires, label: s.labelOf(e)}
 		}
 	}
 

@@ -98,11 +98,12 @@ func (s *shard) lend(now Instant, call *Call, results []Result) {
 		return
 	}
 
-	err := s.openHold(call.Subject, open, hold{
+	err := s.openHold(now, call, open, hold{
 		id:       call.Loan.ID,
 		expires:  now.Mono + int64(LoanLife),
 		reserved: 1, // the counter may be gone when the loan is charged
 		origin:   c.Origin,
+		label:    call.counterLabel(c),
 		units:    []heldUnits{{tag: c.Tag, algorithm: TokenBucket, cost: units}},
 		loanRate: refillRate{count: int64(p.count), period: int64(p.period)},
 	})
@@ -180,7 +181,7 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	if i < 0 { // the counter was reset or has expired; the loan reserved room for it
 		s.rebuildIfFull(now)
 		s.budget.add(1)
-		i = s.insert(id, TokenBucket, h.origin)
+		i = s.insert(id, TokenBucket, h.origin, h.label)
 	}
 	e := s.slots.at(i)
 

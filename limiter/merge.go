@@ -10,9 +10,11 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	if !s.slots.hasRoom(len(p.slots)) {
 		s.rebuild(now, len(p.slots))
 	}
+	s.loading = !p.incremental
 	for i := range p.slots {
 		s.mergeSlot(now, &p.slots[i], p)
 	}
+	s.loading = false
 
 	// An annex completes a slot, so the slots come first.
 	for i := range p.annexes {
@@ -39,10 +41,10 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 
 // mergeSlot copies e, a slot of p, into the shard. It replaces a live counter only if e
 // outlasts it or p is incremental.
-func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
-	at := s.slots.find(e.id, e.algorithm)
+func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
+	at := s.slots.find(e.id, e.algorithm())
 	if at < 0 {
-		at = s.insert(e.id, e.algorithm, e.origin())
+		at = s.insert(e.id, e.algorithm(), e.origin(), e.label)
 		s.budget.add(1)
 	} else {
 		// The two copies are never added up, because both may come from one state that was sent twice.
@@ -51,14 +53,15 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 		if !replaces {
 			return
 		}
-		if e.algorithm == SlidingLog {
+		s.adoptLabel(existing, e.origin(), e.label)
+		if e.algorithm() == SlidingLog {
 			freed := s.logs.drop(loadLog(existing.state))
-			s.budget.free(existing.origin(), freed)
+			s.freeBlocks(existing, freed)
 		}
 	}
 
 	to := s.slots.at(at)
-	if e.algorithm.Windowed() && !p.incremental {
+	if e.algorithm().Windowed() && !p.incremental {
 		// Keep the thresholds that this table has reported in the same window, or it would repeat them.
 		e.state = to.state.withWindow(e.state.a, e.state.b)
 	}
@@ -68,12 +71,9 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	to.flags &^= lowered | raised
 	to.flags |= e.flags & (lowered | raised)
 	s.trackPause(to)
-
-	// An earlier release drops the origin, which then reads as 0. The higher one is the real one.
-	s.setOrigin(to, max(to.origin(), e.origin()))
 	s.markDirty(to)
 
-	if e.algorithm == SlidingLog {
+	if e.algorithm() == SlidingLog {
 		s.adoptLog(to, &p.logs)
 	}
 }
@@ -91,14 +91,14 @@ func (s *shard) adoptLog(e *slot, from *logSlab) {
 
 	added := s.logs.used() - usedBefore
 	s.budget.add(added)
-	s.budget.entries[e.origin()].Add(int64(added))
+	s.countBlocks(e, added)
 }
 
 // outlasts reports whether a merge should prefer e to other, a copy of the same counter.
 // The copy that takes longer to reset wins. Higher usage decides a tie, and decides between
 // two open windows, as when each side of a network split has opened its own.
 func (e *slot) outlasts(other *slot, now Instant) bool {
-	switch e.algorithm {
+	switch e.algorithm() {
 	case TokenBucket, LeakyBucket:
 		a := bucketOf(e.state)
 		b := bucketOf(other.state)
@@ -160,6 +160,10 @@ func (s *shard) mergeHolders(h *limitHolders) {
 		return
 	}
 	s.budget.add(len(all) - len(existing))
+	s.uncountHolders(existing)
+	for i := range all {
+		s.countHolder(&all[i])
+	}
 	s.setHolders(h.counterKey, all)
 	s.changes.addList(h.counterKey)
 }
@@ -229,7 +233,9 @@ func (s *shard) mergeReceipts(p *snapshot) {
 
 	for _, c := range p.charges {
 		existing := b.open[c.counterKey]
+		s.uncountCharges(existing)
 		all := unionCharges(existing, c.open)
+		s.countCharges(c.counterKey, all)
 		s.budget.add(len(all) - len(existing))
 		b.set(c.counterKey, all)
 		s.changes.addList(c.counterKey)

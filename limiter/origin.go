@@ -51,8 +51,9 @@ func (c *Call) origin() Origin { return c.Charges[0].Origin }
 // find the table full when only the reserve is free.
 func (t *Table) ReserveForPolicies(on bool) { t.budget.policyReserve.Store(on) }
 
-// Room returns how many more entries of MaxKeys the calls of an origin may take.
-func (t *Table) Room(o Origin) int { return int(max(t.budget.limitOf(o)-t.budget.used.Load(), 0)) }
+// Room returns how many more entries of MaxKeys the calls of an origin may take. With
+// [TableOptions.Forget], it is the room for entries that are never forgotten.
+func (t *Table) Room(o Origin) int { return int(t.budget.room(o)) }
 
 // Entries returns how much of [Table.Len] the counters, cooldowns, sliding logs and leases of an
 // origin take. The rest is receipts and holds.
@@ -82,7 +83,7 @@ func (s *shard) purge(o Origin) (counters int) {
 			continue
 		}
 
-		if e.algorithm&cooldownBit == 0 {
+		if e.algorithm()&cooldownBit == 0 {
 			counters++
 		}
 		if s.receipts != nil && len(s.receipts.open[e.counter()]) > 0 {

@@ -51,6 +51,16 @@ func (p *partitions) isOpen(partition uint) bool {
 	return p.open[partition/64].Load()>>(partition%64)&1 != 0
 }
 
+// anyOpen reports whether at least one partition is open.
+func (p *partitions) anyOpen() bool {
+	for i := range p.open {
+		if p.open[i].Load() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // set marks a partition as open or closed.
 func (p *partitions) set(partition uint, open bool) {
 	bit := uint64(1) << (partition % 64)

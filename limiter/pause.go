@@ -33,7 +33,7 @@ func (s *shard) hasPauses(now Instant) bool { return now.Mono < s.pausedUntil }
 
 // trackPause updates s.pausedUntil if e is a pause.
 func (s *shard) trackPause(e *slot) {
-	if e.algorithm == pauseAlgorithm && e.id.hi>>32 == pauseMark {
+	if e.algorithm() == pauseAlgorithm && e.id.hi>>32 == pauseMark {
 		s.pausedUntil = max(s.pausedUntil, e.state.cooldownEnd())
 	}
 }
@@ -61,10 +61,11 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 	if call.TTL > s.pauseLeft(now, call.Subject) {
 		i := s.findPause(call.Subject)
 		if i < 0 {
-			if !s.makeRoomForOne(now, call.origin()) {
+			l := call.banLabel(&call.Charges[0])
+			if !s.makeRoomForOne(now, call.origin(), l) {
 				return ErrFull
 			}
-			i = s.insert(pauseKey(call.Subject), pauseAlgorithm, call.origin())
+			i = s.insert(pauseKey(call.Subject), pauseAlgorithm, call.origin(), l)
 		}
 		e := s.slots.at(i)
 		e.state = state{a: now.Mono, b: int64(call.TTL)}

@@ -24,7 +24,7 @@ func (t *Table) Pin(now Instant, id CounterID, c durable.Counter) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pin(now.clamp(), id, c)
+	s.pin(now.clamp(), id, c.Group, c)
 }
 
 // Remove deletes a counter without reporting that as a change. It is for the node's ledger.
@@ -36,7 +36,7 @@ func (t *Table) Remove(id CounterID) {
 }
 
 // pin implements Pin. It returns the counter's slot, or nil if it is unused.
-func (s *shard) pin(now Instant, id CounterID, c durable.Counter) *slot {
+func (s *shard) pin(now Instant, id CounterID, group uint32, c durable.Counter) *slot {
 	if c.End <= now.Wall {
 		c = durable.Counter{}
 	}
@@ -51,9 +51,12 @@ func (s *shard) pin(now Instant, id CounterID, c durable.Counter) *slot {
 
 		s.rebuildIfFull(now)
 		s.budget.add(1)
-		at = s.insert(key, id.Algorithm, OriginPolicy)
+		at = s.insert(key, id.Algorithm, OriginPolicy, label{group: group})
 	}
 	e := s.slots.at(at)
+	if !e.kept() || s.unlabeled > 0 {
+		s.relabel(e, e.origin(), label{group: group})
+	}
 
 	// An open window that is not pinned was counted without the ledger: while the limit was not
 	// durable, or by a node of release 0.3.
@@ -108,7 +111,7 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer t.unlockAndForget(s)
 	if !t.partitions.isOpen(partition) {
 		return ErrElsewhere
 	}
@@ -148,13 +151,15 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 // loadPinned sets the call's durable counters from changes. It leaves each counter's usage before
 // the call in changes, from which readPinned computes what the call has charged.
 func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
+	s.pinning = true
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.isPinned() {
 			continue
 		}
 
-		e := s.pin(now, c.ID(call.Subject), changes[i].Counter)
+		s.hasRoom = s.hasRoom || changes[i].HasRoom
+		e := s.pin(now, c.ID(call.Subject), c.Group, changes[i].Counter)
 		if e == nil {
 			changes[i].Used = 0
 			continue
@@ -171,6 +176,8 @@ func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
 // readPinned copies the call's durable counters to changes after the call has run. It also pins
 // them again, because charging a counter unpins it.
 func (s *shard) readPinned(call *Call, changes []durable.Change) {
+	s.pinning = false
+	s.hasRoom = false
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !c.isPinned() {
@@ -184,11 +191,6 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 			after = durable.Counter{Used: e.state.a, End: e.state.b, Reports: e.state.c}
 		}
 		changes[i] = durable.Change{Counter: after, Units: after.Used - changes[i].Used}
-
-		// The ledger keeps the open charges of durable limits, so the table needs no copy.
-		if call.Receipt != (ReceiptID{}) && call.Op != Settle {
-			s.dropOpenCharge(c.counterOf(call.Subject), call.Receipt)
-		}
 	}
 
 	if invariants.Enabled {
@@ -320,7 +322,7 @@ func (c *Call) withoutPinnedCosts() *Call {
 		if charge := &rest.Charges[i]; charge.isPinned() {
 			soft := *charge.Limit
 			soft.Soft = true
-			*charge = Charge{Limit: &soft, Tag: charge.Tag, Origin: charge.Origin}
+			*charge = Charge{Limit: &soft, Tag: charge.Tag, Origin: charge.Origin, Group: charge.Group}
 		}
 	}
 	return &rest
@@ -336,10 +338,10 @@ func AppendPinned(encoded []byte, now Instant, id CounterID, c durable.Counter) 
 	}
 
 	e := slot{
-		id:        slotKeyOf(id.Subject, id.Tag),
-		algorithm: id.Algorithm,
-		state:     state{a: c.Used, b: c.End, c: c.Reports},
-		expires:   expiry(now.Mono, time.Duration(c.End-now.Wall)),
+		id:      slotKeyOf(id.Subject, id.Tag),
+		kind:    id.Algorithm,
+		state:   state{a: c.Used, b: c.End, c: c.Reports},
+		expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
 	}
 	if e.unused() || c.End <= now.Wall {
 		w.byte(recordGone)
@@ -348,7 +350,7 @@ func AppendPinned(encoded []byte, now Instant, id CounterID, c durable.Counter) 
 	}
 
 	w.slot(&e, nil)
-	if needsAnnex(e.algorithm, c.Reports) {
+	if needsAnnex(e.algorithm(), c.Reports) {
 		w.annex(&annex{counterKey: e.counter(), b: c.End >> annexShift, c: c.Reports})
 	}
 	return w.buf

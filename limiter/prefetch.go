@@ -36,6 +36,10 @@ func (t *Table) PrefetchChanges(state []byte) {
 	key := record[1:]
 	subject := Subject{Lo: binary.LittleEndian.Uint64(key), Hi: binary.LittleEndian.Uint64(key[8:])}
 	t.Prefetch(subject, 0) // the key already includes the tag
+
+	addresses := &t.addresses[t.shardIndex(t.partitions.of(subject.Lo))]
+	control, _ := addresses.of(slotKeyOf(subject, 0).hash())
+	prefetch(addresses.placesOf(control), controlBytes)
 }
 
 // shardsPerPrefetch is how many shards [Table.Changed] passes to prefetchChanged at a time.
@@ -44,7 +48,7 @@ const shardsPerPrefetch = 16
 // prefetchChanged prefetches the first counters that packChanges will read in the given shards.
 // It collects their addresses first, because taking a lock waits for earlier prefetches.
 func prefetchChanged(shards []*shard) {
-	var counters [128]struct{ control, half uintptr }
+	var counters [128]struct{ control, half, places uintptr }
 	n := 0
 	for _, s := range shards {
 		s.mu.Lock()
@@ -52,6 +56,7 @@ func prefetchChanged(shards []*shard) {
 		room := len(counters) - n
 		for _, id := range changed[:min(len(changed), room)] {
 			counters[n].control, counters[n].half = s.addresses.of(id.hash())
+			counters[n].places = s.addresses.placesOf(counters[n].control)
 			n++
 		}
 		s.mu.Unlock()
@@ -60,6 +65,7 @@ func prefetchChanged(shards []*shard) {
 	for _, c := range counters[:n] {
 		prefetch(c.half, halfBytes)
 		prefetch(c.control, controlBytes)
+		prefetch(c.places, controlBytes)
 	}
 }
 
@@ -93,6 +99,12 @@ func (l *slotAddresses) of(hash uint64) (control, half uintptr) {
 	g := uintptr(homeGroup(hash, int(l.groups.Load())))
 	return l.control.Load() + g*controlBytes,
 		l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
+}
+
+// placesOf returns the address of the word of [slots.places] that belongs to a control word.
+// Replication reads it, but a take of a known key does not.
+func (l *slotAddresses) placesOf(control uintptr) uintptr {
+	return control + l.groups.Load()*controlBytes
 }
 
 // prefetch prefetches the memory that a lookup of hash reads first.

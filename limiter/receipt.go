@@ -34,6 +34,8 @@ type openCharge struct {
 	// partial is set if position is only the part of a bucket's debt that a lowered limit
 	// sees. It is not replicated.
 	partial bool
+	// account is that of the counter, which the charge can outlive. It is not replicated.
+	account account
 }
 
 // receiptStore tracks a shard's open charges and settled receipts.
@@ -75,10 +77,16 @@ func (b *receiptStore) set(counter counterKey, list []openCharge) {
 	}
 }
 
-// sweep removes expired open charges, and returns their number.
-func (b *receiptStore) sweep(now int64) (freed int) {
+// sweep removes expired open charges, and returns their number. It passes the account of each to uncount.
+func (b *receiptStore) sweep(now int64, uncount func(account)) (freed int) {
 	for counter, list := range b.open {
-		kept := slices.DeleteFunc(list, func(o openCharge) bool { return o.until <= now })
+		kept := slices.DeleteFunc(list, func(o openCharge) bool {
+			expired := o.until <= now
+			if expired {
+				uncount(o.account)
+			}
+			return expired
+		})
 		freed += len(list) - len(kept)
 		b.set(counter, kept)
 	}

@@ -32,7 +32,7 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	t := c.Limit.params()
 	units := min(c.Cost, maxSpent)
 
-	switch e.algorithm {
+	switch e.algorithm() {
 	case TokenBucket, LeakyBucket:
 		debt := mul128(uint64(units), t.period)
 		partial := e.flags&lowered != 0
@@ -85,7 +85,7 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 	t := c.Limit.params()
 	units = min(units, o.cost)
 
-	switch e.algorithm {
+	switch e.algorithm() {
 	case TokenBucket, LeakyBucket:
 		// If the limit has changed, assume the faster rate, so that no unit is refunded after it has
 		// drained. A position within the visible debt of a lowered limit drains at that limit's rate.

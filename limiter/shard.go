@@ -29,6 +29,9 @@ type shardFields struct {
 	// pausedUntil is an Instant.Mono by which all pauses in the shard have ended. Calls after that
 	// time skip the lookup of their subject's pause.
 	pausedUntil int64
+	// In a table that forgets, grown counts the entries that were added since a call last made up
+	// for them, and unlabeled the slots of unknown group, other than Redis keys.
+	grown, unlabeled int32
 
 	holds     *holdStore     // nil while there are no holds
 	values    *valueStore    // nil while there are none
@@ -44,6 +47,12 @@ type shardFields struct {
 	batches   map[uint][]batchRecord // by partition
 	tentative *tentativeStore        // nil while there are none
 	ids       *idStore               // nil while there are none
+
+	// These describe the operation that holds mu, and are false between operations.
+
+	loading bool // it merges a whole partition
+	pinning bool // it is a DoPinned
+	hasRoom bool // it must not be refused; see durable.Change.HasRoom
 }
 
 // peek evaluates every limit of call without charging it, and reports whether all admit it.
@@ -69,6 +78,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 			concurrency(s.holdersOf(now, call.Subject, c), &q, r)
 		default:
 			at := s.find(call.Subject, c)
+			if at >= 0 && s.mayBeMislabeled(s.slots.at(at), call, c) {
+				s.correctLabel(s.slots.at(at), call, call.counterLabel(c))
+			}
 			if at < 0 && s.sketches != nil {
 				s.peekUntracked(call.Subject, c, &q, r)
 			} else {
@@ -134,7 +146,7 @@ func (s *shard) charge(now Instant, call *Call, results []Result) error {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.changesCounter() {
 			q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}
-			s.chargeOne(call.Subject, c, &q, &results[i])
+			s.chargeOne(call, c, &q, &results[i])
 		}
 	}
 	s.recordOpenCharges(now, call, results)
@@ -163,10 +175,14 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	q.take = true
 
 	e := s.slots.at(i)
-	if e.algorithm.isBucket() {
+	if s.mayBeMislabeled(e, call, c) {
+		s.correctLabel(e, call, call.counterLabel(c))
+	}
+
+	if e.algorithm().isBucket() {
 		// Most token buckets keep their rate, and have numbers that fit in 64-bit arithmetic.
 		decided := false
-		if e.algorithm == TokenBucket && e.rateUnchanged(c.Limit) {
+		if e.algorithm() == TokenBucket && e.rateUnchanged(c.Limit) {
 			decided = takeTokens64(&e.state, now.Mono, c, r)
 		}
 		if !decided {
@@ -200,14 +216,15 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 		return nil
 	}
 
-	if !s.makeRoomForOne(now, c.Origin) {
+	s.rebuildIfFull(now)
+	if !s.reserveForCall(now, call, 1) {
 		return ErrFull
 	}
 
-	at := s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin)
+	at := s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
 	e := s.slots.at(at)
 	e.state = next
-	if e.algorithm.isBucket() {
+	if e.algorithm().isBucket() {
 		e.pace = paceOf(c.Limit.params().count)
 	}
 	s.updateExpiry(e, &q, r)
@@ -215,7 +232,7 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 }
 
 // insert adds an unused slot and returns its index. The caller must have made room.
-func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
+func (s *shard) insert(id slotKey, a Algorithm, o Origin, l label) int {
 	if s.receipts != nil && a.isBucket() {
 		// Open charges can outlive their bucket's slot. Their units have drained, so settling
 		// them must not refund what later calls put into the new slot.
@@ -223,26 +240,14 @@ func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
 	}
 
 	i := s.slots.insert(id, a)
-	s.slots.at(i).flags = slotFlags(o)
-	s.budget.entries[o].Add(1)
+	s.enroll(s.slots.at(i), s.accountFor(o, l), l)
 	return i
 }
 
-// setOrigin changes the origin of e, which has no log blocks.
-func (s *shard) setOrigin(e *slot, o Origin) {
-	if was := e.origin(); was != o {
-		e.flags = e.flags&^originFlags | slotFlags(o)
-		s.budget.entries[was].Add(-1)
-		s.budget.entries[o].Add(1)
-	}
-}
-
 // makeRoomForOne reserves room for one more slot. It returns false if the table is full.
-func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
-	if !s.slots.hasRoom(1) {
-		s.rebuild(now, 1)
-	}
-	return s.budget.reserveFor(o, 1)
+func (s *shard) makeRoomForOne(now Instant, o Origin, l label) bool {
+	s.rebuildIfFull(now)
+	return s.budget.reserveIn(s.accountFor(o, l), 1)
 }
 
 // rebuildIfFull makes sure that the hash table can take one more slot. It reserves no entry.
@@ -285,9 +290,13 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// updateExpiry sets the expiry of the counter at e from r.ResetAfter. It marks the counter dirty
+// updateExpiry sets the expiry and the rank of the counter at e from r. It marks the counter dirty
 // if q has charged it, or if the expiry has changed.
 func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
+	if !e.kept() {
+		e.setRank(rankOf(r.Remaining, q.limit.Capacity()))
+	}
+
 	expires := expiry(q.now.Mono, r.ResetAfter)
 	if q.charges() && r.Allowed {
 		// Under a lowered limit, r describes only a part of the bucket's debt. The slot must
@@ -302,7 +311,7 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	// A call that charges nothing can only extend the expiry, as when a lower count drains the
 	// debt more slowly. With a count of 0 a debt never drains, and its slot would stay forever.
 	// A fixed window ends whatever its count is.
-	willReset := r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm.Windowed())
+	willReset := r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm().Windowed())
 	if willReset && expires > e.expires {
 		e.expires = expires
 		s.markDirty(e)
@@ -349,7 +358,7 @@ func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	}
 
 	missing := counters + others - reserved
-	if !s.budget.reserveFor(call.origin(), missing) {
+	if !s.reserveForCall(now, call, missing) {
 		return ErrFull
 	}
 	return nil
@@ -359,35 +368,42 @@ func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 // call would add. The call's logs must already be trimmed.
 func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 	for i := range call.Charges {
-		c := &call.Charges[i]
-		if call.Op.occupies() && c.occupies() {
-			others++
-		}
+		ownCounters, ownOthers := s.entriesNeededBy(call, &call.Charges[i])
+		counters += ownCounters
+		others += ownOthers
+	}
+	return counters, others
+}
 
-		settlesWithinEstimate := call.Op == Settle && c.Cost <= call.Charged
-		if !c.changesCounter() || settlesWithinEstimate {
-			continue
-		}
+// entriesNeededBy is entriesNeeded for one charge of call.
+func (s *shard) entriesNeededBy(call *Call, c *Charge) (counters, others int) {
+	if call.Op.occupies() && c.occupies() {
+		return 0, 1
+	}
 
-		log := callLog{}
-		if at := s.find(call.Subject, c); at < 0 {
-			counters++
-		} else if c.Limit.Algorithm == SlidingLog {
-			log = loadLog(s.slots.at(at).state)
-		}
-		if c.Limit.Algorithm == SlidingLog && s.logs.needsBlock(log, s.clock.Mono) {
-			others++
-		}
+	settlesWithinEstimate := call.Op == Settle && c.Cost <= call.Charged
+	if !c.changesCounter() || settlesWithinEstimate {
+		return 0, 0
+	}
+
+	log := callLog{}
+	if at := s.find(call.Subject, c); at < 0 {
+		counters++
+	} else if c.Limit.Algorithm == SlidingLog {
+		log = loadLog(s.slots.at(at).state)
+	}
+	if c.Limit.Algorithm == SlidingLog && s.logs.needsBlock(log, s.clock.Mono) {
+		others++
 	}
 	return counters, others
 }
 
 // chargeOne charges an admitted request to c's counter, creating it if necessary. The
 // caller must have made room.
-func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
-	i := s.find(subject, c)
+func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
+	i := s.find(call.Subject, c)
 	if i < 0 {
-		i = s.insertEstimated(q.now, subject, c)
+		i = s.insertEstimated(q.now, call, c)
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {
@@ -407,20 +423,26 @@ func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 // remove deletes the counter at i.
 func (s *shard) remove(i int) {
 	e := s.slots.at(i)
-	freed := 1
-	if e.algorithm == SlidingLog {
-		freed += s.logs.drop(loadLog(e.state))
+	if e.algorithm() == SlidingLog {
+		s.freeBlocks(e, s.logs.drop(loadLog(e.state)))
 	}
-	s.budget.free(e.origin(), freed)
+	s.countSlots(s.accountOf(e), -1)
+	s.budget.release(1)
 	s.slots.remove(i)
 }
 
-// dropExpired removes the counters in slots [from, to) that have expired.
+// dropExpired removes the counters in slots [from, to) that have expired. It also ends the
+// probations that are over.
 func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 	for i := from; i < to; i++ {
-		if s.slots.full(i) && s.slots.at(i).expires.passed(now.Mono) {
+		if !s.slots.full(i) {
+			continue
+		}
+		if e := s.slots.at(i); e.expires.passed(now.Mono) {
 			s.remove(i)
 			dropped++
+		} else if e.onProbation() {
+			s.budget.groups.of(s.accountOf(e)).updateProbation(e)
 		}
 	}
 	return dropped
@@ -430,7 +452,7 @@ func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 // number dropped, and invalidates slot indexes and pointers.
 func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	dropped = s.dropExpired(now, 0, s.slots.len())
-	s.slots = s.slots.rebuilt(n)
+	s.slots = s.slots.rebuilt(n, s.budget.groups != nil)
 	s.addresses.set(&s.slots)
 	return dropped
 }

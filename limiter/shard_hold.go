@@ -69,7 +69,7 @@ func (s *shard) hold(now Instant, call *Call, results []Result) error {
 	if len(h.units) == 0 { // every cost is 0
 		return nil
 	}
-	if err := s.openHold(call.Subject, open, h); err != nil {
+	if err := s.openHold(now, call, open, h); err != nil {
 		return err
 	}
 
@@ -82,15 +82,15 @@ func (s *shard) holdHasEnded(id HoldID) bool {
 	return s.holds != nil && s.holds.hasEnded(id)
 }
 
-// openHold adds h to the holds that are open on subject, or returns ErrFull.
-func (s *shard) openHold(subject Subject, open []hold, h hold) error {
+// openHold adds h to the holds that are open on the call's subject, or returns ErrFull.
+func (s *shard) openHold(now Instant, call *Call, open []hold, h hold) error {
 	if len(open) >= maxSubjectHolds {
 		return ErrFull
 	}
 	if !s.budget.holds.reserve(1) {
 		return ErrFull
 	}
-	if !s.budget.reserveFor(h.origin, h.reserved) {
+	if !s.reserveForCall(now, call, h.reserved) {
 		s.budget.holds.release(1)
 		return ErrFull
 	}
@@ -98,8 +98,8 @@ func (s *shard) openHold(subject Subject, open []hold, h hold) error {
 	if s.holds == nil {
 		s.holds = newHoldStore()
 	}
-	s.setHolds(subject, append(open, h))
-	s.changes.addHolds(subject)
+	s.setHolds(call.Subject, append(open, h))
+	s.changes.addHolds(call.Subject)
 	return nil
 }
 
@@ -127,7 +127,6 @@ func newHold(now Instant, call *Call) hold {
 		expires:  now.Mono + int64(call.Lapse),
 		units:    make([]heldUnits, 0, len(call.Charges)),
 		reserved: call.openChargeCount(),
-		origin:   call.origin(),
 	}
 
 	for i := range call.Charges {
@@ -244,7 +243,7 @@ func (s *shard) endHold(now Instant, call *Call, reserved int) {
 func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
-		i = s.insertEstimated(now, call.Subject, c)
+		i = s.insertEstimated(now, call, c)
 	}
 
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()}
@@ -254,9 +253,9 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 // forceChargeSlot charges q's cost to the counter at e, even if that exceeds its limit.
 func (s *shard) forceChargeSlot(e *slot, q *request) {
 	switch {
-	case e.algorithm == SlidingLog:
+	case e.algorithm() == SlidingLog:
 		s.pushToLog(e, q.now.Mono, q.cost)
-	case q.late && e.algorithm.isBucket():
+	case q.late && e.algorithm().isBucket():
 		// The limit may have changed since the check, so the bucket must not drain at q's rate.
 		s.chargeLate(e, q, q.limit.params())
 	default:

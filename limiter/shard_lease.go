@@ -74,17 +74,19 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 // must have made room.
 func (s *shard) occupyOne(now Instant, call *Call, c *Charge, r *Result) {
 	holders := s.holdersOf(now, call.Subject, c)
-	s.addHolder(now, call, c, holders, c.Origin == OriginInline)
+	h := holder{lease: call.Lease, inline: c.Origin == OriginInline, group: c.Group}
+	s.countHolder(&h)
+	s.addHolder(now, call, c, holders, h)
 
 	s.peekConcurrency(now, call, c, r)
 	r.admit(0)
 }
 
-// addHolder adds the call's lease to the holders of c.
-func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, inline bool) {
+// addHolder adds h to the holders of c, with the call's TTL.
+func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, h holder) {
 	ttl := min(int64(call.TTL), int64(c.Limit.params().period))
 	id := c.counterOf(call.Subject)
-	h := holder{lease: call.Lease, expires: now.Mono + ttl, inline: inline}
+	h.expires = now.Mono + ttl
 
 	s.setHolders(id, insertHolder(holders, h))
 	recordEdit(s.changes, id, holderAdded(h))
@@ -92,12 +94,12 @@ func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, 
 
 // renewHolder restarts the TTL of holders[at], which is the call's lease.
 func (s *shard) renewHolder(now Instant, call *Call, c *Charge, holders []holder, at int) {
-	inline := holders[at].inline // a renewal does not carry the origin
+	h := holders[at] // a renewal carries neither the origin nor the group
 
 	// The list is sorted by expiry, so the holder is removed and inserted again.
 	holders = slices.Delete(holders, at, at+1)
 	recordEdit(s.changes, c.counterOf(call.Subject), holderRemoved(call.Lease))
-	s.addHolder(now, call, c, holders, inline)
+	s.addHolder(now, call, c, holders, h)
 }
 
 // peekConcurrency evaluates c's concurrency limit without occupying a slot.

@@ -16,11 +16,9 @@ func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
 		recordEdit(s.changes, e.counter(), logPushed{at: at, units: pushed, origin: e.origin()})
 	}
 
-	// The caller accounts for the blocks in MaxKeys. Only their origin is counted here.
+	// The caller accounts for the blocks in MaxKeys. Only their origin and group are counted here.
 	added = s.logs.used() - blocksBefore
-	if added > 0 {
-		s.budget.entries[e.origin()].Add(int64(added))
-	}
+	s.countBlocks(e, added)
 	return added
 }
 
@@ -30,7 +28,7 @@ func (s *shard) trimLog(e *slot, q *request) callLog {
 	periodAgo := q.now.Mono - int64(q.limit.params().period)
 	log, freed := s.logs.trim(loadLog(e.state), periodAgo)
 	e.state = log.state()
-	s.budget.free(e.origin(), freed)
+	s.freeBlocks(e, freed)
 	return log
 }
 
@@ -57,7 +55,7 @@ func (s *shard) reduceLog(e *slot, at, units int64) (removed int64) {
 	before := loadLog(e.state)
 	after, freed := s.logs.reduce(before, units, at)
 	e.state = after.state()
-	s.budget.free(e.origin(), freed)
+	s.freeBlocks(e, freed)
 	return before.units - after.units
 }
 
@@ -65,7 +63,7 @@ func (s *shard) reduceLog(e *slot, at, units int64) (removed int64) {
 func (s *shard) compactLogs() {
 	fresh := new(logSlab)
 	for i := range s.slots.len() {
-		if e := s.slots.at(i); s.slots.full(i) && e.algorithm == SlidingLog {
+		if e := s.slots.at(i); s.slots.full(i) && e.algorithm() == SlidingLog {
 			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()
 		}
 	}

@@ -40,11 +40,56 @@ func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 			continue
 		}
 
+		if !s.keepsOpenCharge(c) {
+			s.budget.release(1)
+			continue
+		}
+
 		o := s.latestCharge(now, call.Subject, c)
 		o.id = call.Receipt
 		o.until = now.Mono + refundableFor(results[i].ResetAfter)
 		s.addOpenCharge(now, c.counterOf(call.Subject), o)
 	}
+}
+
+// keepsOpenCharge reports whether the table records c if its call has a receipt. The ledger keeps
+// the open charges of pinned counters.
+func (s *shard) keepsOpenCharge(c *Charge) bool {
+	inLedger := s.pinning && c.isPinned()
+	return c.changesCounter() && !inLedger
+}
+
+// countCharges adds open charges to the account of their counter, or else to that of its cooldown.
+func (s *shard) countCharges(counter counterKey, open []openCharge) {
+	if s.budget.groups == nil || len(open) == 0 {
+		return
+	}
+
+	a := account{kept: true}
+	if at := s.slots.find(counter.slotKey, counter.algorithm); at >= 0 {
+		a = s.accountOf(s.slots.at(at))
+	} else if at := s.slots.find(counter.slotKey, counter.algorithm|cooldownBit); at >= 0 {
+		a = s.accountOf(s.slots.at(at))
+	}
+
+	for i := range open {
+		open[i].account = a
+	}
+	s.count(a, len(open))
+}
+
+// uncountCharges subtracts open charges from their accounts.
+func (s *shard) uncountCharges(open []openCharge) {
+	for i := range open {
+		s.count(open[i].account, -1)
+	}
+}
+
+// appendCharge stores list, followed by o, as the open charges of a counter.
+func (s *shard) appendCharge(counter counterKey, list []openCharge, o openCharge) {
+	list = append(list, o)
+	s.countCharges(counter, list[len(list)-1:])
+	s.receipts.open[counter] = list
 }
 
 // latestCharge returns the cost and the position of c, which has just been charged.
@@ -67,10 +112,11 @@ func (s *shard) addOpenCharge(now Instant, counter counterKey, o openCharge) {
 		}
 		recordEdit(s.changes, counter, chargeClosed(oldest.id))
 		s.budget.release(1)
+		s.count(oldest.account, -1)
 		list = list[1:]
 	}
 
-	s.receipts.open[counter] = append(list, o)
+	s.appendCharge(counter, list, o)
 	recordEdit(s.changes, counter, chargeOpened(o))
 }
 
@@ -78,6 +124,7 @@ func (s *shard) addOpenCharge(now Instant, counter counterKey, o openCharge) {
 func (s *shard) closeCharge(counter counterKey, i int) {
 	list := s.receipts.open[counter]
 	recordEdit(s.changes, counter, chargeClosed(list[i].id))
+	s.count(list[i].account, -1)
 
 	// Close the gap by moving the shorter side. Old charges are usually settled first, so that is
 	// usually the front.
@@ -220,6 +267,7 @@ func (s *shard) dropOpenCharges(counter counterKey) {
 		return
 	}
 	s.budget.release(len(s.receipts.open[counter]))
+	s.uncountCharges(s.receipts.open[counter])
 	delete(s.receipts.open, counter)
 }
 
@@ -229,7 +277,7 @@ func (s *shard) sweepReceipts(now Instant) (freed int) {
 	if s.receipts == nil {
 		return 0
 	}
-	freed = s.receipts.sweep(now.Mono)
+	freed = s.receipts.sweep(now.Mono, func(a account) { s.count(a, -1) })
 	s.budget.release(freed)
 	s.dropGenerations(func(g *generation) bool { return g.ends <= now.Mono })
 	if s.receipts.empty() {

@@ -24,7 +24,7 @@ func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) erro
 
 		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}
 		if s.find(call.Subject, c) >= 0 {
-			s.chargeOne(call.Subject, c, &q, r)
+			s.chargeOne(call, c, &q, r)
 			continue
 		}
 

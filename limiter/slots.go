@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"math/bits"
+	"unsafe"
 
 	"github.com/murmurate/murmurate/internal/invariants"
 )
@@ -21,17 +22,18 @@ func (id slotKey) hash() uint64 {
 
 // slot stores one counter or cooldown in 48 bytes, without pointers.
 type slot struct {
-	id        slotKey
-	state     state
-	expires   tick
-	algorithm Algorithm // includes cooldownBit for a cooldown
-	flags     slotFlags
-	pace      pace // buckets only
+	id      slotKey
+	state   state
+	expires tick
+	kind    Algorithm // the algorithm and the rank; see rank.go
+	flags   slotFlags
+	pace    pace // buckets only
 }
 
 type slotFlags uint8
 
-// All flags except dirty and pinned are stored and replicated, and must not change.
+// All flags except dirty and pinned are stored and replicated, and must not change. The two highest
+// bits are cohortFlags.
 const (
 	// originFlags hold the slot's Origin.
 	originFlags slotFlags = 3
@@ -46,11 +48,11 @@ const (
 )
 
 // counter returns the key of the counter in e.
-func (e *slot) counter() counterKey { return counterKey{slotKey: e.id, algorithm: e.algorithm} }
+func (e *slot) counter() counterKey { return counterKey{slotKey: e.id, algorithm: e.algorithm()} }
 
 // unused reports whether the counter records no usage and no reported threshold.
 func (e *slot) unused() bool {
-	switch e.algorithm {
+	switch e.algorithm() {
 	case SlidingWindow:
 		return e.state.b|e.state.c == 0
 	case FixedWindow, Quota:
@@ -76,10 +78,12 @@ func (e *slot) unused() bool {
 //   - 0 <= live <= filled.
 //   - At most 7/8 of the slots are filled. So some group has an empty slot, and every search ends.
 type slots struct {
-	control []uint64 // one word for each group
-	entries []slot   // groupSize for each group
-	live    int32    // full slots
-	filled  int32    // full and deleted slots
+	// control has one word for each group. In a table that forgets, its spare capacity has as many
+	// again, with the account.place of each slot. Another slice would cost each take a cache line of the shard.
+	control []uint64
+	entries []slot // groupSize for each group
+	live    int32  // full slots
+	filled  int32  // full and deleted slots
 }
 
 const (
@@ -140,7 +144,7 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 		differ := word ^ pattern
 		for match := (differ - everyByte) &^ differ & everyHigh; match != 0; match &= match - 1 {
 			i := g*groupSize + bits.TrailingZeros64(match)/8
-			if e := &s.entries[i]; e.id == id && e.algorithm == a {
+			if e := &s.entries[i]; e.id == id && e.algorithm() == a {
 				return i
 			}
 		}
@@ -185,7 +189,7 @@ func (s *slots) insert(id slotKey, a Algorithm) int {
 	}
 	s.live++
 	s.setControl(i, controlByte(hash))
-	s.entries[i] = slot{id: id, algorithm: a}
+	s.entries[i] = slot{id: id, kind: a}
 
 	if invariants.Enabled {
 		s.checkInvariants()
@@ -214,14 +218,42 @@ func (s *slots) controlAt(i int) uint64 {
 }
 
 // setControl sets the control byte of slot i.
-func (s *slots) setControl(i int, b uint64) {
+func (s *slots) setControl(i int, b uint64) { setByte(s.control, i, b) }
+
+// setByte sets the byte of slot i in words, which has one word for each group.
+func setByte(words []uint64, i int, b uint64) {
 	shift := i % groupSize * 8
-	word := &s.control[i/groupSize]
+	word := &words[i/groupSize]
 	*word = *word&^(0xff<<shift) | b<<shift
 }
 
+// indexOf returns the index of e, which must point into s.
+func (s *slots) indexOf(e *slot) int {
+	offset := uintptr(unsafe.Pointer(e)) - uintptr(unsafe.Pointer(&s.entries[0]))
+	return int(offset / unsafe.Sizeof(*e))
+}
+
+// places returns a byte for each slot, in words. It is empty in a table that does not forget.
+func (s *slots) places() []uint64 { return s.control[len(s.control):cap(s.control)] }
+
+// place returns the account.place of slot i.
+func (s *slots) place(i int) uint8 {
+	places := s.places()
+	if len(places) == 0 {
+		return unknownGroup
+	}
+	return uint8(places[i/groupSize] >> (i % groupSize * 8))
+}
+
+// setPlace sets the account.place of slot i, if s stores places.
+func (s *slots) setPlace(i int, place uint8) {
+	if places := s.places(); len(places) > 0 {
+		setByte(places, i, uint64(place))
+	}
+}
+
 // rebuilt returns a copy of s that is sized for its counters and n more.
-func (s *slots) rebuilt(n int) slots {
+func (s *slots) rebuilt(n int, withPlaces bool) slots {
 	live := int(s.live)
 	if live+n == 0 {
 		return slots{}
@@ -229,12 +261,18 @@ func (s *slots) rebuilt(n int) slots {
 
 	wanted := (live + n) * roomNumerator / roomDenominator
 	groups := wanted/groupSize + 1
-	fresh := slots{control: make([]uint64, groups), entries: make([]slot, groups*groupSize)}
+	words := groups
+	if withPlaces {
+		words *= 2
+	}
+
+	fresh := slots{control: make([]uint64, groups, words), entries: make([]slot, groups*groupSize)}
 	for i := range s.entries {
 		if s.full(i) {
 			old := &s.entries[i]
-			at := fresh.insert(old.id, old.algorithm)
+			at := fresh.insert(old.id, old.algorithm())
 			fresh.entries[at] = *old
+			fresh.setPlace(at, s.place(i))
 		}
 	}
 	return fresh

@@ -39,7 +39,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 			delete(want, id)
 		case !found:
 			if !s.hasRoom(1) {
-				s = s.rebuilt(1)
+				s = s.rebuilt(1, false)
 			}
 			at = s.insert(id, TokenBucket)
 			s.at(at).state.a = int64(i)
@@ -63,7 +63,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 func TestRebuiltLoad(t *testing.T) {
 	t.Parallel()
 	for n := 1; n < 3000; n++ {
-		s := (&slots{live: int32(n - 1)}).rebuilt(1)
+		s := (&slots{live: int32(n - 1)}).rebuilt(1, false)
 		s.live = int32(n - 1)
 		s.filled = int32(n - 1)
 		if !s.hasRoom(1) {

@@ -15,7 +15,7 @@ import (
 //   - The slot of a sliding log refers to blocks of logs, and not of a shard's slab.
 type snapshot struct {
 	incremental bool // has only changes, not the whole partition
-	slots       []slot
+	slots       []labeledSlot
 	logs        logSlab      // entries of the sliding logs in slots
 	deleted     []counterKey // counters to remove
 	holds       []subjectHolds
@@ -72,17 +72,23 @@ func (p *snapshot) dropWindows(counters []CounterID) {
 		key := counterKey{slotKey: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm}
 		dropped[key] = id.Algorithm.Windowed()
 	}
-	p.slots = slices.DeleteFunc(p.slots, func(e slot) bool { return dropped[e.counter()] })
+	p.slots = slices.DeleteFunc(p.slots, func(e labeledSlot) bool { return dropped[e.counter()] })
 }
 
 // addWindow puts a windowed counter into p.
 func (p *snapshot) addWindow(now Instant, c WindowCount) {
-	p.slots = append(p.slots, slot{
-		id:        slotKeyOf(c.ID.Subject, c.ID.Tag),
-		algorithm: c.ID.Algorithm,
-		state:     state{a: min(c.Used, maxSpent), b: c.End},
-		expires:   expiry(now.Mono, time.Duration(c.End-now.Wall)),
-	})
+	p.slots = append(p.slots, labeledSlot{slot: slot{
+		id:      slotKeyOf(c.ID.Subject, c.ID.Tag),
+		kind:    c.ID.Algorithm,
+		state:   state{a: min(c.Used, maxSpent), b: c.End},
+		expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
+	}})
+}
+
+// labeledSlot is a slot outside a shard. Its label takes the place of its rank and its cohort.
+type labeledSlot struct {
+	slot
+	label label
 }
 
 // subjectHolds lists all open holds of a subject.
@@ -151,11 +157,11 @@ func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 		return false
 	}
 
-	p.slots = append(p.slots, *e)
-	if needsAnnex(e.algorithm, e.state.c) {
+	p.slots = append(p.slots, labeledSlot{slot: *e, label: s.labelOf(e)})
+	if needsAnnex(e.algorithm(), e.state.c) {
 		p.annexes = append(p.annexes, annex{counterKey: e.counter(), b: e.state.b >> annexShift, c: e.state.c})
 	}
-	if e.algorithm == SlidingLog {
+	if e.algorithm() == SlidingLog {
 		// p is encoded after the shard is unlocked, so it needs its own copy of the entries.
 		packed := &p.slots[len(p.slots)-1]
 		packed.state = s.logs.copyTo(loadLog(e.state), &p.logs).state()

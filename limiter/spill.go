@@ -121,7 +121,7 @@ func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i in
 
 		idle := *c.Limit
 		idle.Soft = true
-		*c = Charge{Limit: &idle, Tag: c.Tag, Origin: c.Origin}
+		*c = Charge{Limit: &idle, Tag: c.Tag, Origin: c.Origin, Group: c.Group}
 	}
 
 	// A cost above MaxCount stands for one above the configured maximum. It must be denied, and a

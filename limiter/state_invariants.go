@@ -69,8 +69,8 @@ func (p *snapshot) checkInvariants() {
 
 	for i := range p.slots {
 		e := &p.slots[i]
-		invariants.Check(e.algorithm != Concurrency, "snapshot: a concurrency limit has no slot")
-		if e.algorithm == SlidingLog {
+		invariants.Check(e.algorithm() != Concurrency, "snapshot: a concurrency limit has no slot")
+		if e.algorithm() == SlidingLog {
 			loadLog(e.state).checkInvariants(&p.logs)
 		}
 	}

@@ -28,9 +28,15 @@ const reclaimBudget = 512
 // The table's owner must call Sweep regularly. It stops after one pass over the table, so a
 // large budget means a full sweep.
 func (t *Table) Sweep(now Instant, budget int) (dropped int) {
+	now = now.clamp()
 	t.sweep.Lock()
-	defer t.sweep.Unlock()
-	return t.sweepLocked(now.clamp(), budget)
+	dropped = t.sweepLocked(now, budget)
+	t.sweep.Unlock()
+
+	if t.options.Forget {
+		t.sweepGroups(now, budget)
+	}
+	return dropped
 }
 
 // sweepProgress detects when a full pass has found nothing to remove. Counters expire only

@@ -50,6 +50,11 @@ type TableOptions struct {
 	// MaxDebt is the longest wait that a [Settle] can cause in a token or leaky
 	// bucket; the cost beyond it is not charged. Zero means [Limit.DefaultMaxDebt].
 	MaxDebt time.Duration
+	// Forget is for the node's own use. A full table then uses no sketches, but forgets the least used
+	// counters of the [Charge.Group] that takes the most room. It never forgets durable, billed or
+	// conserved counters, concurrency slots or Redis keys. If those fill MaxKeys, other entries may
+	// exceed it by less than half.
+	Forget bool
 }
 
 // Table holds the counters of one node. It is low-level; applications run checks through a
@@ -73,6 +78,7 @@ type Table struct {
 		shard, slot int // where the next sweep resumes
 		sweepProgress
 	}
+	forgetter       forgetter
 	earlierCounters atomic.Bool // see HadEarlierCounters
 }
 
@@ -208,8 +214,9 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	// An exact counter is better than a sketch, so look for expired entries first. A Take is
 	// tried again even if there were none, because it may use a sketch this time.
 	freed := t.reclaim(now)
-	if freed || call.Op == Take {
-		return t.do(now, noReservationDeadline, call, results, true)
+	useSketch := call.Op == Take && !t.options.Forget
+	if freed || useSketch {
+		return t.do(now, noReservationDeadline, call, results, useSketch)
 	}
 	return err
 }
@@ -220,7 +227,7 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer t.unlockAndForget(s)
 
 	// Withdraw closes a partition under this lock, so no call changes counters that have left.
 	if !t.partitions.isOpen(partition) {

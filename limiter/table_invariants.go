@@ -8,6 +8,11 @@ import "github.com/murmurate/murmurate/internal/invariants"
 // checkInvariants checks the shard and its stores.
 func (s *shard) checkInvariants() {
 	s.slots.checkInvariants()
+	invariants.Check(0 <= s.unlabeled && s.unlabeled <= s.slots.live, "shard: unlabeled counts some of its slots")
+	if s.budget.groups != nil {
+		invariants.Check(s.sketches == nil, "shard: a table that forgets has no sketches")
+		invariants.Check(len(s.slots.places()) == len(s.slots.control), "shard: a table that forgets has a place for each slot")
+	}
 
 	// Other shards change the budgets concurrently, but their parts are never negative.
 	if s.holds != nil {
@@ -39,6 +44,7 @@ func (s *shard) checkPinned(call *Call) {
 		if at := s.find(call.Subject, c); at >= 0 {
 			flags := s.slots.at(at).flags
 			invariants.Check(flags&pinned != 0, "shard: DoPinned leaves durable counters pinned")
+			invariants.Check(s.slots.at(at).kept(), "shard: a pinned counter is kept")
 			invariants.Check(flags&dirty == 0, "shard: DoPinned leaves no durable counter dirty")
 		}
 	}

@@ -104,9 +104,9 @@ func (s *shard) peekUntracked(subject Subject, c *Charge, q *request, r *Result)
 
 // insertEstimated gives an untracked key a slot that starts from its estimated usage, and
 // returns the index. The caller must have made room.
-func (s *shard) insertEstimated(now Instant, subject Subject, c *Charge) int {
-	estimated := s.estimate(now, subject, c)
-	i := s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin)
+func (s *shard) insertEstimated(now Instant, call *Call, c *Charge) int {
+	estimated := s.estimate(now, call.Subject, c)
+	i := s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
 	s.slots.at(i).state = estimated
 	return i
 }
@@ -119,14 +119,14 @@ func (s *shard) resetUntracked(now Instant, subject Subject, c *Charge) bool {
 	if estimated == (state{}) {
 		return true
 	}
-	if !s.makeRoomForOne(now, c.Origin) {
+	if !s.makeRoomForOne(now, c.Origin, label{}) {
 		return false
 	}
 
 	// The slot must last as long as the estimate that it hides.
 	var r Result
 	evaluate(estimated, &request{now: now, limit: c.Limit}, &r)
-	at := s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin)
+	at := s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin, label{})
 	s.slots.at(at).expires = expiry(now.Mono, r.ResetAfter)
 	return true
 }

@@ -137,16 +137,16 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		s.remove(at)
 		return nil
 	case at < 0:
-		if !s.makeRoomForOne(now, call.origin()) {
+		if !s.makeRoomForOne(now, call.origin(), call.plainLabel()) {
 			return ErrFull
 		}
-		at = s.insert(id, counterAlgorithm, call.origin())
+		at = s.insert(id, counterAlgorithm, call.origin(), call.plainLabel())
 	}
 
 	e := s.slots.at(at)
 	e.state = packCounter(after)
 	e.labelCounter(call.Counter[0].Database)
-	s.setOrigin(e, max(e.origin(), call.origin())) // an older node forwards Envoy's calls as Redis calls
+	s.labelPlain(e, call, after.Value)
 
 	// End is wall time, but a slot expires by monotonic time. Converting an unchanged End again would
 	// prolong the counter if the wall clock has been set back.
@@ -159,4 +159,17 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	}
 	s.markDirty(e)
 	return nil
+}
+
+// labelPlain updates the label of a plain counter that call has set to value.
+func (s *shard) labelPlain(e *slot, call *Call, value int64) {
+	switch {
+	case call.origin() > e.origin(): // an older node forwards Envoy's calls as Redis calls
+		s.relabel(e, call.origin(), call.plainLabel())
+	case call.origin() == OriginEnvoy && (s.unlabeled > 0 || call.Conserve):
+		s.correctLabel(e, call, call.plainLabel())
+	}
+	if !e.kept() {
+		e.setRank(rankOfValue(value))
+	}
 }

@@ -24,7 +24,7 @@ func (s *shard) lastCounterEnd(o Origin) (end int64) {
 		if !s.slots.full(i) || e.origin() != o {
 			continue
 		}
-		if e.algorithm != counterAlgorithm || !isCounter(&e.state) {
+		if e.algorithm() != counterAlgorithm || !isCounter(&e.state) {
 			continue
 		}
 

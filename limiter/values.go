@@ -105,6 +105,9 @@ func (s *shard) writeValue(now Instant, key Subject, v keyspace.Value, onlyProlo
 // hasRoomForTombstone reports whether the table uses less than half of what Redis keys may fill.
 // Beyond that a deletion is not remembered, so tombstones never fill a table.
 func (s *shard) hasRoomForTombstone() bool {
+	if s.budget.groups != nil {
+		return s.budget.entries[OriginRedis].Load() < s.budget.room(OriginRedis)
+	}
 	return s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2
 }
 
@@ -140,6 +143,7 @@ func (s *shard) setValue(key Subject, v storedValue) {
 	if growth != 0 {
 		s.budget.add(growth)
 		s.budget.entries[OriginRedis].Add(int64(growth))
+		s.count(redisAccount, growth)
 	}
 }
 

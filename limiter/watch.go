@@ -25,7 +25,7 @@ func (s *shard) watch(now Instant, tag uint64, p *keyspace.Program) error {
 		key := Subject{Hi: hi, Lo: tag}
 		if _, found := s.findValue(key); !found {
 			// This only tests for room. giveVersion takes the entries, and ignores the bound.
-			if !s.budget.reserveFor(OriginRedis, entriesPerValue) {
+			if !s.budget.reserveIn(redisAccount, entriesPerValue) {
 				return ErrFull
 			}
 			s.budget.release(entriesPerValue)

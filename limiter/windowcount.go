@@ -39,7 +39,7 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 			continue
 		}
 		e := s.slots.at(i)
-		if e.algorithm != Quota || t.partitions.of(e.id.lo) != uint(partition) {
+		if e.algorithm() != Quota || t.partitions.of(e.id.lo) != uint(partition) {
 			continue
 		}
 
