@@ -57,7 +57,7 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 		edit(&local, now.Wall)
 		switch {
 		case !local.Changed(): // a read leaves nothing to reconcile
-		case s.pending.size >= maxPending: // the owner never hears of it
+		case !s.pending.size.Admits(a.group, maxPending): // the owner never hears of it
 			s.storeCopy(now, a.group, subject, local.Get(now.Wall))
 		default:
 			a.counter = &local
@@ -83,7 +83,7 @@ func (s *Share) learnCounter(call *limiter.Call) {
 		local.Refresh(theirs, now.Wall)
 		return
 	}
-	if l.size >= maxPending { // the copy may have additions that nobody else knows
+	if l.size.Total() >= maxPending { // the copy may have additions that nobody else knows
 		local := s.loadCopyLocked(now, subject)
 		local.Refresh(theirs, now.Wall)
 		theirs = local.Get(now.Wall)

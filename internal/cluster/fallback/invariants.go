@@ -9,7 +9,7 @@ import (
 // checkInvariantsLocked checks the totals, and the counts of the partition of subject.
 func (l *pendingUsage) checkInvariantsLocked(subject limiter.Subject) {
 	accounts := len(l.accounts)
-	invariants.Check(l.size >= accounts, "pendingUsage: no account is empty")
+	invariants.Check(l.size.Total() >= accounts, "pendingUsage: no account is empty")
 	invariants.Check(l.numKeys.Load() == int64(accounts), "pendingUsage: numKeys is the number of accounts")
 
 	total := l.total.Load()

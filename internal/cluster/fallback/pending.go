@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/counter"
@@ -16,7 +17,7 @@ import (
 
 const (
 	// maxPending bounds the pending amounts, entries and plain counters. Usage beyond that
-	// is never charged to the owner.
+	// is never charged to the owner, unless its group has little; see [room.Tally.Admits].
 	maxPending = 1 << 17
 	// maxLimits bounds the limits that amounts share a copy of.
 	maxLimits = 1 << 10
@@ -41,8 +42,8 @@ type pendingUsage struct {
 	// mu guards the fields below. The atomic ones can be read without it.
 	mu       sync.Mutex
 	accounts map[limiter.Subject]account
-	numKeys  atomic.Int64 // len(accounts)
-	size     int          // the sum of their sizes
+	numKeys  atomic.Int64      // len(accounts)
+	size     room.Tally[group] // the sum of their sizes
 	// unapplied are calls that [Share.Apply] could not charge. They have no numbers yet.
 	unapplied []*usageCall
 	// limits interns the limits that amounts point to.
@@ -74,14 +75,14 @@ func (l *pendingUsage) edit(subject limiter.Subject, change func(a *account, now
 
 	before := l.accounts[subject]
 	after := before
-	full := l.size >= maxPending
+	full := l.size.Total() >= maxPending
 	if full {
 		// The change may be discarded, so it must not write to the stored account's slices.
 		after.amounts = slices.Clone(after.amounts)
 		after.entries = slices.Clone(after.entries)
 	}
 	change(&after, l.clock.Now())
-	if full && after.size() > before.size() {
+	if after.size() > before.size() && !l.size.Admits(after.group, maxPending) {
 		return
 	}
 
@@ -104,7 +105,8 @@ func (l *pendingUsage) replaceLocked(subject limiter.Subject, before, after *acc
 		l.countLocked(subject, before.conserve, -1)
 	}
 
-	l.size += after.size() - before.size()
+	l.size.Add(after.group, after.size())
+	l.size.Add(before.group, -before.size())
 	l.numKeys.Store(int64(len(l.accounts)))
 
 	if invariants.Enabled {
@@ -210,7 +212,7 @@ func (l *pendingUsage) done(calls ...*usageCall) {
 func (l *pendingUsage) dropExpired() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.size < maxPending/2 {
+	if l.size.Total() < maxPending/2 {
 		return
 	}
 	now := l.clock.Now().Wall

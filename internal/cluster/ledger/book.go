@@ -123,6 +123,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	added := b.entries.len() - before
 	if key.Algorithm.Windowed() {
 		m.counters += added
+		m.keptRoom.update(old, value)
 		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
 	} else if isCall(key.Algorithm) {
 		b.calls.add(key.Algorithm, old, -1)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -65,7 +66,9 @@ func (d *draft) setCounter(of *limiter.Charge, change durable.Change) {
 
 // pin gives the table a counter of a partition that this node owns.
 func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
-	m.o.Table.Pin(now, key, counterOf(value))
+	c := counterOf(value)
+	c.Group = room.GroupOfHash(scopeOf(value).Policy)
+	m.o.Table.Pin(now, key, c)
 }
 
 func (m *Machine) pinAll(now limiter.Instant, h *holding) {

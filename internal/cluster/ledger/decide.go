@@ -151,6 +151,9 @@ func (d *draft) tableCall() limiter.Call {
 
 // run has the table decide call, and adds the counters that change to the record.
 func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
+	if err := d.claimRoom(call.Op, attempt); err != nil {
+		return err
+	}
 	if err := d.m.o.Table.DoPinned(d.now, &call, d.results, attempt, d.limits); err != nil {
 		return err
 	}

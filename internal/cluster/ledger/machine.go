@@ -56,6 +56,7 @@ type Machine struct {
 	holdings []*holding
 	// counters and calls count the entries of all books.
 	counters, calls int
+	keptRoom        keptRoom
 	sweeper         sweeper
 	history         history
 	events          eventQueue
@@ -81,7 +82,7 @@ type Machine struct {
 // New returns a Machine without entries.
 func New(o Options) *Machine {
 	return &Machine{
-		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions),
+		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom),
 		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
 		callMemory: sync.Pool{New: func() any { return new(callMemory) }},
 	}

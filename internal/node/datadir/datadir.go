@@ -159,7 +159,9 @@ func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (*ledger.Runner, 
 		return ledger.Start(o, nil, clock)
 	}
 	if maxKeys := o.Table.Options().MaxKeys; maxKeys > 0 && d.stored > maxKeys {
-		return nil, fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", d.path, d.stored, limiter.ErrFull)
+		// A flood or a takeover can leave that many, and must not keep the node from starting.
+		d.log.Warn("the data directory has more durable counters than limiter.max_keys, so new keys may be refused",
+			"counters", d.stored, "max_keys", maxKeys)
 	}
 	d.loaded.Start(o)
 	d.ledger = d.loaded

@@ -78,6 +78,6 @@ func (m *Machine) convertCounter(now limiter.Instant, key, value *codec.Reader) 
 		counted.units -= pending.units
 	}
 	if counted.units > 0 {
-		m.saveCount(id, count{counted, now.Wall})
+		m.saveCount(id, count{usage: counted, heardAt: now.Wall})
 	}
 }

@@ -52,7 +52,7 @@ func (d *disk) backlogged() bool { return len(d.changes)+len(d.writing) >= 2*max
 
 // canStore returns why call cannot become an entry, or nil.
 func (m *Machine) canStore(call *limiter.Call) error {
-	if m.disk.backlogged() || !m.makeRoom() {
+	if m.disk.backlogged() || !m.makeRoom(groupOf(call)) {
 		return ErrFull
 	}
 	return checkLimits(call)
@@ -82,12 +82,15 @@ func (m *Machine) unsave(e *entry) {
 }
 
 func (m *Machine) saveCount(id limiter.CounterID, c count) {
+	m.dropCount(id)
 	m.known.stored[id] = c
+	m.held.Add(c.group, 1)
 	m.disk.changes[countKey(id)] = codec.AppendVarints(nil, c.units, c.end, c.heardAt)
 }
 
 func (m *Machine) dropCount(id limiter.CounterID) {
-	if _, stored := m.known.stored[id]; stored {
+	if c, stored := m.known.stored[id]; stored {
+		m.held.Add(c.group, -1)
 		delete(m.known.stored, id)
 		m.disk.changes[countKey(id)] = nil
 	}
@@ -112,7 +115,8 @@ func (m *Machine) load(now limiter.Instant, records map[string][]byte) error {
 			case kindCall:
 				m.loadEntry(k, v)
 			case kindCount:
-				m.known.stored[readCounterID(k)] = count{usage{v.Varint(), v.Varint()}, v.Varint()}
+				m.known.stored[readCounterID(k)] = count{usage: usage{v.Varint(), v.Varint()}, heardAt: v.Varint()}
+				m.held.Add(0, 1)
 			case kindOldCounter:
 				m.convertCounter(now, k, v)
 				m.disk.changes[key] = nil

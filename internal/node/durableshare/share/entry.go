@@ -84,6 +84,7 @@ func (m *Machine) add(e *entry) {
 		m.voidsOf[c.Subject]++
 		return
 	}
+	m.held.Add(groupOf(c), 1)
 	if c.Receipt != (limiter.ReceiptID{}) {
 		m.byReceipt[receiptKey{c.Op, c.Subject, c.Receipt}] = e
 	}
@@ -115,6 +116,7 @@ func (m *Machine) release(e *entry) {
 		deleteIf(m.voidsOf, c.Subject, 0)
 		return
 	}
+	m.held.Add(groupOf(c), -1)
 	deleteIf(m.byReceipt, receiptKey{c.Op, c.Subject, c.Receipt}, e)
 	deleteIf(m.mergeable, c.Subject, e)
 	for i, u := range e.usage {

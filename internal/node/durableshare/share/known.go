@@ -27,6 +27,8 @@ type knowledge struct {
 type count struct {
 	usage
 	heardAt int64
+	// group is not stored, so it is unknown after a restart.
+	group uint32
 }
 
 func (c count) expired(now limiter.Instant) bool {
@@ -90,7 +92,7 @@ func (m *Machine) hear(now limiter.Instant, subject limiter.Subject, c *limiter.
 	if earlier.end == 0 && r.Remaining >= c.Limit.Count-c.Limit.Count/2 {
 		return
 	}
-	heard := count{usageOf(now, c.Limit, r), now.Wall}
+	heard := count{usageOf(now, c.Limit, r), now.Wall, c.Group}
 	if askedAt < earlier.heardAt && earlier.units > heard.units {
 		heard.usage = earlier.usage // the calls overlapped, so either answer may be the newer
 	}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
 	// maxRecords bounds the checks, settlements and stored counts together, and the voids beyond maxVoids.
+	// Policies that have few records may exceed it; see [room.Tally.Admits].
 	maxRecords = 1 << 18
 	// maxLimits bounds the limits of which entries share a copy.
 	maxLimits = 1 << 10
@@ -52,6 +54,8 @@ type Machine struct {
 	lastSerial uint64
 	// pending counts the entries that are not delivered, and voids those of them that are voids.
 	pending, voids int
+	// held counts the pending checks and settlements and the stored counts, by limiter.Charge.Group.
+	held room.Tally[uint32]
 
 	byID      map[idKey]*entry
 	byReceipt map[receiptKey]*entry
@@ -110,15 +114,21 @@ func Open(now limiter.Instant, o Options, records map[string][]byte) (*Machine, 
 // Pending returns the number of calls that the owners have yet to apply.
 func (m *Machine) Pending() int { return m.pending }
 
-// makeRoom reports whether another check or settlement fits. It forgets a delivered ID if it must.
-func (m *Machine) makeRoom() bool {
-	for m.pending-min(m.voids, maxVoids)+m.delivered.Len()+len(m.known.stored) >= maxRecords {
-		if m.delivered.Len() == 0 {
-			return false
-		}
+// makeRoom reports whether another check or settlement of a group fits. It forgets a delivered ID if it must.
+func (m *Machine) makeRoom(group uint32) bool {
+	limit := maxRecords - max(m.voids-maxVoids, 0)
+	for m.delivered.Len() > 0 && m.held.Total()+m.delivered.Len() >= limit {
 		m.remove(m.delivered.Front().Value.(*entry))
 	}
-	return true
+	return m.held.Admits(group, limit)
+}
+
+// groupOf returns the group that a call's charges share. A damaged record can have no charge.
+func groupOf(call *limiter.Call) uint32 {
+	if len(call.Charges) == 0 {
+		return 0
+	}
+	return call.Charges[0].Group
 }
 
 // checkedAt returns the time of a call's check.

@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -354,4 +355,36 @@ func TestTruncatedRecordIsRefused(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestFloodFillsTheShareOnlyForItsPolicy(t *testing.T) {
+	testkit.FullOnly(t)
+	t.Parallel()
+	s := newTrial(t)
+	check := func(group uint32, key uint64) error {
+		call := take(1)
+		call.Subject.Hi = key
+		call.Charges[0].Group = group
+		call.Stamp = &durable.Stamp{Scope: durable.Scope{Policy: uint64(group)}}
+		claim, err := s.Check(s.now, Check{Call: call, Nodes: 3}, make([]limiter.Result, 1))
+		if err == nil {
+			s.admit(claim)
+		}
+		return err
+	}
+	for key := range uint64(maxRecords) {
+		s.must(check(1, key))
+	}
+	wantRoomOnlyForOthers := func() {
+		t.Helper()
+		if err := check(1, maxRecords); !errors.Is(err, ErrFull) {
+			t.Errorf("the flooded policy got %v, want ErrFull", err)
+		}
+		for key := range uint64(100) {
+			s.must(check(2, 2*maxRecords+key))
+		}
+	}
+	wantRoomOnlyForOthers()
+	s.restart()
+	wantRoomOnlyForOthers()
 }
