@@ -38,7 +38,7 @@ func counterKey(n *testcluster.Node, i int) limiter.Subject {
 func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op counter.Op) decide.Command {
 	t.Helper()
 	commands := []decide.Command{{Key: key, Op: op}}
-	(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands)
+	(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, new(decide.Pass), commands)
 	if commands[0].Err != nil {
 		t.Errorf("%+v at %s: %v", op, n.Name(), commands[0].Err)
 	}
@@ -74,7 +74,7 @@ func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
 			for i := range commands {
 				commands[i] = decide.Command{Key: counterKey(n, 1000*keys+i%keys), Op: opIncr}
 			}
-			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands)
+			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, new(decide.Pass), commands)
 			for i, got := range commands {
 				if got.Err != nil || got.Result.Value != int64(i/keys+1) {
 					t.Fatalf("%d keys, command %d: %+v", keys, i, got)
@@ -215,7 +215,7 @@ func TestCountersWithAlwaysLateOwners(t *testing.T) {
 		for i := range int64(20) {
 			commands := []decide.Command{{Key: key, Op: op}}
 			began := time.Now()
-			(*node.Node)(c.Nodes()[i%2].Node).Engine().Count(t.Context(), limiter.OriginRedis, began.Add(16*time.Millisecond), commands)
+			(*node.Node)(c.Nodes()[i%2].Node).Engine().Count(t.Context(), limiter.OriginRedis, &decide.Pass{Deadline: began.Add(16 * time.Millisecond)}, commands)
 			if got := commands[0]; got.Err != nil || got.Result.Value < i || got.Result.Value > i+1 || time.Since(began) > 16*time.Millisecond {
 				t.Errorf("increment %d took %v: %+v", i+1, time.Since(began), got)
 			}
@@ -275,7 +275,7 @@ func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
 		c.Delay(time.Millisecond, time.Millisecond)
 		for pause := time.Duration(0); pause < 8*time.Millisecond; pause += 250 * time.Microsecond {
 			runOp(t, n, key, counter.Op{Kind: counter.Delete})
-			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Now(), []decide.Command{{Key: key, Op: opIncr}})
+			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, &decide.Pass{Deadline: time.Now()}, []decide.Command{{Key: key, Op: opIncr}})
 			time.Sleep(pause)
 			runOp(t, n, key, opHour)
 			time.Sleep(500 * time.Millisecond)

@@ -43,7 +43,7 @@ func (logRunner) Run(p *keyspace.Program, within time.Duration) bool {
 func appendWord(t *testing.T, n *testcluster.Node, key limiter.Subject, word string) (log []string, source limiter.Source) {
 	t.Helper()
 	all := []decide.Execution{{Tag: key.Lo, Program: keyspace.Program{Keys: []uint64{key.Hi}, Body: []byte(word)}}}
-	(*node.Node)(n.Node).Engine().Execute(t.Context(), all)
+	(*node.Node)(n.Node).Engine().Execute(t.Context(), new(decide.Pass), all)
 	x := &all[0]
 	if x.Err != nil || x.Program.Status != keyspace.Done {
 		t.Errorf("%.20q at %s: status %d, %v", word, n.Name(), x.Program.Status, x.Err)

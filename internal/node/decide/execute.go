@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -28,7 +27,7 @@ func (e *Engine) Runner() keyspace.Runner { return e.options.Runner }
 
 // Execute runs programs at their keys' owners, in any order. It waits as [Engine.Count] does. If an
 // owner does not answer, the program runs on this node's copy of the values.
-func (e *Engine) Execute(ctx context.Context, all []Execution) {
+func (e *Engine) Execute(ctx context.Context, p *Pass, all []Execution) {
 	r := roundPool.Get().(*round)
 	defer roundPool.Put(r)
 	for chunk := range slices.Chunk(all, chunkSize) {
@@ -43,13 +42,13 @@ func (e *Engine) Execute(ctx context.Context, all []Execution) {
 			j.Results = r.results[i : i+1]
 			j.Err = ErrClosed
 		}
-		e.sendRound(ctx, time.Time{}, jobs)
+		e.sendRound(ctx, p.Deadline, jobs)
 		for i := range chunk {
 			x := &chunk[i]
 			j := &jobs[i]
 			x.Err = j.Err
 			if x.Err != nil && !errors.Is(x.Err, errors.ErrUnsupported) {
-				x.Err = e.countLocally(ctx, j)
+				x.Err = e.countLocally(ctx, p, j)
 			}
 			x.Source = j.Results[0].Source
 			j.Call.Program = nil

@@ -9,33 +9,39 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Pass lets a listener make the calls of one request. The listener gets it before the first of them,
-// so that the queue never refuses a part of a transaction.
+// Pass takes the calls of a listener's request through the queue. The listener names their keys with
+// [Engine.Expect], and calls [Engine.Admit] before the first call, so that the queue never refuses a part
+// of a transaction. Calls with a zero Pass go around the queue.
 type Pass struct {
-	// deadline is until when the calls may wait for other nodes. Zero means the cluster's deadline.
-	deadline time.Time
-	permit   admission.Permit
-	// missed is set once an owner has not answered.
-	missed bool
+	// Deadline is until when the request may wait for the queue and for other nodes. If it is zero,
+	// each has its usual limit.
+	Deadline time.Time
+
+	demand admission.Demand
+	permit admission.Permit
+	// One of these is set once an owner has not answered. Limit has its own, because it may run beside Count.
+	missedRound, missedLimit bool
 }
 
-// Admit waits until a listener may make calls for keys, and then fills the zero p, which the caller must
-// release. deadline is until when the caller can wait for the queue and for other nodes, or zero.
-//
-// The error is admission.ErrOverloaded or context.Canceled.
-func (e *Engine) Admit(ctx context.Context, o limiter.Origin, deadline time.Time, keys []limiter.Subject, p *Pass) (err error) {
-	p.deadline = deadline
-	demand := admission.Demand{Checks: len(keys), Flow: uint64(o)}
-	for _, key := range keys[:min(len(keys), chunkSize)] { // only one round is in flight at a time
-		e.options.Router.AddCall(&demand, key, false)
+// Expect adds a call for key to p.
+func (e *Engine) Expect(p *Pass, key limiter.Subject) {
+	if p.demand.Checks < chunkSize { // only one round is in flight at a time
+		p.demand.Checks++
+		e.options.Router.AddCall(&p.demand, key, false)
 	}
-	if e.options.Queue.TryEnter(&demand, &p.permit) {
+}
+
+// Admit waits until the calls that p expects may start. The error is admission.ErrOverloaded or
+// context.Canceled. The caller must release p in any case, and before it waits for anything but an owner.
+func (e *Engine) Admit(ctx context.Context, o limiter.Origin, p *Pass) (err error) {
+	if p.demand.Checks == 0 || e.options.Queue.TryEnter(&p.demand, &p.permit) {
 		return nil
 	}
 
-	p.permit, err = e.wait(ctx, demand, &admission.Patience{Deadline: deadline})
+	p.demand.Flow = uint64(o)
+	p.permit, err = e.wait(ctx, p.demand, &admission.Patience{Deadline: p.Deadline})
 	if errors.Is(err, admission.ErrSilent) {
-		p.deadline = time.Now() // the router then sends nothing, and this node counts by itself
+		p.Deadline = time.Now() // the router then sends nothing, and this node counts by itself
 		return nil
 	}
 	return err
@@ -43,6 +49,6 @@ func (e *Engine) Admit(ctx context.Context, o limiter.Origin, deadline time.Time
 
 // Release ends the calls of p, and makes it zero again.
 func (p *Pass) Release() {
-	p.permit.Release(!p.missed)
+	p.permit.Release(!p.missedRound && !p.missedLimit)
 	*p = Pass{}
 }

@@ -56,16 +56,16 @@ func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
 // caller can interleave with. Commands on different keys run in any order. Once a command
 // gets counter.Result.NeedsProgram, so do the later ones on its key.
 //
-// It waits for other nodes until deadline, unless that is zero, and in each round for as
+// It waits for other nodes until p.Deadline, unless that is zero, and in each round for as
 // long as a check would, but at least half a second.
 // A round holds up to 128 keys, with one step for each.
-func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time, commands []Command) {
+func (e *Engine) Count(ctx context.Context, o limiter.Origin, p *Pass, commands []Command) {
 	r := roundPool.Get().(*round)
 	defer roundPool.Put(r)
 	var refused map[limiter.Subject]bool
 	for len(commands) > 0 {
 		n := r.group(commands, refused)
-		e.runRound(ctx, o, deadline, r, commands[:n])
+		e.runRound(ctx, o, p, r, commands[:n])
 		if n == len(commands) {
 			return
 		}
@@ -132,7 +132,7 @@ func (r *round) group(commands []Command, refused map[limiter.Subject]bool) int 
 }
 
 // runRound sends one call for each key of r, and copies the results to commands.
-func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.Time, r *round, commands []Command) {
+func (e *Engine) runRound(ctx context.Context, o limiter.Origin, p *Pass, r *round, commands []Command) {
 	r.ops = slices.Grow(r.ops[:0], len(commands))
 	r.results = slices.Grow(r.results[:0], len(commands))[:len(commands)]
 	r.charges = r.charges[:0]
@@ -149,11 +149,11 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		j.Results = r.results[from:len(r.ops)]
 		j.Err = ErrClosed
 	}
-	e.sendRound(ctx, deadline, jobs)
+	e.sendRound(ctx, p.Deadline, jobs)
 	for k := range jobs {
 		j := &jobs[k]
 		if j.Err != nil {
-			j.Err = e.countLocally(ctx, j)
+			j.Err = e.countLocally(ctx, p, j)
 		}
 		for n, i := range r.indexes[k] {
 			c := &commands[i]
@@ -181,7 +181,10 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 }
 
 // countLocally decides a job that its owner did not.
-func (e *Engine) countLocally(ctx context.Context, j *limiter.Job) error {
+func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) error {
+	if unanswered(j.Err) {
+		p.missedRound = true
+	}
 	if cancelled(ctx) {
 		return ctx.Err()
 	}

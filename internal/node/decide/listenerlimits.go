@@ -2,6 +2,7 @@ package decide
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/route"
@@ -14,11 +15,14 @@ import (
 // until deadline, or for the cluster's deadline if that is sooner or deadline is zero.
 //
 // An error means that an ask could not be decided at all. Its results are then a denial.
-func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []route.Ask) error {
+func (e *Engine) Limit(ctx context.Context, p *Pass, deadline time.Time, asks []route.Ask) error {
 	e.DoAll(ctx, deadline, asks, func(i int) {
 		a := &asks[i]
 		e.applyFailureMode(ctx, &part{call: *a.Call, results: a.Results, err: a.Err, mode: policy.Local})
 	})
+	if slices.ContainsFunc(asks, func(a route.Ask) bool { return unanswered(a.Err) }) {
+		p.missedLimit = true
+	}
 	for i := range asks {
 		if a := &asks[i]; a.Err != nil && a.Results[0].Source == limiter.SourceFailClosed {
 			return a.Err

@@ -61,6 +61,9 @@ type Usage struct {
 // Usage returns the current state of the connections and of the transfers.
 func (b *Budget) Usage() [2]Usage { return [2]Usage{b.connections.usage(), b.transfers.usage()} }
 
+// TransferLimit returns how many bytes all holds may have together.
+func (b *Budget) TransferLimit() int64 { return b.transfers.limit }
+
 func (b *Budget) clock(now time.Time) int64 { return int64(now.Sub(b.started)) }
 
 func (b *Budget) warn(p *pool) {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/limiter"
@@ -23,19 +24,14 @@ const (
 	maxHeaderBytes  = 32 << 10
 	maxDescriptors  = 512
 	maxEntries      = 64
-	// maxStreams is per connection. maxOpenCalls is for ShouldRateLimit on all connections, and
-	// maxOpenOthers for health checks, and again for watches and reflection.
+	// maxStreams is per connection. maxOpenOthers is for the health checks of all connections,
+	// and again for watches and reflection.
 	maxStreams    = 512
-	maxOpenCalls  = 2048
 	maxOpenOthers = 512
 	maxCallTime   = 10 * time.Second
 )
 
-var (
-	errBusy          = status.Errorf(codes.ResourceExhausted, "the node already has %d calls in progress: retry, or add nodes", maxOpenCalls)
-	errNoMemory      = status.Error(codes.ResourceExhausted, budget.ErrFull.Error())
-	errTooManyOthers = status.Errorf(codes.ResourceExhausted, "the node already has %d calls of this kind in progress: retry later", maxOpenOthers)
-)
+var errTooManyOthers = status.Errorf(codes.ResourceExhausted, "the node already has %d calls of this kind in progress: retry later", maxOpenOthers)
 
 // service describes RateLimitService. Unlike the generated description, its handler can refuse a
 // call before the message is read into memory.
@@ -61,14 +57,15 @@ func (s *Server) handle(_ any, ctx context.Context, decode func(any) error, _ gr
 	}
 	// A call counts only once it has arrived, so that stalled ones cannot lock out the others.
 	defer s.openCalls.Add(-1)
-	if s.openCalls.Add(1) > maxOpenCalls {
-		return nil, errBusy
+	if int64(s.openCalls.Add(1))*streamBytes > s.budget.TransferLimit()/2 {
+		// If more calls waited, the budget would close their connections, and Envoy would let them all pass.
+		ctx = context.WithValue(ctx, admission.CallerTimeout{}, time.Duration(0))
 	}
 	if len(m.data) > budget.Small {
 		hold := s.budget.Hold(nil) // it never awaits the client
 		defer hold.Release()
-		if !hold.Run() || !hold.Grow(len(m.data)) || !hold.Work(ctx, len(m.data)) {
-			return nil, errNoMemory
+		if !awaitMemory(ctx, hold, len(m.data)) {
+			return s.refuseUnread(), nil
 		}
 	}
 	if err := m.decode(); err != nil {

@@ -26,6 +26,7 @@ type call struct {
 	settings *settings
 	request  *rls.RateLimitRequest
 	domain   domain
+	pass     decide.Pass
 
 	// The slices are reused. descriptors has one element for each of the request's.
 	descriptors []descriptor
@@ -49,6 +50,8 @@ const (
 	// byCounter counts as upstream does, and byLimiter is for the opt-ins.
 	byCounter
 	byLimiter
+	// refused replaces those two if the call gives up in the node's queue.
+	refused
 )
 
 // descriptor is the state of one of the request's descriptors.
@@ -92,7 +95,11 @@ func (s *Server) shouldRateLimit(ctx context.Context, request *rls.RateLimitRequ
 		return nil, err
 	}
 	over := c.overLimit()
-	c.report(ctx, began, over)
+	if c.has(refused) {
+		c.reportFailure(ctx, began)
+	} else {
+		c.report(ctx, began, over)
+	}
 	return c.response(over), nil
 }
 

@@ -24,23 +24,27 @@ var errFull = status.Error(codes.Unknown, "cannot count: there is no room for a 
 
 // count charges the descriptors and stores the results in them.
 func (c *call) count(ctx context.Context) error {
-	deadline, limited := ctx.Deadline()
-	if limited {
-		deadline = deadline.Add(-time.Until(deadline) / replyShare)
+	if deadline, limited := ctx.Deadline(); limited {
+		c.pass.Deadline = deadline.Add(-time.Until(deadline) / replyShare)
 	}
+	defer c.pass.Release()
+	if err := c.awaitTurn(ctx); err != nil {
+		return status.FromContextError(err).Err()
+	}
+
 	var err error
 	counters := c.has(byCounter)
 	limits := c.has(byLimiter)
 	switch {
 	case counters && limits: // at once, so that a silent owner in one does not take the other's time
 		done := make(chan error, 1)
-		go func(deadline time.Time) { done <- c.takeLimits(ctx, deadline) }(deadline)
-		err = c.addToCounters(ctx, deadline)
+		go func() { done <- c.takeLimits(ctx) }()
+		err = c.addToCounters(ctx)
 		err = cmp.Or(<-done, err)
 	case counters:
-		err = c.addToCounters(ctx, deadline)
+		err = c.addToCounters(ctx)
 	case limits:
-		err = c.takeLimits(ctx, deadline)
+		err = c.takeLimits(ctx)
 	}
 	switch {
 	case err == nil:
@@ -60,13 +64,13 @@ func (c *call) has(t treatment) bool {
 }
 
 // addToCounters counts as upstream does: it adds first and compares afterwards.
-func (c *call) addToCounters(ctx context.Context, deadline time.Time) error {
+func (c *call) addToCounters(ctx context.Context) error {
 	for i := range c.descriptors {
 		if d := &c.descriptors[i]; d.treatment == byCounter {
 			c.commands = append(c.commands, decide.Command{Key: d.key, Group: d.group, Op: d.op()})
 		}
 	}
-	c.engine.Count(ctx, limiter.OriginEnvoy, deadline, c.commands)
+	c.engine.Count(ctx, limiter.OriginEnvoy, &c.pass, c.commands)
 
 	var err error
 	commands := c.commands

@@ -11,7 +11,8 @@ import (
 
 // takeLimits counts the descriptors that go through the limiter, which charges nothing for a
 // denial.
-func (c *call) takeLimits(ctx context.Context, deadline time.Time) error {
+func (c *call) takeLimits(ctx context.Context) error {
+	deadline := c.pass.Deadline
 	// One quota with room is enough, which the limiter cannot express. So quotas are taken apart
 	// from the rest, and a look beforehand spares the rest if all quotas are used up.
 	if c.settings.AllOrNothing && slices.ContainsFunc(c.descriptors, func(d descriptor) bool { return d.counted() && c.isQuota(&d) }) {
@@ -40,7 +41,7 @@ func (c *call) askLimiter(ctx context.Context, deadline time.Time, op limiter.Op
 			})
 		}
 	}
-	err := c.engine.Limit(ctx, deadline, asks)
+	err := c.engine.Limit(ctx, &c.pass, deadline, asks)
 	for i, d := range asked {
 		r := &asks[i].Results[0]
 		if r.Source == limiter.SourceFailClosed {

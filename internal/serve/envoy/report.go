@@ -45,7 +45,7 @@ func (c *call) report(ctx context.Context, began time.Duration, over bool) {
 	c.publish(ctx, began, outcome)
 }
 
-// reportFailure reports a request that gets an error.
+// reportFailure reports a request that gets an error, or has given up in the queue.
 func (c *call) reportFailure(ctx context.Context, began time.Duration) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		c.engine.ReportCancelled()

@@ -31,6 +31,8 @@ type batch struct {
 	// atomic is set while the pending commands are those of a transaction.
 	atomic bool
 	round  round
+	// pass is what the batch holds of the node's queue; see admit.
+	pass decide.Pass
 	// held is the memory that is counted for the replies of programs. starved is set once the
 	// budget has refused more.
 	held    int
@@ -104,6 +106,7 @@ func (b *batch) full() bool {
 
 // suspend moves the unanswered commands to the connection's next batch. b keeps its replies.
 func (b *batch) suspend() {
+	b.pass.Release()
 	rest := newBatch(b.conn)
 	*rest, *b = *b, *rest
 	rest.out, b.out = b.out, rest.out
@@ -210,6 +213,9 @@ func (b *batch) later(r route) *pending {
 // run runs the pending commands, and appends all outstanding replies to out. If those are too
 // large, it reports false; see [batch.reply].
 func (b *batch) run() (finished bool) {
+	if err := b.admit(); err != nil {
+		b.refusePipeline(b.conn.failureOf(err))
+	}
 	b.send(b.ops)
 	return b.reply()
 }
@@ -224,7 +230,7 @@ func (b *batch) send(ops []decide.Command) {
 	}
 	if len(ops) > 0 {
 		began := time.Since(b.conn.server.started)
-		b.engine.Count(b.conn.server.ctx, limiter.OriginRedis, time.Time{}, ops)
+		b.engine.Count(b.conn.server.ctx, limiter.OriginRedis, &b.pass, ops)
 		b.conn.countedAt = time.Since(b.conn.server.started)
 		b.took = b.conn.countedAt - began
 	}
@@ -232,6 +238,7 @@ func (b *batch) send(ops []decide.Command) {
 
 // discard forgets the commands that have not been answered into out.
 func (b *batch) discard() {
+	b.pass.Release()
 	b.ops = b.ops[:0]
 	b.pending = b.pending[:0]
 	b.early.Buf = b.early.Buf[:0]

@@ -74,6 +74,7 @@ func check(b *batch, args []string) protocol.Failure {
 }
 
 func (b *batch) writeCheck() protocol.Failure {
+	b.pass.Release() // the check may wait in the queue
 	r, outcome := b.checks.next(b.conn.server)
 	// After any other error, d is the decision of the policy's failure mode.
 	d := &outcome.Decision

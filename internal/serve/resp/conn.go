@@ -35,6 +35,8 @@ type conn struct {
 	suspended *batch
 	// closing means that no more commands are parsed.
 	closing bool
+	// overloaded is set if the node's queue has refused a command of the last batch.
+	overloaded bool
 	// countedAt is when operations last ran, since server.started, or 0 if none have since the last
 	// write. It saves that write a reading of the clock.
 	countedAt time.Duration
@@ -97,6 +99,9 @@ func (c *conn) start() {
 // serve answers commands until the connection closes or another goroutine has taken over.
 func (c *conn) serve() {
 	for !c.closing || c.suspended != nil {
+		if c.overloaded && c.suspended == nil {
+			c.rest()
+		}
 		b := newBatch(c)
 		more := c.execute(b)
 		if c.draining.Load() && !c.closing && c.suspended == nil {

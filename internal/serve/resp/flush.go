@@ -69,7 +69,7 @@ func (b *batch) flushPartitions(executions []decide.Execution) protocol.Failure 
 	const attempts = 2
 	giveUp := time.Now().Add(latecall.Wait / 2) // a silent owner has been waited for already
 	for attempt := 0; attempt < attempts && time.Now().Before(giveUp); attempt++ {
-		b.engine.Execute(b.conn.server.ctx, executions)
+		b.engine.Execute(b.conn.server.ctx, new(decide.Pass), executions) // a remedy for a flood does not queue
 		for i := range executions {
 			if f := b.conn.controlFailure(&executions[i]); f != "" {
 				return f

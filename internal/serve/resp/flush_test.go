@@ -43,7 +43,7 @@ func TestFlushNeedsATokenAndSparesOtherCounters(t *testing.T) {
 	bubble(t, Options{CheckTokens: []string{token}}, func(t *testing.T, s *Server, l *pipes, p *peer) {
 		countForEnvoy := func() int64 {
 			add := []decide.Command{{Key: s.options.Engine.Key("envoy", "k"), Op: counter.Op{Kind: counter.Add, Value: 1}}}
-			s.options.Engine.Count(t.Context(), limiter.OriginEnvoy, time.Time{}, add)
+			s.options.Engine.Count(t.Context(), limiter.OriginEnvoy, new(decide.Pass), add)
 			return add[0].Result.Value
 		}
 		countForEnvoy()

@@ -89,6 +89,7 @@ func (b *batch) runPrograms(spare int) {
 		case !b.build(&e.Program, i, spare):
 			b.fail(first, errTooLarge)
 		case len(first.keys) == 0:
+			b.pass.Release() // the script may wait for its turn
 			s.runHere(&e.Program)
 			b.receive(first, e)
 		case first.local:
@@ -105,7 +106,8 @@ func (b *batch) runPrograms(spare int) {
 			break
 		}
 	}
-	b.engine.Execute(s.ctx, r.executions)
+	b.engine.Execute(s.ctx, &b.pass, r.executions)
+	b.pass.Release()
 	for i, first := range r.firsts {
 		if r.executions[i].Source == limiter.SourceShare {
 			b.keepLocal(first)

@@ -100,11 +100,15 @@ func (b *batch) writeTask(p *pending, t *task) protocol.Failure {
 
 const errTableFull protocol.Failure = "OOM no room for a new counter; raise the node's limit on keys, or add nodes"
 
-// failureOf returns the reply to a command that the node could not run, and notes a refused write.
+// failureOf returns the reply to a command that the node could not run, and notes a refusal.
 func (c *conn) failureOf(err error) protocol.Failure {
 	if errors.Is(err, limiter.ErrFull) {
 		c.noteRefusedWrite(errTableFull)
 		return errTableFull
+	}
+	if errors.Is(err, policy.ErrOverloaded) {
+		c.overloaded = true
+		return errOverloaded
 	}
 	return "ERR the node is shutting down; retry on another node"
 }

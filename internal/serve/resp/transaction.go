@@ -136,6 +136,9 @@ func (b *batch) commit() protocol.Failure {
 		b.reroute(true)
 		b.ops = b.ops[:0]
 	}
+	if f := b.admitTransaction(); f != "" {
+		return f
+	}
 	if !b.sendAtomically() {
 		return errNotAtomic
 	}

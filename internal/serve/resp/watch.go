@@ -115,9 +115,17 @@ func (c *conn) watch(names []string) protocol.Failure {
 
 // askOwner sends a program without commands to the owner of the watched keys, and returns its reply.
 func (c *conn) askOwner(keys []uint64, control keyspace.Control) ([]byte, protocol.Failure) {
+	engine := c.server.options.Engine
+	var pass decide.Pass
+	defer pass.Release()
+	engine.Expect(&pass, limiter.Subject{Lo: c.watched.tag})
+	if err := engine.Admit(c.server.ctx, limiter.OriginRedis, &pass); err != nil {
+		return nil, c.failureOf(err)
+	}
+
 	program := keyspace.Program{Control: control, Keys: keys, MaxLife: c.server.maxLife.Load()}
 	executions := []decide.Execution{{Tag: c.watched.tag, Program: program}}
-	c.server.options.Engine.Execute(c.server.ctx, executions)
+	engine.Execute(c.server.ctx, &pass, executions)
 	c.watched.noteSource(executions[0].Source)
 	return executions[0].Program.Reply, c.controlFailure(&executions[0])
 }

@@ -2,7 +2,6 @@ package keymap
 
 import (
 	"context"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -37,6 +36,6 @@ func (m *Map) move(ctx context.Context, from, to limiter.Subject) {
 func (m *Map) count(ctx context.Context, key limiter.Subject, op counter.Op) (counter.Result, error) {
 	op.MaxLife = m.maxLife()
 	commands := []decide.Command{{Key: key, Op: op}}
-	m.engine.Count(ctx, limiter.OriginRedis, time.Time{}, commands)
+	m.engine.Count(ctx, limiter.OriginRedis, new(decide.Pass), commands)
 	return commands[0].Result, commands[0].Err
 }
