@@ -18,7 +18,7 @@ import (
 // around a limit. A denied request has charged no durable limit, unless the error matches
 // [policy.ErrMaybeApplied].
 //
-// On an overloaded node, Check waits for up to two seconds before it starts, and for at most half of
+// On an overloaded node, Check waits for up to five seconds before it starts, and for at most half of
 // the time that ctx has left. After that the error matches [policy.ErrOverloaded].
 func (n *Node) Check(ctx context.Context, r policy.Request) (d policy.Decision, err error) {
 	err = n.impl().Engine().Check(ctx, &r, &d)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
@@ -66,6 +67,7 @@ type Node struct {
 	backups backup.Service
 	usage   *usage.Service
 
+	queue  *admission.Queue
 	engine *decide.Engine
 	runner keyspace.Runner // nil unless the Redis listener is linked
 	leases *lease.Keeper
@@ -120,6 +122,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.identity = identity
 	o := &n.options
 	events := n.newEvents()
+	n.queue = n.startQueue()
 	if err := n.startCounters(); err != nil {
 		return err
 	}
@@ -137,7 +140,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
-		Queue: n.startQueue(), DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
+		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -183,7 +186,8 @@ func (n *Node) startCounters() (err error) {
 	if !o.Alone {
 		n.driver = driver.New(driver.Options{
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
-			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+			Swamped: n.queue.Swamped,
+			Export:  func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
 		})
 		n.driver.Remains(restored)
 	}

@@ -57,12 +57,19 @@ func (l *lane) startNext(now time.Time) {
 	w.wake()
 }
 
+// resetIfIdle lifts the limit of a lane that has no calls.
+func (l *lane) resetIfIdle() {
+	if l.inFlight == 0 && l.waiting.empty() {
+		l.limit = l.window.size
+	}
+}
+
 // adapt changes the limit of a lane with waiters, when the calls of p end.
 func (l *lane) adapt(p *Permit, now time.Time) {
-	deadline := l.window.deadline
+	slowAfter := l.window.slowAfter
 	timed := !p.started.IsZero()
 	took := now.Sub(p.started)
-	slow := l.failing || (timed && took > deadline/2)
+	slow := l.failing || (timed && took > slowAfter)
 
 	switch {
 	case p.reductions != l.reductions:
@@ -70,7 +77,7 @@ func (l *lane) adapt(p *Permit, now time.Time) {
 	case slow:
 		l.limit = max(min(l.limit, l.inFlight)/2, minLaneLimit)
 		l.reductions++
-	case timed && took < deadline/4:
+	case timed && took < slowAfter/2:
 		l.limit = min(l.limit+p.calls, l.window.size) // which at most doubles it in a round trip
 	}
 }

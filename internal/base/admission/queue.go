@@ -33,8 +33,8 @@ type Queue struct {
 	options Options
 	turns   turns
 
-	single, singleStored window
-	bulk, bulkStored     window
+	single, singleStored *window
+	bulk, bulkStored     *window
 
 	refused atomic.Uint64
 
@@ -47,13 +47,20 @@ type Queue struct {
 func New(o Options) *Queue {
 	// A longer deadline is for a slower network, which needs more calls in flight for the same rate.
 	scale := o.Processors * max(int(o.Deadline/latecall.Wait), 1)
+	newWindow := func(size int, slowAfter time.Duration) *window {
+		return &window{size: size * scale, deadline: o.Deadline, slowAfter: slowAfter}
+	}
+
+	// Batches back off sooner, because single checks wait behind them at the owner.
+	singleSlowAfter := o.Deadline / 2
+	bulkSlowAfter := o.Deadline / 4
 	return &Queue{
 		options:      o,
 		turns:        turns{size: workPerTurn * o.Processors, poll: o.Poll},
-		single:       window{size: windowSize * scale, deadline: o.Deadline},
-		singleStored: window{size: windowSize * scale, deadline: o.Deadline},
-		bulk:         window{size: bulkWindowSize * scale, deadline: o.Deadline},
-		bulkStored:   window{size: windowSize * scale, deadline: o.Deadline},
+		single:       newWindow(windowSize, singleSlowAfter),
+		singleStored: newWindow(windowSize, singleSlowAfter),
+		bulk:         newWindow(bulkWindowSize, bulkSlowAfter),
+		bulkStored:   newWindow(windowSize, bulkSlowAfter),
 		byFlow:       make(map[flow]int),
 	}
 }
@@ -70,13 +77,13 @@ func (q *Queue) TryEnter(d *Demand, p *Permit) bool {
 func (q *Queue) windowFor(d *Demand) *window {
 	switch {
 	case d.isBulk() && d.stored:
-		return &q.bulkStored
+		return q.bulkStored
 	case d.isBulk():
-		return &q.bulk
+		return q.bulk
 	case d.stored:
-		return &q.singleStored
+		return q.singleStored
 	}
-	return &q.single
+	return q.single
 }
 
 // reserve counts the checks of d as waiting, and reports whether there was room for them.
@@ -104,6 +111,10 @@ func (q *Queue) unreserve(d *Demand) {
 		delete(q.byFlow, f)
 	}
 }
+
+// Swamped reports whether clients keep the process from reading its peers' messages in time, or have just
+// done so. An owner that seems silent then is probably not.
+func (q *Queue) Swamped() bool { return q.turns.swamped() }
 
 // Waiting returns the number of checks that wait.
 func (q *Queue) Waiting() int {

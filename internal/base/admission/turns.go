@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
 )
 
 const (
@@ -18,6 +20,11 @@ const (
 	// Time alone would take a throttled container with little traffic for an overloaded one.
 	maxLag      = 20 * time.Millisecond
 	maxLagTurns = 4
+	// A backlogged process is swamped if sockets still wait for swampedLag, because reading the requests alone
+	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
+	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
+	swampedLag = 100 * time.Millisecond
+	swampedFor = 2 * latecall.Wait
 )
 
 // turns keeps clients from starving the rest of the process.
@@ -39,8 +46,9 @@ type turns struct {
 	_          [64]byte    // every check reads backlogged, so keep the fields that change off its cache line
 
 	mu        sync.Mutex
-	polling   bool // run is active
-	probedAt  time.Time
+	polling   bool      // run is active
+	probedAt  time.Time // when the latest poll began
+	swampedAt time.Time
 	overtaken int // an estimate of the work that has started since probedAt
 	waiting   fairQueue
 }
@@ -91,6 +99,10 @@ func (t *turns) run() {
 func (t *turns) startTurn() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	now := time.Now()
+	t.noteLagLocked(now)
+	t.probedAt = now
+
 	for left := t.size; left > 0 && !t.waiting.empty(); {
 		w := t.waiting.popOldest()
 		left -= w.demand.work()
@@ -102,6 +114,22 @@ func (t *turns) startTurn() bool {
 		t.polling = false
 	}
 	return t.polling
+}
+
+// noteLagLocked records whether the current poll shows the process to be swamped.
+func (t *turns) noteLagLocked(now time.Time) {
+	if t.backlogged.Load() && now.Sub(t.probedAt) >= swampedLag {
+		t.swampedAt = now
+	}
+}
+
+// swamped implements [Queue.Swamped].
+func (t *turns) swamped() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	t.noteLagLocked(now)
+	return now.Sub(t.swampedAt) < swampedFor
 }
 
 // join queues w, and reports whether that was necessary.

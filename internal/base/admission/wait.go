@@ -7,9 +7,13 @@ import (
 	"time"
 )
 
-// MaxWait is the longest wait of a request. A refusal takes nearly as much work as a check, so a much
-// shorter wait would leave a node with many connections busy refusing.
-const MaxWait = 2 * time.Second
+const (
+	// MaxWait is the longest wait of a request. Refusing a single check takes nearly as much work as deciding
+	// it, so a much shorter wait would leave a node with many connections busy refusing.
+	MaxWait = 5 * time.Second
+	// maxBulkWait is that of a batch, which is cheap to refuse. The backlog of a spike is gone after that time.
+	maxBulkWait = 1500 * time.Millisecond
+)
 
 // ErrOverloaded means that a check has given up in the queue.
 var ErrOverloaded = errors.New("the node is overloaded: retry later, or give the cluster more CPU; nothing was charged")
@@ -32,8 +36,11 @@ type Patience struct {
 }
 
 // limits returns until when the request waits for a busy node, and until when for a silent owner.
-func (p *Patience) limits(ctx context.Context, now time.Time, deadline time.Duration) (busy, silent time.Time) {
+func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadline time.Duration) (busy, silent time.Time) {
 	forBusy := MaxWait
+	if d.isBulk() {
+		forBusy = maxBulkWait
+	}
 	forSilent := deadline
 	if timeout, known := ctx.Value(CallerTimeout{}).(time.Duration); known {
 		forBusy = min(forBusy, timeout/2)
@@ -85,10 +92,15 @@ func (w *waiter) sleep(ctx context.Context, until time.Time) bool {
 func (q *Queue) Wait(ctx context.Context, d Demand, patience *Patience) (Permit, error) {
 	began := time.Now()
 	w := &waiter{demand: d, woken: make(chan struct{}, 1)}
-	w.busyUntil, w.silentUntil = patience.limits(ctx, began, q.options.Deadline)
+	w.busyUntil, w.silentUntil = patience.limits(ctx, &d, began, q.options.Deadline)
 
-	err := q.wait(ctx, w)
-	patience.spent += time.Since(began)
+	err := ErrOverloaded
+	if w.busyUntil.After(began) {
+		err = q.wait(ctx, w)
+	}
+	if !errors.Is(err, ErrSilent) { // that wait has taken the place of a call
+		patience.spent += time.Since(began)
+	}
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return Permit{}, context.Canceled
 	}

@@ -20,6 +20,8 @@ const lanesPerWindow = 251
 type window struct {
 	size     int
 	deadline time.Duration
+	// slowAfter is the duration of a call from which its lane gets a lower limit.
+	slowAfter time.Duration
 
 	mu       sync.Mutex
 	inFlight int
@@ -78,6 +80,7 @@ func (n *window) withdraw(w *waiter) bool {
 		i := slices.Index(n.blocked, l)
 		n.blocked = slices.Delete(n.blocked, i, i+1)
 	}
+	l.resetIfIdle()
 	return true
 }
 
@@ -113,9 +116,7 @@ func (n *window) leave(p *Permit, answered bool) {
 
 	l.inFlight -= p.calls
 	n.inFlight -= p.calls
-	if l.inFlight == 0 && l.waiting.empty() {
-		l.limit = n.size
-	}
+	l.resetIfIdle()
 	n.startWaitersLocked(now)
 }
 

@@ -30,6 +30,8 @@ type Options struct {
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.
 	Logger *slog.Logger
+	// Swamped is admission.Queue.Swamped. It may be nil.
+	Swamped func() bool
 	// Export converts a redirect to the error that callers see, which must wrap it.
 	// Nil: they see the redirect itself.
 	Export func(*base.ElsewhereError) error

@@ -49,7 +49,12 @@ func (d *Driver) recentlyChanged() bool {
 
 // shouldRetry reports whether a call that no owner can decide at present should try again.
 func (d *Driver) shouldRetry(call *limiter.Call) bool {
-	return call.Purpose == limiter.ForCheck && d.recentlyChanged()
+	if call.Purpose != limiter.ForCheck {
+		return false
+	}
+	// A swamped node has yet to read the heartbeats that would renew its ownership lease.
+	swamped := d.o.Swamped != nil && d.o.Swamped()
+	return swamped || d.recentlyChanged()
 }
 
 // tryAgain returns a redirect that names no member, which tells the router to retry.

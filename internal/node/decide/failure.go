@@ -58,8 +58,13 @@ func conserves(a *policy.Applied, r *policy.Request) bool {
 // fallBack applies the failure mode to a policy's call that has failed with p.err, and counts
 // the failure against the owner if its answer was late.
 func (e *Engine) fallBack(ctx context.Context, p *part) {
-	// The end of a hold still has the error of the hold itself, which was counted then.
-	if !endsHold(p.call.Op) {
+	switch {
+	case endsHold(p.call.Op):
+		// It still has the error of the hold itself, which was counted then.
+	case p.usesMemoryShare() && unanswered(p.err) && e.options.Queue.Swamped():
+		// This node is late, and not the owner. With a share, each new spike would renew every limit.
+		p.mode = policy.Deny
+	default:
 		e.noteLate(ctx, p.err)
 	}
 	e.applyFailureMode(ctx, p)

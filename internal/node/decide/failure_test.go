@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -18,7 +19,7 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	var log testkit.Log
 	view := testkit.Value(base.AloneView("old"))
 	diskless := new(durableshare.Share)
-	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
+	e := New(Options{Queue: admission.New(admission.Options{}), View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
 	old := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"})
 	down := errors.New("down")
 	for _, row := range []struct {

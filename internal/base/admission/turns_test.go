@@ -1,0 +1,109 @@
+package admission
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// sampled is local work that is large enough to be sampled every time.
+var sampled = Demand{Checks: workPerSample * checksPerRequest}
+
+// polledQueue returns a queue whose sockets are polled only when the test calls poll.
+func polledQueue(t *testing.T) (q *Queue, poll func()) {
+	polls := make(chan struct{})
+	t.Cleanup(func() { close(polls) })
+	q = New(Options{Processors: 1, Deadline: deadline, MaxWaiting: 1 << 20, Poll: func() { <-polls }})
+	return q, func() {
+		synctest.Wait()
+		polls <- struct{}{}
+		synctest.Wait()
+	}
+}
+
+// startsAtOnce reports whether n groups of local checks start without a turn.
+func startsAtOnce(q *Queue, n int) bool {
+	for range n {
+		if !q.TryEnter(&sampled, new(Permit)) {
+			return false
+		}
+	}
+	return true
+}
+
+func TestAStallWithLittleTrafficStartsNoTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, _ := polledQueue(t)
+		startsAtOnce(q, 1)
+		time.Sleep(time.Second)
+		if !startsAtOnce(q, 4) || q.Swamped() {
+			t.Error("checks have to wait")
+		}
+	})
+}
+
+func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, poll := polledQueue(t)
+		if !startsAtOnce(q, 100) {
+			t.Fatal("checks have to wait although no socket has")
+		}
+		time.Sleep(maxLag)
+		if startsAtOnce(q, 2) {
+			t.Fatal("checks still start while a socket is waiting")
+		}
+
+		var flood, logins atomic.Int64
+		check := func(flow uint64, served *atomic.Int64) {
+			if _, err := enter(t.Context(), q, Demand{Checks: 1, Flow: flow}); err == nil {
+				served.Add(1)
+			}
+		}
+		const turns = 5
+		for range turns*workPerTurn - 1 {
+			go check(0, &flood)
+		}
+		synctest.Wait()
+		go check(1, &logins)
+
+		for turn := int64(1); turn <= turns; turn++ {
+			poll()
+			if logins.Load() != 1 || flood.Load() != turn*workPerTurn-1 {
+				t.Fatalf("%d turns have served %d logins and %d other checks", turn, logins.Load(), flood.Load())
+			}
+		}
+		if !startsAtOnce(q, 100) {
+			t.Error("checks still have to wait after the flood")
+		}
+	})
+}
+
+func TestAProcessIsSwampedOnlyUntilTurnsTakeEffect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, poll := polledQueue(t)
+		startsAtOnce(q, 100)
+		time.Sleep(swampedLag)
+		startsAtOnce(q, 1)
+		crowd(t, q, Demand{Checks: 1}, 3*workPerTurn, answerAfter(time.Millisecond))
+
+		began := time.Now()
+		for q.Swamped() && time.Since(began) < time.Minute {
+			poll()
+			time.Sleep(maxLag)
+		}
+		if took := time.Since(began); took != swampedFor || q.Waiting() == 0 {
+			t.Errorf("swamped for %v, and then %d checks wait", took, q.Waiting())
+		}
+	})
+}
+
+func TestTheWaitForATurnIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, _ := polledQueue(t)
+		startsAtOnce(q, 100)
+		time.Sleep(maxLag)
+		startsAtOnce(q, 1)
+		wantOutcome(t.Context(), t, q, Demand{Checks: 1}, ErrOverloaded, MaxWait)
+	})
+}
