@@ -54,8 +54,8 @@ type Status struct {
 	OwnedKeys, ReplicaKeys, ShareKeys int
 	// MaxKeys is the bound of each table.
 	MaxKeys int
-	// NonPolicyRoom is how many more counters inline limits, Redis and Envoy may each add to
-	// the owned ones. Half of MaxKeys may be reserved for policies.
+	// NonPolicyRoom is how many more counters that cannot be forgotten, such as Redis keys, may be
+	// added to the owned ones outside policies. Half of MaxKeys may be reserved for policies.
 	NonPolicyRoom int
 
 	// PeerCertificateExpiry is when the first certificate in the chain of Options.TLS
@@ -66,6 +66,10 @@ type Status struct {
 // Status returns a snapshot of the node's health. Its cost does not depend on the number
 // of keys.
 func (n *Node) Status() Status { return Status(n.impl().Status()) }
+
+// Forgotten returns how many counters the node has forgotten because it was full, by policy. All
+// inline limits count as "inline", Envoy's rules as "envoy", and policies that the node lacks as "unknown".
+func (n *Node) Forgotten() map[string]uint64 { return n.impl().Forgotten() }
 
 // Members lists the members that this node knows, including itself, by name.
 func (n *Node) Members() []cluster.MemberStatus {
@@ -89,7 +93,7 @@ func (n *Node) Members() []cluster.MemberStatus {
 //     written with another identity key.
 //   - "deadline" is present while some owner answers most of this node's checks too late.
 //   - "clock" is present while the members' wall clocks differ by more than a second.
-//   - "table" is present while there is no room for new counters.
+//   - "table" is present while the node is full, and so forgets counters or refuses new keys.
 func (n *Node) Readiness() cluster.Readiness {
 	internal := n.impl().Readiness()
 	r := cluster.Readiness{Ready: internal.Ready, Alone: internal.Alone}

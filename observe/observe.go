@@ -58,6 +58,8 @@ type Options struct {
 	Members func() map[string]int
 	// Keys returns the number of counters held. Nil: there is no such metric.
 	Keys func() int
+	// Forgotten is the node's Forgotten method. Nil: there is no such metric.
+	Forgotten func() map[string]uint64
 	// Overrides returns the number of overrides in force that were set at run
 	// time. Nil: there is no such metric. It is called on each scrape.
 	Overrides func() int
@@ -106,7 +108,7 @@ func New(o Options) *Metrics { return (*Metrics)(metrics.New(o.internal())) }
 func (o Options) internal() metrics.Options {
 	converted := metrics.Options{
 		Version: o.Version, Policies: o.Policies, Forwards: o.Forwards, Members: o.Members, Keys: o.Keys, Overrides: o.Overrides,
-		WithoutAddress: o.WithoutAddress, Unheeded: o.Unheeded, Status: o.Status,
+		WithoutAddress: o.WithoutAddress, Unheeded: o.Unheeded, Status: o.Status, Forgotten: o.Forgotten,
 		HTTPCertificates: o.HTTPCertificates, GRPCClientCA: o.GRPCClientCA, JWKS: o.JWKS, JWTRejections: o.JWTRejections,
 	}
 	if o.Reload != nil {

@@ -33,6 +33,8 @@ type Options struct {
 	// NoStandby turns failover off, so that each policy's failure mode decides for as long as an
 	// owner is unreachable.
 	NoStandby bool
+	// MaxKeys is the murmurate.Options.MaxKeys of every node.
+	MaxKeys int
 	// Disks gives every node that starts without a DataDir an empty one, which
 	// it keeps when it restarts.
 	Disks bool

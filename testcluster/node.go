@@ -147,6 +147,7 @@ func (c *Cluster) startOptions(name string, o NodeOptions) (murmurate.Options, e
 		Deadline:   c.options.Deadline,
 		EvictAfter: c.options.EvictAfter,
 		NoStandby:  c.options.NoStandby,
+		MaxKeys:    c.options.MaxKeys,
 		Policies:   set,
 
 		SecondarySecret: o.SecondarySecret,

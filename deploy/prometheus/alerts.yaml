@@ -256,6 +256,16 @@ groups:
           description: '{{ $labels.instance }} holds {{ $value | humanizePercentage }} of limiter.max_keys.'
           runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratetablealmostfull
 
+      - alert: MurmurateForgettingCounters
+        expr: increase(murmurate_forgotten_counters_total[5m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A full node forgets counters to make room for new keys.
+          description: '{{ $labels.instance }} has too many keys of the policy {{ $labels.policy }}.'
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateforgettingcounters
+
       - alert: MurmurateReloadFailed
         expr: murmurate_config_last_reload_successful == 0
         for: 2m

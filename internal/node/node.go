@@ -152,7 +152,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	})
 	n.onClose("backups", n.backups.Close)
 	n.startUsage()
-	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index))
+	floods := &floodLog{node: n}
+	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, floods.report))
 	n.watchForTwoOwners()
 	return nil
 }

@@ -107,7 +107,7 @@ func (n *Node) Readiness() membership.Readiness {
 			r.Conditions = append(r.Conditions, membership.Condition{Name: "clock", Detail: skew})
 		}
 	}
-	if full := n.tables.Full(); full != "" {
+	if full := n.tableTrouble(); full != "" {
 		r.Conditions = append(r.Conditions, membership.Condition{Name: "table", Detail: full})
 	}
 	if n.options.DataDir == "" {

@@ -21,7 +21,8 @@ const (
 )
 
 // Sweep drops expired counters in the background until the returned function is called.
-func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner, resets *overrideindex.Index) func(context.Context) error {
+// It calls afterEach after each sweep.
+func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner, resets *overrideindex.Index, afterEach func()) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
@@ -43,6 +44,7 @@ func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner, resets *overri
 					m.SetGenerations(now, resets.Generations())
 					m.Sweep(now)
 				})
+				afterEach()
 				timer.Reset(t.sweepPause())
 			}
 		}

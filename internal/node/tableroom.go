@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -35,28 +36,53 @@ func (t *tables) NonPolicyRoom() int {
 // PolicyKeys returns how many entries of the owned table belong to policies.
 func (n *Node) PolicyKeys() int { return n.tables.Owned.Entries(limiter.OriginPolicy) }
 
-// Full says for which origins Owned has less than 1% of room left, and what to do. It is empty if
-// there is room for all.
-func (t *tables) Full() string {
-	var full, used []string
+// tableTrouble says what the owned table does for lack of room, and how to end that. It is empty if
+// more than 1% of the room is left for all.
+func (n *Node) tableTrouble() string {
+	t := n.tables
+	var effects []string
+	if t.Owned.Len() >= t.MaxKeys-t.MaxKeys/100 {
+		effects = append(effects, "the table is full, so ordinary counters may be forgotten")
+	}
+	if refused := n.withoutRoom(); len(refused) > 0 {
+		effects = append(effects, "no room for new keys of "+strings.Join(refused, ", "))
+	}
+	if effects == nil {
+		return ""
+	}
+
+	var used []string
 	receipts := t.Owned.Len()
 	purgeable := false
 	for o := limiter.OriginPolicy; o <= limiter.OriginEnvoy; o++ {
-		if t.Owned.Room(o) <= t.MaxKeys/100 {
-			full = append(full, o.String())
-		}
-		n := t.Owned.Entries(o)
-		used = append(used, fmt.Sprintf("%v %d", o, n))
-		receipts -= n
-		purgeable = purgeable || (o != limiter.OriginPolicy && n > 0)
+		entries := t.Owned.Entries(o)
+		used = append(used, fmt.Sprintf("%v %d", o, entries))
+		receipts -= entries
+		purgeable = purgeable || (o != limiter.OriginPolicy && entries > 0)
 	}
-	if full == nil {
-		return ""
-	}
-	text := fmt.Sprintf("no room for new keys of %s; entries in use: %s, receipts %d; raise limiter.max_keys (%d), or add nodes",
-		strings.Join(full, ", "), strings.Join(used, ", "), max(receipts, 0), t.MaxKeys)
+	text := fmt.Sprintf("%s; entries in use: %s, receipts %d; raise limiter.max_keys (%d), or add nodes",
+		strings.Join(effects, "; "), strings.Join(used, ", "), max(receipts, 0), t.MaxKeys)
 	if purgeable {
 		text += ", or run `murmurate purge`"
 	}
 	return text
+}
+
+// withoutRoom names the policies and the other origins whose new keys the owned table refuses.
+func (n *Node) withoutRoom() (names []string) {
+	owned := n.tables.Owned
+	for _, g := range owned.Groups() {
+		switch {
+		case !g.Full || g.Kept == 0: // ordinary counters always get room
+		case g.Origin == limiter.OriginPolicy:
+			names = append(names, "policy "+n.policyOf(g.Group))
+		default:
+			names = append(names, g.Origin.String())
+		}
+	}
+	if owned.Room(limiter.OriginRedis) <= n.tables.MaxKeys/100 {
+		names = append(names, limiter.OriginRedis.String())
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

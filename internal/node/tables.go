@@ -48,14 +48,13 @@ func newTables(o tableOptions) *tables {
 	memory := resources.MemoryLimit()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
-	shareSketches := memory.SketchBytes() / 4 // shares are used only during outages
 	t.Owned = limiter.NewTable(limiter.TableOptions{
-		MaxKeys: maxKeys, MaxDebt: o.MaxDebt, MaxSketchBytes: memory.SketchBytes() - shareSketches,
+		MaxKeys: maxKeys, MaxDebt: o.MaxDebt, Forget: true,
 		Partitions: ring.Partitions, Closed: o.Clustered, Track: o.Replicated,
 	})
-	t.Shares = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt, MaxSketchBytes: shareSketches})
+	t.Shares = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt, Forget: true})
 	if o.Replicated {
-		t.Replicas = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
+		t.Replicas = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true, Forget: true})
 	}
 	return t
 }

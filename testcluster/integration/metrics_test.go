@@ -214,7 +214,11 @@ func TestMetricsOfClocksAndPolicies(t *testing.T) {
 
 // startObserved starts a node that is alone, with metrics.
 func startObserved(t *testing.T, o murmurate.Options) (node *murmurate.Node, m *observe.Metrics) {
-	m = observe.New(observe.Options{Policies: o.Policies.Names(), Status: func() murmurate.Status { return node.Status() }})
+	m = observe.New(observe.Options{
+		Policies:  o.Policies.Names(),
+		Status:    func() murmurate.Status { return node.Status() },
+		Forgotten: func() map[string]uint64 { return node.Forgotten() },
+	})
 	o.Alone = true
 	o.Observer = m
 	node = start(t, o)

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate"
@@ -126,7 +127,7 @@ func TestShadowNeverDenies(t *testing.T) {
 	t.Parallel()
 	seen := &observer{}
 	node := start(t, murmurate.Options{Alone: true, Observer: seen, Policies: policies(t, policy.Policy{
-		Name: "watch", Shadow: true,
+		Name: "watch", Shadow: true, OnCut: policy.Conserve,
 		Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 2, Period: time.Hour}},
 	})})
 	for range 5 {
@@ -137,37 +138,6 @@ func TestShadowNeverDenies(t *testing.T) {
 	}
 	if got := seen.String(); got != "watch allowed owner 2, watch over watch 3, watch shadow_denied owner 3" {
 		t.Errorf("observed %s", got)
-	}
-}
-
-// A full node counts new keys together where it can, and refuses the others.
-func TestNewKeysOfAFullNode(t *testing.T) {
-	t.Parallel()
-	node := start(t, murmurate.Options{Alone: true, MaxKeys: 1000, Policies: policies(t,
-		policy.Policy{Name: "window", Limits: []limiter.Limit{{Algorithm: limiter.SlidingWindow, Count: 100, Period: time.Hour}}},
-		policy.Policy{Name: "log", Limits: []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: 100, Period: time.Hour}}},
-	)})
-	together := 0
-	for i := range 5000 {
-		d, err := node.Allow(t.Context(), "window", fmt.Sprint(i))
-		if err != nil || !d.Allowed {
-			t.Fatalf("%v, %+v", err, d)
-		}
-		if d.Source == limiter.SourceSketch {
-			together++
-		}
-	}
-	if together != 4000 || node.Keys() != 1000 {
-		t.Errorf("%d counted together, %d keys at a bound of 1000", together, node.Keys())
-	}
-	if d, err := node.Allow(t.Context(), "window", "0"); err != nil || d.Remaining != 98 || d.Source != limiter.SourceOwner {
-		t.Errorf("a key that has its place: %v, %+v", err, d)
-	}
-	if d, err := node.Allow(t.Context(), "log", "0"); !errors.Is(err, limiter.ErrFull) || d.Allowed || d.Source != limiter.SourceFailClosed || d.RetryAfter <= 0 {
-		t.Errorf("refused with %v, %+v", err, d)
-	}
-	if d, err := node.Reset(t.Context(), "window", "4999"); !errors.Is(err, limiter.ErrFull) {
-		t.Errorf("reset without room: %v, %+v", err, d)
 	}
 }
 
@@ -233,21 +203,20 @@ func TestStartAndCloseDoNotLeak(t *testing.T) {
 	}
 }
 
-// An owner out of reach is in the log, once and without a key,
-// and in the metrics.
-func TestLogNamesTheOutageOnceAndNoKey(t *testing.T) {
+func TestLogNamesTheFloodedPolicyOnceAndNoKey(t *testing.T) {
 	t.Parallel()
-	var log testkit.Log
-	node := start(t, murmurate.Options{Alone: true, MaxKeys: 10, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	for i := range 2000 {
-		_, _ = node.Check(t.Context(), policy.Request{Policy: "default", Key: fmt.Sprint("secret-person-", i)})
-	}
-	if n := strings.Count(log.String(), "level=WARN"); n != 1 {
-		t.Errorf("%d warnings:\n%s", n, log.String())
-	}
-	if strings.Contains(log.String(), "secret-person") {
-		t.Error("a key is in the log")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Log
+		node := start(t, murmurate.Options{Alone: true, MaxKeys: 10, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		wantKeysAdmitted(t, node, "default", "secret-person-", 2000, 2000)
+		time.Sleep(2 * time.Minute)
+		if n := strings.Count(log.String(), "level=WARN"); n != 1 || !strings.Contains(log.String(), "policy=default forgotten=") {
+			t.Errorf("%d warnings:\n%s", n, log.String())
+		}
+		if strings.Contains(log.String(), "secret-person") {
+			t.Error("a key is in the log")
+		}
+	})
 }
 
 // Who is denied is in the log: one of many, by the fingerprint that an
@@ -282,8 +251,8 @@ func TestOnlyTakesAreObserved(t *testing.T) {
 	t.Parallel()
 	seen := &observer{}
 	node := start(t, murmurate.Options{Alone: true, Observer: seen, MaxKeys: 1, Policies: policies(t,
-		policy.Policy{Name: "p", Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}}},
-		policy.Policy{Name: "watch", Shadow: true, Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}}},
+		policy.Policy{Name: "p", OnCut: policy.Conserve, Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}}},
+		policy.Policy{Name: "watch", Shadow: true, OnCut: policy.Conserve, Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}}},
 	)})
 	for _, r := range []policy.Request{
 		{Policy: "p", Key: "k"}, {Policy: "p", Key: "k"}, {Policy: "p", Key: "k", Peek: true},

@@ -37,7 +37,7 @@ func addCounters(t *testing.T, n *murmurate.Node, o limiter.Origin, count int) {
 		settles := i%2 == 0
 		d, _ := n.Check(t.Context(), policy.Request{Limit: &yearlyInline, Key: key, Isolated: true, Peek: settles, Receipt: settles})
 		if settles {
-			_, _ = n.Settle(t.Context(), d.Receipt, 1) // refused once the table is full
+			_, _ = n.Settle(t.Context(), d.Receipt, 1) // the callers check the counters
 		}
 	}
 }
@@ -54,10 +54,12 @@ func TestCallersDoNotCrowdOutPolicies(t *testing.T) {
 	t.Parallel()
 	quota := monthlyQuota
 	quota.Durable = false
-	for _, o := range []limiter.Origin{limiter.OriginInline, limiter.OriginRedis, limiter.OriginEnvoy} {
+	for o, effect := range map[limiter.Origin]string{
+		limiter.OriginInline: "may be forgotten; entries", limiter.OriginRedis: "no room for new keys of redis;", limiter.OriginEnvoy: "may be forgotten; entries",
+	} {
 		n := start(t, murmurate.Options{Alone: true, MaxKeys: 1000, Policies: policies(t, apiWith(quota))})
 		addCounters(t, n, o, 2000)
-		if got := tableCondition(n); !strings.Contains(got, "keys of inline, redis, envoy;") || !n.Readiness().Ready {
+		if got := tableCondition(n); !strings.Contains(got, effect) || !n.Readiness().Ready {
 			t.Errorf("%v: the condition reads %q", o, got)
 		}
 		for i := range 500 {
@@ -65,7 +67,7 @@ func TestCallersDoNotCrowdOutPolicies(t *testing.T) {
 				t.Fatalf("%v: customer %d: %+v, %v", o, i, d.Result, err)
 			}
 		}
-		if got := tableCondition(n); !strings.Contains(got, "keys of policy, inline, redis, envoy; entries in use: policy 500") {
+		if got := tableCondition(n); !strings.Contains(got, "entries in use: policy 500") {
 			t.Errorf("%v: the condition reads %q", o, got)
 		}
 		if _, err := n.Purge(t.Context(), o); err != nil || tableCondition(n) != "" {

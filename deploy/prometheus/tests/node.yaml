@@ -161,6 +161,25 @@ tests:
               description: a holds 95% of limiter.max_keys.
               runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratetablealmostfull
 
+  - name: a flood of keys begins and ends
+    interval: 1m
+    input_series:
+      - series: murmurate_forgotten_counters_total{job="limits", instance="a", policy="api"}
+        values: 0x4 1000 2000x10
+      - series: murmurate_forgotten_counters_total{job="limits", instance="a", policy="login"}
+        values: 0x16
+    alert_rule_test:
+      - {alertname: MurmurateForgettingCounters, eval_time: 5m, exp_alerts: []}
+      - alertname: MurmurateForgettingCounters
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: limits, instance: a, policy: api}
+            exp_annotations:
+              summary: A full node forgets counters to make room for new keys.
+              description: a has too many keys of the policy api.
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateforgettingcounters
+      - {alertname: MurmurateForgettingCounters, eval_time: 12m, exp_alerts: []}
+
   - name: a reload fails and is corrected
     interval: 1m
     input_series:

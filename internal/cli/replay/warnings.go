@@ -46,7 +46,7 @@ func (s *side) warnings(requests int64) []string {
 	}
 	if s.overflowed {
 		warnings = append(warnings, fmt.Sprintf("more than limiter.max_keys (%s) counters were in use at once; replay counted them all exactly, "+
-			"but a single node would have been full, and may deny more", number(int64(s.maxKeys))))
+			"but a single node would have been full, and would have forgotten counters or refused new keys", number(int64(s.maxKeys))))
 	}
 	return warnings
 }

@@ -70,7 +70,7 @@ func (t *tables) spare(table **limiter.Table) *limiter.Table {
 }
 
 func newClosedTable(maxKeys int) *limiter.Table {
-	return limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
+	return limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true, Forget: true})
 }
 
 // copyTable returns the table that has the copy of a partition. Without a copy, the

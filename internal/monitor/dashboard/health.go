@@ -59,11 +59,12 @@ func healthOf(n *murmurate.Node, reloads Reloads) health {
 		HandoffsIn: s.HandoffsIn, HandoffsOut: s.HandoffsOut, PendingIn: s.PendingIn, PendingOut: s.PendingOut,
 	}
 	fullest := max(s.OwnedKeys, s.ReplicaKeys, s.ShareKeys)
+	full := fullest >= s.MaxKeys-s.MaxKeys/100 // a table that forgets stays just below its bound
 	for f, present := range map[fault]bool{
 		faultNoMajority: !s.Majority,
 		faultDisk:       s.DiskFailing,
-		faultFull:       fullest >= s.MaxKeys,
-		faultAlmostFull: fullest < s.MaxKeys && fullest > s.MaxKeys/10*9,
+		faultFull:       full,
+		faultAlmostFull: !full && fullest > s.MaxKeys/10*9,
 		faultNotJoined:  r.Alone,
 		faultOnShare:    s.OnShare && s.Majority,
 		faultPolicies:   s.ConfigMismatches > 0,

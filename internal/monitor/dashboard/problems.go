@@ -35,7 +35,8 @@ var explanations = []struct {
 	},
 	{
 		faultFull, severityCritical, "The counter table is full on NODES.",
-		"New keys are counted approximately, and those of quotas are refused. Add nodes or raise limiter.max_keys.",
+		"The policy with the most keys loses its least used counters, or has its new keys refused if they are durable. " +
+			"Stop the flood of keys, add nodes or raise limiter.max_keys.",
 	},
 	{
 		faultDown, severityWarning, "NODES {is|are} down.",

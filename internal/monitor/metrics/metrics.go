@@ -20,6 +20,7 @@ type Options struct {
 	Forwards         []string
 	Members          func() map[string]int
 	Keys             func() int
+	Forgotten        func() map[string]uint64
 	Overrides        func() int
 	WithoutAddress   func() uint64
 	Unheeded         func() uint64
@@ -70,6 +71,9 @@ func New(o Options) *Metrics {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
+	if o.Forgotten != nil {
+		m.registry.MustRegister(forgotten(o.Forgotten))
+	}
 	if o.Members != nil {
 		m.registry.MustRegister(members(o.Members))
 	}

@@ -110,6 +110,9 @@ func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err erro
 	// downtime count, and works because the table has not seen a later time yet.
 	stop := limiter.Instant{Mono: now.Mono - int64(down), Wall: now.Wall}
 	before := d.table.Len()
+	// A flooded table can exceed maxKeys by half, not counting the durable counters that are loaded
+	// already. A lower bound would drop whole partitions, with the counters of every policy.
+	most := int(min(int64(before)+min(int64(maxKeys), math.MaxInt32)*3/2, math.MaxInt))
 	dropped := 0
 	var state []byte
 	for r.left > 0 {
@@ -130,7 +133,7 @@ func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err erro
 		if len(state) == 0 {
 			continue
 		}
-		if excess := sizeIfOver(maxKeys-d.table.Len(), stop, p, state); excess > 0 {
+		if excess := sizeIfOver(most-d.table.Len(), stop, p, state); excess > 0 {
 			dropped += excess
 			continue
 		}
@@ -179,7 +182,7 @@ func sizeIfOver(room int, at limiter.Instant, partition int, state []byte) int {
 	if len(state) <= room { // no state takes more places than it has bytes
 		return 0
 	}
-	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
+	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true, Forget: true})
 	if scratch.Deposit(at, partition, state) != nil || scratch.Len() <= room {
 		return 0 // the real deposit reports an error
 	}

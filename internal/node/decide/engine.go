@@ -79,6 +79,7 @@ type Engine struct {
 	receipts     *receipt.Signer
 	overrideKeys atomic.Pointer[overrideKeys] // nil until the first lookup by fingerprint
 	warnings     warnings
+	groupNames   groupNames
 	late         lateOwners
 	denials      denialLog
 	mistakes     *mistakes

@@ -14,6 +14,8 @@ type Decision struct {
 	// Limit names the limit that denied, and is required for a denial. Like Label, it is kept
 	// and becomes a metric label, so it must not come from the request.
 	Limit string
+	// Group is the limiter.Charge.Group of Limit, or 0.
+	Group uint32
 	// Fingerprint is from [Engine.Key]. It is zero if nothing was counted, which keeps the
 	// decision out of the top keys.
 	Fingerprint limiter.Subject
@@ -54,6 +56,9 @@ func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 
 	for i := range decisions {
 		d := &decisions[i]
+		if d.Group != 0 {
+			e.groupNames.note(d.Group, d.Label, d.Limit)
+		}
 		o.Decision(d.Label, string(d.Outcome), d.Source)
 		if d.NearLimit && e.details != nil {
 			e.details.NearLimit(d.Label, d.Fingerprint.Lo)

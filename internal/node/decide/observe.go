@@ -58,8 +58,8 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 	if r.Limit == nil && len(d.Limits) > 0 && !p.applied.CooldownOnly {
 		e.noteMistakes(c, r, p.applied)
 	}
-	if d.Source == limiter.SourceSketch {
-		e.warnings.sketchInUse(func() string { return e.options.View().OwnerID(p.call.Subject) })
+	if r.Limit != nil && len(p.call.Charges) > 0 {
+		e.groupNames.note(p.call.Charges[0].Group, policy.InlineName, p.applied.Plan.Namespace())
 	}
 	if d.Denied() {
 		e.observeDenial(r, p.applied, d)

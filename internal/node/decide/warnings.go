@@ -53,15 +53,6 @@ func (w *warnings) slowOwner(owner string) {
 	}
 }
 
-// sketchInUse logs that an owner's table is full, so that it counts new keys approximately. It
-// calls owner only if it logs.
-func (w *warnings) sketchInUse(owner func() string) {
-	const message = "owner is full: new keys are counted together, and may be denied too early; raise limiter.max_keys"
-	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
-		w.log.Warn(message, "owner", owner(), "more_since_last_line", skipped)
-	}
-}
-
 // unsettled logs the failure of a settlement whose caller does not wait for the result.
 func (w *warnings) unsettled(err error) {
 	message := "not settled: what was estimated stays charged"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func TestNonPolicyFillCountsOnlyEntriesInUse(t *testing.T) {
@@ -22,7 +23,7 @@ func TestNonPolicyFillCountsOnlyEntriesInUse(t *testing.T) {
 	inline := limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Hour}
 	for _, keys := range []int{0, 1, 500, 1000} {
 		for i := range keys {
-			if _, err := f.node.Take(t.Context(), fmt.Sprint(i), inline); err != nil {
+			if _, err := f.node.Check(t.Context(), policy.Request{Key: fmt.Sprint(i), Limit: &inline, OnCut: new(policy.Conserve)}); err != nil {
 				t.Fatal(err)
 			}
 		}

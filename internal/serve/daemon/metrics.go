@@ -24,6 +24,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		WithoutAddress:   s.client.Unknown,
 		Unheeded:         s.client.Unheeded,
 		Status:           s.nodeStatus,
+		Forgotten:        func() map[string]uint64 { return s.node.Forgotten() },
 		PolicyKeys:       func() int { return (*node.Node)(s.node).PolicyKeys() },
 		HTTPCertificates: s.certificates.expiry,
 		GRPCClientCA:     s.certificates.grpcClientCAExpiry,

@@ -23,7 +23,7 @@ func (c *call) report(ctx context.Context, began time.Duration, over bool) {
 			continue
 		}
 		decision := decide.Decision{
-			Label: c.domain.label, Limit: d.rule.Label, Fingerprint: d.key, Key: c.keyText(c.request.GetDescriptors()[i]),
+			Label: c.domain.label, Limit: d.rule.Label, Group: d.group, Fingerprint: d.key, Key: c.keyText(c.request.GetDescriptors()[i]),
 			Outcome: decide.Allowed, Source: d.source,
 			NearLimit: d.remaining < d.amount && d.remaining <= d.amount/10,
 		}

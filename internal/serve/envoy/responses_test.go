@@ -95,14 +95,19 @@ func TestResponsesStoreFailureIsErrorUnknown(t *testing.T) {
 				many.Descriptors = append(many.Descriptors, desc(fmt.Sprint("a=", i)))
 			}
 			s.expect("OK: OK 0/5", costing("b=spent", 5))
-			s.expectError(codes.Unknown, "raise limiter.max_keys", many)
-			for i := range 100 { // an all-or-nothing call has charged none
-				_, _ = s.client.ShouldRateLimit(t.Context(), request(desc(fmt.Sprint("a=", i))))
+			s.expect("OK: OK 4/5", request(desc("b=light")))
+
+			// A full table is no failure, and a flood of one rule leaves the other's counters.
+			s.call(many)
+			for i := range 500 {
+				s.expect("OK: OK 1/2", request(desc(fmt.Sprint("a=new", i))))
 			}
-			// An error would make Envoy admit the request.
-			if got := summary(s.call(request(desc("a=new"), desc("b=spent")))); got != "OVER: OK 0/2, OVER 0/5" {
-				t.Errorf("a new descriptor beside one that is over its limit: %s", got)
+			if node.Forgotten()["envoy"] == 0 {
+				t.Error("the flood has not filled the table")
 			}
+			s.expect("OK: OK 3/5", request(desc("b=light")))
+			s.expect("OVER: OVER 0/5", request(desc("b=spent")))
+
 			if err := node.Close(context.Background()); err != nil {
 				t.Fatal(err)
 			}
