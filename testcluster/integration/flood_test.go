@@ -54,11 +54,14 @@ func wantKeysAdmitted(t *testing.T, n *murmurate.Node, policyName, prefix string
 	}
 }
 
-func spendLogins(t *testing.T, n *murmurate.Node) {
+// spendLogins uses up the logins of 20 keys, and returns how many each has had.
+func spendLogins(t *testing.T, n *murmurate.Node) int64 {
 	t.Helper()
+	admitted := 0
 	for range 3 {
-		checkKeys(t, n, "login", "spent", 20)
+		admitted += checkKeys(t, n, "login", "spent", 20)
 	}
+	return int64(admitted / 20)
 }
 
 // wantLoginsLimited checks that new users pass, also under two policies, and those of spendLogins do not.
@@ -116,7 +119,7 @@ func TestKeyFloodOfAShare(t *testing.T) {
 		n := c.Node("n1").Node
 		c.Cut([]string{"n1"}, []string{"n2", "n3"})
 		time.Sleep(10 * time.Second)
-		spendLogins(t, n)
+		logins := spendLogins(t, n)
 		floodAPI(t, n, "invented")
 		if s := n.Status(); s.ShareKeys < floodedKeys/2 {
 			t.Errorf("the flood has missed the share: %+v", s)
@@ -126,7 +129,7 @@ func TestKeyFloodOfAShare(t *testing.T) {
 		c.Heal()
 		c.Await(time.Minute, "the usage to reach the owners", func() bool { return n.Status().PendingUsage == 0 })
 		for i := range 20 {
-			wantUsed(t, c.Node("n2"), "login", fmt.Sprint("spent", i), 1)
+			wantUsed(t, c.Node("n2"), "login", fmt.Sprint("spent", i), logins)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -108,7 +109,10 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 	table := d.m.o.Table
 	raised, err = table.Raise(d.now, e.Key, limiter.Window{Used: e.Units, End: e.End})
-	if err != nil {
+	if store && errors.Is(err, limiter.ErrFull) && d.m.hasRoomToRestore(d.now.Wall) {
+		d.m.pin(d.now, e.Key, e.Value)
+		raised = true
+	} else if err != nil {
 		return false, err
 	}
 	key := d.h.tagged(e.Key)

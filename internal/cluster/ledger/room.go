@@ -112,10 +112,27 @@ func (d *draft) keyKeepsRoom() bool {
 	return false
 }
 
-func (m *Machine) keepsTooMuchRoom(policy uint64, now int64) bool {
+// mostKeptRoom returns how many counters of one policy may keep their room.
+func (m *Machine) mostKeptRoom() int64 {
 	most := 2 * int64(cmp.Or(m.o.Table.Options().MaxKeys, limiter.DefaultMaxKeys))
 	if m.o.Replicas != nil {
 		most *= 2 // a node replicates about as many counters as it owns
 	}
+	return most
+}
+
+func (m *Machine) keepsTooMuchRoom(policy uint64, now int64) bool {
+	most := m.mostKeptRoom()
 	return int64(m.counters) >= most && int64(m.keptRoom.count(policy, now)) >= most
+}
+
+// hasRoomToRestore reports whether a restore may add a counter to a full table. The backup of a
+// flooded node can have all the kept room of one policy, and the table's reserve for the others.
+func (m *Machine) hasRoomToRestore(now int64) bool {
+	var counters int64
+	for policy := range m.keptRoom {
+		counters += int64(m.keptRoom.count(policy, now))
+	}
+	most := m.mostKeptRoom()
+	return counters < most+most/8
 }
