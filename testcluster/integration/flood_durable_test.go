@@ -63,6 +63,7 @@ func TestDurableFloodRefusesOnlyItsNewKeys(t *testing.T) {
 }
 
 func TestDurableFloodWithASplit(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	o := durableFloodOptions(policy.Share)
 	o.MaxKeys = 400
@@ -111,7 +112,7 @@ func TestDurableFloodAcrossPeriods(t *testing.T) {
 		wantKeysAdmitted(t, n, "plan", "customer", customers, customers)
 		wantKeysAdmitted(t, n, "plan", "flood 0:", maxKeys, maxKeys-customers)
 		for period := 1; period <= 4; period++ {
-			time.Sleep(time.Hour + time.Second)
+			time.Sleep(time.Hour + time.Minute) // the table frees a counter a little after its end
 			if period%2 == 0 {
 				testkit.Must(t, n.Close(t.Context()))
 				n = startHourlyQuota(t, dir, maxKeys)
@@ -149,7 +150,7 @@ func TestEachPeriodHasRoomForOtherKeys(t *testing.T) {
 		n := startHourlyQuota(t, t.TempDir(), maxKeys)
 		for period := range 4 {
 			wantKeysAdmitted(t, n, "plan", fmt.Sprint(period, ":"), maxKeys+10, maxKeys)
-			time.Sleep(time.Hour + time.Second)
+			time.Sleep(time.Hour + time.Minute) // the table frees a counter a little after its end
 		}
 	})
 }

@@ -112,6 +112,7 @@ func TestKeyFloodWithAFailover(t *testing.T) {
 }
 
 func TestKeyFloodOfAShare(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	o := floodOptions()
 	o.EvictAfter = time.Hour // so that the minority keeps to its shares

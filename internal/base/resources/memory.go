@@ -12,8 +12,9 @@ const (
 	baseBytes = 20 << 20
 	// bytesPerKey covers a counter in each of a node's three tables: its own
 	// keys, replicas and fallback shares. Log blocks and receipts are larger
-	// than counters, but the three tables are rarely full together.
-	bytesPerKey = 256
+	// than counters, but the three tables are rarely full together. A third of it is for
+	// the reserves with which a flooded table exceeds its bound.
+	bytesPerKey = 384
 	// bytesPerDurableKey covers three durable counters of 200 bytes, in the table and the
 	// journal. A node has one as the owner and one as a standby, and 1.5 times as many
 	// when one of three nodes is down.
@@ -32,19 +33,16 @@ func MemoryLimit() Memory { return Memory(debug.SetMemoryLimit(-1)) }
 // Keys returns the largest limiter.max_keys that fits. durable says whether the node has a data
 // directory, so that any key may be a durable counter.
 func (m Memory) Keys(durable bool) int64 {
-	if durable { // which no sketch counts
+	if durable {
 		return m.tableBytes() / bytesPerDurableKey
 	}
-	return (m.tableBytes() - m.SketchBytes()) / bytesPerKey
+	return m.tableBytes() / bytesPerKey
 }
 
 // DefaultMaxKeys returns the default for limiter.max_keys.
 func (m Memory) DefaultMaxKeys(durable bool) int {
 	return int(min(m.Keys(durable), limiter.DefaultMaxKeys))
 }
-
-// SketchBytes returns the memory for the sketches that count new keys while a table is full.
-func (m Memory) SketchBytes() int64 { return m.tableBytes() / 3 }
 
 // tableBytes is bounded by the address space too, of which a 32-bit process can count on 2 GiB.
 func (m Memory) tableBytes() int64 { return max(min(int64(m), math.MaxInt)-baseBytes, minTableBytes) }
