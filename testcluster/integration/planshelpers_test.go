@@ -60,6 +60,11 @@ type planCluster struct {
 
 func runPlans(t *testing.T, size int, policiesText string, test func(t *testing.T, c *planCluster), change ...func(*testcluster.Options)) {
 	t.Parallel()
+	runPlansSerially(t, size, policiesText, test, change...)
+}
+
+// runPlansSerially is runPlans for a test that must not run beside others.
+func runPlansSerially(t *testing.T, size int, policiesText string, test func(t *testing.T, c *planCluster), change ...func(*testcluster.Options)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &planCluster{t: t}
 		c.options = testcluster.Options{Disks: true, Policies: parsePolicies(t, policiesText).Policies(), OnThreshold: func(e policy.ThresholdEvent) {

@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -19,7 +22,7 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	var log testkit.Log
 	view := testkit.Value(base.AloneView("old"))
 	diskless := new(durableshare.Share)
-	e := New(Options{Queue: admission.New(admission.Options{}), View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
+	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
 	old := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"})
 	down := errors.New("down")
 	for _, row := range []struct {
@@ -44,4 +47,36 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	if !log.Contains("finish the upgrade") {
 		t.Errorf("log: %s", &log)
 	}
+}
+
+func TestASwampedNodeUsesNoShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Log
+		alone := testkit.Value(base.AloneView("n1"))
+		view := func() *base.View { return alone }
+		polled := make(chan struct{})
+		queue := admission.New(admission.Options{Processors: 1, Poll: func() { <-polled }})
+		share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{MaxKeys: 10}), base.NewClockFrom(time.Now), view)
+		e := New(Options{Queue: queue, Share: share, View: view, Logger: log.Logger()})
+		wantSource := func(mode policy.Unreachable, want limiter.Source) {
+			t.Helper()
+			p := &part{err: &base.UnreachableError{Err: transport.ErrDeadline}, mode: mode, results: make([]limiter.Result, 1)}
+			p.call.Charges = []limiter.Charge{{Limit: new(limiter.PerMinute(5)), Cost: 1}}
+			e.fallBack(t.Context(), p)
+			if got := p.results[0].Source; got != want {
+				t.Errorf("mode %v: got %v, want %v", mode, got, want)
+			}
+		}
+
+		for !queue.Swamped() {
+			queue.TryEnter(&admission.Demand{Checks: 1000}, new(admission.Permit))
+			time.Sleep(10 * time.Millisecond)
+		}
+		wantSource(policy.Local, limiter.SourceFailClosed)
+		wantSource(policy.Allow, limiter.SourceFailOpen)
+
+		close(polled)
+		time.Sleep(2 * time.Second)
+		wantSource(policy.Local, limiter.SourceShare)
+	})
 }
