@@ -112,6 +112,7 @@ type chaosFault struct {
 	killed               int
 	sides                int  // of a split, in its last shape; 0 for other faults
 	slow                 bool // all nodes stayed alive and connected
+	flood                bool // of keys or requests
 }
 
 func (f *chaosFault) String() string { return f.kind + " at " + stamp(f.began) }
@@ -152,7 +153,7 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 // check adds the violations of these rules to r, and returns a summary:
 //
 //   - A live node answers every check of an ordinary limit, and admits a key's first.
-//   - No quota check fails because nodes are throttled.
+//   - No quota check fails because nodes are throttled or flooded.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
 //   - A shared quota is exceeded only by what shares admit, and within availableBounds.
@@ -342,9 +343,11 @@ func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter
 	sharers := make(map[string]bool)
 	for _, c := range admitted {
 		inFault := false
+		inFlood := false
 		atOnset := false
 		for _, f := range faults {
 			inFault = inFault || (f.factor > exactFactor && f.during(c.sent, c.done))
+			inFlood = inFlood || (f.flood && f.during(c.sent, c.done))
 			for _, onset := range f.onsets {
 				atOnset = atOnset || c.overlaps(onset.Add(-replicationLag), onset.Add(noticedWithin))
 			}
@@ -352,7 +355,8 @@ func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter
 		if atOnset {
 			unnoticed++
 		}
-		if c.fromShare() {
+		// Shares are for an owner that does not answer, so a flood alone excuses no excess.
+		if c.fromShare() && (inFault || !inFlood) {
 			sharers[c.process] = true // each may admit a first call beyond its share
 			if !inFault {
 				factor = max(factor, sharesFactor) // the owner was late
@@ -380,6 +384,8 @@ func TestChaosCheck(t *testing.T) {
 	split := fault(twoWayFactor, 0)
 	kill := fault(sharesFactor, 1)
 	killTwo := fault(sharesFactor, 2)
+	flood := fault(exactFactor, 0)
+	flood[0].flood = true
 	split[0].sides = 2
 	longSplit := fault(twoWayFactor, 0)
 	longSplit[0].sides = 2
@@ -395,6 +401,8 @@ func TestChaosCheck(t *testing.T) {
 		"exact":                   {spent("available"), nil, ""},
 		"excess without a fault":  {spent("available", admit("available", "owner", 2, 1)), nil, "available limit exceeded"},
 		"excess before the fault": {spent("available", admit("available", "owner", 2, 1), admit("available", "share", 15, 1)), killTwo, "available limit exceeded"},
+		"share of a late owner":   {spent("available", admit("available", "share", 5, 1)), flood, ""},
+		"share in a flood":        {spent("available", admit("available", "share", 15, 1)), flood, "available limit exceeded"},
 		"split within the bound":  {spent("available", admit("available", "share", 15, 11)), split, ""},
 		"split beyond the bound":  {spent("available", admit("available", "share", 15, 12)), split, "available limit exceeded"},
 		"split not yet noticed":   {spent("available", admit("available", "share", 10, 3), admit("available", "share", 15, 11)), split, ""},

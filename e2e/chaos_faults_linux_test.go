@@ -18,6 +18,8 @@ var chaosFaults = map[string]func(*chaos){
 	"stall":          func(c *chaos) { c.stall(c.between(time.Second, 8*time.Second)) },
 	"throttle-one":   func(c *chaos) { c.throttle(1) },
 	"throttle-all":   func(c *chaos) { c.throttle(len(c.running)) },
+	"flood-keys":     (*chaos).floodKeys,
+	"flood-requests": (*chaos).floodRequests,
 	"stop-many":      (*chaos).stopMany,
 	"scale":          (*chaos).scale,
 	"split-two":      func(c *chaos) { c.split(twoWayFactor, 2) },

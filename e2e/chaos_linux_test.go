@@ -57,13 +57,14 @@ type chaos struct {
 	record            chaosRecord
 	fault             *chaosFault // the current one
 	audits            []*chaosAudit
+	bulk              bulkCounts // the batches of all spikes
 
 	mu      sync.Mutex // guards record.calls, and running against the load
 	running []*chaosProcess
 }
 
-// TestLongChaos runs random faults against real processes with default
-// settings under steady load. See long/chaos, and chaosRecord.check and
+// TestLongChaos runs random faults against real processes under steady load. They have
+// default settings, but small tables. See long/chaos, and chaosRecord.check and
 // chaos.withAudit for what it requires.
 func TestLongChaos(t *testing.T) {
 	long(t)
@@ -150,7 +151,8 @@ func (c *chaos) prepare() {
 	for i := range chaosHosts {
 		seeds = append(seeds, address(fmt.Sprint("n", i+1))+":7381")
 	}
-	c.config.args = slices.Concat(configured(c.t, chaosPolicies+auditload.Policies).args, []string{"--join", strings.Join(seeds, ",")})
+	config := fmt.Sprintf("limiter: {max_keys: %d}\n", chaosMaxKeys()) + chaosPolicies + chaosFloodPolicies + auditload.Policies
+	c.config.args = slices.Concat(configured(c.t, config).args, []string{"--join", strings.Join(seeds, ",")})
 }
 
 // launch starts a process on a free host. An empty name or disk is a new one.

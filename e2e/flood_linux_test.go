@@ -323,7 +323,7 @@ func (size floodSize) floodOfUserNames(t *testing.T) {
 	n := f.nodes[0]
 	signUp := func(int) bulkCounts { return n.postCounted("/signup?user=early", "") }
 	signUps := signUp(0)
-	spent := f.newGuessers(30)
+	spent := f.newGuessers(f.nodes, 30)
 	f.exhaustLogins("keys before the flood", spent)
 
 	inventName := func(c *plainConn) bulkCounts { return c.visit("/login", f.inventKey()) }
@@ -337,7 +337,7 @@ func (size floodSize) floodOfUserNames(t *testing.T) {
 
 	// A new counter must outlast new keys for a tenth of the room. So these abusers, who let a
 	// twelfth pass during their attempts, get only their limit.
-	abusers := f.newGuessers(30)
+	abusers := f.newGuessers(f.nodes, 30)
 	conn := &plainConn{addr: n.http}
 	defer conn.close()
 	between := n.heldKeys() / 12 / serviceLogins

@@ -176,10 +176,10 @@ type guesser struct {
 }
 
 // newGuessers connects now, so that the calls will not wait for a busy node to accept them.
-func (c *trial) newGuessers(count int) (guessers []*guesser) {
+func (c *trial) newGuessers(via []*node, count int) (guessers []*guesser) {
 	for i, user := range c.freshKeys(count) {
-		g := &guesser{user: user, turn: i, conns: make([]plainConn, len(c.nodes))}
-		for j, n := range c.nodes {
+		g := &guesser{user: user, turn: i, conns: make([]plainConn, len(via))}
+		for j, n := range via {
 			g.conns[j].addr = n.http
 			testkit.Must(c.t, g.conns[j].open())
 			c.t.Cleanup(g.conns[j].close)
@@ -221,8 +221,8 @@ func (c *trial) exhaustLogins(who string, guessers []*guesser) {
 }
 
 func (o *overload) spikeOfConnections(connections int) {
-	spent := o.newGuessers(60)
-	abusers := o.newGuessers(30)
+	spent := o.newGuessers(o.nodes, 60)
+	abusers := o.newGuessers(o.nodes, 30)
 	o.exhaustLogins("keys before the spike", spent)
 
 	s := startSpike(o.nodes, connections, browse)
@@ -254,7 +254,8 @@ func (o *overload) spikeOfBatches(connections, size int) {
 
 	o.requireServed("single quota checks", quotas)
 	o.requireServed("single logins", logins)
-	o.requireUsage("bulk", bulkCustomers, o.sent)
+	agrees, figures := o.nodes[0].awaitUsage("bulk", bulkCustomers, o.sent)
+	o.require(agrees, "%s", figures)
 }
 
 func (o *overload) requireServed(who string, b *bystanders) {
@@ -266,16 +267,14 @@ func (o *overload) requireServed(who string, b *bystanders) {
 	}
 }
 
-// requireUsage requires that the keys of randomBatches come to have used what their callers saw admitted.
-func (c *trial) requireUsage(policy string, keys int, seen bulkCounts) {
-	c.t.Helper()
+// awaitUsage reports whether the keys of randomBatches come to have used what their callers saw admitted.
+func (n *node) awaitUsage(policy string, keys int, seen bulkCounts) (agrees bool, figures string) {
 	deadline := time.Now().Add(healsWithin)
 	for {
-		used, unread := c.nodes[0].totalUsage(policy, keys)
-		agrees := unread == 0 && used >= seen.admitted && used <= seen.admitted+seen.inDoubt
+		used, unread := n.totalUsage(policy, keys)
+		agrees = unread == 0 && seen.explains(used)
 		if agrees || time.Now().After(deadline) {
-			c.require(agrees, "%s has recorded %d units (%d keys unread), want the %d admitted and at most %d in doubt", policy, used, unread, seen.admitted, seen.inDoubt)
-			return
+			return agrees, fmt.Sprintf("%s has recorded %d units (%d keys unread), want the %d admitted and at most %d in doubt", policy, used, unread, seen.admitted, seen.inDoubt)
 		}
 		time.Sleep(time.Second)
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// plainConn is one HTTP/1.1 connection. It costs far less than an http.Client, so that one core
+// plainConn is one connection. Its HTTP costs far less than an http.Client, so that one core
 // can overload the nodes on another.
 type plainConn struct {
 	addr    string
@@ -88,6 +88,11 @@ func (c *bulkCounts) add(other bulkCounts) {
 func (c bulkCounts) failed() int { return c.refused + c.denied + c.lost }
 
 func (c bulkCounts) total() int { return c.admitted + c.failed() }
+
+// explains reports whether the checks can have charged so many units.
+func (c bulkCounts) explains(used int) bool {
+	return used >= c.admitted && used <= c.admitted+c.inDoubt
+}
 
 func (c bulkCounts) String() string {
 	return fmt.Sprintf("%d admitted, %d denied, %d refused, %d unanswered", c.admitted, c.denied, c.refused, c.lost)
