@@ -80,12 +80,17 @@ descriptors:
 func (f *fleet) envoyClients() (clients []rls.RateLimitServiceClient) {
 	f.t.Helper()
 	for _, n := range f.nodes {
-		conn, err := grpc.NewClient(n.address("grpc"), grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		f.t.Cleanup(func() { _ = conn.Close() })
-		clients = append(clients, rls.NewRateLimitServiceClient(conn))
+		clients = append(clients, n.envoyClient())
 	}
 	return clients
+}
+
+func (n *node) envoyClient() rls.RateLimitServiceClient {
+	n.t.Helper()
+	conn, err := grpc.NewClient(n.address("grpc"), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() { _ = conn.Close() })
+	return rls.NewRateLimitServiceClient(conn)
 }

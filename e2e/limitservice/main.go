@@ -41,6 +41,7 @@ func main() {
 	flag.StringVar(&options.Name, "name", "", "the node's name")
 	flag.StringVar(&options.Gossip, "gossip", "", "the gossip address")
 	flag.StringVar(&options.Peer, "peer", "", "the peer address")
+	flag.StringVar((*string)(&options.Role), "role", "", "owner or client")
 	flag.Func("join", "the gossip addresses of other instances, separated by commas", func(list string) error {
 		options.Join = append(options.Join, strings.Split(list, ",")...)
 		return nil
