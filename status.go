@@ -44,6 +44,11 @@ type Status struct {
 	// PendingIn and PendingOut count the partitions that it has yet to receive and hand off.
 	PendingIn, PendingOut int
 
+	// WaitingChecks is the number of checks that wait because the node is overloaded.
+	WaitingChecks int
+	// RefusedChecks counts those that have given up waiting.
+	RefusedChecks uint64
+
 	// DiskErrors counts the failed writes to the data directory.
 	DiskErrors uint64
 	// DiskFailing is set if the last write failed, the data file was removed, or a write

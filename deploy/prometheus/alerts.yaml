@@ -165,6 +165,16 @@ groups:
           description: '{{ $labels.instance }} decides {{ $value | humanizePercentage }} of its checks without the owner of the key.'
           runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuraterunningonshare
 
+      - alert: MurmurateOverloaded
+        expr: rate(murmurate_queue_refused_checks_total[2m]) > 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node gets more checks than it can decide.
+          description: '{{ $labels.instance }} refuses {{ $value | humanize }} checks a second.'
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateoverloaded
+
       - alert: MurmurateSlowDecisions
         expr: |
           histogram_quantile(0.99, rate(murmurate_decision_duration_seconds_bucket[2m])) > 0.025

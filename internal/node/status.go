@@ -28,6 +28,8 @@ type Status struct {
 	UnsyncedPartitions                                        int
 	HandoffsIn, HandoffsOut                                   uint64
 	PendingIn, PendingOut                                     int
+	WaitingChecks                                             int
+	RefusedChecks                                             uint64
 	DiskErrors                                                uint64
 	DiskFailing                                               bool
 	OwnedKeys, ReplicaKeys, ShareKeys, MaxKeys, NonPolicyRoom int
@@ -47,6 +49,8 @@ func (n *Node) Status() Status {
 	share := n.share.Status()
 	s.OnShare = share.InUse
 	s.PendingUsage = share.Pending + n.durableShare.Pending()
+	s.WaitingChecks = n.Engine().Queue().Waiting()
+	s.RefusedChecks = n.Engine().Queue().Refused()
 	s.DiskErrors, s.DiskFailing = n.data.DiskStatus()
 	if n.certificates != nil {
 		s.PeerCertificateExpiry, s.PeerCAExpiry = n.certificates.Expiry()

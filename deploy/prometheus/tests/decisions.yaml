@@ -116,3 +116,21 @@ tests:
               summary: Decisions are slow.
               description: The 99th percentile of decision time on a is 47.5ms.
               runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateslowdecisions
+
+  - name: a keeps refusing checks, and b has one spike
+    interval: 30s
+    input_series:
+      - series: murmurate_queue_refused_checks_total{job="limits", instance="a"}
+        values: 0x10 300+300x20
+      - series: murmurate_queue_refused_checks_total{job="limits", instance="b"}
+        values: 0x10 9000x20
+    alert_rule_test:
+      - {alertname: MurmurateOverloaded, eval_time: 7m, exp_alerts: []}
+      - alertname: MurmurateOverloaded
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: limits, instance: a}
+            exp_annotations:
+              summary: A node gets more checks than it can decide.
+              description: a refuses 10 checks a second.
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateoverloaded

@@ -29,8 +29,10 @@ var (
 	handoffsDesc = statusDescs.add("murmurate_handoffs_total", "Partitions that were handed to this node (in) and by it (out).", "direction")
 	pendingDesc  = statusDescs.add("murmurate_handoff_pending_partitions",
 		"Partitions that this node has yet to receive (in) or hand off (out).", "direction")
-	diskErrorsDesc  = statusDescs.add("murmurate_disk_errors_total", "Failed writes to the data directory.")
-	diskFailingDesc = statusDescs.add("murmurate_disk_failing",
+	queueWaitingDesc = statusDescs.add("murmurate_queue_waiting_checks", "Checks that wait to start because the node is overloaded.")
+	queueRefusedDesc = statusDescs.add("murmurate_queue_refused_checks_total", "Checks that gave up waiting to start.")
+	diskErrorsDesc   = statusDescs.add("murmurate_disk_errors_total", "Failed writes to the data directory.")
+	diskFailingDesc  = statusDescs.add("murmurate_disk_failing",
 		"1 if the last write to the data directory failed, its file was removed or has another identity key, or a recent write was too slow for a check.")
 	fillDesc    = statusDescs.add("murmurate_table_fill_ratio", "Counters in a table divided by limiter.max_keys; 1 is full. For non_policy, divided by the half that is not reserved for policies.", "table")
 	maxKeysDesc = statusDescs.add("murmurate_table_max_keys", "The number of counters that each table can hold.")
@@ -78,6 +80,8 @@ func (c status) collectNode(ch sink, s *murmurate.Status) {
 	ch.counter(handoffsDesc, s.HandoffsOut, "out")
 	ch.gauge(pendingDesc, float64(s.PendingIn), "in")
 	ch.gauge(pendingDesc, float64(s.PendingOut), "out")
+	ch.gauge(queueWaitingDesc, float64(s.WaitingChecks))
+	ch.counter(queueRefusedDesc, s.RefusedChecks)
 	ch.counter(diskErrorsDesc, s.DiskErrors)
 	ch.flag(diskFailingDesc, s.DiskFailing)
 	capacity := float64(max(s.MaxKeys, 1))
