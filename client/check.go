@@ -18,6 +18,9 @@ import (
 // failure mode did, because the node could not reach the key's owner. If ctx is canceled,
 // the request is denied regardless of the failure mode.
 //
+// If the error matches policy.ErrOverloaded, the request is denied unless it or its policy
+// has OnUnreachable set to Allow.
+//
 // An inline limit (r.Limit) is always isolated from the counters of policies.
 func (c *Client) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	x := c.decide(ctx, wire.Check, &r)
@@ -52,7 +55,8 @@ func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, erro
 	case errors.Is(x.err, policy.ErrInput):
 		return policy.Decision{}, x.err
 	}
-	d, err := c.fail(&x.call.Request, x.err, errors.Is(ctx.Err(), context.Canceled))
+	cause := c.flood.explain(x.err, c.options.Timeout)
+	d, err := c.fail(&x.call.Request, cause, errors.Is(ctx.Err(), context.Canceled))
 	if !d.Allowed {
 		c.refundSoon(x)
 	}

@@ -40,6 +40,7 @@ type Client struct {
 	retrier  remote.Batcher // for calls with an ID, whose batches may be sent again
 	waits    waiter.Scheduler
 	outlines outlines
+	flood    floodWatch
 	watching sync.Once
 
 	mu          sync.RWMutex    // orders the start of background work and Close

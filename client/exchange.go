@@ -65,6 +65,9 @@ func (c *Client) do(ctx context.Context, call wire.Call) (*wire.Reply, error) {
 // run sends the calls together, and gives each a reply or an error. It repeats a call only if a
 // node has refused it uncharged, or if it is idempotent.
 func (c *Client) run(ctx context.Context, xs ...*exchange) {
+	c.flood.callers.Add(1)
+	defer c.flood.callers.Add(-1)
+
 	var waited time.Duration // without the time to read requests, which their senders control
 	for round := 0; len(xs) > 0; round++ {
 		xs = c.submit(ctx, xs)
@@ -110,8 +113,9 @@ func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 	messages := make([]*remote.Pending, 0, len(xs))
 	var retried []*remote.Pending
 	now := time.Now()
+	deadline, _ := ctx.Deadline()
 	for _, x := range xs {
-		x.pending = &remote.Pending{Message: x.call.Encode()}
+		x.pending = &remote.Pending{Message: x.call.Encode(), Deadline: deadline}
 		x.reply = wire.Reply{}
 		x.err = nil
 		x.sent = now
@@ -159,6 +163,9 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		x.reply = wire.Reply{}
 		x.err = &unavailableError{err, true}
 	}
+	if errors.Is(x.reply.Err, policy.ErrOverloaded) {
+		c.flood.noteFlood()
+	}
 	if x.mayHaveChanged() && !errors.Is(x.reply.Err, policy.ErrInput) {
 		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt
 	}
@@ -183,17 +190,22 @@ func (c *Client) record(x *exchange) {
 	}
 }
 
-func (c *Client) sendOnce(calls [][]byte) ([][]byte, error) { return c.sendBatch(calls, false) }
+func (c *Client) sendOnce(calls [][]byte, deadline time.Time) ([][]byte, error) {
+	return c.sendBatch(calls, deadline, false)
+}
 
-func (c *Client) sendWithRetries(calls [][]byte) ([][]byte, error) { return c.sendBatch(calls, true) }
+func (c *Client) sendWithRetries(calls [][]byte, deadline time.Time) ([][]byte, error) {
+	return c.sendBatch(calls, deadline, true)
+}
 
 // sendBatch returns a reply for each call. withIDs says that every call has an ID, so that the
 // batch may go to another node after it may have been executed.
-func (c *Client) sendBatch(calls [][]byte, withIDs bool) ([][]byte, error) {
+func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([][]byte, error) {
 	var answer wire.Answer
 	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
 	c.expectAnswer(r, len(calls), &answer)
 	r.Idempotent = withIDs
+	r.Header.Set(wire.TimeoutHeader, c.statedTimeout(deadline, withIDs))
 	response, err := c.pool.Do(context.Background(), r)
 	if err == nil && response.Resent {
 		var first wire.Reply
@@ -228,6 +240,7 @@ func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answe
 			return false, wire.ErrMalformed
 		}
 		c.outlines.update(answer)
+		c.flood.noteAnswer()
 		return false, nil
 	}
 }

@@ -24,7 +24,7 @@ func (c *Client) fail(r *policy.Request, cause error, deny bool) (policy.Decisio
 		return policy.Decision{}, err
 	}
 	if err != nil {
-		return c.failUnknown(r, deny), cause
+		return c.failUnknown(r, cause, deny), cause
 	}
 	var limited []policy.Decision
 	for i := range applied {
@@ -32,7 +32,7 @@ func (c *Client) fail(r *policy.Request, cause error, deny bool) (policy.Decisio
 		if a.Exempt {
 			continue
 		}
-		mode := c.mode(r, a.Plan, deny)
+		mode := c.mode(r, a.Plan, cause, deny)
 		limits := a.Plan.Policy().Limits
 		results := make([]limiter.Result, len(limits))
 		for j := range results {
@@ -51,8 +51,8 @@ func (c *Client) fail(r *policy.Request, cause error, deny bool) (policy.Decisio
 
 // failUnknown is fail for a request whose policies are not known. A denial has one limit, which
 // carries the time to retry.
-func (c *Client) failUnknown(r *policy.Request, deny bool) policy.Decision {
-	mode := c.mode(r, nil, deny)
+func (c *Client) failUnknown(r *policy.Request, cause error, deny bool) policy.Decision {
+	mode := c.mode(r, nil, cause, deny)
 	d := policy.Decision{Result: uncounted(mode), Policy: r.Policy, Cost: max(r.Cost, 1), OnUnreachable: mode}
 	if !d.Allowed {
 		name := r.Policy
@@ -65,17 +65,22 @@ func (c *Client) failUnknown(r *policy.Request, deny bool) policy.Decision {
 }
 
 // mode returns policy.Allow or policy.Deny for r under plan, which is nil if it is not known.
-func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Unreachable {
+func (c *Client) mode(r *policy.Request, plan *policy.Plan, cause error, deny bool) policy.Unreachable {
 	mode := policy.Local
 	switch {
 	case deny:
 		return policy.Deny
 	case r.OnUnreachable != nil && (*r.OnUnreachable == policy.Allow || *r.OnUnreachable == policy.Deny):
 		return *r.OnUnreachable
-	case c.options.FailureMode == FailOpen:
-		return policy.Allow
 	case c.options.FailureMode == FailClosed:
 		return policy.Deny
+	case errors.Is(cause, policy.ErrOverloaded): // as in a node, so that a flood switches no limit off
+		if r.OnUnreachable == nil && plan != nil && plan.OnUnreachable() == policy.Allow {
+			return policy.Allow
+		}
+		return policy.Deny
+	case c.options.FailureMode == FailOpen:
+		return policy.Allow
 	case r.OnUnreachable == nil && plan != nil:
 		mode = plan.OnUnreachable()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -34,7 +35,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if a.prepareAdmit(c) {
-		a.decideAdmit(r.Context(), c)
+		a.decideAdmit(callertimeout.Context(r), c)
 	}
 	if c.invalid != nil {
 		writeProblem(w, problemOf(c.invalid))

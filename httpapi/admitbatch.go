@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -33,7 +34,7 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	a.admitAll(r.Context(), buf, calls)
+	a.admitAll(callertimeout.Context(r), buf, calls)
 	writeResults(w, len(calls), func(b []byte, i int) []byte {
 		if calls[i].invalid != nil {
 			return admissionBatch.appendError(b, i, calls[i].invalid)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -42,7 +43,7 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if len(buf.checks) > 0 {
-		buf.outcomes = a.checkAll(r.Context(), buf.outcomes, buf.checks)
+		buf.outcomes = a.checkAll(callertimeout.Context(r), buf.outcomes, buf.checks)
 	}
 	writeDecisions(w, items, buf.outcomes)
 }

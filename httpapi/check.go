@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -32,7 +33,7 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 			return
 		}
 	}
-	d, err := a.node.Check(r.Context(), c.Request)
+	d, err := a.node.Check(callertimeout.Context(r), c.Request)
 	if errors.Is(err, policy.ErrInput) {
 		if explained != nil { // the explanation shows which policy caused the error
 			writeJSON(w, undecidedCheck{problemOf(err), explained})

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -29,7 +30,7 @@ func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	replies := a.execute(r.Context(), buf, calls)
+	replies := a.execute(callertimeout.Context(r), buf, calls)
 	encoded := make([][]byte, len(replies))
 	for i := range replies {
 		start := len(buf.response)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,7 +26,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	grant, err := a.grant(r.Context(), &c.Request)
+	grant, err := a.grant(callertimeout.Context(r), &c.Request)
 	c.restoreZeroCost(&grant.Decision)
 	switch {
 	case errors.Is(err, policy.ErrInput):

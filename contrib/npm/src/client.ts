@@ -120,8 +120,11 @@ export class Client {
       throw new TypeError(`failureMode: expected allow, deny or throw, got ${failureMode}`);
     if (token && /[^ -~]/.test(token.trim())) throw new TypeError('token: expected printable ASCII characters');
 
+    // An overloaded node must answer before the call fails open, or is repeated at the next node.
+    const patienceMs = list.length > 1 ? timeoutMs / 2 : timeoutMs;
     const headers = {
       'content-type': 'application/json',
+      'x-murmurate-timeout-ms': String(Math.ceil(patienceMs)),
       ...(token ? { authorization: `Bearer ${token.trim()}` } : {}),
     };
     const endpoints = list.map((address) => new Endpoint(address.trim(), headers, options.tls, timeoutMs));

@@ -103,6 +103,7 @@ def start_proxy(node):
             answer = proxy.refuse(body) or send(node, self.path, self.command, body=body.decode())
             proxy.calls[self.path] += 1
             proxy.bodies.append(body)
+            proxy.headers = self.headers
             proxy.ports.append(self.client_address[1])
             if proxy.lose[self.path]:
                 proxy.lose[self.path] -= 1

@@ -88,3 +88,11 @@ def test_dropped_body_fails_open_only_if_small(
     proxy.refuse = drop_first_body
     assert login(size) == status
     eventually(lambda: usage("login"), [charges])
+
+
+def test_overload_is_no_outage(login: Callable[[int], int], proxy: SimpleNamespace) -> None:
+    refusal = {"allowed": False, "status": 503, "headers": [["Retry-After", "1"]], "body": "", "delay_ms": 0}
+    proxy.refuse = lambda _: SimpleNamespace(status=200, body=json.dumps(refusal))
+    assert login(10) == 503
+    assert proxy.calls == {"/v1/admit": 1}
+    assert int(proxy.headers["X-Murmurate-Timeout-Ms"]) == PATIENCE * 1000 / 2

@@ -23,7 +23,7 @@ func (s *Scheduler) WaitAcquire(ctx context.Context, r policy.Request) (policy.L
 	if !ticket.tryHead() {
 		w.waited = true
 		if err := ticket.awaitHead(ctx, s); err != nil {
-			d := w.peek(context.WithoutCancel(ctx))
+			d := w.peek(detached(ctx, 0))
 			d.Allowed = false
 			return nil, d, err
 		}

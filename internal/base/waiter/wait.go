@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -101,12 +102,13 @@ type waiter struct {
 //
 // Once the request has waited, its deadline no longer cuts a call short; the cluster's deadline or
 // the client's timeout still does. Otherwise a wait that times out would look like an unreachable
-// owner, and the failure mode could admit it.
+// owner, and the failure mode could admit it. The deadline does bound the wait in an overloaded node's queue.
 func (w *waiter) callContext(ctx context.Context) (call context.Context, done func()) {
-	if _, hasDeadline := ctx.Deadline(); !hasDeadline || !w.waited || errors.Is(ctx.Err(), context.Canceled) {
+	end, hasDeadline := ctx.Deadline()
+	if !hasDeadline || !w.waited || errors.Is(ctx.Err(), context.Canceled) {
 		return ctx, func() {}
 	}
-	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	call, cancel := context.WithCancel(detached(ctx, time.Until(end)))
 	stop := context.AfterFunc(ctx, func() {
 		if errors.Is(ctx.Err(), context.Canceled) {
 			cancel()
@@ -116,6 +118,11 @@ func (w *waiter) callContext(ctx context.Context) (call context.Context, done fu
 		stop()
 		cancel()
 	}
+}
+
+// detached returns ctx without its end, for the call of a caller that has only so much time left.
+func detached(ctx context.Context, left time.Duration) context.Context {
+	return context.WithValue(context.WithoutCancel(ctx), admission.CallerTimeout{}, max(left, 0))
 }
 
 // queueAndCheck waits to reach the head of the queue, and then until the request is admitted.
@@ -255,7 +262,8 @@ func retryAfter(d *policy.Decision) time.Duration {
 	if d.RetryAfter == limiter.Never {
 		return neverRetryInterval
 	}
-	if wait, needsSlot := minWait(d); needsSlot {
+	// Polling would add to the load of a node that cannot decide.
+	if wait, needsSlot := minWait(d); needsSlot && d.Source != limiter.SourceFailClosed {
 		poll := slotPollInterval + rand.N(slotPollInterval) //nolint:gosec // jitter, so that no node always polls first
 		return max(wait, poll)
 	}

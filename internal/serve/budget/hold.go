@@ -36,6 +36,7 @@ type Hold struct {
 
 	work     int64         // what it has of the work queue's memory, or waits for
 	turn     chan struct{} // not nil while it is in the work queue
+	bulk     bool          // it waits behind all holds that are not
 	overtook bool          // it has started before an earlier one
 }
 

@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
 )
 
 const (
@@ -50,7 +52,8 @@ func isSmall(r *http.Request) bool { return r.ContentLength >= 0 && r.ContentLen
 // read it to its end before it decodes it, except at uploadPath.
 func (b *Budget) Handler(next http.Handler, uploadPath string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoMajor == 1 && isSmall(r) {
+		bulk := (r.ContentLength < 0 || r.ContentLength > smallBatch) && callertimeout.IsBulk(r)
+		if r.ProtoMajor == 1 && isSmall(r) && !bulk {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -61,6 +64,7 @@ func (b *Budget) Handler(next http.Handler, uploadPath string) http.Handler {
 		x.hold.pool = &b.transfers
 		x.hold.interrupt = x.interrupt
 		x.hold.state = running
+		x.hold.bulk = bulk
 		defer x.end()
 		if x.multiplexed {
 			x.overhead = streamBytes + headSize(r)
@@ -90,10 +94,11 @@ type exchange struct {
 	upload, multiplexed bool
 
 	hold     Hold
-	overhead int   // the part of the hold that is for an HTTP/2 stream
-	read     int   // bytes of the body
-	counted  int   // the part of the hold that is for them
-	err      error // ends the body
+	overhead int           // the part of the hold that is for an HTTP/2 stream
+	read     int           // bytes of the body
+	counted  int           // the part of the hold that is for them
+	err      error         // ends the body
+	waited   time.Duration // for the memory from Work
 	// deferred is set while the hold has the memory from Work. The response then collects in
 	// response, so that a client that does not read cannot keep that memory.
 	deferred bool
@@ -139,13 +144,28 @@ func (x *exchange) count(n int) bool {
 
 // endBody reports whether the handler may go on after the last read.
 func (x *exchange) endBody() bool {
-	if x.upload || x.read <= Small || !errors.Is(x.err, io.EOF) {
+	needsWork := x.read > Small || (x.hold.bulk && x.read > smallBatch)
+	if x.upload || !needsWork || !errors.Is(x.err, io.EOF) {
 		return x.hold.Run()
 	}
 	_, buffered := x.ResponseWriter.(Buffered)
 	x.deferred = !buffered
-	return x.hold.Work(x.ctx, x.read)
+	if x.hold.bulk {
+		return x.hold.workWithin(x.ctx, x.hold.pool.budget.work.bulkSize(x.read), maxWait)
+	}
+
+	var patience time.Duration
+	if timeout, stated := callertimeout.Stated(&x.request); stated {
+		patience = max(timeout/2, time.Millisecond)
+	}
+	began := time.Now()
+	granted := x.hold.workWithin(x.ctx, x.read, patience)
+	x.waited = time.Since(began)
+	return granted
 }
+
+// Waited implements [callertimeout.Delayed].
+func (x *exchange) Waited() time.Duration { return x.waited }
 
 func (x *exchange) Close() error { return x.body.Close() }
 

@@ -46,6 +46,7 @@ type Server struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	closing  atomic.Bool
+	watched  atomic.Int32 // the requests whose clients are being watched
 
 	mu      sync.Mutex
 	conns   map[*conn]struct{}

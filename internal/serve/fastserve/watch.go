@@ -8,10 +8,15 @@ import (
 	"time"
 )
 
-// watchAfter is how long a handler waits before the server watches for its client to disconnect.
-// Watching takes a goroutine and system calls, which would double the cost of a quick request. It is
-// the default cluster deadline, so that checks that are slow from overload do not add to the load.
-const watchAfter = 50 * time.Millisecond
+const (
+	// watchAfter is how long a handler waits before the server watches for its client to disconnect.
+	// Watching takes a goroutine and system calls, which would double the cost of a quick request.
+	watchAfter = 50 * time.Millisecond
+	// Once manyWatched requests are that slow, the node is probably overloaded, and must not add to its
+	// load. The others are then watched after watchLateAfter, when most checks have left the node's queue.
+	manyWatched    = 64
+	watchLateAfter = time.Second
+)
 
 // watchContext is the context of a connection's requests on the fast path. It ends when the
 // client disconnects while a handler is waiting, which shows by the handler's call to Done.
@@ -41,10 +46,14 @@ func (x *watchContext) Done() <-chan struct{} {
 	defer x.mu.Unlock()
 	if x.state == unwatched {
 		x.state = timerSet
+		delay := watchAfter
+		if x.conn.server.watched.Load() >= manyWatched {
+			delay = watchLateAfter
+		}
 		if x.timer == nil {
-			x.timer = time.AfterFunc(watchAfter, x.watch)
+			x.timer = time.AfterFunc(delay, x.watch)
 		} else {
-			x.timer.Reset(watchAfter)
+			x.timer.Reset(delay)
 		}
 	}
 	return x.Context.Done()
@@ -60,6 +69,8 @@ func (x *watchContext) watch() {
 	x.state = watching
 	x.watcher.Add(1)
 	defer x.watcher.Done()
+	x.conn.server.watched.Add(1)
+	defer x.conn.server.watched.Add(-1)
 	_ = x.conn.socket.SetReadDeadline(time.Time{})
 	x.mu.Unlock()
 	if err := x.conn.in.readAhead(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -27,8 +27,8 @@ var ErrClosed = errors.New("murmurate: the client is closed")
 // so a lone caller never waits. It is safe for concurrent use.
 type Batcher struct {
 	// Send returns one reply for each message, or an error for all. It must return in
-	// bounded time.
-	Send func(messages [][]byte) (replies [][]byte, err error)
+	// bounded time. deadline is the earliest of the messages, or zero.
+	Send func(messages [][]byte, deadline time.Time) (replies [][]byte, err error)
 	// Max bounds the messages of a batch.
 	Max int
 
@@ -46,6 +46,8 @@ type Batcher struct {
 type Pending struct {
 	// Message is what to send.
 	Message []byte
+	// Deadline, if it is not zero, is when the caller will abandon the message.
+	Deadline time.Time
 	// Orphan, if not nil, is given the reply if it arrives after Abandon.
 	Orphan func(reply []byte)
 	// Reply and Err are the result, once Done is closed.
@@ -156,10 +158,14 @@ func (b *Batcher) send(batch []*Pending) {
 	})
 	slow := time.AfterFunc(stall, free)
 	messages := make([][]byte, len(batch))
+	var deadline time.Time
 	for i, p := range batch {
 		messages[i] = p.Message
+		if !p.Deadline.IsZero() && (deadline.IsZero() || p.Deadline.Before(deadline)) {
+			deadline = p.Deadline
+		}
 	}
-	replies, err := b.Send(messages)
+	replies, err := b.Send(messages, deadline)
 	slow.Stop()
 	var orphans []*Pending
 	b.mu.Lock()

@@ -80,7 +80,7 @@ func TestBatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var sizes []int
-		b := &Batcher{Max: 4, Send: func(messages [][]byte) ([][]byte, error) {
+		b := &Batcher{Max: 4, Send: func(messages [][]byte, _ time.Time) ([][]byte, error) {
 			mu.Lock()
 			sizes = append(sizes, len(messages))
 			mu.Unlock()
@@ -122,7 +122,7 @@ func TestBatcher(t *testing.T) {
 func TestBatcherDividesACrowdAmongItsLanes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes := make(chan int, 8)
-		b := &Batcher{Max: 256, Send: func(messages [][]byte) ([][]byte, error) {
+		b := &Batcher{Max: 256, Send: func(messages [][]byte, _ time.Time) ([][]byte, error) {
 			sizes <- len(messages)
 			time.Sleep(time.Millisecond)
 			return messages, nil

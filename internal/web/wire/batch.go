@@ -11,6 +11,8 @@ const (
 	MediaType = "application/vnd.murmurate.client.v1"
 	// KnownHeader lists the versions of the outlines that the client has, separated by commas.
 	KnownHeader = "X-Murmurate-Outlines"
+	// TimeoutHeader says for how many milliseconds the caller waits for the response.
+	TimeoutHeader = "X-Murmurate-Timeout-Ms"
 	// MaxCalls bounds the calls of one batch.
 	MaxCalls = 256
 	// MaxCallBytes bounds an encoded call, so that it fits in the body of a request.

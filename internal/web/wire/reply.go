@@ -15,8 +15,8 @@ import (
 type Reply struct {
 	// Missing, if not empty, lists what the call's snapshot lacks. Nothing was charged.
 	Missing []Lookup
-	// Err is the error of the node's method. A policy.ErrInput and policy.ErrLapsed keep
-	// their identity, other errors only their text.
+	// Err is the error of the node's method. A policy.ErrInput, policy.ErrLapsed and
+	// policy.ErrOverloaded keep their identity, other errors only their text.
 	Err error
 	// MaybeCharged is set if the call may have been charged despite Err. A decoded reply also has it
 	// if the node's error was a latecall.ErrMaybeCharged or a policy.ErrMaybeApplied.
@@ -105,7 +105,8 @@ func (c *coder) failure(err *error, maybeCharged *bool) {
 	failed := *err != nil
 	lapsed := errors.Is(*err, policy.ErrLapsed)
 	input, invalid := errors.AsType[*policy.InputError](*err)
-	c.flags(&failed, &lapsed, &invalid, maybeCharged)
+	overloaded := errors.Is(*err, policy.ErrOverloaded) // clients up to release 0.4 ignore this flag
+	c.flags(&failed, &lapsed, &invalid, maybeCharged, &overloaded)
 	switch {
 	case invalid:
 		if c.reading {
@@ -120,21 +121,23 @@ func (c *coder) failure(err *error, maybeCharged *bool) {
 	case c.reading:
 		var text string
 		c.texts(&text)
-		*err = errors.New(text)
-		if *maybeCharged {
-			*err = doubtfulError(text)
-		}
+		*err = nodeError{text: text, maybeApplied: *maybeCharged, overloaded: overloaded}
 	default:
 		c.texts(new((*err).Error()))
 	}
 }
 
-// doubtfulError is a node's error for a call that may have been applied.
-type doubtfulError string
+// nodeError is the text of a node's error, with the errors that it matches.
+type nodeError struct {
+	text                     string
+	maybeApplied, overloaded bool
+}
 
-func (e doubtfulError) Error() string { return string(e) }
+func (e nodeError) Error() string { return e.text }
 
-func (doubtfulError) Is(target error) bool { return target == policy.ErrMaybeApplied }
+func (e nodeError) Is(target error) bool {
+	return (e.maybeApplied && target == policy.ErrMaybeApplied) || (e.overloaded && target == policy.ErrOverloaded)
+}
 
 // maxLimits bounds the limits of a decision.
 const maxLimits = 1 << 20

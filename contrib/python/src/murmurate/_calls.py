@@ -84,6 +84,8 @@ class Calls:
         if tls is not None and not hasattr(tls, "wrap_socket"):  # truststore and gevent replace ssl.SSLContext
             raise TypeError("tls: expected an ssl.SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
         timeout = positive("timeout", options.get("timeout", 2))
+        # An overloaded node must answer before the call moves to the next node, which it can after half of the time.
+        headers["X-Murmurate-Timeout-Ms"] = f"{timeout * 1000 / 2:.0f}"
         self.runtime = runtime(headers, tls)
         new_health = partial(Health, headers=headers, tls=tls, timeout=timeout)
         self.transport = Transport(self.runtime, addresses, timeout, new_health, secure=tls is not None)

@@ -1,0 +1,72 @@
+// Package callertimeout tells how long the caller of a check waits for its HTTP response.
+//
+// A client that times out applies its failure mode, which usually admits the request. So an overloaded
+// node must refuse a check before that.
+package callertimeout
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/web/wire"
+)
+
+// assumed is the timeout of a caller that states none. It is the shortest default of our clients.
+const assumed = time.Second
+
+// Stated returns the timeout in the header of r, and whether there is a valid one.
+func Stated(r *http.Request) (time.Duration, bool) {
+	values := r.Header[wire.TimeoutHeader]
+	if len(values) == 0 {
+		return 0, false
+	}
+	ms, err := strconv.ParseUint(values[0], 10, 40) // more bits could overflow a Duration
+	return time.Duration(ms) * time.Millisecond, err == nil
+}
+
+// IsBulk reports whether r is a JSON batch of checks from a caller without a known timeout.
+func IsBulk(r *http.Request) bool {
+	if r.URL.Path != "/v1/check/batch" || r.Header.Get("Content-Type") == wire.MediaType {
+		return false
+	}
+	// Up to release 0.4, the Node.js client sends all its checks here, with only the default headers of node:http.
+	fromNodeJS := r.Header["User-Agent"] == nil && r.Header.Get("Connection") == "keep-alive"
+	_, stated := Stated(r)
+	return !stated && !fromNodeJS
+}
+
+// Delayed is a request body that may have waited for memory.
+type Delayed interface {
+	// Waited returns for how long.
+	Waited() time.Duration
+}
+
+// Context returns the context of r with a value for [admission.CallerTimeout]. It is valid until the
+// handler returns. It does not allocate, and looks at the headers only if a check has to wait.
+func Context(r *http.Request) context.Context { return requestContext{r} }
+
+// requestContext must hold only a pointer, so that it fits in an interface value.
+type requestContext struct{ request *http.Request }
+
+func (c requestContext) Deadline() (time.Time, bool) { return c.request.Context().Deadline() }
+func (c requestContext) Done() <-chan struct{}       { return c.request.Context().Done() }
+func (c requestContext) Err() error                  { return c.request.Context().Err() }
+
+func (c requestContext) Value(key any) any {
+	r := c.request
+	if key != (admission.CallerTimeout{}) || IsBulk(r) {
+		return r.Context().Value(key)
+	}
+
+	timeout, stated := Stated(r)
+	if !stated {
+		timeout = assumed
+	}
+	if body, ok := r.Body.(Delayed); ok {
+		timeout -= 2 * body.Waited() // both waits together get half of the timeout
+	}
+	return max(timeout, 0)
+}
