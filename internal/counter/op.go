@@ -111,6 +111,9 @@ type Op struct {
 	// creating it, setting it or removing its expiry. Additions do not prolong that.
 	// 0 is [DefaultMaxLife]. See also [Forever].
 	MaxLife int64
+	// DenyFrom is the value from which the caller denies its request, or 0 if that is unknown. It
+	// matters only to [Op.Denied], and is not sent to peers.
+	DenyFrom int64
 
 	// Result receives the answer when the Op is decided as part of a limiter.Call. So calls that run
 	// at the same time must not share an Op. [Op.Apply] neither reads nor sets it.
@@ -124,6 +127,14 @@ const DefaultMaxLife = 24 * 60 * 60 * 1000
 func (op *Op) Valid() bool {
 	return op.Kind <= Merge && op.Flags <= allFlags && op.Expiry.When <= MonthEnd && op.MaxLife >= 0 &&
 		op.Database <= LastDatabase && (op.Expiry.When != WindowEnd || op.Expiry.Millis > 0)
+}
+
+// Denied reports whether op's Result shows that the counter has reached the caller's limit.
+func (op *Op) Denied() bool {
+	adds := (op.Kind == Add || op.Kind == Throttle) && op.Value > 0
+	saturated := op.Kind == Add && op.Result.Value-op.Result.Before < op.Value
+	refused := adds && (!op.Result.Applied || saturated)
+	return refused || (op.DenyFrom > 0 && op.Result.Value >= op.DenyFrom)
 }
 
 // The values of [Result.TTL] that are not durations. They are those of Redis.

@@ -44,5 +44,6 @@ func (n *Node) servePurge(_ context.Context, _ string, request []byte) ([]byte, 
 	if !ok {
 		return nil, errors.New("it does not know this origin")
 	}
+	n.share.PurgeDenials(origin)
 	return strconv.AppendInt(nil, int64(n.tables.Purge(origin)), 10), nil
 }

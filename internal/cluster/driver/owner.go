@@ -112,6 +112,9 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	if o.driver != nil && mayLower(call) {
 		o.driver.noteLowering(call.Subject)
 		defer o.driver.noteLowering(call.Subject) // the node may become the owner meanwhile
+		if o.share != nil {
+			o.share.ForgetDenials(call) // those of an earlier owner
+		}
 	}
 
 	if call.Op == limiter.Execute {

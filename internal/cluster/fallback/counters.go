@@ -25,6 +25,7 @@ func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool
 
 	s.noteUse(limiter.Take)
 	s.editCounter(call, func(local *counter.Local, now int64) {
+		s.denials.raiseCopy(call.Subject, local, now)
 		for i := range call.Counter {
 			op := &call.Counter[i]
 			op.Result = local.Apply(*op, now, unsure)
@@ -79,6 +80,7 @@ func (s *Share) learnCounter(call *limiter.Call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := s.clock.Now()
+	s.denials.refuteCounter(subject, theirs.Value, now.Mono-replicaLag)
 	if local := l.accounts[subject].counter; local != nil {
 		local.Refresh(theirs, now.Wall)
 		return

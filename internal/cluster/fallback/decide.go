@@ -42,8 +42,9 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 	return nil
 }
 
-// decide is [Decide] on the share's table.
+// decide is [Decide] on the share's table. The owner's remembered denials also apply.
 func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	left = s.knownLeft(call, left)
 	if left != nil {
 		// Decide peeks and then charges. Two calls at once could both take the last unit of left.
 		s.decideMu.Lock()
@@ -114,7 +115,7 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 	return err
 }
 
-// denyFromEstimate turns r into a denial because of left, a replica's answer for the limit.
+// denyFromEstimate turns r into a denial because of left, what the limit is known to have left.
 func denyFromEstimate(r, left *limiter.Result, limit *limiter.Limit, now limiter.Instant) {
 	r.Allowed = false
 	r.Cooling = left.Cooling

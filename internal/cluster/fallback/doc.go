@@ -7,6 +7,9 @@
 // the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
 // counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //
+// A share starts from what the node knows: a replica's answer (estimates.go), and the denials that
+// the key's owner has sent to this node (denials.go).
+//
 // [Share.Undo] records a refund as pending usage too, for a call that an owner has charged
 // although its caller was told otherwise.
 //

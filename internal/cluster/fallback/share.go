@@ -39,6 +39,7 @@ type Share struct {
 	// core is nil until Follow is called.
 	core      atomic.Pointer[Core]
 	estimates estimates
+	denials   denials
 	copies    valueCopies
 	// decideMu serializes the decisions that must also stay within a replica's answer.
 	decideMu sync.Mutex
@@ -53,8 +54,10 @@ func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *
 	return s
 }
 
-// Do decides call from the share and fills results. A share starts unused. A denial's
-// RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
+// Do decides call from the share and fills results. It admits no more than the key is known to have
+// left; see [Share.Learn] and [Share.Heard]. A denial's RetryAfter is at most a minute.
+//
+// unsure means that the owner may have charged the call too.
 // What the share admits is charged to the owner either way; see [Share.Undo].
 //
 // Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,

@@ -160,6 +160,9 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		copy(call.Counter, late.Counter) // an Update is undone by what this attempt has added
 		r.share.Undo(call, late.Results, asked)
 
+		// An overloaded owner may send all of its denials too late.
+		r.share.Heard(call, late.Results, asked.Mono, r.clock.Now().Mono)
+
 		// A hold or a token loan that nobody will use keeps units from other calls until it expires.
 		switch lent := int64(late.Results[0].Lent); {
 		case call.Op == limiter.Hold:

@@ -61,6 +61,9 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 	}
 	b.wg.Wait()
 
+	for _, call := range b.unpooled {
+		call.Unpooled = false
+	}
 	for _, call := range b.ticketed {
 		r.ReturnTicket(call)
 	}
@@ -85,6 +88,7 @@ type batch struct {
 	deadline time.Time
 	members  []memberCalls
 	ticketed []*limiter.Call // the calls that got their tickets from this batch
+	unpooled []*limiter.Call // the calls for which this batch has set Unpooled
 	wg       sync.WaitGroup
 }
 
@@ -107,7 +111,8 @@ func (b *batch) release() {
 		m.questions = m.questions[:0]
 	}
 	clear(b.ticketed)
-	*b = batch{members: b.members[:0], ticketed: b.ticketed[:0]}
+	clear(b.unpooled)
+	*b = batch{members: b.members[:0], ticketed: b.ticketed[:0], unpooled: b.unpooled[:0]}
 	batchPool.Put(b)
 }
 
@@ -161,10 +166,14 @@ func (b *batch) queue(j *limiter.Job) {
 	}
 	q := newQuestion(b.view, b.now.Mono, j.Call, j.Results)
 	j.Err = nil
-	if !b.router.answerFromCache(&q, true) {
-		m.jobs = append(m.jobs, j)
-		m.questions = append(m.questions, q)
+	if b.router.answerFromCache(&q, true) {
+		return
 	}
+	if b.router.avoidPool(j.Call, b.now.Mono) {
+		b.unpooled = append(b.unpooled, j.Call)
+	}
+	m.jobs = append(m.jobs, j)
+	m.questions = append(m.questions, q)
 }
 
 // callsFor returns the calls queued for a member, or nil if the member is unreachable.
@@ -198,12 +207,12 @@ func (b *batch) send(m *memberCalls) {
 		j.Err = r.observeForward(m.to, j.Err)
 		discardIgnoredTicket(peer, j.Call, j.Err)
 		if j.Err == nil {
-			r.updateCache(q, now, j.Err)
+			r.learn(q, now, j.Err)
 			continue
 		}
 		b.wg.Go(func() {
 			j.Err = r.retry(b.ctx, b.deadline, b.now, m.to, j)
-			r.updateCache(q, clock.Now().Mono, j.Err)
+			r.learn(q, clock.Now().Mono, j.Err)
 		})
 	}
 }

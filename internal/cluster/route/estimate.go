@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // A share that starts full would admit a key that is used up. So when an owner does not
-// decide a call, the router asks a replica what is left, and the share starts from that.
+// decide a call, the router asks a replica what is left, and the share starts from that. The replica
+// may not answer either, so the share also hears the owners' answers, and remembers their denials.
 
 // hedgeFor is how long the router hedges calls after a missed deadline.
 const hedgeFor = 10 * time.Second
@@ -25,6 +27,12 @@ type Share interface {
 	// Learn limits the share to left, a replica's answer to the peek of a call that the failure mode
 	// is about to decide.
 	Learn(peek *limiter.Call, left []limiter.Result)
+	// Heard is given the outcome of each call that may have left this node, so that the share can repeat
+	// the owner's denials. results is nil after a failure, and the times are Instant.Mono. Like Undo, it
+	// can run with a session locked.
+	Heard(call *limiter.Call, results []limiter.Result, asked, now int64)
+	// Denies reports whether the share would repeat a denial for call at now (Instant.Mono).
+	Denies(call *limiter.Call, now int64) bool
 	// Undo refunds a charge that the caller was not told about. The call was made at asked.
 	// Undo can run with a session locked, so it must not block or use a session.
 	Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant)
@@ -35,6 +43,28 @@ type Share interface {
 // sharable reports whether a share may decide call.
 func (r *Router) sharable(call *limiter.Call) bool {
 	return r.share != nil && call.Purpose == limiter.ForCheck && !call.Conserve && !base.Durable(call)
+}
+
+// learn gives the outcome of q, which has ended at now (Instant.Mono), to the share and the hot-key cache.
+func (r *Router) learn(q *hotkey.Question, now int64, err error) {
+	if r.share != nil {
+		results := q.Results
+		if err != nil {
+			results = nil
+		}
+		r.share.Heard(q.Call, results, q.At, now)
+	}
+	r.updateCache(q, now, err)
+}
+
+// avoidPool sets call.Unpooled if this node remembers a denial for it, which the node that counts for
+// the pool may not know. It reports whether the caller must clear the field afterwards.
+func (r *Router) avoidPool(call *limiter.Call, now int64) bool {
+	if r.share == nil || call.Unpooled || !r.share.Denies(call, now) {
+		return false
+	}
+	call.Unpooled = true
+	return true
 }
 
 // peekOf returns the call that reads a replica's copy of call's counters.

@@ -25,6 +25,10 @@ func (s *shareLog) DoFrom(_ *limiter.Call, _, left []limiter.Result) error {
 
 func (s *shareLog) Learn(_ *limiter.Call, left []limiter.Result) { s.learned = append(s.learned, left) }
 
+func (*shareLog) Heard(*limiter.Call, []limiter.Result, int64, int64) {}
+
+func (*shareLog) Denies(*limiter.Call, int64) bool { return false }
+
 func (*shareLog) Updated(*limiter.Job) {}
 
 // isEstimate reports whether the share was given exactly one estimate, from a copy.

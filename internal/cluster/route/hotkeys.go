@@ -25,7 +25,7 @@ func newQuestion(v *base.View, now int64, call *limiter.Call, results []limiter.
 
 // answerFromCache answers q from a token loan or a cached denial, and reports whether it did.
 // It uses the cache only if the session to the owner is healthy, because otherwise another
-// member may have taken over. If it returns false, the caller must call updateCache.
+// member may have taken over. If it returns false, the caller must call learn.
 func (r *Router) answerFromCache(q *hotkey.Question, healthy bool) bool {
 	return r.hot != nil && healthy && r.hot.Answer(q)
 }

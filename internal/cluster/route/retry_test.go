@@ -153,3 +153,27 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 		}
 	})
 }
+
+// The fixture has no hot-key cache, as with cluster.denied_cache off.
+func TestShareHearsALateDenial(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var late *latecall.Error
+		b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
+			time.Sleep(time.Until(deadline))
+			late = &latecall.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+			return late
+		}}
+		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
+		for range 2 {
+			if err := f.router.Do(t.Context(), call, results); !errors.Is(err, base.ErrUnreachable) || call.Unpooled {
+				t.Fatalf("got %v, with Unpooled %t", err, call.Unpooled)
+			}
+			late.Finish([]limiter.Result{{RetryAfter: time.Hour}}, false)
+			if err := f.share.Do(call, results, true); err != nil || results[0].Allowed {
+				t.Errorf("the share answers %+v, %v", results[0], err)
+			}
+		}
+	})
+}

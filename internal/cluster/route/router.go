@@ -203,8 +203,12 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	}
 
 	deadline = r.callDeadline(ctx, deadline, now.Mono)
+	unpooled := r.avoidPool(call, now.Mono)
 	err := r.route(ctx, deadline, now, to, call, results)
-	r.updateCache(&q, r.clock.Now().Mono, err)
+	if unpooled {
+		call.Unpooled = false
+	}
+	r.learn(&q, r.clock.Now().Mono, err)
 
 	pausedInShare := err == nil && call.Op == limiter.Pause && results[0].Source == limiter.SourceShare
 	if pausedInShare && r.sharable(call) {

@@ -164,6 +164,7 @@ func (s *Share) decide(p *part, c share.Check) (admitted *share.Claim, err error
 	v := s.o.View()
 	c.Call = &p.call
 	c.Paused = s.o.Rest.Paused(p.call.Subject)
+	c.Denials = s.o.Rest.Denials(&p.call, c.Copy)
 	c.Nodes = len(v.Ring.Members())
 	if v.Role == base.RoleClient {
 		c.Nodes += v.Clients

@@ -103,7 +103,7 @@ func (d *descriptor) op() counter.Op {
 	}
 	op := counter.Op{
 		Kind: counter.Add, Flags: counter.Bounded | counter.Saturate | counter.IfNoExpiry,
-		Value: d.cost, Max: math.MaxInt64, Expiry: d.window.expiry(),
+		Value: d.cost, Max: math.MaxInt64, Expiry: d.window.expiry(), DenyFrom: int64(d.amount) + 1,
 	}
 	if d.refund {
 		op.Value = -d.cost

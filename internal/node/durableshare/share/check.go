@@ -25,6 +25,8 @@ type Check struct {
 	Nodes int
 	// Copy is what a copy of the counters answers to a peek, or nil if none is reachable.
 	Copy []limiter.Result
+	// Denials has a result for each limit, which is a denial if the owner's still applies. It may be nil.
+	Denials []limiter.Result
 	// Paused is how long the key is still paused.
 	Paused time.Duration
 	// Partial is set if an owner of release 0.3 could not recognize a repeat of the caller's check
@@ -102,6 +104,16 @@ func (m *Machine) evaluate(now limiter.Instant, c *Check, i int) (limiter.Result
 		wait = max(wait, c.Copy[i].RetryAfter)
 	}
 	counted := m.known.best(now, id, copied)
+
+	// m.known has no cooldowns, and the keys of any policy can displace its counts.
+	switch {
+	case c.Denials == nil || c.Denials[i].Allowed:
+	case c.Denials[i].Cooling:
+		cooling = true
+		wait = max(wait, c.Denials[i].RetryAfter)
+	case copied == nil:
+		counted.units = max(counted.units, limit.Count-c.Denials[i].Remaining)
+	}
 
 	spent := m.spent[id].usage
 	if spent.end <= now.Wall {
