@@ -98,6 +98,9 @@ func TestNPMClients(t *testing.T) {
 func givePairsDisks(t *testing.T, file string) {
 	t.Helper()
 	source := string(testkit.Value(os.ReadFile(file)))
+	if strings.Contains(source, "--data-dir") {
+		return // since 0.4, that test asks for them
+	}
 	source = strings.Replace(source, "...seed,", "...seed, ...(size === 2 ? ['--data-dir', mkdtempSync('data-')] : []),", 1)
 	testkit.Must(t, os.WriteFile(file, []byte(source), 0o600))
 }

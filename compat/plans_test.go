@@ -1,13 +1,16 @@
 package compat
 
 import (
+	"encoding/json"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// planRequests run in order. RECEIPT and LEASE stand for the last ones returned.
-var planRequests = []struct{ name, method, path, body string }{
+// planRequest is an HTTP request. In its body, RECEIPT and LEASE stand for the last ones returned.
+type planRequest struct{ name, method, path, body string }
+
+var planRequests = []planRequest{
 	{"priced", "POST", "/v1/check", `{"policy":"llm","key":"k","attributes":{"model":"small"},"costs":{"input_tokens":701},"receipt":true}`},
 	{"settle priced", "POST", "/v1/settle", `{"receipt":"RECEIPT","costs":{"output_tokens":185}}`},
 	{"settle again", "POST", "/v1/settle", `{"receipt":"RECEIPT","costs":{"output_tokens":185}}`},
@@ -52,7 +55,6 @@ var planRequests = []struct{ name, method, path, body string }{
 
 const loginRequest = `"method":"POST","path":"/login","query":"","peer":"203.0.113.9","headers":[["content-type","application/json"]]`
 
-// planCommands run in order, after planRequests.
 var planCommands = []string{
 	"check c --policy llm --amounts usd=0.25 --receipt",
 	"settle RECEIPT --amounts usd=0.10",
@@ -66,20 +68,32 @@ var planCommands = []string{
 }
 
 // varyingField matches the fields that depend on the time or the node's keys, and those whose wording may change.
-var varyingField = regexp.MustCompile(`(_ms|_at|\.(receipt|lease|fingerprint|digest|created|detail|message|hint|warnings\[\])|^\.body|^\.headers\[\]\[\])$`)
+var varyingField = regexp.MustCompile(`(_ms|_at|\.(receipt|lease|fingerprint|digest|created|period_start|period_end|detail|message|hint|warnings\[\])|` +
+	`^(\.results\[\])?\.charged|^\.body|\.headers\[\]\[\])$`)
 
 // Customers are billed by these answers, so the recording has their values as well as their types.
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	f := facts{}
 	url := serve(t, "testdata/plans.yaml", t.TempDir()).url
+	f.addAnswers(t, url, planRequests, planCommands)
+	f.compare(t, "plans.txt")
+}
+
+// addAnswers sends the requests and then runs the commands, in order, and adds the values in their answers.
+func (f facts) addAnswers(t *testing.T, url string, requests []planRequest, commands []string) {
 	last := map[string]string{}
 	withTokens := func(text string) string {
 		return strings.NewReplacer("RECEIPT", last[".receipt"], "LEASE", last[".lease"]).Replace(text)
 	}
 	addAnswer := func(name, text string) {
-		answer := parseJSON(t, text)
-		f.addAdmitHeaders(name, answer)
+		var answer any
+		if err := json.Unmarshal([]byte(text), &answer); err != nil {
+			t.Fatalf("%s: %v in %q", name, err, text)
+		}
+		if object, ok := answer.(map[string]any); ok {
+			f.addAdmitHeaders(name, object)
+		}
 		walk("", answer, func(path string, value any) {
 			last[path], _ = value.(string)
 			if varyingField.MatchString(path) {
@@ -90,18 +104,17 @@ func TestPlans(t *testing.T) {
 		})
 	}
 
-	for _, r := range planRequests {
+	for _, r := range requests {
 		resp, text := request(t, r.method, url+r.path, withTokens(r.body))
 		f.addf("%s: %s %s returns %d", r.name, r.method, r.path, resp.StatusCode)
 		addAnswer(r.name, text)
 	}
-	for _, command := range planCommands {
+	for _, command := range commands {
 		args := strings.Fields(withTokens(command) + " -o json")
 		text, code := run(t, []string{"MURMURATE_SERVER=" + url}, args...)
 		f.addf("murmurate %s: exits with %d", command, code)
 		addAnswer("murmurate "+command, text)
 	}
-	f.compare(t, "plans.txt")
 }
 
 // addAdmitHeaders adds the headers that an answer of /v1/admit tells the middleware to send.

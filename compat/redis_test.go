@@ -45,6 +45,8 @@ ZREMRANGEBYSCORE set 0 3; ZREMRANGEBYRANK set 0 0; ZCARD set; TYPE set
 EVAL "return redis.call('INCRBY', KEYS[1], ARGV[1])" 1 {t}b 5; EVAL "return {1, 'a', 2.9, cjson.encode({1})}" 0; EVAL "return 1" 2 x y
 EVAL_RO "return redis.call('DEL', KEYS[1])" 1 {t}b; SCRIPT LOAD "return 1"; SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; SCRIPT KILL; SCRIPT FLUSH; EVALSHA_RO e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0
+SADD members a b a; SCARD members; SISMEMBER members b; SREM members b none; SMEMBERS members; TYPE members; ~INFO memory
+WATCH w; MULTI; INCR w; EXEC; WATCH w; INCR w; MULTI; INCR w; EXEC; EVAL "return server.call('GET', KEYS[1])" 1 w; FLUSHDB; GET w
 RESET; QUIT`
 
 var (
@@ -111,16 +113,35 @@ func TestSavedRedisCounters(t *testing.T) {
 	}
 }
 
+// savedValue has the commands that write and read a Redis key, and the reply to the second.
+type savedValue struct{ key, write, read, want string }
+
 func TestSavedRedisValues(t *testing.T) {
 	t.Parallel()
-	values := []struct{ key, write, read, want string }{
+	testSavedValues(t, "redis-values.zip", []savedValue{
 		{"text", `SET text "a\xffb"`, "GET text", `$"a\xffb"`},
 		{"hash", "HSET hash a 1 b x", "HMGET hash a b", `*2 $"1" $"x"`},
 		{"list", "RPUSH list b a", "LRANGE list 0 -1", `*2 $"b" $"a"`},
 		{"set", "ZADD set 2 a 1.5 b", "ZRANGE set 0 -1 WITHSCORES", `*4 $"b" $"1.5" $"a" $"2"`},
 		{"{t}counter", "INCRBY {t}counter 5", "INCR {t}counter", ":6"},
 		{"{t}script", `EVAL "return redis.call('INCRBY', KEYS[1], 7)" 1 {t}script`, "INCR {t}script", ":8"},
+	})
+}
+
+// The large values are above the 512 KiB that release 0.3 could store.
+func TestSavedRedisCollections(t *testing.T) {
+	t.Parallel()
+	fill := func(command, key string) string {
+		return fmt.Sprintf(`EVAL "for i = 1, 600 do redis.call('%s', KEYS[1], i .. string.rep('x', 1000)) end" 1 %s`, command, key)
 	}
+	testSavedValues(t, "redis-collections.zip", []savedValue{
+		{"set", "SADD set a", "SMEMBERS set", `*1 $"a"`},
+		{"large-set", fill("SADD", "large-set"), "SCARD large-set", ":600"},
+		{"large-list", fill("RPUSH", "large-list"), "LINDEX large-list 599", `$"600` + strings.Repeat("x", 1000) + `"`},
+	})
+}
+
+func testSavedValues(t *testing.T, recording string, values []savedValue) {
 	if *recordDir != "" {
 		dir := t.TempDir()
 		d := serve(t, "testdata/serve.yaml", dir)
@@ -130,10 +151,10 @@ func TestSavedRedisValues(t *testing.T) {
 			send("EXPIRE " + v.key + " 3153600000") // a century
 		}
 		d.stop(t)
-		recordDirectory(t, dir, "redis-values.zip")
+		recordDirectory(t, dir, recording)
 		return
 	}
-	for _, file := range recordings(t, "redis-values.zip") {
+	for _, file := range recordings(t, recording) {
 		send := dialRedis(t, serve(t, "testdata/serve.yaml", unzip(t, file)))
 		for _, v := range values {
 			got := send(v.read)

@@ -32,8 +32,8 @@ var periods = []struct {
 	{policy.Request{Policy: "billing", Key: "default-day"}, "2000-01-15 08:00:00"},
 	{policy.Request{Policy: "billing", Key: "own-day", Attributes: attribute("day", "20")}, "2000-01-20 08:00:00"},
 	{policy.Request{Policy: "weekly", Key: "k"}, "2000-01-05 00:00:00"},
-	// The tier has neither the anchor nor the time zone of its policy's limit.
-	{policy.Request{Policy: "tiered", Key: "k", Tier: "pro"}, "2000-02-01 00:00:00"},
+	// The tier inherits the anchor and the time zone of its policy's limit.
+	{policy.Request{Policy: "tiered", Key: "k", Tier: "pro"}, "2000-01-14 23:00:00"},
 }
 
 func attribute(name, value string) policy.Values {
@@ -47,45 +47,52 @@ func TestSavedPlans(t *testing.T) {
 		synctest.Test(t, recordPlans)
 		return
 	}
-	each := func(name string, check func(t *testing.T, file string)) {
-		for _, file := range recordings(t, name) {
-			t.Run(file, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					time.Sleep(downtime)
-					check(t, file)
-				})
-			})
-		}
-	}
-	each("plans-crashed.zip", func(t *testing.T, file string) {
+	eachRecording(t, "plans-crashed.zip", func(t *testing.T, file string) {
 		dir := unzip(t, file)
-		n := startPlanCluster(t, dir).Node("n2").Node
-		checkPlans(t, n)
+		n := startConfigured(t, "testdata/plans.yaml", dir).Node("n2").Node
+		checkPlans(t, n, file)
 		checkPricedReceipt(t, n, dir)
 	})
-	each("plans-stopped.zip", func(t *testing.T, file string) {
+	eachRecording(t, "plans-stopped.zip", func(t *testing.T, file string) {
 		dir := unzip(t, file)
-		n := startPlanCluster(t, dir).Node("n2").Node
-		checkPlans(t, n)
+		n := startConfigured(t, "testdata/plans.yaml", dir).Node("n2").Node
+		checkPlans(t, n, file)
 		checkPricedReceipt(t, n, dir)
 		checkPauseAndBan(t, n)
 	})
-	each("plans.backup", func(t *testing.T, file string) {
-		n := startPlanCluster(t, t.TempDir()).Node("n2").Node
-		backup := bytes.NewReader(testkit.Value(os.ReadFile(file)))
-		report, err := n.Restore(t.Context(), backup, murmurate.RestoreOptions{})
-		if err != nil || len(report.Warnings) > 0 {
-			t.Fatalf("restoring: %+v, %v", report, err)
-		}
-		checkPlans(t, n)
+	eachRecording(t, "plans.backup", func(t *testing.T, file string) {
+		n := startConfigured(t, "testdata/plans.yaml", t.TempDir()).Node("n2").Node
+		restore(t, n, file)
+		checkPlans(t, n, file)
 	})
 }
 
-// startPlanCluster loads its policies from a file, because a release that reads the same file
-// differently can lose counts too.
-func startPlanCluster(t *testing.T, dir string) *testcluster.Cluster {
+// eachRecording runs check for the named recording of every release, on virtual time after the downtime.
+func eachRecording(t *testing.T, name string, check func(t *testing.T, file string)) {
+	for _, file := range recordings(t, name) {
+		t.Run(file, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(downtime)
+				check(t, file)
+			})
+		})
+	}
+}
+
+func restore(t *testing.T, n *murmurate.Node, file string) {
 	t.Helper()
-	settings, err := config.Load(config.Source{File: "testdata/plans.yaml", Flags: map[string]any{"node.data_dir": dir}})
+	backup := bytes.NewReader(testkit.Value(os.ReadFile(file)))
+	report, err := n.Restore(t.Context(), backup, murmurate.RestoreOptions{})
+	if err != nil || len(report.Warnings) > 0 {
+		t.Fatalf("restoring: %+v, %v", report, err)
+	}
+}
+
+// startConfigured loads its policies from a file, because a release that reads the same file
+// differently can lose counts too.
+func startConfigured(t *testing.T, file, dir string) *testcluster.Cluster {
+	t.Helper()
+	settings, err := config.Load(config.Source{File: file, Flags: map[string]any{"node.data_dir": dir}})
 	testkit.Must(t, err)
 	set, err := settings.PolicySet()
 	testkit.Must(t, err)
@@ -96,7 +103,7 @@ func startPlanCluster(t *testing.T, dir string) *testcluster.Cluster {
 
 func recordPlans(t *testing.T) {
 	dir := t.TempDir()
-	c := startPlanCluster(t, dir)
+	c := startConfigured(t, "testdata/plans.yaml", dir)
 	n := c.Node("n1").Node
 
 	spend(t, n, 6_000_001)
@@ -122,18 +129,24 @@ func recordPlans(t *testing.T) {
 	testkit.Value(n.Pause(t.Context(), policy.Request{Policy: "credits", Key: "paused"}, time.Hour))
 	offend(t, n)
 
+	recordCluster(t, c, dir, "plans")
+}
+
+// recordCluster writes PREFIX-crashed.zip and PREFIX.backup, stops the nodes, and writes PREFIX-stopped.zip.
+func recordCluster(t *testing.T, c *testcluster.Cluster, dir, prefix string) {
+	t.Helper()
 	time.Sleep(5 * time.Second)
 	synctest.Wait()
-	recordDirectory(t, dir, "plans-crashed.zip")
+	recordDirectory(t, dir, prefix+"-crashed.zip")
 
 	var backup bytes.Buffer
-	testkit.Value(n.Backup(t.Context(), &backup))
-	testkit.Must(t, os.WriteFile(filepath.Join(*recordDir, "plans.backup"), backup.Bytes(), 0o644))
+	testkit.Value(c.Node("n1").Backup(t.Context(), &backup))
+	testkit.Must(t, os.WriteFile(filepath.Join(*recordDir, prefix+".backup"), backup.Bytes(), 0o644))
 
 	for _, name := range nodeNames {
 		c.Stop(name)
 	}
-	recordDirectory(t, dir, "plans-stopped.zip")
+	recordDirectory(t, dir, prefix+"-stopped.zip")
 }
 
 // spend charges a budget, and returns the thresholds that it has crossed.
@@ -152,7 +165,7 @@ func offend(t *testing.T, n *murmurate.Node) time.Duration {
 }
 
 // checkPlans checks what is durable: money, thresholds, excess, periods and layers.
-func checkPlans(t *testing.T, n *murmurate.Node) {
+func checkPlans(t *testing.T, n *murmurate.Node, recording string) {
 	t.Helper()
 	wantRemaining(t, n, "llm", "priced", budget-estimate)
 	wantRemaining(t, n, "llm", "k", budget-6_000_001)
@@ -167,6 +180,9 @@ func checkPlans(t *testing.T, n *murmurate.Node) {
 	}
 
 	for _, p := range periods {
+		if p.request.Tier != "" && filepath.Base(filepath.Dir(recording)) == "0464bef" {
+			p.ends = "2000-02-01 00:00:00" // in 0.3 a tier inherited neither, and its open period keeps its end
+		}
 		d := admit(t, n, p.request)
 		ends := time.Now().Add(d.ResetAfter).Round(time.Minute).UTC().Format(time.DateTime)
 		if d.Remaining != 92 || ends != p.ends {

@@ -33,6 +33,11 @@ const environment3 = `NODE_SHUTDOWN_TIMEOUT=45s REDIS_LISTEN=127.0.0.1:6380 REDI
 GRPC_LISTEN=127.0.0.1:8082 GRPC_DOMAINS_DIR=testdata/domains GRPC_HIDE_VALUES=true GRPC_RETRY_AFTER=true
 WEBHOOK_URL=http://127.0.0.1:8083/hooks WEBHOOK_SECRET=whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY= WEBHOOK_INCLUDE_KEYS=true`
 
+// environment4 has the variables and values that d468645 added.
+const environment4 = `CLUSTER_JOIN=_gossip._tcp.murmurate.invalid CLUSTER_SECRET=0123456789abcdef-1
+WEBHOOK_URL=http://127.0.0.1:8083/hooks WEBHOOK_SECRET=whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=
+WEBHOOK_SECONDARY_SECRET=whsec_ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=`
+
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	f := facts{}
@@ -50,6 +55,7 @@ func TestSettings(t *testing.T) {
 	addLoaded("policies.yaml", nil, "--config", "testdata/policies.yaml")
 	addLoaded("policies2.yaml", nil, "--config", "testdata/policies2.yaml")
 	addLoaded("plans.yaml", variables("NODE_DATA_DIR=data"), "--config", "testdata/plans.yaml")
+	addLoaded("billing.yaml", variables("NODE_DATA_DIR=data"), "--config", "testdata/billing.yaml")
 
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("a secret from a file\n"), 0o600); err != nil {
@@ -58,6 +64,7 @@ func TestSettings(t *testing.T) {
 	addLoaded("environment", append(variables(environment), "MURMURATE_CLUSTER_SECRET_FILE="+secret))
 	addLoaded("environment2", variables(environment2))
 	addLoaded("environment3", variables(environment3))
+	addLoaded("environment4", variables(environment4))
 	f.compare(t, "settings.txt")
 }
 

@@ -13,7 +13,11 @@ import (
 // Nodes of both versions make a backup half way through an upgrade, and each restores the other's.
 func TestLongBackupDuringAnUpgrade(t *testing.T) {
 	long(t)
-	u := newUpgrade(t, buildCommit(t, lastRelease), true)
+	withRecentReleases(t, testBackupDuringAnUpgrade)
+}
+
+func testBackupDuringAnUpgrade(t *testing.T, old string) {
+	u := newUpgrade(t, old, true)
 	u.unprobed = true
 	u.stop("n3")
 	u.start(program, "n3")
@@ -38,8 +42,8 @@ func TestLongBackupDuringAnUpgrade(t *testing.T) {
 	u.startTogether(program)
 	u.checkData("after a crash")
 
-	old := exec.Command(buildCommit(t, lastRelease), "backup", filepath.Join(t.TempDir(), "old.backup"), "--server", "http://"+u.nodes["n1"].http)
-	if out, err := old.CombinedOutput(); err != nil {
+	backup := exec.Command(old, "backup", filepath.Join(t.TempDir(), "old.backup"), "--server", "http://"+u.nodes["n1"].http)
+	if out, err := backup.CombinedOutput(); err != nil {
 		t.Errorf("the released command cannot back up the upgraded cluster: %v: %s", err, out)
 	}
 }

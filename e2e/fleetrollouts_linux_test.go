@@ -79,14 +79,18 @@ func rowRolloutByQuarters(f *podFleet) {
 		again, len(users), lost, 100*expected)
 }
 
-func rowUpgrade(f *podFleet) {
-	old := f.start(12, podSpec{program: buildService(f.t, "fleetservice", lastRelease)})
+func rowUpgrade(f *podFleet) { upgradeFleet(f, lastRelease) }
+
+func rowUpgradeFrom03(f *podFleet) { upgradeFleet(f, thirdRelease) }
+
+func upgradeFleet(f *podFleet, from string) {
+	old := f.start(12, podSpec{program: buildService(f.t, "fleetservice", from)})
 	users := f.usersWhoSpent("hundred", 200, 100)
 	conserved := f.usersWhoSpent("conserve", 200, 100)
 	stop := f.lightUsers("five")
 	f.replaceOneByOne(old)
 
-	// The released version denies light users after any exit without Close, upgrade or not.
+	// Release 0.3 denies light users after any exit without Close, upgrade or not.
 	var atOld, atNew []podCall
 	for _, c := range stop() {
 		if slices.Contains(old, c.pod) {

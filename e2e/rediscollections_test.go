@@ -51,7 +51,7 @@ func TestLargeRedisValueSurvivesARestart(t *testing.T) {
 // Release 0.3 knows neither sets nor values above 512 KiB, but must keep them and hand them back.
 func TestDeployLargeRedisValuesBesideRelease03(t *testing.T) {
 	deployment(t)
-	old := buildCommit(t, lastRelease)
+	old := buildCommit(t, thirdRelease)
 	f := newFleet(t, 1, func(name string) setup {
 		s := setup{args: []string{"--redis", "127.0.0.1:0"}}
 		if name != "new" {

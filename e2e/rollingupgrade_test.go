@@ -19,38 +19,43 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
 )
 
-// TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
-// goes back to that release on empty directories. No call may fail, and after each step every
+// TestDeployRollingUpgrade replaces the nodes of a release one at a time under load, and then
+// goes back to that release. No call may fail, and after each step every
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
-	old := buildCommit(t, lastRelease)
-	t.Run("watch", func(t *testing.T) { testWatchBesideOldNode(newRedisUpgrade(t, old, 1, false)) })
+	t.Run("0.4", func(t *testing.T) { testUpgradeAndReturn(t, buildCommit(t, lastRelease), (*rollout).restart) })
+	t.Run("0.3", func(t *testing.T) { testUpgradeAndReturn(t, buildCommit(t, thirdRelease), (*rollout).goBack) })
+	t.Run("watch", func(t *testing.T) { testWatchBesideOldNode(newRedisUpgrade(t, buildCommit(t, thirdRelease), 1, false)) })
+}
 
+func testUpgradeAndReturn(t *testing.T, old string, downgrade func(*rollout, *node)) {
 	r := newRollout(t, rolloutOptions{old: old, strict: true, plans: true})
 	r.roll(program, r.restart)
 	r.audited.settleOpen(r.nodes)
 
 	// These receipts are opened while no node needs them in the old format.
 	r.withAudit("between the upgrade and the return", r.nodes, func() { time.Sleep(2 * time.Second) })
-	r.roll(r.old, r.goBack)
+	r.roll(r.old, func(n *node) { downgrade(r, n) })
 	r.audited.settleOpen(r.nodes)
 }
 
 // TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.
 func TestLongRollingUpgrade(t *testing.T) {
 	long(t)
-	last := buildCommit(t, lastRelease)
 	t.Run("new_names_and_disks", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: last, strict: true, plans: true})
-		r.roll(program, r.surge)
-		r.audited.settleOpen(r.nodes)
+		withRecentReleases(t, func(t *testing.T, old string) {
+			r := newRollout(t, rolloutOptions{old: old, strict: true, plans: true})
+			r.roll(program, r.surge)
+			r.audited.settleOpen(r.nodes)
+		})
 	})
 
 	second := rolloutOptions{old: buildCommit(t, secondRelease), oldEnv: []string{oldDeadline}, strict: true}
-	t.Run("0.2_through_the_last_release", func(t *testing.T) {
+	t.Run("0.2_through_each_release", func(t *testing.T) {
 		r := newRollout(t, second)
-		r.roll(last, r.restart)
+		r.roll(buildCommit(t, thirdRelease), r.restart)
+		r.roll(buildCommit(t, lastRelease), r.restart)
 		r.roll(program, r.restart)
 	})
 	t.Run("0.2_and_back_on_empty_directories", func(t *testing.T) {

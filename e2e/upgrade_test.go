@@ -17,8 +17,11 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// lastRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
-const lastRelease = "0464bef"
+// lastRelease is 0.4. It has today's format of data directories.
+const lastRelease = "d468645"
+
+// thirdRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
+const thirdRelease = "0464bef"
 
 // firstRelease has another peer protocol, so an upgrade from it needs a full stop.
 const firstRelease = "475bc80"
@@ -30,6 +33,13 @@ const secondRelease = "069f779"
 // oldDeadline is for the nodes of these two releases only. They give up on a slow peer or disk
 // after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
 const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
+
+// withRecentReleases runs test with the binary of lastRelease, and with that of thirdRelease.
+func withRecentReleases(t *testing.T, test func(t *testing.T, old string)) {
+	for _, commit := range []string{lastRelease, thirdRelease} {
+		t.Run(commit, func(t *testing.T) { test(t, buildCommit(t, commit)) })
+	}
+}
 
 // buildingCommit keeps a test from using a binary that another test is still building.
 var buildingCommit sync.Mutex

@@ -15,10 +15,13 @@ import (
 )
 
 // TestLongCrashDuringUpgrade kills a node of each version at each stage of an upgrade from
-// lastRelease. It uses money and ids, because only those are exact in a crash of that release.
+// a recent release. It uses money and ids, because only those are exact in a crash of 0.3.
 func TestLongCrashDuringUpgrade(t *testing.T) {
 	long(t)
-	old := buildCommit(t, lastRelease)
+	withRecentReleases(t, testCrashDuringUpgrade)
+}
+
+func testCrashDuringUpgrade(t *testing.T, old string) {
 	base := configured(t, "policies:\n"+auditload.Policies)
 	setups := make(map[string]*setup)
 	for _, name := range upgradeNames {
