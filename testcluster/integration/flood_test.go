@@ -211,7 +211,7 @@ func TestKeyFloodOfListeners(t *testing.T) {
 			for i := range commands {
 				commands[i] = decide.Command{Key: engine.Key(o.String(), fmt.Sprint(group, i)), Group: group, Op: counter.Op{Kind: counter.Add, Value: 1}}
 			}
-			engine.Count(t.Context(), o, time.Time{}, commands)
+			engine.Count(t.Context(), o, new(decide.Pass), commands)
 			for _, command := range commands {
 				if command.Err == nil && command.Result.Value == want {
 					matching++
