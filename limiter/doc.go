@@ -58,5 +58,6 @@
 //
 // A Table does no I/O, so its counters end with the process unless the caller saves them. A
 // full table never evicts a live counter. It counts new keys approximately, which may deny
-// them too early ([SourceSketch]), or returns [ErrFull].
+// them too early ([SourceSketch]), or returns [ErrFull]. A node's tables forget counters instead;
+// see [TableOptions.Forget].
 package limiter

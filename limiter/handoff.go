@@ -40,7 +40,7 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 // open windows, the one with more units. It is idempotent.
 //
 // Deposit may take the table beyond MaxKeys. The table then adds no new keys until it is
-// below that bound again.
+// below that bound again. With [TableOptions.Forget], later calls and sweeps forget the excess.
 //
 // It returns [ErrState], and changes nothing, if state is not a full state of this partition.
 func (t *Table) Deposit(now Instant, partition int, state []byte) error {

@@ -180,6 +180,8 @@ const noReservationDeadline = math.MaxInt64
 //
 // # Full tables
 //
+// This section does not apply with [TableOptions.Forget].
+//
 // A Take that needs a new counter in a full table is counted in a sketch shared with other
 // keys ([SourceSketch]). It may be denied too early, but is never admitted when an exact
 // counter would deny it. If the key gets a counter later, that starts from the sketch's
