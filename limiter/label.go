@@ -51,6 +51,13 @@ func (s *shard) accountFor(o Origin, l label) account {
 	return account{origin: o, place: s.budget.groups[o].placeOf(l.group), kept: l.rank == rankKept}
 }
 
+// isAccountFor reports whether a is known to be the account for o and l. It saves a replica the
+// lookup of the group for each change.
+func (s *shard) isAccountFor(a account, o Origin, l label) bool {
+	gs := s.budget.groups
+	return gs != nil && a.origin == o && a.kept == (l.rank == rankKept) && gs.of(a).id.Load() == l.group
+}
+
 // accountOf returns the account of one of the shard's slots.
 func (s *shard) accountOf(e *slot) account {
 	return account{origin: e.origin(), place: s.slots.place(s.slots.indexOf(e)), kept: e.kept()}
@@ -137,6 +144,10 @@ func (s *shard) enroll(e *slot, a account, l label) {
 // that is another account. A counter keeps its group if l names none.
 func (s *shard) relabel(e *slot, o Origin, l label) (moved bool) {
 	from := s.accountOf(e)
+	if s.isAccountFor(from, o, l) {
+		return false
+	}
+
 	to := s.accountFor(o, l)
 	if to.place == unknownGroup && to.origin == from.origin {
 		to.place = from.place

@@ -54,7 +54,9 @@ func (w *writer) marker(m marker) {
 // labeledSlots writes counters and their markers. It reorders all, so that each label needs one marker.
 func (w *writer) labeledSlots(all []labeledSlot, logs *logSlab) {
 	// The zero label has no marker, so it must come last.
-	slices.SortFunc(all, func(a, b labeledSlot) int { return cmp.Compare(b.label.packed(), a.label.packed()) })
+	if len(all) > 1 {
+		slices.SortFunc(all, func(a, b labeledSlot) int { return cmp.Compare(b.label.packed(), a.label.packed()) })
+	}
 	for i := range all {
 		w.slot(&all[i].slot, logs)
 	}

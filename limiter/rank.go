@@ -11,7 +11,7 @@ const (
 	// rankKept is never forgotten. It is the zero value, because a counter of which nothing is
 	// known must be kept. All counters of a table that does not forget have it.
 	rankKept rank = 0
-	// rankLowest has used less than 1/2,048 of its limit. That part doubles with each rank up to rankHalf.
+	// rankLowest has used at most 1/2,048 of its limit. That part doubles with each rank up to rankHalf.
 	rankLowest rank = 1
 	// rankHalf has used at least half of its limit.
 	rankHalf rank = 12
@@ -29,7 +29,7 @@ func rankOf(left, capacity int64) rank {
 	switch {
 	case left <= 0:
 		return rankSpent
-	case used <= 0:
+	case used <= capacity>>(rankHalf-rankLowest):
 		return rankLowest
 	case left <= capacity/4:
 		return rankMost
@@ -40,7 +40,7 @@ func rankOf(left, capacity int64) rank {
 	if used<<doublings < capacity {
 		doublings++
 	}
-	return rank(max(int(rankHalf)+1-doublings, int(rankLowest)))
+	return rankHalf + 1 - rank(doublings)
 }
 
 // rankOfValue returns the rank of a plain counter. The table does not know its limit, but the

@@ -294,7 +294,10 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 // if q has charged it, or if the expiry has changed.
 func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	if !e.kept() {
-		e.setRank(rankOf(r.Remaining, q.limit.Capacity()))
+		// Most calls leave the rank as it is. Storing it anyway would delay the next read of the slot.
+		if next := rankOf(r.Remaining, q.limit.Capacity()); next != e.rank() {
+			e.setRank(next)
+		}
 	}
 
 	expires := expiry(q.now.Mono, r.ResetAfter)

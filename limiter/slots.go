@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"math/bits"
+	"slices"
 	"unsafe"
 
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -97,13 +98,13 @@ const (
 	everyHigh = 0x8080808080808080 // the controlFull bit of each byte
 )
 
-// A table is rebuilt when 7/8 of its slots are filled, to a size at which 7/10 are, so it
-// grows by a quarter. At 49 bytes per slot, a key takes 56 to 70 bytes before the allocator
-// rounds up.
+// A table is rebuilt when 7/8 of its slots are filled, to a size at which 10/13 are. With the space
+// that the allocator adds, it grows by about a fifth. At 49 bytes per slot, or 50 in a table that
+// forgets, a key takes 56 to 75 bytes.
 const (
 	maxFilledPerGroup = groupSize * 7 / 8
-	roomNumerator     = 10
-	roomDenominator   = 7
+	roomNumerator     = 13
+	roomDenominator   = 10
 )
 
 // controlByte returns the control byte of a full slot. It avoids the high bits of hash,
@@ -229,7 +230,7 @@ func setByte(words []uint64, i int, b uint64) {
 
 // indexOf returns the index of e, which must point into s.
 func (s *slots) indexOf(e *slot) int {
-	offset := uintptr(unsafe.Pointer(e)) - uintptr(unsafe.Pointer(&s.entries[0]))
+	offset := addressOf(e) - addressOf(&s.entries[0])
 	return int(offset / unsafe.Sizeof(*e))
 }
 
@@ -261,12 +262,18 @@ func (s *slots) rebuilt(n int, withPlaces bool) slots {
 
 	wanted := (live + n) * roomNumerator / roomDenominator
 	groups := wanted/groupSize + 1
+
+	// The allocator rounds the size up. Using that space postpones the next rebuild.
+	entries := slices.Grow([]slot(nil), groups*groupSize)
+	most := (live + n) * 10 / 7 // sweeps would scan a sparser table for too long
+	groups = min(cap(entries)/groupSize, most/groupSize+1)
+
 	words := groups
 	if withPlaces {
 		words *= 2
 	}
 
-	fresh := slots{control: make([]uint64, groups, words), entries: make([]slot, groups*groupSize)}
+	fresh := slots{control: make([]uint64, groups, words), entries: entries[:groups*groupSize]}
 	for i := range s.entries {
 		if s.full(i) {
 			old := &s.entries[i]
