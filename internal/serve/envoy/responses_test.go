@@ -95,18 +95,18 @@ func TestResponsesStoreFailureIsErrorUnknown(t *testing.T) {
 				many.Descriptors = append(many.Descriptors, desc(fmt.Sprint("a=", i)))
 			}
 			s.expect("OK: OK 0/5", costing("b=spent", 5))
-			s.expect("OK: OK 4/5", request(desc("b=light")))
+			s.expect("OK: OK 4/5", desc("b=light"))
 
 			// A full table is no failure, and a flood of one rule leaves the other's counters.
 			s.call(many)
 			for i := range 500 {
-				s.expect("OK: OK 1/2", request(desc(fmt.Sprint("a=new", i))))
+				s.expect("OK: OK 1/2", desc(fmt.Sprint("a=new", i)))
 			}
 			if node.Forgotten()["envoy"] == 0 {
 				t.Error("the flood has not filled the table")
 			}
-			s.expect("OK: OK 3/5", request(desc("b=light")))
-			s.expect("OVER: OVER 0/5", request(desc("b=spent")))
+			s.expect("OK: OK 3/5", desc("b=light"))
+			s.expect("OVER: OVER 0/5", desc("b=spent"))
 
 			if err := node.Close(context.Background()); err != nil {
 				t.Fatal(err)
