@@ -176,6 +176,10 @@ func (w *writer) state(a Algorithm, s state) {
 
 // log writes the entries of g, oldest first, followed by a 0.
 func (w *writer) log(g callLog, logs *logSlab) {
+	if g.lone() {
+		w.number(g.units)
+		w.age(g.loneAt)
+	}
 	for h, i := g.oldest, g.first; h != 0; h, i = logs.block(h).next, 0 {
 		b := logs.block(h)
 		for ; i < g.endIn(h); i++ {

@@ -21,7 +21,7 @@ type logBlock struct {
 // blockRef is the 1-based index of a block in a slab. Zero means no block.
 type blockRef uint32
 
-// logSlab stores a shard's sliding logs, which do not fit in slots. The blocks contain no
+// logSlab stores those of a shard's sliding logs that do not fit in slots. The blocks contain no
 // pointers, so the garbage collector does not scan them.
 //
 // Invariants:
@@ -36,30 +36,44 @@ type logSlab struct {
 // callLog is the state of one sliding log: a chain of blocks from the oldest
 // entry to the newest. The zero value is empty.
 //
+// Most keys make only one call, above all in a flood. So a log has no blocks until it gets a second
+// entry. Until then it is lone: its only entry is units and loneAt.
+//
 // Invariants:
 //   - units is the sum of the entries, and no entry is empty. A log without units is the zero value.
 //   - The times of the entries strictly increase.
 //   - The chain ends with newest. Each of its blocks has an entry, and there are no gaps between entries.
+//   - A log has either blocks or loneAt, but not both.
 type callLog struct {
 	units      int64    // sum over the entries
+	loneAt     int64    // time of the entry of a lone log
 	oldest     blockRef // block of the oldest entry
 	newest     blockRef // block of the newest entry
 	first, end uint8    // index of the oldest entry, and one past the newest, in their blocks
 }
 
+// lone reports whether g has one entry and no blocks.
+func (g callLog) lone() bool { return g.newest == 0 && g.units > 0 }
+
 // loadLog unpacks a callLog from a slot's state.
-func loadLog(s state) callLog {
-	return callLog{
-		units:  s.a,
-		oldest: blockRef(uint64(s.b) >> 32),
-		newest: blockRef(uint32(s.b)),
-		first:  uint8(s.c >> 8),
-		end:    uint8(s.c),
+func loadLog(s state) (g callLog) {
+	g.units = s.a
+	if s.b == 0 { // no blocks
+		g.loneAt = s.c
+		return g
 	}
+	g.oldest = blockRef(uint64(s.b) >> 32)
+	g.newest = blockRef(uint32(s.b))
+	g.first = uint8(s.c >> 8)
+	g.end = uint8(s.c)
+	return g
 }
 
 // state packs g for storage in a slot.
 func (g callLog) state() state {
+	if g.newest == 0 {
+		return state{a: g.units, c: g.loneAt}
+	}
 	return state{
 		a: g.units,
 		b: int64(uint64(g.oldest)<<32 | uint64(g.newest)),
@@ -69,11 +83,17 @@ func (g callLog) state() state {
 
 // needsBlock reports whether pushing an entry onto g requires a new block.
 func (s *logSlab) needsBlock(g callLog, at int64) bool {
-	return g.newest == 0 || (g.end == blockEntries && s.newestAt(g) != at)
+	full := g.lone() || g.end == blockEntries
+	return full && s.newestAt(g) != at
 }
 
 // newestAt returns the time of g's newest entry. g must not be empty.
-func (s *logSlab) newestAt(g callLog) int64 { return s.block(g.newest).at[g.end-1] }
+func (s *logSlab) newestAt(g callLog) int64 {
+	if g.lone() {
+		return g.loneAt
+	}
+	return s.block(g.newest).at[g.end-1]
+}
 
 func (s *logSlab) block(h blockRef) *logBlock { return &s.blocks[h-1] }
 
@@ -99,8 +119,16 @@ func (s *logSlab) freeBlock(h blockRef) {
 // entry, which saturates well above MaxLogCount. units must be positive, and at must not be
 // before the newest entry.
 func (s *logSlab) push(g callLog, at, units int64) callLog {
+	if g.newest == 0 {
+		if g.units == 0 || g.loneAt == at {
+			units = min(units, math.MaxUint16-g.units)
+			return callLog{units: g.units + units, loneAt: at}
+		}
+		g = s.moveToBlock(g)
+	}
+
 	// An open charge finds its entry by its time, so no two entries may have the same.
-	if g.newest != 0 && s.newestAt(g) == at {
+	if s.newestAt(g) == at {
 		entry := &s.block(g.newest).units[g.end-1]
 		units = min(units, math.MaxUint16-int64(*entry))
 		*entry += uint16(units)
@@ -113,15 +141,10 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 
 	units = min(units, math.MaxUint16)
 	g.units += units
-	if s.needsBlock(g, at) {
+	if g.end == blockEntries {
 		h := s.allocBlock()
 		s.block(h).next = 0
-		if g.newest == 0 {
-			g.oldest = h
-			g.first = 0
-		} else {
-			s.block(g.newest).next = h
-		}
+		s.block(g.newest).next = h
 		g.newest = h
 		g.end = 0
 	}
@@ -137,9 +160,23 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 	return g
 }
 
+// moveToBlock gives a lone log its first block.
+func (s *logSlab) moveToBlock(g callLog) callLog {
+	h := s.allocBlock()
+	b := s.block(h)
+	b.at[0] = g.loneAt
+	b.units[0] = uint16(g.units)
+	b.next = 0
+	return callLog{units: g.units, oldest: h, newest: h, end: 1}
+}
+
 // trim drops the entries at or before the given time, and returns how many
 // blocks that freed.
 func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
+	if g.lone() && g.loneAt > upTo {
+		return g, 0
+	}
+
 	for g.oldest != 0 {
 		b := s.block(g.oldest)
 		last := g.endIn(g.oldest)
@@ -171,6 +208,10 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 // must be positive. It returns how many blocks that freed.
 func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
 	if g.units <= units {
+		return g, 0
+	}
+	if g.lone() {
+		g.units = units
 		return g, 0
 	}
 
@@ -220,6 +261,14 @@ func (s *logSlab) seek(g callLog, at int64) logPlace {
 // reduce subtracts units from the entry with time at, if there is one, and removes the
 // entry if it becomes empty. It returns the updated log and the number of blocks freed.
 func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
+	if g.lone() && g.loneAt == at {
+		if units >= g.units {
+			return callLog{}, 0
+		}
+		g.units -= units
+		return g, 0
+	}
+
 	p := s.seek(g, at)
 	if p.block == 0 || s.block(p.block).at[p.index] != at {
 		return g, 0
@@ -231,6 +280,12 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	g.units -= units
 	if *entry == 0 {
 		g, freed = s.closeGap(g, p)
+	}
+
+	// A second call that is taken back also gives back its room.
+	if g.oldest == g.newest && g.end == g.first+1 {
+		lone := callLog{units: g.units, loneAt: s.newestAt(g)}
+		return lone, freed + s.drop(g)
 	}
 
 	if invariants.Enabled {
@@ -286,7 +341,7 @@ func (s *logSlab) drop(g callLog) (freed int) {
 // timeOfUnit returns the time of the entry at which the running total, oldest first,
 // reaches units.
 func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
-	if units >= g.units {
+	if units >= g.units || g.lone() {
 		return s.newestAt(g)
 	}
 	for h, i := g.oldest, g.first; ; h, i = s.block(h).next, 0 {
@@ -313,6 +368,10 @@ func (s *logSlab) sparse() bool {
 
 // copyTo copies g to another slab, and returns the copy.
 func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
+	if g.lone() {
+		return g
+	}
+
 	moved := callLog{}
 	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
 		b := s.block(h)

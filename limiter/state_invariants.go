@@ -22,7 +22,12 @@ func (g callLog) checkInvariants(s *logSlab) {
 		return
 	}
 
-	invariants.Check(g.oldest != 0 && g.newest != 0, "callLog: a log with units has blocks")
+	if g.lone() {
+		invariants.Check(g == callLog{units: g.units, loneAt: g.loneAt}, "callLog: a lone log refers to no block")
+		return
+	}
+
+	invariants.Check(g.oldest != 0 && g.newest != 0 && g.loneAt == 0, "callLog: any other log has its entries in blocks")
 	invariants.Check(g.first < g.endIn(g.oldest), "callLog: the oldest block has an entry")
 	invariants.Check(g.end > 0 && g.end <= blockEntries, "callLog: the newest block has an entry")
 	invariants.Check(s.block(g.newest).next == 0, "callLog: the chain ends with the newest block")

@@ -20,7 +20,7 @@ type TableOptions struct {
 	//
 	//   - a counter, which is one limit of one subject
 	//   - an active pause or cooldown, or a cooldown that an [Escalation] remembers
-	//   - every six calls in a sliding log
+	//   - every six calls in a sliding log, once it has more than one
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
 	//   - every 64 bytes of a Redis value, plus two entries for the value itself
