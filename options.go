@@ -111,7 +111,8 @@ type Options struct {
 	// overrides from the others.
 	DataDir string
 	// MaxKeys bounds the live counters. 0: 10,000,000, or as many as fit the
-	// runtime's memory limit (GOMEMLIMIT) if that is fewer. With DataDir, the default
+	// runtime's memory limit (GOMEMLIMIT) if that is fewer. Without such a limit, on Linux, they must
+	// fit a quarter of the container's memory, or else the machine's memory. With DataDir, the default
 	// assumes that all are durable. Set it if the application needs much of that memory itself.
 	MaxKeys int
 	// MaxDebt is the longest wait that Node.Settle can cause in a token or leaky

@@ -185,7 +185,7 @@ type PeerTLS struct {
 // Limiter bounds the table of counters.
 type Limiter struct {
 	// MaxKeys bounds the live counters. If it is not set, Load lowers the default
-	// to what fits the runtime's memory limit, and further with a data directory.
+	// to what fits the memory, as murmurate.Options.MaxKeys describes.
 	MaxKeys int `yaml:"max_keys"`
 	// MaxDebt is the longest wait that a settlement can cause in a bucket. 0: the
 	// longer of 30 days and ten periods.

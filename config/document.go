@@ -48,7 +48,7 @@ func readDocument(name string, data []byte) *document {
 		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
 	}
 	d.config.Policies = nil
-	d.config.Limiter.MaxKeys = resources.MemoryLimit().DefaultMaxKeys(false)
+	d.config.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(false)
 	if tree, err := configfile.Parse(name, data); err != nil {
 		d.broken = true
 		d.fault(err.Line, "", "%s", err.Detail)

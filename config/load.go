@@ -70,7 +70,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 		c.Cluster.Peer = discovery.NetworkPeer
 	}
 	if c.Node.DataDir != "" && !given(maxKeysPath) {
-		c.Limiter.MaxKeys = resources.MemoryLimit().DefaultMaxKeys(true)
+		c.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(true)
 	}
 	var problems, warnings []problem
 	if !d.broken {

@@ -21,7 +21,7 @@ const (
 
 // startQueue returns the queue in which the node's checks wait before they start.
 func (n *Node) startQueue() *admission.Queue {
-	fitInMemory := resources.MemoryLimit() / memoryPerWaitingCheck
+	fitInMemory := resources.NodeMemory() / memoryPerWaitingCheck
 	o := admission.Options{
 		Processors: runtime.GOMAXPROCS(0),
 		Deadline:   cmp.Or(n.options.Deadline, latecall.Wait),

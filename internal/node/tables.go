@@ -45,7 +45,7 @@ func (t *tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
 // newTables creates the node's counter tables, sized for the memory limit.
 func newTables(o tableOptions) *tables {
 	t := new(tables)
-	memory := resources.MemoryLimit()
+	memory := o.memory()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
 	t.Owned = limiter.NewTable(limiter.TableOptions{
@@ -57,6 +57,16 @@ func newTables(o tableOptions) *tables {
 		t.Replicas = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true, Forget: true})
 	}
 	return t
+}
+
+// memory returns the memory for which the tables are sized.
+func (o *tableOptions) memory() resources.Memory {
+	memory := resources.NodeMemory()
+	if o.MaxKeys > memory.DefaultMaxKeys(o.DataDir) {
+		// The user has chosen to give an embedded node more than its default part of the container.
+		return resources.MemoryLimit()
+	}
+	return memory
 }
 
 // maxKeys returns the size of each table, and logs how it relates to the memory limit.

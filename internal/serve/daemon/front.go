@@ -41,7 +41,7 @@ type front struct {
 func newFront(log *slog.Logger, services int) *front {
 	limit := max(resources.DescriptorLimit().HTTPConnections()/(1+services), 1)
 	return &front{
-		connLimit: limit, conns: connlimit.New(limit, log), budget: budget.New(int64(resources.MemoryLimit()), log),
+		connLimit: limit, conns: connlimit.New(limit, log), budget: budget.New(int64(resources.NodeMemory()), log),
 		failed: make(chan error, 1), log: log,
 	}
 }
