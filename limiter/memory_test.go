@@ -36,9 +36,6 @@ func TestMemoryAfterAFlood(t *testing.T) {
 	for i := range n {
 		takeAt(t, table, 0, i, short, 1)
 	}
-	for i := range n {
-		takeAt(t, table, 1, i, short, 1) // which takes a block
-	}
 	for i := range kept {
 		for at := range int64(10) {
 			takeAt(t, table, at, i, long, 1)

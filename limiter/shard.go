@@ -395,7 +395,7 @@ func (s *shard) entriesNeededBy(call *Call, c *Charge) (counters, others int) {
 	} else if c.Limit.Algorithm == SlidingLog {
 		log = loadLog(s.slots.at(at).state)
 	}
-	if c.Limit.Algorithm == SlidingLog && s.logs.needsBlock(log, s.clock.Mono) {
+	if c.Limit.Algorithm == SlidingLog && s.logNeedsBlock(log) {
 		others++
 	}
 	return counters, others

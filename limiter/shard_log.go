@@ -1,9 +1,23 @@
 package limiter
 
+// eagerLogs reports whether a log takes its block with its first call. It must in a table that cannot
+// forget: if that table filled up after a key's first call, it would have to refuse the second.
+func (s *shard) eagerLogs() bool { return s.budget.groups == nil }
+
+func (s *shard) newLogSlab() *logSlab { return &logSlab{eager: s.eagerLogs()} }
+
+// logNeedsBlock reports whether a charge at the shard's time adds a block to g.
+func (s *shard) logNeedsBlock(g callLog) bool {
+	if g.units == 0 {
+		return s.eagerLogs()
+	}
+	return s.logs.needsBlock(g, s.clock.Mono)
+}
+
 // pushToLog appends units to the log at e, and returns the number of blocks that this has added.
 func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
 	if s.logs == nil {
-		s.logs = new(logSlab)
+		s.logs = s.newLogSlab()
 	}
 
 	blocksBefore := s.logs.used()
@@ -61,7 +75,7 @@ func (s *shard) reduceLog(e *slot, at, units int64) (removed int64) {
 
 // compactLogs copies the logs to a slab of just their size.
 func (s *shard) compactLogs() {
-	fresh := new(logSlab)
+	fresh := s.newLogSlab()
 	for i := range s.slots.len() {
 		if e := s.slots.at(i); s.slots.full(i) && e.algorithm() == SlidingLog {
 			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()

@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 	"time"
@@ -9,7 +10,7 @@ import (
 
 func TestLogTakesABlockFromItsSecondCall(t *testing.T) {
 	t.Parallel()
-	table := NewTable(TableOptions{})
+	table := NewTable(TableOptions{Forget: true})
 	l := &Limit{Algorithm: SlidingLog, Count: 20, Period: time.Minute}
 	for i, wantEntries := range []int{1, 2, 2, 2, 2, 2, 3} {
 		at := time.Duration(i) * time.Second
@@ -19,6 +20,64 @@ func TestLogTakesABlockFromItsSecondCall(t *testing.T) {
 		}
 		if _, blocks := table.size(); table.Len() != wantEntries || blocks != wantEntries-1 {
 			t.Errorf("%d calls take %d entries and %d blocks, want %d entries", i+1, table.Len(), blocks, wantEntries)
+		}
+	}
+}
+
+func TestLogKeepsWorkingInAFullTableThatCannotForget(t *testing.T) {
+	t.Parallel()
+	table := NewTable(TableOptions{MaxKeys: 2})
+	l := &Limit{Algorithm: SlidingLog, Count: 5, Period: time.Minute}
+	for at := range int64(5) {
+		if r := takeAt(t, table, at, 1, l, 1); !r.Allowed || table.Len() != 2 {
+			t.Errorf("call %d: %+v, with %d entries", at+1, r, table.Len())
+		}
+	}
+}
+
+// Short logs hold the same units whether or not they can be lone, and account for each block.
+func TestLoneLogsEqualLogsInBlocks(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	slabs := [2]*logSlab{{}, {eager: true}}
+	var logs [2]callLog
+	now := int64(-100)
+	for step := range 20_000 {
+		now += random.Int64N(2)
+		op := random.IntN(6)
+		units := 1 + random.Int64N(3)
+		earlier := now - random.Int64N(3)
+		if step%100 == 0 {
+			units = 70_000 // more than an entry holds
+		}
+		for i, s := range slabs {
+			blocks := s.used()
+			freed := 0
+			switch g := logs[i]; op {
+			case 0:
+				logs[i], freed = s.trim(g, earlier)
+			case 1:
+				logs[i], freed = s.reduce(g, units, earlier)
+			case 2:
+				logs[i], freed = s.keepNewest(g, units)
+			default:
+				if (g.units == 0 && s.eager) || (g.units > 0 && s.needsBlock(g, now)) {
+					blocks++
+				}
+				logs[i] = s.push(g, now, units)
+			}
+			if s.used() != blocks-freed || loadLog(logs[i].state()) != logs[i] {
+				t.Fatalf("step %d: %+v has %d blocks, want %d", step, logs[i], s.used(), blocks-freed)
+			}
+		}
+
+		if logs[0].units != logs[1].units {
+			t.Fatalf("step %d: the logs differ: %+v", step, logs)
+		}
+		for unit := range min(logs[0].units, 20) {
+			if slabs[0].timeOfUnit(logs[0], unit+1) != slabs[1].timeOfUnit(logs[1], unit+1) {
+				t.Fatalf("step %d: the time of unit %d differs: %+v", step, unit+1, logs)
+			}
 		}
 	}
 }
@@ -40,7 +99,7 @@ func BenchmarkLogMemory(b *testing.B) {
 			before := liveBytes()
 			var table *Table
 			for b.Loop() {
-				table = NewTable(TableOptions{})
+				table = NewTable(TableOptions{Forget: true})
 				for i := range calls * keys {
 					call.Subject = Subject{Hi: 1, Lo: uint64(i % keys)}
 					if err := table.Do(At(i), &call, results); err != nil {

@@ -31,6 +31,8 @@ type logSlab struct {
 	blocks []logBlock
 	free   blockRef // head of the list of free blocks
 	unused int      // free blocks
+	// eager gives a log a block with its first entry, so that no log is lone.
+	eager bool
 }
 
 // callLog is the state of one sliding log: a chain of blocks from the oldest
@@ -81,7 +83,7 @@ func (g callLog) state() state {
 	}
 }
 
-// needsBlock reports whether pushing an entry onto g requires a new block.
+// needsBlock reports whether pushing an entry onto g requires a new block. g must not be empty.
 func (s *logSlab) needsBlock(g callLog, at int64) bool {
 	full := g.lone() || g.end == blockEntries
 	return full && s.newestAt(g) != at
@@ -122,7 +124,11 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 	if g.newest == 0 {
 		if g.units == 0 || g.loneAt == at {
 			units = min(units, math.MaxUint16-g.units)
-			return callLog{units: g.units + units, loneAt: at}
+			g = callLog{units: g.units + units, loneAt: at}
+			if s.eager {
+				return s.moveToBlock(g)
+			}
+			return g
 		}
 		g = s.moveToBlock(g)
 	}
@@ -283,7 +289,8 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	}
 
 	// A second call that is taken back also gives back its room.
-	if g.oldest == g.newest && g.end == g.first+1 {
+	oneEntry := g.oldest == g.newest && g.end == g.first+1
+	if oneEntry && !s.eager {
 		lone := callLog{units: g.units, loneAt: s.newestAt(g)}
 		return lone, freed + s.drop(g)
 	}
@@ -369,7 +376,7 @@ func (s *logSlab) sparse() bool {
 // copyTo copies g to another slab, and returns the copy.
 func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
 	if g.lone() {
-		return g
+		return to.push(callLog{}, g.loneAt, g.units)
 	}
 
 	moved := callLog{}

@@ -20,7 +20,7 @@ type TableOptions struct {
 	//
 	//   - a counter, which is one limit of one subject
 	//   - an active pause or cooldown, or a cooldown that an [Escalation] remembers
-	//   - every six calls in a sliding log, once it has more than one
+	//   - every six calls in a sliding log
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
 	//   - every 64 bytes of a Redis value, plus two entries for the value itself
@@ -53,7 +53,7 @@ type TableOptions struct {
 	// Forget is for the node's own use. A full table then uses no sketches, but forgets the least used
 	// counters of the [Charge.Group] that takes the most room. It never forgets durable, billed or
 	// conserved counters, concurrency slots or Redis keys. If those fill MaxKeys, other entries may
-	// exceed it by less than half.
+	// exceed it by less than half. A sliding log with only one call takes one entry.
 	Forget bool
 }
 
