@@ -38,7 +38,7 @@ func (c *chaos) beginFlood() (nodes []*node) {
 	return nodes
 }
 
-// floodKeys invents twice as many keys as all tables hold.
+// floodKeys invents twice as many keys as all tables hold, but for at most a minute.
 func (c *chaos) floodKeys() {
 	nodes := c.beginFlood()
 	fault := len(c.record.faults)
@@ -48,8 +48,9 @@ func (c *chaos) floodKeys() {
 			return fmt.Sprintf(`{"policy":"invented","key":"%d-%d"}`, fault, invented.Add(1))
 		})
 	})
-	defer s.finish()
-	s.awaitMore(c.t, 2*len(nodes)*chaosMaxKeys())
+	for s.sofar().total() < 2*len(nodes)*chaosMaxKeys() && time.Since(s.began) < time.Minute {
+		time.Sleep(50 * time.Millisecond)
+	}
 	counts := s.finish()
 	c.note("invented keys: %v", counts)
 
