@@ -46,6 +46,7 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 // admitAll decides the calls of a batch concurrently, so that their waits do not add up. Plain
 // checks go to the node together, and each other call gets a goroutine.
 func (a *API) admitAll(ctx context.Context, buf *buffers, calls []*admitCall) {
+	buf.beginBatch()
 	readsTokens := a.node.Policies().Uses(policy.KeyJWT)
 	together := make([]*admitCall, 0, len(calls))
 	var others sync.WaitGroup

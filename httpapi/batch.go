@@ -26,6 +26,7 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
+	buf.beginBatch()
 	buf.items, err = decodeBatch(buf.items, body)
 	if err != nil {
 		writeProblem(w, problemOf(err))

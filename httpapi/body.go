@@ -27,32 +27,56 @@ const (
 type buffers struct {
 	request  bytes.Buffer
 	response []byte
+	recorder recorder // for the answers of /v1/admit
+
+	*batchBuffers // nil until beginBatch
+}
+
+// batchBuffers is the memory of a decoded batch. It has its own pool, because it is large, and
+// thousands of requests may hold their other buffers while they wait.
+type batchBuffers struct {
 	// items holds the items of a batch, and checks the valid ones among them.
 	items    []batchItem
 	checks   []policy.Request
 	outcomes []policy.Outcome // one for each check
 	replies  []wire.Reply     // one for each call of a client's batch
-	recorder recorder         // for the answers of /v1/admit
 }
 
-var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
+var (
+	bufferPool = sync.Pool{New: func() any { return new(buffers) }}
+	batchPool  = sync.Pool{New: func() any { return new(batchBuffers) }}
+)
 
 func getBuffers() *buffers { return bufferPool.Get().(*buffers) }
 
+// beginBatch gives buf the memory for a batch, once its body has been read.
+func (buf *buffers) beginBatch() { buf.batchBuffers = batchPool.Get().(*batchBuffers) }
+
 // release returns buf to the pool. The caller must hold no references into it.
 func (buf *buffers) release() {
-	if buf.request.Cap() > maxPooled || cap(buf.response) > maxPooled || cap(buf.items) > maxPooledItems {
+	if buf.batchBuffers != nil {
+		buf.batchBuffers.release()
+		buf.batchBuffers = nil
+	}
+	if buf.request.Cap() > maxPooled || cap(buf.response) > maxPooled {
 		return
 	}
 	buf.request.Reset()
+	buf.response = buf.response[:0]
+	bufferPool.Put(buf)
+}
+
+func (buf *batchBuffers) release() {
+	if cap(buf.items) > maxPooledItems {
+		return
+	}
 	clear(buf.items)
 	clear(buf.checks)
 	clear(buf.replies)
-	buf.response = buf.response[:0]
 	buf.items = buf.items[:0]
 	buf.checks = buf.checks[:0]
 	buf.replies = buf.replies[:0]
-	bufferPool.Put(buf)
+	batchPool.Put(buf)
 }
 
 // read returns the whole body as UTF-8. Pass its error to problemOf.

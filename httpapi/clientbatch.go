@@ -60,6 +60,7 @@ func readClientCalls(buf *buffers, w http.ResponseWriter, r *http.Request) (_ []
 // execute runs the calls of a client's batch: the checks together, and each other call in its
 // own goroutine. So does the check of nested middleware, which may have to wait for a refund.
 func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.Reply {
+	buf.beginBatch()
 	buf.replies = append(buf.replies, make([]wire.Reply, len(calls))...)
 	set := a.node.Policies()
 	replies := buf.replies

@@ -76,14 +76,10 @@ type current struct {
 }
 
 func (w *response) begin(r *http.Request) {
-	if w.out == nil {
-		w.out = outputs.Get().(*output)
-	}
 	if w.header == nil {
 		w.header = make(http.Header)
 	}
 	clear(w.header)
-	w.out.body = w.out.body[:0]
 	w.current = current{http11: r.ProtoMinor == 1, head: r.Method == http.MethodHead, close: r.Close, length: -1}
 }
 
@@ -96,6 +92,13 @@ func (w *response) WriteHeader(status int) {
 		return
 	}
 	w.status = status
+
+	// A pooled output can be large, so a request takes none while it waits for its decision.
+	if w.out == nil {
+		w.out = outputs.Get().(*output)
+	}
+	w.out.body = w.out.body[:0]
+
 	b := w.appendStatusLine(w.out.wire)
 	for _, h := range w.out.sort(w.header) {
 		if w.note(h) {
