@@ -203,6 +203,9 @@ func envoyEntrance() *entrance {
 				return bulkCounts{refused: 1}
 			case got.GetOverallCode() == rls.RateLimitResponse_OK:
 				return bulkCounts{admitted: 1}
+			case len(got.GetStatuses()) == 0 || got.GetStatuses()[0].GetDurationUntilReset().AsDuration() <= time.Second:
+				// An overloaded node answers so, because Envoy would admit the request after an error.
+				return bulkCounts{refused: 1}
 			default:
 				return bulkCounts{denied: 1}
 			}
