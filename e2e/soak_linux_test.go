@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -177,12 +178,27 @@ func (s *soak) deploy() {
 		peak := old.memoryMiB("VmHWM")
 		began := time.Now()
 		s.detach(old)
-		s.end(old)
+		s.stop(old)
 		stopped := time.Now()
 		s.attach(s.begin(old.name))
 		s.require(peak <= chartMiB, "%s stopped in %.1f s and was ready in %.1f s; it had taken up to %d MiB, want at most %d",
 			old.name, stopped.Sub(began).Seconds(), time.Since(stopped).Seconds(), peak, chartMiB)
 	}
+}
+
+// stop ends a process as an orchestrator does: by force, if it takes too long.
+func (s *soak) stop(n *node) {
+	n.signal(syscall.SIGTERM)
+	select {
+	case <-n.done:
+	case <-time.After(patience):
+		s.require(false, "%s did not end within %v of SIGTERM; its log has its goroutines", n.name, patience)
+		n.signal(syscall.SIGQUIT)
+	}
+	if code := n.end(); code != 0 {
+		s.require(false, "%s exited with %d, want 0", n.name, code)
+	}
+	s.nodes = without(s.nodes, n)
 }
 
 // beginRound starts the calls of one round together.

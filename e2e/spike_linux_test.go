@@ -166,10 +166,11 @@ type spike struct {
 // startSpike spreads the connections over the nodes. It opens all of them before the first call.
 func startSpike(nodes []*node, connections int, call func(*plainConn) bulkCounts) *spike {
 	conns := make([]plainConn, connections)
-	for i := range conns {
+	// One at a time could take so long that a node closes the first ones as idle.
+	inParallel(connections, 64, func(i int) {
 		conns[i].addr = nodes[i%len(nodes)].http
 		conns[i].open() // the first call tries again, and counts a failure
-	}
+	})
 	s := &spike{began: time.Now()}
 	for i := range conns {
 		s.running.Go(func() {
