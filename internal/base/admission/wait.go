@@ -26,6 +26,10 @@ var ErrSilent = errors.New("the owner has answered no check in time")
 // waiting. Unlike the context's deadline, it shortens only the wait in the queue.
 type CallerTimeout struct{}
 
+// AlreadyWaited is a context key. Its value, a time.Duration, is how long the request has waited elsewhere
+// in this node. That counts as time in the queue.
+type AlreadyWaited struct{}
+
 // Patience is how long one request may wait, in all of its calls of [Queue.Wait] together. The zero value
 // allows MaxWait, but at most half of the caller's time, so that the check still has time to run.
 type Patience struct {
@@ -46,7 +50,8 @@ func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadlin
 		forBusy = min(forBusy, timeout/2)
 		forSilent = min(forSilent, timeout)
 	}
-	forBusy -= p.spent
+	elsewhere, _ := ctx.Value(AlreadyWaited{}).(time.Duration)
+	forBusy -= p.spent + elsewhere
 
 	end := p.Deadline
 	if end.IsZero() {

@@ -150,16 +150,17 @@ func (x *exchange) endBody() bool {
 	}
 	_, buffered := x.ResponseWriter.(Buffered)
 	x.deferred = !buffered
-	if x.hold.bulk {
-		return x.hold.workWithin(x.ctx, x.hold.pool.budget.work.bulkSize(x.read), maxWait)
-	}
 
+	size := x.read
 	var patience time.Duration
-	if timeout, stated := callertimeout.Stated(&x.request); stated {
+	if x.hold.bulk {
+		size = x.hold.pool.budget.work.bulkSize(size)
+		patience = maxWait
+	} else if timeout, stated := callertimeout.Stated(&x.request); stated {
 		patience = max(timeout/2, time.Millisecond)
 	}
 	began := time.Now()
-	granted := x.hold.workWithin(x.ctx, x.read, patience)
+	granted := x.hold.workWithin(x.ctx, size, patience)
 	x.waited = time.Since(began)
 	return granted
 }

@@ -44,8 +44,8 @@ type Delayed interface {
 	Waited() time.Duration
 }
 
-// Context returns the context of r with a value for [admission.CallerTimeout]. It is valid until the
-// handler returns. It does not allocate, and looks at the headers only if a check has to wait.
+// Context returns the context of r with values for [admission.CallerTimeout] and [admission.AlreadyWaited].
+// It is valid until the handler returns. It does not allocate, and looks at the headers only if a check has to wait.
 func Context(r *http.Request) context.Context { return requestContext{r} }
 
 // requestContext must hold only a pointer, so that it fits in an interface value.
@@ -57,16 +57,17 @@ func (c requestContext) Err() error                  { return c.request.Context(
 
 func (c requestContext) Value(key any) any {
 	r := c.request
+	if key == (admission.AlreadyWaited{}) {
+		if body, ok := r.Body.(Delayed); ok {
+			return body.Waited()
+		}
+	}
 	if key != (admission.CallerTimeout{}) || IsBulk(r) {
 		return r.Context().Value(key)
 	}
 
-	timeout, stated := Stated(r)
-	if !stated {
-		timeout = assumed
+	if timeout, stated := Stated(r); stated {
+		return timeout
 	}
-	if body, ok := r.Body.(Delayed); ok {
-		timeout -= 2 * body.Waited() // both waits together get half of the timeout
-	}
-	return max(timeout, 0)
+	return assumed
 }
