@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 )
 
@@ -12,7 +13,7 @@ const (
 	// it, so a much shorter wait would leave a node with many connections busy refusing.
 	MaxWait = 5 * time.Second
 	// maxBulkWait is that of a batch, which is cheap to refuse. The backlog of a spike is gone after that time.
-	maxBulkWait = 1500 * time.Millisecond
+	maxBulkWait = 1750 * time.Millisecond
 )
 
 // ErrOverloaded means that a check has given up in the queue.
@@ -43,7 +44,9 @@ type Patience struct {
 func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadline time.Duration) (busy, silent time.Time) {
 	forBusy := MaxWait
 	if d.isBulk() {
-		forBusy = maxBulkWait
+		// Batches that arrived together would otherwise be refused and sent again together, and single
+		// checks would wait behind each such wave.
+		forBusy = maxBulkWait - rand.N(maxBulkWait/3) //nolint:gosec // it is no secret
 	}
 	forSilent := deadline
 	if timeout, known := ctx.Value(CallerTimeout{}).(time.Duration); known {
@@ -60,6 +63,10 @@ func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadlin
 	if !end.IsZero() {
 		forBusy = min(forBusy, end.Sub(now)/2)
 		forSilent = min(forSilent, end.Sub(now))
+	}
+	if d.isBulk() {
+		// One late call makes a whole batch unanswered, so a busy owner can look silent for a moment.
+		forSilent = max(forSilent, forBusy)
 	}
 	return now.Add(forBusy), now.Add(forSilent)
 }
@@ -127,7 +134,7 @@ func (q *Queue) wait(ctx context.Context, w *waiter) error {
 	if w.demand.calls == 0 {
 		return nil
 	}
-	return w.awaitRoom(ctx, q.windowFor(&w.demand))
+	return w.awaitRoom(ctx, q)
 }
 
 // awaitTurn reports whether w has got a turn, or needs none.
@@ -146,7 +153,8 @@ func (w *waiter) awaitTurn(ctx context.Context, t *turns) bool {
 }
 
 // awaitRoom sets w.permit, or returns why it could not.
-func (w *waiter) awaitRoom(ctx context.Context, n *window) error {
+func (w *waiter) awaitRoom(ctx context.Context, q *Queue) error {
+	n := q.windowFor(&w.demand)
 	if !n.join(w) {
 		return nil
 	}
@@ -159,7 +167,7 @@ func (w *waiter) awaitRoom(ctx context.Context, n *window) error {
 	for !w.sleep(ctx, until) {
 		err := ErrOverloaded
 		until = w.busyUntil
-		if n.isSilent(w) {
+		if n.isSilent(w) && !q.Swamped() {
 			err = ErrSilent
 			until = w.silentUntil
 		}
