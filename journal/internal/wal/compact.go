@@ -23,7 +23,7 @@ const (
 	syncBytes = 1 << 20
 	// A compaction sleeps for pause after every pauseEvery records, to yield the CPU.
 	pause      = 200 * time.Microsecond
-	pauseEvery = 2048
+	pauseEvery = 512
 )
 
 // compaction is the state of a Log's compactions. Log.mu guards it.
