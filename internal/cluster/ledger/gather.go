@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"runtime"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/sched"
 )
@@ -11,6 +12,8 @@ const (
 	busyBatch = 8
 	// maxGatherRounds bounds the wait of a batch's first call.
 	maxGatherRounds = 4
+	// maxGatherTime ends the rounds early on an overloaded node, where each takes far longer than a sync.
+	maxGatherTime = 5 * time.Millisecond
 )
 
 // gatherer lets the requests that have arrived join the next commit, because a sync costs much more
@@ -23,6 +26,7 @@ type gatherer struct {
 
 // gather returns when the batch, whose size is given by size, has stopped growing.
 func (g *gatherer) gather(size func() int) {
+	began := time.Now()
 	runtime.Gosched()
 	if g.lastBatch < busyBatch {
 		return
@@ -31,6 +35,9 @@ func (g *gatherer) gather(size func() int) {
 		g.poller = new(sched.NewPoller())
 	}
 	for range maxGatherRounds {
+		if time.Since(began) >= maxGatherTime {
+			return
+		}
 		before := size()
 		g.poller.Wait()
 		runtime.Gosched()
