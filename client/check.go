@@ -37,8 +37,20 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exchange {
 	x := exchanges.Get().(*exchange)
 	*x = c.newCheck(op, r)
-	if x.err == nil {
-		c.run(ctx, x)
+	if x.err != nil {
+		return x
+	}
+	if !c.throttle.admits(c.flood.callers.Load(), c.options.Timeout) {
+		x.err = errThrottled
+		return x
+	}
+
+	c.run(ctx, x)
+	switch {
+	case x.err == nil && x.reply.Err == nil:
+		c.throttle.noteAnswer()
+	case errors.Is(x.reply.Err, policy.ErrOverloaded), errors.Is(c.flood.explain(x.err, c.options.Timeout), policy.ErrOverloaded):
+		c.throttle.noteRefusal(x.sent, c.flood.callers.Load())
 	}
 	return x
 }

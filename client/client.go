@@ -41,6 +41,7 @@ type Client struct {
 	waits    waiter.Scheduler
 	outlines outlines
 	flood    floodWatch
+	throttle throttle
 	watching sync.Once
 
 	mu          sync.RWMutex    // orders the start of background work and Close

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/web/remote"
 )
 
 const (
@@ -44,10 +42,9 @@ func (f *floodWatch) explain(err error, timeout time.Duration) error {
 
 	status, refused := errors.AsType[*StatusError](err)
 	full := refused && strings.Contains(status.Detail, noMemory)
-	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, remote.ErrAllHung)
 	seen := f.seen.Load()
 	flooded := seen != nil && time.Since(*seen) < 2*timeout
-	if full || (timedOut && flooded) {
+	if full || (flooded && !errors.Is(err, context.Canceled)) {
 		return floodError{failure}
 	}
 	return err

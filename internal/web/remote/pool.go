@@ -227,8 +227,8 @@ func (p *Pool) awaitRecovery(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return ErrAllHung
+	return errAllHung
 }
 
-// ErrAllHung is the cause of a request that was not sent, because no endpoint would answer it in time.
-var ErrAllHung = errors.New("not sent: every address has timed out and none has recovered yet")
+// errAllHung is the cause of a request that was not sent, because no endpoint would answer it in time.
+var errAllHung = errors.New("not sent: every address has timed out and none has recovered yet")
