@@ -109,6 +109,7 @@ func newSoak(t *testing.T) *soak {
 		process := shared(name)
 		if isService(name) {
 			process.program = service
+			process.by = nil // it is a caller, and stays on the core of the load
 			process.args = []string{"--role", "client"}
 			return process
 		}

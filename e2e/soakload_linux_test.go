@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ const (
 	pipelineSize = 16
 	// soakInFlight bounds the calls that one entrance has in flight for each node, as a pool of connections does.
 	soakInFlight = 1000
+	// envoyInFlight replaces that for Envoy, which by default has at most 1,024 requests open for all three nodes.
+	envoyInFlight = 1024 / 3
 )
 
 // entrance is one of the ways to ask the cluster, with a load balancer in front.
@@ -31,6 +34,8 @@ type entrance struct {
 	name string
 	// A round of the load has callsPerRound calls here, each with checksPerCall checks.
 	callsPerRound, checksPerCall int
+	// maxInFlight, if it is not 0, replaces soakInFlight.
+	maxInFlight int
 	// connect returns a node's address, and how to call it. A call need not use its connection.
 	connect func(*node) (addr string, call func(*plainConn) bulkCounts)
 
@@ -74,7 +79,7 @@ func (e *entrance) reserve() (call func()) {
 	defer e.mu.Unlock()
 	e.turn++
 	pool := e.pools[e.turn%len(e.pools)]
-	if pool.inFlight == soakInFlight*e.callsPerRound {
+	if pool.inFlight == cmp.Or(e.maxInFlight, soakInFlight)*e.callsPerRound {
 		e.unsent += e.checksPerCall
 		return nil
 	}
@@ -211,5 +216,5 @@ func envoyEntrance() *entrance {
 			}
 		}
 	}
-	return &entrance{name: "Envoy", callsPerRound: 1, checksPerCall: 1, connect: connect}
+	return &entrance{name: "Envoy", maxInFlight: envoyInFlight, callsPerRound: 1, checksPerCall: 1, connect: connect}
 }
