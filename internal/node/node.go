@@ -187,8 +187,8 @@ func (n *Node) startCounters() (err error) {
 	if !o.Alone {
 		n.driver = driver.New(driver.Options{
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
-			Swamped: n.queue.Swamped,
-			Export:  func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+			Queue:  n.queue,
+			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
 		})
 		n.driver.Remains(restored)
 	}
@@ -212,7 +212,7 @@ func (n *Node) startCounters() (err error) {
 func (n *Node) newRouter(observer Observer) *route.Router {
 	o := route.Options{
 		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
-		NewIntent: intent.New,
+		NewIntent: intent.New, Backlogged: n.queue.Backlogged,
 		// The durable share needs a router, and so does not exist yet.
 		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.

@@ -31,6 +31,8 @@ type peerHandler struct {
 	Owner *driver.Owner
 	// Table holds the Owner's counters.
 	Table *limiter.Table
+	// Backlogged reports whether the node is short of processor time.
+	Backlogged func() bool
 	// Runner runs programs. It may be nil.
 	Runner keyspace.Runner
 }
@@ -46,7 +48,7 @@ func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transp
 	case kept != nil:
 		late := chargesLate(call)
 		verdict.Later = func(within time.Duration) transport.Verdict { return awaitKept(kept, late, within) }
-	case h.awaitsLease(call, verdict):
+	case h.awaitsLease(call, verdict) && !h.Backlogged(): // polling would delay the ownership lease further
 		verdict.Later = h.holdLater(call, results)
 	}
 	return verdict

@@ -19,7 +19,7 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
 		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
-		h := peerHandler{Owner: owner, Table: table}
+		h := peerHandler{Owner: owner, Table: table, Backlogged: func() bool { return false }}
 		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
 		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
 

@@ -37,5 +37,13 @@ func nodeBit(node int) uint64 { return 1 << (node & 63) }
 
 func (d *Demand) isBulk() bool { return d.Checks > maxSmallGroup }
 
-// work estimates the processor time of d, in requests with one check.
-func (d *Demand) work() int { return 1 + d.Checks/checksPerRequest }
+// requests estimates the processor time to read and answer d, in requests with one check.
+func (d *Demand) requests() int { return 1 + d.Checks/checksPerRequest }
+
+// work is like requests, but includes the calls.
+func (d *Demand) work() int {
+	if d.stored {
+		return d.requests() + d.calls
+	}
+	return d.requests() + d.calls/checksPerRequest
+}

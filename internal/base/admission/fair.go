@@ -2,6 +2,9 @@ package admission
 
 import "container/list"
 
+// quantum is the work that a flow may start in one rotation.
+const quantum = 8
+
 // fairQueue has a line of waiters for each flow, and serves the lines in rotation. The zero value is empty.
 //
 // Invariant: rotation holds exactly the elements of lines, and none of those is empty.
@@ -22,6 +25,7 @@ func flowOf(d *Demand) flow { return flow{id: d.Flow, bulk: d.isBulk()} }
 type line struct {
 	waiters list.List     // of *waiter, oldest first
 	place   *list.Element // in fairQueue.rotation
+	credit  int           // the work that it may still start in this rotation
 }
 
 func (q *fairQueue) empty() bool { return q.rotation.Len() == 0 }
@@ -34,7 +38,7 @@ func (q *fairQueue) push(w *waiter) {
 	f := flowOf(&w.demand)
 	l := q.lines[f]
 	if l == nil {
-		l = new(line)
+		l = &line{credit: quantum}
 		l.place = q.rotation.PushBack(l)
 		q.lines[f] = l
 	}
@@ -43,23 +47,36 @@ func (q *fairQueue) push(w *waiter) {
 
 // popOldest removes the oldest waiter of the next flow. The queue must not be empty.
 func (q *fairQueue) popOldest() *waiter {
-	w := q.rotate().waiters.Front().Value.(*waiter)
-	q.remove(w)
-	return w
+	l := q.nextLine()
+	return q.serve(l, l.waiters.Front())
 }
 
 // popNewest is like popOldest for the flow's newest waiter.
 func (q *fairQueue) popNewest() *waiter {
-	w := q.rotate().waiters.Back().Value.(*waiter)
-	q.remove(w)
-	return w
+	l := q.nextLine()
+	return q.serve(l, l.waiters.Back())
 }
 
-// rotate returns the next line, and moves it behind the others.
-func (q *fairQueue) rotate() *line {
-	next := q.rotation.Front()
-	q.rotation.MoveToBack(next)
-	return next.Value.(*line)
+// nextLine rotates the lines until one has credit. So each flow gets the same amount of work, whatever the
+// size of its batches. This is known as deficit round robin.
+func (q *fairQueue) nextLine() *line {
+	for {
+		next := q.rotation.Front()
+		l := next.Value.(*line)
+		if l.credit > 0 {
+			return l
+		}
+		l.credit += quantum
+		q.rotation.MoveToBack(next)
+	}
+}
+
+// serve removes a waiter of l, and charges l for its work.
+func (q *fairQueue) serve(l *line, place *list.Element) *waiter {
+	w := place.Value.(*waiter)
+	l.credit -= w.demand.work()
+	q.remove(w)
+	return w
 }
 
 // remove takes w out of the queue, and reports whether it was there.

@@ -11,8 +11,8 @@ import (
 // The sizes of the windows, in calls for each processor, with the default deadline.
 const (
 	windowSize = 512
-	// bulkWindowSize is for batches that are not stored, whose calls are much cheaper than others.
-	bulkWindowSize = 4096
+	// bulkWindowSize is for batches that are not stored, whose calls are cheaper than others.
+	bulkWindowSize = 1024
 )
 
 // Options configures a Queue. Every field but Poll is required.
@@ -68,7 +68,7 @@ func New(o Options) *Queue {
 // TryEnter reports whether the checks of d may start at once, and then fills the zero permit p.
 // Otherwise the caller should call [Queue.Wait].
 func (q *Queue) TryEnter(d *Demand, p *Permit) bool {
-	if q.turns.poll != nil && !q.turns.tryEnter(d.work()) {
+	if q.turns.poll != nil && !q.turns.tryEnter(d.requests()) {
 		return false
 	}
 	return d.calls == 0 || q.windowFor(d).tryEnter(d, p)
@@ -111,6 +111,9 @@ func (q *Queue) unreserve(d *Demand) {
 		delete(q.byFlow, f)
 	}
 }
+
+// Backlogged reports whether checks wait for the processor.
+func (q *Queue) Backlogged() bool { return q.turns.backlogged.Load() }
 
 // Swamped reports whether clients keep the process from reading its peers' messages in time, or have just
 // done so. An owner that seems silent then is probably not.

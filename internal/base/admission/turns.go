@@ -10,8 +10,12 @@ import (
 )
 
 const (
-	// workPerTurn is how many requests each processor serves in a turn: about 2 ms of work.
-	workPerTurn = 64
+	// workPerTurn is how many requests each processor serves in a turn: about 1 ms of work.
+	workPerTurn = 32
+	// idlePoll is the longest that a poll takes if no other goroutine runs meanwhile.
+	idlePoll = 50 * time.Microsecond
+	// maxYield bounds the pause between two turns, because an application may never be idle.
+	maxYield = 40 * time.Millisecond
 	// workPerSample is how many requests there are for each one that looks at the backlog.
 	workPerSample = 32
 	// probeInterval is the least time between two probes.
@@ -19,11 +23,11 @@ const (
 	// The process is backlogged if a probe has waited for maxLag, and behind the work of maxLagTurns turns.
 	// Time alone would take a throttled container with little traffic for an overloaded one.
 	maxLag      = 20 * time.Millisecond
-	maxLagTurns = 4
+	maxLagTurns = 8
 	// A backlogged process is swamped if sockets still wait for swampedLag, because reading the requests alone
 	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
 	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
-	swampedLag = 100 * time.Millisecond
+	swampedLag = 150 * time.Millisecond
 	swampedFor = 2 * latecall.Wait
 )
 
@@ -50,6 +54,7 @@ type turns struct {
 	probedAt  time.Time // when the latest poll began
 	swampedAt time.Time
 	overtaken int // an estimate of the work that has started since probedAt
+	left      int // of the latest turn
 	waiting   fairQueue
 }
 
@@ -91,7 +96,21 @@ func (t *turns) sample(work int) {
 func (t *turns) run() {
 	t.poll()
 	for t.startTurn() {
+		t.poll() // the checks of the turn run
+		t.yieldToStartedWork()
+	}
+}
+
+// yieldToStartedWork returns when nothing else is ready to run, or after maxYield. A durable call or a handoff
+// takes dozens of steps, and would otherwise wait for a whole turn at each of them.
+func (t *turns) yieldToStartedWork() {
+	for end := time.Now().Add(maxYield); ; {
+		began := time.Now()
 		t.poll()
+		now := time.Now()
+		if now.Sub(began) < idlePoll || now.After(end) {
+			return
+		}
 	}
 }
 
@@ -103,9 +122,11 @@ func (t *turns) startTurn() bool {
 	t.noteLagLocked(now)
 	t.probedAt = now
 
-	for left := t.size; left > 0 && !t.waiting.empty(); {
+	// A batch can be larger than a turn, and the following turns make up for that.
+	t.left = min(t.left, 0) + t.size
+	for t.left > 0 && !t.waiting.empty() {
 		w := t.waiting.popOldest()
-		left -= w.demand.work()
+		t.left -= w.demand.work()
 		w.wake()
 	}
 

@@ -19,6 +19,10 @@ func polledQueue(t *testing.T) (q *Queue, poll func()) {
 		synctest.Wait()
 		polls <- struct{}{}
 		synctest.Wait()
+		if q.Backlogged() {
+			polls <- struct{}{} // the checks of the turn have run, and the next poll decides whether the process is idle
+			synctest.Wait()
+		}
 	}
 }
 
@@ -90,12 +94,44 @@ func TestAProcessIsSwampedOnlyUntilTurnsTakeEffect(t *testing.T) {
 		began := time.Now()
 		for q.Swamped() && time.Since(began) < time.Minute {
 			poll()
-			time.Sleep(maxLag)
+			time.Sleep(2 * maxYield)
 		}
 		if took := time.Since(began); took != swampedFor || q.Waiting() == 0 {
 			t.Errorf("swamped for %v, and then %d checks wait", took, q.Waiting())
 		}
 	})
+}
+
+func TestStartedWorkGoesBeforeTheNextTurn(t *testing.T) {
+	for _, c := range []struct{ poll, betweenTurns time.Duration }{
+		{time.Microsecond, 2 * time.Microsecond},
+		{time.Millisecond, maxYield + 2*time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			queued := make(chan struct{})
+			q := New(Options{Processors: 1, Deadline: deadline, MaxWaiting: 1 << 20, Poll: func() {
+				<-queued
+				time.Sleep(c.poll)
+			}})
+			startsAtOnce(q, 100)
+			time.Sleep(maxLag)
+			startsAtOnce(q, 1)
+
+			started := make(chan time.Time, 2)
+			for range 2 {
+				go func() {
+					enter(t.Context(), q, sampled)
+					started <- time.Now()
+				}()
+			}
+			synctest.Wait()
+			close(queued)
+			first := <-started
+			if pause := (<-started).Sub(first); pause != c.betweenTurns {
+				t.Errorf("with polls of %v, turns are %v apart, want %v", c.poll, pause, c.betweenTurns)
+			}
+		})
+	}
 }
 
 func TestTheWaitForATurnIsBounded(t *testing.T) {

@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	// MaxWait is the longest wait of a request. Refusing a single check takes nearly as much work as deciding
+	// MaxWait is the longest wait of a request. Refusing an ordinary check takes nearly as much work as deciding
 	// it, so a much shorter wait would leave a node with many connections busy refusing.
 	MaxWait = 5 * time.Second
-	// maxBulkWait is that of a batch, which is cheap to refuse. The backlog of a spike is gone after that time.
+	// maxBulkWait is that of a batch that must be stored, which is much cheaper to refuse.
+	// The backlog of a spike is gone after that time.
 	maxBulkWait = 1750 * time.Millisecond
 )
 
@@ -43,10 +44,13 @@ type Patience struct {
 // limits returns until when the request waits for a busy node, and until when for a silent owner.
 func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadline time.Duration) (busy, silent time.Time) {
 	forBusy := MaxWait
+	if d.isBulk() && d.stored {
+		forBusy = maxBulkWait
+	}
 	if d.isBulk() {
 		// Batches that arrived together would otherwise be refused and sent again together, and single
 		// checks would wait behind each such wave.
-		forBusy = maxBulkWait - rand.N(maxBulkWait/3) //nolint:gosec // it is no secret
+		forBusy -= rand.N(forBusy / 3) //nolint:gosec // it is no secret
 	}
 	forSilent := deadline
 	if timeout, known := ctx.Value(CallerTimeout{}).(time.Duration); known {
@@ -64,7 +68,7 @@ func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadlin
 		forBusy = min(forBusy, end.Sub(now)/2)
 		forSilent = min(forSilent, end.Sub(now))
 	}
-	if d.isBulk() {
+	if d.isBulk() && d.stored {
 		// One late call makes a whole batch unanswered, so a busy owner can look silent for a moment.
 		forSilent = max(forSilent, forBusy)
 	}

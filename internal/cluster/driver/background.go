@@ -30,7 +30,7 @@ func (d *Driver) background() {
 		if rest == nil && len(d.backlog.queue) > 0 {
 			began := time.Now()
 			d.runBacklogBatchLocked()
-			rest = time.After(restFactor * time.Since(began))
+			rest = time.After(d.restAfter(time.Since(began)))
 		}
 
 		// Once a flush is scheduled, ignore further changes. Otherwise nearly every check would wake
@@ -73,6 +73,15 @@ func (d *Driver) background() {
 			d.update(d.sweepLocked)
 		}
 	}
+}
+
+// restAfter returns the pause after a batch of the backlog that has taken so long.
+func (d *Driver) restAfter(took time.Duration) time.Duration {
+	if d.o.Queue != nil && d.o.Queue.Backlogged() {
+		// Checks would use any time that they get, and a node that is stopping could not finish its handoff.
+		return min(took, time.Millisecond)
+	}
+	return restFactor * took
 }
 
 // allTablesLocked lists the tables that exist in both scopes.

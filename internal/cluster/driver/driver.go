@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
@@ -30,8 +31,8 @@ type Options struct {
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.
 	Logger *slog.Logger
-	// Swamped is admission.Queue.Swamped. It may be nil.
-	Swamped func() bool
+	// Queue says whether the node is overloaded. It may be nil.
+	Queue *admission.Queue
 	// Export converts a redirect to the error that callers see, which must wrap it.
 	// Nil: they see the redirect itself.
 	Export func(*base.ElsewhereError) error

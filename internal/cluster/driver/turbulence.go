@@ -53,7 +53,7 @@ func (d *Driver) shouldRetry(call *limiter.Call) bool {
 		return false
 	}
 	// A swamped node has yet to read the heartbeats that would renew its ownership lease.
-	swamped := d.o.Swamped != nil && d.o.Swamped()
+	swamped := d.o.Queue != nil && d.o.Queue.Swamped()
 	return swamped || d.recentlyChanged()
 }
 

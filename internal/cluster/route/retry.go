@@ -20,6 +20,9 @@ const (
 	// or maxPause, whichever is less.
 	pausesPerDeadline = 6
 	maxPause          = 10 * time.Millisecond
+	// A backlogged node always pauses for the deadline divided by backloggedPauses. Otherwise the calls that
+	// wait for an owner would take the processor from the heartbeats and handoffs that they are waiting for.
+	backloggedPauses = 8
 	// maxDoublings keeps the doubled pause from overflowing.
 	maxDoublings = 12
 )
@@ -206,9 +209,7 @@ func (rt *retrier) backOff(next string, asked int) bool {
 		if len(rt.late) > 0 {
 			replied = rt.late[0].Done
 		}
-		doubled := time.Millisecond << min(asked-1, maxDoublings)
-		longest := min(r.deadline/pausesPerDeadline, maxPause)
-		pause := time.NewTimer(min(doubled, longest, time.Until(rt.deadline)))
+		pause := time.NewTimer(min(r.pauseAfter(asked), time.Until(rt.deadline)))
 		defer pause.Stop()
 		select {
 		case <-pause.C:
@@ -217,6 +218,15 @@ func (rt *retrier) backOff(next string, asked int) bool {
 		}
 	}
 	return rt.ctx.Err() == nil && time.Now().Before(rt.deadline)
+}
+
+// pauseAfter returns the pause after that many attempts.
+func (r *Router) pauseAfter(attempts int) time.Duration {
+	if r.backlogged() {
+		return r.deadline / backloggedPauses
+	}
+	doubled := time.Millisecond << min(attempts-1, maxDoublings)
+	return min(doubled, r.deadline/pausesPerDeadline, maxPause)
 }
 
 // lateAt returns the index of a member's unanswered attempt, or -1.

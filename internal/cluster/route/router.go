@@ -77,6 +77,9 @@ type Options struct {
 	// Deadline bounds a call that leaves the node or waits for a disk. The default is
 	// latecall.Wait.
 	Deadline time.Duration
+	// Backlogged, if not nil, reports whether the node is short of processor time. The router then does
+	// less for calls that are late.
+	Backlogged func() bool
 	// Observe, if not nil, is called with the outcome of every forward. Calls can be
 	// concurrent.
 	Observe func(Forwarded)
@@ -90,20 +93,21 @@ type Options struct {
 // The fields that come from [Options] never change, and the others synchronize themselves. The state of
 // a call in progress is in a retrier, a batch or a transaction, each of which lists its invariants.
 type Router struct {
-	view      func() *base.View
-	local     Local
-	locator   Locator
-	share     Share
-	void      func(*limiter.Call)
-	newIntent func([]*limiter.Call, int64) durable.Intent
-	tickets   ticketPool
-	undecided undecided
-	forecast  *forecast
-	clock     *base.Clock
-	hot       *hotkey.Cache // nil if the cache is disabled
-	deadline  time.Duration
-	observe   func(Forwarded)
-	export    func(*base.UnreachableError) error
+	view       func() *base.View
+	local      Local
+	locator    Locator
+	share      Share
+	void       func(*limiter.Call)
+	newIntent  func([]*limiter.Call, int64) durable.Intent
+	tickets    ticketPool
+	undecided  undecided
+	forecast   *forecast
+	clock      *base.Clock
+	hot        *hotkey.Cache // nil if the cache is disabled
+	deadline   time.Duration
+	backlogged func() bool
+	observe    func(Forwarded)
+	export     func(*base.UnreachableError) error
 	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
 	hedgeUntil atomic.Int64
 	// outageUntil is the time (Instant.Mono) until which programs do not wait for a failover.
@@ -115,6 +119,9 @@ func New(o Options) *Router {
 	if o.Observe == nil {
 		o.Observe = func(Forwarded) {}
 	}
+	if o.Backlogged == nil {
+		o.Backlogged = func() bool { return false }
+	}
 	if o.Void == nil {
 		o.Void = func(*limiter.Call) {}
 	}
@@ -123,18 +130,19 @@ func New(o Options) *Router {
 	}
 
 	return &Router{
-		view:      o.View,
-		local:     o.Local,
-		locator:   o.Locator,
-		share:     o.Share,
-		void:      o.Void,
-		newIntent: o.NewIntent,
-		clock:     o.Clock,
-		hot:       o.Hot,
-		deadline:  cmp.Or(o.Deadline, latecall.Wait),
-		observe:   o.Observe,
-		export:    o.Export,
-		forecast:  new(forecast),
+		view:       o.View,
+		local:      o.Local,
+		locator:    o.Locator,
+		share:      o.Share,
+		void:       o.Void,
+		newIntent:  o.NewIntent,
+		clock:      o.Clock,
+		hot:        o.Hot,
+		deadline:   cmp.Or(o.Deadline, latecall.Wait),
+		backlogged: o.Backlogged,
+		observe:    o.Observe,
+		export:     o.Export,
+		forecast:   new(forecast),
 	}
 }
 

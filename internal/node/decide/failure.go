@@ -61,13 +61,33 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 	switch {
 	case endsHold(p.call.Op):
 		// It still has the error of the hold itself, which was counted then.
-	case p.usesMemoryShare() && unanswered(p.err) && e.options.Queue.Swamped():
-		// This node is late, and not the owner. With a share, each new spike would renew every limit.
+	case p.usesMemoryShare() && e.lateFromOverload(ctx, p.err):
+		// The owner is still counting. With a share, each new spike would renew every limit.
 		p.mode = policy.Deny
 	default:
 		e.noteLate(ctx, p.err)
 	}
 	e.applyFailureMode(ctx, p)
+}
+
+// lateFromOverload reports whether a call has failed with err because of too many checks, and not because
+// its owner has stopped answering.
+func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
+	if !unanswered(err) {
+		return false
+	}
+	if e.options.Queue.Swamped() {
+		return true // this node cannot tell who answers
+	}
+	failure, named := errors.AsType[*cluster.UnreachableError](err)
+	if !named || e.options.Queue.Waiting() == 0 {
+		return false
+	}
+
+	// A member that is still awaited after a whole deadline has answered other calls in that time.
+	v := e.options.View()
+	hadWholeDeadline := ctx.Err() == nil
+	return v.Reaches(failure.Member) || (hadWholeDeadline && v.Awaits(failure.Member))
 }
 
 // applyFailureMode logs p.err, and fills p.results as p.mode says.

@@ -14,7 +14,7 @@ const errOverloaded protocol.Failure = "ERR the node is overloaded, and has not 
 
 // refusalPause is how long a connection rests after a refusal. A queue without room refuses at once, and
 // a client in a loop would then keep the node busy refusing.
-const refusalPause = 100 * time.Millisecond
+const refusalPause = 500 * time.Millisecond
 
 // admit waits in the node's queue for all pending operations and tasks. Policy checks queue by themselves.
 //
