@@ -12,7 +12,7 @@ import (
 const (
 	windowSize = 512
 	// bulkWindowSize is for batches that are not stored, whose calls are cheaper than others.
-	bulkWindowSize = 1024
+	bulkWindowSize = 2048
 )
 
 // Options configures a Queue. Every field but Poll is required.
@@ -95,6 +95,7 @@ func (q *Queue) reserve(d *Demand) bool {
 	if q.byFlow[f] >= free { // as in lane.hasRoom
 		return false
 	}
+	q.turns.callers.Add(1)
 	q.waiting += d.Checks
 	q.byFlow[f] += d.Checks
 	return true
@@ -105,6 +106,7 @@ func (q *Queue) unreserve(d *Demand) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	f := flowOf(d)
+	q.turns.callers.Add(-1)
 	q.waiting -= d.Checks
 	q.byFlow[f] -= d.Checks
 	if q.byFlow[f] == 0 {

@@ -22,7 +22,7 @@ const (
 	probeInterval = 10 * time.Millisecond
 	// The process is backlogged if a probe has waited for maxLag, and behind the work of maxLagTurns turns.
 	// Time alone would take a throttled container with little traffic for an overloaded one.
-	maxLag      = 20 * time.Millisecond
+	maxLag      = 30 * time.Millisecond
 	maxLagTurns = 8
 	// A backlogged process is swamped if sockets still wait for swampedLag, because reading the requests alone
 	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
@@ -39,7 +39,7 @@ const (
 //
 // A probe measures how long a ready socket waits. If that is too long, checks start in turns of bounded
 // size. Between two turns, the runtime runs all goroutines whose sockets are ready, and those of clients
-// only join the queue. Turns end when nobody waits.
+// only join the queue. Turns end when few requests wait.
 //
 // Invariant: waiting is empty unless backlogged is set, and that is set only while polling is.
 type turns struct {
@@ -48,6 +48,8 @@ type turns struct {
 
 	backlogged atomic.Bool // changes only under mu
 	_          [64]byte    // every check reads backlogged, so keep the fields that change off its cache line
+
+	callers atomic.Int64 // the requests that wait, also in a window
 
 	mu        sync.Mutex
 	polling   bool      // run is active
@@ -124,7 +126,9 @@ func (t *turns) startTurn() bool {
 
 	// A batch can be larger than a turn, and the following turns make up for that.
 	t.left = min(t.left, 0) + t.size
-	for t.left > 0 && !t.waiting.empty() {
+	// A few busy clients would keep the turns going for ever, although they delay nobody much.
+	fewCallers := t.callers.Load() <= int64(t.size)
+	for (t.left > 0 || fewCallers) && !t.waiting.empty() {
 		w := t.waiting.popOldest()
 		t.left -= w.demand.work()
 		w.wake()
@@ -133,6 +137,7 @@ func (t *turns) startTurn() bool {
 	if t.waiting.empty() {
 		t.backlogged.Store(false)
 		t.polling = false
+		t.left = 0
 	}
 	return t.polling
 }

@@ -117,8 +117,8 @@ func TestStartedWorkGoesBeforeTheNextTurn(t *testing.T) {
 			time.Sleep(maxLag)
 			startsAtOnce(q, 1)
 
-			started := make(chan time.Time, 2)
-			for range 2 {
+			started := make(chan time.Time, 2*workPerTurn)
+			for range cap(started) {
 				go func() {
 					enter(t.Context(), q, sampled)
 					started <- time.Now()
@@ -130,8 +130,25 @@ func TestStartedWorkGoesBeforeTheNextTurn(t *testing.T) {
 			if pause := (<-started).Sub(first); pause != c.betweenTurns {
 				t.Errorf("with polls of %v, turns are %v apart, want %v", c.poll, pause, c.betweenTurns)
 			}
+			time.Sleep(MaxWait) // for the other callers
 		})
 	}
+}
+
+func TestAFewLargeBatchesEndTheTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, poll := polledQueue(t)
+		startsAtOnce(q, 100)
+		time.Sleep(maxLag)
+		startsAtOnce(q, 1)
+		for range 10 {
+			go enter(t.Context(), q, sampled)
+		}
+		poll()
+		if q.Waiting() != 0 || q.Backlogged() {
+			t.Errorf("%d checks still wait", q.Waiting())
+		}
+	})
 }
 
 func TestTheWaitForATurnIsBounded(t *testing.T) {
