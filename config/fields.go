@@ -184,7 +184,7 @@ var settingFields = map[string]about{
 	"ClientTLS.ca":          {text: "PEM file of the authorities that signed the server's certificate. If empty, those of the system are used."},
 	"ClientTLS.server_name": {text: "The name that the server's certificate must have. If empty, it is the host of address."},
 
-	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. A full node forgets the least used ordinary counters of the policy that has the most. It never forgets durable counters, and refuses new keys of a policy that has too many. Under a memory limit, the node lowers the default to the number that fits, which is smaller if it has a data directory.", min: 1, max: maxMaxKeys},
+	"Limiter.max_keys": {text: "The number of counters at which the node is full. A full node forgets the least used ordinary counters of the policy that has the most. It never forgets durable counters, and refuses new keys of a policy that has too many. Under a memory limit, the node lowers the default to the number that fits, which is smaller if it has a data directory.", min: 1, max: maxMaxKeys},
 	"Limiter.max_debt": {text: "The longest time that a key must wait after a settlement has overdrawn its token or leaky bucket. Use the same value on every node. 0s means the longer of 30 days and ten periods of the limit.", pattern: durationPattern},
 
 	"Log.level":  {text: "The lowest severity to log.", choices: logLevels},
