@@ -76,16 +76,18 @@ func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
 	for _, c := range []struct {
 		env  []string
 		keys int
-		log  string
+		// fewer is how many keys the node may lack, because a full one forgets up to 16 at a time.
+		fewer int
+		log   string
 	}{
-		{nil, 32_768, "max_keys is derived from the memory limit"},
-		{[]string{"MURMURATE_LIMITER_MAX_KEYS=10M"}, 50_000, "may exceed the memory limit"},
+		{nil, 32_768, 15, "max_keys is derived from the memory limit"},
+		{[]string{"MURMURATE_LIMITER_MAX_KEYS=10M"}, 50_000, 0, "may exceed the memory limit"},
 	} {
 		n := start(t, setup{name: "n1", env: append(c.env, "GOMEMLIMIT=32MiB")})
 		if admitted := n.checkKeys(50); admitted != 50_000 {
 			t.Errorf("%v: admitted %d of 50,000 first calls", c.env, admitted)
 		}
-		if keys := *n.status().Members[0].Keys; keys != c.keys {
+		if keys := *n.status().Members[0].Keys; keys > c.keys || keys < c.keys-c.fewer {
 			t.Errorf("%v: the node holds %d keys, want %d", c.env, keys, c.keys)
 		}
 		n.awaitLog(c.log)
