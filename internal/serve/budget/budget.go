@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
@@ -25,7 +26,8 @@ var ErrFull = errors.New("the node has no memory left for requests: retry, send 
 // Budget is the memory for the clients of one node. It is safe for concurrent use.
 type Budget struct {
 	connections, transfers pool
-	work                   workQueue // guarded by transfers.mu
+	work                   workQueue    // guarded by transfers.mu
+	bulkBatches            atomic.Int32 // in progress
 
 	started  time.Time
 	log      *slog.Logger

@@ -11,7 +11,7 @@
 //     line for that memory, which is never held while a client sends or reads.
 //
 // A request of at most [Small] bytes fits in the estimate for its connection, and takes no lock.
-// The exception is a bulk batch of checks, which waits for its work memory, behind other requests.
+// The exception is one of many bulk batches of checks, which waits for its work memory, behind other requests.
 //
 // The sizes are estimates. The kernel's socket buffers are not counted.
 package budget

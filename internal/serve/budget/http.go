@@ -53,7 +53,12 @@ func isSmall(r *http.Request) bool { return r.ContentLength >= 0 && r.ContentLen
 func (b *Budget) Handler(next http.Handler, uploadPath string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		bulk := (r.ContentLength < 0 || r.ContentLength > smallBatch) && callertimeout.IsBulk(r)
-		if r.ProtoMajor == 1 && isSmall(r) && !bulk {
+		manyBatches := false
+		if bulk {
+			manyBatches = b.bulkBatches.Add(1) > freeBulk
+			defer b.bulkBatches.Add(-1)
+		}
+		if r.ProtoMajor == 1 && isSmall(r) && !manyBatches {
 			next.ServeHTTP(w, r)
 			return
 		}

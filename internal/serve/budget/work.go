@@ -13,6 +13,8 @@ const expansion = 24
 const (
 	// smallBatch is the size up to which a bulk batch fits in the estimate for its connection, once it is decoded.
 	smallBatch = 512
+	// freeBulk is how many bulk batches may be in progress before small ones are counted, which takes time.
+	freeBulk = 32
 	// maxBulk is the most bulk batches that are decoded at once.
 	maxBulk = 1024
 )

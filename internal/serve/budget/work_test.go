@@ -20,18 +20,18 @@ import (
 func TestBulkBatchesWaitUndecodedAndLast(t *testing.T) {
 	bubble(t, func(t *testing.T, b *Budget) {
 		var decoded atomic.Int64
-		// post returns the timeout that the handler is left with. The handler takes 200 ms.
-		post := func(size int, timeout string) (left any, err error) {
+		// post returns how long the handler is told that it has waited. The handler takes 200 ms.
+		post := func(size int, timeout string) (waited any, err error) {
 			r := httptest.NewRequest(http.MethodPost, "/v1/check/batch", strings.NewReader(strings.Repeat(" ", size)))
 			r.Header.Set(wire.TimeoutHeader, timeout)
 			b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if _, err = io.ReadAll(r.Body); err == nil {
 					decoded.Add(1)
-					left = callertimeout.Context(r).Value(admission.CallerTimeout{})
+					waited = callertimeout.Context(r).Value(admission.AlreadyWaited{})
 					time.Sleep(200 * time.Millisecond)
 				}
 			}), "").ServeHTTP(httptest.NewRecorder(), r)
-			return left, err
+			return waited, err
 		}
 
 		const batches = 500
@@ -47,8 +47,8 @@ func TestBulkBatchesWaitUndecodedAndLast(t *testing.T) {
 		if _, err := post(64<<10, "100"); !errors.Is(err, ErrFull) {
 			t.Errorf("a caller that cannot wait: %v", err)
 		}
-		if left, err := post(64<<10, "1000"); err != nil || left != 700*time.Millisecond {
-			t.Errorf("a caller that should have waited 150 ms: %v left, %v", left, err)
+		if waited, err := post(64<<10, "1000"); err != nil || waited != 150*time.Millisecond {
+			t.Errorf("a caller that should have waited 150 ms: %v, %v", waited, err)
 		}
 		callers.Wait()
 		if n := decoded.Load(); n != batches+1 {
