@@ -86,7 +86,7 @@ func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
 
 	// A member that is still awaited after a whole deadline has answered other calls in that time.
 	v := e.options.View()
-	hadWholeDeadline := ctx.Err() == nil
+	hadWholeDeadline := !callerGaveUp(ctx)
 	return v.Reaches(failure.Member) || (hadWholeDeadline && v.Awaits(failure.Member))
 }
 
@@ -162,6 +162,13 @@ func endsHold(op limiter.Op) bool { return op.OfHold() && op != limiter.Hold }
 
 // cancelled reports whether the caller has gone away, as opposed to running out of time.
 func cancelled(ctx context.Context) bool { return errors.Is(ctx.Err(), context.Canceled) }
+
+// callerGaveUp reports whether the caller has gone away or run out of time. A call can end at the
+// deadline of ctx just before ctx does.
+func callerGaveUp(ctx context.Context) bool {
+	end, limited := ctx.Deadline()
+	return ctx.Err() != nil || (limited && !time.Now().Before(end))
+}
 
 // NotCharged reports whether a call that failed with err has certainly not
 // been charged.

@@ -138,9 +138,7 @@ func (e *Engine) noteLate(ctx context.Context, err error) {
 	failure, unreachable := errors.AsType[*cluster.UnreachableError](err)
 	refused, answered := errors.AsType[*transport.RefusedError](err)
 	late := errors.Is(err, transport.ErrDeadline) || (answered && refused.Code == transport.CodeLate)
-	end, limited := ctx.Deadline()
-	callerGaveUp := ctx.Err() != nil || (limited && !time.Now().Before(end))
-	if !unreachable || !late || callerGaveUp {
+	if !unreachable || !late || callerGaveUp(ctx) {
 		return
 	}
 
