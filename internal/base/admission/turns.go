@@ -56,7 +56,7 @@ type turns struct {
 	probedAt  time.Time // when the latest poll began
 	swampedAt time.Time
 	overtaken int // an estimate of the work that has started since probedAt
-	left      int // of the latest turn
+	left      int // the work that the latest turn may still start; negative if it has started too much
 	waiting   fairQueue
 }
 

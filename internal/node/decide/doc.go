@@ -26,7 +26,7 @@
 // A settlement takes its limits from its receipt (settle.go), and an adjustment first asks the owners
 // which counters its key uses (adjust.go). Neither fails open or closed: the caller gets an error and
 // can repeat the request. The Redis and Envoy listeners bring their own keys and limits, and go
-// straight to the router (listener*.go, execute.go).
+// through the same queue to the router (listener*.go, execute.go).
 //
 // # What is not promised
 //
