@@ -56,10 +56,12 @@ type Machine struct {
 	holdings []*holding
 	// counters and calls count the entries of all books.
 	counters, calls int
-	keptRoom        keptRoom
-	sweeper         sweeper
-	history         history
-	events          eventQueue
+	// nextToShed is the partition at which the next search for old calls begins.
+	nextToShed int
+	keptRoom   keptRoom
+	sweeper    sweeper
+	history    history
+	events     eventQueue
 	// intents has the tickets that have an intent, each with the time at which it is due.
 	intents map[Key]int64
 	// adjustments counts the IDs of adjustments in all books.

@@ -8,13 +8,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// An owner that has too many IDs and receipts drops the oldest of the keys that have the most. So a
-// flood costs only its own key, and no check is refused for lack of room.
+// An owner that has too many IDs and receipts drops the oldest, and first those of busy keys. So a
+// flood of a few keys costs only those, and no check is refused for lack of room. shedorder.go has the order.
 
 const (
 	// maxPartitionCalls keeps a partition's snapshot small enough to send.
 	maxPartitionCalls = 1 << 16
-	// Each search of a partition drops at least one in shedDivisor, so that it is seldom repeated.
+	// Each search drops at least one in shedDivisor of the entries that it reads, so that it is seldom repeated.
 	shedDivisor = 16
 )
 
@@ -84,7 +84,7 @@ func (m *Machine) shed(now limiter.Instant) {
 			continue
 		}
 		if excess := h.calls.total() - maxPartitionCalls; excess > 0 {
-			m.shedFrom(now, h, h.calls.toShed(), excess)
+			m.shedFrom(now, []*holding{h}, h.calls.toShed(), excess)
 		}
 		owned = append(owned, h)
 		for w, n := range h.calls {
@@ -93,36 +93,59 @@ func (m *Machine) shed(now limiter.Instant) {
 	}
 	if excess := all.total() - m.o.MaxCalls; excess > 0 {
 		const headroom = 256 // the next few sweeps then have nothing to do
-		m.shedFromLargest(now, owned, all.toShed(), excess+m.o.MaxCalls/headroom)
+		n := excess + m.o.MaxCalls/headroom
+		w := all.toShed()
+		m.shedFrom(now, m.partitionsToSearch(owned, w, n), w, n)
 	}
 }
 
-// shedFromLargest drops n entries of a worth, by cutting the partitions that have the most to one level.
-func (m *Machine) shedFromLargest(now limiter.Instant, owned []*holding, w worth, n int) {
-	slices.SortFunc(owned, func(a, b *holding) int { return cmp.Or(b.calls[w]-a.calls[w], a.partition-b.partition) })
-	var level, sum int
-	for i, h := range owned {
-		if h.calls[w] <= level {
-			break
+// partitionsToSearch returns where to look for n entries of a worth, because reading all partitions would
+// hold the lock for too long. The largest have the busy keys. Old entries can be anywhere, so the others
+// take turns.
+func (m *Machine) partitionsToSearch(owned []*holding, w worth, n int) []*holding {
+	enough := func(from []*holding) []*holding {
+		entries := 0
+		for i, h := range from {
+			entries += h.calls[w]
+			if entries >= n*shedDivisor/2 {
+				return from[:i+1]
+			}
 		}
-		sum += h.calls[w]
-		level = max(sum-n, 0) / (i + 1)
+		return from
 	}
-	for _, h := range owned {
-		if n <= 0 || h.calls[w] <= level {
-			return
+
+	next, _ := slices.BinarySearchFunc(owned, m.nextToShed, func(h *holding, p int) int { return h.partition - p })
+	rotated := slices.Concat(owned[next:], owned[:next])
+	inTurn := enough(rotated)
+	m.nextToShed = inTurn[len(inTurn)-1].partition + 1
+
+	rest := rotated[len(inTurn):]
+	slices.SortFunc(rest, func(a, b *holding) int { return cmp.Or(b.calls[w]-a.calls[w], a.partition-b.partition) })
+	return slices.Concat(inTurn, enough(rest))
+}
+
+// shedFrom drops at least n entries of a worth from some partitions, if they have that many.
+func (m *Machine) shedFrom(now limiter.Instant, from []*holding, w worth, n int) {
+	candidates := oldestFirst(from, w)
+	n = max(n, len(candidates)/shedDivisor)
+	keys := make(map[*holding][]Key)
+	for _, c := range firstToShed(now.Wall, candidates, n, m.minBusy(w)) {
+		keys[c.holding] = append(keys[c.holding], c.Key)
+	}
+	for _, h := range from {
+		if len(keys[h]) > 0 {
+			m.dropCalls(now, h, w, keys[h])
 		}
-		n -= m.shedFrom(now, h, w, h.calls[w]-level)
 	}
 }
 
-// shedFrom drops at least n entries of a worth from a partition, if it has that many, in a record.
-func (m *Machine) shedFrom(now limiter.Instant, h *holding, w worth, n int) (dropped int) {
+// dropCalls deletes entries of a worth from a partition in one record, which also says up to when
+// receipts and tickets may be missing.
+func (m *Machine) dropCalls(now limiter.Instant, h *holding, w worth, keys []Key) {
 	d, err := m.begin(now, h.partition)
 	if err != nil {
-		return 0
+		return
 	}
-	keys := h.firstToShed(now.Wall, w, max(n, h.calls.total()/shedDivisor))
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
 		if (w == needed && key.Algorithm == kindReceipt) || key.Algorithm == kindTicket {
@@ -142,66 +165,4 @@ func (m *Machine) shedFrom(now limiter.Instant, h *holding, w worth, n int) (dro
 		d.set(key, Value{End: now.Wall + life, Units: until})
 	}
 	d.publish()
-	return len(keys)
-}
-
-// madeAt returns about when the call of an entry was made.
-func madeAt(kind limiter.Algorithm, value Value) int64 {
-	switch kind {
-	case kindCallID:
-		return value.End - repeatWindow
-	case kindTicket:
-		return value.End - ticketLife
-	case kindReceipt:
-		f := fields{value.Extra}
-		f.next()
-		return int64(f.next())
-	default:
-		return value.End - receiptLife
-	}
-}
-
-// The order in which entries of one worth are dropped. Within each group, the oldest go first.
-const (
-	shedExpired uint64 = iota
-	shedOfBusyKey
-	shedLast
-)
-
-// firstToShed returns the n entries of a worth that are missed least.
-func (h *holding) firstToShed(now int64, w worth, n int) (first []Key) {
-	candidates := make([]Entry, 0, h.calls[w])
-	callsOf := make(map[uint64]int)
-	for key, value := range h.entries.all {
-		if isCall(key.Algorithm) && worthOf(key.Algorithm, value) == w {
-			candidates = append(candidates, Entry{key, value})
-			callsOf[key.Subject.Lo]++
-		}
-	}
-
-	// A rank is one number, because the sort runs under the lock: 2 bits for the group, 43 for
-	// the time in units of about 1 ms, and 19 that break ties in the same way in every run.
-	ranks := make([]uint64, len(candidates))
-	for i, e := range candidates {
-		kind := e.Key.Algorithm
-		at := madeAt(kind, e.Value)
-		group := shedLast
-		switch {
-		case e.End <= now, kind == kindReceipt && at+receiptLife+repeatWindow <= now:
-			group = shedExpired // only a share can still send its call
-		case kind == kindTicket && (at+repeatWindow > now || hasIntent(e.Value)):
-			// Its call may be in flight, and of any key.
-		case callsOf[e.Key.Subject.Lo] >= len(candidates)/len(callsOf):
-			group = shedOfBusyKey
-		}
-		ranks[i] = group<<62 | uint64(max(at, 0))>>20<<19 | (e.Key.Subject.Hi^e.Key.Tag)%(1<<19)
-	}
-	sorted := slices.Clone(ranks)
-	slices.Sort(sorted)
-	for i, e := range candidates {
-		if ranks[i] <= sorted[min(n, len(sorted))-1] {
-			first = append(first, e.Key)
-		}
-	}
-	return first
 }

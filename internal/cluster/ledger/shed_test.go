@@ -70,6 +70,67 @@ func TestFloodSparesOtherOpenReceipts(t *testing.T) {
 	}
 }
 
+func TestFullNodeKeepsRecentIDs(t *testing.T) {
+	for name, c := range map[string]struct {
+		othersAge time.Duration // that of the calls that fill the node
+		othersIDs bool
+		ownCalls  uint64
+		wantKept  uint64
+	}{
+		"beside tickets of past processes": {time.Hour, false, 2000, 2000},
+		"beside tickets of a spike":        {time.Minute, false, 200, 200},
+		"beside IDs of invented keys":      {time.Second, true, 200, 200},
+		"of the busiest key":               {time.Second, true, 2000, minMaxCalls / busyDivisor},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t)
+			table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+			d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: minMaxCalls})
+			isRepeat := func(call *limiter.Call, slot uint64) bool {
+				call.Stamp.Ticket.Slot = slot
+				results := make([]limiter.Result, 1)
+				if _, err := d.Decide(d.now, call, results); err != nil {
+					t.Fatal(err)
+				}
+				return results[0].Repeated
+			}
+
+			// A node can be far over its bound at once, when it takes over the keys of others.
+			const others = minMaxCalls * 5 / 4
+			for n := range uint64(others) {
+				call := d.checkWithID(n, others)
+				if !c.othersIDs {
+					call.ID = limiter.CallID{}
+				}
+				isRepeat(call, n+3)
+			}
+			d.pass(c.othersAge)
+			for n := range c.ownCalls {
+				isRepeat(d.checkWithID(others+n, 1), 1)
+				if n%100 == 99 {
+					d.Sweep(d.now)
+				}
+			}
+			if d.calls > minMaxCalls {
+				t.Fatalf("%d entries remain, want at most %d", d.calls, minMaxCalls)
+			}
+
+			for n := c.ownCalls - c.wantKept; n < c.ownCalls; n++ {
+				if !isRepeat(d.checkWithID(others+n, 1), 2) {
+					t.Fatalf("call %d of %d was charged again", n+1, c.ownCalls)
+				}
+			}
+		})
+	}
+}
+
+// checkWithID is floodCheck without a receipt.
+func (d *desk) checkWithID(n, keys uint64) *limiter.Call {
+	c := d.floodCheck(n, keys, true)
+	c.Receipt = limiter.ReceiptID{}
+	return c
+}
+
 func (d *desk) floodSettlement(check *limiter.Call) *limiter.Call {
 	c := &limiter.Call{Op: limiter.Settle, Subject: check.Subject, Receipt: check.Receipt, Charges: check.Charges}
 	c.Stamp = &durable.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: true}

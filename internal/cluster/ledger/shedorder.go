@@ -1,0 +1,131 @@
+package ledger
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// busyDivisor gives minBusy as a fraction of the entries that one key may have.
+const busyDivisor = 128
+
+// minBusy returns how many entries of a worth a key can have without losing them before older ones of
+// other keys. Most repeats follow within seconds, so a customer's latest IDs matter more than the single
+// ID of an idle or invented key. An open receipt is needed at any age.
+func (m *Machine) minBusy(w worth) int {
+	if w == needed {
+		return 0
+	}
+	return min(m.o.MaxCalls, maxPartitionCalls) / busyDivisor
+}
+
+// shedCandidate is the entry of a call.
+type shedCandidate struct {
+	Entry
+	holding *holding
+	made    int64 // see madeAt
+}
+
+// madeAt returns about when the call of an entry was made.
+func madeAt(kind limiter.Algorithm, value Value) int64 {
+	switch kind {
+	case kindCallID:
+		return value.End - repeatWindow
+	case kindTicket:
+		return value.End - ticketLife
+	case kindReceipt:
+		f := fields{value.Extra}
+		f.next()
+		return int64(f.next())
+	default:
+		return value.End - receiptLife
+	}
+}
+
+// isStale reports whether only a node that has long been cut off can still send the call of c. Every
+// process leaves a ticket in each partition that it has called, so stale ones can fill all the room.
+func (c *shedCandidate) isStale(now int64) bool {
+	switch {
+	case c.End <= now:
+		return true
+	case c.Key.Algorithm == kindReceipt:
+		return c.made+receiptLife+repeatWindow <= now
+	case c.Key.Algorithm == kindTicket:
+		return c.made+repeatWindow <= now && !hasIntent(c.Value)
+	default:
+		return false
+	}
+}
+
+// oldestFirst returns the entries of a worth by age, and breaks ties in the same way in every run.
+func oldestFirst(from []*holding, w worth) []*shedCandidate {
+	n := 0
+	for _, h := range from {
+		n += h.calls[w]
+	}
+	all := make([]shedCandidate, 0, n)
+	for _, h := range from {
+		for key, value := range h.entries.all {
+			if isCall(key.Algorithm) && worthOf(key.Algorithm, value) == w {
+				all = append(all, shedCandidate{Entry{key, value}, h, madeAt(key.Algorithm, value)})
+			}
+		}
+	}
+
+	sorted := make([]*shedCandidate, len(all))
+	for i := range all {
+		sorted[i] = &all[i]
+	}
+	slices.SortFunc(sorted, func(a, b *shedCandidate) int {
+		if a.made != b.made {
+			return cmp.Compare(a.made, b.made)
+		}
+		return cmp.Compare(a.Key.Subject.Hi^a.Key.Subject.Lo^a.Key.Tag, b.Key.Subject.Hi^b.Key.Subject.Lo^b.Key.Tag)
+	})
+	return sorted
+}
+
+// firstToShed returns the n candidates that are missed least: stale ones, then the oldest of the keys that
+// have the most, and then the oldest of all. candidates is from oldestFirst.
+func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shedCandidate {
+	var stale, live []*shedCandidate
+	callsOf := make(map[uint64]int)
+	for _, c := range candidates {
+		if c.isStale(now) {
+			stale = append(stale, c)
+			continue
+		}
+		live = append(live, c)
+		if c.Key.Algorithm != kindTicket { // a ticket's call may be in flight, and of any key
+			callsOf[c.Key.Subject.Lo]++
+		}
+	}
+
+	keep := max(levelThatFrees(callsOf, n-len(stale)), minBusy)
+	var ofBusyKeys, others []*shedCandidate
+	for _, c := range live {
+		if c.Key.Algorithm != kindTicket && callsOf[c.Key.Subject.Lo] > keep {
+			callsOf[c.Key.Subject.Lo]--
+			ofBusyKeys = append(ofBusyKeys, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return slices.Concat(stale, ofBusyKeys, others)[:min(n, len(candidates))]
+}
+
+// levelThatFrees returns the highest level to which the counts can be cut, so that their sum falls by n.
+func levelThatFrees(counts map[uint64]int, n int) (level int) {
+	var sum, cut int
+	for _, count := range slices.Backward(slices.Sorted(maps.Values(counts))) {
+		if count <= level {
+			break
+		}
+		sum += count
+		cut++
+		level = max(sum-n, 0) / cut
+	}
+	return level
+}
