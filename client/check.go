@@ -40,17 +40,10 @@ func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exc
 	if x.err != nil {
 		return x
 	}
-	if !c.throttle.admits(c.flood.callers.Load(), c.options.Timeout) {
-		x.err = errThrottled
-		return x
-	}
-
-	c.run(ctx, x)
-	switch {
-	case x.err == nil && x.reply.Err == nil:
-		c.throttle.noteAnswer()
-	case errors.Is(x.reply.Err, policy.ErrOverloaded), errors.Is(c.flood.explain(x.err, c.options.Timeout), policy.ErrOverloaded):
-		c.throttle.noteRefusal(x.sent, c.flood.callers.Load())
+	if c.flood.ongoing() {
+		c.runThrottled(ctx, x)
+	} else {
+		c.run(ctx, x)
 	}
 	return x
 }
@@ -67,7 +60,7 @@ func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, erro
 	case errors.Is(x.err, policy.ErrInput):
 		return policy.Decision{}, x.err
 	}
-	cause := c.flood.explain(x.err, c.options.Timeout)
+	cause := c.explainFlood(x.err)
 	d, err := c.fail(&x.call.Request, cause, errors.Is(ctx.Err(), context.Canceled))
 	if !d.Allowed {
 		c.refundSoon(x)

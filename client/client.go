@@ -40,8 +40,7 @@ type Client struct {
 	retrier  remote.Batcher // for calls with an ID, whose batches may be sent again
 	waits    waiter.Scheduler
 	outlines outlines
-	flood    floodWatch
-	throttle throttle
+	flood    flood
 	watching sync.Once
 
 	mu          sync.RWMutex    // orders the start of background work and Close
@@ -60,7 +59,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{options: o}
+	c := &Client{options: o, flood: flood{lasts: floodTimeouts * o.Timeout}}
 	if err := c.SetToken(o.Token); err != nil {
 		return nil, err
 	}

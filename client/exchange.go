@@ -164,7 +164,7 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		x.err = &unavailableError{err, true}
 	}
 	if errors.Is(x.reply.Err, policy.ErrOverloaded) {
-		c.flood.noteFlood()
+		c.flood.noteRefusal(x.sent)
 	}
 	if x.mayHaveChanged() && !errors.Is(x.reply.Err, policy.ErrInput) {
 		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt

@@ -3,38 +3,52 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
-const (
-	// crowd is how many concurrent callers count as a flood.
-	crowd = 1024
-	// noMemory is part of the detail of a node that has no room for a request.
-	noMemory = "no memory left for requests"
-)
+// noMemory is part of the detail of a node that has no room for a request.
+const noMemory = "no memory left for requests"
 
-// floodWatch tells a flood from an outage. In both, calls time out: a flooded process can take too long to
-// send a call or to read its answer. But only an outage may admit requests without counting them.
-type floodWatch struct {
-	callers atomic.Int32 // those that wait for a reply
-	// seen is when a node last refused a call as overloaded, or answered while a crowd was waiting. A crowd
-	// alone proves nothing, because one also gathers when a node hangs.
-	seen atomic.Pointer[time.Time]
-}
+var errThrottled = fmt.Errorf("murmurate: not sent, because earlier checks were refused: %w", policy.ErrOverloaded)
 
-func (f *floodWatch) noteFlood() { f.seen.Store(new(time.Now())) }
+// runThrottled is [Client.run] for a check during a flood.
+func (c *Client) runThrottled(ctx context.Context, x *exchange) {
+	flow := c.flowOf(&x.call.Request)
+	if !c.flood.enter(flow) {
+		x.err = errThrottled
+		return
+	}
+	defer c.flood.leave(flow)
 
-func (f *floodWatch) noteAnswer() {
-	if f.callers.Load() >= crowd {
-		f.noteFlood()
+	c.run(ctx, x)
+	switch {
+	case x.err == nil && x.reply.Err == nil:
+		c.flood.raiseLimit()
+	case errors.Is(c.explainFlood(x.err), policy.ErrOverloaded):
+		c.flood.halveLimit(x.sent)
 	}
 }
 
-// explain returns err, and makes it match policy.ErrOverloaded if a flood has caused it.
-func (f *floodWatch) explain(err error, timeout time.Duration) error {
+// flowOf returns a name for the policies of r.
+func (c *Client) flowOf(r *policy.Request) string {
+	if r.Policy != "" && r.Limit == nil {
+		return r.Policy
+	}
+	applied, _ := c.applied(r) // requests with unknown policies form one flow
+	var flow strings.Builder
+	for i := range applied {
+		flow.WriteString(applied[i].Plan.Namespace())
+	}
+	return flow.String()
+}
+
+// explainFlood returns err, and makes it match policy.ErrOverloaded if a flood has caused it.
+func (c *Client) explainFlood(err error) error {
 	failure, ok := errors.AsType[*unavailableError](err)
 	if !ok {
 		return err
@@ -42,9 +56,7 @@ func (f *floodWatch) explain(err error, timeout time.Duration) error {
 
 	status, refused := errors.AsType[*StatusError](err)
 	full := refused && strings.Contains(status.Detail, noMemory)
-	seen := f.seen.Load()
-	flooded := seen != nil && time.Since(*seen) < 2*timeout
-	if full || (flooded && !errors.Is(err, context.Canceled)) {
+	if full || (c.flood.ongoing() && !errors.Is(err, context.Canceled)) {
 		return floodError{failure}
 	}
 	return err

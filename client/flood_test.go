@@ -1,0 +1,86 @@
+package client
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// refusedFlood returns a flood in which the flow "api" has used up its own room, and a round of checks was refused.
+func refusedFlood() *flood {
+	f := &flood{lasts: 5 * time.Second}
+	refuseRound(f)
+	for range minFlowLimit {
+		f.enter("api")
+	}
+	return f
+}
+
+func refuseRound(f *flood) {
+	f.callers.Store(10_000)
+	sent := time.Now()
+	time.Sleep(time.Second)
+	for range 100 {
+		f.noteRefusal(sent)
+	}
+}
+
+func TestFloodLimitFollowsRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := refusedFlood()
+		wantLimit := func(limit int32) {
+			t.Helper()
+			for f.callers.Store(0); f.callers.Load() <= limit && f.enter("api"); {
+				f.callers.Add(1)
+			}
+			if sent := f.callers.Load(); sent != limit {
+				t.Errorf("%d checks were sent, want %d", sent, limit)
+			}
+		}
+
+		for _, limit := range []int32{1024, 512, 256, 128, 128} {
+			wantLimit(limit)
+			refuseRound(f)
+		}
+		for range 10 * answersPerStep {
+			f.raiseLimit()
+		}
+		wantLimit(138)
+	})
+}
+
+func TestFloodLeavesRoomForOtherPolicies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := refusedFlood()
+		for i := range 1000 {
+			if f.enter("api") || !f.enter("login") {
+				t.Fatalf("round %d: want only the login to be sent", i)
+			}
+			f.leave("login")
+		}
+	})
+}
+
+func TestFloodLastsWhileNodesAnswerAndChecksAreHeldBack(t *testing.T) {
+	for _, answers := range []bool{true, false} {
+		for _, checks := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				f := refusedFlood()
+				refuseRound(f)
+				f.callers.Store(crowd - 1)
+				for range 10 {
+					time.Sleep(time.Second)
+					if checks && f.ongoing() {
+						f.enter("api")
+					}
+					if answers {
+						f.noteAnswer()
+					}
+				}
+				if got := f.ongoing(); got != (answers && checks) {
+					t.Errorf("with answers %v and checks %v, the flood goes on: %v", answers, checks, got)
+				}
+			})
+		}
+	}
+}
