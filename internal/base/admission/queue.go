@@ -114,8 +114,8 @@ func (q *Queue) unreserve(d *Demand) {
 	}
 }
 
-// Backlogged reports whether checks wait for the processor.
-func (q *Queue) Backlogged() bool { return q.turns.backlogged.Load() }
+// Backlogged reports whether checks wait, and the processor is short.
+func (q *Queue) Backlogged() bool { return q.turns.backlogged.Load() && q.turns.callers.Load() > 0 }
 
 // Swamped reports whether clients keep the process from reading its peers' messages in time, or have just
 // done so. An owner that seems silent then is probably not.

@@ -29,6 +29,9 @@ const (
 	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
 	swampedLag = 150 * time.Millisecond
 	swampedFor = 2 * latecall.Wait
+	// turnsLinger is how long turns go on after many requests have waited. A flood comes in waves, and
+	// a probe notices a wave only when much of it has started.
+	turnsLinger = time.Second
 )
 
 // turns keeps clients from starving the rest of the process.
@@ -39,9 +42,9 @@ const (
 //
 // A probe measures how long a ready socket waits. If that is too long, checks start in turns of bounded
 // size. Between two turns, the runtime runs all goroutines whose sockets are ready, and those of clients
-// only join the queue. Turns end when few requests wait.
+// only join the queue. Turns end when few requests have waited for a while.
 //
-// Invariant: waiting is empty unless backlogged is set, and that is set only while polling is.
+// Invariant: waiting is empty unless both backlogged and polling are set.
 type turns struct {
 	size int    // the work of one turn
 	poll func() // see Options.Poll
@@ -55,8 +58,9 @@ type turns struct {
 	polling   bool      // run is active
 	probedAt  time.Time // when the latest poll began
 	swampedAt time.Time
-	overtaken int // an estimate of the work that has started since probedAt
-	left      int // the work that the latest turn may still start; negative if it has started too much
+	crowdedAt time.Time // when a turn last found many requests waiting
+	overtaken int       // an estimate of the work that has started since probedAt
+	left      int       // the work that the latest turn may still start; negative if it has started too much
 	waiting   fairQueue
 }
 
@@ -87,11 +91,15 @@ func (t *turns) sample(work int) {
 			t.backlogged.Store(true)
 		}
 	case age >= probeInterval:
-		t.polling = true
-		t.probedAt = time.Now()
-		t.overtaken = 0
-		go t.run()
+		t.startPollingLocked()
 	}
+}
+
+func (t *turns) startPollingLocked() {
+	t.polling = true
+	t.probedAt = time.Now()
+	t.overtaken = 0
+	go t.run()
 }
 
 // run makes one probe, and then starts turns for as long as checks wait.
@@ -128,6 +136,9 @@ func (t *turns) startTurn() bool {
 	t.left = min(t.left, 0) + t.size
 	// A few busy clients would keep the turns going for ever, although they delay nobody much.
 	fewCallers := t.callers.Load() <= int64(t.size)
+	if !fewCallers && t.backlogged.Load() {
+		t.crowdedAt = now
+	}
 	for (t.left > 0 || fewCallers) && !t.waiting.empty() {
 		w := t.waiting.popOldest()
 		t.left -= w.demand.work()
@@ -135,7 +146,7 @@ func (t *turns) startTurn() bool {
 	}
 
 	if t.waiting.empty() {
-		t.backlogged.Store(false)
+		t.backlogged.Store(now.Sub(t.crowdedAt) < turnsLinger)
 		t.polling = false
 		t.left = 0
 	}
@@ -144,7 +155,7 @@ func (t *turns) startTurn() bool {
 
 // noteLagLocked records whether the current poll shows the process to be swamped.
 func (t *turns) noteLagLocked(now time.Time) {
-	if t.backlogged.Load() && now.Sub(t.probedAt) >= swampedLag {
+	if t.polling && t.backlogged.Load() && now.Sub(t.probedAt) >= swampedLag {
 		t.swampedAt = now
 	}
 }
@@ -166,6 +177,9 @@ func (t *turns) join(w *waiter) bool {
 		return false
 	}
 	t.waiting.push(w)
+	if !t.polling {
+		t.startPollingLocked()
+	}
 	return true
 }
 

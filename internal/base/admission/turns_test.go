@@ -77,7 +77,17 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 				t.Fatalf("%d turns have served %d logins and %d other checks", turn, logins.Load(), flood.Load())
 			}
 		}
-		if !startsAtOnce(q, 100) {
+		if startsAtOnce(q, 1) {
+			t.Error("the next wave of the flood would start all at once")
+		}
+
+		time.Sleep(turnsLinger)
+		if q.Backlogged() || q.Swamped() {
+			t.Error("an idle node counts as overloaded")
+		}
+		go check(1, &logins)
+		poll()
+		if logins.Load() != 2 || !startsAtOnce(q, 100) {
 			t.Error("checks still have to wait after the flood")
 		}
 	})

@@ -126,6 +126,20 @@ func (q *Queue) Wait(ctx context.Context, d Demand, patience *Patience) (Permit,
 	return w.permit, err
 }
 
+// Pace takes a turn for a request that has failed before it became a check. Otherwise a flood of invalid
+// requests could keep the node from hearing its peers.
+func (q *Queue) Pace(ctx context.Context) {
+	d := Demand{Checks: 1}
+	if q.TryEnter(&d, new(Permit)) {
+		return
+	}
+	// It reserves no room, because a full queue must not let it pass. Connections bound the number of such requests.
+	q.turns.callers.Add(1)
+	defer q.turns.callers.Add(-1)
+	w := &waiter{demand: d, woken: make(chan struct{}, 1), busyUntil: time.Now().Add(MaxWait)}
+	w.awaitTurn(ctx, &q.turns)
+}
+
 func (q *Queue) wait(ctx context.Context, w *waiter) error {
 	if !q.reserve(&w.demand) {
 		return ErrOverloaded

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
@@ -32,6 +33,8 @@ type front struct {
 	budget    *budget.Budget     // of HTTP and the services
 	// callers are the tokens of which a check needs one. It is nil if checks need none.
 	callers atomic.Pointer[token.List]
+	// queue is nil until the node has started.
+	queue   atomic.Pointer[admission.Queue]
 	running sync.WaitGroup
 	failed  chan error // delivers the first listener that broke
 	log     *slog.Logger
@@ -51,7 +54,7 @@ func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 	standard := httpapi.NewServer(nil, f.log)
 	standard.Handler = h // as it is, because fastserve can keep HTTP/1.0 connections open safely
 	server := fastserve.New(l, fastserve.Options{
-		HTTP: standard, TLS: config, Limiter: f.conns, Budget: f.budget, Hot: isHot, Admit: f.hasToken,
+		HTTP: standard, TLS: config, Limiter: f.conns, Budget: f.budget, Hot: isHot, Admit: f.hasToken, Pace: f.pace,
 	})
 	f.run(l, server.Serve, func(ctx context.Context) error {
 		if err := server.Shutdown(ctx); err != nil {
@@ -59,6 +62,13 @@ func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 		}
 		return nil
 	})
+}
+
+// pace implements fastserve.Options.Pace.
+func (f *front) pace(ctx context.Context) {
+	if q := f.queue.Load(); q != nil {
+		q.Pace(ctx)
+	}
 }
 
 // isHot reports whether a request for path may take the fast path. These are the routes that

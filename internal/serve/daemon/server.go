@@ -18,6 +18,7 @@ import (
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 	"github.com/murmurate/murmurate/internal/serve/webhook"
@@ -163,6 +164,7 @@ func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
 	if err := s.startNode(ctx, fromconfig.Node(s.cfg, policies, s.log)); err != nil {
 		return err
 	}
+	s.front.queue.Store((*node.Node)(s.node).Engine().Queue())
 	s.webhook.Start()
 	s.metrics.Export(s.webhook.Samples)
 	s.serveTop()

@@ -182,7 +182,17 @@ func (c *conn) serveFast(body []byte, size int) bool {
 	if counted {
 		c.memory.endRequest()
 	}
-	return w.finish(time.Now(), c.server.closing.Load())
+	keepOpen := w.finish(time.Now(), c.server.closing.Load())
+	if pace := c.server.opts.Pace; keepOpen && pace != nil && isInvalidRequest(w.status) {
+		keepOpen = c.flush()
+		pace(c.server.ctx)
+	}
+	return keepOpen
+}
+
+// isInvalidRequest reports whether status is a client error other than a denial.
+func isInvalidRequest(status int) bool {
+	return status/100 == 4 && status != http.StatusTooManyRequests && status != http.StatusForbidden
 }
 
 func (c *conn) callHandler() {

@@ -29,6 +29,9 @@ type Options struct {
 	// Budget bounds the memory of connections, heads, and bodies on the fast path. Other bodies
 	// are up to the handler; see [budget.Budget.Handler].
 	Budget *budget.Budget
+	// Pace, if not nil, may delay a connection whose request on the fast path was invalid. The handler
+	// paces valid ones.
+	Pace func(context.Context)
 	// Hot reports whether a request for path may take the fast path. bodyPending means
 	// that the fast path would wait for the rest of the body before it calls the handler.
 	Hot func(path string, bodyPending bool) bool
