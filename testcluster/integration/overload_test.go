@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -225,6 +227,42 @@ func TestChecksThatQueueForASilentOwnerGetTheirFailureMode(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.wantUsed(silent, 1300)
 	}, func(o *testcluster.Options) { o.NoStandby = true })
+}
+
+func TestALateRedisCommandIsNotCountedLocallyInASpike(t *testing.T) {
+	runSpike(t, func(t *testing.T, c *planCluster) {
+		engine := (*node.Node)(c.Node("n1").Node).Engine()
+		onEachKey := func(timeout time.Duration, op counter.Op) []decide.Command {
+			commands := make([]decide.Command, 30)
+			for i := range commands {
+				commands[i] = decide.Command{Key: engine.Key("redis", fmt.Sprint(i)), Op: op}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			engine.Count(ctx, limiter.OriginRedis, new(decide.Pass), commands)
+			return commands
+		}
+		onEachKey(time.Second, counter.Op{Kind: counter.Add, Value: 100})
+
+		const tooShort = spikeRoundTrip * 3 / 4
+		spike := c.startSpike(t.Context(), c.requestAt("api", "n2"), 3000)
+		increments := onEachKey(tooShort, counter.Op{Kind: counter.Add, Value: 1})
+		expiries := onEachKey(tooShort, counter.Op{Kind: counter.Expire, Expiry: counter.Expiry{When: counter.After, Millis: 60_000}})
+		spike()
+		time.Sleep(time.Second)
+
+		late := 0
+		for i, final := range onEachKey(time.Second, counter.Op{Kind: counter.Get}) {
+			testkit.Must(t, expiries[i].Err)
+			if errors.Is(increments[i].Err, decide.ErrLate) {
+				late++
+				wantValue(t, "value after an error", final.Result.Value, 100)
+			} else {
+				wantValue(t, "reply", increments[i].Result.Value, 101)
+			}
+		}
+		wantValue(t, "some are late", late > 0, true)
+	})
 }
 
 func TestAnOwnerDoesNotStoreAnExpiredCheck(t *testing.T) {

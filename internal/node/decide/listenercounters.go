@@ -23,6 +23,10 @@ const MaxAtomic = countercall.MaxOps
 // timeouts of their own.
 const MinCountWait = 500 * time.Millisecond
 
+// ErrLate means that an overloaded cluster has not answered a command in time. If the owner still applies an
+// addition, this node takes it back.
+var ErrLate = errors.New("the node is overloaded, and the command may have been applied; retry later, or give the cluster more CPU")
+
 // Command is an operation on a plain counter, with the place for its answer.
 type Command struct {
 	// Key is from [Engine.Key].
@@ -35,7 +39,7 @@ type Command struct {
 	// Source is SourceOwner, SourceStandby, or SourceShare if a node counted by itself.
 	Source limiter.Source
 	// Err means that there is no Result: limiter.ErrFull if no room is left for a new counter,
-	// ErrClosed, or the context's error if the caller has gone. Only in the last case can the
+	// ErrClosed, ErrLate, or the context's error if the caller has gone. Only in the last two cases can the
 	// operation have been applied.
 	Err error
 }
@@ -195,5 +199,17 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 	if errors.Is(j.Err, limiter.ErrFull) {
 		return limiter.ErrFull
 	}
+	// A copy may start from 0, so each spike would renew the limits that Redis clients keep. Envoy's calls
+	// have a deadline, which they often miss by a little, and the share knows which of their keys are spent.
+	if p.Deadline.IsZero() && slices.ContainsFunc(j.Call.Counter, needsValue) && e.lateFromOverload(ctx, j.Err) {
+		return ErrLate
+	}
 	return e.options.Share.Do(j.Call, j.Results, !NotCharged(j.Err))
+}
+
+// needsValue reports whether a client may admit a request because of the result of op. The other operations
+// complete or undo an earlier one.
+func needsValue(op counter.Op) bool {
+	givesBack := op.Kind == counter.Add && op.Value < 0
+	return !givesBack && op.Kind != counter.Expire && op.Kind != counter.Delete
 }

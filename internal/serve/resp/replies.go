@@ -110,6 +110,10 @@ func (c *conn) failureOf(err error) protocol.Failure {
 		c.overloaded = true
 		return errOverloaded
 	}
+	if errors.Is(err, decide.ErrLate) {
+		c.overloaded = true
+		return protocol.Failure("ERR " + decide.ErrLate.Error())
+	}
 	return "ERR the node is shutting down; retry on another node"
 }
 
