@@ -40,6 +40,8 @@ func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exc
 	if x.err != nil {
 		return x
 	}
+
+	x.single = true
 	if c.flood.ongoing() {
 		c.runThrottled(ctx, x)
 	} else {
@@ -61,6 +63,9 @@ func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, erro
 		return policy.Decision{}, x.err
 	}
 	cause := c.explainFlood(x.err)
+	if errors.Is(cause, policy.ErrOverloaded) {
+		c.logOverload(cause)
+	}
 	d, err := c.fail(&x.call.Request, cause, errors.Is(ctx.Err(), context.Canceled))
 	if !d.Allowed {
 		c.refundSoon(x)

@@ -49,6 +49,7 @@ type Client struct {
 	background  sync.WaitGroup
 	refunds     atomic.Int32 // the number of refunds in the background
 	unpricedLog logsample.Sampler[struct{}]
+	overloadLog logsample.Sampler[struct{}]
 	lostLog     logsample.Sampler[struct{}] // throttles the log of lost settlements
 }
 

@@ -37,6 +37,10 @@ type exchange struct {
 	named bool
 	// resent is set once an attempt without a reply may have been executed.
 	resent bool
+	// single is set for a check that is not part of a caller's batch. It waits for at most Timeout to be sent.
+	single bool
+	// urgent is set during a flood of other policies.
+	urgent bool
 }
 
 // mayHaveChanged reports whether an earlier attempt of x may have changed a count.
@@ -115,7 +119,10 @@ func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 	now := time.Now()
 	deadline, _ := ctx.Deadline()
 	for _, x := range xs {
-		x.pending = &remote.Pending{Message: x.call.Encode(), Deadline: deadline}
+		x.pending = &remote.Pending{Message: x.call.Encode(), Deadline: deadline, Urgent: x.urgent}
+		if x.single {
+			x.pending.SendBy = now.Add(c.options.Timeout)
+		}
 		x.reply = wire.Reply{}
 		x.err = nil
 		x.sent = now
@@ -153,6 +160,9 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		}
 	}
 	x.err = x.pending.Err
+	if errors.Is(x.err, remote.ErrExpired) {
+		x.err = &unavailableError{cause: x.err}
+	}
 	if x.err != nil {
 		if x.mayHaveChanged() && !errors.Is(x.err, ErrUncertain) {
 			x.err = &unavailableError{x.err, true}
@@ -204,9 +214,13 @@ func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([]
 	var answer wire.Answer
 	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
 	c.expectAnswer(r, len(calls), &answer)
-	r.Idempotent = withIDs
-	r.Header.Set(wire.TimeoutHeader, c.statedTimeout(deadline, withIDs))
+	// In a flood, a second node would get more work, and could refuse a check that the first has charged.
+	r.Idempotent = withIDs && !c.flood.ongoing()
+	r.Header.Set(wire.TimeoutHeader, c.statedTimeout(deadline, r.Idempotent))
 	response, err := c.pool.Do(context.Background(), r)
+	if err != nil && c.pool.AllRefuse() {
+		c.flood.end()
+	}
 	if err == nil && response.Resent {
 		var first wire.Reply
 		if first.Decode(answer.Replies[0]) == nil && first.Unsupported() {

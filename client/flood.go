@@ -59,6 +59,13 @@ func (f *flood) ongoingLocked() bool {
 	return f.begun.Load()
 }
 
+// end records that the nodes are certainly down.
+func (f *flood) end() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.signAt = time.Time{}
+}
+
 func (f *flood) noteSignLocked() {
 	if !f.ongoingLocked() {
 		f.limit = math.Inf(1)
@@ -108,19 +115,21 @@ func (f *flood) raiseLimit() {
 	f.limit += 1.0 / answersPerStep
 }
 
-// enter reports whether to send a check. If so, the caller must call leave afterwards.
-func (f *flood) enter(flow string) bool {
+// enter reports whether to send a check. If so, the caller must call leave afterwards. light says that
+// the check's flow has few others in flight.
+func (f *flood) enter(flow string) (ok, light bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if float64(f.callers.Load()) >= f.limit && f.inFlight[flow] >= minFlowLimit {
+	light = f.inFlight[flow] < minFlowLimit
+	if !light && float64(f.callers.Load()) >= f.limit {
 		f.heldBack = true
-		return false
+		return false, false
 	}
 	if f.inFlight == nil {
 		f.inFlight = make(map[string]int)
 	}
 	f.inFlight[flow]++
-	return true
+	return true, light
 }
 
 func (f *flood) leave(flow string) {

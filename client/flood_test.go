@@ -16,6 +16,11 @@ func refusedFlood() *flood {
 	return f
 }
 
+func enters(f *flood, flow string) bool {
+	ok, _ := f.enter(flow)
+	return ok
+}
+
 func refuseRound(f *flood) {
 	f.callers.Store(10_000)
 	sent := time.Now()
@@ -30,7 +35,7 @@ func TestFloodLimitFollowsRefusals(t *testing.T) {
 		f := refusedFlood()
 		wantLimit := func(limit int32) {
 			t.Helper()
-			for f.callers.Store(0); f.callers.Load() <= limit && f.enter("api"); {
+			for f.callers.Store(0); f.callers.Load() <= limit && enters(f, "api"); {
 				f.callers.Add(1)
 			}
 			if sent := f.callers.Load(); sent != limit {
@@ -53,7 +58,7 @@ func TestFloodLeavesRoomForOtherPolicies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := refusedFlood()
 		for i := range 1000 {
-			if f.enter("api") || !f.enter("login") {
+			if ok, light := f.enter("login"); !ok || !light || enters(f, "api") {
 				t.Fatalf("round %d: want only the login to be sent", i)
 			}
 			f.leave("login")

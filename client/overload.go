@@ -19,18 +19,28 @@ var errThrottled = fmt.Errorf("murmurate: not sent, because earlier checks were 
 // runThrottled is [Client.run] for a check during a flood.
 func (c *Client) runThrottled(ctx context.Context, x *exchange) {
 	flow := c.flowOf(&x.call.Request)
-	if !c.flood.enter(flow) {
+	ok, light := c.flood.enter(flow)
+	if !ok {
 		x.err = errThrottled
 		return
 	}
 	defer c.flood.leave(flow)
 
+	x.urgent = light
 	c.run(ctx, x)
 	switch {
 	case x.err == nil && x.reply.Err == nil:
 		c.flood.raiseLimit()
 	case errors.Is(c.explainFlood(x.err), policy.ErrOverloaded):
 		c.flood.halveLimit(x.sent)
+	}
+}
+
+// logOverload logs a check that has failed in this client, where no node's log or metrics can show it.
+func (c *Client) logOverload(err error) {
+	if skipped, due := c.overloadLog.Due(struct{}{}, time.Now()); due {
+		c.options.Logger.Warn("overloaded: the rate limiter client refuses checks; give this process or the nodes more CPU",
+			"error", err, "more_since_last_line", skipped)
 	}
 }
 
@@ -63,9 +73,9 @@ func (c *Client) explainFlood(err error) error {
 }
 
 // statedTimeout returns the value of wire.TimeoutHeader for a batch. deadline is the earliest of its callers, or zero.
-func (c *Client) statedTimeout(deadline time.Time, withIDs bool) string {
+func (c *Client) statedTimeout(deadline time.Time, mayRepeat bool) string {
 	timeout := c.options.Timeout
-	if withIDs {
+	if mayRepeat {
 		timeout /= 3 // the pool may then repeat the batch at another node, which would add to a flood
 	}
 	if !deadline.IsZero() {

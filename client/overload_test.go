@@ -90,6 +90,43 @@ func TestTimeoutDeniesOnlyInAFlood(t *testing.T) {
 	}
 }
 
+func TestAFloodEndsWhenAllNodesAreGone(t *testing.T) {
+	t.Parallel()
+	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(100), OnCut: policy.Conserve})
+	server := httptest.NewServer(api)
+	defer server.Close()
+	c := connect(t, client.Options{FailureMode: client.FailOpen}, server.URL)
+	defer testnode.Overload(t, node)()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if _, err := c.Allow(ctx, "api", "k"); !errors.Is(err, policy.ErrOverloaded) {
+		t.Fatalf("in the flood: %v", err)
+	}
+
+	server.Close()
+	testkit.Eventually(t, "the failure mode admits", func() bool {
+		d, _ := c.Allow(t.Context(), "api", "k")
+		return d.Allowed
+	})
+}
+
+func TestARefusedRepeatMayHaveBeenCharged(t *testing.T) {
+	t.Parallel()
+	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(100), OnCut: policy.Conserve})
+	var batches atomic.Int32
+	losesFirst := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == batchPath && batches.Add(1) == 1 {
+			panic(http.ErrAbortHandler)
+		}
+		api.ServeHTTP(w, r)
+	})
+	c := connect(t, client.Options{Timeout: 3 * time.Second, RetryChecks: true}, serve(t, losesFirst), serve(t, losesFirst))
+	defer testnode.Overload(t, node)()
+	if _, err := c.Allow(t.Context(), "api", "k"); !errors.Is(err, policy.ErrOverloaded) || !errors.Is(err, policy.ErrMaybeApplied) {
+		t.Errorf("got %v, want a refusal that leaves the first attempt in doubt", err)
+	}
+}
+
 func TestNodeWithoutMemoryIsNoOutage(t *testing.T) {
 	t.Parallel()
 	c := connect(t, client.Options{}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

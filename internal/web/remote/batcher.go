@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"sync"
 	"time"
@@ -23,6 +24,9 @@ const (
 // ErrClosed is the error of a message that was submitted after Close.
 var ErrClosed = errors.New("murmurate: the client is closed")
 
+// ErrExpired is the error of a message that was still queued at its SendBy.
+var ErrExpired = fmt.Errorf("not sent: too many calls were ahead of it: %w", context.DeadlineExceeded)
+
 // Batcher joins concurrent messages into batches. A message leaves at once if a lane is free,
 // so a lone caller never waits. It is safe for concurrent use.
 type Batcher struct {
@@ -32,11 +36,14 @@ type Batcher struct {
 	// Max bounds the messages of a batch.
 	Max int
 
-	mu      sync.Mutex
-	queue   []*Pending
-	busy    int // lanes
-	closed  bool
-	senders sync.WaitGroup
+	mu     sync.Mutex
+	queue  []*Pending
+	urgent []*Pending
+	// sentUrgent is set if the latest batch came from urgent.
+	sentUrgent bool
+	busy       int // lanes
+	closed     bool
+	senders    sync.WaitGroup
 	// woken is set when a batch has answered several callers, who may be about to submit again.
 	// gathering is set while they are given the chance.
 	woken, gathering bool
@@ -48,6 +55,10 @@ type Pending struct {
 	Message []byte
 	// Deadline, if it is not zero, is when the caller will abandon the message.
 	Deadline time.Time
+	// SendBy, if it is not zero, is when the message fails unless it has been sent.
+	SendBy time.Time
+	// Urgent messages have a queue and batches of their own, so they do not wait behind the others.
+	Urgent bool
 	// Orphan, if not nil, is given the reply if it arrives after Abandon.
 	Orphan func(reply []byte)
 	// Reply and Err are the result, once Done is closed.
@@ -68,7 +79,14 @@ const (
 	abandoned
 )
 
-// Submit queues messages. They are sent in order, together if they fit.
+// fail ends a message that was not sent. The caller holds the batcher's mu.
+func (p *Pending) fail(err error) {
+	p.state = answered
+	p.Err = err
+	close(p.Done)
+}
+
+// Submit queues messages. Those of one queue are sent in order, together if they fit.
 func (b *Batcher) Submit(messages ...*Pending) {
 	for _, p := range messages {
 		p.Done = make(chan struct{})
@@ -77,13 +95,17 @@ func (b *Batcher) Submit(messages ...*Pending) {
 	defer b.mu.Unlock()
 	if b.closed {
 		for _, p := range messages {
-			p.state = answered
-			p.Err = ErrClosed
-			close(p.Done)
+			p.fail(ErrClosed)
 		}
 		return
 	}
-	b.queue = append(b.queue, messages...)
+	for _, p := range messages {
+		if p.Urgent {
+			b.urgent = append(b.urgent, p)
+		} else {
+			b.queue = append(b.queue, p)
+		}
+	}
 	b.dispatch()
 }
 
@@ -102,18 +124,19 @@ func (b *Batcher) Abandon(p *Pending) (wasSent, done bool) {
 
 // dispatch fills the free lanes. The caller holds mu.
 func (b *Batcher) dispatch() {
-	for b.busy < lanes && len(b.queue) > 0 && !b.gathering {
+	for b.busy < lanes && len(b.queue)+len(b.urgent) > 0 && !b.gathering {
 		if b.woken {
 			b.woken = false
 			b.gathering = true
 			b.senders.Go(b.gather)
 			return
 		}
-		size := len(b.queue)
+		queue := b.nextQueue()
+		size := len(*queue)
 		if share := size / (lanes - b.busy); share >= minShare {
 			size = share
 		}
-		batch := b.take(min(size, b.Max))
+		batch := take(queue, min(size, b.Max))
 		if len(batch) > 0 {
 			b.busy++
 			b.senders.Go(func() { b.send(batch) })
@@ -131,20 +154,35 @@ func (b *Batcher) gather() {
 	b.dispatch()
 }
 
-// take removes up to n messages from the queue. The caller holds mu.
-func (b *Batcher) take(n int) []*Pending {
+// nextQueue returns a queue that has messages. If both do, they take turns. The caller holds mu.
+func (b *Batcher) nextQueue() *[]*Pending {
+	b.sentUrgent = len(b.queue) == 0 || (len(b.urgent) > 0 && !b.sentUrgent)
+	if b.sentUrgent {
+		return &b.urgent
+	}
+	return &b.queue
+}
+
+// take removes up to n messages from a queue. The caller holds the batcher's mu.
+func take(queue *[]*Pending, n int) []*Pending {
 	batch := make([]*Pending, 0, n)
-	for size := 0; len(b.queue) > 0 && len(batch) < n; b.queue[0], b.queue = nil, b.queue[1:] {
-		p := b.queue[0]
-		if p.state == abandoned {
-			continue
+	now := time.Now()
+	size := 0
+	for len(*queue) > 0 && len(batch) < n {
+		p := (*queue)[0]
+		switch {
+		case p.state == abandoned:
+		case !p.SendBy.IsZero() && now.After(p.SendBy):
+			p.fail(ErrExpired)
+		case len(batch) > 0 && size+len(p.Message) > batchBytes:
+			return batch
+		default:
+			size += len(p.Message)
+			p.state = sent
+			batch = append(batch, p)
 		}
-		size += len(p.Message)
-		if size > batchBytes && len(batch) > 0 {
-			break
-		}
-		p.state = sent
-		batch = append(batch, p)
+		(*queue)[0] = nil
+		*queue = (*queue)[1:]
 	}
 	return batch
 }

@@ -26,6 +26,7 @@ type endpoint struct {
 
 	// Guarded by the pool's mu.
 	health    health
+	refuses   bool // the latest attempt found nothing listening
 	hungSince time.Time
 	inFlight  int
 	picked    uint64        // the pool's turn when it was last picked

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
+	"syscall"
 	"time"
 )
 
@@ -40,6 +42,7 @@ func (a *attempt) health() health {
 func (p *Pool) setHealth(e *endpoint, result *attempt) {
 	before := e.health
 	e.health = result.health()
+	e.refuses = errors.Is(result.err, syscall.ECONNREFUSED)
 	switch {
 	case before < failing && e.health >= failing:
 		p.options.Logger.Warn("rate limiter node failed", "address", e.name, "error", result.err)
@@ -64,6 +67,13 @@ func (p *Pool) setHealth(e *endpoint, result *attempt) {
 		e.probing = true
 		p.background.Go(func() { p.probe(e) })
 	}
+}
+
+// AllRefuse reports whether every endpoint has refused its latest connection, as a busy server never does.
+func (p *Pool) AllRefuse() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !slices.ContainsFunc(p.endpoints, func(e *endpoint) bool { return !e.refuses })
 }
 
 // probe tests e until it is healthy or removed. Only a real request resets the backoff, so an
