@@ -18,7 +18,7 @@ const (
 )
 
 // ErrOverloaded means that a check has given up in the queue.
-var ErrOverloaded = errors.New("the node is overloaded: retry later, or give the cluster more CPU; nothing was charged")
+var ErrOverloaded = errors.New("the node is overloaded: retry later, or give the cluster more CPU; this attempt was not charged")
 
 // ErrSilent means that a check has waited in the queue until its deadline, for nodes that have answered
 // nothing in that time. It should be treated as if it had been sent, and had got no answer either.

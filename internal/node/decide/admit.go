@@ -28,8 +28,7 @@ func (e *Engine) admit(ctx context.Context, c *check, r *policy.Request) bool {
 		return true
 	}
 
-	demand.Flow = c.flow()
-	permit, err := e.wait(ctx, demand, new(admission.Patience))
+	permit, err := e.wait(ctx, demand, c.flow(), new(admission.Patience))
 	if err != nil {
 		e.giveUp(c, r, err)
 		return false
@@ -39,10 +38,11 @@ func (e *Engine) admit(ctx context.Context, c *check, r *policy.Request) bool {
 }
 
 // wait is [admission.Queue.Wait], and logs a refusal.
-func (e *Engine) wait(ctx context.Context, demand admission.Demand, patience *admission.Patience) (admission.Permit, error) {
+func (e *Engine) wait(ctx context.Context, demand admission.Demand, f flow, patience *admission.Patience) (admission.Permit, error) {
+	demand.Flow = f.id
 	permit, err := e.options.Queue.Wait(ctx, demand, patience)
 	if errors.Is(err, admission.ErrOverloaded) {
-		e.warnings.overloaded()
+		e.warnings.overloaded(f.label)
 	}
 	return permit, err
 }
@@ -60,13 +60,22 @@ func (e *Engine) addCalls(demand *admission.Demand, c *check, r *policy.Request)
 	}
 }
 
-// flow returns a number that identifies the policies of c.
-func (c *check) flow() uint64 {
+// flow is a kind of traffic that takes turns with the others in the queue.
+type flow struct {
+	id    uint64
+	label string // for the log
+}
+
+// flow returns the flow of c's policies.
+func (c *check) flow() flow {
+	if len(c.applied) == 0 {
+		return flow{}
+	}
 	h := fnv.New64a()
 	for i := range c.applied {
 		_, _ = h.Write([]byte(c.applied[i].Plan.Namespace())) // a hash cannot fail
 	}
-	return h.Sum64()
+	return flow{id: h.Sum64(), label: c.applied[0].Plan.Policy().Name}
 }
 
 // giveUp prepares c for being decided without other nodes, because its wait has ended with err. It takes
@@ -134,9 +143,9 @@ func (b *batch) demand(e *Engine) admission.Demand {
 }
 
 // flow returns the flow of b, which is that of its first valid check.
-func (b *batch) flow() uint64 {
+func (b *batch) flow() flow {
 	if len(b.valid) == 0 {
-		return 0
+		return flow{}
 	}
 	return b.checks[b.valid[0]].flow()
 }

@@ -53,9 +53,9 @@ func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, r
 	demand := b.demand(e)
 	if !e.options.Queue.TryEnter(&demand, &permit) {
 		// A batch takes far more memory than its requests, so it is dropped for the wait and made again.
-		demand.Flow = b.flow()
+		f := b.flow()
 		b.release()
-		permit, gaveUp = e.wait(ctx, demand, patience)
+		permit, gaveUp = e.wait(ctx, demand, f, patience)
 		b = e.newBatch(rs, outcomes)
 	}
 

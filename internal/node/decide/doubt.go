@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -23,7 +24,7 @@ func explainFailure(err error, partly bool) error {
 // the check has no durable limit.
 func (c *check) explainRefusal(err error) error {
 	hasDurable := slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.Stamp != nil })
-	if !hasDurable {
+	if !hasDurable || errors.Is(c.refusal, admission.ErrOverloaded) { // that error says it all
 		return err
 	}
 

@@ -37,11 +37,11 @@ func (w *warnings) ownerFailed(owner string, err error) {
 	}
 }
 
-// overloaded logs that checks have given up in the queue.
-func (w *warnings) overloaded() {
+// overloaded logs that a request has given up in the queue. label is its first policy, or its listener.
+func (w *warnings) overloaded(label string) {
 	const message = "overloaded: checks that have waited too long are refused; give the nodes more CPU, or add nodes"
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
-		w.log.Warn(message, "more_since_last_line", skipped)
+		w.log.Warn(message, "policy", label, "more_since_last_line", skipped)
 	}
 }
 
