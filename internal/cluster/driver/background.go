@@ -89,7 +89,7 @@ func (d *Driver) allTablesLocked() []*limiter.Table {
 	list := []*limiter.Table{d.changedApart}
 	for _, t := range d.scopes {
 		if t != nil {
-			list = append(list, t.owned, t.replicas, t.strays)
+			list = append(list, t.owned, t.replicas, t.strays, t.scratch)
 		}
 	}
 	return slices.DeleteFunc(list, func(t *limiter.Table) bool { return t == nil })
@@ -113,6 +113,7 @@ func (d *Driver) sweepLocked() {
 		if t == nil {
 			continue
 		}
+		t.scratch = nil
 		if t.strays != nil && !t.hasStrays() {
 			t.strays = nil
 		}

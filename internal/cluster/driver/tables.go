@@ -18,10 +18,10 @@ import (
 //   - If hasStray or imported is set, the partition has a stray header.
 type tables struct {
 	owned *limiter.Table
-	// replicas and strays are made when they are first needed.
-	replicas, strays *limiter.Table
-	tracking         bool // whether owned records its changes
-	partitions       [ring.Partitions]holding
+	// These are made when they are first needed. scratch is empty, except during a merge.
+	replicas, strays, scratch *limiter.Table
+	tracking                  bool // whether owned records its changes
+	partitions                [ring.Partitions]holding
 
 	// in says which table has each copy. It lags while a partition has a backlog. It is separate from
 	// holding so that it stays in the CPU cache: a replica reads it for every change.
@@ -202,7 +202,10 @@ func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 	}
 
 	// Deposit opens a partition, and checks would then use it too early. So merge in a scratch table.
-	scratch := newClosedTable(1) // Deposit ignores the bound on keys
+	if t.scratch == nil {
+		t.scratch = newClosedTable(1) // Deposit ignores the bound on keys
+	}
+	scratch := t.scratch
 	_ = scratch.Deposit(now, p, t.withdraw(now, p))
 	err := scratch.Deposit(now, p, state)
 	_ = t.store(now, p, inOwned, scratch.Withdraw(now, p))
