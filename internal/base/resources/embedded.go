@@ -1,12 +1,10 @@
 package resources
 
 import (
-	"math"
+	"os"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
-
-	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 const (
@@ -14,30 +12,13 @@ const (
 	containerParts = 4
 	// defaultGCPercent is the default of GOGC.
 	defaultGCPercent = 100
-	// noLimit stands for a limit that is absent or cannot be read.
-	noLimit = Memory(math.MaxInt64)
 )
 
 var (
 	dedicated atomic.Bool
 	// thisHost is read once, so that a reload of the configuration finds the same default.
-	thisHost = sync.OnceValue(func() host {
-		return host{container: limitFrom(memlimit.FromCgroup), machine: limitFrom(memlimit.FromSystem)}
-	})
+	thisHost = sync.OnceValue(func() host { return readHost(os.DirFS("/")) })
 )
-
-// host has the amounts of memory at which the kernel kills the process.
-type host struct {
-	container, machine Memory
-}
-
-func limitFrom(read memlimit.Provider) Memory {
-	bytes, err := read()
-	if err != nil || bytes == 0 || bytes > math.MaxInt64 {
-		return noLimit
-	}
-	return Memory(bytes)
-}
 
 // DedicateProcess says that no application shares this process, and that the program sets the
 // runtime's memory limit itself. NodeMemory then follows only that limit.
