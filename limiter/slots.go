@@ -105,6 +105,7 @@ const (
 	maxFilledPerGroup = groupSize * 7 / 8
 	roomNumerator     = 13
 	roomDenominator   = 10
+	doublesUpTo       = 96 // slots
 )
 
 // controlByte returns the control byte of a full slot. It avoids the high bits of hash,
@@ -260,12 +261,14 @@ func (s *slots) rebuilt(n int, withPlaces bool) slots {
 		return slots{}
 	}
 
-	wanted := (live + n) * roomNumerator / roomDenominator
+	// A small table doubles, because its rebuilds would be frequent and its spare slots take little memory.
+	doubled := min(2*(live+n), doublesUpTo)
+	wanted := max((live+n)*roomNumerator/roomDenominator, doubled)
 	groups := wanted/groupSize + 1
 
 	// The allocator rounds the size up. Using that space postpones the next rebuild.
 	entries := slices.Grow([]slot(nil), groups*groupSize)
-	most := (live + n) * 10 / 7 // sweeps would scan a sparser table for too long
+	most := max((live+n)*10/7, doubled) // sweeps would scan a sparser table for too long
 	groups = min(cap(entries)/groupSize, most/groupSize+1)
 
 	words := groups
