@@ -17,6 +17,8 @@ const (
 	// chunkSize is how many checks of a batch are in flight at once, under one deadline. It keeps
 	// long batches from filling the queue to a peer.
 	chunkSize = 128
+	// maxKeptBatches is how many batches keep their policies and keys while they wait in the queue.
+	maxKeptBatches = 32
 	// maxWorkers is the most goroutines that one InParallel uses.
 	maxWorkers = chunkSize
 	// maxSequential is for how long local checks with several calls are decided one after another.
@@ -52,11 +54,18 @@ func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, r
 	var gaveUp error
 	demand := b.demand(e)
 	if !e.options.Queue.TryEnter(&demand, &permit) {
-		// A batch takes far more memory than its requests, so it is dropped for the wait and made again.
 		f := b.flow()
-		b.release()
+
+		// A batch takes far more memory than its requests. So if many wait, it is dropped and made again.
+		crowded := e.waitingBatches.Add(1) > maxKeptBatches
+		if crowded {
+			b.release()
+		}
 		permit, gaveUp = e.wait(ctx, demand, f, patience)
-		b = e.newBatch(rs, outcomes)
+		e.waitingBatches.Add(-1)
+		if crowded {
+			b = e.newBatch(rs, outcomes)
+		}
 	}
 
 	if gaveUp == nil {

@@ -87,6 +87,9 @@ type Engine struct {
 	retrying     chan struct{} // holds a token for each failed settlement that is being repeated
 	closing      chan struct{} // closed when Close is called
 	closeOnce    sync.Once
+
+	// waitingBatches counts the batches in the queue.
+	waitingBatches atomic.Int64
 }
 
 // New returns an Engine. Close it while the router still works.
