@@ -11,8 +11,8 @@ type lane struct {
 	inFlight int
 	waiting  fairQueue
 
-	// limit bounds inFlight. It is the window's size, unless the lane's calls have come close to their
-	// deadline, as when an owner has little CPU or many nodes call it at once.
+	// limit bounds inFlight. It grows while the lane's calls are quick, and shrinks when they come close to
+	// their deadline, as when an owner has little CPU or many nodes call it at once.
 	limit int
 	// reductions counts how often limit was reduced.
 	reductions int
@@ -57,10 +57,10 @@ func (l *lane) startNext(now time.Time) {
 	w.wake()
 }
 
-// resetIfIdle lifts the limit of a lane that has no calls.
+// resetIfIdle restores the initial limit of a lane that has no calls.
 func (l *lane) resetIfIdle() {
 	if l.inFlight == 0 && l.waiting.empty() {
-		l.limit = l.window.size
+		l.limit = l.window.initialLimit
 	}
 }
 

@@ -48,19 +48,25 @@ func New(o Options) *Queue {
 	// A longer deadline is for a slower network, which needs more calls in flight for the same rate.
 	scale := o.Processors * max(int(o.Deadline/latecall.Wait), 1)
 	newWindow := func(size int, slowAfter time.Duration) *window {
-		return &window{size: size * scale, deadline: o.Deadline, slowAfter: slowAfter}
+		return &window{size: size * scale, initialLimit: size * scale, deadline: o.Deadline, slowAfter: slowAfter}
 	}
 
 	// Batches back off sooner, because single checks wait behind them at the owner.
 	singleSlowAfter := o.Deadline / 2
 	bulkSlowAfter := o.Deadline / 4
+
+	// A lane learns that its calls are slow only when they end. On nodes with little CPU, a whole window of
+	// stored calls would by then have delayed heartbeats and single checks. So these start slowly, as TCP does.
+	bulkStored := newWindow(windowSize, bulkSlowAfter)
+	bulkStored.initialLimit = bulkStored.size / 8
+
 	return &Queue{
 		options:      o,
 		turns:        turns{size: workPerTurn * o.Processors, poll: o.Poll},
 		single:       newWindow(windowSize, singleSlowAfter),
 		singleStored: newWindow(windowSize, singleSlowAfter),
 		bulk:         newWindow(bulkWindowSize, bulkSlowAfter),
-		bulkStored:   newWindow(windowSize, bulkSlowAfter),
+		bulkStored:   bulkStored,
 		byFlow:       make(map[flow]int),
 	}
 }

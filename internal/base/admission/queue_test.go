@@ -110,6 +110,28 @@ func TestStuckCallsLeaveRoomForOthers(t *testing.T) {
 	}
 }
 
+func TestStoredBatchesStartSlowly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := newQueue()
+		var started atomic.Int64
+		crowd(t, q, storedAt(0, 1, 32), 100, func() bool {
+			started.Add(32)
+			time.Sleep(10 * time.Millisecond)
+			return true
+		})
+		if got := started.Load(); got != 64 {
+			t.Errorf("%d calls start before the first answer, want 64", got)
+		}
+
+		time.Sleep(55 * time.Millisecond)
+		started.Store(0)
+		time.Sleep(10 * time.Millisecond)
+		if got := started.Load(); got != 256 {
+			t.Errorf("%d calls start in a round trip to a quick owner, want 256", got)
+		}
+	})
+}
+
 func TestTheWaitForABusyOwnerIsBounded(t *testing.T) {
 	d := callsTo(1, 1)
 	run := func(name string, body func(*testing.T, *Queue)) {

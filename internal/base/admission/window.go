@@ -18,8 +18,10 @@ const lanesPerWindow = 251
 //   - inFlight is the sum of that of the lanes.
 //   - blocked holds exactly the lanes that have waiters, and none of them has room.
 type window struct {
-	size     int
-	deadline time.Duration
+	size int
+	// initialLimit is the limit of a lane that was idle.
+	initialLimit int
+	deadline     time.Duration
 	// slowAfter is the duration of a call from which its lane gets a lower limit.
 	slowAfter time.Duration
 
@@ -32,7 +34,7 @@ type window struct {
 func (n *window) laneLocked(d *Demand) *lane {
 	i := d.nodes % lanesPerWindow
 	if n.lanes[i] == nil {
-		n.lanes[i] = &lane{window: n, limit: n.size}
+		n.lanes[i] = &lane{window: n, limit: n.initialLimit}
 	}
 	return n.lanes[i]
 }
