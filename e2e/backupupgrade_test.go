@@ -13,10 +13,7 @@ import (
 // Nodes of both versions make a backup half way through an upgrade, and each restores the other's.
 func TestLongBackupDuringAnUpgrade(t *testing.T) {
 	long(t)
-	withRecentReleases(t, testBackupDuringAnUpgrade)
-}
-
-func testBackupDuringAnUpgrade(t *testing.T, old string) {
+	old := buildCommit(t, lastRelease)
 	u := newUpgrade(t, old, true)
 	u.unprobed = true
 	u.stop("n3")

@@ -45,7 +45,6 @@ func TestLongFleet(t *testing.T) {
 		{"owners-killed", 27, rowOwnersKilled},
 		{"start-together", smallFleet + *fleetSize + 2, rowStartTogether},
 		{"upgrade", 24, rowUpgrade},
-		{"upgrade_from_0.3", 24, rowUpgradeFrom03},
 		{"reject-reset", 5, rowRejected("tcp reset")},
 		{"reject-icmp", 5, rowRejected("icmp type port-unreachable")},
 		{"idle-3", 3, rowIdle(3, 0)},

@@ -79,31 +79,16 @@ func rowRolloutByQuarters(f *podFleet) {
 		again, len(users), lost, 100*expected)
 }
 
-func rowUpgrade(f *podFleet) { upgradeFleet(f, lastRelease) }
-
-func rowUpgradeFrom03(f *podFleet) { upgradeFleet(f, thirdRelease) }
-
-func upgradeFleet(f *podFleet, from string) {
-	old := f.start(12, podSpec{program: buildService(f.t, "fleetservice", from)})
+func rowUpgrade(f *podFleet) {
+	old := f.start(12, podSpec{program: buildService(f.t, "fleetservice", lastRelease)})
 	users := f.usersWhoSpent("hundred", 200, 100)
 	conserved := f.usersWhoSpent("conserve", 200, 100)
 	stop := f.lightUsers("five")
 	f.replaceOneByOne(old)
 
-	// Release 0.3 denies light users after any exit without Close, upgrade or not.
-	var atOld, atNew []podCall
-	for _, c := range stop() {
-		if slices.Contains(old, c.pod) {
-			atOld = append(atOld, c)
-		} else {
-			atNew = append(atNew, c)
-		}
-	}
-	f.requireNoneDenied(atNew)
-	f.report("the old instances denied %d of another %d", deniedCalls(atOld), len(atOld))
+	f.requireNoneDenied(stop())
 	f.report("ready after up to %v", f.awaitReady(f.serving()))
 	f.requireStillSpent(users)
-	// Release 0.3 does not say that it has no disk, so its escrow stays reserved until evict_after.
 	f.report("conserve admits %v of 100", f.exhaust(f.serving(), "conserve", f.newUsers(sampledUsers)))
 	again := f.callEach("conserve", conserved, 1)
 	f.require(again == 0, "none", "%d of %d spent conserve keys admitted again", again, len(conserved))

@@ -30,10 +30,7 @@ const listedEstimate = 5
 // nodes stall and one joins. Then a node is killed, and its replicas must have every element.
 func TestDeployReplicasBesideTheLastRelease(t *testing.T) {
 	deployment(t)
-	withRecentReleases(t, testReplicasBesideOldNode)
-}
-
-func testReplicasBesideOldNode(t *testing.T, old string) {
+	old := buildCommit(t, lastRelease)
 	for seed, killed := range []string{"old", "new"} {
 		t.Run(killed+"_is_killed", func(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 0))

@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -46,46 +45,4 @@ func TestLargeRedisValueSurvivesARestart(t *testing.T) {
 	f.begin("n1")
 	f.agree()
 	mustHaveCalls(t, f.redisClients()[0], "log", 250_000)
-}
-
-// Release 0.3 knows neither sets nor values above 512 KiB, but must keep them and hand them back.
-func TestDeployLargeRedisValuesBesideRelease03(t *testing.T) {
-	deployment(t)
-	old := buildCommit(t, thirdRelease)
-	f := newFleet(t, 1, func(name string) setup {
-		s := setup{args: []string{"--redis", "127.0.0.1:0"}}
-		if name != "new" {
-			s.program = old
-		}
-		return s
-	})
-	addCalls(t, f.redisClients()[0], "early", 0, 10_000)
-	upgraded := f.begin("new")
-	f.agree()
-
-	c := f.redisClients()[1]
-	tag := ""
-	tries := 0
-	testkit.Eventually(t, "a key that the new node owns", func() bool {
-		tries++
-		tag = fmt.Sprintf("{%d}", tries)
-		err := c.SAdd(t.Context(), tag+"set", "member").Err()
-		if err != nil && !strings.Contains(err.Error(), "same release") {
-			t.Fatal(err)
-		}
-		return err == nil
-	})
-	addCalls(t, c, tag+"log", 0, 100_000)
-	f.end(upgraded)
-	mustHaveCalls(t, f.redisClients()[0], tag+"log", 100_000)
-
-	f.begin("new")
-	f.agree()
-	f.end(f.nodes[0])
-	c = f.redisClients()[0]
-	mustHaveCalls(t, c, "early", 10_000)
-	mustHaveCalls(t, c, tag+"log", 100_000)
-	if !c.SIsMember(t.Context(), tag+"set", "member").Val() {
-		t.Error("the set is lost")
-	}
 }

@@ -5,25 +5,23 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/testkit/redistest"
 )
 
-// TestDeployRedisUpgrade runs beside secondRelease, which knows no hash tags, scripts or values.
+// TestDeployRedisUpgrade starts on the data of secondRelease, which knows no hash tags.
 func TestDeployRedisUpgrade(t *testing.T) {
 	deployment(t)
-	old := buildCommit(t, secondRelease)
-	t.Run("rolling", func(t *testing.T) { testTaggedCountersRoll(newRedisUpgrade(t, old, 3, false)) })
-	t.Run("snapshot", func(t *testing.T) { testTaggedCountersInSnapshot(newRedisUpgrade(t, old, 3, true)) })
-	t.Run("scripts", func(t *testing.T) { testScriptsBesideOldNodes(newRedisUpgrade(t, old, 2, false)) })
+	testTaggedCountersInSnapshot(newRedisUpgrade(t, buildCommit(t, secondRelease), true))
+}
+
+// TestLongRedisUpgrade goes from secondRelease through lastRelease, one node at a time.
+func TestLongRedisUpgrade(t *testing.T) {
+	long(t)
+	testTaggedCountersRoll(newRedisUpgrade(t, buildCommit(t, secondRelease), false))
 }
 
 // redisUpgrade is a cluster that starts with an earlier release.
@@ -32,10 +30,10 @@ type redisUpgrade struct {
 	binary string // of the nodes that start from now on
 }
 
-func newRedisUpgrade(t *testing.T, old string, size int, disks bool) *redisUpgrade {
+func newRedisUpgrade(t *testing.T, old string, disks bool) *redisUpgrade {
 	u := &redisUpgrade{binary: old}
 	dirs := t.TempDir()
-	u.fleet = newFleet(t, size, func(name string) setup {
+	u.fleet = newFleet(t, 3, func(name string) setup {
 		s := setup{
 			program: u.binary, args: []string{"--redis", "127.0.0.1:0"},
 			env: []string{fmt.Sprint("MURMURATE_LIMITER_MAX_KEYS=", redisMaxKeys)},
@@ -88,7 +86,9 @@ func testTaggedCountersRoll(u *redisUpgrade) {
 		count int
 	}
 	key := func(i int) string { return fmt.Sprintf("busy:{%d}", i%len(busy)) }
-	for range 2 * len(u.nodes) {
+	last := buildCommit(u.t, lastRelease)
+	for _, binary := range []string{last, last, last, program, program, program} {
+		u.binary = binary
 		leaving := u.nodes[0]
 		staying := u.redisClients()[1:]
 		stop := sendAtRate(u.t, 300, func(i int) error {
@@ -127,69 +127,4 @@ func testTaggedCountersInSnapshot(u *redisUpgrade) {
 		u.agree()
 	}
 	check()
-}
-
-// A script runs if its owner is new, and is refused otherwise. The values that it writes must not
-// keep old nodes from replicating the counters in the same partitions.
-func testScriptsBesideOldNodes(u *redisUpgrade) {
-	const script = "return redis.call('HSET', KEYS[1], 'field', 'text')"
-	refused := func(err error) bool { return err != nil && strings.Contains(err.Error(), "finish the upgrade") }
-	upgraded := u.begin("new")
-	u.agree()
-	ctx := u.t.Context()
-	clients := u.redisClients()
-	if err := clients[2].Eval(ctx, script, []string{"{tag}key"}).Err(); !refused(err) {
-		u.t.Errorf("a script on a tagged key: %v", err)
-	}
-
-	keys := numbered(2000) // enough for many partitions to hold both kinds
-	ran := 0
-	sha := testkit.Value(clients[2].ScriptLoad(ctx, script).Result())
-	for _, key := range keys {
-		if err := clients[2].EvalSha(ctx, sha, []string{"hash:" + key}).Err(); err == nil {
-			ran++
-		} else if !refused(err) {
-			u.t.Fatal(err)
-		}
-		testkit.Must(u.t, clients[2].IncrBy(ctx, key, 7).Err())
-	}
-	if ran < len(keys)/6 || ran > len(keys)/2 {
-		u.t.Fatalf("%d of %d scripts ran, want about a third", ran, len(keys))
-	}
-
-	testkit.Eventually(u.t, "a replica of every counter", func() bool {
-		return u.nodes[0].counters("replicas")+u.nodes[1].counters("replicas")+upgraded.counters("replicas") == len(keys)
-	})
-	upgraded.signal(syscall.SIGKILL)
-	upgraded.end()
-	testkit.Eventually(u.t, "the old nodes to serve every counter", func() bool { return allEqual(clients[0].MGet(ctx, keys...), "7") })
-}
-
-func allEqual(values *redis.SliceCmd, want string) bool {
-	return values.Err() == nil && !slices.ContainsFunc(values.Val(), func(v any) bool { return v != want })
-}
-
-// testWatchBesideOldNode runs beside release 0.3, which must never commit a watched transaction.
-func testWatchBesideOldNode(u *redisUpgrade) {
-	upgraded := u.begin("new")
-	u.agree()
-	client := redistest.Dial(u.t, upgraded.address("redis"))
-	refused := 0
-	for _, key := range numbered(60) {
-		wantExec := "*-1"
-		if strings.Contains(client.Do("WATCH", key), "finish the upgrade") {
-			refused++
-			wantExec = "-EXECABORT"
-		}
-		client.Do("INCR", key)
-		client.Do("APPEND", key, "x")
-		client.Do("MULTI")
-		client.Do("DEL", key)
-		if exec, value := client.Do("EXEC"), client.Do("GET", key); !strings.HasPrefix(exec, wantExec) || value != "$2\r\n1x\r\n" {
-			u.t.Fatalf("EXEC replies %q, want %s; the value is %q", exec, wantExec, value)
-		}
-	}
-	if flush := client.Do("FLUSHDB"); refused == 0 || !strings.Contains(flush, "finish the upgrade") {
-		u.t.Errorf("%d WATCH commands were refused, and FLUSHDB replies %q", refused, flush)
-	}
 }

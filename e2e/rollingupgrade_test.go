@@ -19,56 +19,39 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
 )
 
-// TestDeployRollingUpgrade replaces the nodes of a release one at a time under load, and then
+// TestDeployRollingUpgrade replaces the nodes of the last release one at a time under load, and then
 // goes back to that release. No call may fail, and after each step every
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
-	t.Run("0.4", func(t *testing.T) { testUpgradeAndReturn(t, buildCommit(t, lastRelease), (*rollout).restart) })
-	t.Run("0.3", func(t *testing.T) { testUpgradeAndReturn(t, buildCommit(t, thirdRelease), (*rollout).goBack) })
-	t.Run("watch", func(t *testing.T) { testWatchBesideOldNode(newRedisUpgrade(t, buildCommit(t, thirdRelease), 1, false)) })
-}
-
-func testUpgradeAndReturn(t *testing.T, old string, downgrade func(*rollout, *node)) {
-	r := newRollout(t, rolloutOptions{old: old, strict: true, plans: true})
+	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), plans: true})
 	r.roll(program, r.restart)
 	r.audited.settleOpen(r.nodes)
-
-	// These receipts are opened while no node needs them in the old format.
-	r.withAudit("between the upgrade and the return", r.nodes, func() { time.Sleep(2 * time.Second) })
-	r.roll(r.old, func(n *node) { downgrade(r, n) })
+	r.roll(r.old, r.restart)
 	r.audited.settleOpen(r.nodes)
 }
 
 // TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.
 func TestLongRollingUpgrade(t *testing.T) {
 	long(t)
+	last := buildCommit(t, lastRelease)
 	t.Run("new_names_and_disks", func(t *testing.T) {
-		withRecentReleases(t, func(t *testing.T, old string) {
-			r := newRollout(t, rolloutOptions{old: old, strict: true, plans: true})
-			r.roll(program, r.surge)
-			r.audited.settleOpen(r.nodes)
-		})
-	})
-
-	second := rolloutOptions{old: buildCommit(t, secondRelease), oldEnv: []string{oldDeadline}, strict: true}
-	t.Run("0.2_through_each_release", func(t *testing.T) {
-		r := newRollout(t, second)
-		r.roll(buildCommit(t, thirdRelease), r.restart)
-		r.roll(buildCommit(t, lastRelease), r.restart)
-		r.roll(program, r.restart)
-	})
-	t.Run("0.2_and_back_on_empty_directories", func(t *testing.T) {
-		r := newRollout(t, second)
-		r.roll(program, r.restart)
-		r.roll(r.old, r.goBack)
-	})
-	t.Run("0.2_with_new_names_and_disks", func(t *testing.T) {
-		r := newRollout(t, second)
+		r := newRollout(t, rolloutOptions{old: last, plans: true})
 		r.roll(program, r.surge)
+		r.audited.settleOpen(r.nodes)
 	})
-	t.Run("0.2_with_its_default_deadline", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: second.old})
+	t.Run("0.3_through_0.4_and_back", func(t *testing.T) {
+		r := newRollout(t, rolloutOptions{old: buildCommit(t, thirdRelease), plans: true})
+		r.roll(last, r.restart)
+		r.roll(program, r.restart)
+		r.audited.settleOpen(r.nodes)
+		r.roll(last, r.restart)
+		r.roll(r.old, r.goBack)
+		r.audited.settleOpen(r.nodes)
+	})
+	t.Run("0.2_through_0.4", func(t *testing.T) {
+		r := newRollout(t, rolloutOptions{old: buildCommit(t, secondRelease), oldEnv: []string{oldDeadline}})
+		r.roll(last, r.restart)
 		r.roll(program, r.restart)
 	})
 }
@@ -105,7 +88,6 @@ var rolloutPlanKinds = []string{"layered", "money", "script"}
 type rolloutOptions struct {
 	old    string   // the binary that the cluster starts with
 	oldEnv []string // for the nodes of that binary
-	strict bool     // an owner must decide every call
 	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than secondRelease
 }
 
@@ -124,9 +106,8 @@ type rolloutCounter struct {
 	kind, key string
 
 	mu sync.Mutex
-	// used is what the callers know to be charged. Calls that no owner decided can leave the
-	// counter below or above it, by at most these units.
-	used, below, above int64
+	// used is what the callers know to be charged.
+	used int64
 	// token is the receipt or lease that the next call settles or releases.
 	token string
 }
@@ -258,18 +239,11 @@ func (r *rollout) charge(n *node, c *rolloutCounter) (failure error) {
 	// post makes a call that changes the counter by units, and returns its token.
 	post := func(path, body string, units int64) string {
 		token, err := postToOwner(n, path, body)
-		switch {
-		case err == nil:
-			c.used += units
-		case r.strict:
+		if err != nil {
 			failure = cmp.Or(failure, fmt.Errorf("%s of %s at %s: %w", c.kind, c.key, n.name, err))
-		case units < 0:
-			c.below -= units
-		case n.cmd.Path == r.old: // which charges a late call again if its owner leaves
-			c.above += 2 * units
-		default:
-			c.above += units
+			return ""
 		}
+		c.used += units
 		return token
 	}
 	subject := fmt.Sprintf(`"policy":%q,"key":%q`, c.kind, c.key)
@@ -352,12 +326,11 @@ func (r *rollout) checkCounts(when string) {
 		n := r.nodes[i/len(r.kinds)%len(r.nodes)]
 		for ; ; time.Sleep(20 * time.Millisecond) {
 			got, err := r.count(n, c)
-			if err == nil && c.used-c.below <= got && got <= c.used+c.above {
+			if err == nil && got == c.used {
 				break
 			}
 			if time.Now().After(deadline) {
-				r.t.Errorf("%s, %s says that %s of %s is %d (%v), want %d to %d",
-					when, n.name, c.kind, c.key, got, err, c.used-c.below, c.used+c.above)
+				r.t.Errorf("%s, %s says that %s of %s is %d (%v), want %d", when, n.name, c.kind, c.key, got, err, c.used)
 				break
 			}
 		}

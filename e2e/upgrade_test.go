@@ -17,29 +17,18 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// lastRelease is 0.4. It has today's format of data directories.
-const lastRelease = "d468645"
+// The commits of releases 0.1 to 0.4. Only the last can run in one cluster with this version, and only
+// it can read today's data directories.
+const (
+	firstRelease  = "475bc80"
+	secondRelease = "069f779"
+	thirdRelease  = "0464bef"
+	lastRelease   = "d468645"
+)
 
-// thirdRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
-const thirdRelease = "0464bef"
-
-// firstRelease has another peer protocol, so an upgrade from it needs a full stop.
-const firstRelease = "475bc80"
-
-// secondRelease is the oldest from which a rolling upgrade must lose no count. It has no plans,
-// Redis values or hash tags, and its data directories need a migration.
-const secondRelease = "069f779"
-
-// oldDeadline is for the nodes of these two releases only. They give up on a slow peer or disk
+// oldDeadline is for the nodes of releases 0.1 and 0.2. They give up on a slow peer or disk
 // after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
 const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
-
-// withRecentReleases runs test with the binary of lastRelease, and with that of thirdRelease.
-func withRecentReleases(t *testing.T, test func(t *testing.T, old string)) {
-	for _, commit := range []string{lastRelease, thirdRelease} {
-		t.Run(commit, func(t *testing.T) { test(t, buildCommit(t, commit)) })
-	}
-}
 
 // buildingCommit keeps a test from using a binary that another test is still building.
 var buildingCommit sync.Mutex
@@ -86,48 +75,81 @@ func buildCommit(t *testing.T, commit string) string {
 	return binary
 }
 
-// TestUpgrade checks what docs/upgrading.md says about firstRelease, with its real binary.
+// TestUpgrade checks what docs/upgrading-older.md says, with the real binaries of those releases.
 // It starts many nodes, so it does not run in parallel with other tests.
 func TestUpgrade(t *testing.T) {
 	testkit.FullOnly(t)
-	old := buildCommit(t, firstRelease)
+	first := buildCommit(t, firstRelease)
+	second := buildCommit(t, secondRelease)
+	third := buildCommit(t, thirdRelease)
+
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
 	// All at once would starve the old nodes of CPU.
 	slots := make(chan struct{}, 4)
 	var cases sync.WaitGroup
 	defer cases.Wait()
-	run := func(name string, disks bool, test func(*upgrade)) {
+	run := func(name, old string, disks bool, test func(*upgrade)) {
 		slots <- struct{}{}
 		cases.Go(func() {
 			defer func() { <-slots }()
 			t.Run(name, func(t *testing.T) { test(newUpgrade(t, old, disks)) })
 		})
 	}
-	run("rolling", true, testRolling)
-	run("rolling_without_directories", false, testRollingWithoutDirectories)
-	for name, c := range map[string]struct {
-		stop  func(*upgrade)
-		start func(*upgrade, string)
-	}{
-		"stop_together_start_together": {(*upgrade).stopTogether, (*upgrade).startTogether},
-		"stop_in_turn_start_together":  {(*upgrade).stopInTurn, (*upgrade).startTogether},
-		"stop_in_turn_start_in_turn":   {(*upgrade).stopInTurn, (*upgrade).startInTurn},
-		"kill_start_together":          {(*upgrade).kill, (*upgrade).startTogether},
-		"kill_start_in_turn":           {(*upgrade).kill, (*upgrade).startInTurn},
-	} {
-		run(name, true, func(u *upgrade) {
-			c.stop(u)
-			c.start(u, program)
+	fullStop := func(stop func(*upgrade), start func(*upgrade, string)) func(*upgrade) {
+		return func(u *upgrade) {
+			stop(u)
+			start(u, program)
 			u.checkData("after the upgrade")
 			u.checkRestart()
-		})
+		}
 	}
-	run("downgrade", true, testDowngrade)
-	if os.Getenv("E2E_LONG") != "" { // see long/upgrade
-		run("late_directory", true, testLateDirectory)
-		run("new_names", true, testNewNames)
-		run("rolling_onto_empty_directory", true, testRollingOntoEmptyDirectory)
+
+	run("0.1_rolling", first, true, testRolling)
+	run("0.1_rolling_without_directories", first, false, testRollingWithoutDirectories)
+	run("0.1_downgrade", first, true, testDowngrade)
+	run("0.3_refused", third, true, testNewNodeRefusesOldCluster)
+	run("0.3_rolling", third, true, testRollingByMistake)
+	run("0.3_downgrade", third, true, testDowngrade)
+	all := os.Getenv("E2E_LONG") != "" // see long/upgrade
+	for release, old := range map[string]string{"0.1": first, "0.2": second, "0.3": third} {
+		run(release+"_stop_together_start_together", old, true, fullStop((*upgrade).stopTogether, (*upgrade).startTogether))
+		if all || old == first {
+			run(release+"_stop_in_turn_start_in_turn", old, true, fullStop((*upgrade).stopInTurn, (*upgrade).startInTurn))
+			run(release+"_kill_start_in_turn", old, true, fullStop((*upgrade).kill, (*upgrade).startInTurn))
+		}
+		if all {
+			run(release+"_stop_in_turn_start_together", old, true, fullStop((*upgrade).stopInTurn, (*upgrade).startTogether))
+		}
 	}
+	if all {
+		run("0.1_late_directory", first, true, testLateDirectory)
+		run("0.1_new_names", first, true, testNewNames)
+		run("0.1_rolling_onto_empty_directory", first, true, testRollingOntoEmptyDirectory)
+	}
+}
+
+// A new node says why it does not join, and the old cluster goes on counting exactly.
+func testNewNodeRefusesOldCluster(u *upgrade) {
+	n := spawn(u.t, setup{name: "new", args: []string{"--join", u.nodes["n1"].gossip}})
+	n.await(n.listening, "listen")
+	n.awaitLog(newRefusesOld)
+	n.awaitReadiness(newRefusesOld)
+	u.charge(1)
+	u.checkData("beside the refused node")
+}
+
+// An operator replaces the nodes one at a time, although they refuse each other. No quota is lost.
+func testRollingByMistake(u *upgrade) {
+	for _, name := range []string{"n3", "n2"} {
+		u.stop(name)
+		u.start(program, name)
+		u.nodes[name].awaitLog(newRefusesOld)
+		u.charge(1)
+	}
+	u.stop("n1")
+	u.start(program, "n1")
+	u.agree()
+	u.checkData("after the rolling upgrade")
 }
 
 // The old release stored no member IDs, so the cluster waits for the old names.
@@ -270,7 +292,7 @@ func requireRefusedDirectory(t *testing.T, s setup) {
 
 // What each side logs about the other.
 const (
-	newRefusesOld = "stop all old nodes before you start new ones (see docs/upgrading.md)"
+	newRefusesOld = "stop all old nodes before you start new ones (see docs/upgrading-older.md)"
 	oldRefusesNew = "the versions are too far apart"
 )
 
@@ -294,7 +316,7 @@ var upgradeNames = []string{"n1", "n2", "n3"}
 // their binary changes.
 type upgrade struct {
 	t      *testing.T
-	old    string // the binary of firstRelease
+	old    string // the binary of the earlier release
 	setups map[string]setup
 	nodes  map[string]*node // that run
 	keys   []string         // that have used their quota

@@ -15,13 +15,10 @@ import (
 )
 
 // TestLongCrashDuringUpgrade kills a node of each version at each stage of an upgrade from
-// a recent release. It uses money and ids, because only those are exact in a crash of 0.3.
+// the last release.
 func TestLongCrashDuringUpgrade(t *testing.T) {
 	long(t)
-	withRecentReleases(t, testCrashDuringUpgrade)
-}
-
-func testCrashDuringUpgrade(t *testing.T, old string) {
+	old := buildCommit(t, lastRelease)
 	base := configured(t, "policies:\n"+auditload.Policies)
 	setups := make(map[string]*setup)
 	for _, name := range upgradeNames {
