@@ -246,8 +246,8 @@ func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes
 func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Result, attempt durable.Attempt) error {
 	confirms := ops.Of(call.Op).Confirms
 
-	// An owner of release 0.3 may have charged this reconciled call before it handed the partition
-	// over. It had no ledger, so only the table's batch record shows that.
+	// An owner of release 0.3 may have charged this reconciled call before it wrote its last
+	// snapshot. It had no ledger, so only the table's batch record shows that.
 	chargedBeforeUpgrade := confirms && call.Purpose == ForReconcile && s.isConfirmed(now, partition, call)
 	if attempt == durable.Repeat || chargedBeforeUpgrade {
 		return s.repeatPinned(now, partition, call, results)
@@ -330,6 +330,8 @@ func (c *Call) withoutPinnedCosts() *Call {
 
 // AppendPinned adds a durable counter to an encoded state, for a node of release 0.3. If encoded
 // is empty, it starts an incremental state. AppendPinned cannot be used outside this module.
+//
+// Deprecated: Nodes no longer exchange durable counters in this form.
 func AppendPinned(encoded []byte, now Instant, id CounterID, c durable.Counter) []byte {
 	w := writer{now: now.Mono, buf: encoded}
 	if len(encoded) == 0 {

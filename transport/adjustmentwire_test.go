@@ -1,9 +1,7 @@
 package transport
 
 import (
-	"errors"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,9 +9,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func TestFeaturesOfVersion10(t *testing.T) {
+func TestBillingFeaturesOnTheWire(t *testing.T) {
 	t.Parallel()
-	_, old := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(protocolV10-1))
 	for name, change := range map[string]func(*limiter.Call){
 		"quarter":  func(c *limiter.Call) { c.Charges[0].Limit.Calendar = limiter.Quarter },
 		"spill_to": func(c *limiter.Call) { c.Charges[0].Limit.SpillTo = "credits" },
@@ -35,11 +32,6 @@ func TestFeaturesOfVersion10(t *testing.T) {
 			if space.decode(body[:n], new(zoneCache)) {
 				t.Errorf("%s: accepted %d of %d bytes", name, n, len(body))
 			}
-		}
-
-		_, err = ask(old, time.Minute, want)
-		if lacks, ok := errors.AsType[*FeatureError](err); !ok || !strings.Contains(lacks.Feature, name) {
-			t.Errorf("%s at release 0.3: %v", name, err)
 		}
 	}
 }

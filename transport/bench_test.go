@@ -99,13 +99,13 @@ func BenchmarkEncodeCall(b *testing.B) {
 	ca := call(1, 1)
 	var buf []byte
 	for b.Loop() {
-		buf, _ = appendCall(buf[:0], ca, maxProtocol)
+		buf, _ = appendCall(buf[:0], ca)
 	}
 	b.SetBytes(int64(len(buf)))
 }
 
 func BenchmarkDecodeCall(b *testing.B) {
-	body, err := appendCall(nil, call(1, 1), maxProtocol)
+	body, err := appendCall(nil, call(1, 1))
 	if err != nil {
 		b.Fatal(err)
 	}

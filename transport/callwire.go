@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -28,7 +27,7 @@ const flagConserve = 0x20
 const flagID = 0x80
 
 // flagLowPriority is set in the purpose byte if the ID is followed by a uvarint that has a bit for
-// each charge's LowPriority. Release 0.2 does not need it, because it caps no debt.
+// each charge's LowPriority.
 const flagLowPriority = 0x10
 
 // flagUnpooled is set in the purpose byte if limiter.Call.Unpooled is set.
@@ -47,7 +46,7 @@ const groupBytes = 4
 // encodeCall appends call to buf in the given protocol version. It omits the optional fields
 // that the version lacks.
 func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
-	b, err := appendCall(buf[len(buf):], call, protocol) // a slice of its own, because flags are set in b[0]
+	b, err := appendCall(buf[len(buf):], call) // a slice of its own, because flags are set in b[0]
 	if err != nil {
 		return buf, err
 	}
@@ -57,25 +56,25 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 		b[0] |= flagConserve
 	}
 	purpose := byte(call.Purpose)
-	if origin := call.Charges[0].Origin; protocol >= protocolV7 && (call.Op != limiter.Update || origin != limiter.OriginRedis) {
+	if origin := call.Charges[0].Origin; call.Op != limiter.Update || origin != limiter.OriginRedis {
 		purpose |= byte(origin) << originShift & originBits
 	}
-	if protocol >= protocolV10 && call.Unpooled {
+	if call.Unpooled {
 		purpose |= flagUnpooled
 	}
-	if protocol >= protocolV10 && hasTrailer(call) {
+	if hasTrailer(call) {
 		purpose |= flagTrailer
 	}
 	var lowPriority uint64
 	for i := range call.Charges {
-		if call.Charges[i].LowPriority && protocol >= protocolV8 {
+		if call.Charges[i].LowPriority {
 			lowPriority |= 1 << i
 			purpose |= flagLowPriority
 		}
 	}
 	group := call.Charges[0].Group
 	hasGroup := protocol >= protocolV11 && group != 0
-	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
+	if call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
@@ -110,7 +109,7 @@ func hasReceipt(call *limiter.Call) bool {
 }
 
 // appendCall appends the fields of a call that precede its optional end.
-func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
+func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if n := len(call.Charges); n == 0 || n > limiter.MaxCharges {
 		return b, fmt.Errorf("transport: a call has 1 to %d limits, not %d", limiter.MaxCharges, n)
 	}
@@ -122,10 +121,10 @@ func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Hi)
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Lo)
 	if call.Op == limiter.Update {
-		return appendUpdate(b, call, protocol), nil
+		return appendUpdate(b, call), nil
 	}
 	if call.Op == limiter.Execute {
-		return appendProgram(b, call.Program, protocol)
+		return appendProgram(b, call.Program)
 	}
 	if call.Op.OfHold() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
@@ -161,18 +160,6 @@ func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
 		}
 	}
 	return b, nil
-}
-
-// requiredProtocol returns the lowest protocol version that can express call, ignoring the
-// optional fields that encodeCall can omit, and what callFeature and featureOfV10 find.
-func requiredProtocol(call *limiter.Call) uint8 {
-	if needsTicket(call) {
-		return protocolV10
-	}
-	if call.Program != nil && !call.Program.Optional() {
-		return protocolV10
-	}
-	return ops.Of(call.Op).Protocol
 }
 
 // callBuffer holds one decoded call. It is reused for the next.

@@ -76,8 +76,6 @@ type Client struct {
 	fate    peerFate
 	cancel  context.CancelFunc
 
-	ignoresStamps atomic.Bool
-
 	done  chan struct{}
 	stats clientCounters
 }
@@ -108,7 +106,7 @@ func Dial(o ClientOptions) *Client {
 // element per charge. It returns no later than the deadline or the end of ctx. A call is never
 // sent twice.
 //
-// After [ErrDown], [ErrQueueFull], [ErrOldPeer] or [ErrNotSent], nothing was sent. After
+// After [ErrDown], [ErrQueueFull] or [ErrNotSent], nothing was sent. After
 // [ErrDeadline], [ErrBroken] or the error of ctx, the call may have been charged if it was sent.
 // A *[RefusedError] is the peer's reply; nothing was charged unless its code is [CodeNotKept] or
 // [CodeInDoubt]. Any other error means that the call cannot be encoded.
@@ -168,10 +166,6 @@ func (c *Client) Alive() bool {
 	}
 	return c.LastError() == nil && c.stats.sessions.Load() == 0 && c.clock.now() < c.options.Patience
 }
-
-// IgnoresStamps reports whether the peer ran release 0.3 or earlier when it was last connected. Such a
-// peer does not get [limiter.Call.Stamp].
-func (c *Client) IgnoresStamps() bool { return c.ignoresStamps.Load() }
 
 // Answered reports whether the peer is [Client.Reachable] and has answered something sent less
 // than within ago, which proves that it has heard from this node since then.

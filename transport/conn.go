@@ -25,7 +25,6 @@ type conn struct {
 	// a reply waits for at most one part of a message's answer.
 	writeLock chan struct{}
 	peer      string // the peer's ID
-	protocol  uint8  // negotiated protocol version
 
 	deferred    deferredReplies
 	answers     answerQueue
@@ -77,7 +76,6 @@ func (c *conn) serve() {
 	c.out = &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
 	c.peer = peer.ID
-	c.protocol = min(peer.max, maxProtocol)
 	c.feeder = feeder{feed: s.options.Feed}
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
@@ -171,7 +169,7 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 			}
 		}
 		packCounterResults(verdict, ops, results)
-		c.replies = appendOutcome(appendReply(c.replies, e.slot, c.downgrade(verdict, results), results), verdict, program)
+		c.replies = appendOutcome(appendReply(c.replies, e.slot, verdict, results), verdict, program)
 	}
 	if d.Bad {
 		return errMalformed
@@ -207,21 +205,6 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 		}
 	}
 	return s.options.Handler.Handle(&c.decoded.call, results)
-}
-
-// downgrade converts v, and results in place, to the peer's protocol version.
-func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
-	if v.Code == CodeOK && c.protocol < protocolV8 {
-		for i := range results {
-			results[i].Crossed = 0
-			results[i].Excess = 0
-			results[i].Repeated = results[i].Repeated && c.protocol >= protocolV7
-		}
-	}
-	if v.Code == CodeInDoubt && c.protocol < protocolV10 {
-		return Verdict{Code: CodeNotKept}
-	}
-	return v
 }
 
 // finishReplies wraps the buffered replies in a frame. Feed and placement updates go first,

@@ -58,7 +58,6 @@ func (c *Client) runSession(ctx context.Context, s *session) error {
 	c.stats.sessions.Add(1)
 	c.lastErr.Store(nil)
 	c.fate.exited.Store(false)
-	c.ignoresStamps.Store(s.protocol < protocolV10)
 	c.session.Store(s)
 	defer c.session.Store(nil)
 	return s.run()

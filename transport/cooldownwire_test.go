@@ -36,7 +36,7 @@ func TestCooldownsSurviveTheWire(t *testing.T) {
 	var space callBuffer
 	var z zoneCache
 	for _, want := range append(sampleCooldowns(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
-		body, err := appendCall(nil, want, maxProtocol)
+		body, err := appendCall(nil, want)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func TestCallWithoutCooldowns(t *testing.T) {
 	c := call(1, 1)
 	c.Patient = true
 	c.Charges[0].Extend = true
-	body, err := appendCall(nil, c, maxProtocol)
+	body, err := appendCall(nil, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestCallWithoutCooldowns(t *testing.T) {
 func TestInvalidCooldownsAreRejected(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
-	plain, err := appendCall(nil, c, maxProtocol)
+	plain, err := appendCall(nil, c)
 	if err != nil {
 		t.Fatal(err)
 	}

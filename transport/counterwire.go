@@ -13,17 +13,17 @@ import (
 )
 
 // An Update has no charges on the wire. Its subject is followed by its Hold (two uvarints), the
-// number of its operations (uint8) and the operations. From protocol 10 on, the flags of an operation
+// number of its operations (uint8) and the operations. The flags of an operation
 // may be marked with codec.AppendFlagged. Its database (uint8) then follows them.
 
-func appendUpdate(b []byte, call *limiter.Call, protocol uint8) []byte {
+func appendUpdate(b []byte, call *limiter.Call) []byte {
 	b = binary.AppendUvarint(b, call.Hold.Hi)
 	b = binary.AppendUvarint(b, call.Hold.Lo)
 	b = append(b, byte(len(call.Counter)))
 	for i := range call.Counter {
 		op := &call.Counter[i]
 		b = append(b, byte(op.Kind), byte(op.Expiry.When))
-		hasDatabase := protocol >= protocolV10 && op.Database != counter.NoDatabase
+		hasDatabase := op.Database != counter.NoDatabase
 		b = codec.AppendFlagged(b, uint64(op.Flags), hasDatabase)
 		if hasDatabase {
 			b = append(b, byte(op.Database))

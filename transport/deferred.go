@@ -36,7 +36,7 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	}
 	l.unresolved++
 	l.waiting.Go(func() {
-		verdict := c.downgrade(later(left), results)
+		verdict := later(left)
 		packCounterResults(verdict, ops, results)
 		reply := appendOutcome(appendReply(nil, slot, verdict, results), verdict, program)
 		l.mu.Lock()

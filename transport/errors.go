@@ -13,8 +13,6 @@ var (
 	// ErrQueueFull means that too many calls or messages are waiting for this peer. Nothing was
 	// sent.
 	ErrQueueFull = errors.New("transport: the queue to the peer is full")
-	// ErrOldPeer means that the peer's protocol version cannot express the call. Nothing was sent.
-	ErrOldPeer = errors.New("transport: the peer runs a version that does not support this call; finish the upgrade of all nodes")
 	// ErrDeadline means that no reply arrived in time. The call may have been charged, unless it
 	// was still queued; the error then also matches ErrNotSent.
 	ErrDeadline = errors.New("transport: no answer from the peer within the deadline")
@@ -67,7 +65,6 @@ const (
 	// that node's ID, if it is known.
 	CodeElsewhere
 	// CodeInDoubt means that a call with a durable limit has failed, but may have been applied.
-	// Peers of release 0.3 or earlier get CodeNotKept instead.
 	CodeInDoubt
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// sampleFeatures returns a call for each feature of protocol version 8, by a word of its name.
+// sampleFeatures returns a call for each optional feature, by a word of its name.
 func sampleFeatures() map[string]*limiter.Call {
 	calls := make(map[string]*limiter.Call)
 	for name, change := range map[string]func(*limiter.Charge){
@@ -58,48 +58,32 @@ func TestFeaturesSurviveTheWire(t *testing.T) {
 	}
 }
 
-func TestOldPeerErrorNamesTheFeature(t *testing.T) {
+func TestResultsSurviveTheWire(t *testing.T) {
 	t.Parallel()
-	_, c := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(minProtocol))
-	for name, call := range sampleFeatures() {
-		if _, err := ask(c, time.Minute, call); !errors.Is(err, ErrOldPeer) || !strings.Contains(err.Error(), name) {
+	got := limiter.Result{Excess: 1} // it is reused, so a result must inherit nothing
+	for _, want := range []limiter.Result{{Allowed: true}, {Allowed: true, Crossed: 5, Excess: 300}, {Allowed: true, Repeated: true}} {
+		decodeResult(&codec.Reader{Rest: appendResult(nil, &want)}, &got)
+		if got != want {
+			t.Errorf("%+v arrived as %+v", want, got)
+		}
+	}
+}
+
+func TestLimitFeature(t *testing.T) {
+	t.Parallel()
+	calls := sampleFeatures()
+	for _, name := range []string{"money", "soft", "notify_at", "lifetime", "anchor", "starts_at"} {
+		err := &FeatureError{Feature: LimitFeature(calls[name].Charges[0].Limit)}
+		if !errors.Is(err, ErrOldPeer) || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	labeled := call(1, 2)
-	labeled.Charges[0].Limit.Unit = limiter.Custom
-	labeled.Charges[0].Limit.UnitName = "images"
-	if _, err := ask(c, time.Minute, labeled); err != nil {
-		t.Errorf("a label: %v", err)
+	if got := LimitFeature(call(1, 2).Charges[0].Limit); got != "" {
+		t.Errorf("a plain limit has the feature %q", got)
 	}
 }
 
-func TestOldPeerIsSentNoExcess(t *testing.T) {
-	t.Parallel()
-	whole := limiter.Result{Allowed: true, Crossed: 5, Excess: 300}
-	for protocol, want := range map[uint8]limiter.Result{protocolV7: {Allowed: true}, protocolV8: whole} {
-		results := []limiter.Result{whole}
-		got := limiter.Result{Excess: 1}
-		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
-		decodeResult(&codec.Reader{Rest: appendResult(nil, &results[0])}, &got)
-		if got != want {
-			t.Errorf("protocol %d: %+v", protocol, got)
-		}
-	}
-}
-
-func TestOldPeerIsSentNoRepeatedSettlement(t *testing.T) {
-	t.Parallel()
-	for protocol, want := range map[uint8]byte{minProtocol: flagAllowed, protocolV7: flagRepeated} {
-		results := []limiter.Result{{Allowed: true, Repeated: true}}
-		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
-		if got := appendResult(nil, &results[0])[0]; got != want {
-			t.Errorf("protocol %d: flags %d, want %d", protocol, got, want)
-		}
-	}
-}
-
-func TestOldPeerIsSentNoPriority(t *testing.T) {
+func TestPriorityOnTheWire(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
 	c := callOf(sampleLimits(t))
@@ -107,7 +91,7 @@ func TestOldPeerIsSentNoPriority(t *testing.T) {
 	c.Charges[1].LowPriority = true
 	for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
 		body, err := encodeCall(nil, c, protocol)
-		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || space.charges[1].LowPriority != (protocol >= protocolV8) {
+		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || !space.charges[1].LowPriority {
 			t.Errorf("protocol %d: %+v (%v)", protocol, space.call.Charges, err)
 		}
 	}

@@ -16,21 +16,21 @@ import (
 func FuzzCall(f *testing.F) {
 	limits := sampleLimits(f)
 	for i := range limits {
-		body, err := appendCall(nil, callOf(limits[i:i+1]), maxProtocol)
+		body, err := appendCall(nil, callOf(limits[i:i+1]))
 		if err != nil {
 			f.Fatal(err)
 		}
 		f.Add(body)
 	}
 	for _, c := range slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts()) {
-		body, err := appendCall(nil, c, maxProtocol)
+		body, err := appendCall(nil, c)
 		if err != nil {
 			f.Fatal(err)
 		}
 		f.Add(body)
 	}
 	for _, c := range sampleCooldowns(f) {
-		body, err := appendCall(nil, c, maxProtocol)
+		body, err := appendCall(nil, c)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func FuzzCall(f *testing.F) {
 }
 
 func FuzzEntries(f *testing.F) {
-	body, err := appendCall(nil, call(1, 1), maxProtocol)
+	body, err := appendCall(nil, call(1, 1))
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -40,7 +40,6 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 	p.results = results
 	p.ops = call.Counter
 	p.program = call.Program
-	p.appliesUnkept = protocol < protocolV10 && call.Stamp != nil && (call.Op == limiter.Reset || call.Op == limiter.Settle)
 	encoded, err := encodeCall(g.encoded, call, protocol)
 	switch {
 	case len(results) != len(call.Charges):
@@ -49,15 +48,6 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 	case err != nil:
 		p.progress = done
 		p.err = err
-	case protocol < protocolV10 && featureOfV10(call) != "":
-		p.progress = done
-		p.err = &FeatureError{featureOfV10(call)}
-	case protocol < protocolV8 && callFeature(call) != "":
-		p.progress = done
-		p.err = &FeatureError{callFeature(call)}
-	case protocol < requiredProtocol(call):
-		p.progress = done
-		p.err = ErrOldPeer
 	default:
 		p.call = encoded[len(g.encoded):]
 		g.encoded = encoded

@@ -13,18 +13,9 @@ import (
 
 // The protocol versions that this package speaks. Both ends use the highest that they share.
 const (
-	// minProtocol is the version of release 0.2, the oldest release from which a rolling upgrade
+	// minProtocol is the version of release 0.4, the oldest release from which a rolling upgrade
 	// is supported. A peer that speaks only earlier versions is refused.
-	minProtocol = 6
-	// protocolV7 added Refund, call IDs, origins and a result's Repeated.
-	protocolV7 = 7
-	// protocolV8 added what callFeature lists, LowPriority, and a result's Excess and Crossed.
-	protocolV8 = 8
-	// protocolV9 added Execute. It is the version of release 0.3.
-	protocolV9 = 9
-	// protocolV10 added what featureOfV10 lists, Unpooled, Recheck, Tentative, FinalUpTo, Stamp,
-	// CodeInDoubt, the database of an Update and the Control of an Execute. It is the version of release 0.4.
-	protocolV10 = 10
+	minProtocol = 10
 	// protocolV11 added the Group of a call's charges.
 	protocolV11 = 11
 

@@ -48,7 +48,7 @@ func (r *refusal) Error() string {
 func checkHello(self Identity, h *hello, wanted string) *refusal {
 	switch {
 	case h.max < minProtocol:
-		return versionRefusal(self, h, "these versions cannot run together, so stop all older nodes and then upgrade them; see docs/upgrading.md")
+		return versionRefusal(self, h, "these versions cannot run together, so upgrade all older nodes to 0.4 first, or stop them all and then upgrade them; see docs/upgrading-older.md")
 	case h.min > maxProtocol:
 		return versionRefusal(self, h, "run versions of the product that are closer together")
 	case h.Cluster != self.Cluster:

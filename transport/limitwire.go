@@ -20,7 +20,6 @@ const durableBit = 0x80
 const billingBit = 0x40
 
 // spillBit is set in the alignment byte if SpillTo comes next, after any output of appendBilling.
-// It needs protocol version 10.
 const spillBit = 0x20
 
 // The first byte of appendBilling has these flags, and above them the number of thresholds.

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -46,7 +45,7 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 
 // Whichever end dials, a peer below minProtocol is refused with advice for the operator.
 func TestTooOldPeerIsRefused(t *testing.T) {
-	const advice = "stop all older nodes and then upgrade them"
+	const advice = "upgrade all older nodes to 0.4 first, or stop them all"
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol < minProtocol; protocol++ {
 			old := newHello(node("old"), "")
@@ -76,8 +75,8 @@ func TestTooOldPeerIsRefused(t *testing.T) {
 	})
 }
 
-// The oldest supported peer is sent the calls that its version has, and no others.
-func TestOldPeerIsSentOnlySupportedCalls(t *testing.T) {
+// The oldest supported peer takes every kind of call.
+func TestOldestPeerTakesEveryCall(t *testing.T) {
 	t.Parallel()
 	unit := call(1, 2)
 	quota := call(1, 2)
@@ -102,7 +101,7 @@ func TestOldPeerIsSentOnlySupportedCalls(t *testing.T) {
 
 	refund := call(1, 2)
 	refund.Op = limiter.Refund
-	if _, err := ask(c, time.Minute, refund); !errors.Is(err, ErrOldPeer) {
+	if _, err := ask(c, time.Minute, refund); err != nil {
 		t.Errorf("a refund: %v", err)
 	}
 }

@@ -30,11 +30,9 @@ type pending struct {
 	next, prev *pending // in the session's queue
 	group      *callGroup
 	progress   progress
-	// appliesUnkept is set if the peer's release applies the call even if it cannot store it.
-	appliesUnkept bool
-	call          []byte // encoded
-	sentAt        time.Duration
-	results       []limiter.Result // the caller's; must not be written once the call is abandoned
+	call       []byte // encoded
+	sentAt     time.Duration
+	results    []limiter.Result // the caller's; must not be written once the call is abandoned
 	// ops receives the results of an Update. It is replaced when the caller leaves.
 	ops []counter.Op
 	// program receives the outcome of an Execute. It is replaced when the caller leaves.

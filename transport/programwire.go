@@ -16,21 +16,18 @@ import (
 // with CodeOK is followed by the status (uint8), and the length (uvarint) and bytes of the
 // program's reply.
 //
-// From protocol 10 on, the number of keys is marked with codec.AppendFlagged, and a keyspace.Control
+// The number of keys is marked with codec.AppendFlagged, and a keyspace.Control
 // follows it: action and database (uint8), the number of versions (uvarint), and the versions (uint64).
 
 var errProgram = errors.New("transport: the program is missing or too large")
 
-func appendProgram(b []byte, p *keyspace.Program, protocol uint8) ([]byte, error) {
+func appendProgram(b []byte, p *keyspace.Program) ([]byte, error) {
 	if p == nil || len(p.Keys) > keyspace.MaxKeys || len(p.Body) > keyspace.MaxBodyBytes {
 		return b, errProgram
 	}
 	b = binary.AppendUvarint(b, uint64(p.MaxLife))
-	hasControl := protocol >= protocolV10
-	b = codec.AppendFlagged(b, uint64(len(p.Keys)), hasControl)
-	if hasControl {
-		b = appendControl(b, &p.Control)
-	}
+	b = codec.AppendFlagged(b, uint64(len(p.Keys)), true)
+	b = appendControl(b, &p.Control)
 	for _, key := range p.Keys {
 		b = binary.LittleEndian.AppendUint64(b, key)
 	}
@@ -70,11 +67,11 @@ func (s *callBuffer) decodeProgram(d *codec.Reader, subject limiter.Subject) boo
 	p.Keys = p.Keys[:0]
 	p.Reply = reuse(p.Reply)
 	n, hasControl := d.Flagged()
-	if n > keyspace.MaxKeys {
+	if !hasControl || n > keyspace.MaxKeys {
 		return false
 	}
 	p.Control = keyspace.Control{}
-	if hasControl && !readControl(d, &p.Control, n) {
+	if !readControl(d, &p.Control, n) {
 		return false
 	}
 	for range n {

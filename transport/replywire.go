@@ -76,7 +76,7 @@ const (
 )
 
 // flagUsage is added to the first byte of a result if Crossed (uint8) and Excess (uvarint)
-// come before the source. It needs protocol version 8.
+// come before the source.
 const flagUsage = 0x80
 
 func appendResult(b []byte, r *limiter.Result) []byte {

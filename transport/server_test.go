@@ -52,7 +52,7 @@ func batch(left time.Duration, calls ...[]byte) []byte {
 
 func encoded(t *testing.T, c *limiter.Call) []byte {
 	t.Helper()
-	b, err := appendCall(nil, c, maxProtocol)
+	b, err := appendCall(nil, c)
 	if err != nil {
 		t.Fatal(err)
 	}

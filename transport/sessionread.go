@@ -86,8 +86,6 @@ func (s *session) deliverReply(d *codec.Reader, r *reply, now time.Duration) err
 	case d.Bad:
 		p.finish(nil, ErrBroken)
 		return errMalformed
-	case r.code == CodeNotKept && p.appliesUnkept:
-		p.finish(nil, &RefusedError{Code: CodeInDoubt})
 	case r.code != CodeOK:
 		p.finish(nil, &RefusedError{Code: r.code, Holder: r.holder})
 	case len(r.results) != charges:

@@ -11,7 +11,7 @@ import (
 )
 
 // flagTrailer is set in the purpose byte if the call ends with a trailer: a byte of the flags below,
-// and at most one of the stamp, the hold and lapse of a tentative call, and FinalUpTo. It needs protocol version 10.
+// and at most one of the stamp, the hold and lapse of a tentative call, and FinalUpTo.
 const flagTrailer = 0x04
 
 const (
@@ -30,13 +30,6 @@ const maxLabelBytes = 16 << 10
 
 func hasTrailer(call *limiter.Call) bool {
 	return call.Recheck || call.Tentative || call.FinalUpTo.Lo != 0 || call.Stamp != nil
-}
-
-// needsTicket reports whether only its ticket makes call safe to apply. A peer that does not know
-// tickets would refund other calls' units for a void, and would charge a completed check twice.
-func needsTicket(call *limiter.Call) bool {
-	completes := call.Op == limiter.Confirm && call.Purpose == limiter.ForReconcile
-	return (call.Op == limiter.Refund || completes) && call.Stamp != nil && call.Stamp.Ticket != durable.Ticket{}
 }
 
 func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {

@@ -33,7 +33,7 @@ func TestStampOnTheWire(t *testing.T) {
 	empty.Stamp = new(durable.Stamp)
 	recheck.Recheck = true
 	for _, want := range []*limiter.Call{full, empty, recheck, full, call(1, 1)} {
-		body, err := encodeCall(nil, want, protocolV10)
+		body, err := encodeCall(nil, want, minProtocol)
 		if err != nil || !got.decode(body, &zones) {
 			t.Fatalf("%+v does not arrive: %v", want, err)
 		}
@@ -42,12 +42,9 @@ func TestStampOnTheWire(t *testing.T) {
 		}
 	}
 
-	old, _ := encodeCall(nil, full, protocolV9)
-	if !got.decode(old, &zones) || hasTrailer(&got.call) {
-		t.Errorf("protocol 9 got %+v", got.call)
-	}
-	body, _ := encodeCall(nil, full, protocolV10)
-	for n := len(old) + 1; n < len(body); n++ {
+	plain, _ := appendCall(nil, full)
+	body, _ := encodeCall(nil, full, minProtocol)
+	for n := len(plain) + 1; n < len(body); n++ {
 		if got.decode(body[:n], &zones) {
 			t.Errorf("%d of %d bytes are accepted", n, len(body))
 		}
@@ -66,35 +63,23 @@ func TestInvalidStampDoesNotArrive(t *testing.T) {
 	} {
 		c := call(1, 1)
 		c.Stamp = &stamp
-		body, err := encodeCall(nil, c, protocolV10)
+		body, err := encodeCall(nil, c, minProtocol)
 		if err == nil && new(callBuffer).decode(body, new(zoneCache)) {
 			t.Errorf("%s is accepted", name)
 		}
 	}
 }
 
-func TestVoidAndDoubtByProtocol(t *testing.T) {
+func TestDoubtOnTheWire(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		protocol uint8
-		op       limiter.Op
-		want     error
-	}{
-		{protocolV10, limiter.Take, &RefusedError{Code: CodeInDoubt}},
-		{protocolV10, limiter.Refund, &RefusedError{Code: CodeInDoubt}},
-		{protocolV9, limiter.Take, &RefusedError{Code: CodeNotKept}},
-		{protocolV9, limiter.Reset, &RefusedError{Code: CodeInDoubt}},
-		{protocolV9, limiter.Refund, ErrOldPeer},
-	} {
-		// oldPeer changes only what the client believes, so the server's downgrade is applied here.
-		code := (&conn{protocol: test.protocol}).downgrade(Verdict{Code: CodeInDoubt}, nil).Code
-		doubts := handlerFunc(func(*limiter.Call, []limiter.Result) Code { return code })
-		_, c := pair(t, ServerOptions{Handler: doubts}, oldPeer(test.protocol))
-		_, err := ask(c, time.Minute, stampedCall(test.op))
-		if err == nil || err.Error() != test.want.Error() {
-			t.Errorf("protocol %d, operation %d: %v, want %v", test.protocol, test.op, err, test.want)
+	doubts := handlerFunc(func(*limiter.Call, []limiter.Result) Code { return CodeInDoubt })
+	_, c := pair(t, ServerOptions{Handler: doubts}, ClientOptions{})
+	for _, op := range []limiter.Op{limiter.Take, limiter.Refund} {
+		_, err := ask(c, time.Minute, stampedCall(op))
+		if refused, ok := errors.AsType[*RefusedError](err); !ok || refused.Code != CodeInDoubt {
+			t.Errorf("operation %d: %v, want CodeInDoubt", op, err)
 		}
-		if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Code == CodeInDoubt && NotReceived(err) {
+		if NotReceived(err) {
 			t.Error("a late reply in doubt would count as a refusal")
 		}
 	}

@@ -52,7 +52,7 @@ func callOf(limits []limiter.Limit) *limiter.Call {
 func TestCallsSurviveTheWire(t *testing.T) {
 	t.Parallel()
 	want := callOf(sampleLimits(t))
-	body, err := appendCall(nil, want, maxProtocol)
+	body, err := appendCall(nil, want)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	take.Lapse = 0
 	all := slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts())
 	for _, want := range append(all, take) { // the last reuses the buffer of another
-		body, err := appendCall(nil, want, maxProtocol)
+		body, err := appendCall(nil, want)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,7 +166,7 @@ func TestLapseIsBounded(t *testing.T) {
 	t.Parallel()
 	c := sampleHolds()[0]
 	c.Lapse = -1 // as uvarint: the largest number
-	body, err := appendCall(nil, c, maxProtocol)
+	body, err := appendCall(nil, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestTheLargestEntriesFitAFrame(t *testing.T) {
 		results = append(results, limiter.Result{Limit: -1, Remaining: -1, RetryAfter: math.MinInt64,
 			NextUnit: math.MinInt64, ResetAfter: math.MinInt64, Delay: math.MinInt64, Excess: -1})
 	}
-	body, err := appendCall(nil, c, maxProtocol)
+	body, err := appendCall(nil, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +233,7 @@ func TestInvalidCallsAreRejected(t *testing.T) {
 	change := func(f func(*limiter.Call)) []byte {
 		c := good()
 		f(c)
-		b, err := appendCall(nil, c, maxProtocol)
+		b, err := appendCall(nil, c)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -288,7 +288,7 @@ func TestCallsThatCannotBeEncoded(t *testing.T) {
 		tests[name] = c
 	}
 	for name, c := range tests {
-		if _, err := appendCall(nil, c, maxProtocol); err == nil {
+		if _, err := appendCall(nil, c); err == nil {
 			t.Errorf("%s: encoded", name)
 		}
 	}
@@ -366,7 +366,7 @@ func TestNumbersOnTheWire(t *testing.T) {
 		t.Errorf("an unknown code is called %q", got)
 	}
 	body, err := appendCall(nil, &limiter.Call{Op: limiter.Take, Subject: limiter.Subject{Hi: 1, Lo: 2},
-		Charges: []limiter.Charge{{Tag: 3, Cost: 4, Limit: &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Millisecond, Burst: 6}}}}, maxProtocol)
+		Charges: []limiter.Charge{{Tag: 3, Cost: 4, Limit: &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Millisecond, Burst: 6}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -395,7 +395,7 @@ func TestGroupReachesOnlyPeersThatKnowIt(t *testing.T) {
 	var space callBuffer
 	for _, sent := range append(sampleConserving(t), &update) {
 		countercall.SetGroup(sent, group, nil)
-		for protocol, want := range map[uint8]uint32{protocolV10: 0, protocolV11: group} {
+		for protocol, want := range map[uint8]uint32{minProtocol: 0, protocolV11: group} {
 			body, err := encodeCall(nil, sent, protocol)
 			if err != nil || !space.decode(body, new(zoneCache)) {
 				t.Fatalf("protocol %d cannot carry %+v: %v", protocol, sent, err)

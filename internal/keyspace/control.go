@@ -24,7 +24,3 @@ const (
 	// database, it deletes those of all databases.
 	Flush
 )
-
-// Optional reports whether the program still runs correctly on an owner that ignores c, as
-// release 0.3 does.
-func (c *Control) Optional() bool { return c.Action == Run && len(c.Versions) == 0 }

@@ -51,9 +51,6 @@ func peerError(err error) error {
 		default:
 		}
 	}
-	if errors.Is(err, transport.ErrOldPeer) {
-		return classifiedError{err, errors.ErrUnsupported}
-	}
 	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) || errors.Is(err, transport.ErrNotSent) {
 		return classifiedError{err, base.ErrNotSent}
 	}
@@ -103,8 +100,8 @@ func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin
 // Alive is the optional method of a base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 
-// IgnoresStamps is [transport.Client.IgnoresStamps].
-func (s session) IgnoresStamps() bool { return s.client.IgnoresStamps() }
+// TakesTentative implements base.Peer.
+func (session) TakesTentative() bool { return true }
 
 // Close implements base.Peer.
 func (s session) Close() { s.client.Close() }

@@ -29,7 +29,7 @@ func (n *Node) Purge(ctx context.Context, origin limiter.Origin) (counters int, 
 		deleted, _ := strconv.Atoi(string(r.Body)) // 0 after an error
 		counters += deleted
 		if errors.Is(r.Err, peercall.ErrNoService) {
-			r.Err = errors.New("it runs an earlier release; upgrade it")
+			r.Err = errors.New("it is starting; try again")
 		}
 		if r.Err != nil {
 			err = errors.Join(err, fmt.Errorf("node %q: %w", r.Member, r.Err))

@@ -18,8 +18,6 @@ type Properties struct {
 	Repeatable bool
 	// NeedsHold and NeedsLease say which IDs the call must have.
 	NeedsHold, NeedsLease bool
-	// Protocol is the lowest supported version of the peer protocol that has the operation.
-	Protocol uint8
 }
 
 // These repeat the values of limiter.Op, which never change. Package limiter imports this one.
@@ -44,22 +42,22 @@ const (
 
 // table has a row for every byte, so that a lookup needs no bounds check.
 var table = [256]Properties{
-	take:    {Protocol: 6, Asks: true, Charges: true, Writes: true},
-	peek:    {Protocol: 6, Repeatable: true},
-	reset:   {Protocol: 6, Writes: true},
-	hold:    {Protocol: 6, Asks: true, Repeatable: true, NeedsHold: true},
-	confirm: {Protocol: 6, Charges: true, Confirms: true, Writes: true, NeedsHold: true},
-	cancel:  {Protocol: 6, NeedsHold: true},
-	acquire: {Protocol: 6, Asks: true, Charges: true, Occupies: true, Writes: true, NeedsLease: true},
-	renew:   {Protocol: 6, NeedsLease: true},
-	release: {Protocol: 6, NeedsLease: true},
-	occupy:  {Protocol: 6, Charges: true, Confirms: true, Occupies: true, Writes: true, NeedsHold: true, NeedsLease: true},
-	settle:  {Protocol: 6, Corrects: true, Writes: true},
-	update:  {Protocol: 6},
-	refund:  {Protocol: 7, Corrects: true, Writes: true},
-	pause:   {Protocol: 8},
-	execute: {Protocol: 9},
-	adjust:  {Protocol: 10, Corrects: true, Writes: true},
+	take:    {Asks: true, Charges: true, Writes: true},
+	peek:    {Repeatable: true},
+	reset:   {Writes: true},
+	hold:    {Asks: true, Repeatable: true, NeedsHold: true},
+	confirm: {Charges: true, Confirms: true, Writes: true, NeedsHold: true},
+	cancel:  {NeedsHold: true},
+	acquire: {Asks: true, Charges: true, Occupies: true, Writes: true, NeedsLease: true},
+	renew:   {NeedsLease: true},
+	release: {NeedsLease: true},
+	occupy:  {Charges: true, Confirms: true, Occupies: true, Writes: true, NeedsHold: true, NeedsLease: true},
+	settle:  {Corrects: true, Writes: true},
+	update:  {},
+	refund:  {Corrects: true, Writes: true},
+	pause:   {},
+	execute: {},
+	adjust:  {Corrects: true, Writes: true},
 }
 
 // Of returns the properties of a limiter.Op. They are read-only.

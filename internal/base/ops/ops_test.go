@@ -25,10 +25,8 @@ func TestRowsMatchTheOperations(t *testing.T) {
 			Repeatable: in(limiter.Peek, limiter.Hold),
 			NeedsHold:  in(limiter.Hold, limiter.Confirm, limiter.Cancel, limiter.Occupy),
 			NeedsLease: in(limiter.Acquire, limiter.Renew, limiter.Release, limiter.Occupy),
-			Protocol:   got.Protocol,
 		}
-		known := op <= limiter.Adjust
-		if got != want || known != (got.Protocol > 0) {
+		if got != want {
 			t.Errorf("operation %d has %+v, want %+v", op, got, want)
 		}
 	}

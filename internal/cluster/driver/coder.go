@@ -43,17 +43,8 @@ func (c *coder) require(ok bool) {
 	}
 }
 
-// appended reports whether to code fields that a later release has appended to the record. They are
-// always written, and are read only if the sender has written them.
-func (c *coder) appended() bool { return !c.reading || len(c.in.Rest) > 0 }
-
-// retired codes a zero in place of a field that only release 0.3 uses, so that later fields keep their
-// position. Release 0.3 also sends a zero there when it talks to this release.
-func (c *coder) retired() {
-	if c.appended() {
-		upTo(c, new(uint8), 0)
-	}
-}
+// retired codes a zero in place of a field that is no longer used, so that later fields keep their position.
+func (c *coder) retired() { upTo(c, new(uint8), 0) }
 
 type integer interface {
 	~int | ~int64 | ~uint8 | ~uint32 | ~uint64

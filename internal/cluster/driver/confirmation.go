@@ -63,9 +63,6 @@ func (c *confirmation) ended() bool {
 	}
 }
 
-// failed reports whether c, which may be nil, has ended without success.
-func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != nil }
-
 // kept returns a function that waits for c, or nil if c is nil or has succeeded.
 func (c *confirmation) kept() base.Kept {
 	if c == nil || (c.ended() && c.err == nil) {
@@ -119,17 +116,12 @@ func (d *Driver) askLocked(replica ownership.ID, c *confirmation, request *reque
 	d.enqueueLocked(s, request)
 }
 
-// receiveRequestLocked answers a request, unless it has a mark that must be stored first.
-func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) (answered bool) {
+// receiveRequestLocked answers a request.
+func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) {
 	it.From = from
 	apply, reply := d.authorityLocked().Replicate(it.Write, d.spentEscrowLocked())
 	if apply && it.Lowered {
 		d.loweredIn[it.Partition].Store(it.Term)
-	}
-
-	if apply && it.Mark != nil && it.Scope == ownership.Primary {
-		d.catchUpLocked(it.Partition)
-		return false
 	}
 
 	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
@@ -137,12 +129,7 @@ func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) (
 		d.expediteLocked(s, it.Scope, it.Partition)
 	}
 
-	d.replyLocked(from, it, reply)
-	return true
-}
-
-func (d *Driver) replyLocked(to ownership.Process, it *requestItem, reply ownership.Reply) {
-	if s := d.streamToLocked(to); s != nil {
+	if s := d.streamToLocked(from); s != nil {
 		d.enqueueLocked(s, &confirmItem{Number: it.Number, Reply: reply})
 	}
 }
@@ -190,8 +177,6 @@ func (d *Driver) askAgainLocked(replica ownership.Process, c *confirmation) {
 		// remaining replicas are in sync, so this reply is no longer needed.
 		c.answer(true)
 	default:
-		// The replica's new snapshot has the mark, and sending it again could undo a later one.
-		request.Mark = nil
 		d.askLocked(replica.ID, c, &request)
 	}
 }

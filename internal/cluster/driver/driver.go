@@ -105,7 +105,6 @@ type Driver struct {
 	probes       probes
 	exits        exits
 	peers
-	markPeers
 	disk
 	reporter
 	skew     skew
@@ -131,16 +130,15 @@ func New(o Options) *Driver {
 	}
 
 	d := &Driver{
-		o:         o,
-		log:       o.Logger,
-		chores:    make(chan struct{}, 1),
-		changed:   make(chan struct{}),
-		timing:    ownership.NewTiming(defaultDeadline, 0),
-		peers:     newPeers(),
-		exits:     newExits(),
-		probes:    probes{byID: make(map[ownership.ID]base.Peer)},
-		remains:   slices.Clone(o.Ledger.Restored()),
-		markPeers: newMarkPeers(),
+		o:       o,
+		log:     o.Logger,
+		chores:  make(chan struct{}, 1),
+		changed: make(chan struct{}),
+		timing:  ownership.NewTiming(defaultDeadline, 0),
+		peers:   newPeers(),
+		exits:   newExits(),
+		probes:  probes{byID: make(map[ownership.ID]base.Peer)},
+		remains: slices.Clone(o.Ledger.Restored()),
 	}
 
 	d.skew.warnings.Interval = skewLogInterval

@@ -80,9 +80,6 @@ func (d *Driver) expediteLocked(s *stream, scope ownership.Scope, partition int)
 func (d *Driver) enqueueTransferLocked(s *stream, m *ownership.Message) {
 	// The new owner must have every record before it decides a call.
 	d.sendLastRecordsLocked()
-	if d.speaksMarksLocked(m.To) && m.Scope == ownership.Primary {
-		d.handOverToMarksLocked(m.Body.(ownership.Transfer).Partition)
-	}
 	d.handedOff++
 	d.handoffs.sent++
 	d.enqueueOwnershipLocked(s, m, d.attachmentLocked(m))

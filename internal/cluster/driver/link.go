@@ -46,11 +46,9 @@ type link struct {
 	process ownership.Process
 	// roundTrip is the shortest time in which the peer has answered, or 0.
 	roundTrip time.Duration
-	// capabilities are those that both ends have.
-	capabilities uint64
-	inCluster    bool // whether the process knows a configuration
-	refused      bool // whether the address refuses connections
-	clone        bool // whether the process has this node's ID
+	inCluster bool // whether the process knows a configuration
+	refused   bool // whether the address refuses connections
+	clone     bool // whether the process has this node's ID
 
 	greeting  bool           // whether a greeting is in flight
 	greetedUp bool           // whether the session was up at the last one
@@ -184,15 +182,12 @@ func (d *Driver) forgetPeersLocked(r *routing) {
 func (d *Driver) answeredLocked(l *link, a *answer) {
 	l.refused = false
 	l.inCluster = a.InCluster
-	l.capabilities = a.Capabilities & capabilities
 	l.clone = a.Process.ID == d.self.ID
 	if l.clone {
 		d.reportCloneLocked(l.address)
 		return
 	}
 
-	// Record the protocol last. A publication below would forget it while no link has the process.
-	defer d.noteProtocolLocked(a)
 	if a.Process == l.process || a.Process.ID == 0 {
 		return
 	}

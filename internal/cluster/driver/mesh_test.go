@@ -44,8 +44,6 @@ type mesh struct {
 type meshNode struct {
 	*Driver
 	disk *memoryDisk
-	// takesNoEdits hides that capability from the node's peers.
-	takesNoEdits atomic.Bool
 }
 
 // inMesh runs test in a bubble with a cluster of the named nodes.
@@ -144,12 +142,7 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte,
 }
 
 func (p *meshPeer) deliver(message []byte) []byte {
-	var a answer
-	decode(p.to.Receive(p.name, message), a.code)
-	if p.to.takesNoEdits.Load() {
-		a.Capabilities &^= canApplyEdits
-	}
-	return encode(nil, a.code)
+	return p.to.Receive(p.name, message)
 }
 
 // watch has see called for each message of the machine as it leaves a node.

@@ -110,8 +110,6 @@ func (d *Driver) applyLocked(op ownership.Op, in input) {
 		d.handoffs.received++
 	}
 
-	byMarks := transferred && d.speaksMarksLocked(in.event.(*ownership.Message).From)
-
 	// The headers change now, and the tables follow in the backlog.
 	h.copy = op.Copy
 	if op.Kind == ownership.OpInstall && op.Scope == ownership.Primary {
@@ -150,7 +148,7 @@ func (d *Driver) applyLocked(op ownership.Op, in input) {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
-			d.applyToLedgerLocked(op, counters, byMarks)
+			d.applyToLedgerLocked(op, counters)
 		}
 	})
 

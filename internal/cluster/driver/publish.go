@@ -65,11 +65,7 @@ func (d *Driver) publishLocked() {
 	d.noteTurbulenceLocked(previous, next)
 
 	// The ledger checks each durable call again, so it must know the authority before the calls do.
-	keepMarks := d.reviewProtocolsLocked(next)
-	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
-		m.KeepMarks(keepMarks)
-		m.Follow(now, next.Authority)
-	})
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Follow(now, next.Authority) })
 
 	d.published.Store(next)
 	d.exactUntil.Store(int64(next.ExactUntil()))

@@ -74,8 +74,6 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		d.probeSoonLocked()
 	}
 
-	// Marks are collected, so that those of one record are stored in one write.
-	var marks []*requestItem
 	for it, ok := range decodeItems(items) {
 		if piece, is := it.(*pieceItem); is && ok {
 			it, ok = in.join(piece)
@@ -86,8 +84,6 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		}
 		switch it := it.(type) {
 		case *ownershipItem:
-			d.storeMarksLocked(from, marks) // the message may read or replace their book
-			marks = nil
 			it.From = from
 			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
 			d.runLocked()
@@ -98,13 +94,9 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		case *missedItem:
 			d.receiveMissedLocked(from, it)
 		case *requestItem:
-			answered := d.receiveRequestLocked(from, it)
-			if !answered {
-				marks = append(marks, it)
-			}
+			d.receiveRequestLocked(from, it)
 		case *confirmItem:
 			d.receiveConfirmLocked(from, it)
 		}
 	}
-	d.storeMarksLocked(from, marks)
 }

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"runtime"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -25,7 +26,7 @@ func (d *Driver) recordSender() {
 
 // sendRecordsLocked puts the ledger's messages on the streams.
 func (d *Driver) sendRecordsLocked() {
-	for _, m := range d.sendableMessagesLocked() {
+	for _, m := range d.o.Ledger.TakeMessages() {
 		s := d.streamToLocked(m.To)
 		if s == nil || s.broken[ownership.Primary] == m.Version {
 			continue
@@ -35,11 +36,7 @@ func (d *Driver) sendRecordsLocked() {
 		for i := range m.Records {
 			d.expediteLocked(s, ownership.Primary, m.Records[i].Partition)
 		}
-		if d.speaksMarksLocked(m.To) {
-			d.sendMarksLocked(s, m)
-		} else {
-			d.enqueueLocked(s, (*recordsItem)(m))
-		}
+		d.enqueueLocked(s, (*recordsItem)(m))
 	}
 }
 
@@ -72,34 +69,21 @@ func (d *Driver) attachBookLocked(message *ownership.Message, counters *payload)
 		if _, isStray := message.Body.(ownership.Merge); isStray {
 			book = m.Stray(now, counters.Partition)
 		} else {
-			if !d.speaksRecordsLocked(message.To) {
-				m.MarkReceipts(now, counters.Partition)
-			}
 			header := d.scopes[ownership.Primary].partitions[counters.Partition].copy
 			header.Partition = counters.Partition
 			book = m.Snapshot(header)
 		}
 		counters.Book = book.Append(nil)
-		if !d.speaksRecordsLocked(message.To) {
-			counters.attachMarks(now, book)
-		}
 	})
 }
 
 // applyToLedgerLocked is the ledger's part of an operation in the primary scope. counters may be nil.
-func (d *Driver) applyToLedgerLocked(op ownership.Op, counters *payload, handedOverByMarks bool) {
+func (d *Driver) applyToLedgerLocked(op ownership.Op, counters *payload) {
 	hasStray := d.scopes[ownership.Primary].partitions[op.Partition].hasStray
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		var book *ledger.Book
-		switch {
-		case counters == nil && handedOverByMarks:
-			m.DropReserves(op.Partition)
-		case counters == nil:
-		case counters.book != nil:
-			book = counters.book
-		default:
-			// Release 0.3 sends marks instead of a book.
-			book = m.BookOfMarks(counters.Marks)
+		if counters != nil {
+			book = cmp.Or(counters.book, new(ledger.Book))
 		}
 		m.Apply(now, op, book, hasStray)
 	})

@@ -26,11 +26,10 @@ func (d *Driver) applyChangeLocked(now limiter.Instant, from ownership.Process, 
 	// Apply the change even if an earlier one is missing. It still brings the replica closer to its
 	// owner, which may fail before the repair.
 	err := t.replicas.Update(now, p, c.State)
-	unnumbered := c.Number == 0 // release 0.3 sends no edits, and no copy on request
 	switch {
-	case err != nil && (it.Full || unnumbered):
+	case err != nil && it.Full:
 		d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
-	case it.Full, unnumbered:
+	case it.Full:
 		t.noteCopy(p, c.Number)
 	case err == nil && c.Number == t.lastChange[p]+1:
 		t.lastChange[p] = c.Number

@@ -35,20 +35,6 @@ type changeBatch struct {
 
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
-// takesEditsLocked reports whether the changes of a partition may be sent as edits.
-func (d *Driver) takesEditsLocked(r *routing, scope ownership.Scope, p int) bool {
-	if r.Apart(scope) {
-		return false // the changedApart table has nothing to apply them to
-	}
-	_, replicas, _ := r.Header(scope, p, ownership.Available)
-	for _, id := range replicas {
-		if s := d.streams[id]; s == nil || !d.canLocked(s, canApplyEdits) {
-			return false
-		}
-	}
-	return true
-}
-
 // sendChangesLocked runs a flush of a scope's table, and queues the changes for the replicas.
 func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush replication.Flush) {
 	t := d.scopes[scope]
@@ -64,11 +50,12 @@ func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush repl
 		changeBatches.Put(b)
 	}
 
-	flush.TakesEdits = func(p int) bool { return d.takesEditsLocked(r, scope, p) }
+	// While the scope is apart, the changedApart table has nothing to apply edits to.
+	flush.TakesEdits = func(int) bool { return !r.Apart(scope) }
 	flush.Visit = func(p int, state []byte) {
 		t.lastChange[p]++
 		d.noteChangesLocked(r, scope, p, state)
-		if len(state) >= worthAPause && !d.takesEditsLocked(r, scope, p) {
+		if len(state) >= worthAPause && r.Apart(scope) {
 			d.noteFlushed(len(state))
 		}
 		w, replicas, _ := r.Header(scope, p, ownership.Available)

@@ -148,8 +148,6 @@ func playListChanges(m *mesh, seed uint64) {
 		restart(subject)
 	}
 
-	// In half of the runs b takes only whole lists, like release 0.3.
-	m.nodes["b"].takesNoEdits.Store(seed%2 == 1)
 	m.disturb(seed)
 	for step := range steps {
 		subject := subjects[random.IntN(len(subjects))]
@@ -208,12 +206,6 @@ func TestLongListsAreSentAsEdits(t *testing.T) {
 			if n := bytesOf(op, 2, 1); n == 0 || n > 500 {
 				m.t.Errorf("operation %d has sent %d bytes, want 1 to 500", op, n)
 			}
-		}
-
-		b.takesNoEdits.Store(true)
-		time.Sleep(time.Second)
-		if n := bytesOf(limiter.Release, 3, 1); n < 16_000 {
-			m.t.Errorf("a replica that takes no edits got %d bytes, want all holders", n)
 		}
 	})
 }

@@ -9,8 +9,7 @@ import (
 )
 
 const (
-	// fullMessageBytes is the size at which a stream starts a new transport message, unless that would
-	// split a group of marks.
+	// fullMessageBytes is the size at which a stream starts a new transport message.
 	fullMessageBytes = 32 << 10
 	// smallMessageBytes is the initial capacity of a message. It is enough for a few confirmed calls.
 	smallMessageBytes = 512
@@ -90,12 +89,6 @@ func (d *Driver) streamToLocked(to ownership.Process) *stream {
 	return s
 }
 
-// canLocked reports whether a stream's receiver is known to have a capability.
-func (d *Driver) canLocked(s *stream, capability uint64) bool {
-	l := d.byID[s.to.ID]
-	return l != nil && l.process == s.to && l.capabilities&capability != 0
-}
-
 // abandon drops everything that is queued, and fails the calls that wait for this replica.
 func (s *stream) abandon() {
 	for _, c := range s.waiting {
@@ -108,24 +101,18 @@ func (s *stream) abandon() {
 	s.handoff = handoff{}
 }
 
-// hasRoom reports whether the last message can take another item: it has not been sent, and has fewer
-// than full bytes.
-func (s *stream) hasRoom(full int) bool {
+// hasRoom reports whether the last message can take another item: it has not been sent, and is not full.
+func (s *stream) hasRoom() bool {
 	if len(s.queue) == 0 {
 		return false
 	}
 	last := s.queue[len(s.queue)-1]
-	return !last.sealed && len(last.items) < full
+	return !last.sealed && len(last.items) < fullMessageBytes
 }
 
 // enqueueLocked appends an item to a stream. One that is larger than the window goes in pieces.
 func (d *Driver) enqueueLocked(s *stream, it item) {
-	full := fullMessageBytes
-	if request, is := it.(*requestItem); is && request.joined {
-		full = windowBytes
-	}
-
-	if !s.hasRoom(full) {
+	if !s.hasRoom() {
 		message := &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: d.now()}
 		s.queue = append(s.queue, message)
 		s.next++
@@ -135,7 +122,7 @@ func (d *Driver) enqueueLocked(s *stream, it item) {
 	start := len(last.items)
 	last.items = appendItem(last.items, it)
 	whole := last.items[start:]
-	if len(whole) <= windowBytes || !d.canLocked(s, canJoinPieces) {
+	if len(whole) <= windowBytes {
 		s.bytes += len(whole)
 		return
 	}

@@ -28,7 +28,6 @@ func (d *Driver) update(change func()) bool {
 	d.advanceLocked()
 	d.scheduleBacklogLocked()
 
-	d.collectMarkAcksLocked()
 	d.sendRecordsLocked()
 	d.sendLocked()
 	d.setTimerLocked()

@@ -8,7 +8,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -16,20 +15,9 @@ import (
 // skip kinds that they do not know, and unknown fields at the end of a record. A new feature that a peer
 // must understand gets a capability bit, and is used only on links where both ends have that bit.
 
-// The optional features of a link.
-const (
-	// canJoinPieces means that the peer can reassemble an item from pieceItems.
-	canJoinPieces uint64 = 1 << iota
-	// Release 0.3 uses the next two for its marks.
-	_
-	_
-	// canStoreRecords means that the peer has a ledger. Otherwise it needs marks.
-	canStoreRecords
-	// canApplyEdits means that the peer's replicas take edits in place of whole lists and values.
-	canApplyEdits
-
-	capabilities = canJoinPieces | canStoreRecords | canApplyEdits
-)
+// capabilities are the bits of release 0.4, which every supported peer has: for pieceItems, recordsItems
+// and edits. That release takes a peer without them for an older one. The next free bit is 5.
+const capabilities uint64 = 1<<0 | 1<<3 | 1<<4
 
 // usualHeaderBytes is enough for most headers and answers.
 const usualHeaderBytes = 64
@@ -158,21 +146,13 @@ func (m *ownershipItem) code(c *coder) {
 	optional(c, &m.Attached, func(c *coder, p *payload) {
 		codePartition(c, &p.Partition)
 		codeCounters(c, &p.State)
-		list(c, &p.Marks, codeMark)
+		skipMarks(c)
 		c.retired()
-		if c.appended() {
-			codeValues(c, &p.State)
-		}
-		if c.appended() {
-			c.bytes(&p.Book)
-		}
-		if c.appended() {
-			number(c, &p.LoweredIn)
-			c.bytes(&p.ChangedApart)
-		}
-		if c.appended() {
-			number(c, &p.LastChange)
-		}
+		codeValues(c, &p.State)
+		c.bytes(&p.Book)
+		number(c, &p.LoweredIn)
+		c.bytes(&p.ChangedApart)
+		number(c, &p.LastChange)
 		if c.reading && len(p.Book) > 0 {
 			var ok bool
 			p.book, ok = ledger.ReadBook(p.Book)
@@ -190,8 +170,8 @@ func (m *ownershipItem) code(c *coder) {
 	c.require(isTransfer || !carries)
 }
 
-// codeCounters codes a table's state without its Redis values, which release 0.2 would reject.
-// codeValues puts them at the end of the record, where that release skips them.
+// codeCounters codes a table's state without its Redis values. They have a field of their own,
+// which codeValues codes.
 func codeCounters(c *coder, state *[]byte) {
 	_, counters := keyspace.CutSection(*state)
 	c.bytes(&counters)
@@ -229,8 +209,6 @@ type payload struct {
 	// Book has the durable entries, and book the same decoded, at the receiver.
 	Book []byte
 	book *ledger.Book
-	// Marks has them for release 0.3.
-	Marks []limiter.WindowCount
 	// LoweredIn is the sender's entry of Driver.loweredIn.
 	LoweredIn uint64
 	// ChangedApart is the state in the sender's changedApart table, if the scope is apart.
@@ -254,13 +232,15 @@ func (r *recordsItem) code(c *coder) {
 	}
 }
 
-func codeMark(c *coder, m *limiter.WindowCount) {
-	number(c, &m.ID.Subject.Hi)
-	number(c, &m.ID.Subject.Lo)
-	number(c, &m.ID.Tag)
-	number(c, &m.ID.Algorithm)
-	number(c, &m.Used)
-	number(c, &m.End)
+// skipMarks writes an empty list, and discards the list that it reads. Release 0.4 repeats a book's
+// counts there, in an older form, until it has learned the receiver's capabilities.
+func skipMarks(c *coder) {
+	type mark [6]uint64
+	list(c, new([]mark), func(c *coder, m *mark) {
+		for i := range m {
+			number(c, &m[i])
+		}
+	})
 }
 
 // changesItem brings replicas up to date.
@@ -276,7 +256,7 @@ type changesItem struct {
 type change struct {
 	Partition int
 	Term      uint64
-	// Number counts the changes of the partition, from 1. Release 0.3 sends none.
+	// Number counts the changes of the partition, from 1.
 	Number uint64
 	State  []byte
 }
@@ -294,16 +274,12 @@ func (w *changesItem) code(c *coder) {
 		number(c, &ch.Term)
 		codeCounters(c, &ch.State)
 	})
-	if c.appended() {
-		for i := range w.Changes {
-			codeValues(c, &w.Changes[i].State)
-		}
+	for i := range w.Changes {
+		codeValues(c, &w.Changes[i].State)
 	}
-	if c.appended() {
-		c.flag(&w.Full)
-		for i := range w.Changes {
-			number(c, &w.Changes[i].Number)
-		}
+	c.flag(&w.Full)
+	for i := range w.Changes {
+		number(c, &w.Changes[i].Number)
 	}
 }
 
@@ -333,22 +309,12 @@ func (m *missedItem) code(c *coder) {
 	codePartition(c, &m.Partition)
 }
 
-// requestItem asks a replica to confirm that it has all earlier items of the stream. If Mark is set,
-// the replica must also store that on its disk first.
+// requestItem asks a replica to confirm that it has all earlier items of the stream.
 type requestItem struct {
 	Number uint64
 	ownership.Write
-	Mark *markChange
 	// Lowered says that a counter of the partition may have been lowered in this term.
 	Lowered bool
-	// joined is set if the request belongs in the transport message of the previous item. It is not sent.
-	joined bool
-}
-
-// markChange raises a mark. With Lower, it lowers a mark that the replica already has.
-type markChange struct {
-	limiter.WindowCount
-	Lower bool
 }
 
 func (*requestItem) kind() itemKind { return kindRequest }
@@ -360,14 +326,9 @@ func (r *requestItem) code(c *coder) {
 	codePartition(c, &r.Partition)
 	number(c, &r.Term)
 	upTo(c, &r.Class, ownership.Escrowed)
-	optional(c, &r.Mark, func(c *coder, m *markChange) {
-		codeMark(c, &m.WindowCount)
-		c.flag(&m.Lower)
-	})
 	c.retired()
-	if c.appended() {
-		c.flag(&r.Lowered)
-	}
+	c.retired()
+	c.flag(&r.Lowered)
 }
 
 // confirmItem answers a requestItem.

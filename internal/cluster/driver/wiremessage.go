@@ -62,9 +62,7 @@ var bodies = []bodyFormat{
 		upTo(c, &b.Gap, ownership.AllLost)
 		number(c, &b.GapEpoch)
 		codeCoverage(c, &b.Coverage)
-		if c.appended() {
-			upTo(c, &b.GapAge, ownership.Never)
-		}
+		upTo(c, &b.GapAge, ownership.Never)
 	}),
 	format(func(c *coder, b *ownership.Transfer) {
 		codePartition(c, &b.Partition)
@@ -74,17 +72,13 @@ var bodies = []bodyFormat{
 	format(func(c *coder, b *ownership.Ack) { codePartition(c, &b.Partition) }),
 	format(func(c *coder, b *ownership.Fetch) {
 		codePartition(c, &b.Partition)
-		if c.appended() {
-			number(c, &b.IntactSince)
-		}
+		number(c, &b.IntactSince)
 	}),
 	format(func(c *coder, b *ownership.Merge) {
 		codePartition(c, &b.Partition)
 		codeCoverage(c, &b.Coverage)
-		if c.appended() {
-			c.flag(&b.OnlyChanges)
-			number(c, &b.OwnedIn)
-		}
+		c.flag(&b.OnlyChanges)
+		number(c, &b.OwnedIn)
 	}),
 	format(func(c *coder, b *ownership.Discard) { codePartition(c, &b.Partition) }),
 }
@@ -159,24 +153,21 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 		upTo(c, &h.Escrow, ownership.Whole)
 		number(c, &h.Lease)
 	})
-	c.require(b.Health != nil)
-	if h := b.Health; h != nil && c.appended() {
-		number(c, &b.Watch)
-		c.flag(&h.Watches)
-		list(c, &h.Suspects, number)
-		list(c, &h.Fenced, number)
-		list(c, &h.Slow, number)
+	h := b.Health
+	c.require(h != nil)
+	if h == nil {
+		return
 	}
-	if c.appended() {
-		c.flag(&b.GraceOver)
-	}
-	if h := b.Health; h != nil && c.appended() {
-		upTo(c, &h.Disk, ownership.DiskBroken)
-		number(c, &h.GapEpoch)
-	}
-	if c.appended() {
-		c.flag(&b.Unsaved)
-	}
+
+	number(c, &b.Watch)
+	c.flag(new(true)) // without it, release 0.4 assumes that this node has no short leases
+	list(c, &h.Suspects, number)
+	list(c, &h.Fenced, number)
+	list(c, &h.Slow, number)
+	c.flag(&b.GraceOver)
+	upTo(c, &h.Disk, ownership.DiskBroken)
+	number(c, &h.GapEpoch)
+	c.flag(&b.Unsaved)
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

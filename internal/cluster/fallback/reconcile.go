@@ -163,13 +163,9 @@ func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall
 }
 
 // isDroppedAfter reports whether u is given up when it fails with err. That applies to available
-// usage that a full table refuses, and to a refund or pause for an owner that is too old to know it.
+// usage that a full table refuses.
 func (u *usageCall) isDroppedAfter(err error) bool {
-	if !u.Conserve && errors.Is(err, limiter.ErrFull) {
-		return true
-	}
-	needsNewOwner := u.Op == limiter.Refund || u.Op == limiter.Pause
-	return needsNewOwner && errors.Is(err, errors.ErrUnsupported)
+	return !u.Conserve && errors.Is(err, limiter.ErrFull)
 }
 
 // newJob marks call as [limiter.ForReconcile], and returns a job for it.

@@ -61,12 +61,7 @@ func (m *Machine) TakeDueIntents(now limiter.Instant, n int) (due []DueIntent) {
 		overdue := now.Wall - t.intent.DueAt
 		m.intents[key] = now.Wall + min(max(overdue/4, minIntentPause), maxIntentPause)
 
-		in := DueIntent{Intent: t.intent, Voided: t.state == ticketVoided, entry: Entry{key, value}}
-		if m.keepsMarks {
-			m.DropIntent(now, in) // see setTicket
-		} else {
-			due = append(due, in)
-		}
+		due = append(due, DueIntent{Intent: t.intent, Voided: t.state == ticketVoided, entry: Entry{key, value}})
 	}
 	return due
 }

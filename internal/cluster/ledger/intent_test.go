@@ -68,14 +68,6 @@ func TestReusedSlotEndsItsIntent(t *testing.T) {
 	}
 }
 
-func TestNoIntentIsStoredBesideAnOlderRelease(t *testing.T) {
-	d := newDesk(t)
-	d.KeepMarks(true)
-	d.do(d.joined(5))
-	d.pass(time.Minute)
-	d.wantDue(0)
-}
-
 func TestProbeRefusesALateCheck(t *testing.T) {
 	d := newDesk(t)
 	check := d.joined(5)

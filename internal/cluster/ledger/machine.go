@@ -18,7 +18,7 @@ type Options struct {
 	Partitions int
 	// Alone is set if the node owns every partition without a cluster.
 	Alone bool
-	// StoresOnlyMarks is set if the disk keeps only the entries that release 0.3 knows.
+	// StoresOnlyMarks is set if the disk keeps only marks (marks.go), as the deprecated cluster.Journal does.
 	StoresOnlyMarks bool
 	// Journal is such a disk's own history of periods. It may be nil.
 	Journal JournalHistory
@@ -47,8 +47,6 @@ type Machine struct {
 	// removalEpochs has, by partition, the latest epoch that may have removed a voter with a copy. Records carry
 	// it instead of the current one, so that a replica covers them even if it has not heard of the epochs since.
 	removalEpochs []uint64
-	// keepsMarks is set while a node of release 0.3 may inherit the receipts.
-	keepsMarks bool
 	// hasSeenKeys is set once an entry has had the text of a key.
 	hasSeenKeys bool
 
@@ -84,7 +82,7 @@ type Machine struct {
 // New returns a Machine without entries.
 func New(o Options) *Machine {
 	return &Machine{
-		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom),
+		o: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom),
 		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
 		callMemory: sync.Pool{New: func() any { return new(callMemory) }},
 	}

@@ -41,6 +41,7 @@ type receipt struct {
 	// saved is the span of the book that had the receipt, if it is from a backup.
 	saved span
 	// markHi is the Subject.Hi of the receipt's marks, which the key does not reveal. It is 0 if unknown.
+	// Only release 0.4 reads it, after a rollback.
 	markHi uint64
 }
 
@@ -127,7 +128,7 @@ func (d *draft) openReceipt(charges []charge) {
 	d.setReceipt(r)
 
 	since := d.m.partitionKey(d.h.partition, kindReceiptsSince, 0)
-	if d.m.keepsMarks {
+	if d.m.o.StoresOnlyMarks {
 		d.setMarkedCharges(charges)
 	} else if !d.get(since).Exists() {
 		d.set(since, Value{End: never, Units: d.now.Wall + clockMargin})
@@ -144,7 +145,7 @@ func (d *draft) hadReceipt() bool {
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
 func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	d.dropMarkedCharges()
-	if d.m.keepsMarks {
+	if d.m.o.StoresOnlyMarks {
 		d.setMarkedSettlement()
 	}
 	if !r.exists() {
@@ -154,7 +155,7 @@ func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	// Only its entry keeps another restore from opening a restored receipt again.
 	implied := d.hadReceipt() && !r.isRestored()
 	if implied && !hasExpiry(d.call.Receipt) {
-		// Only a node of release 0.3 that takes over before the caller's repeat needs this entry.
+		// The book can do without the entry, so it lasts only while the caller may repeat the settlement.
 		r.end = min(r.end, d.now.Wall+retryTime)
 	}
 	if implied {

@@ -115,7 +115,6 @@ func (r *Runner) Start(o Options) {
 	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
 	r.Step(func(m *Machine, now limiter.Instant) {
 		m.o = o
-		m.keepsMarks = o.StoresOnlyMarks
 		r.restored = m.Loaded(now, r.damaged)
 	})
 }

@@ -123,10 +123,6 @@ func (d *draft) setTicket(state ticketState, charges []charge) {
 	if d.stamp.Ticket == (durable.Ticket{}) { // it is a share's number
 		life = shareLife
 	}
-	t := ticketEntry{state: state, charges: charges}
-	// Release 0.3 charges without storing a ticket. A completion would take that check for missing.
-	if !d.m.keepsMarks {
-		t.intent = d.stamp.Intent
-	}
+	t := ticketEntry{state: state, charges: charges, intent: d.stamp.Intent}
 	d.set(d.ticketKey(), Value{End: d.now.Wall + life, Units: number, Extra: t.encode()})
 }

@@ -12,7 +12,7 @@ import (
 // The end of a period causes no work. Its counter leaves the table, but stays in the book. The call that
 // opens the next period moves it to the counter's usage entry, in that call's record.
 
-// keepsUsage reports whether the call says enough for that. Calls from release 0.3 do not.
+// keepsUsage reports whether the call says enough for that. Calls without a stamp do not.
 func (d *draft) keepsUsage() bool { return d.stamp.Scope != durable.Scope{} }
 
 // isFreshCheck reports whether the call has the limits that are in force for its key.

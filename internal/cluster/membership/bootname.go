@@ -13,8 +13,8 @@ const (
 	// bootNameChars is the length of the random suffix that distinguishes the boots of one ID. It
 	// gives 60 bits.
 	bootNameChars = 12
-	// bootSeparator precedes that suffix. It occurs neither in an ID, nor in the names of the
-	// versions that cannot read a recipient.
+	// bootSeparator precedes that suffix. It occurs neither in an ID, nor in the names of
+	// release 0.3 and earlier.
 	bootSeparator = "+"
 )
 

@@ -64,7 +64,7 @@ const refusalPrefix = "refused the node"
 func (m *Membership) checkCompatible(n *memberlist.Node) error {
 	meta, err := decodeMeta(n.Meta)
 	if err == nil {
-		err = meta.compatibleWith(m.o.Shared)
+		err = meta.compatibleWith(n.Name, m.o.Shared)
 	}
 	if err == nil {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -52,7 +53,7 @@ type meta struct {
 	shared    uint64
 	config    uint64 // Options.ConfigDigest; 0 if the node does not send one
 	note      string // see Options.Notes
-	outside   bool   // see Membership.outside; older versions never send it
+	outside   bool   // see Membership.outside
 	base.Member
 }
 
@@ -79,7 +80,8 @@ func (m *meta) encode() []byte {
 	return b
 }
 
-var errOldProtocol = errors.New("runs an older cluster protocol: stop all old nodes before you start new ones (see docs/upgrading.md)")
+var errOldProtocol = errors.New("runs release 0.3 or earlier: upgrade all nodes to 0.4 first, " +
+	"or stop all old nodes before you start new ones (see docs/upgrading-older.md)")
 
 var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
 
@@ -117,12 +119,14 @@ func decodeMeta(b []byte) (meta, error) {
 	return m, nil
 }
 
-// compatibleWith returns an error if a node with this meta cannot be in a cluster with this
-// program and the given Options.Shared.
-func (m *meta) compatibleWith(shared uint64) error {
+// compatibleWith returns an error if a node with this meta and gossip name cannot be in a cluster
+// with this program and the given Options.Shared.
+func (m *meta) compatibleWith(name string, shared uint64) error {
+	// Releases 0.2 to 0.4 all announce protocol 3. Only their gossip names tell them apart.
+	tooOld := m.protocols[1] < protocolMin || !strings.Contains(name, bootSeparator)
 	switch {
-	case m.protocols[1] < protocolMin:
-		return fmt.Errorf("%s (version %q, protocol %d) %w", m.ID, m.Version, m.protocols[1], errOldProtocol)
+	case tooOld:
+		return fmt.Errorf("%s (version %q) %w", m.ID, m.Version, errOldProtocol)
 	case m.protocols[0] > protocolMax:
 		return fmt.Errorf("%s speaks protocols %d to %d, this node %d to %d: the versions are too far apart",
 			m.ID, m.protocols[0], m.protocols[1], protocolMin, protocolMax)

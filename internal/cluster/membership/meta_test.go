@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -103,7 +104,7 @@ func TestMetaMustBeCompatible(t *testing.T) {
 		m := testMeta()
 		m.protocols = tc.protocols
 		m.shared = tc.shared
-		err := m.compatibleWith(42)
+		err := m.compatibleWith(bootName(m.ID, nil), 42)
 		if (tc.want == "") != (err == nil) || (err != nil && !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s: error %v, want %q", tc.name, err, tc.want)
 		}
@@ -123,4 +124,11 @@ func FuzzMeta(f *testing.F) {
 			t.Fatalf("%+v became %+v, %v", m, again, err)
 		}
 	})
+}
+
+func TestRelease03IsKnownByItsGossipName(t *testing.T) {
+	m := meta{protocols: [2]uint8{3, 3}}
+	if err := m.compatibleWith("n1-abcdefghijkl", 0); !errors.Is(err, errOldProtocol) {
+		t.Errorf("got %v, want %v", err, errOldProtocol)
+	}
 }

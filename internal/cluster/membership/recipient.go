@@ -23,8 +23,8 @@ import (
 //	member  8 bytes, a hash of the boot's name up to bootSeparator
 //	boot    8 bytes, a hash of the whole name
 //
-// Those for a seed, and those to and from older versions, have none. This prevents accidents. It
-// is the secret that keeps attackers out.
+// Those for a seed have none, because its name is not known yet. The recipient prevents accidents.
+// It is the secret that keeps attackers out.
 const (
 	// recipientTag differs from 244, the first byte of memberlist's label header.
 	recipientTag   = 243
@@ -36,8 +36,8 @@ var errOtherRecipient = errors.New("the stream is for a node that had this addre
 
 // encodeRecipient returns the header for the named boot, or nil if it gets none.
 func encodeRecipient(name string) []byte {
-	member, _, readsRecipient := strings.Cut(name, bootSeparator)
-	if !readsRecipient {
+	member, _, isBoot := strings.Cut(name, bootSeparator)
+	if !isBoot {
 		return nil
 	}
 	header := binary.BigEndian.AppendUint64([]byte{recipientTag}, xxhash.Sum64String(member))

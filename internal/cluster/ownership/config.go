@@ -22,7 +22,7 @@ type Process struct {
 // OnlyInstance is the Instance of a process whose ID ends with it.
 const OnlyInstance = math.MaxUint64
 
-// Diskless reports whether p is known to have no data directory. It is false for any node of release 0.3.
+// Diskless reports whether p is known to have no data directory. It is false for a member that release 0.3 has stored.
 func (p Process) Diskless() bool { return p.Instance == OnlyInstance }
 
 // Identity is a process and its place in the cluster.

@@ -259,7 +259,6 @@ func (g *group) updateHealth() {
 		Silent:     g.silentVoters(),
 		Candidates: g.candidates(),
 		Lease:      g.neededLease(),
-		Watches:    true,
 		Slow:       g.slowPeers(),
 		GapEpoch:   g.latestGap(),
 	}

@@ -71,7 +71,7 @@ func TestAWatcherFencesOnlyAfterTheGracePeriod(t *testing.T) {
 		d := newDriver(t, options())
 		d.learn(t, largeConfig(12, largeClusterLease))
 		start := d.clock
-		d.tell(t, 3, Heartbeat{Sent: 1, Echo: start, GraceOver: graceOver, Health: &Health{Name: "n3", Watches: true}})
+		d.tell(t, 3, Heartbeat{Sent: 1, Echo: start, GraceOver: graceOver, Health: &Health{Name: "n3"}})
 
 		next := largeConfig(12, largeClusterLease)
 		next.Epoch++

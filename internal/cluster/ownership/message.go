@@ -56,7 +56,7 @@ type Heartbeat struct {
 	Watch time.Duration
 	// GraceOver says that the sender needs short leases for the rest of this epoch.
 	GraceOver bool
-	// Unsaved says that the sender's configuration is not on its disk yet. Release 0.3 never sets it.
+	// Unsaved says that the sender's configuration is not on its disk yet.
 	Unsaved bool
 	Health  *Health
 }
@@ -77,9 +77,6 @@ type Health struct {
 	// Lease is the lease duration that it needs. It is 0 once the node has resigned.
 	Lease time.Duration
 
-	// Watches says that it grants and obeys short leases. Release 0.3 sends neither this nor
-	// the fields below.
-	Watches bool
 	// Suspects are the neighbors whose short lease, as granted by this node, is about to end.
 	// For those in Fenced it has ended, and this node grants them no more in this epoch.
 	Suspects, Fenced []ID
@@ -168,7 +165,7 @@ type Snapshot struct {
 	Gap       Gap
 	GapEpoch  uint64
 	Coverage  Coverage
-	// GapAge is how long ago the gap began, or 0 without a gap. Release 0.3 never sets it.
+	// GapAge is how long ago the gap began, or 0 without a gap.
 	GapAge time.Duration
 }
 
@@ -190,7 +187,7 @@ type Ack struct{ Partition int }
 type Fetch struct {
 	Partition int
 	// IntactSince is the epoch of the partition's latest gap, after which it has lost no confirmed
-	// write. It is 0 while that gap is open. Release 0.3 never sets it.
+	// write. It is 0 while that gap is open.
 	IntactSince uint64
 }
 

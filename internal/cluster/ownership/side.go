@@ -33,7 +33,7 @@ func (g *group) side() *side {
 	}
 	add(g.self.ID, g.self.Name)
 	for _, p := range g.peers {
-		if p.reachable && p.version.Chain == g.config.Chain && p.beat.Health.Watches { // release 0.3 does not pool
+		if p.reachable && p.version.Chain == g.config.Chain {
 			add(p.ID, p.beat.Health.Name)
 		}
 	}

@@ -118,8 +118,7 @@ func (p *pace) judge(now Time, lagging bool) {
 // slowPeers returns Health.Slow.
 func (g *group) slowPeers() (ids []ID) {
 	for _, p := range g.peers {
-		// After a rollback, no node would make a member of release 0.3 Active again.
-		if p.slow && p.beat.Health.Watches {
+		if p.slow {
 			ids = append(ids, p.ID)
 		}
 	}

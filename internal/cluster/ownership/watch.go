@@ -93,11 +93,6 @@ func (g *group) noteWatch(p *peer) {
 		return
 	}
 	w.grant = 0
-	if !p.beat.Health.Watches {
-		// A node of release 0.3 fences nobody, so its grant is taken to last forever.
-		w.received = Never
-		return
-	}
 	if p.version != g.config.Version || p.beat.Echo == 0 {
 		// A neighbor in another epoch may have other watchers, and a grant needs an echo to count from.
 		return

@@ -38,8 +38,8 @@ func mayBeTentative(call *limiter.Call) bool {
 // takesTentative reports whether a peer is known to accept tentative calls. They came with the
 // same version of the protocol as stamps.
 func takesTentative(peer base.Peer) bool {
-	p, canTell := peer.(interface{ IgnoresStamps() bool })
-	return canTell && !p.IgnoresStamps()
+	p, canTell := peer.(interface{ TakesTentative() bool })
+	return canTell && p.TakesTentative()
 }
 
 // chooseTentative returns the asks to charge at once. It returns none if the request is likely to be

@@ -32,7 +32,7 @@ func leavesDoubt(err error) bool {
 		return errors.Is(err, base.ErrInDoubt)
 	}
 
-	refused := errors.Is(err, base.ErrRejected) || errors.Is(err, errors.ErrUnsupported)
+	refused := errors.Is(err, base.ErrRejected)
 	return !refused && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner)
 }
 
@@ -53,11 +53,6 @@ func (rt *retrier) noteFailure(err error) {
 
 // inDoubt reports whether the outcome of any attempt is unknown.
 func (rt *retrier) inDoubt() bool { return rt.doubt != nil || len(rt.late) > 0 }
-
-// wouldApplyTwice reports whether an earlier attempt may count, and member would not recognize its ticket.
-func (rt *retrier) wouldApplyTwice(member string) bool {
-	return rt.inDoubt() && hasTicket(rt.job.Call) && ignoresStamps(rt.router.view().Sessions[member])
-}
 
 // undoAttempts keeps the attempts in doubt from charging more than the caller is told. err is the
 // call's final error.

@@ -201,11 +201,9 @@ func (b *batch) send(m *memberCalls) {
 	clock := b.router.clock
 	b.forward(m)
 	now := clock.Now().Mono
-	peer := b.view.Sessions[m.to]
 	for i, j := range m.jobs {
 		q := &m.questions[i]
 		j.Err = r.observeForward(m.to, j.Err)
-		discardIgnoredTicket(peer, j.Call, j.Err)
 		if j.Err == nil {
 			r.learn(q, now, j.Err)
 			continue

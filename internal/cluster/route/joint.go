@@ -114,7 +114,7 @@ func (t *transaction) endJoint(admitted bool) {
 	for _, a := range t.joint.asks {
 		switch call := a.Call; {
 		case call.Stamp.Ticket == durable.Ticket{}:
-			// It is voided already, or release 0.3 has decided it.
+			// It is voided already.
 		case !admitted:
 			t.router.voidCharge(call)
 		case a.Err == nil:

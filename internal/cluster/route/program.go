@@ -62,7 +62,7 @@ func (rt *retrier) finishProgram(err error) {
 		r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
 	}
 	rt.observeFailure(err)
-	if errors.Is(err, base.ErrUnreachable) && !errors.Is(err, errors.ErrUnsupported) {
+	if errors.Is(err, base.ErrUnreachable) {
 		rt.copyValues()
 	}
 }

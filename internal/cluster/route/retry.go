@@ -122,16 +122,10 @@ func (rt *retrier) run(err error) error {
 		default:
 			next, again = rt.nextMember(err)
 		}
-		if again && len(rt.late) > 0 && rt.wouldApplyTwice(next) {
-			// A slow owner has handed off to release 0.3. Only its own reply can end the doubt.
-			next = rt.late[0].member
-		}
-
 		if again {
 			again = rt.backOff(next, asked)
 		}
-		// The session to next may have opened during the pause, and only then is its release known.
-		if !again || rt.wouldApplyTwice(next) {
+		if !again {
 			if redirected {
 				err = r.unreachable(rt.to, err) // callers do not follow redirects
 			}

@@ -304,9 +304,7 @@ func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, c
 		return r.unreachable(to, base.ErrNoSession)
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
-	err = r.observeForward(to, err)
-	discardIgnoredTicket(v.Sessions[to], call, err)
-	return err
+	return r.observeForward(to, err)
 }
 
 // unreachable returns the error that callers see if member has not decided a call because of cause.

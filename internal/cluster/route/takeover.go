@@ -24,7 +24,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 		return false // prepareFallback needs the remaining time to read the replica
 	}
 
-	inLedger := hasTicket(call) && !ignoresStamps(v.Sessions[rt.to])
+	inLedger := hasTicket(call)
 	if call.Op == limiter.Settle && !inLedger {
 		// The standby may lack the latest charges, and would use up the receipt without a refund.
 		// The caller repeats a settlement, and the owner may be back by then.

@@ -18,8 +18,7 @@ import (
 // one of two ways:
 //
 //   - The outcome is known and final. The ticket is returned, and its slot serves the next call.
-//   - The call is voided, stays in doubt, or may have been applied by a release without tickets. The
-//     ticket is discarded, and its slot is never used again.
+//   - The call is voided, or stays in doubt. The ticket is discarded, and its slot is never used again.
 
 // ticketPool holds the latest ticket of each free slot; see [durable.Ticket]. A slot is either in the
 // pool or in one call, and its numbers only increase. The zero value is empty.
@@ -92,20 +91,6 @@ func (r *Router) ReturnTicket(call *limiter.Call) {
 
 // discardTicket removes call's ticket without freeing its slot.
 func discardTicket(call *limiter.Call) { call.Stamp.Ticket = durable.Ticket{} }
-
-// ignoresStamps reports whether a peer runs a release without tickets.
-func ignoresStamps(peer base.Peer) bool {
-	p, canTell := peer.(interface{ IgnoresStamps() bool })
-	return canTell && p.IgnoresStamps()
-}
-
-// discardIgnoredTicket discards call's ticket if peer ignores tickets and may have applied the attempt
-// that has ended with err. No owner would then recognize a second attempt or a void.
-func discardIgnoredTicket(peer base.Peer, call *limiter.Call, err error) {
-	if hasTicket(call) && ignoresStamps(peer) && (err == nil || leavesDoubt(err)) {
-		discardTicket(call)
-	}
-}
 
 // voidCharge takes back, in the background, a charge that has a ticket. That works whether or not the
 // charge has reached an owner.

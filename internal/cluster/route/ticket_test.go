@@ -21,13 +21,12 @@ var errDeny = errors.New("deny")
 // scriptedOwner is member b. It gives its answers in order, and admits all later calls.
 type scriptedOwner struct {
 	clustertest.Peer
-	old     bool
 	answers []error
 	seen    []*limiter.Call
 	voids   []*limiter.Call
 }
 
-func (o *scriptedOwner) IgnoresStamps() bool { return o.old }
+func (*scriptedOwner) TakesTentative() bool { return true }
 
 func (o *scriptedOwner) fixture(t *testing.T) *fixture {
 	o.Answer = func(_ context.Context, _ time.Time, call *limiter.Call, results []limiter.Result) (err error) {
@@ -74,7 +73,6 @@ var entryPoints = map[string]func(*fixture, Ask) error{
 
 type attemptCase struct {
 	op      limiter.Op
-	old     bool
 	answers []error // one for each expected attempt
 
 	voids           int
@@ -97,7 +95,6 @@ func TestTicketedAttempts(t *testing.T) {
 		"failing disk":        {answers: failing, voids: 1, inDoubt: true},
 		"failing reset":       {op: limiter.Reset, answers: failing, inDoubt: true},
 		"lost settlement":     {op: limiter.Settle, answers: []error{errLost, nil}, reuses: true},
-		"lost at an old peer": {old: true, answers: []error{errLost}, inDoubt: true},
 	} {
 		for entry, do := range entryPoints {
 			t.Run(name+"/"+entry, func(t *testing.T) {
@@ -108,7 +105,7 @@ func TestTicketedAttempts(t *testing.T) {
 }
 
 func (test attemptCase) run(t *testing.T, do func(*fixture, Ask) error) {
-	owner := &scriptedOwner{old: test.old, answers: test.answers}
+	owner := &scriptedOwner{answers: test.answers}
 	f := owner.fixture(t)
 	err := do(f, f.durableAsk(test.op))
 	if errors.Is(err, base.ErrMaybeApplied) != test.inDoubt || len(owner.seen) != len(test.answers) || len(owner.voids) != test.voids {
@@ -127,52 +124,6 @@ func (test attemptCase) run(t *testing.T, do func(*fixture, Ask) error) {
 	if next == first || (next.Slot == first.Slot) != test.reuses {
 		t.Errorf("ticket %v follows %v", next, first)
 	}
-}
-
-func TestCallInDoubtIsNotSentToAnOldPeer(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		owner := &scriptedOwner{answers: []error{errLost, &base.ElsewhereError{Holder: "c"}}}
-		f := owner.fixture(t)
-		old := &scriptedOwner{old: true}
-		old.fixture(t)
-		f.view.Sessions["c"] = old
-		err := entryPoints["Do"](f, f.durableAsk(limiter.Take))
-		if !errors.Is(err, base.ErrMaybeApplied) || len(old.seen) != 0 || len(owner.voids) != 1 {
-			t.Errorf("%d attempts at the old peer and %d voids, with error %v", len(old.seen), len(owner.voids), err)
-		}
-	})
-}
-
-// handedOff is a Locator that names member c once the owner has had a call.
-type handedOff struct {
-	Locator
-	owner *scriptedOwner
-}
-
-func (l handedOff) Decider(v *base.View, call *limiter.Call) string {
-	if len(l.owner.seen) > 0 {
-		return "c"
-	}
-	return l.Locator.Decider(v, call)
-}
-
-func TestLateReplyCountsAfterAHandoffToAnOldPeer(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{}), Results: []limiter.Result{{Allowed: true}}}
-		owner := &scriptedOwner{answers: []error{late}}
-		f := owner.fixture(t)
-		old := &scriptedOwner{old: true}
-		old.fixture(t)
-		f.view.Sessions["c"] = old
-		f.router.locator = handedOff{f.router.locator, owner}
-		time.AfterFunc(time.Microsecond, func() { close(late.Done) })
-		err := entryPoints["Do"](f, f.durableAsk(limiter.Take))
-		if err != nil || len(old.seen) != 0 || len(owner.voids) != 0 {
-			t.Errorf("%d attempts at the old peer and %d voids, with error %v", len(old.seen), len(owner.voids), err)
-		}
-	})
 }
 
 func TestDeniedTransactionIsVoided(t *testing.T) {

@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -13,19 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
-
-func TestOlderNodeIsRecognized(t *testing.T) {
-	calls := peercall.New()
-	calls.Start(peercall.Cluster{Self: "n1"})
-	s := &Service{node: Node{Calls: calls}}
-	if _, err := s.exchange(t.Context(), "n1", &request{Op: opPartitions}); !errors.Is(err, errOldRelease) {
-		t.Errorf("got %v", err)
-	}
-}
 
 func TestPeerRefusals(t *testing.T) {
 	s := new(Service)
@@ -40,7 +29,7 @@ func TestPeerRefusals(t *testing.T) {
 	s.Start(Node{})
 	refuses(request{Op: "later"}, "upgrade")
 	refuses(request{Op: opReadCounts, Partitions: []int{ring.Partitions}}, "malformed")
-	refuses(request{Op: opRaiseCounts, Data: []byte{1}}, "malformed")
+	refuses(request{Op: opRestoreEntries, Data: []byte{1}}, "malformed")
 	s.Close(t.Context())
 	refuses(request{Op: opPartitions}, "shutting down")
 }

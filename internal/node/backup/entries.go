@@ -13,21 +13,6 @@ import (
 // responseBytes is the size at which an owner leaves further partitions to another request.
 const responseBytes = 2 << 20
 
-// appendEntry encodes an entry for a message. Release 0.3 has no ledger, and knows only counts.
-func appendEntry(data []byte, e backupfile.Entry, hasLedger bool) []byte {
-	if hasLedger {
-		return backupfile.AppendEntry(data, e)
-	}
-	return backupfile.AppendCounts(data, backupfile.Counts([]backupfile.Entry{e}))
-}
-
-func decodeEntries(entries []backupfile.Entry, data []byte, hasLedger bool) (all []backupfile.Entry, ok bool) {
-	if hasLedger {
-		return backupfile.DecodeEntries(entries, data)
-	}
-	return backupfile.DecodeCounts(entries, data)
-}
-
 func toLedger(e backupfile.Entry) ledger.Entry {
 	return ledger.Entry{Key: e.ID, Value: ledger.Value{End: e.End, Units: e.Used, Extra: e.Extra}}
 }
@@ -38,7 +23,7 @@ func (s *Service) serveRead(q *request, r *response) error {
 		if p < 0 || p >= ring.Partitions {
 			return errMalformed
 		}
-		if q.Ledger && len(r.Data) >= responseBytes {
+		if len(r.Data) >= responseBytes {
 			r.Partitions = q.Partitions[i:]
 			return nil
 		}
@@ -47,15 +32,15 @@ func (s *Service) serveRead(q *request, r *response) error {
 			return err
 		}
 		for _, e := range entries {
-			r.Data = appendEntry(r.Data, backupfile.Entry{WindowCount: e.Count(), Extra: e.Extra}, q.Ledger)
+			r.Data = backupfile.AppendEntry(r.Data, backupfile.Entry{WindowCount: e.Count(), Extra: e.Extra})
 		}
 	}
 	return nil
 }
 
-// serveRestore answers opRaiseCounts and opRestoreEntries.
+// serveRestore answers opRestoreEntries.
 func (s *Service) serveRestore(q *request, r *response) (err error) {
-	decoded, ok := decodeEntries(nil, q.Data, q.Op != opRaiseCounts)
+	decoded, ok := backupfile.DecodeEntries(nil, q.Data)
 	if !ok {
 		return errMalformed
 	}

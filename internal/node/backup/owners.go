@@ -27,8 +27,6 @@ type owners [ring.Partitions]string
 type coordinator struct {
 	*Service
 	owners *owners // nil: they must be found first
-	// lacksLedger has the owners that run release 0.3.
-	lacksLedger map[string]bool
 }
 
 var errTableFull = errors.New("its counter table is full: raise limiter.max_keys")
@@ -82,12 +80,8 @@ func (c *coordinator) findOwners(ctx context.Context) (*owners, error) {
 			reasons = append(reasons, "node "+name+" is unreachable")
 		}
 	}
-	c.lacksLedger = make(map[string]bool)
 	for _, name := range slices.Sorted(maps.Keys(responses)) {
 		r := responses[name]
-		if !r.Ledger && len(r.Partitions) > 0 {
-			c.lacksLedger[name] = true
-		}
 		if r.Trouble != "" {
 			reasons = append(reasons, "node "+name+": "+r.Trouble)
 		}
@@ -169,7 +163,7 @@ func (c *coordinator) askAll(ctx context.Context, requests map[string]*request) 
 
 // permanent reports whether an error will not go away by itself.
 func (c *coordinator) permanent(err error) bool {
-	return errors.Is(err, c.node.ErrClosed) || errors.Is(err, errOldRelease) || errors.Is(err, errTableFull)
+	return errors.Is(err, c.node.ErrClosed) || errors.Is(err, errTableFull)
 }
 
 // pullOverrides gives this node the overrides of every owner. They spread by themselves,

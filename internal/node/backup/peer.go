@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
 const (
@@ -15,8 +13,6 @@ const (
 	// requestTimeout bounds a request to a peer.
 	requestTimeout = 2 * writeTimeout
 )
-
-var errOldRelease = errors.New("it runs a release without backups: finish the upgrade first")
 
 // Handle answers the request of a peer. It is a [peercall.Handler].
 func (s *Service) Handle(_ context.Context, _ string, body []byte) ([]byte, error) {
@@ -35,9 +31,7 @@ func (s *Service) Handle(_ context.Context, _ string, body []byte) ([]byte, erro
 func (s *Service) exchange(ctx context.Context, name string, q *request) (*response, error) {
 	body, _ := json.Marshal(q) // strings and numbers cannot fail
 	body, err := s.node.Calls.Call(ctx, name, ServiceName, body, requestTimeout)
-	if errors.Is(err, peercall.ErrNoService) {
-		return nil, errOldRelease
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	r := new(response)

@@ -20,8 +20,7 @@ type restorer struct {
 	retention ledger.Retention
 	report    backupfile.RestoreReport
 	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo.
-	receipts        map[uint64][]byte
-	skippedReceipts bool
+	receipts map[uint64][]byte
 }
 
 // Restore merges the backup that in reads into the cluster.

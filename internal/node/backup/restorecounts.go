@@ -118,12 +118,9 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 				name := r.owners[ring.Partition(c.ID.Subject.Point())]
 				if requests[name] == nil {
 					requests[name] = &request{Op: opRestoreEntries, Store: store}
-					if r.lacksLedger[name] {
-						requests[name].Op = opRaiseCounts
-					}
 				}
 				for _, e := range toWrite(c, to) {
-					requests[name].Data = appendEntry(requests[name].Data, e, !r.lacksLedger[name])
+					requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
 					sources[name] = append(sources[name], i)
 				}
 			}

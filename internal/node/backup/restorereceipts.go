@@ -29,13 +29,8 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary back
 		return err
 	}
 	isOther := func(e backupfile.Entry) bool { return !e.IsCount() && !e.IsOpenReceipt() }
-	if _, err := r.sendAll(ctx, file, isOther, progress); err != nil {
-		return err
-	}
-	if r.skippedReceipts {
-		r.warn("some receipts, IDs and closed periods were not restored, because a node runs release 0.3: finish the upgrade and restore again")
-	}
-	return nil
+	_, err = r.sendAll(ctx, file, isOther, progress)
+	return err
 }
 
 // loadReceipts sets r.receipts for counts. It includes expired receipts, which may have been refunded too.
@@ -74,7 +69,7 @@ func (r *restorer) attachReceipts(requests map[string]*request, counts []backupf
 		key := c.ID.Subject.Lo
 		q := requests[r.owners[ring.Partition(c.ID.Subject.Point())]]
 		hasCount := c.IsCount() || toLedger(c).IsUsage()
-		if hasCount && q != nil && q.Op == opRestoreEntries && !attached[key] {
+		if hasCount && q != nil && !attached[key] {
 			attached[key] = true
 			q.Data = append(q.Data, r.receipts[key]...)
 		}
@@ -125,10 +120,6 @@ func (r *restorer) sendBatch(ctx context.Context, batch []backupfile.Entry, tall
 		sources := make(map[string][]int)
 		for i, e := range batch {
 			name := r.owners[ring.Partition(e.ID.Subject.Point())]
-			if r.lacksLedger[name] {
-				r.skippedReceipts = true
-				continue
-			}
 			if requests[name] == nil {
 				requests[name] = &request{Op: opRestoreEntries, Store: true}
 			}

@@ -39,8 +39,7 @@ func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Sum
 	}
 	resets := c.node.Index.Resets()
 	newWriter := backupfile.NewEntryWriter
-	upgrading := len(c.lacksLedger) > 0 // and it may yet be rolled back
-	if upgrading || backupfile.IsForOldReader(ctx) {
+	if backupfile.IsForOldReader(ctx) {
 		newWriter = backupfile.NewWriter
 	}
 	file := newWriter(out, c.manifest(resets))
@@ -126,7 +125,7 @@ func (c *coordinator) read(ctx context.Context, partitions []int) (entries []bac
 		asked := requests[name].Partitions
 		done := len(asked) - len(r.Partitions)
 		var ok bool
-		entries, ok = decodeEntries(entries, r.Data, r.Ledger)
+		entries, ok = backupfile.DecodeEntries(entries, r.Data)
 		if !ok || done <= 0 {
 			return nil, nil, errMalformed
 		}

@@ -94,10 +94,8 @@ func (s *Service) enter() bool {
 const (
 	opPartitions     = "partitions"
 	opReadCounts     = "read-counts"
-	opRaiseCounts    = "raise-counts"
 	opReadOverrides  = "read-overrides"
 	opStoreOverrides = "store-overrides"
-	// Release 0.3 lacks this one.
 	opRestoreEntries = "restore-entries"
 )
 
@@ -105,9 +103,9 @@ const (
 type request struct {
 	Op         string `json:"op"`
 	Partitions []int  `json:"partitions,omitempty"`
-	// Ledger asks opReadCounts for all entries. Release 0.3 ignores it.
+	// Ledger is set with opReadCounts, or release 0.4 would send only counts.
 	Ledger bool `json:"ledger,omitempty"`
-	// Data is encoded counts, entries or overrides.
+	// Data is encoded entries or overrides.
 	Data []byte `json:"data,omitempty"`
 	// Store has counts written to disk.
 	Store bool `json:"store,omitempty"`
@@ -124,7 +122,7 @@ type response struct {
 	Trouble string `json:"trouble,omitempty"`
 	// Partitions are those that the node owns, or that opReadCounts had no room for.
 	Partitions []int `json:"partitions,omitempty"`
-	// Ledger is set by every release after 0.3.
+	// Ledger is always set, or release 0.4 would expect only counts.
 	Ledger bool   `json:"ledger,omitempty"`
 	Data   []byte `json:"data,omitempty"`
 	Raised []bool `json:"raised,omitempty"`
@@ -149,7 +147,7 @@ func (s *Service) serve(q *request) *response {
 		}
 	case opReadCounts:
 		err = s.serveRead(q, r)
-	case opRaiseCounts, opRestoreEntries:
+	case opRestoreEntries:
 		err = s.serveRestore(q, r)
 	case opReadOverrides:
 		r.Head = n.Overrides.Head()

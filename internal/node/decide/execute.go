@@ -2,7 +2,6 @@ package decide
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/counter/countercall"
@@ -18,7 +17,7 @@ type Execution struct {
 
 	// Source is SourceOwner, SourceStandby, or SourceShare if the program ran on a local copy.
 	Source limiter.Source
-	// Err is like [Command.Err], or errors.ErrUnsupported if the owner's release has no programs.
+	// Err is like [Command.Err].
 	Err error
 }
 
@@ -47,7 +46,7 @@ func (e *Engine) Execute(ctx context.Context, p *Pass, all []Execution) {
 			x := &chunk[i]
 			j := &jobs[i]
 			x.Err = j.Err
-			if x.Err != nil && !errors.Is(x.Err, errors.ErrUnsupported) {
+			if x.Err != nil {
 				x.Err = e.countLocally(ctx, p, j)
 			}
 			x.Source = j.Results[0].Source

@@ -92,9 +92,6 @@ func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
 
 // applyFailureMode logs p.err, and fills p.results as p.mode says.
 func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
-	if ownerLacksFeature(p.err) && p.mode != policy.Allow {
-		p.mode = policy.Deny // that owner could not take over a share's usage either
-	}
 	mode := p.mode
 	p.cancelled = cancelled(ctx)
 	switch {
@@ -151,12 +148,6 @@ func (e *Engine) decideFromShare(ctx context.Context, p *part) bool {
 	return e.options.Share.Do(&p.call, p.results, maybeCharged) == nil
 }
 
-// ownerLacksFeature reports whether a call has failed because its owner runs an older release.
-func ownerLacksFeature(err error) bool {
-	_, lacks := errors.AsType[*transport.FeatureError](err)
-	return lacks
-}
-
 // endsHold reports whether op confirms or cancels a hold.
 func endsHold(op limiter.Op) bool { return op.OfHold() && op != limiter.Hold }
 
@@ -178,7 +169,7 @@ func NotCharged(err error) bool {
 	}
 	for _, certain := range []error{
 		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed, admission.ErrOverloaded,
-		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer, transport.ErrNotSent,
+		transport.ErrDown, transport.ErrQueueFull, transport.ErrNotSent,
 	} {
 		if errors.Is(err, certain) {
 			return true

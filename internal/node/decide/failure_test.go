@@ -2,7 +2,6 @@ package decide
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,19 +19,15 @@ import (
 func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
-	view := testkit.Value(base.AloneView("old"))
+	view := testkit.Value(base.AloneView("n1"))
 	diskless := new(durableshare.Share)
 	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
-	old := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"})
 	down := errors.New("down")
 	for _, row := range []struct {
 		err  error
 		mode policy.Unreachable
 		want limiter.Source
 	}{
-		{old, policy.Local, limiter.SourceFailClosed},
-		{old, policy.Share, limiter.SourceFailClosed},
-		{old, policy.Allow, limiter.SourceFailOpen},
 		{down, policy.Share, limiter.SourceFailOpen},
 		{down, policy.Deny, limiter.SourceFailClosed},
 		{ErrClosed, policy.Share, limiter.SourceFailClosed},
@@ -44,7 +39,7 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 			t.Errorf("%v with mode %v: got %v, want %v", row.err, row.mode, p.results[0].Source, row.want)
 		}
 	}
-	if !log.Contains("finish the upgrade") {
+	if !log.Contains("owner out of reach") {
 		t.Errorf("log: %s", &log)
 	}
 }

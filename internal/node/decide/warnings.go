@@ -27,8 +27,6 @@ func (w *warnings) ownerFailed(owner string, err error) {
 	switch {
 	case errors.Is(err, limiter.ErrFull):
 		message = "owner is full: new keys are refused, raise limiter.max_keys"
-	case ownerLacksFeature(err):
-		message = "owner runs a release that lacks a feature of the policy: finish the upgrade"
 	case errors.Is(err, cluster.ErrNotKept):
 		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
 	}

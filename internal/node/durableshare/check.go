@@ -56,7 +56,7 @@ func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
 	if err := s.doRest(p, limiter.Peek); err != nil {
 		return err
 	}
-	admitted, err := s.decide(&p.durable, share.Check{Copy: copied, Partial: p.isPartial()})
+	admitted, err := s.decide(&p.durable, share.Check{Copy: copied})
 	if err != nil || !p.durable.admitted() {
 		return err
 	}

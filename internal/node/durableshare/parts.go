@@ -95,14 +95,6 @@ func (p *parts) repeatRest() bool {
 	return repeated
 }
 
-// isPartial returns share.Check.Partial.
-func (p *parts) isPartial() bool {
-	call := p.whole
-	costsDiffer := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost != call.Charges[0].Cost })
-	hidesCosts := costsDiffer && len(p.rest.results) > 0
-	return hidesCosts || call.Receipt != limiter.ReceiptID{} || call.Lease != limiter.LeaseID{}
-}
-
 func (p *part) admitted() bool { return !slices.ContainsFunc(p.results, base.Denied) }
 
 func (p *part) admit(repeated bool) {

@@ -53,10 +53,3 @@ func (s *Share) logDroppedVoids() {
 
 // ownerOf implements share.Options.Owner.
 func (s *Share) ownerOf(call *limiter.Call) string { return s.o.Owner.Decider(s.o.View(), call) }
-
-// hasOldOwner implements share.Options.OldOwner.
-func (s *Share) hasOldOwner(call *limiter.Call) bool {
-	v := s.o.View()
-	peer, canTell := v.Sessions[s.o.Owner.Decider(v, call)].(interface{ IgnoresStamps() bool })
-	return canTell && peer.IgnoresStamps()
-}

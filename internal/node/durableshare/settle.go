@@ -49,7 +49,7 @@ func (s *Share) hasReceipt(call *limiter.Call) bool {
 // Postpone stores a settlement for its owner, and fills results. cause is the error of the attempt at
 // the owner, if one was made. Postpone returns it if the settlement cannot be stored instead.
 func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limiter.Result, cause error) (err error) {
-	canWait := s.decides() && errors.Is(cause, base.ErrUnreachable) && !errors.Is(cause, errors.ErrUnsupported)
+	canWait := s.decides() && errors.Is(cause, base.ErrUnreachable)
 	if cause != nil && !canWait {
 		return cause
 	}

@@ -60,7 +60,6 @@ func Open(o Options) (s *Share, err error) {
 		Partitions: ring.Partitions,
 		Sender:     token.RandomID[limiter.HoldID]().Hi,
 		Owner:      s.ownerOf,
-		OldOwner:   s.hasOldOwner,
 	}
 	s.machine, err = share.Open(o.Clock.Now(), options, records)
 	if err != nil {

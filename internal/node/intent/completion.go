@@ -1,7 +1,6 @@
 package intent
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -59,8 +58,6 @@ func (c *Completion) Answered() {
 	switch {
 	case probed && slices.ContainsFunc(jobs, foundNoCharge):
 		c.voidAll()
-	case slices.ContainsFunc(jobs, hasOldOwner):
-		// Release 0.3 stores no tickets, so nothing will ever say whether it has applied the call.
 	case slices.ContainsFunc(jobs, hasFailed):
 		c.Failed = true
 	case probed:
@@ -69,7 +66,6 @@ func (c *Completion) Answered() {
 }
 
 func foundNoCharge(j limiter.Job) bool { return j.Err == nil && !j.Results[0].Allowed }
-func hasOldOwner(j limiter.Job) bool   { return errors.Is(j.Err, errors.ErrUnsupported) }
 func hasFailed(j limiter.Job) bool     { return j.Err != nil }
 
 // isOwn reports whether the intent is stored with call, which therefore has been applied.

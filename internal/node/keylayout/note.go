@@ -24,10 +24,11 @@ func (n note) encode() string {
 	return string(b[:])
 }
 
-func decodeNote(text string) (n note, ok bool) {
+// decodeNote returns the zero note for a member that has none.
+func decodeNote(text string) note {
 	b := []byte(text)
 	if len(b) < noteBytes {
-		return note{}, false
+		return note{}
 	}
-	return note{int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint16(b[8:]), b[10] != 0}, true
+	return note{int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint16(b[8:]), b[10] != 0}
 }

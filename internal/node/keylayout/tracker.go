@@ -1,7 +1,6 @@
 package keylayout
 
 import (
-	"context"
 	"log/slog"
 	"math"
 	"slices"
@@ -10,29 +9,11 @@ import (
 	"time"
 )
 
-// Phase is the progress of an upgrade from release 0.2.
-type Phase uint8
-
-const (
-	// Settled means that every counter is in its new place.
-	Settled Phase = iota
-	// Mixed means that a live member runs 0.2, so all members use the old places.
-	Mixed
-	// Moving means that members use the new places, but counters may remain in the old ones.
-	Moving
-)
-
-// Unknown takes the place of a time while counters are still written to the old places, or have
-// not been examined since.
+// Unknown takes the place of a time while the counters in the old places have not been examined.
 const Unknown = math.MaxInt64
 
-const (
-	// A node pauses between Mixed and Moving, so that no counter is in use in both places. It waits
-	// minPause for its own calls in flight, and up to maxPause for the other members to leave Mixed.
-	minPause, maxPause = 50 * time.Millisecond, time.Second
-	// margin allows for clock skew, and for writes of members that leave Mixed later.
-	margin = 10 * time.Second
-)
+// margin allows for clock skew.
+const margin = 10 * time.Second
 
 // Options configure a [Tracker]. All are required. Times are in Unix ms, and 0 means none.
 type Options struct {
@@ -49,20 +30,12 @@ type Options struct {
 // Tracker follows the notes of a node's cluster. It is safe for concurrent use.
 type Tracker struct {
 	options Options
-	upgrade atomic.Pointer[upgrade] // nil once Settled
+	// movingUntil is the end of the Moving phase, or 0.
+	movingUntil atomic.Int64
 
 	mu          sync.Mutex
 	own         note
-	othersMixed bool      // another member's time is Unknown
-	pauseBegan  time.Time // when this node left Mixed, or else first saw othersMixed
-	disagreeing []string  // the members with other single-owner databases, sorted
-}
-
-// upgrade is what [Tracker.Phase] reads. It is immutable.
-type upgrade struct {
-	mixed  bool
-	resume time.Time // the end of the pause
-	until  int64     // the end of Moving
+	disagreeing []string // the members with other single-owner databases, sorted
 }
 
 // New returns the Tracker of a node that knows no other member yet.
@@ -72,28 +45,10 @@ func New(o Options) *Tracker {
 	return t
 }
 
-// Mixed reports whether the phase is [Mixed]. It does not block.
-func (t *Tracker) Mixed() bool {
-	u := t.upgrade.Load()
-	return u != nil && u.mixed
-}
-
-// Phase returns the current phase. Between Mixed and Moving, it blocks for up to a second.
-func (t *Tracker) Phase(ctx context.Context) Phase {
-	for {
-		switch u := t.upgrade.Load(); {
-		case u == nil:
-			return Settled
-		case u.mixed:
-			return Mixed
-		case time.Now().Before(u.resume) && ctx.Err() == nil:
-			time.Sleep(minPause / 5)
-		case t.options.Now() < u.until:
-			return Moving
-		default:
-			t.upgrade.CompareAndSwap(u, nil)
-		}
-	}
+// Moving reports whether counters may remain in their old places.
+func (t *Tracker) Moving() bool {
+	until := t.movingUntil.Load()
+	return until != 0 && t.options.Now() < until
 }
 
 // SetSingleOwner records that this node serves Redis clients, and gives one owner to each database
@@ -118,42 +73,32 @@ func (t *Tracker) Exchange(others map[string]string) string {
 	return own.encode()
 }
 
+// followUpgrade adopts the latest time of all members.
 func (t *Tracker) followUpgrade(others map[string]string) {
-	var mixed, othersMixed bool
-	var until int64
+	until := t.own.until
+	if until == Unknown {
+		until = t.options.LastExpiry() + margin.Milliseconds()
+	}
+
+	anyUnknown := false
 	for _, text := range others {
-		switch n, ok := decodeNote(text); {
-		case !ok:
-			mixed = true
-		case n.until == Unknown:
-			othersMixed = true
-		default:
-			until = max(until, n.until)
+		n := decodeNote(text)
+		if n.until == Unknown {
+			// A member of release 0.4 says so until it has noticed that the last node of 0.2 is gone.
+			anyUnknown = true
+			continue
 		}
-	}
-	if mixed {
-		t.setUntil(Unknown)
-		t.upgrade.Store(&upgrade{mixed: true})
-		return
-	}
-	if t.own.until != Unknown {
-		until = max(until, t.own.until)
-	} else if last := t.options.LastExpiry(); last != 0 {
-		until = max(until, last+margin.Milliseconds())
+		until = max(until, n.until)
 	}
 	if until <= t.options.Now() {
 		until = 0
 	}
 	t.setUntil(until)
-	if t.Mixed() || (othersMixed && !t.othersMixed) {
-		t.pauseBegan = time.Now()
+
+	if anyUnknown {
+		until = Unknown // which is not saved or passed on, or the phase would never end
 	}
-	t.othersMixed = othersMixed
-	if othersMixed {
-		t.upgrade.Store(&upgrade{resume: t.pauseBegan.Add(maxPause), until: Unknown})
-	} else {
-		t.upgrade.Store(&upgrade{resume: t.pauseBegan.Add(minPause), until: until})
-	}
+	t.movingUntil.Store(until)
 }
 
 func (t *Tracker) setUntil(until int64) {
@@ -166,7 +111,7 @@ func (t *Tracker) setUntil(until int64) {
 func (t *Tracker) compareSettings(others map[string]string) {
 	var names []string
 	for name, text := range others {
-		if n, _ := decodeNote(text); t.own.listens && n.listens && n.singleOwner != t.own.singleOwner {
+		if n := decodeNote(text); t.own.listens && n.listens && n.singleOwner != t.own.singleOwner {
 			names = append(names, name)
 		}
 	}

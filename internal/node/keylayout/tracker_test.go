@@ -34,9 +34,6 @@ func start(until int64, life time.Duration) *member {
 	return m
 }
 
-// old is a member of release 0.2.
-var old = new(member)
-
 func (m *member) sees(others ...*member) {
 	notes := make(map[string]string)
 	for i, other := range others {
@@ -45,11 +42,10 @@ func (m *member) sees(others ...*member) {
 	m.note = m.Exchange(notes)
 }
 
-func (m *member) expect(t *testing.T, want Phase, wait time.Duration) {
+func (m *member) wantMoving(t *testing.T, want bool) {
 	t.Helper()
-	began := time.Now()
-	if got := m.Phase(t.Context()); got != want || time.Since(began) != wait {
-		t.Errorf("phase %d after %v, want %d after %v", got, time.Since(began), want, wait)
+	if got := m.Moving(); got != want {
+		t.Errorf("Moving is %v, want %v", got, want)
 	}
 }
 
@@ -59,7 +55,7 @@ func TestNewClusterDoesNothing(t *testing.T) {
 		b := start(0, time.Hour)
 		a.SetSingleOwner(0)
 		a.sees(b)
-		a.expect(t, Settled, 0)
+		a.wantMoving(t, false)
 		if a.scans != 0 || a.saves != 0 || a.note != b.note {
 			t.Errorf("%d scans, %d saves, note %q", a.scans, a.saves, a.note)
 		}
@@ -68,16 +64,10 @@ func TestNewClusterDoesNothing(t *testing.T) {
 
 func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := start(0, time.Minute)
-		b := start(0, time.Hour)
-		a.sees(b, old)
-		b.sees(a, old)
-		a.expect(t, Mixed, 0)
-
+		a := start(Unknown, time.Minute)
+		b := start(Unknown, time.Hour)
 		a.sees(b)
-		time.AfterFunc(195*time.Millisecond, func() { b.sees(a); a.sees(b) })
-		a.expect(t, Moving, 200*time.Millisecond)
-		synctest.Wait()
+		a.wantMoving(t, true)
 
 		restarted := start(a.saved, 0)
 		joined := start(0, 0)
@@ -85,10 +75,10 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 		time.Sleep(time.Hour)
 		for _, m := range []*member{a, restarted, joined} {
 			m.sees()
-			m.expect(t, Moving, 0)
+			m.wantMoving(t, true)
 		}
 		time.Sleep(time.Minute)
-		a.expect(t, Settled, 0)
+		a.wantMoving(t, false)
 		a.sees(b)
 		if a.saved != 0 || a.scans != 1 {
 			t.Errorf("saved %d, after %d scans", a.saved, a.scans)
@@ -96,34 +86,22 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 	})
 }
 
-func TestHungMemberCausesOnePause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := start(0, 0)
-		hung := start(0, 0)
-		hung.sees(a, old)
-		a.sees(hung, old)
-		a.sees(hung)
-		a.expect(t, Moving, time.Second)
-		a.sees(hung)
-		a.expect(t, Moving, 0)
-		a.sees()
-		a.expect(t, Settled, 0)
-	})
+func TestUnknownTimeEndsWithItsMember(t *testing.T) {
+	a := start(0, 0)
+	a.sees(&member{note: note{until: Unknown}.encode()})
+	a.wantMoving(t, true)
+	a.sees()
+	a.wantMoving(t, false)
 }
 
-func TestStopDuringUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := start(0, 0)
-		a.sees(old)
-		start(a.saved, time.Hour).expect(t, Moving, 0)
-		start(a.saved, 0).expect(t, Settled, 0)
-	})
+func TestOldDataWithoutCountersMovesNothing(t *testing.T) {
+	start(Unknown, 0).wantMoving(t, false)
 }
 
 func TestNoteEncoding(t *testing.T) {
 	const text = "\x00\x00\x00\x00\x00\x00\x01\x02\x80\x01\x01"
 	want := note{until: 258, singleOwner: 1<<15 | 1, listens: true}
-	if got, ok := decodeNote(text + "later fields"); !ok || got != want || want.encode() != text {
+	if got := decodeNote(text + "later fields"); got != want || want.encode() != text {
 		t.Errorf("decoded %+v, encoded %q", got, want.encode())
 	}
 }

@@ -112,7 +112,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // peerError says which member has failed, and why.
 func peerError(member string, err error) error {
 	if errors.Is(err, peercall.ErrNoService) {
-		return fmt.Errorf("node %s is starting, or runs release 0.3: finish the upgrade first", member)
+		return fmt.Errorf("node %s is starting: try again", member)
 	}
 	return fmt.Errorf("node %s: %w", member, err)
 }

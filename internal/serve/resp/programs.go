@@ -234,10 +234,6 @@ func (b *batch) receive(first *task, e *decide.Execution) {
 	switch c := b.conn; {
 	case errors.Is(e.Err, limiter.ErrFull) && !b.atomic && !first.alone && first.next != 0:
 		first.alone = true // a later command may be the one without room
-	case errors.Is(e.Err, errors.ErrUnsupported) && !e.Program.Optional():
-		b.fail(first, c.logged(errOldOwner))
-	case errors.Is(e.Err, errors.ErrUnsupported):
-		b.fail(first, c.logged(errUpgrading))
 	case e.Err != nil:
 		b.fail(first, c.failureOf(e.Err))
 	case e.Program.Status == keyspace.Changed:

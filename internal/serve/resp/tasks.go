@@ -96,7 +96,6 @@ const (
 	adviceOneOwner = "give the keys the same {hash tag}, or list their database in redis.single_owner_databases"
 
 	errCrossSlot protocol.Failure = "CROSSSLOT Keys in request don't hash to the same slot; " + adviceOneOwner
-	errUpgrading protocol.Failure = "ERR a node of release 0.2 cannot serve scripts or values other than counters; finish the upgrade"
 )
 
 // addTask makes the current command a task.
@@ -104,9 +103,6 @@ func (b *batch) addTask(keys []string, t task) protocol.Failure {
 	c := b.conn
 	subjects := b.tasks.keys
 	for _, key := range keys {
-		if c.server.keys.Upgrading(c.database, key) {
-			return c.logged(errUpgrading)
-		}
 		subject := c.subject(key)
 		subjects = append(subjects, subject)
 		if subject.Lo != subjects[len(b.tasks.keys)].Lo {
@@ -129,10 +125,8 @@ func (b *batch) reroute(all bool) {
 		if p.route != byCounter {
 			continue
 		}
-		switch op := &b.ops[p.index]; {
-		case all && b.conn.server.keys.Upgrading(int(p.database), p.key):
-			b.tasks.refuse(p, b.conn.logged(errUpgrading))
-		case all || (op.Result.NeedsProgram && op.Err == nil):
+		op := &b.ops[p.index]
+		if all || (op.Result.NeedsProgram && op.Err == nil) {
 			b.tasks.keys = append(b.tasks.keys, op.Key)
 			b.tasks.assign(p, task{}, 1)
 		}

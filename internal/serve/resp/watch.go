@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -33,7 +32,6 @@ const (
 
 	errWatchRefused = errDiscarded + "WATCH has failed"
 
-	errOldOwner protocol.Failure = "ERR a node of release 0.3 or earlier cannot serve WATCH, FLUSHDB or FLUSHALL; finish the upgrade"
 	// errChanged means that a watched key has changed. The client gets a null instead.
 	errChanged protocol.Failure = "a watched key has changed"
 )
@@ -81,9 +79,6 @@ func (c *conn) watch(names []string) protocol.Failure {
 	w := &c.watched
 	var added []uint64
 	for _, name := range names {
-		if c.server.keys.Upgrading(c.database, name) {
-			return errOldOwner
-		}
 		key := c.subject(name)
 		count := len(w.keys) + len(added)
 		switch {
@@ -133,8 +128,6 @@ func (c *conn) askOwner(keys []uint64, control keyspace.Control) ([]byte, protoc
 // controlFailure returns the error of a program that has no commands, if it has one.
 func (c *conn) controlFailure(e *decide.Execution) protocol.Failure {
 	switch {
-	case errors.Is(e.Err, errors.ErrUnsupported):
-		return errOldOwner
 	case e.Err != nil:
 		return c.failureOf(e.Err)
 	case e.Program.Status == keyspace.Changed:

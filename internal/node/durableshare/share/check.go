@@ -29,9 +29,6 @@ type Check struct {
 	Denials []limiter.Result
 	// Paused is how long the key is still paused.
 	Paused time.Duration
-	// Partial is set if an owner of release 0.3 could not recognize a repeat of the caller's check
-	// from Call. Such an owner does not get the ID.
-	Partial bool
 }
 
 // Check decides a call and fills results. It returns a Claim if it admits a call that is no Peek.
@@ -79,7 +76,6 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	e := m.newEntry(limiter.Confirm, call, now.Wall)
 	e.call.Stamp = &stamp
 	e.usage = usages
-	e.partial = c.Partial
 	e.claims = 1
 	m.add(e)
 	for i := range results {

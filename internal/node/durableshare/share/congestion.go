@@ -49,7 +49,7 @@ func (b *Batch) outcome(now limiter.Instant) batchOutcome {
 }
 
 func suggestsOverload(err error) bool {
-	answered := err == nil || errors.Is(err, limiter.ErrFull) || errors.Is(err, errors.ErrUnsupported)
+	answered := err == nil || errors.Is(err, limiter.ErrFull)
 	return !answered
 }
 

@@ -131,7 +131,7 @@ func (m *Machine) ready(e *entry) bool {
 	case limiter.Confirm:
 		return e.write <= m.disk.stored // or a restart would send it under another number
 	case limiter.Settle:
-		return m.withReceipt(limiter.Confirm, &e.call) == nil // release 0.3 needs the check first
+		return m.withReceipt(limiter.Confirm, &e.call) == nil // the check goes before its settlement
 	default:
 		// A crash must not bring back the share's part of a request that the owners have taken back.
 		return intentOf(&e.call) == "" || m.disk.cancellation <= m.disk.stored
@@ -152,14 +152,10 @@ func (m *Machine) callOf(now limiter.Instant, e *entry) *limiter.Call {
 		return &call
 	}
 	call.Purpose = limiter.ForReconcile
-	oldOwner := m.o.OldOwner != nil && m.o.OldOwner(&call)
-	if oldOwner && e.partial {
-		call.ID = limiter.CallID{}
-	}
 
 	// The owner finds the period from the stamp. That fails without one, and for a window that
 	// another call has opened, unless the owner keeps closed periods.
-	unstamped := oldOwner || call.Stamp == nil
+	unstamped := call.Stamp == nil
 	ended := 0
 	for i, u := range e.usage {
 		c := &call.Charges[i]
@@ -225,16 +221,11 @@ func (m *Machine) applied(now limiter.Instant, e *entry, results []limiter.Resul
 	m.save(e)
 }
 
+// refusedForGood reports whether e is a settlement whose receipt the owner has dropped, and whose holder
+// could not try for any longer either.
 func (e *entry) refusedForGood(now limiter.Instant, err error) bool {
-	switch e.call.Op {
-	case limiter.Refund:
-		return errors.Is(err, errors.ErrUnsupported) // the owner's release has no tickets
-	case limiter.Settle:
-		// The owner has dropped the receipt. Its holder could not try for any longer either.
-		return errors.Is(err, limiter.ErrFull) && now.Wall-e.at > int64(limiter.ReceiptLife)
-	default:
-		return false
-	}
+	expired := now.Wall-e.at > int64(limiter.ReceiptLife)
+	return e.call.Op == limiter.Settle && expired && errors.Is(err, limiter.ErrFull)
 }
 
 // OldestPending returns the earliest time of a check for which a call is pending, or now.

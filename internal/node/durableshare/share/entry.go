@@ -20,9 +20,7 @@ type entry struct {
 	// usage is what each charge takes from the share.
 	usage []usage
 	// at is the time of a check, or when another call was added.
-	at int64
-	// partial is [Check.Partial].
-	partial   bool
+	at        int64
 	delivered bool
 
 	// The other fields are not stored.

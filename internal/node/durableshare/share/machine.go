@@ -31,8 +31,6 @@ type Options struct {
 	Sender uint64
 	// Owner names the member that a call is sent to. If it is nil, all calls share one congestion window.
 	Owner func(*limiter.Call) string
-	// OldOwner reports whether the owner of a call's key runs release 0.3, which ignores stamps. It may be nil.
-	OldOwner func(*limiter.Call) bool
 }
 
 // Machine is a node's share of the durable limits. It is not safe for concurrent use.

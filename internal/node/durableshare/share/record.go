@@ -19,7 +19,7 @@ const (
 
 // The flags of an entry.
 const (
-	flagPartial = 1 << iota
+	_ = 1 << iota // releases 0.3 and 0.4 may have set this one
 	flagDelivered
 )
 
@@ -42,7 +42,7 @@ func (e *entry) key() string {
 }
 
 func (e *entry) encode() []byte {
-	flags := codec.FlagIf(e.partial, flagPartial) | codec.FlagIf(e.delivered, flagDelivered)
+	flags := codec.FlagIf(e.delivered, flagDelivered)
 	b := append(make([]byte, 0, 256), flags)
 	b = binary.AppendVarint(b, e.at)
 	b, _ = storedcall.Append(b, &e.call) // checkLimits has accepted it
@@ -54,7 +54,7 @@ func (e *entry) encode() []byte {
 
 func (m *Machine) readEntry(r *codec.Reader) *entry {
 	flags := r.Uint8()
-	e := &entry{partial: flags&flagPartial != 0, delivered: flags&flagDelivered != 0}
+	e := &entry{delivered: flags&flagDelivered != 0}
 	e.at = r.Varint()
 	e.call = storedcall.Read(r)
 	for i, c := range e.call.Charges {

@@ -24,12 +24,11 @@ var (
 // trial is the share of one of three nodes, with its disk and a real owner.
 type trial struct {
 	*Machine
-	t        *testing.T
-	now      limiter.Instant
-	records  map[string][]byte
-	owner    *ledger.Machine
-	oldOwner bool
-	starts   uint64
+	t       *testing.T
+	now     limiter.Instant
+	records map[string][]byte
+	owner   *ledger.Machine
+	starts  uint64
 }
 
 func newTrial(t *testing.T) *trial {
@@ -49,7 +48,7 @@ func (s *trial) must(err error) {
 func (s *trial) restart() {
 	s.starts++
 	var err error
-	s.Machine, err = Open(s.now, Options{Partitions: 2, Sender: s.starts << 32, OldOwner: func(*limiter.Call) bool { return s.oldOwner }}, s.records)
+	s.Machine, err = Open(s.now, Options{Partitions: 2, Sender: s.starts << 32}, s.records)
 	s.must(err)
 }
 
@@ -231,12 +230,10 @@ func TestUsageBeforeAResetIsNotChargedAfterIt(t *testing.T) {
 
 func TestUsageStaysInItsPeriod(t *testing.T) {
 	for _, c := range []struct {
-		oldOwner bool
-		delay    time.Duration
-		want     int64
-	}{{false, 0, 5}, {false, time.Second, 0}, {true, 0, 0}, {true, time.Second, 0}} {
+		delay time.Duration
+		want  int64
+	}{{0, 5}, {time.Second, 0}} {
 		s := newTrial(t)
-		s.oldOwner = c.oldOwner
 		s.wait(12*time.Hour - time.Millisecond)
 		s.check(take(5))
 		s.wait(c.delay)

@@ -52,22 +52,11 @@ func (m *Map) Subject(ctx context.Context, database int, key string) limiter.Sub
 	if len(tag) == len(key) {
 		return whole
 	}
-	phase := m.layout.Phase(ctx)
-	if phase == keylayout.Mixed {
-		return whole
-	}
 	tagged := limiter.Subject{Hi: whole.Hi, Lo: m.engine.Key(m.namespaces[database], tag).Lo}
-	if phase == keylayout.Moving {
+	if m.layout.Moving() {
 		m.move(ctx, whole, tagged)
 	}
 	return tagged
-}
-
-// Upgrading reports whether the key's subject will change when the last member of release 0.2 has
-// gone. Only plain counters are moved, so programs on such a key must be refused. Call it before
-// [Map.Subject].
-func (m *Map) Upgrading(database int, key string) bool {
-	return m.layout.Mixed() && len(m.tag(database, key)) != len(key)
 }
 
 // tag returns the part of key that chooses its owner: the text between the first { and the next },

@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
+	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
@@ -17,8 +18,12 @@ func newMap(n *murmurate.Node, oneOwner ...int) *Map {
 	return New(Options{Engine: (*node.Node)(n).Engine(), OneOwner: oneOwner, MaxLife: time.Hour.Milliseconds})
 }
 
-// oldMember is the notes of a cluster with a member of release 0.2.
-var oldMember = map[string]string{"old": ""}
+// startMoving tells m of a member whose counters may be in their old places for another hour.
+func startMoving(m *Map) {
+	now := func() int64 { return time.Now().UnixMilli() }
+	upgraded := keylayout.New(keylayout.Options{Until: now() + time.Hour.Milliseconds(), Now: now})
+	m.layout.Exchange(map[string]string{"upgraded": upgraded.Exchange(nil)})
+}
 
 func TestSubjects(t *testing.T) {
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
@@ -48,7 +53,7 @@ func TestUpgradeMovesCounters(t *testing.T) {
 		cases := []struct {
 			database int
 			key      string
-			// stray was counted at the new subject, by a node that saw no old member.
+			// stray was counted at the new subject, by a node that knew of no old counters.
 			value, stray, want, ttl int64
 		}{
 			{0, "{a}expires", 7, 0, 7, 60_000},
@@ -62,19 +67,15 @@ func TestUpgradeMovesCounters(t *testing.T) {
 				testkit.Value(m.count(ctx, m.Subject(ctx, c.database, c.key), counter.Op{Kind: counter.Set, Value: c.stray}))
 			}
 		}
-		m.layout.Exchange(oldMember)
 		for _, c := range cases {
-			subject := m.Subject(ctx, c.database, c.key)
+			subject := m.engine.Key(m.namespaces[c.database], c.key) // where release 0.2 has it
 			set := counter.Op{Kind: counter.Set, Value: c.value}
-			if subject != m.engine.Key(m.namespaces[c.database], c.key) || !m.Upgrading(c.database, c.key) || m.Upgrading(0, "untagged") {
-				t.Errorf("%s is not where release 0.2 has it", c.key)
-			}
 			if c.ttl > 0 {
 				set.Expiry = counter.Expiry{When: counter.After, Millis: c.ttl + 1000}
 			}
 			testkit.Value(m.count(ctx, subject, set))
 		}
-		m.layout.Exchange(nil)
+		startMoving(m)
 		time.Sleep(time.Second)
 		for _, c := range cases {
 			do := func(kind counter.Kind) counter.Result {
@@ -100,7 +101,7 @@ func TestParallelMovesAreExact(t *testing.T) {
 		for key := range steps {
 			testkit.Value(first.count(ctx, first.engine.Key("redis/0", key), counter.Op{Kind: counter.Set, Value: 1000}))
 		}
-		first.layout.Exchange(oldMember)
+		startMoving(first)
 		var maps []*Map
 		for _, name := range []string{"n2", "n3", "n4"} {
 			maps = append(maps, newMap(c.Start(name, testcluster.NodeOptions{}).Node))

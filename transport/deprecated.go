@@ -1,8 +1,24 @@
 package transport
 
-import "github.com/murmurate/murmurate/limiter"
+import (
+	"errors"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// ErrOldPeer means that the peer's protocol version cannot express the call. Nothing was sent.
+//
+// Deprecated: No call fails with it, because such a peer is refused when it connects.
+var ErrOldPeer = errors.New("transport: the peer runs a version that does not support this call; finish the upgrade of all nodes")
+
+// IgnoresStamps reports whether the peer does not get [limiter.Call.Stamp].
+//
+// Deprecated: It is always false, because such a peer is refused when it connects.
+func (c *Client) IgnoresStamps() bool { return false }
 
 // FeatureError is the [ErrOldPeer] of a call that uses a feature which the peer's release lacks.
+//
+// Deprecated: No call fails with it; see [ErrOldPeer].
 type FeatureError struct {
 	// Feature names what the peer lacks, such as "soft limits".
 	Feature string
@@ -18,6 +34,8 @@ func (e *FeatureError) Unwrap() error { return ErrOldPeer }
 
 // LimitFeature names a feature of l that release 0.2 lacks. It returns "" if that release can
 // read what [AppendLimit] writes for l.
+//
+// Deprecated: Every supported peer can read every limit.
 func LimitFeature(l *limiter.Limit) string {
 	switch {
 	case l.Unit == limiter.Money:
@@ -32,45 +50,6 @@ func LimitFeature(l *limiter.Limit) string {
 		return "weekly anchors"
 	case l.StartsAt != 0:
 		return "periods that start at a time of day (starts_at)"
-	default:
-		return limitFeatureOfV10(l)
-	}
-}
-
-// callFeature names a feature of call that needs protocol version 8 or later, or returns "".
-func callFeature(call *limiter.Call) string {
-	if call.Op == limiter.Pause {
-		return "pauses"
-	}
-	for i := range call.Charges {
-		c := &call.Charges[i]
-		switch feature := LimitFeature(c.Limit); {
-		case c.CooldownOnly:
-			return "cooldowns that cover other requests (covers)"
-		case c.Escalation != nil:
-			return "growing cooldowns"
-		case feature != "":
-			return feature
-		}
-	}
-	return ""
-}
-
-// featureOfV10 names a feature of call that needs protocol version 10, or returns "".
-func featureOfV10(call *limiter.Call) string {
-	if call.Op == limiter.Adjust {
-		return "adjustments"
-	}
-	for i := range call.Charges {
-		if feature := limitFeatureOfV10(call.Charges[i].Limit); feature != "" {
-			return feature
-		}
-	}
-	return ""
-}
-
-func limitFeatureOfV10(l *limiter.Limit) string {
-	switch {
 	case l.Calendar == limiter.Quarter:
 		return "quarterly periods"
 	case l.SpillTo != "":
