@@ -40,7 +40,7 @@ func (m *Overrides) Flush() error { return m.impl().Flush() }
 func (v *View) Sessions() map[string]Peer {
 	sessions := make(map[string]Peer)
 	for name, peer := range v.impl().Sessions {
-		sessions[name] = peer
+		sessions[name] = peer.(*peerAdapter).Peer
 	}
 	return sessions
 }

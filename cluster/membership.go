@@ -148,7 +148,7 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 		}
 	}
 	if o.Connect != nil {
-		options.Connect = func(to base.Member) base.Peer { return o.Connect(exportMember(to)) }
+		options.Connect = func(to base.Member) base.Peer { return &peerAdapter{o.Connect(exportMember(to))} }
 	}
 	var err error
 	m.impl, err = membership.Start(ctx, options)

@@ -46,7 +46,7 @@ func (v *View) Peers() []Peer {
 	sessions := v.impl().Peers()
 	peers := make([]Peer, len(sessions))
 	for i, p := range sessions {
-		peers[i] = p
+		peers[i] = p.(*peerAdapter).Peer
 	}
 	return peers
 }

@@ -79,25 +79,22 @@ func (s session) Post(ctx context.Context, deadline time.Time, message []byte) (
 // Reachable implements base.Peer.
 func (s session) Reachable() bool { return s.client.Reachable() }
 
-// Fresh implements base.Peer.
-func (s session) Fresh(within time.Duration) bool { return s.client.Answered(within) }
-
 // Lasts implements base.Peer.
 func (s session) Lasts() time.Duration { return s.client.Lasts() }
 
-// Refused is the optional method of a base.Peer.
+// Refused implements base.Peer.
 func (s session) Refused() bool { return s.client.Refused() }
 
-// Exited is the optional method of a base.Peer.
+// Exited implements base.Peer.
 func (s session) Exited() bool { return s.client.Exited() }
 
-// Idle is the optional method of a base.Peer.
+// Idle implements base.Peer.
 func (s session) Idle() base.Peer { return s.idle() }
 
-// BrokeWithin is the optional method of a base.Peer.
+// BrokeWithin implements base.Peer.
 func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
 
-// Alive is the optional method of a base.Peer.
+// Alive implements base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 
 // TakesTentative implements base.Peer.

@@ -13,6 +13,8 @@ var ErrNotSent = errors.New("not sent")
 
 // Peer is this node's session with one other member.
 type Peer interface {
+	Health
+
 	// Do asks the peer to decide call and fills results, which has one element for each charge.
 	// It returns by the deadline or when ctx ends.
 	//
@@ -26,16 +28,32 @@ type Peer interface {
 	// or when ctx ends. After any error but ErrNotSent, the peer may have received the message.
 	// Post never sends a message twice.
 	Post(ctx context.Context, deadline time.Time, message []byte) (answer []byte, err error)
-	// Reachable reports whether the session is up now.
-	Reachable() bool
-	// Fresh reports whether the session is up, and the peer has answered something that was
-	// sent within the given time.
-	Fresh(within time.Duration) bool
-	// Lasts returns how long the session has been up without a break, or 0 if it is down.
-	Lasts() time.Duration
+	// TakesTentative reports whether the session can carry [limiter.Call.Tentative].
+	TakesTentative() bool
+	// Idle opens another session to the same member, which sends nothing. The caller closes it. Idle
+	// returns nil if such a session could not tell whether the peer has exited.
+	Idle() Peer
 	// Close ends the session, and fails the calls in flight. It blocks only briefly, and is
 	// idempotent.
 	Close()
+}
+
+// Health is what a session knows about its peer's process, from the best news to the worst.
+type Health interface {
+	// Reachable reports whether the session is up now.
+	Reachable() bool
+	// Lasts returns how long the session has been up without a break, or 0 if it is down.
+	Lasts() time.Duration
+	// Alive reports whether a peer that has not answered a call is worth waiting for.
+	Alive() bool
+	// BrokeWithin reports whether the connection has broken less than d ago, as it does when the
+	// process ends.
+	BrokeWithin(d time.Duration) bool
+	// Refused reports whether the peer's address refuses connections, unlike that of a slow or
+	// silent peer. A firewall can cause that too.
+	Refused() bool
+	// Exited reports whether the session has proof that the process has ended.
+	Exited() bool
 }
 
 // Connect opens a session to a member and returns at once. The session connects and reconnects

@@ -73,26 +73,20 @@ func (v *View) Reaches(id string) bool {
 	return peer != nil && peer.Reachable()
 }
 
-// Awaits reports whether a member that has not answered a call is worth waiting for. That is so
-// if its session has an Alive method that returns true.
+// Awaits is [Health.Alive] for a member, or false if it has no session.
 func (v *View) Awaits(id string) bool {
-	peer, canTell := v.Sessions[id].(interface{ Alive() bool })
-	return canTell && peer.Alive()
+	peer := v.Sessions[id]
+	return peer != nil && peer.Alive()
 }
 
-// LostWithin reports whether the connection to a member has broken less than d ago, as it does when
-// the process ends. That is so if its session has a BrokeWithin method that returns true.
+// LostWithin is [Health.BrokeWithin] for a member, or false if it has no session.
 func (v *View) LostWithin(id string, d time.Duration) bool {
-	peer, canTell := v.Sessions[id].(interface{ BrokeWithin(time.Duration) bool })
-	return canTell && peer.BrokeWithin(d)
+	peer := v.Sessions[id]
+	return peer != nil && peer.BrokeWithin(d)
 }
 
-// Refuses reports whether a peer's address refuses connections, unlike that of a slow or silent peer.
-// That is so if its session has a Refused method that returns true.
-func Refuses(peer Peer) bool {
-	r, canTell := peer.(interface{ Refused() bool })
-	return canTell && r.Refused()
-}
+// Refuses is [Health.Refused] for a peer that may be nil.
+func Refuses(peer Peer) bool { return peer != nil && peer.Refused() }
 
 // Placed reports whether this node is on the ring.
 func (v *View) Placed() bool { return v.Ring.Index(v.Self) >= 0 }

@@ -75,8 +75,23 @@ func PerHour(count int64) limiter.Limit {
 // Reachable reports whether the peer is up.
 func (p *Peer) Reachable() bool { return !p.Down }
 
-// Fresh reports whether the peer is up.
-func (p *Peer) Fresh(time.Duration) bool { return !p.Down }
+// Alive is always false.
+func (p *Peer) Alive() bool { return false }
+
+// BrokeWithin is always false.
+func (p *Peer) BrokeWithin(time.Duration) bool { return false }
+
+// Refused is always false.
+func (p *Peer) Refused() bool { return false }
+
+// Exited is always false.
+func (p *Peer) Exited() bool { return false }
+
+// TakesTentative is always false.
+func (p *Peer) TakesTentative() bool { return false }
+
+// Idle opens no session.
+func (p *Peer) Idle() base.Peer { return nil }
 
 // Lasts is always an hour.
 func (p *Peer) Lasts() time.Duration { return time.Hour }

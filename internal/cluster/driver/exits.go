@@ -22,14 +22,6 @@ const (
 	openInterval = time.Second
 )
 
-// witness is a base.Peer that can prove that its process has ended.
-type witness interface {
-	// Idle opens another session to the same member, which sends nothing. The caller closes it.
-	Idle() base.Peer
-	// Exited reports whether this session has such proof.
-	Exited() bool
-}
-
 // exits is the driver's state for detecting that diskless peers have exited.
 type exits struct {
 	sessions map[ownership.ID]base.Peer
@@ -44,18 +36,12 @@ func newExits() exits {
 	return exits{sessions: make(map[ownership.ID]base.Peer), proven: make(map[ownership.ID]bool)}
 }
 
-func hasExited(peer base.Peer) bool {
-	w, can := peer.(witness)
-	return can && w.Exited()
-}
-
 // openIdleSessionsLocked opens the idle sessions that the links lack.
 func (d *Driver) openIdleSessionsLocked() {
 	e := &d.exits
 	calm := d.hadLease && !d.recentlyChanged()
 	for id, l := range d.byID {
-		w, can := l.peer.(witness)
-		if !can || !l.process.Diskless() || e.sessions[id] != nil {
+		if !l.process.Diskless() || e.sessions[id] != nil {
 			continue
 		}
 		if !d.hadLease && len(e.sessions) >= openAtOnce {
@@ -65,8 +51,11 @@ func (d *Driver) openIdleSessionsLocked() {
 		// The members that were here first may be about to exit together, as in a blue-green
 		// deployment. So once the cluster is calm, their sessions are exempt from the rate limit.
 		urgent := calm && d.isSeniorLocked(id)
-		if urgent || e.takeToken() {
-			e.sessions[id] = w.Idle()
+		if !urgent && !e.takeToken() {
+			continue
+		}
+		if idle := l.peer.Idle(); idle != nil {
+			e.sessions[id] = idle
 		}
 	}
 }
@@ -112,7 +101,7 @@ func (d *Driver) checkExitsLocked() {
 	d.exits.checkedAt = d.now()
 	d.openIdleSessionsLocked()
 	for id, peer := range d.exits.sessions {
-		if !d.exits.proven[id] && hasExited(peer) {
+		if !d.exits.proven[id] && peer.Exited() {
 			d.noteEndedLocked(ownership.Process{ID: id, Instance: ownership.OnlyInstance})
 			d.tellPeersLocked()
 		}

@@ -66,7 +66,7 @@ func (d *Driver) probeLocked() {
 	for id, m := range wanted {
 		peer := d.probes.byID[id]
 		switch {
-		case m.Address == settings.Address, hasExited(peer):
+		case m.Address == settings.Address, peer != nil && peer.Exited():
 			// This node has taken over the member's address, or has seen its process end.
 			d.noteEndedLocked(m.Process)
 		case peer == nil:

@@ -72,7 +72,7 @@ func TestDoAllOverlapsSlowHolds(t *testing.T) {
 				owners := []string{"b", "c", "d", "e"}
 				peers := map[string]base.Peer{}
 				for _, id := range owners {
-					peers[id] = &slowPeer{&scriptedPeer{s, id}, wait}
+					peers[id] = &slowPeer{&scriptedPeer{script: s, id: id}, wait}
 				}
 				s.fixture = newFixture(t, peers, "a", "b", "c", "d", "e")
 				var asks []Ask

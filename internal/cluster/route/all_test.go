@@ -42,7 +42,7 @@ func newScript(t *testing.T, answer map[string][]string) *script {
 	s := &script{answer: answer, times: map[string]int{}}
 	peers := map[string]base.Peer{}
 	for _, id := range []string{"b", "c", "d"} {
-		peers[id] = &scriptedPeer{s, id}
+		peers[id] = &scriptedPeer{script: s, id: id}
 	}
 	s.fixture = newFixture(t, peers, "a", "b", "c", "d")
 	return s
@@ -63,18 +63,12 @@ func (s *script) note(who string, op limiter.Op) string {
 }
 
 type scriptedPeer struct {
+	clustertest.Peer
 	script *script
 	id     string
 }
 
-func (p *scriptedPeer) Reachable() bool      { return !slices.Contains(p.script.answer[p.id], "down") }
-func (p *scriptedPeer) Close()               {}
-func (p *scriptedPeer) Lasts() time.Duration { return time.Hour }
-
-func (p *scriptedPeer) Fresh(time.Duration) bool { return p.Reachable() }
-func (p *scriptedPeer) Post(context.Context, time.Time, []byte) ([]byte, error) {
-	return nil, base.ErrNotSent
-}
+func (p *scriptedPeer) Reachable() bool { return !slices.Contains(p.script.answer[p.id], "down") }
 
 func (p *scriptedPeer) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	rule := p.script.note(p.id, call.Op)

@@ -35,13 +35,6 @@ func mayBeTentative(call *limiter.Call) bool {
 	return true
 }
 
-// takesTentative reports whether a peer is known to accept tentative calls. They came with the
-// same version of the protocol as stamps.
-func takesTentative(peer base.Peer) bool {
-	p, canTell := peer.(interface{ TakesTentative() bool })
-	return canTell && p.TakesTentative()
-}
-
 // chooseTentative returns the asks to charge at once. It returns none if the request is likely to be
 // refused, or has no round trip to save.
 func (t *transaction) chooseTentative() (chosen []*Ask) {
@@ -59,7 +52,7 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 		remote := !r.local.Has(a.Call.Subject)
 		if promising && remote {
 			owner := r.locator.Decider(v, a.Call)
-			promising = v.Reaches(owner) && takesTentative(v.Sessions[owner])
+			promising = v.Reaches(owner) && v.Sessions[owner].TakesTentative()
 		}
 		switch {
 		case !promising && !a.Shadow:

@@ -52,7 +52,7 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 		peers := map[string]base.Peer{}
 		for _, id := range ids {
 			if id != self {
-				peers[id] = &link{m, id}
+				peers[id] = &link{mesh: m, to: id}
 			}
 		}
 		v := clustertest.View(t, peers, ids...)
@@ -86,18 +86,12 @@ func (m *mesh) remaining(call *limiter.Call) int64 {
 
 // link is a Peer over a mesh.
 type link struct {
+	clustertest.Peer
 	mesh *mesh
 	to   string
 }
 
-func (l *link) Reachable() bool      { return !l.mesh.nodes[l.to].dead.Load() }
-func (l *link) Close()               {}
-func (l *link) Lasts() time.Duration { return time.Hour }
-
-func (l *link) Fresh(time.Duration) bool { return l.Reachable() }
-func (l *link) Post(context.Context, time.Time, []byte) ([]byte, error) {
-	return nil, base.ErrNotSent
-}
+func (l *link) Reachable() bool { return !l.mesh.nodes[l.to].dead.Load() }
 
 // Do sends a copy of the call, which the other node decides unless it is late
 // by then, as the transport does.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -18,7 +19,7 @@ import (
 
 // directPeer hands messages to a handler.
 type directPeer struct {
-	base.Peer
+	*clustertest.Peer
 	handler transport.ParcelHandler
 }
 

@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
+
+// peerAdapter makes a program's Peer a base.Peer. If the Peer lacks an optional method, the adapter
+// reports that there is no such evidence.
+type peerAdapter struct{ Peer }
+
+func (a *peerAdapter) Alive() bool {
+	p, canTell := a.Peer.(interface{ Alive() bool })
+	return canTell && p.Alive()
+}
+
+func (a *peerAdapter) BrokeWithin(d time.Duration) bool {
+	p, canTell := a.Peer.(interface{ BrokeWithin(time.Duration) bool })
+	return canTell && p.BrokeWithin(d)
+}
+
+func (a *peerAdapter) Refused() bool {
+	p, canTell := a.Peer.(interface{ Refused() bool })
+	return canTell && p.Refused()
+}
+
+// TakesTentative is true for a Peer that has the methods of a transport.Client. Any other may encode
+// calls in its own way, and lose the fields that it does not know.
+func (a *peerAdapter) TakesTentative() bool {
+	p, canTell := a.Peer.(interface{ IgnoresStamps() bool })
+	return canTell && !p.IgnoresStamps()
+}
+
+func (*peerAdapter) Exited() bool { return false }
+
+func (*peerAdapter) Idle() base.Peer { return nil }
