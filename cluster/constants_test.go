@@ -3,8 +3,8 @@ package cluster
 import (
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 )
@@ -27,7 +27,7 @@ func TestConstantsMatchTheInternalOnes(t *testing.T) {
 		"ForwardUnreachable": {ForwardUnreachable, Forwarded(route.ForwardUnreachable)},
 		"ForwardCancelled":   {ForwardCancelled, Forwarded(route.ForwardCancelled)},
 		"ForwardReturned":    {ForwardReturned, Forwarded(route.ForwardReturned)},
-		"DefaultEvictAfter":  {DefaultEvictAfter, membership.DefaultEvictAfter},
+		"DefaultEvictAfter":  {DefaultEvictAfter, timing.EvictAfter},
 		"MaxOverrides":       {MaxOverrides, overrides.MaxOverrides},
 		"MaxOverrideBytes":   {MaxOverrideBytes, overrides.MaxOverrideBytes},
 	} {

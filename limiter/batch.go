@@ -3,9 +3,9 @@ package limiter
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 // A table recognizes repeated [ForReconcile] calls by one record per sequence and
@@ -14,7 +14,7 @@ import (
 const (
 	// batchRetention is how long a record is kept after its last charge, in ns. It is an hour
 	// longer than ForReconcile promises, because the sender uses another clock.
-	batchRetention = int64(25 * time.Hour)
+	batchRetention = int64(timing.RememberCall)
 	// maxSequences bounds the records of one partition. The oldest is dropped first.
 	maxSequences = 1 << 10
 )

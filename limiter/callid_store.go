@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 const (
 	// idRetention is how long an ID is remembered, in ns.
-	idRetention = int64(10 * time.Minute)
+	idRetention = int64(timing.RepeatWindow)
 	// A table's budget is one ID for every keysPerID of MaxKeys, within these bounds. An ID
 	// takes about 100 bytes.
 	keysPerID = 8

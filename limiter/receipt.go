@@ -2,7 +2,8 @@ package limiter
 
 import (
 	"slices"
-	"time"
+
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 // ReceiptID identifies the charge of one request, so that it can be settled. The caller
@@ -10,7 +11,7 @@ import (
 type ReceiptID struct{ Hi, Lo uint64 }
 
 // ReceiptLife is how long a charge can be settled.
-const ReceiptLife = time.Hour
+const ReceiptLife = timing.ReceiptLife // one hour
 
 // maxOpenCharges bounds the open charges of a counter, because refunding one updates all later
 // ones. Each also takes one entry of MaxKeys.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 // A table remembers settled receipts, so that a repeated settlement does not charge its extra cost
@@ -12,7 +14,7 @@ import (
 const (
 	// settledRetention is how long a settled ID is remembered, in ns: the life of a receipt
 	// plus a margin for other nodes' clocks.
-	settledRetention = int64(ReceiptLife + time.Minute)
+	settledRetention = int64(timing.RememberReceipt)
 	// generationSpan is the interval that one generation covers, in ns.
 	generationSpan = int64(10 * time.Minute)
 

@@ -3,7 +3,7 @@ package transport
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -16,7 +16,7 @@ type silenceWatch struct {
 }
 
 func (w *silenceWatch) noteFrame(arrived time.Duration) {
-	if arrived-w.lastArrival >= latecall.Wait {
+	if arrived-w.lastArrival >= timing.Deadline {
 		w.suspectUntil = arrived + stallGrace
 	}
 	w.lastArrival = arrived

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -20,10 +21,7 @@ const (
 	// not spend waiting for its disk. A charge made at the very end of that time
 	// would be answered after the asking node has refused the request.
 	replyShare = 5
-	// maxHold is how long a check waits at its owner for the ownership lease. After that the
-	// sender gets it back, because it may have learned of another owner.
-	maxHold  = 100 * time.Millisecond
-	holdPoll = 5 * time.Millisecond
+	holdPoll   = 5 * time.Millisecond
 )
 
 // peerHandler answers forwarded calls.
@@ -85,7 +83,7 @@ func (h peerHandler) holdLater(call *limiter.Call, results []limiter.Result) tra
 func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
 	began := time.Now()
 	verdict := transport.Verdict{Code: transport.CodeElsewhere}
-	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, maxHold) {
+	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, timing.LeaseWait) {
 		time.Sleep(holdPoll)
 		kept, err := h.Owner.Do(call, results)
 		if kept != nil {

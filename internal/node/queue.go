@@ -6,9 +6,9 @@ import (
 	"runtime"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/base/sched"
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 const (
@@ -24,7 +24,7 @@ func (n *Node) startQueue() *admission.Queue {
 	fitInMemory := resources.NodeMemory() / memoryPerWaitingCheck
 	o := admission.Options{
 		Processors: runtime.GOMAXPROCS(0),
-		Deadline:   cmp.Or(n.options.Deadline, latecall.Wait),
+		Deadline:   cmp.Or(n.options.Deadline, timing.Deadline),
 		MaxWaiting: int(min(max(fitInMemory, minWaitingChecks), maxWaitingChecks)),
 	}
 

@@ -8,11 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
-
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/latecall"
 )
 
 // Status has the fields of murmurate.Status, which documents them.
@@ -98,7 +97,7 @@ func (n *Node) Readiness() membership.Readiness {
 		r = n.members.Readiness()
 	}
 	if slow := n.engine.SlowOwners(); len(slow) > 0 {
-		bound := latecall.Wait.String()
+		bound := timing.Deadline.String()
 		if n.options.Deadline > 0 {
 			bound = fmt.Sprintf("cluster.deadline (%v)", n.options.Deadline)
 		}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 // The sizes of the windows, in calls for each processor, with the default deadline.
@@ -46,7 +46,7 @@ type Queue struct {
 // New returns an empty Queue.
 func New(o Options) *Queue {
 	// A longer deadline is for a slower network, which needs more calls in flight for the same rate.
-	scale := o.Processors * max(int(o.Deadline/latecall.Wait), 1)
+	scale := o.Processors * max(int(o.Deadline/timing.Deadline), 1)
 	newWindow := func(size int, slowAfter time.Duration) *window {
 		return &window{size: size * scale, initialLimit: size * scale, deadline: o.Deadline, slowAfter: slowAfter}
 	}

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
 	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
 	swampedLag = 150 * time.Millisecond
-	swampedFor = 2 * latecall.Wait
+	swampedFor = 2 * timing.Deadline
 	// turnsLinger is how long turns go on after many requests have waited. A flood comes in waves, and
 	// a probe notices a wave only when much of it has started.
 	turnsLinger = time.Second

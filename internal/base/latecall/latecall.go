@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
@@ -15,12 +16,10 @@ import (
 // charged. Repeating the check with its ID recovers the receipt.
 var ErrMaybeCharged = errors.New("the estimate may have been charged; if the check has an id, repeat it to get the receipt")
 
-// Wait is how long a call waits for a live owner, standby or disk if no deadline is set. It
-// leaves a throttled node time to answer before its clients give up after a second.
-const Wait = 800 * time.Millisecond
-
 // Patience returns how long a silent peer counts as alive, given the deadline or 0 if none is set.
-func Patience(deadline time.Duration) time.Duration { return min(cmp.Or(deadline, Wait), Wait) }
+func Patience(deadline time.Duration) time.Duration {
+	return min(cmp.Or(deadline, timing.Deadline), timing.Deadline)
+}
 
 // OwnDeadline is a context key. Its value, a time.Time, replaces the context's deadline while a
 // node waits for its own disk or standby, for a key that it owns.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
@@ -23,9 +24,6 @@ import (
 // towards that median, so no change of members or of wall clocks makes their time jump.
 
 const (
-	// maxSkew is the difference between clocks, beyond the error of measuring it, that is
-	// neither corrected nor reported.
-	maxSkew = time.Second
 	// syncInterval is the time between comparisons of the clocks while nothing changes.
 	syncInterval = time.Second
 	// readingLife is how long a reading counts. Clients ask twice in that time.
@@ -59,9 +57,9 @@ type reading struct {
 // current reports whether there is a reading, and it is recent enough to use.
 func (r *reading) current(now ownership.Time) bool { return r.at != 0 && now-r.at <= readingLife }
 
-// differs reports whether an offset of r is certainly more than maxSkew from another.
+// differs reports whether an offset of r is certainly more than timing.MaxSkew from another.
 func (r *reading) differs(offset, other time.Duration) bool {
-	return (offset - other).Abs() > maxSkew+r.margin
+	return (offset - other).Abs() > timing.MaxSkew+r.margin
 }
 
 // skew is the driver's state for clocks.

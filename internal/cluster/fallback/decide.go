@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -124,7 +125,7 @@ func denyFromEstimate(r, left *limiter.Result, limit *limiter.Limit, now limiter
 	if wait <= 0 { // the replica names no time, for example because it would admit the call
 		wait = limit.WindowEnd(now)
 	}
-	r.RetryAfter = min(wait, maxRetryAfter)
+	r.RetryAfter = min(wait, timing.MaxShareRetry)
 }
 
 // needsRoom reports whether c is denied when its counter has too few units left.

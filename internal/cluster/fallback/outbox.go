@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -12,7 +13,7 @@ import (
 
 // resendFor is how long an owner recognizes a repeat; see [limiter.ForReconcile]. Available usage is
 // dropped after that. Conserved usage is still sent, because a second charge is safer than none.
-const resendFor = 24 * time.Hour
+const resendFor = timing.Resend
 
 // usageCall is a call that charges pending usage to its owner.
 type usageCall struct {

@@ -7,16 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
-
-// maxRetryAfter caps the RetryAfter of a share's denial. The owner or its standby may be
-// back long before the share has room again.
-const maxRetryAfter = time.Minute
 
 // Share decides calls from this node's fraction of each limit while the owner is
 // unreachable. The fraction is 1/n of the count and burst, rounded down, where n is the
@@ -152,7 +149,7 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 			// The cost exceeds the share but not the limit, so a retry can succeed.
 			r.RetryAfter = whole.WindowEnd(now)
 		}
-		r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
+		r.RetryAfter = min(r.RetryAfter, timing.MaxShareRetry)
 
 		r.Limit = whole.Count
 		if r.Excess > 0 {

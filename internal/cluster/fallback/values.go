@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
@@ -44,7 +44,7 @@ func (s *Share) execute(call *limiter.Call, results []limiter.Result) error {
 	if call.Program.Status != keyspace.Busy {
 		return nil
 	}
-	return s.copies.turns.Finish(call.Program, call.Subject.Lo, latecall.Wait, step)
+	return s.copies.turns.Finish(call.Program, call.Subject.Lo, timing.Deadline, step)
 }
 
 // stepOnCopies submits an Execute to the table of copies once. It does not wait for a slow program.
@@ -116,7 +116,7 @@ func (s *Share) learnValues(peek *limiter.Call) {
 
 // noteValue records that key is not a plain counter, for the Update that has asked a replica.
 func (s *Share) noteValue(key limiter.Subject) {
-	end := (time.Duration(s.clock.Now().Wall) + 2*latecall.Wait).Milliseconds()
+	end := (time.Duration(s.clock.Now().Wall) + 2*timing.Deadline).Milliseconds()
 	s.editCopy(key, valueNote, func(_, note *keyspace.Value) { *note = noteUntil(end) })
 }
 

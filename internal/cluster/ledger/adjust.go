@@ -2,8 +2,8 @@ package ledger
 
 import (
 	"slices"
-	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -13,7 +13,7 @@ const (
 	// Units. Unlike the ID of a check, it is never dropped to make room.
 	kindAdjustment limiter.Algorithm = 0x52
 	// adjustmentLife is a day, with a margin for the clocks of later owners.
-	adjustmentLife = int64(25 * time.Hour)
+	adjustmentLife = int64(timing.RememberCall)
 )
 
 // AdjustsOrdinary reports whether call is an adjustment that changes a limit which is not durable.

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // repeatWindow is how far apart two checks with one ID may be made, for the later to be a repeat.
 // It does not matter when they reach the owner.
-const repeatWindow = int64(10 * time.Minute)
+const repeatWindow = int64(timing.RepeatWindow)
 
 // callID is the entry of a caller's ID. Its End and Units are those of [limiter.Call.IDRecord], which
 // release 0.3 stores too. Extra has the other fields.

@@ -3,15 +3,16 @@ package ledger
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
 	// receiptLife is how long a receipt's entry lasts, with a margin for other nodes' clocks.
-	receiptLife = int64(limiter.ReceiptLife + time.Minute)
+	receiptLife = int64(timing.RememberReceipt)
 	// clockMargin exceeds the difference between the clocks of two members.
-	clockMargin = int64(5 * time.Second)
+	clockMargin = int64(timing.ClockMargin)
 	// retryTime is how long a caller is expected to go on repeating a settlement that got no answer.
 	retryTime = int64(30 * time.Second)
 )

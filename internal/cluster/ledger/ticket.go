@@ -1,9 +1,8 @@
 package ledger
 
 import (
-	"time"
-
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -12,9 +11,9 @@ import (
 
 const (
 	// ticketLife is how long after a call its node may still retry or void it.
-	ticketLife = int64(25 * time.Hour)
+	ticketLife = int64(timing.RememberCall)
 	// shareLife is how long a node may keep a share's usage before it sends that, or sends it again.
-	shareLife = int64(35 * 24 * time.Hour)
+	shareLife = int64(timing.ShareLife)
 )
 
 // ticketState says what has become of a ticket's call. The values are stored.

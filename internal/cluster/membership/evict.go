@@ -10,9 +10,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// DefaultEvictAfter is how long a member may be unreachable before the others evict it.
-const DefaultEvictAfter = 5 * time.Minute
-
 // gossipDelay is the time allowed for gossip to tell every node of a new process.
 const gossipDelay = 2 * time.Second
 

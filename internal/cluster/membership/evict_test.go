@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -54,7 +55,7 @@ func TestDeadMemberLosesItsPlace(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		n3.Close()
-		c.always(DefaultEvictAfter-time.Second, "n3 keeps its place", func() bool {
+		c.always(timing.EvictAfter-time.Second, "n3 keeps its place", func() bool {
 			return n1.owners() == "n1 n2 n3" && n2.owners() == "n1 n2 n3"
 		})
 		c.await(5*time.Second, "the others have its place", formed("n1 n2", n1, n2))
@@ -72,7 +73,7 @@ func TestMinorityEvictsNobody(t *testing.T) {
 		n1, n2, n3 := c.three()
 		c.network.Cut(n3.host, n1.host)
 		c.network.Cut(n3.host, n2.host)
-		c.await(DefaultEvictAfter+5*time.Second, "the majority evicts", formed("n1 n2", n1, n2))
+		c.await(timing.EvictAfter+5*time.Second, "the majority evicts", formed("n1 n2", n1, n2))
 		c.always(time.Hour, "the minority keeps everybody's place", func() bool { return n3.owners() == "n1 n2 n3" })
 		c.network.Heal()
 		c.await(10*time.Second, "the evicted claims its place anew", formed("n1 n2 n3", n1, n2, n3))

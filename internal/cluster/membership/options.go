@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
@@ -82,7 +83,7 @@ type Options struct {
 	// Save, if not nil, is called from a single goroutine whenever the State changes.
 	Save func(state []byte)
 	// EvictAfter is how long a member may be unreachable from the majority before it is
-	// evicted. It must be at least a second. The default is DefaultEvictAfter.
+	// evicted. It must be at least a second. The default is timing.EvictAfter.
 	EvictAfter time.Duration
 	// Logger receives membership events. Nil discards them.
 	Logger *slog.Logger
@@ -123,7 +124,7 @@ func (o *Options) validate() error {
 func (o *Options) withDefaults() Options {
 	d := *o
 	if d.EvictAfter == 0 {
-		d.EvictAfter = DefaultEvictAfter
+		d.EvictAfter = timing.EvictAfter
 	}
 	if d.Role == "" {
 		d.Role = base.RoleOwner

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/timing"
 )
 
 // Time is a reading of a node's monotonic clock. It is always positive. Readings
@@ -39,13 +41,10 @@ type Timing struct {
 	AwaitMajority bool
 }
 
-// DefaultEvictAfter is the default of cluster.evict_after.
-const DefaultEvictAfter = 5 * time.Minute
-
 // NewTiming returns the timing for the settings cluster.deadline and cluster.evict_after.
 // evictAfter is 0 if the user has not set it.
 func NewTiming(deadline, evictAfter time.Duration) Timing {
-	t := Timing{Deadline: deadline, EvictAfter: cmp.Or(evictAfter, DefaultEvictAfter), AwaitMajority: evictAfter != 0}
+	t := Timing{Deadline: deadline, EvictAfter: cmp.Or(evictAfter, timing.EvictAfter), AwaitMajority: evictAfter != 0}
 	t.DeadAfter = min(5*time.Second, t.EvictAfter)
 	t.FullAfter = min(14*time.Second, t.EvictAfter) // about 15 s with the time to notice and to agree
 	return t

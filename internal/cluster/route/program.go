@@ -4,19 +4,16 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
 // What a program has done can be neither refunded nor charged later. So unlike other calls, a
 // program waits out a failover, and is sent again only if it has certainly not run.
 
-const (
-	// outageFor is how long programs stop waiting for a failover after one has found no owner. Every
-	// program that finds none restarts this time, so programs wait again soon after the outage.
-	outageFor = 2 * time.Second
-	// replicaWait is the time for reading a replica, after a program's own time has passed.
-	replicaWait = 100 * time.Millisecond
-)
+// outageFor is how long programs stop waiting for a failover after one has found no owner. Every
+// program that finds none restarts this time, so programs wait again soon after the outage.
+const outageFor = 2 * time.Second
 
 // nextForProgram is nextMember for an Execute. asked counts its attempts.
 func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool) {
@@ -77,7 +74,7 @@ func (rt *retrier) copyValues() {
 		if rt.lateAt(holder) >= 0 {
 			continue // it has not even answered the program
 		}
-		answered := r.consult(rt.ctx, time.Now().Add(replicaWait), holder, call)
+		answered := r.consult(rt.ctx, time.Now().Add(timing.ReplicaWait), holder, call)
 		if answered {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/limiter"
@@ -57,7 +58,7 @@ func TestWaitForASilentOwner(t *testing.T) {
 		fails, refunded                       bool
 	}{
 		"it answers":                 {alive: never, answers: 500 * ms, replaced: never, callerWaits: never, took: 500 * ms},
-		"it answers too late":        {alive: never, answers: time.Second, replaced: never, callerWaits: never, took: latecall.Wait, fails: true, refunded: true},
+		"it answers too late":        {alive: never, answers: time.Second, replaced: never, callerWaits: never, took: timing.Deadline, fails: true, refunded: true},
 		"the caller has less time":   {alive: never, answers: 500 * ms, replaced: never, callerWaits: 100 * ms, took: 100 * ms, fails: true, refunded: true},
 		"it is known to be down":     {alive: 200 * ms, answers: time.Second, replaced: never, callerWaits: never, took: 200 * ms, fails: true, refunded: true},
 		"it hands off with a charge": {alive: never, answers: time.Second, replaced: 300 * ms, callerWaits: never, took: 300 * ms, refunded: true},
@@ -72,7 +73,7 @@ func TestWaitForASilentOwner(t *testing.T) {
 				}}
 				f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
 				began := time.Now()
-				f.router.deadline = latecall.Wait
+				f.router.deadline = timing.Deadline
 				f.router.locator = failingOver{f.owner, began.Add(row.replaced)}
 				ctx, cancel := context.WithTimeout(t.Context(), row.callerWaits)
 				defer cancel()

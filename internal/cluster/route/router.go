@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -75,7 +76,7 @@ type Options struct {
 	// Hot is the hot-key cache, shared with Local. It may be nil.
 	Hot *hotkey.Cache
 	// Deadline bounds a call that leaves the node or waits for a disk. The default is
-	// latecall.Wait.
+	// timing.Deadline.
 	Deadline time.Duration
 	// Backlogged, if not nil, reports whether the node is short of processor time. The router then does
 	// less for calls that are late.
@@ -138,7 +139,7 @@ func New(o Options) *Router {
 		newIntent:  o.NewIntent,
 		clock:      o.Clock,
 		hot:        o.Hot,
-		deadline:   cmp.Or(o.Deadline, latecall.Wait),
+		deadline:   cmp.Or(o.Deadline, timing.Deadline),
 		backlogged: o.Backlogged,
 		observe:    o.Observe,
 		export:     o.Export,
@@ -314,7 +315,7 @@ func (r *Router) unreachable(member string, cause error) error {
 
 // sendOnce sends call to a member without retrying, and ignores the outcome.
 func sendOnce(peer base.Peer, call *limiter.Call, results []limiter.Result) {
-	_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, results)
+	_ = peer.Do(context.Background(), time.Now().Add(timing.Deadline), call, results)
 }
 
 // observeForward records the outcome of an attempt at a member, and converts the session's

@@ -3,8 +3,8 @@ package route
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -20,7 +20,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund {
 		return false // only the calls that a client has asked for are worth the wait
 	}
-	if time.Until(rt.deadline) <= replicaWait {
+	if time.Until(rt.deadline) <= timing.ReplicaWait {
 		return false // prepareFallback needs the remaining time to read the replica
 	}
 
@@ -30,7 +30,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 		// The caller repeats a settlement, and the owner may be back by then.
 		return false
 	}
-	return v.LostWithin(rt.to, latecall.Wait) && rt.router.locator.Standby(call.Subject) != ""
+	return v.LostWithin(rt.to, timing.Deadline) && rt.router.locator.Standby(call.Subject) != ""
 }
 
 // mayResend reports whether a call may be sent again after its latest attempt has ended with err.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -43,7 +43,7 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 		return deadline
 	}
 	if deadline.IsZero() {
-		deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
+		deadline = time.Now().Add(cmp.Or(e.options.Deadline, timing.Deadline))
 	}
 
 	if !e.closed() {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -42,7 +42,7 @@ func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
 	if len(f.peeks) == 0 || e.closed() {
 		return time.Time{}
 	}
-	deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
+	deadline = time.Now().Add(cmp.Or(e.options.Deadline, timing.Deadline))
 	e.options.Router.DoEachBy(ctx, deadline, f.peeks)
 	for i, peek := range f.peeks {
 		if peek.Err != nil {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
@@ -175,7 +175,7 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 		return
 	}
 	// With default settings the router's own deadline is the right one, which saves reading the clock.
-	if wait := cmp.Or(e.options.Deadline, latecall.Wait); wait < MinCountWait || !deadline.IsZero() {
+	if wait := cmp.Or(e.options.Deadline, timing.Deadline); wait < MinCountWait || !deadline.IsZero() {
 		latest := e.started.Add(time.Since(e.started) + max(wait, MinCountWait)) // time.Now would read the wall clock too
 		if deadline.IsZero() || latest.Before(deadline) {
 			deadline = latest

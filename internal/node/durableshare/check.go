@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
@@ -65,7 +66,7 @@ func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
 		return nil
 	}
 	own := claim{admitted, p.whole}
-	ctx, stop := context.WithTimeout(ctx, diskTimeout) // for the write and its undoing together
+	ctx, stop := context.WithTimeout(ctx, timing.Deadline) // for the write and its undoing together
 	defer stop()
 	if !skipsRest && !p.rest.admitted() {
 		// They go first, so that their denial costs no write. It may start a cooldown.

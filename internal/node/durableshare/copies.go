@@ -2,13 +2,10 @@ package durableshare
 
 import (
 	"context"
-	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// estimateTimeout bounds the wait for another node's copy.
-const estimateTimeout = 100 * time.Millisecond
 
 // estimateOf returns a peek that any copy may answer.
 func estimateOf(call *limiter.Call) *limiter.Call {
@@ -27,7 +24,7 @@ func (s *Share) peekLocal(call *limiter.Call) []limiter.Result {
 // peekCopies peeks at this node's copy and at the owner's or standby's. It returns for each limit the
 // result with fewer units remaining, and any cooldown or pause. It returns nil if neither answers.
 func (s *Share) peekCopies(ctx context.Context, call *limiter.Call) []limiter.Result {
-	ctx, cancel := context.WithTimeout(ctx, estimateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ReplicaWait)
 	defer cancel()
 	own := s.peekLocal(call)
 	lowest := make([]limiter.Result, len(call.Charges))

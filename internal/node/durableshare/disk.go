@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
-
-// diskTimeout bounds the wait for the disk if the caller's context does not.
-const diskTimeout = 800 * time.Millisecond
 
 // Store keeps records across restarts, as journal.Records does.
 type Store interface {
@@ -29,7 +27,7 @@ func (s *Share) Sync(ctx context.Context) error {
 	s.mu.Lock()
 	w := s.startWriteLocked()
 	s.mu.Unlock()
-	if err := w.wait(ctx, diskTimeout); err != nil {
+	if err := w.wait(ctx, timing.Deadline); err != nil {
 		return fmt.Errorf("%w: this node cannot store its share: %w", base.ErrInDoubt, err)
 	}
 	return nil

@@ -5,12 +5,10 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// checkLife is how long a check can be completed. The owners keep its tickets for an hour longer.
-const checkLife = 24 * time.Hour
 
 // Completion is one attempt to finish a request. It has no clock, I/O or goroutine. Its user sends
 // Jobs and calls [Completion.Answered], until there are no more.
@@ -45,7 +43,7 @@ func isForgotten(call *limiter.Call, now int64) bool {
 	if call.Op == limiter.Settle {
 		return age > limiter.ReceiptLife
 	}
-	return age > checkLife
+	return age > timing.Resend
 }
 
 // Answered takes the outcomes of Jobs, and replaces them with the next calls.

@@ -2,17 +2,14 @@ package intent
 
 import (
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// grace is how long after a request's deadline the owners still leave it to its node.
-const grace = 2 * time.Second
 
 // New returns the intent of a request whose deadline is in Unix ns. calls are its durable checks or
 // settlements, each with a ticket. The intent is zero if they cannot be stored.
@@ -26,7 +23,7 @@ func New(calls []*limiter.Call, deadline int64) durable.Intent {
 			return durable.Intent{}
 		}
 	}
-	return durable.Intent{DueAt: deadline + int64(grace), Calls: string(encoded)}
+	return durable.Intent{DueAt: deadline + int64(timing.IntentGrace), Calls: string(encoded)}
 }
 
 // lateCall returns what a completion sends in place of call: a Settle, a Refund that probes, or a Confirm.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
@@ -13,17 +14,13 @@ import (
 // A horizon is a time such that all earlier checks have reached their owners, and so have their voids and
 // the settlements that nodes have stored. A period that ended before it can change only through a receipt.
 
-const (
-	// inFlight is how long a call can be under way, beyond a configured deadline, before it is stored or pending.
-	inFlight       = 5 * time.Second
-	horizonTimeout = 2 * time.Second
-)
+const horizonTimeout = 2 * time.Second
 
 // serveHorizon answers with this node's own horizon, and the latest agreed one that it knows.
 func (s *Service) serveHorizon(context.Context, string, []byte) ([]byte, error) {
 	oldest := s.node.Share.OldestPending()
 	s.node.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { oldest = min(oldest, m.OldestIntent()) })
-	own := oldest - int64(inFlight+s.node.Deadline)
+	own := oldest - int64(timing.InFlight+s.node.Deadline)
 	return codec.AppendVarints(nil, own, s.agreedHorizon.Load()), nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -36,7 +37,7 @@ func (s span) selects(p ledger.UsagePeriod) bool {
 }
 
 // clockSkew is how far the clock of an owner may be ahead.
-const clockSkew = int64(time.Second)
+const clockSkew = int64(timing.MaxSkew)
 
 // periods returns the selected periods of an account of l. It may change all.
 func (s *selection) periods(all []ledger.UsagePeriod, l *listedLimit) []ledger.UsagePeriod {

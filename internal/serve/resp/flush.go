@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -67,7 +67,7 @@ func (b *batch) flush(options []string, database counter.Database) protocol.Fail
 // connection breaks, as when the owner has just died. A flush is safe to repeat, and then finds the standby.
 func (b *batch) flushPartitions(executions []decide.Execution) protocol.Failure {
 	const attempts = 2
-	giveUp := time.Now().Add(latecall.Wait / 2) // a silent owner has been waited for already
+	giveUp := time.Now().Add(timing.Deadline / 2) // a silent owner has been waited for already
 	for attempt := 0; attempt < attempts && time.Now().Before(giveUp); attempt++ {
 		b.engine.Execute(b.conn.server.ctx, new(decide.Pass), executions) // a remedy for a flood does not queue
 		for i := range executions {

@@ -4,13 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
-	// maxRetryAfter caps the RetryAfter of a denial, because the owner may be back soon.
-	maxRetryAfter = time.Minute
 	// mergeStep is the number of pending entries at which merging starts, and by which its span doubles.
 	mergeStep = 1 << 11
 	// maxSpent keeps the pending usage of a soft limit from overflowing.
@@ -136,9 +135,9 @@ func (m *Machine) evaluate(now limiter.Instant, c *Check, i int) (limiter.Result
 		Remaining: max(min(room, share), 0), Excess: max(-room, 0), NextUnit: rest, ResetAfter: rest,
 	}
 	if fits && cooling && wait > 0 {
-		r.RetryAfter = min(wait, maxRetryAfter)
+		r.RetryAfter = min(wait, timing.MaxShareRetry)
 	} else if !r.Allowed {
-		r.RetryAfter = min(max(rest, wait), maxRetryAfter)
+		r.RetryAfter = min(max(rest, wait), timing.MaxShareRetry)
 	}
 	return r, usage{units: min(charge.Cost, maxSpent-spent.units), end: spent.end}, room
 }

@@ -3,9 +3,9 @@ package share
 import (
 	"container/list"
 	"errors"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/room"
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -17,7 +17,7 @@ const (
 	// maxLimits bounds the limits of which entries share a copy.
 	maxLimits = 1 << 10
 	// repeatWindow is how long after a check another with its ID is a repeat, as at the owner.
-	repeatWindow = int64(10 * time.Minute)
+	repeatWindow = int64(timing.RepeatWindow)
 )
 
 // ErrFull means that the Machine has no room for another call.

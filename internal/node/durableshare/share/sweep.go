@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -52,7 +53,7 @@ func (m *Machine) sweep(now limiter.Instant) {
 }
 
 // MaxLateness is how long after the end of its period a call is still sent at most.
-const MaxLateness = 35 * 24 * time.Hour
+const MaxLateness = timing.ShareLife
 
 // listedFor returns about how long after their end the owner keeps the periods of e.
 func (e *entry) listedFor() int64 {

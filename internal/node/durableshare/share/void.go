@@ -1,8 +1,7 @@
 package share
 
 import (
-	"time"
-
+	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -12,7 +11,7 @@ const (
 	// are those that an owner may have charged.
 	maxVoids = 1 << 16
 	// voidLife is how long a void is sent. The owner keeps the check's ticket for an hour longer.
-	voidLife = int64(24 * time.Hour)
+	voidLife = int64(timing.Resend)
 )
 
 // Void adds a Refund that has the ticket of its check, or returns ErrFull. The void joins the next
