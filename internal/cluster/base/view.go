@@ -88,6 +88,16 @@ func (v *View) LostWithin(id string, d time.Duration) bool {
 // Refuses is [Health.Refused] for a peer that may be nil.
 func Refuses(peer Peer) bool { return peer != nil && peer.Refused() }
 
+// Shares returns the number of nodes among which this node divides a limit while it cannot reach the
+// owner. It is 0 on an owner whose ring is still empty.
+func (v *View) Shares() int {
+	owners := len(v.Ring.Members())
+	if v.Role == RoleClient {
+		return max(owners+v.Clients, 1)
+	}
+	return owners
+}
+
 // Placed reports whether this node is on the ring.
 func (v *View) Placed() bool { return v.Ring.Index(v.Self) >= 0 }
 

@@ -111,7 +111,7 @@ func (s *Share) fractionOf(subject limiter.Subject) Fraction {
 			return f
 		}
 	}
-	return Fraction{K: 1, N: countShares(s.view())}
+	return Fraction{K: 1, N: s.view().Shares()}
 }
 
 // ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
@@ -217,14 +217,4 @@ func undivided(whole, part *limiter.Limit) limiter.Limit {
 		l.Period = part.Period
 	}
 	return l
-}
-
-// countShares returns the number of nodes that a limit is divided among. It is 0 on an
-// owner whose ring is still empty.
-func countShares(v *base.View) int {
-	owners := len(v.Ring.Members())
-	if v.Role == base.RoleClient {
-		return max(owners+v.Clients, 1)
-	}
-	return owners
 }

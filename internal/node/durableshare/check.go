@@ -162,14 +162,10 @@ func (s *Share) cancel(ctx context.Context, claims ...claim) {
 
 // decide completes c, and has the machine decide p.
 func (s *Share) decide(p *part, c share.Check) (admitted *share.Claim, err error) {
-	v := s.o.View()
 	c.Call = &p.call
 	c.Paused = s.o.Rest.Paused(p.call.Subject)
 	c.Denials = s.o.Rest.Denials(&p.call, c.Copy)
-	c.Nodes = len(v.Ring.Members())
-	if v.Role == base.RoleClient {
-		c.Nodes += v.Clients
-	}
+	c.Nodes = s.o.View().Shares()
 	s.step(func(m *share.Machine, now limiter.Instant) { admitted, err = m.Check(now, c, p.results) })
 	return admitted, err
 }
