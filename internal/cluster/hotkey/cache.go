@@ -71,19 +71,36 @@ func (c *Cache) Answer(q *Question) bool {
 	}
 	leases := !c.options.NoLeases && leasable(q.Call, q.Members)
 	k := c.find(q.Call.Subject)
-	if k == nil && leases && c.detector.observe(q.Call.Subject, q.At) {
-		k = c.findOrAdd(q.Call.Subject, q.At)
+	if k == nil && leases {
+		hot := c.detector.observe(q.Call.Subject, q.At)
+		if hot {
+			k = c.findOrAdd(q.Call.Subject, q.At)
+		}
 	}
 	if k == nil {
 		return false
 	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	b := &k.bucket
-	leases = leases && b.track(q)
-	if (leases && (b.spend(q) || (!c.options.NoDenials && b.denyIfPaused(q)))) || (!q.Own && k.denial.repeat(q)) {
+	if leases {
+		leases = b.track(q)
+	}
+	if leases {
+		if b.spend(q) {
+			return true
+		}
+		if !c.options.NoDenials && b.denyIfPaused(q) {
+			return true
+		}
+	}
+
+	// The key's owner has the counter itself, which is as quick to ask and never stale.
+	if !q.Own && k.denial.repeat(q) {
 		return true
 	}
+
 	if leases && b.borrow(q) {
 		k.keep(q.At + int64(limiter.LoanLife))
 		q.borrower = k

@@ -41,7 +41,7 @@ func (r *Retention) periodKeptUntil(policy uint64, p UsagePeriod) int64 {
 // KeptUntil returns when an entry can be deleted, or for a usage entry its oldest period.
 func (r *Retention) KeptUntil(e Entry) int64 {
 	if e.IsUsage() {
-		return r.periodKeptUntil(uint64(e.Units), oldestPeriod(e.Value))
+		return r.periodKeptUntil(e.policyHash(), oldestPeriod(e.Value))
 	}
 	if !e.Key.Algorithm.Windowed() || e.Units <= 0 || e.End == never {
 		return e.End

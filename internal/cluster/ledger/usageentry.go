@@ -73,7 +73,7 @@ func (f *fields) periods(yield func(UsagePeriod) bool) {
 // usageOf decodes an entry, which may be absent. It appends the periods to buf.
 func usageOf(v Value, buf []UsagePeriod) usageEntry {
 	f := fields{v.Extra}
-	u := usageEntry{policy: uint64(v.Units), key: f.text(), currency: f.text(), periods: buf}
+	u := usageEntry{policy: v.policyHash(), key: f.text(), currency: f.text(), periods: buf}
 	for p := range f.periods {
 		u.periods = append(u.periods, p)
 	}
@@ -178,3 +178,6 @@ func (b *Book) mergedUsage(e Entry) (merged Entry, ok bool) {
 func (u *usageEntry) hasUsage() bool {
 	return slices.ContainsFunc(u.periods, func(p UsagePeriod) bool { return p.Used > 0 })
 }
+
+// policyHash returns the Scope.Policy of a usage entry, which has that in place of units.
+func (v Value) policyHash() uint64 { return uint64(v.Units) }

@@ -23,20 +23,21 @@ func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool
 		return rt.to, true // only its reply can tell whether the program has run
 	}
 
-	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
-	if !redirected && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner) {
+	advice := redirectOf(rt.to, err)
+	if advice.kind == noRedirect && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner) {
 		return "", false // the error is final, or the program may have run
 	}
 
-	// A member that is only slow, or expects an owner soon, is no sign of an outage.
 	next = r.locator.Decider(r.view(), rt.job.Call)
-	switch {
-	case !redirected:
-		rt.outage = !r.view().Awaits(rt.to)
-	case elsewhere.Holder == rt.to:
-		rt.outage = true // the member has the keys, but may not decide them
-	case elsewhere.Holder != "":
-		next = elsewhere.Holder
+	switch advice.kind {
+	case noRedirect:
+		rt.outage = !r.view().Awaits(rt.to) // a member that is only slow is no sign of an outage
+	case cannotDecide:
+		rt.outage = true
+	case askHolder:
+		next = advice.holder
+	case askAgain:
+		// The member expects an owner soon, so this is no outage either.
 	}
 
 	// During a known outage, a program does not wait out its deadline. It still follows the first

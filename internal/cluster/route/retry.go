@@ -110,14 +110,13 @@ func (rt *retrier) run(err error) error {
 			rt.checkInvariants()
 		}
 
-		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+		advice := redirectOf(rt.to, err)
 		var next string
 		var again bool
 		switch {
 		case call.Op == limiter.Execute:
 			next, again = rt.nextForProgram(err, asked)
-		case redirected && elsewhere.Holder == rt.to:
-			// A member redirects to itself if it has the counters but knows no node that may decide them.
+		case advice.kind == cannotDecide:
 			return r.decideFromShare(rt.ctx, rt.deadline, rt.to, rt.job, err)
 		default:
 			next, again = rt.nextMember(err)
@@ -126,7 +125,7 @@ func (rt *retrier) run(err error) error {
 			again = rt.backOff(next, asked)
 		}
 		if !again {
-			if redirected {
+			if advice.kind != noRedirect {
 				err = r.unreachable(rt.to, err) // callers do not follow redirects
 			}
 			return err
@@ -162,20 +161,20 @@ func (rt *retrier) try(member string) error {
 // nextMember returns the member to try after err, and whether to try again.
 func (rt *retrier) nextMember(err error) (next string, again bool) {
 	v := rt.router.view()
-	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
-	if redirected && elsewhere.Holder != "" {
-		return elsewhere.Holder, true
+	advice := redirectOf(rt.to, err)
+	if advice.kind == askHolder {
+		return advice.holder, true
 	}
 
 	// An attempt has ended if it was sent and no further reply can come. It may have been applied.
-	ended := !redirected && !isUnanswered(err) && !isUnsent(err)
+	ended := advice.kind == noRedirect && !isUnanswered(err) && !isUnsent(err)
 	if ended && !rt.mayResend(v, err) {
 		return "", false
 	}
 
 	previous := rt.decider
 	rt.decider = rt.router.locator.Decider(v, rt.job.Call)
-	if redirected {
+	if advice.kind == askAgain {
 		return rt.decider, true // the member has named no holder, so this node's view is the best guess
 	}
 

@@ -21,6 +21,9 @@ type outbox struct {
 	owner string
 }
 
+// backingOff reports whether all of the latest calls have failed.
+func (box *outbox) backingOff() bool { return box.retryAt != 0 }
+
 func (box *outbox) queues() [4]*list.List {
 	return [...]*list.List{&box.voids, &box.settlements, &box.checks, &box.numbered}
 }
@@ -105,7 +108,8 @@ func (m *Machine) number(box *outbox, seq reconcile.Sequence) {
 // collect adds a partition's due calls to b.
 func (m *Machine) collect(now limiter.Instant, box *outbox, b *Batch) {
 	most := reconcile.SequenceCalls
-	if box.retryAt != 0 {
+	if box.backingOff() {
+		// One call is enough to probe a failed owner. More would only add to its load.
 		most = 1
 	}
 	for _, queue := range [...]*list.List{&box.voids, &box.numbered, &box.settlements} {
