@@ -107,8 +107,8 @@ type Driver struct {
 	peers
 	disk
 	reporter
-	skew     skew
-	handoffs struct{ sent, received uint64 } // partitions, since the start
+	clockSync clockSync
+	handoffs  struct{ sent, received uint64 } // partitions, since the start
 }
 
 // input is an event and the counters that came with it.
@@ -141,7 +141,8 @@ func New(o Options) *Driver {
 		remains: slices.Clone(o.Ledger.Restored()),
 	}
 
-	d.skew.warnings.Interval = skewLogInterval
+	d.clockSync = clockSync{clock: o.Clock, log: o.Logger, setBack: d.clockSetBackLocked}
+	d.clockSync.warnings.Interval = skewLogInterval
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.noteTimeoutLocked() // no other goroutine has d yet
@@ -168,6 +169,7 @@ func (d *Driver) Follow(v *base.View) {
 	d.update(func() {
 		previous := d.view.Swap(v)
 		if previous == nil {
+			d.clockSync.self = v.Self
 			d.startLocked(v)
 		}
 		if d.machine != nil && d.activeSince == 0 && v.Placed() {

@@ -62,7 +62,7 @@ func (d *Driver) publishLocked() {
 
 	previous := d.published.Load()
 	d.noteLastChangesLocked(previous, next)
-	d.noteTurbulenceLocked(previous, next)
+	d.turbulence.note(d.now(), previous, next)
 
 	// The ledger checks each durable call again, so it must know the authority before the calls do.
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Follow(now, next.Authority) })

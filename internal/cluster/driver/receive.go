@@ -17,7 +17,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 
 		a.Process = d.self
 		a.InCluster = d.authorityLocked().inCluster()
-		a.Time = d.timestampLocked()
+		a.Time = d.clockSync.timestamp()
 
 		switch {
 		case h.Evict != nil:

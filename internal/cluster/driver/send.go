@@ -162,7 +162,7 @@ func (d *Driver) transmitLocked(l *link, h header, items func() []byte, within t
 			l.roundTrip = took
 		}
 		d.answeredLocked(l, a)
-		d.noteTimeLocked(l, sent, &a.Time)
+		d.clockSync.noteTime(&l.clock, sent, &a.Time)
 		done(a.Accepted)
 	})
 }

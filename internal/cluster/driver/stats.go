@@ -21,7 +21,7 @@ func (d *Driver) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.largestSkewLocked()}
+	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.clockSync.largestSkew(d.links)}
 	if !d.activeLocked() {
 		return s
 	}
@@ -40,26 +40,4 @@ func (d *Driver) Stats() Stats {
 		}
 	}
 	return s
-}
-
-// largestSkewLocked returns the largest difference between this node's wall clock and a peer's, less the
-// error of measuring it.
-func (d *Driver) largestSkewLocked() time.Duration {
-	if d.view.Load() == nil {
-		return 0
-	}
-
-	own := d.ownReadingLocked()
-	skewOf := func(peer *reading) time.Duration {
-		if !peer.current(own.at) {
-			return 0
-		}
-		return max((peer.system-own.system).Abs()-peer.margin, 0)
-	}
-
-	largest := skewOf(&d.skew.owner)
-	for _, l := range d.links {
-		largest = max(largest, skewOf(&l.clock))
-	}
-	return largest
 }

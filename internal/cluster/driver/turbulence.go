@@ -23,10 +23,8 @@ type turbulence struct {
 	leased atomic.Bool
 }
 
-// noteTurbulenceLocked compares a new authority with the previous one, which may be nil.
-func (d *Driver) noteTurbulenceLocked(previous, next *routing) {
-	t := &d.turbulence
-	now := d.now()
+// note compares a new authority with the previous one, which may be nil.
+func (t *turbulence) note(now ownership.Time, previous, next *routing) {
 	leased := next.HasLease(ownership.Primary, now)
 	changed := previous == nil ||
 		leased != t.leased.Load() ||

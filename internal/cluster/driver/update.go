@@ -61,7 +61,7 @@ func (d *Driver) advanceLocked() {
 		d.runLocked()
 	}
 
-	d.syncClockLocked()
+	d.clockSync.sync(d.authorityLocked(), d.links)
 	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.

@@ -3,14 +3,16 @@ package driver
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/timing"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // Windows are named by limiter.Instant.Wall, the window time, so all members need the same.
@@ -35,7 +37,7 @@ const (
 // timestamp is a node's time in an answer. It is zero while the node takes no part.
 type timestamp struct {
 	Window, System int64 // Unix ns
-	Established    int64 // see skew.established
+	Established    int64 // see clockSync.established
 }
 
 func (t *timestamp) code(c *coder) {
@@ -62,8 +64,15 @@ func (r *reading) differs(offset, other time.Duration) bool {
 	return (offset - other).Abs() > timing.MaxSkew+r.margin
 }
 
-// skew is the driver's state for clocks.
-type skew struct {
+// clockSync keeps a node's window time with that of its cluster. Its methods need the driver's lock.
+type clockSync struct {
+	clock *base.Clock
+	log   *slog.Logger
+	// setBack is called after the window time has stepped back.
+	setBack func(now limiter.Instant)
+	// self is this node's name. It is empty before the first view.
+	self string
+
 	// established is Chain.Founded of the cluster in which the node has held a lease, or 0.
 	// Unlike the chain, that outlasts a forced eviction.
 	established int64
@@ -74,41 +83,36 @@ type skew struct {
 	owner       reading // on a client, the latest of any owner
 }
 
-// ClockSkew says which wall clocks are wrong. It is empty if none is known to be.
-func (d *Driver) ClockSkew() string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.skew.report
+func (s *clockSync) now() ownership.Time { return ownership.Time(s.clock.Now().Mono) }
+
+func (s *clockSync) timestamp() timestamp {
+	return timestamp{Window: s.clock.Now().Wall, System: s.clock.System(), Established: s.established}
 }
 
-func (d *Driver) timestampLocked() timestamp {
-	return timestamp{Window: d.o.Clock.Now().Wall, System: d.o.Clock.System(), Established: d.skew.established}
-}
-
-func (d *Driver) ownReadingLocked() reading {
-	now := d.o.Clock.Now()
+func (s *clockSync) ownReading() reading {
+	now := s.clock.Now()
 	return reading{
-		name:        d.view.Load().Self,
-		established: d.skew.established,
+		name:        s.self,
+		established: s.established,
 		at:          ownership.Time(now.Mono),
 		window:      time.Duration(now.Wall - now.Mono),
-		system:      time.Duration(d.o.Clock.System() - now.Mono),
+		system:      time.Duration(s.clock.System() - now.Mono),
 	}
 }
 
-// noteTimeLocked records the timestamp in the answer to a transport message that left at sent.
-func (d *Driver) noteTimeLocked(l *link, sent ownership.Time, t *timestamp) {
+// noteTime updates the reading of a peer from the answer to a transport message that left at sent.
+func (s *clockSync) noteTime(peer *reading, sent ownership.Time, t *timestamp) {
 	if t.Window == 0 {
 		return
 	}
 
-	now := d.now()
-	old := l.clock
+	now := s.now()
+	old := *peer
 
 	// The peer read its clocks at some time during the round trip. Assume the middle.
 	margin := (now - sent) / 2
 	readAt := sent + margin
-	l.clock = reading{
+	*peer = reading{
 		window:      time.Duration(t.Window) - readAt,
 		system:      time.Duration(t.System) - readAt,
 		margin:      margin,
@@ -119,17 +123,15 @@ func (d *Driver) noteTimeLocked(l *link, sent ownership.Time, t *timestamp) {
 	// Compare the clocks at once if the reading says something new, so that a joining node steps its
 	// clock before its first heartbeat.
 	isFirst := now-old.at > readingLife
-	stepped := l.clock.differs(l.clock.window, old.window)
+	stepped := peer.differs(peer.window, old.window)
 	if isFirst || stepped || old.established != t.Established {
-		d.skew.compareAt = 0
+		s.compareAt = 0
 	}
 }
 
-// syncClockLocked compares the clocks if that is due. It runs before messages are sent.
-func (d *Driver) syncClockLocked() {
-	r := d.authorityLocked()
-	now := d.now()
-	s := &d.skew
+// sync compares the clocks if that is due. It runs before messages are sent.
+func (s *clockSync) sync(r *routing, links map[string]*link) {
+	now := s.now()
 	config := r.Config(ownership.Primary)
 	if s.established != config.Chain.Founded {
 		s.established = 0
@@ -138,22 +140,22 @@ func (d *Driver) syncClockLocked() {
 	if now >= s.compareAt || s.compared != config.Version {
 		s.compared = config.Version
 		s.compareAt = now + syncInterval
-		d.compareClocksLocked(r)
+		s.compareClocks(r, links)
 	}
 	if s.established == 0 && r.HasLease(ownership.Primary, now) {
 		s.established = config.Chain.Founded
 	}
 }
 
-// compareClocksLocked steps or slews this node's window time towards the cluster's, and reports
+// compareClocks steps or slews this node's window time towards the cluster's, and reports
 // wrong clocks.
-func (d *Driver) compareClocksLocked(r *routing) {
-	own := d.ownReadingLocked()
+func (s *clockSync) compareClocks(r *routing, links map[string]*link) {
+	own := s.ownReading()
 	config := r.Config(ownership.Primary)
 	// all is what the node reports on, and deciding what it takes its time from.
 	all := []reading{own}
 	deciding := []reading{own}
-	for name, l := range d.links {
+	for name, l := range links {
 		peer := l.clock
 		if !peer.current(own.at) {
 			continue
@@ -172,21 +174,21 @@ func (d *Driver) compareClocksLocked(r *routing) {
 	inMinority := 2*len(deciding) <= voters
 	if own.established != 0 && inMinority {
 		// The few clocks in reach may be the wrong ones, so change nothing.
-		d.reportSkewLocked("")
+		s.reportSkew("")
 		return
 	}
 
 	window, system := agree(deciding, time.Duration(config.Chain.Founded)-own.at)
 	if len(deciding) > 1 && window.differs(window.window, own.window) {
-		d.stepClockLocked(window.window, own.window)
+		s.stepClock(window.window, own.window)
 	}
 
 	if system.differs(system.system, own.system) {
-		d.o.Clock.Follow(int64(system.system))
+		s.clock.Follow(int64(system.system))
 	} else {
-		d.o.Clock.FollowSystem()
+		s.clock.FollowSystem()
 	}
-	d.reportSkewLocked(describeSkew(all, window, system))
+	s.reportSkew(describeSkew(all, window, system))
 }
 
 // agree returns the reading whose window time the nodes step to, and the one whose wall clock
@@ -227,19 +229,13 @@ func middle(readings []reading, by func(reading) time.Duration) (lower, upper re
 	return readings[(len(readings)-1)/2], readings[len(readings)/2]
 }
 
-// stepClockLocked changes the offset of the window time.
-func (d *Driver) stepClockLocked(to, from time.Duration) {
-	now := d.o.Clock.Step(int64(to))
-	d.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
-	if to > from {
-		return
+// stepClock changes the offset of the window time.
+func (s *clockSync) stepClock(to, from time.Duration) {
+	now := s.clock.Step(int64(to))
+	s.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
+	if to <= from {
+		s.setBack(now)
 	}
-
-	// The time has gone back, so the tables and the ledger may have windows that lie in the future.
-	for _, t := range d.allTablesLocked() {
-		t.SetBack(now)
-	}
-	d.o.Ledger.Step((*ledger.Machine).ClockSetBack)
 }
 
 // describeSkew returns the text for ClockSkew. It names the nodes whose wall clocks differ from the
@@ -279,72 +275,49 @@ func aheadOrBehind(offset time.Duration) string {
 	return fmt.Sprint(offset.Round(time.Second), " ahead")
 }
 
-func (d *Driver) reportSkewLocked(report string) {
-	d.skew.report = report
+func (s *clockSync) reportSkew(report string) {
+	s.report = report
 	if report == "" {
 		return
 	}
-	if _, due := d.skew.warnings.Due(struct{}{}, time.Now()); due {
-		d.log.Warn("clock skew detected", "detail", report)
+	if _, due := s.warnings.Due(struct{}{}, time.Now()); due {
+		s.log.Warn("clock skew detected", "detail", report)
 	}
 }
 
-// pollTime synchronizes a client's clock with the owners' until Close. A client needs the cluster's
-// time to date its receipts.
-func (d *Driver) pollTime() {
-	retry := pollInterval
-	for {
-		pause := readingLife / 2
-		if !d.askTime() {
-			pause = retry
-			retry = min(2*retry, syncInterval)
-		}
-		select {
-		case <-d.ctx.Done():
-			return
-		case <-time.After(pause):
-		}
-	}
-}
-
-// askTime asks one reachable owner for the time, and adopts it if that owner is established. It reports
-// whether it has done so.
-func (d *Driver) askTime() bool {
-	v := d.view.Load()
-	for name, peer := range v.Sessions {
-		if !v.Reaches(name) {
-			continue
-		}
-
-		sent := d.now()
-		a, ok := d.query(peer, new(header))
-		if !ok || a.Time.Established == 0 {
-			return false
-		}
-		return d.update(func() {
-			var l link
-			d.noteTimeLocked(&l, sent, &a.Time)
-			d.followOwnerLocked(&l.clock)
-		})
-	}
-	return false
-}
-
-// followOwnerLocked sets a client's window time by an owner's, and reports if the client's wall
+// followOwner sets a client's window time by an owner's, and reports if the client's wall
 // clock is wrong.
-func (d *Driver) followOwnerLocked(owner *reading) {
-	own := d.ownReadingLocked()
-	d.skew.owner = *owner
+func (s *clockSync) followOwner(owner *reading) {
+	own := s.ownReading()
+	s.owner = *owner
 	if owner.differs(owner.window, own.window) {
-		d.stepClockLocked(owner.window, own.window)
+		s.stepClock(owner.window, own.window)
 	}
 
 	if !owner.differs(owner.window, own.system) {
-		d.o.Clock.FollowSystem()
-		d.reportSkewLocked("")
+		s.clock.FollowSystem()
+		s.reportSkew("")
 		return
 	}
 
-	d.o.Clock.Follow(int64(owner.window))
-	d.reportSkewLocked(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
+	s.clock.Follow(int64(owner.window))
+	s.reportSkew(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
+}
+
+// largestSkew returns the largest difference between this node's wall clock and a peer's, less the
+// error of measuring it.
+func (s *clockSync) largestSkew(links map[string]*link) time.Duration {
+	own := s.ownReading()
+	skewOf := func(peer *reading) time.Duration {
+		if !peer.current(own.at) {
+			return 0
+		}
+		return max((peer.system-own.system).Abs()-peer.margin, 0)
+	}
+
+	largest := skewOf(&s.owner)
+	for _, l := range links {
+		largest = max(largest, skewOf(&l.clock))
+	}
+	return largest
 }
