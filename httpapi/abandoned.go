@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/socket"
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // cancelWait is how long net/http gets to notice a cancellation that has already arrived.
@@ -20,7 +21,7 @@ func (a *API) refuseAbandoned(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	a.audit(r, slog.LevelWarn, "change not applied: its caller has gone")
-	writeProblem(w, newProblem(http.StatusServiceUnavailable,
+	problem.Write(w, problem.New(http.StatusServiceUnavailable,
 		"nothing was changed, because the request was canceled: keep the connection open in both directions until the response arrives"))
 	return true
 }

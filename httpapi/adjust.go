@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -65,7 +66,7 @@ func (a *API) writeAdjusted(w http.ResponseWriter, r *http.Request, d *policy.De
 	case fromGoClient(r):
 		a.writeReply(w, r, &wire.Reply{Grant: policy.Grant{Decision: *d}, Err: err})
 	case err != nil:
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	default:
 		a.writeDecisionHead(w, d, http.StatusOK)
 		body := appendDecisionWith(nil, d, false, appendLimit)
@@ -144,7 +145,7 @@ func (a *API) decodeAdjustment(data []byte) (policy.Adjustment, error) {
 	case costs != nil:
 		adjustment.Costs = *costs
 	case !costGiven:
-		return adjustment, inputError("cost", "is required: give cost, costs or amounts, with a minus sign to subtract")
+		return adjustment, problem.Invalid("cost", "is required: give cost, costs or amounts, with a minus sign to subtract")
 	}
 	t, err := a.decodeTarget(data, adjustNames)
 	adjustment.Target = t.Target

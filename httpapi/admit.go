@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -38,7 +39,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 		a.decideAdmit(callertimeout.Context(r), c)
 	}
 	if c.invalid != nil {
-		writeProblem(w, problemOf(c.invalid))
+		problem.Write(w, problem.Of(c.invalid))
 		return
 	}
 	buf.response = a.appendAnswer(buf.response, c, &buf.recorder)
@@ -79,7 +80,7 @@ func (a *API) prepareAdmit(c *admitCall) bool {
 	return true
 }
 
-var errRatesOff = inputError("rate", "needs inline limits, which are disabled: set http.inline_limits to true, or use a policy")
+var errRatesOff = problem.Invalid("rate", "needs inline limits, which are disabled: set http.inline_limits to true, or use a policy")
 
 // setRouteLimit makes the rate and name of c the limit of its check.
 func (a *API) setRouteLimit(c *admitCall) (err error) {

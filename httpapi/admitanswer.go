@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -32,12 +33,12 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 		decided = true
 	}
 
-	b = appendBool(b, `{"allowed":`, allowed)
+	b = httptext.AppendBool(b, `{"allowed":`, allowed)
 	b = response.appendFields(b)
-	b = appendInt(b, `,"delay_ms":`, ceil(d.Delay, time.Millisecond))
+	b = httptext.AppendInt(b, `,"delay_ms":`, httptext.Ceil(d.Delay, time.Millisecond))
 	b = appendNonEmpty(b, `,"lease":`, c.grant.Token)
 	if c.grant.TTL >= time.Millisecond {
-		b = appendInt(b, `,"expires_in_ms":`, c.grant.TTL.Milliseconds())
+		b = httptext.AppendInt(b, `,"expires_in_ms":`, c.grant.TTL.Milliseconds())
 	}
 	b = appendNonEmpty(b, `,"receipt":`, d.Receipt)
 	if allowed {
@@ -51,12 +52,12 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	return append(b, '}')
 }
 
-// appendNonEmpty is like appendString, but leaves out the field if s is empty.
+// appendNonEmpty is like httptext.AppendString, but leaves out the field if s is empty.
 func appendNonEmpty(b []byte, label, s string) []byte {
 	if s == "" {
 		return b
 	}
-	return appendString(b, label, s)
+	return httptext.AppendString(b, label, s)
 }
 
 // recordDecision writes what a [Middleware] sends after the decision of c.
@@ -114,16 +115,16 @@ func (w *recorder) appendFields(b []byte) []byte {
 	}
 	slices.Sort(names)
 
-	b = appendInt(b, `,"status":`, int64(w.status))
+	b = httptext.AppendInt(b, `,"status":`, int64(w.status))
 	b = append(b, `,"headers":[`...)
 	opening := "["
 	for _, name := range names {
 		for _, value := range w.header[name] {
-			b = appendString(b, opening, name)
-			b = appendString(b, ",", value)
+			b = httptext.AppendString(b, opening, name)
+			b = httptext.AppendString(b, ",", value)
 			b = append(b, ']')
 			opening = ",["
 		}
 	}
-	return appendString(b, `],"body":`, w.String())
+	return httptext.AppendString(b, `],"body":`, w.String())
 }

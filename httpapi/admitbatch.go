@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -20,7 +21,7 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 	defer buf.release()
 	body, err := admissionBatch.read(buf, w, r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	var calls []*admitCall
@@ -31,7 +32,7 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 		return c.invalid
 	})
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	a.admitAll(callertimeout.Context(r), buf, calls)

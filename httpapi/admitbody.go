@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -50,7 +51,7 @@ func (r *reader) admitField(c *admitCall, name string) (err error) {
 	d := &c.described
 	switch name {
 	case "request":
-		err = prefixField(name, r.described(d))
+		err = problem.PrefixField(name, r.described(d))
 	case "rate":
 		c.hasRate = true
 		c.rate, err = r.text(name)
@@ -60,7 +61,7 @@ func (r *reader) admitField(c *admitCall, name string) (err error) {
 		c.DefaultKey, err = r.applicationKey(name)
 	case "attributes":
 		d.custom = make(map[string]string)
-		err = prefixField(name, r.members(func(name string) (err error) {
+		err = problem.PrefixField(name, r.members(func(name string) (err error) {
 			d.custom[name], err = r.scalar()
 			return err
 		}))
@@ -78,13 +79,13 @@ func (r *reader) admitField(c *admitCall, name string) (err error) {
 func (c *admitCall) checkCombination() error {
 	switch {
 	case c.described.request == nil:
-		return inputError("request", "is required, as in "+exampleAdmit)
+		return problem.Invalid("request", "is required, as in "+exampleAdmit)
 	case c.hasRate && c.Policy != "":
-		return inputError("rate", "applies instead of a policy: give either rate or policy")
+		return problem.Invalid("rate", "applies instead of a policy: give either rate or policy")
 	case c.hasRate && c.name == "":
-		return inputError("name", `is required with rate: it identifies the counter, as in "POST /login"`)
+		return problem.Invalid("name", `is required with rate: it identifies the counter, as in "POST /login"`)
 	case !c.hasRate && c.name != "":
-		return inputError("name", `needs a rate such as "5/min"; to apply a policy, write policy instead`)
+		return problem.Invalid("name", `needs a rate such as "5/min"; to apply a policy, write policy instead`)
 	}
 	return nil
 }
@@ -111,7 +112,7 @@ func (r *reader) enclosingCharges(field string) ([]charged.Counter, error) {
 	}
 	counters, ok := charged.Decode(text)
 	if !ok {
-		return nil, inputError(field, "must be the unchanged value of charged in an earlier answer for the same request")
+		return nil, problem.Invalid(field, "must be the unchanged value of charged in an earlier answer for the same request")
 	}
 	return counters, nil
 }
@@ -121,7 +122,7 @@ func (r *reader) failureMode(field string) (*policy.Unreachable, error) {
 	text, err := r.text(field)
 	mode, known := policy.ParseUnreachable(text)
 	if err == nil && !known {
-		err = inputError(field, fmt.Sprintf("must be local, share, allow or deny, got %q", clip(text)))
+		err = problem.Invalid(field, fmt.Sprintf("must be local, share, allow or deny, got %q", problem.Clip(text)))
 	}
 	return &mode, err
 }
@@ -143,11 +144,11 @@ func (r *reader) described(d *describedRequest) error {
 			request.RemoteAddr, err = r.text(name)
 		case "ip":
 			d.ip, err = r.address()
-			err = prefixField(name, err)
+			err = problem.PrefixField(name, err)
 		case "headers":
 			err = r.array(name, func(i int) error {
 				if err := r.headerLine(d); err != nil {
-					return prefixField(fmt.Sprintf("headers[%d]", i), err)
+					return problem.PrefixField(fmt.Sprintf("headers[%d]", i), err)
 				}
 				return nil
 			})
@@ -166,7 +167,7 @@ func (r *reader) described(d *describedRequest) error {
 		return err
 	})
 	if err == nil && request.Method == "" {
-		err = inputError("method", "is required")
+		err = problem.Invalid("method", "is required")
 	}
 	if bodyError != "" {
 		d.hasBody = true
@@ -189,7 +190,7 @@ func (r *reader) described(d *describedRequest) error {
 func (r *reader) otherPaths(field string) (paths []string, err error) {
 	err = r.array(field, func(i int) error {
 		if i == requestinfo.MaxOtherPaths {
-			return inputError(field, fmt.Sprintf("must have at most %d paths", requestinfo.MaxOtherPaths))
+			return problem.Invalid(field, fmt.Sprintf("must have at most %d paths", requestinfo.MaxOtherPaths))
 		}
 		path, err := r.latin1(field)
 		paths = append(paths, path)
@@ -213,7 +214,7 @@ func (r *reader) headerLine(d *describedRequest) error {
 	case len(line) == 2:
 		d.request.Header.Add(line[0], line[1])
 	default:
-		err = inputError("", "must be [name, value], or [name] to withhold the value")
+		err = problem.Invalid("", "must be [name, value], or [name] to withhold the value")
 	}
 	return err
 }
@@ -241,7 +242,7 @@ func (r *reader) latin1(field string) (string, error) {
 	b.Grow(len(text))
 	for _, c := range text {
 		if c > unicode.MaxLatin1 {
-			return "", inputError(field, "must have one character from U+0000 to U+00FF for each byte: decode the bytes as Latin-1")
+			return "", problem.Invalid(field, "must have one character from U+0000 to U+00FF for each byte: decode the bytes as Latin-1")
 		}
 		b.WriteByte(byte(c))
 	}

@@ -5,6 +5,7 @@ import (
 	"net/textproto"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -67,13 +68,13 @@ func (r *reader) attributes() (*checkAttributes, error) {
 			a.cookies, err = r.stringMap(keepName)
 		default:
 			if meant := intendedAttribute(name); meant != "" {
-				return inputError("", "is no attribute of your own, it is too near to what requests have: write "+meant)
+				return problem.Invalid("", "is no attribute of your own, it is too near to what requests have: write "+meant)
 			}
 			a.custom[name], err = r.scalar()
 		}
 		return err
 	})
-	return a, prefixField("attributes", err)
+	return a, problem.PrefixField("attributes", err)
 }
 
 // scalar reads a string, or returns the text of a number or boolean.
@@ -109,7 +110,7 @@ func (r *reader) stringMap(form func(name string) string) (map[string]string, er
 	err := r.members(func(name string) error {
 		key := form(name)
 		if _, twice := texts[key]; twice {
-			return inputError("", "is given twice")
+			return problem.Invalid("", "is given twice")
 		}
 		text, err := r.text("")
 		texts[key] = text
@@ -132,9 +133,9 @@ func (r *reader) members(set func(name string) error) error {
 		name, err := unquote(r.quoted())
 		switch {
 		case err != nil:
-			return inputError("", "holds a name that "+err.Error())
+			return problem.Invalid("", "holds a name that "+err.Error())
 		case seen[name]:
-			return inputError(clip(name), "is given twice")
+			return problem.Invalid(problem.Clip(name), "is given twice")
 		}
 		seen[name] = true
 		r.next()
@@ -144,7 +145,7 @@ func (r *reader) members(set func(name string) error) error {
 			continue
 		}
 		if err := set(name); err != nil {
-			return prefixField(clip(name), err)
+			return problem.PrefixField(problem.Clip(name), err)
 		}
 	}
 	return nil
@@ -158,7 +159,7 @@ func (r *reader) address() (netip.Addr, error) {
 	}
 	addr, err := netip.ParseAddr(text)
 	if err != nil || addr.Zone() != "" {
-		return netip.Addr{}, inputError("", // the message omits the value, which may be part of a key
+		return netip.Addr{}, problem.Invalid("", // the message omits the value, which may be part of a key
 			"must be an IP address without port and zone, such as 203.0.113.9; leave it out if there is none")
 	}
 	return addr.Unmap(), nil

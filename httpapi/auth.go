@@ -6,6 +6,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // Values of WWW-Authenticate. RFC 6750, section 3, gives an error code only to
@@ -16,22 +18,22 @@ const (
 )
 
 var (
-	errNeedsCheckToken = newProblem(http.StatusUnauthorized,
+	errNeedsCheckToken = problem.New(http.StatusUnauthorized,
 		"a token is required: send one of http.check_tokens as Authorization: Bearer TOKEN")
-	errNeedsAdminToken = newProblem(http.StatusUnauthorized,
+	errNeedsAdminToken = problem.New(http.StatusUnauthorized,
 		"an admin token is required: send one of http.auth_tokens as Authorization: Bearer TOKEN")
-	errNeedsGatewayToken = newProblem(http.StatusUnauthorized,
+	errNeedsGatewayToken = problem.New(http.StatusUnauthorized,
 		"a token is required: configure the gateway to send one of http.check_tokens in the "+tokenHeader+" header")
-	errCheckTokenOnly = newProblem(http.StatusForbidden,
+	errCheckTokenOnly = problem.New(http.StatusForbidden,
 		"a check token does not permit administration: send one of http.auth_tokens")
-	errNoAdminTokens = newProblem(http.StatusForbidden,
+	errNoAdminTokens = problem.New(http.StatusForbidden,
 		"administration is disabled because no admin token is configured: set http.auth_tokens and send one as Authorization: Bearer TOKEN")
-	errAdminElsewhere = newProblem(http.StatusForbidden,
+	errAdminElsewhere = problem.New(http.StatusForbidden,
 		"administration is served only on the address in http.admin_listen")
-	errCrossSite = newProblem(http.StatusForbidden,
+	errCrossSite = problem.New(http.StatusForbidden,
 		"cross-site browser requests cannot change state: call this API from a server, and do not forward a browser's Origin and Sec-Fetch-Site headers")
-	errRebound  = newProblem(http.StatusForbidden, httpsyntax.ReboundAdvice)
-	errNotLocal = newProblem(http.StatusForbidden,
+	errRebound  = problem.New(http.StatusForbidden, httpsyntax.ReboundAdvice)
+	errNotLocal = problem.New(http.StatusForbidden,
 		"administration without a token requires localhost or a loopback address in Host and Origin: use such an address, or set http.auth_tokens")
 )
 
@@ -89,11 +91,11 @@ func (a *API) authorizeGateway(w http.ResponseWriter, r *http.Request) bool {
 	if len(tokens.check) == 0 {
 		return true
 	}
-	token := lastHeaderValue(r.Header, tokenHeader)
+	token := httptext.LastHeaderValue(r.Header, tokenHeader)
 	if tokens.roleOf(token) != roleNone {
 		return true
 	}
-	setHeader(w.Header(), gatewayStatus, unauthorized)
+	httptext.SetHeader(w.Header(), gatewayStatus, unauthorized)
 	a.reject(w, r, challenge(w, token, errNeedsGatewayToken, "http.check_tokens"))
 	return false
 }
@@ -122,24 +124,24 @@ func (a *API) requireAdmin(next http.HandlerFunc) http.HandlerFunc {
 
 // challenge sets WWW-Authenticate and returns the problem for a token that is
 // missing, or that the named settings do not contain.
-func challenge(w http.ResponseWriter, token string, missing *problem, settings string) *problem {
+func challenge(w http.ResponseWriter, token string, missing *problem.Details, settings string) *problem.Details {
 	if token == "" {
 		w.Header().Set("WWW-Authenticate", challengeMissing)
 		return missing
 	}
 	w.Header().Set("WWW-Authenticate", challengeInvalid)
-	return newProblem(http.StatusUnauthorized, "invalid token: send one of "+settings)
+	return problem.New(http.StatusUnauthorized, "invalid token: send one of "+settings)
 }
 
 // reject answers with p. Anyone can cause a rejection, so the log is throttled.
 // It omits the path, which may contain a key.
-func (a *API) reject(w http.ResponseWriter, r *http.Request, p *problem) {
+func (a *API) reject(w http.ResponseWriter, r *http.Request, p *problem.Details) {
 	if skipped, ok := a.rejections.Due(struct{}{}, time.Now()); ok {
 		a.log.Warn("access denied", "remote", r.RemoteAddr, "reason", p.Detail, "more_since_last_line", skipped)
 	}
 	budget.SkipBody(w, r)
-	writeProblem(w, p)
+	problem.Write(w, p)
 }
 
 // refuseAdmin responds to administration on a listener that does not serve it.
-func refuseAdmin(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errAdminElsewhere) }
+func refuseAdmin(w http.ResponseWriter, _ *http.Request) { problem.Write(w, errAdminElsewhere) }

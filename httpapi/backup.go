@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // backupNode is a Node that serves GET /v1/backup and POST /v1/restore, as murmurate.Node does.
@@ -48,7 +49,7 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 	if out.started {
 		panic(http.ErrAbortHandler) // the status is sent, so only a broken transfer tells the client
 	}
-	writeProblem(w, problemOf(err))
+	problem.Write(w, problem.Of(err))
 }
 
 // isOldBackupCommand reports whether r has the headers of "murmurate backup" up to release 0.3.
@@ -61,7 +62,7 @@ func isOldBackupCommand(r *http.Request) bool {
 type restoreEvent struct {
 	Progress *restoreProgress          `json:"progress,omitempty"`
 	Report   *backupfile.RestoreReport `json:"report,omitempty"`
-	Problem  *problem                  `json:"problem,omitempty"`
+	Problem  *problem.Details          `json:"problem,omitempty"`
 }
 
 type restoreProgress struct {
@@ -73,7 +74,7 @@ type restoreProgress struct {
 func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 	if compressed(r.Header, nil) {
 		w.Header().Set("Accept-Encoding", "identity")
-		writeProblem(w, newProblem(http.StatusUnsupportedMediaType, "compressed bodies are not supported: send the backup as it was made"))
+		problem.Write(w, problem.New(http.StatusUnsupportedMediaType, "compressed bodies are not supported: send the backup as it was made"))
 		return
 	}
 	stream := &transfer{w: w, body: r.Body, contentType: ndjsonType}
@@ -104,9 +105,9 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 	case err != nil && stream.started:
 		send(restoreEvent{Problem: restoreProblem(err)})
 	case err != nil && stream.stalled:
-		writeProblem(w, newProblem(http.StatusBadRequest, "the backup stopped arriving for a minute, and nothing was restored: send it again"))
+		problem.Write(w, problem.New(http.StatusBadRequest, "the backup stopped arriving for a minute, and nothing was restored: send it again"))
 	case err != nil:
-		writeProblem(w, restoreProblem(err))
+		problem.Write(w, restoreProblem(err))
 	case streaming:
 		send(restoreEvent{Report: &report})
 	default:
@@ -115,13 +116,13 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 }
 
 // restoreProblem converts the error of a restore to a problem.
-func restoreProblem(err error) *problem {
+func restoreProblem(err error) *problem.Details {
 	switch {
 	case errors.Is(err, backupfile.ErrInvalid):
-		return newProblem(http.StatusBadRequest, err.Error())
+		return problem.New(http.StatusBadRequest, err.Error())
 	case errors.Is(err, backupfile.ErrIdentity):
-		return newProblem(http.StatusConflict, err.Error())
+		return problem.New(http.StatusConflict, err.Error())
 	default:
-		return problemOf(err)
+		return problem.Of(err)
 	}
 }

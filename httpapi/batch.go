@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -23,13 +24,13 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	defer buf.release()
 	body, err := checksBatch.read(buf, w, r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	buf.beginBatch()
 	buf.items, err = decodeBatch(buf.items, body)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	items := buf.items

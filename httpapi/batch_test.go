@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -14,7 +15,7 @@ import (
 type batchAnswer struct {
 	Results []struct {
 		decisionJSON
-		Error *problem
+		Error *problem.Details
 	}
 }
 

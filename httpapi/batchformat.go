@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // batchFormat describes the body of a JSON batch: an object with one array of items. The response
@@ -17,11 +20,11 @@ type batchFormat struct {
 	example  string // a whole body
 }
 
-// read returns the body of a batch. Pass its error to problemOf.
+// read returns the body of a batch. Pass its error to problem.Of.
 func (f *batchFormat) read(buf *buffers, w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	body, err := buf.read(w, r)
 	if errors.Is(err, errBodySize) {
-		err = newProblem(errBodySize.Status, errBodySize.Detail+"; send fewer "+f.field+" at once")
+		err = problem.New(errBodySize.Status, errBodySize.Detail+"; send fewer "+f.field+" at once")
 	}
 	return body, err
 }
@@ -38,7 +41,7 @@ func (f *batchFormat) decode(r *reader, body []byte, readItem func() error) (err
 	err = r.object([]string{f.field}, func(name string) error {
 		return r.array(name, func(i int) error {
 			if i == f.maxItems {
-				return inputError(name, fmt.Sprintf("must hold at most %d %s; send the others in another batch", f.maxItems, name))
+				return problem.Invalid(name, fmt.Sprintf("must hold at most %d %s; send the others in another batch", f.maxItems, name))
 			}
 			empty = false
 			start := r.pos
@@ -50,15 +53,15 @@ func (f *batchFormat) decode(r *reader, body []byte, readItem func() error) (err
 		})
 	})
 	if err == nil && empty {
-		err = inputError(f.field, fmt.Sprintf("must hold 1 to %d %s", f.maxItems, f.field))
+		err = problem.Invalid(f.field, fmt.Sprintf("must hold 1 to %d %s", f.maxItems, f.field))
 	}
 	return err
 }
 
 // appendError appends {"error":...} with the problem that item i would get as a single call.
 func (f *batchFormat) appendError(b []byte, i int, err error) []byte {
-	err = prefixField(fmt.Sprintf("%s[%d]", f.field, i), err)
-	encoded, _ := json.Marshal(problemOf(err)) // strings cannot fail
+	err = problem.PrefixField(fmt.Sprintf("%s[%d]", f.field, i), err)
+	encoded, _ := json.Marshal(problem.Of(err)) // strings cannot fail
 	b = append(b, `{"error":`...)
 	b = append(b, encoded...)
 	return append(b, '}')
@@ -94,8 +97,8 @@ const maxPooledResults = 256 << 10
 // writeEncoded answers 200 with a JSON body.
 func writeEncoded(w http.ResponseWriter, body []byte) {
 	h := w.Header()
-	h["Content-Type"] = jsonType
-	h["Cache-Control"] = noStore
-	setHeader(h, "Content-Length", strconv.Itoa(len(body)))
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
+	httptext.SetHeader(h, "Content-Length", strconv.Itoa(len(body)))
 	_, _ = w.Write(body) // fails only if the client has gone
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -79,7 +80,7 @@ func (buf *batchBuffers) release() {
 	batchPool.Put(buf)
 }
 
-// read returns the whole body as UTF-8. Pass its error to problemOf.
+// read returns the whole body as UTF-8. Pass its error to problem.Of.
 func (buf *buffers) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody { // refuse before a client that expects 100 Continue sends the body
 		return nil, errBodySize
@@ -92,10 +93,10 @@ func (buf *buffers) read(w http.ResponseWriter, r *http.Request) ([]byte, error)
 		return nil, err
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return nil, newProblem(http.StatusBadRequest, "the body did not arrive in time: send it without pauses")
+		return nil, problem.New(http.StatusBadRequest, "the body did not arrive in time: send it without pauses")
 	}
 	if err != nil {
-		return nil, newProblem(http.StatusBadRequest, "the body ended early or is malformed: "+err.Error())
+		return nil, problem.New(http.StatusBadRequest, "the body ended early or is malformed: "+err.Error())
 	}
 	body, err := toUTF8(buf.request.Bytes())
 	if compressed(r.Header, body) {
@@ -113,9 +114,9 @@ func decodeBody[T any](buf *buffers, w http.ResponseWriter, r *http.Request, dec
 		v, err = decode(body)
 	}
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	}
 	return v, err == nil
 }
 
-var errBodySize = newProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf("the body must be at most %d bytes", maxBody))
+var errBodySize = problem.New(http.StatusRequestEntityTooLarge, fmt.Sprintf("the body must be at most %d bytes", maxBody))

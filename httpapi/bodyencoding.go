@@ -8,11 +8,13 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 var (
-	errCompressed = newProblem(http.StatusUnsupportedMediaType, "compressed bodies are not supported: send plain JSON without Content-Encoding")
-	errUTF16      = inputError("", "starts with a UTF-16 byte order mark but is not valid UTF-16: send UTF-8")
+	errCompressed = problem.New(http.StatusUnsupportedMediaType, "compressed bodies are not supported: send plain JSON without Content-Encoding")
+	errUTF16      = problem.Invalid("", "starts with a UTF-16 byte order mark but is not valid UTF-16: send UTF-8")
 )
 
 // compressed reports whether body has a content coding or starts like gzip. Some clients put a

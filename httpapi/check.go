@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -29,17 +31,17 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 		var err error
 		explained, err = a.explanation(&c.Request)
 		if err != nil {
-			writeProblem(w, problemOf(err))
+			problem.Write(w, problem.Of(err))
 			return
 		}
 	}
 	d, err := a.node.Check(callertimeout.Context(r), c.Request)
 	if errors.Is(err, policy.ErrInput) {
 		if explained != nil { // the explanation shows which policy caused the error
-			writeJSON(w, undecidedCheck{problemOf(err), explained})
+			writeJSON(w, undecidedCheck{problem.Of(err), explained})
 			return
 		}
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	c.restoreZeroCost(&d)
@@ -55,7 +57,7 @@ func failureField(d *policy.Decision, err error) []byte {
 	if err == nil || !undecided(d) {
 		return nil
 	}
-	return appendString(nil, `"detail":`, err.Error())
+	return httptext.AppendString(nil, `"detail":`, err.Error())
 }
 
 // restoreZeroCost adjusts d if the caller asked for cost 0, which is evaluated as a peek of
@@ -108,8 +110,8 @@ func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decis
 // because an admission is valid only once.
 func (a *API) writeDecisionHead(w http.ResponseWriter, d *policy.Decision, status int) {
 	h := w.Header()
-	h["Content-Type"] = jsonType
-	h["Cache-Control"] = noStore
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
 	a.headers.write(h, d, status != http.StatusOK)
 	w.WriteHeader(status)
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -74,5 +75,5 @@ func (t *requestToken) list(name string) []string {
 // refuseToken answers a request whose token is invalid (RFC 6750, section 3.1).
 func refuseToken(w http.ResponseWriter, r *http.Request, err *policy.InputError) {
 	w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
-	refuse(w, r, newProblem(http.StatusUnauthorized, err.Error()))
+	refuse(w, r, problem.New(http.StatusUnauthorized, err.Error()))
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"path"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // cleanPathsOnly refuses paths that a ServeMux would clean and redirect, because cleaning
@@ -11,7 +13,7 @@ import (
 func cleanPathsOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isClean(r.URL.EscapedPath()) {
-			writeProblem(w, newProblem(http.StatusBadRequest, "the path must begin with / and have no segment that is empty, . or ..; "+
+			problem.Write(w, problem.New(http.StatusBadRequest, "the path must begin with / and have no segment that is empty, . or ..; "+
 				"in a key write / as %2F, and the keys . and .. as %2E and %2E%2E"))
 			return
 		}

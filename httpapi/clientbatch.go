@@ -12,12 +12,14 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
 var (
-	errClientBatch = newProblem(http.StatusBadRequest, "the body is not a batch of type "+wire.MediaType)
+	errClientBatch = problem.New(http.StatusBadRequest, "the body is not a batch of type "+wire.MediaType)
 	errNotReleased = errors.New("a node that holds a slot is unreachable; the cluster keeps trying to release it")
 )
 
@@ -43,15 +45,15 @@ func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
 // readClientCalls reads the encoded calls of a batch. If that fails, it has answered and ok is false.
 func readClientCalls(buf *buffers, w http.ResponseWriter, r *http.Request) (_ [][]byte, ok bool) {
 	if _, err := buf.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); errors.Is(err, budget.ErrFull) {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return nil, false
 	} else if err != nil {
-		writeProblem(w, errClientBatch)
+		problem.Write(w, errClientBatch)
 		return nil, false
 	}
 	calls, err := wire.DecodeBatch(buf.request.Bytes())
 	if err != nil {
-		writeProblem(w, errClientBatch)
+		problem.Write(w, errClientBatch)
 		return nil, false
 	}
 	return calls, true
@@ -156,7 +158,7 @@ func (a *API) writeReplies(w http.ResponseWriter, r *http.Request, replies [][]b
 	body := batchResponses.Get().(*[]byte)
 	*body = answer.Append((*body)[:0])
 	h := w.Header()
-	h["Cache-Control"] = noStore
+	h["Cache-Control"] = httptext.NoStore
 	h.Set("Content-Type", wire.MediaType)
 	h.Set("Content-Length", strconv.Itoa(len(*body)))
 	_, _ = w.Write(*body) // fails only if the client has gone

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,7 +20,7 @@ func (a *API) readClientAdjustment(buf *buffers, w http.ResponseWriter, r *http.
 	}
 	var call wire.Call
 	if len(calls) != 1 || call.Decode(calls[0]) != nil {
-		writeProblem(w, errClientBatch)
+		problem.Write(w, errClientBatch)
 		return policy.Adjustment{}, false
 	}
 	adjustment := call.Adjustment()

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -44,7 +45,7 @@ type MemberStatus struct {
 func (a *API) clusterStatus(w http.ResponseWriter, r *http.Request) {
 	status, err := a.clusterQuery(r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	writeJSON(w, status)
@@ -57,9 +58,9 @@ func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 	key := query.Get("key")
 	switch {
 	case query.Has("policy") && !query.Has("key"):
-		return ClusterStatus{}, inputError("key", "must be given beside policy: the owner depends on both")
+		return ClusterStatus{}, problem.Invalid("key", "must be given beside policy: the owner depends on both")
 	case query.Has("key") && name == "":
-		return ClusterStatus{}, inputError("policy", "must be given beside key: the owner depends on both")
+		return ClusterStatus{}, problem.Invalid("policy", "must be given beside key: the owner depends on both")
 	case query.Has("key"):
 		if err := policy.CheckKey(key); err != nil {
 			return ClusterStatus{}, err

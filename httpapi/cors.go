@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 const (
@@ -123,7 +124,7 @@ func approvePreflight(h, request http.Header, named bool) bool {
 		return false
 	}
 	h.Set("Access-Control-Allow-Methods", method)
-	setHeader(h, "Access-Control-Allow-Headers", names)
+	httptext.SetHeader(h, "Access-Control-Allow-Headers", names)
 	h.Set("Access-Control-Max-Age", "0") // the next preflight is for the application again
 	return true
 }

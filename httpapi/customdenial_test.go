@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -46,7 +47,7 @@ func TestCustomDenialWithoutBody(t *testing.T) {
 	for _, door := range frontDoors {
 		w := door.send(denying(t, 0, deny), appOnly, "GET", "/")
 		wantResponse(t, door.name, w, 429, "Content-Type", "application/json", "Retry-After", "60", "Vary", "Origin | Accept")
-		if p := decoded[problem](t, w); p.Type != quotaExceeded {
+		if p := decoded[problem.Details](t, w); p.Type != quotaExceeded {
 			t.Errorf("%s: %+v", door.name, p)
 		}
 	}
@@ -70,7 +71,7 @@ func TestCustomDenialIsNotForOutages(t *testing.T) {
 	n := unreachable(t)
 	n.set = newFake(t, policy.Policy{Name: "api", Limits: bucket("", 5), OnUnreachable: policy.Deny, Deny: ownDenial}).set
 	for _, door := range frontDoors {
-		wantResponse(t, door.name, door.send(n, nil, "GET", "/"), 503, "Content-Type", problemType, "Link", "")
+		wantResponse(t, door.name, door.send(n, nil, "GET", "/"), 503, "Content-Type", problem.MediaType, "Link", "")
 	}
 }
 

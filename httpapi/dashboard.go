@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 const (
@@ -56,7 +58,7 @@ func readParameters(w http.ResponseWriter, r *http.Request) (url.Values, bool) {
 	return decodeBody(buf, w, r, func(body []byte) (url.Values, error) {
 		var fields map[string]string
 		if err := json.Unmarshal(body, &fields); err != nil {
-			return nil, inputError("body", `must be an object of strings, such as {"policy":"plan"}`)
+			return nil, problem.Invalid("body", `must be an object of strings, such as {"policy":"plan"}`)
 		}
 		query := make(url.Values)
 		for name, value := range fields {

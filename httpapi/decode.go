@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -35,13 +36,13 @@ func (a *API) readCheck(buf *buffers, w http.ResponseWriter, r *http.Request, de
 		return c, false
 	}
 	if err := a.prepare(&c, a.node.Policies()); err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return c, false
 	}
 	return c, true
 }
 
-var errInlineOff = inputError("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
+var errInlineOff = problem.Invalid("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
 
 // prepare applies the API's settings for inline limits, JWTs and address prefixes to a decoded
 // check. Every route that accepts a check calls it.
@@ -76,7 +77,7 @@ func (c *checkRequest) completeAttributes(by prefixBits, set *policy.Set) error 
 	if first == "" {
 		return nil
 	}
-	return inputError("attributes."+first, "is an attribute that no policy uses, and a letter away from what requests have: write "+write)
+	return problem.Invalid("attributes."+first, "is an attribute that no policy uses, and a letter away from what requests have: write "+write)
 }
 
 // exampleCheck appears in the error for an empty body.
@@ -138,7 +139,7 @@ func (r *reader) checkField(c *checkRequest, name string) (err error) {
 func (r *reader) id(field string) (string, error) {
 	id, err := r.text(field)
 	if err == nil && id == "" {
-		err = inputError(field, "must not be empty: leave it out, or give a value that is unique to this call")
+		err = problem.Invalid(field, "must not be empty: leave it out, or give a value that is unique to this call")
 	}
 	return id, err
 }
@@ -163,9 +164,9 @@ func (r *reader) policyName(field string) (name string, err error) {
 func (c *checkRequest) finish() error {
 	switch {
 	case c.Peek && c.Receipt:
-		return inputError("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
+		return problem.Invalid("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
 	case c.Attributes != nil && c.Limit != nil:
-		return inputError("attributes", "must be empty when the check brings its own limit")
+		return problem.Invalid("attributes", "must be empty when the check brings its own limit")
 	case c.Costs != nil && (c.free || (c.Cost != 0 && !onlyAmounts(*c.Costs))):
 		return errBothCosts
 	case c.free:
@@ -175,7 +176,7 @@ func (c *checkRequest) finish() error {
 	return nil
 }
 
-var errBothCosts = inputError("costs", "give either cost or costs, not both; amounts go with costs")
+var errBothCosts = problem.Invalid("costs", "give either cost or costs, not both; amounts go with costs")
 
 // costs reads the field "costs" or "amounts", and adds its entries to those of the other one,
 // which may be nil. The names and ranges are checked against the policies.
@@ -194,11 +195,11 @@ func (r *reader) costs(field string, other *policy.Costs) (*policy.Costs, error)
 			maps.Copy(costs, policy.Costs(nil).WithAmount(name, amount))
 		}
 		if err == nil && len(costs) == before {
-			err = inputError("", "is given twice")
+			err = problem.Invalid("", "is given twice")
 		}
 		return err
 	})
-	return &costs, prefixField(field, err)
+	return &costs, problem.PrefixField(field, err)
 }
 
 // settlement is the body of POST /v1/settle.
@@ -247,9 +248,9 @@ func decodeSettlement(data []byte) (settlement, error) {
 	case costGiven && s.costs != nil:
 		err = errBothCosts
 	case costGiven && s.fromProvider():
-		err = inputError("cost", "cannot be combined with usage or model: leave it out, or give it a name in costs")
+		err = problem.Invalid("cost", "cannot be combined with usage or model: leave it out, or give it a name in costs")
 	case !receiptGiven || (!costGiven && s.costs == nil && !s.fromProvider()):
-		err = inputError("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
+		err = problem.Invalid("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
 	}
 	return s, err
 }
@@ -259,14 +260,14 @@ func (r *reader) limit(to *policy.Request) error {
 	var spec policy.LimitSpec
 	err := r.object(limitNames, func(name string) error { return r.specField(&spec, name) })
 	if err != nil {
-		return prefixField("limit", err)
+		return problem.PrefixField("limit", err)
 	}
 	if spec.SpillTo != "" {
-		return inputError("limit.spill_to", "needs a second limit: define both in a policy, and name that instead")
+		return problem.Invalid("limit.spill_to", "needs a second limit: define both in a policy, and name that instead")
 	}
 	limit, err := spec.Limit()
 	if err != nil {
-		return prefixField("limit", err)
+		return problem.PrefixField("limit", err)
 	}
 	to.Limit = &limit
 	return nil
@@ -309,7 +310,7 @@ func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 		err = r.array(name, func(int) error {
 			percent, err := r.scalar()
 			*spec.NotifyAt = append(*spec.NotifyAt, percent)
-			return prefixField(name, err)
+			return problem.PrefixField(name, err)
 		})
 	}
 	return err
@@ -325,7 +326,7 @@ func (r *reader) specNumber(spec *policy.LimitSpec, field string, whole **int64)
 			return err
 		}
 		if err := spec.Set(field, text); err != nil {
-			return inputError(field, err.Error())
+			return problem.Invalid(field, err.Error())
 		}
 		return nil
 	}

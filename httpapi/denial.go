@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -72,7 +74,7 @@ func (m *middleware) deny(w http.ResponseWriter, r *http.Request, d *policy.Deci
 }
 
 // refuse answers a request that does not reach the handler, although no limit denied it.
-func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, p *problem) {
+func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, p *problem.Details) {
 	if !m.answerPreflight(w, r) {
 		refuse(toCaller(w, r), r, p)
 	}
@@ -87,12 +89,12 @@ func (m *middleware) refuseInput(w http.ResponseWriter, r *http.Request, err err
 			refuseToken(toCaller(w, r), r, input)
 		}
 	case ok && (input.MissingKey || input.Unreadable):
-		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Detail))
+		m.refuse(w, r, problem.New(http.StatusBadRequest, input.Detail))
 	case ok && strings.HasPrefix(input.Field, "attributes."):
 		m.logInvalid(r.Context(), input)
-		m.refuse(w, r, newProblem(http.StatusBadRequest, invalidAttributeMessage(m.denier.policies(), input)))
+		m.refuse(w, r, problem.New(http.StatusBadRequest, invalidAttributeMessage(m.denier.policies(), input)))
 	case ok && input == wire.ErrTooLarge:
-		m.refuse(w, r, newProblem(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
+		m.refuse(w, r, problem.New(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
 	default:
 		m.reportMisuse(w, r, misuseOf(err))
 	}
@@ -141,15 +143,15 @@ func (m *middleware) answerPreflight(w http.ResponseWriter, r *http.Request) boo
 	if !m.cors.refuse(w.Header(), r.Method, r.Header) {
 		return false
 	}
-	w.Header()["Cache-Control"] = noStore
+	w.Header()["Cache-Control"] = httptext.NoStore
 	w.WriteHeader(http.StatusNoContent)
 	return true
 }
 
 // problem returns the problem for a denial. A denial by a share or a failure mode is
 // reported as reduced capacity, even if the client's own requests used up the share.
-func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem {
-	p := &problem{Type: quotaExceeded, Title: "Quota Exceeded", Status: statusOf(d)}
+func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem.Details {
+	p := &problem.Details{Type: quotaExceeded, Title: "Quota Exceeded", Status: statusOf(d)}
 	for i := range limits {
 		if !limits[i].allowed {
 			p.Violated = append(p.Violated, limits[i].name)
@@ -226,5 +228,5 @@ func (m *middleware) reportMisuse(w http.ResponseWriter, r *http.Request, misuse
 	m.misuseLogged.Do(func() {
 		m.log.ErrorContext(r.Context(), "the rate limit middleware answers with 500 until its use is mended", "fault", misuse)
 	})
-	m.refuse(w, r, newProblem(http.StatusInternalServerError, misuse))
+	m.refuse(w, r, problem.New(http.StatusInternalServerError, misuse))
 }

@@ -6,13 +6,15 @@ import (
 	"strconv"
 
 	"github.com/murmurate/murmurate/internal/web/denial"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // denialResponse is the part of a denial that is not in the headers yet.
 type denialResponse struct {
-	problem     *problem // its Status is the one to send
-	hasBody     bool     // the policy has its own, which replaces the problem
+	problem     *problem.Details // its Status is the one to send
+	hasBody     bool             // the policy has its own, which replaces the problem
 	body        string
 	contentType string // empty: application/problem+json
 	grpcCode    grpcCode
@@ -35,7 +37,7 @@ func newDenier(headers *headerWriter, cors *cors, policies func() *policy.Set) *
 func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitInfo) denialResponse {
 	n.headers.writeRetryAfter(h, limits)
 	discourageRetry(h, retryAfter(limits))
-	h["Cache-Control"] = noStore
+	h["Cache-Control"] = httptext.NoStore
 	response := denialResponse{problem: n.problem(d, limits), grpcCode: grpcResourceExhausted}
 	response.problem.Cause.Message = response.problem.Detail // so that encoding need not copy it
 	if undecided(d) {                                        // a policy's own text would blame the client
@@ -121,15 +123,15 @@ func (d *denialResponse) write(w http.ResponseWriter, r *http.Request) {
 	if d.hasBody {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 	} else {
-		body = d.problem.encodeForCaller()
+		body = d.problem.EncodeForCaller()
 	}
-	writeErrorHead(w, d.problem.Status, cmp.Or(d.contentType, problemType), len(body))
+	problem.WriteHead(w, d.problem.Status, cmp.Or(d.contentType, problem.MediaType), len(body))
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(body) // fails only if the client has gone
 	}
 }
 
 // refuse answers r with p: as a gRPC status to a gRPC caller, and without a body to HEAD.
-func refuse(w http.ResponseWriter, r *http.Request, p *problem) {
+func refuse(w http.ResponseWriter, r *http.Request, p *problem.Details) {
 	(&denialResponse{problem: p, grpcCode: grpcCodeOf(p.Status)}).write(w, r)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -42,7 +43,7 @@ func TestPolicyCanAskForRetries(t *testing.T) {
 func sdkMessage(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	body := decoded[struct {
-		problem
+		problem.Details
 		Cause struct{ Message string } `json:"error"`
 	}](t, w)
 	if body.Cause.Message != body.Detail {
@@ -65,7 +66,7 @@ func TestRefusalsHaveAMessageForSDKs(t *testing.T) {
 	} {
 		for _, door := range frontDoors {
 			w := door.send(c.node, nil, "GET", "/")
-			wantResponse(t, door.name, w, c.status, "Content-Type", problemType, "X-Should-Retry", "")
+			wantResponse(t, door.name, w, c.status, "Content-Type", problem.MediaType, "X-Should-Retry", "")
 			if got := sdkMessage(t, w); !strings.Contains(got, c.want) {
 				t.Errorf("%s: the message is %q, want %q in it", door.name, got, c.want)
 			}

@@ -2,9 +2,10 @@ package httpapi
 
 import (
 	"encoding/json"
-	"strconv"
+	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -17,23 +18,23 @@ func appendDecision(b []byte, d *policy.Decision) []byte {
 // appendDecisionWith appends d as JSON. It includes the "cost" field if cost is set, and calls
 // limit to append each limit.
 func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]byte, *policy.LimitResult) []byte) []byte {
-	b = appendBool(b, `{"allowed":`, d.Allowed)
-	b = appendString(b, `,"policy":`, d.Policy)
-	b = appendInt(b, `,"limit":`, d.Limit)
-	b = appendInt(b, `,"remaining":`, d.Remaining)
+	b = httptext.AppendBool(b, `{"allowed":`, d.Allowed)
+	b = httptext.AppendString(b, `,"policy":`, d.Policy)
+	b = httptext.AppendInt(b, `,"limit":`, d.Limit)
+	b = httptext.AppendInt(b, `,"remaining":`, d.Remaining)
 	if cost {
-		b = appendInt(b, `,"cost":`, d.Cost)
+		b = httptext.AppendInt(b, `,"cost":`, d.Cost)
 	}
 	b = appendMillis(b, `,"retry_after_ms":`, d.RetryAfter)
 	b = appendMillis(b, `,"reset_after_ms":`, d.ResetAfter)
 	b = appendMillis(b, `,"delay_ms":`, d.Delay)
-	b = appendPlain(b, `,"source":`, d.Source.String())
-	b = appendBool(b, `,"shadow":`, d.Shadow)
+	b = httptext.AppendPlain(b, `,"source":`, d.Source.String())
+	b = httptext.AppendBool(b, `,"shadow":`, d.Shadow)
 	b = append(b, `,"denied_by":[`...)
 	separator := ""
 	for i := range d.Limits {
 		if l := &d.Limits[i]; !l.Allowed && (d.Allowed || !l.Shadow) { // as Decision.DeniedBy
-			b = appendString(b, separator, l.Name)
+			b = httptext.AppendString(b, separator, l.Name)
 			separator = ","
 		}
 	}
@@ -49,17 +50,17 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 		b = append(b, `,"repeated":true`...)
 	}
 	if d.Receipt != "" {
-		b = appendString(b, `,"receipt":`, d.Receipt)
+		b = httptext.AppendString(b, `,"receipt":`, d.Receipt)
 	}
 	return append(b, '}')
 }
 
 // appendLimit appends the result of one limit as JSON.
 func appendLimit(b []byte, l *policy.LimitResult) []byte {
-	b = appendString(b, `{"name":`, l.Name)
-	b = appendInt(b, `,"limit":`, l.Limit)
-	b = appendInt(b, `,"remaining":`, l.Remaining)
-	b = appendBool(b, `,"allowed":`, l.Allowed)
+	b = httptext.AppendString(b, `{"name":`, l.Name)
+	b = httptext.AppendInt(b, `,"limit":`, l.Limit)
+	b = httptext.AppendInt(b, `,"remaining":`, l.Remaining)
+	b = httptext.AppendBool(b, `,"allowed":`, l.Allowed)
 	b = appendMillis(b, `,"retry_after_ms":`, l.RetryAfter)
 	reset := l.ResetAfter
 	if l.Lifetime { // also while it is unused
@@ -69,7 +70,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 	b = appendMillis(b, `,"next_unit_ms":`, l.NextUnit)
 	b = appendMillis(b, `,"window_ms":`, l.Window)
 	if l.Details == nil {
-		b = appendPlain(b, `,"unit":`, l.Unit.String())
+		b = httptext.AppendPlain(b, `,"unit":`, l.Unit.String())
 	} else {
 		b = appendDetails(b, l)
 	}
@@ -77,7 +78,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 		b = append(b, `,"soft":true`...)
 	}
 	if l.Excess > 0 {
-		b = appendInt(b, `,"excess":`, l.Excess)
+		b = httptext.AppendInt(b, `,"excess":`, l.Excess)
 	}
 	if l.Cooling {
 		b = append(b, `,"cooling":true`...)
@@ -87,7 +88,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 
 // appendDetails appends the unit, money and crossed thresholds of a limit that has Details.
 func appendDetails(b []byte, l *policy.LimitResult) []byte {
-	b = appendString(b, `,"unit":`, l.UnitLabel())
+	b = httptext.AppendString(b, `,"unit":`, l.UnitLabel())
 	if l.Unit == limiter.Money {
 		b = appendMoney(b, l)
 	}
@@ -102,25 +103,9 @@ func addFields(b, fields []byte) []byte {
 	return append(append(append(b[:len(b)-1], ','), fields...), '}')
 }
 
-func appendBool(b []byte, label string, v bool) []byte {
-	return strconv.AppendBool(append(b, label...), v)
-}
-
-// appendInt and appendMillis are small enough to inline, so their labels are copied without a call.
-func appendInt(b []byte, label string, v int64) []byte {
-	return appendDecimal(append(b, label...), v)
-}
-
+// appendMillis is small enough to inline, so its label is copied without a call.
 func appendMillis(b []byte, label string, d time.Duration) []byte {
 	return appendWait(append(b, label...), d)
-}
-
-// appendDecimal appends v. Many numbers of a decision are 0 or 1.
-func appendDecimal(b []byte, v int64) []byte {
-	if 0 <= v && v <= 9 {
-		return append(b, '0'+byte(v))
-	}
-	return strconv.AppendInt(b, v, 10)
 }
 
 // appendWait appends d in milliseconds, or -1 for limiter.Never. It rounds up, so that a
@@ -129,46 +114,13 @@ func appendWait(b []byte, d time.Duration) []byte {
 	if d == limiter.Never {
 		return append(b, "-1"...)
 	}
-	return appendDecimal(b, ceil(d, time.Millisecond))
+	return httptext.AppendDecimal(b, httptext.Ceil(d, time.Millisecond))
 }
 
-// ceil returns d in whole units, rounded up.
-func ceil(d, unit time.Duration) int64 {
-	n := int64(d / unit)
-	if d%unit > 0 {
-		n++
-	}
-	return n
+// writeJSON answers 200 with v.
+func writeJSON(w http.ResponseWriter, v any) {
+	h := w.Header()
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has gone
 }
-
-// appendString appends label and then s, quoted as encoding/json would. Names need no
-// escaping, so they are only copied.
-func appendString(b []byte, label, s string) []byte {
-	if isPlain(s) {
-		return appendPlain(b, label, s)
-	}
-	quoted, _ := json.Marshal(s) // a string cannot fail
-	return append(append(b, label...), quoted...)
-}
-
-// appendPlain is appendString for a string that is known to need no escaping.
-func appendPlain(b []byte, label, s string) []byte {
-	return append(append(append(append(b, label...), '"'), s...), '"')
-}
-
-// isPlain reports whether s needs no escaping in JSON or in a structured header.
-func isPlain(s string) bool {
-	for i := range len(s) {
-		if !plainBytes[s[i]] {
-			return false
-		}
-	}
-	return true
-}
-
-var plainBytes = func() (plain [256]bool) {
-	for c := ' '; c <= '~'; c++ {
-		plain[c] = c != '"' && c != '\\' && c != '<' && c != '>' && c != '&'
-	}
-	return plain
-}()

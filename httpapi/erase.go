@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,7 +29,7 @@ func (a *API) erase(w http.ResponseWriter, r *http.Request) {
 	attrs := a.targetLogAttrs(&t)
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "erasure not confirmed", append(attrs, "error", err)...)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the erasure is not confirmed; repeat it after fixing the cause: "+err.Error()))
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "the erasure is not confirmed; repeat it after fixing the cause: "+err.Error()))
 		return
 	}
 	a.audit(r, slog.LevelInfo, "key erased", append(attrs, "found", found)...)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -44,8 +45,8 @@ type explanationJSON struct {
 // undecidedCheck is the response to an explained check that a policy rejects as invalid. Like
 // a batch item, it has the error in place of the decision.
 type undecidedCheck struct {
-	Error   *problem        `json:"error"`
-	Explain json.RawMessage `json:"explain"`
+	Error   *problem.Details `json:"error"`
+	Explain json.RawMessage  `json:"explain"`
 }
 
 // wantsExplanation reports whether r has explain=1. An unknown value is an error: ignoring it
@@ -60,13 +61,13 @@ func wantsExplanation(r *http.Request) (bool, error) {
 	case len(values) == 1 && (values[0] == "1" || strings.EqualFold(values[0], "true")):
 		return true, nil
 	}
-	return false, inputError(explainQuery, "must be 1 or true, once, or left out")
+	return false, problem.Invalid(explainQuery, "must be 1 or true, once, or left out")
 }
 
 // explanation returns, as JSON, how each policy treats r.
 func (a *API) explanation(r *policy.Request) ([]byte, error) {
 	if a.explain == nil || r.Attributes == nil || r.Policy != "" || r.Limit != nil {
-		return nil, inputError("attributes", "must be given, without policy and limit, for explain=1: it says which policies they match")
+		return nil, problem.Invalid("attributes", "must be given, without policy and limit, for explain=1: it says which policies they match")
 	}
 	if err := r.Validate(); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -72,7 +73,7 @@ func TestExplainedCheckThatCannotBeDecided(t *testing.T) {
 	w := serve(h, "POST", "/v1/check?explain=1", `{"attributes":{}}`)
 	got := decoded[struct {
 		Allowed *bool
-		Error   problem
+		Error   problem.Details
 		Explain []explanationJSON
 	}](t, w)
 	if w.Code != 200 || got.Allowed != nil || got.Error.Status != 400 || got.Error.Field != "key" || len(got.Explain) != 2 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -180,7 +181,7 @@ func decoded[T any](t *testing.T, w *httptest.ResponseRecorder) T {
 // detail contains the given words.
 func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, field, words string) {
 	t.Helper()
-	p := decoded[problem](t, w)
+	p := decoded[problem.Details](t, w)
 	if w.Code != status || p.Status != status || p.Title != http.StatusText(status) || p.Type != "about:blank" {
 		t.Errorf("got status %d, problem %+v, want status %d", w.Code, p, status)
 	}

@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/netip"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // forwarded is the Forwarded header of RFC 7239: a comma-separated list of elements, each with
@@ -23,7 +25,7 @@ func cutLastElement(list string) (rest, element string, more bool) {
 		switch list[i] {
 		case ',':
 			if !quoted {
-				return list[:i], trimSpace(list[i+1:]), true
+				return list[:i], httptext.TrimSpace(list[i+1:]), true
 			}
 		case '"':
 			backslashes := trailingBackslashes(list[:i])
@@ -33,7 +35,7 @@ func cutLastElement(list string) (rest, element string, more bool) {
 			i -= backslashes
 		}
 	}
-	return "", trimSpace(list), false
+	return "", httptext.TrimSpace(list), false
 }
 
 func trailingBackslashes(s string) int {
@@ -47,7 +49,7 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 	found := false
 	for element != "" {
 		if element[0] == ';' { // parameters may be empty
-			element = trimSpace(element[1:])
+			element = httptext.TrimSpace(element[1:])
 			continue
 		}
 		name, rest, assigned := strings.Cut(element, "=")
@@ -55,7 +57,7 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 		if !assigned || !valued || name == "" || strings.ContainsAny(name, " \t\",;") {
 			return addr, false
 		}
-		element = trimSpace(rest)
+		element = httptext.TrimSpace(rest)
 		if strings.EqualFold(name, "for") {
 			if found {
 				return addr, false

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // forwardingHeader describes a header to which each proxy appends the address of its peer.
@@ -50,15 +52,7 @@ func parseViewerAddress(s string) (addr netip.Addr, ok bool) {
 // cutLastAddress splits the last entry off a comma-separated list.
 func cutLastAddress(list string) (rest, entry string, more bool) {
 	comma := strings.LastIndexByte(list, ',')
-	return list[:max(comma, 0)], trimSpace(list[comma+1:]), comma >= 0
-}
-
-// trimSpace trims optional whitespace (RFC 9110, section 5.6.3).
-func trimSpace(s string) string {
-	if s == "" || (s[0] > ' ' && s[len(s)-1] > ' ') { // Trim builds a set on every call
-		return s
-	}
-	return strings.Trim(s, " \t")
+	return list[:max(comma, 0)], httptext.TrimSpace(list[comma+1:]), comma >= 0
 }
 
 // parseNode parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with

@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -95,7 +96,7 @@ func FuzzDecodeCheck(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		c, err := decodeCheck(body)
 		if err != nil {
-			if p := problemOf(err); !errors.Is(err, policy.ErrInput) || p.Status != http.StatusBadRequest || p.Detail == "" {
+			if p := problem.Of(err); !errors.Is(err, policy.ErrInput) || p.Status != http.StatusBadRequest || p.Detail == "" {
 				t.Fatalf("%q: %v is answered with %+v", body, err, p)
 			}
 			return

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -63,7 +65,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		a.cors.refuse(w.Header(), original.method, r.Header)
-		refuse(w, r, problemOf(err))
+		refuse(w, r, problem.Of(err))
 		return
 	}
 	a.reportIgnoredAddress(r, original.peer)
@@ -97,7 +99,7 @@ func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, ma
 		refuseToken(w, r, input)
 		return
 	}
-	p := problemOf(err)
+	p := problem.Of(err)
 	if mapping.forbidden && grpcTypeOf(r) == "" {
 		repeatBody(w.Header(), &denialResponse{problem: p})
 		fitGatewayHeaders(w.Header())
@@ -109,13 +111,13 @@ func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, ma
 func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitInfo) {
 	h := w.Header()
 	if isDegraded(d) {
-		setHeader(h, gatewayStatus, degraded)
+		httptext.SetHeader(h, gatewayStatus, degraded)
 	}
 	if len(limits) > 0 {
 		a.cors.admit(h, r.Header)
 	}
-	h["Cache-Control"] = noStore
-	h["Content-Length"] = noBytes
+	h["Cache-Control"] = httptext.NoStore
+	h["Content-Length"] = httptext.NoBytes
 	w.WriteHeader(http.StatusOK)
 }
 
@@ -128,7 +130,7 @@ func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d
 	a.cors.refuse(h, original.method, r.Header)
 	response := a.denier.prepare(h, r, requestLine{original.method, original.path}, d, limits)
 	if status, ok := mapping.replacement(response.problem.Status, undecided(d)); ok {
-		setHeader(h, gatewayStatus, strconv.Itoa(response.problem.Status))
+		httptext.SetHeader(h, gatewayStatus, strconv.Itoa(response.problem.Status))
 		response.problem.Status = status
 	}
 	if mapping.forbidden && grpcTypeOf(r) == "" {

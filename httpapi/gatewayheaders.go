@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 const (
@@ -19,7 +21,7 @@ var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 // repeatBody copies the body of response into gatewayBodyHeader.
 func repeatBody(h http.Header, response *denialResponse) {
 	if response.hasBody {
-		setHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.body))
+		httptext.SetHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.body))
 		return
 	}
 	p := *response.problem
@@ -27,7 +29,7 @@ func repeatBody(h http.Header, response *denialResponse) {
 		// nginx has asked for denials as 403, and sends them to its client as 429.
 		p.Status = http.StatusTooManyRequests
 	}
-	setHeader(h, gatewayBodyHeader, strings.TrimSpace(string(p.encodeForCaller())))
+	httptext.SetHeader(h, gatewayBodyHeader, strings.TrimSpace(string(p.EncodeForCaller())))
 }
 
 // fitGatewayHeaders drops optional headers until h fits into a gateway's buffer.

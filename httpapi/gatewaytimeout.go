@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -47,7 +48,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 	if !ok {
 		return u, nil
 	}
-	target := lastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
+	target := httptext.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
 	value, _, appended := strings.Cut(rest, "/")
 	if target == "" || (appended && hasPath(target, r.URL.Path[len(gatewayPath):])) {
 		return u, nil

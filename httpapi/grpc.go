@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // grpcCode is a gRPC status code.
@@ -54,8 +56,8 @@ func writeGRPC(w http.ResponseWriter, status int, contentType string, code grpcC
 	h.Set("Content-Type", contentType)
 	h.Set("Grpc-Status", strconv.Itoa(int(code)))
 	h.Set("Grpc-Message", encodeGRPCMessage(message))
-	h["Cache-Control"] = noStore
-	h["Content-Length"] = noBytes
+	h["Cache-Control"] = httptext.NoStore
+	h["Content-Length"] = httptext.NoBytes
 	w.WriteHeader(status)
 }
 

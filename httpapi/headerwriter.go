@@ -141,10 +141,3 @@ func (f *headerWriter) unixAfter(seconds int64) int64 {
 
 // clamp limits n to the range from 0 to maxInteger.
 func clamp(n int64) int64 { return min(max(n, 0), maxInteger) }
-
-// setHeader sets a header, whose name must be canonical, unless value is empty.
-func setHeader(h http.Header, name, value string) {
-	if value != "" {
-		h[name] = []string{value}
-	}
-}

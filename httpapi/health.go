@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // Readiness reports whether a node should be sent requests.
@@ -70,9 +72,11 @@ func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
 		conditions = ready.Conditions
 	}
 	if !ready.Ready {
-		p := newProblem(http.StatusServiceUnavailable, ready.summary())
-		p.Conditions = conditions
-		writeProblem(w, p)
+		p := problem.New(http.StatusServiceUnavailable, ready.summary())
+		for _, c := range conditions {
+			p.Conditions = append(p.Conditions, problem.Condition(c))
+		}
+		problem.Write(w, p)
 		return
 	}
 	writeJSON(w, struct {

@@ -1,6 +1,10 @@
 package httpapi
 
-import "github.com/dunglas/httpsfv"
+import (
+	"github.com/dunglas/httpsfv"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
+)
 
 // RateLimit-Policy and RateLimit are structured fields (RFC 9651). They are formatted here,
 // because building an httpsfv.List for each response would cost more than the check.
@@ -18,7 +22,7 @@ func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
 		var ok bool
 		b, ok = appendHeaderString(b, separator, l.name)
 		units, seconds := l.advertised()
-		b = appendInt(b, ";q=", clamp(units))
+		b = httptext.AppendInt(b, ";q=", clamp(units))
 		if ok && l.unit != "" {
 			b, ok = appendHeaderString(b, ";qu=", l.unit)
 		}
@@ -26,7 +30,7 @@ func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
 			return b[:start]
 		}
 		if seconds > 0 {
-			b = appendInt(b, ";w=", seconds)
+			b = httptext.AppendInt(b, ";w=", seconds)
 		}
 		separator = ", "
 	}
@@ -59,17 +63,17 @@ func appendStateHeader(b []byte, limits []limitInfo, ietf12 bool) []byte {
 
 // appendPace appends p as two parameters with the given prefixes.
 func appendPace(b []byte, p pace, units, span string) []byte {
-	b = appendInt(b, units, clamp(p.units))
+	b = httptext.AppendInt(b, units, clamp(p.units))
 	if p.span >= 0 {
-		b = appendInt(b, span, p.seconds())
+		b = httptext.AppendInt(b, span, p.seconds())
 	}
 	return b
 }
 
 // appendHeaderString appends label and then s in quotes. It reports whether a header can hold s.
 func appendHeaderString(b []byte, label, s string) ([]byte, bool) {
-	if isPlain(s) {
-		return appendPlain(b, label, s), true
+	if httptext.IsPlain(s) {
+		return httptext.AppendPlain(b, label, s), true
 	}
 	quoted, err := httpsfv.Marshal(httpsfv.NewItem(s))
 	return append(append(b, label...), quoted...), err == nil

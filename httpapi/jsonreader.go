@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -39,14 +40,14 @@ func newReader(data []byte, example string) (reader, error) {
 		return reader{data: data}, nil
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return reader{}, inputError("", "is empty: send a JSON object such as "+example)
+		return reader{}, problem.Invalid("", "is empty: send a JSON object such as "+example)
 	}
 	var ignored json.RawMessage
 	err := json.Unmarshal(data, &ignored)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return reader{}, inputError("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
+		return reader{}, problem.Invalid("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
 	}
-	return reader{}, inputError("", "is not JSON")
+	return reader{}, problem.Invalid("", "is not JSON")
 }
 
 // object reads an object whose fields must be among names. It calls set for each field, with
@@ -63,7 +64,7 @@ func (r *reader) object(names []string, set func(name string) error) error {
 		case err != nil:
 			return err
 		case seen[i]:
-			return inputError(names[i], "is given twice")
+			return problem.Invalid(names[i], "is given twice")
 		}
 		seen[i] = true
 		r.next()
@@ -79,10 +80,7 @@ func (r *reader) object(names []string, set func(name string) error) error {
 	return nil
 }
 
-// maxErrors is the most errors that a response lists.
-const maxErrors = 100
-
-// objectErrors is like object, but continues after an error until it has more than maxErrors.
+// objectErrors is like object, but continues after an error until it has more than problem.MaxErrors.
 // set gets a reader of only the value, and may return joined errors.
 func (r *reader) objectErrors(names []string, set func(v *reader, name string) error) []*policy.InputError {
 	if r.next() != '{' {
@@ -91,7 +89,7 @@ func (r *reader) objectErrors(names []string, set func(v *reader, name string) e
 	r.pos++
 	var errs []*policy.InputError
 	var seen [16]bool
-	for len(errs) <= maxErrors && r.more('}') {
+	for len(errs) <= problem.MaxErrors && r.more('}') {
 		i, err := r.name(names)
 		r.next()
 		r.pos++ // the colon
@@ -99,7 +97,7 @@ func (r *reader) objectErrors(names []string, set func(v *reader, name string) e
 		switch {
 		case err != nil:
 		case seen[i]:
-			err = inputError(names[i], "is given twice")
+			err = problem.Invalid(names[i], "is given twice")
 		default:
 			seen[i] = true
 			if v.next() != 'n' {
@@ -136,9 +134,9 @@ func unknownField(name string, names []string) error {
 		}
 	}
 	if near != "" {
-		return inputError(clip(name), fmt.Sprintf("unknown field; did you mean %q?", near))
+		return problem.Invalid(problem.Clip(name), fmt.Sprintf("unknown field; did you mean %q?", near))
 	}
-	return inputError(clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
+	return problem.Invalid(problem.Clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
 }
 
 // array calls item with the index of each element, with the reader positioned at it. A single
@@ -166,7 +164,7 @@ func (r *reader) text(field string) (string, error) {
 	}
 	s, err := unquote(r.quoted())
 	if err != nil {
-		return "", inputError(field, err.Error())
+		return "", problem.Invalid(field, err.Error())
 	}
 	return s, nil
 }
@@ -176,11 +174,11 @@ func (r *reader) integer(field string) (int64, error) {
 	n, raw, err := r.number(field)
 	switch {
 	case errors.Is(err, strconv.ErrRange) && r.signed:
-		err = inputError(field, fmt.Sprintf("must be -%d to %[1]d, got %s", int64(limiter.MaxCount), clip(string(raw))))
+		err = problem.Invalid(field, fmt.Sprintf("must be -%d to %[1]d, got %s", int64(limiter.MaxCount), problem.Clip(string(raw))))
 	case errors.Is(err, strconv.ErrRange) && n < 0:
-		err = inputError(field, "must not be negative, got "+clip(string(raw)))
+		err = problem.Invalid(field, "must not be negative, got "+problem.Clip(string(raw)))
 	case errors.Is(err, strconv.ErrRange):
-		err = inputError(field, fmt.Sprintf("must be at most %d, got %s", int64(math.MaxInt64), clip(string(raw))))
+		err = problem.Invalid(field, fmt.Sprintf("must be at most %d, got %s", int64(math.MaxInt64), problem.Clip(string(raw))))
 	}
 	return n, err
 }
@@ -194,7 +192,7 @@ func (r *reader) number(field string) (n int64, raw []byte, err error) {
 	raw = r.literal()
 	n, err = parseWhole(raw)
 	if errors.Is(err, strconv.ErrSyntax) {
-		err = inputError(field, "must be a whole number, got "+clip(string(raw)))
+		err = problem.Invalid(field, "must be a whole number, got "+problem.Clip(string(raw)))
 	}
 	return n, raw, err
 }
@@ -293,5 +291,5 @@ func (r *reader) wrongType(field, want string) error {
 	case 'n':
 		got = "null"
 	}
-	return inputError(field, "must be "+want+", got "+got)
+	return problem.Invalid(field, "must be "+want+", got "+got)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -37,7 +39,7 @@ type CounterAdmin interface {
 // pathPolicyAndKey returns the policy and key in the path of r.
 func pathPolicyAndKey(r *http.Request) (policyName, key string, err error) {
 	if strings.Count(r.URL.EscapedPath(), "/") > strings.Count(keyPath, "/") {
-		return "", "", inputError("key", "must have its slashes escaped as %2F")
+		return "", "", problem.Invalid("key", "must have its slashes escaped as %2F")
 	}
 	return r.PathValue("policy"), r.PathValue("key"), nil
 }
@@ -47,13 +49,13 @@ func pathPolicyAndKey(r *http.Request) (policyName, key string, err error) {
 func (a *API) peekKey(w http.ResponseWriter, r *http.Request) {
 	name, key, err := pathPolicyAndKey(r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	t := a.keyTarget(name, key)
 	t.Tier, err = tierOf(r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	a.peek(w, r, &t)
@@ -107,7 +109,7 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 		b = appendCounter(b, &l.LimitResult, now)
 		b = appendList(b[:len(b)-1], `,"tiers":`, l.Tiers)
 		if l.CountFrom != "" {
-			b = appendString(b, `,"count_from":`, l.CountFrom)
+			b = httptext.AppendString(b, `,"count_from":`, l.CountFrom)
 		}
 		if l.Override {
 			b = append(b, `,"override":true`...)
@@ -134,7 +136,7 @@ func (a *API) foundFields(c *policy.Counters) (b []byte) {
 		b = strconv.AppendBool(append(b, `,"found":`...), !c.NotFound)
 	}
 	if c.Hint != "" {
-		b = appendString(b, `,"hint":`, c.Hint)
+		b = httptext.AppendString(b, `,"hint":`, c.Hint)
 	}
 	return appendList(b, `,"needs":`, c.Needs)
 }
@@ -147,14 +149,14 @@ func tierOf(r *http.Request) (string, error) {
 	case len(values) == 1 && values[0] != "":
 		return values[0], nil
 	}
-	return "", inputError(tierQuery, "must be the name of a tier, once, or "+policy.NoTier+" for none, or left out")
+	return "", problem.Invalid(tierQuery, "must be the name of a tier, once, or "+policy.NoTier+" for none, or left out")
 }
 
 // tierFields returns the JSON field for the key's tier or, if that is unknown, for the
 // policy's tiers.
 func (a *API) tierFields(policyName, tier string) []byte {
 	if tier != "" {
-		return appendString(nil, `,"tier":`, tier)
+		return httptext.AppendString(nil, `,"tier":`, tier)
 	}
 	p, err := a.node.Policies().Policy(policyName)
 	if err != nil {
@@ -188,11 +190,11 @@ func (a *API) peekByCheck(ctx context.Context, policyName, key, tier string) (po
 func (a *API) resetKey(w http.ResponseWriter, r *http.Request) {
 	name, key, err := pathPolicyAndKey(r)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	if r.URL.Query().Has(tierQuery) {
-		writeProblem(w, problemOf(inputError(tierQuery, "is of GET only: a reset clears the counters of every tier")))
+		problem.Write(w, problem.Of(problem.Invalid(tierQuery, "is of GET only: a reset clears the counters of every tier")))
 		return
 	}
 	a.reset(w, r, new(a.keyTarget(name, key)))
@@ -224,7 +226,7 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	attrs := a.targetLogAttrs(t)
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "reset not confirmed", append(attrs, "error", err)...)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the reset is not confirmed; repeat it after fixing the cause: "+err.Error()))
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "the reset is not confirmed; repeat it after fixing the cause: "+err.Error()))
 		return
 	}
 	a.audit(r, slog.LevelInfo, "counters reset", attrs...)
@@ -240,7 +242,7 @@ func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
 	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "policy not reset", "policy", name, "error", err)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the policy was not reset: "+err.Error()))
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "the policy was not reset: "+err.Error()))
 	default:
 		a.audit(r, slog.LevelInfo, "policy reset", "policy", name)
 		writeJSON(w, struct {
@@ -269,11 +271,11 @@ func (a *API) writeKey(w http.ResponseWriter, d *policy.Decision, others []byte)
 // when it ends.
 func appendCounter(b []byte, l *policy.LimitResult, now time.Time) []byte {
 	b = appendLimit(b, l)
-	b = appendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
+	b = httptext.AppendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
 	if used, ok := l.Used(); ok {
-		b = appendInt(b, `,"used":`, used)
+		b = httptext.AppendInt(b, `,"used":`, used)
 		if at, ok := l.Resets(now); ok {
-			b = appendString(b, `,"resets_at":`, formatReset(at, l.Zone))
+			b = httptext.AppendString(b, `,"resets_at":`, formatReset(at, l.Zone))
 		}
 	}
 	return append(b, '}')

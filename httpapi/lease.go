@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -30,7 +32,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 	c.restoreZeroCost(&grant.Decision)
 	switch {
 	case errors.Is(err, policy.ErrInput):
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	case grant.Token == "":
 		a.writeDecision(w, buf, &grant.Decision, statusOf(&grant.Decision), failureField(&grant.Decision, err))
 	default:
@@ -61,12 +63,12 @@ func (a *API) renew(w http.ResponseWriter, r *http.Request) {
 	case err == nil:
 		a.writeDecision(w, buf, &grant.Decision, http.StatusOK, leaseFields(&grant))
 	case errors.Is(err, policy.ErrInput):
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	case errors.Is(err, policy.ErrLapsed):
-		writeProblem(w, newProblem(http.StatusGone, err.Error()))
+		problem.Write(w, problem.New(http.StatusGone, err.Error()))
 	default:
 		w.Header()["Retry-After"] = []string{"1"}
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "not renewed; the lease holds until it expires, so try again before that: "+err.Error()))
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "not renewed; the lease holds until it expires, so try again before that: "+err.Error()))
 	}
 }
 
@@ -81,7 +83,7 @@ func (a *API) release(w http.ResponseWriter, r *http.Request) {
 	}
 	released, err := a.node.Release(r.Context(), l.token)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	writeJSON(w, struct {
@@ -92,7 +94,7 @@ func (a *API) release(w http.ResponseWriter, r *http.Request) {
 // leaseFields returns the JSON fields of a lease, to add to its decision.
 func leaseFields(g *policy.Grant) []byte {
 	const otherBytes = 48
-	b := appendString(make([]byte, 0, len(g.Token)+otherBytes), `"lease":`, g.Token)
+	b := httptext.AppendString(make([]byte, 0, len(g.Token)+otherBytes), `"lease":`, g.Token)
 	return appendMillis(b, `,"expires_in_ms":`, g.TTL.Truncate(time.Millisecond)) // rounded down, so the client renews in time
 }
 
@@ -105,7 +107,7 @@ func decodeAcquire(data []byte) (checkRequest, error) {
 	}
 	c, err := r.check(acquireNames)
 	if err == nil && c.free && !c.Receipt {
-		err = inputError("cost", "must be at least 1, or be settled with a receipt: whoever has a slot is not free")
+		err = problem.Invalid("cost", "must be at least 1, or be settled with a receipt: whoever has a slot is not free")
 	}
 	return c, err
 }
@@ -135,7 +137,7 @@ func decodeLease(data []byte, names []string) (l leaseCall, err error) {
 		return err
 	})
 	if err == nil && l.token == "" {
-		err = inputError("lease", "is required: what the answer to /v1/acquire called so")
+		err = problem.Invalid("lease", "is required: what the answer to /v1/acquire called so")
 	}
 	return l, err
 }
@@ -153,7 +155,7 @@ func (r *reader) millis(field string, most time.Duration) (time.Duration, error)
 		return 0, err
 	}
 	if ms < 1 {
-		return 0, inputError(field, fmt.Sprintf("must be at least 1, got %d", ms))
+		return 0, problem.Invalid(field, fmt.Sprintf("must be at least 1, got %d", ms))
 	}
 	return time.Duration(min(ms, most.Milliseconds())) * time.Millisecond, nil
 }

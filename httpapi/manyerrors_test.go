@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 func overrideWithBadLimits(n int) string {
@@ -29,13 +31,13 @@ func TestListsOfErrorsAreBounded(t *testing.T) {
 		`{` + unknown + `}`:              "further errors are not listed",
 		`{"limits":[{` + unknown + `}]}`: "further errors are not listed",
 	} {
-		var p problem
+		var p problem.Details
 		w := serve(h, http.MethodPut, "/v1/overrides/api/k", body)
 		if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil || w.Code != 400 || len(p.Errors) > 100 || !strings.Contains(p.Detail, want) {
 			t.Errorf("%.30s: status %d with %d errors: %.200s", body, w.Code, len(p.Errors), p.Detail)
 		}
 	}
-	if p := problemOf(errors.Join(slices.Repeat([]error{inputError("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
+	if p := problem.Of(errors.Join(slices.Repeat([]error{problem.Invalid("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
 		t.Errorf("a problem lists %d of 3,000 errors", len(p.Errors))
 	}
 }

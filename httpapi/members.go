@@ -4,6 +4,8 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 const memberPath = "/v1/members/{id}"
@@ -29,16 +31,16 @@ func (a *API) evictMember(w http.ResponseWriter, r *http.Request) {
 	case query.Get(forceQuery) == "1":
 		force = true
 	default:
-		writeProblem(w, problemOf(inputError(forceQuery, "must be 1 or left out")))
+		problem.Write(w, problem.Of(problem.Invalid(forceQuery, "must be 1 or left out")))
 		return
 	}
 	switch err := a.evict(id, force); {
 	case errors.Is(err, ErrNoMember):
-		writeProblem(w, newProblem(http.StatusNotFound, err.Error()))
+		problem.Write(w, problem.New(http.StatusNotFound, err.Error()))
 	case errors.Is(err, ErrNotEvicted):
-		writeProblem(w, newProblem(http.StatusConflict, err.Error()))
+		problem.Write(w, problem.New(http.StatusConflict, err.Error()))
 	case err != nil:
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	default:
 		a.audit(r, slog.LevelInfo, "member evicted", "member", id, "force", force)
 		a.clusterStatus(w, r)

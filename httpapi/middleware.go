@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -241,7 +242,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	if errors.Is(err, policy.ErrInput) {
 		if state.attributes.body.overBudget() { // not the client's fault
 			w.Header().Set("Retry-After", "1")
-			m.refuse(w, r, newProblem(http.StatusServiceUnavailable, errBodyBudget.Error()))
+			m.refuse(w, r, problem.New(http.StatusServiceUnavailable, errBodyBudget.Error()))
 			return
 		}
 		m.refuseInput(w, r, err)
@@ -276,12 +277,12 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 		// A client must not bypass the limit by disconnecting or by setting a short deadline.
 		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
-		m.refuse(w, r, newProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
+		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
 	case !sleep(r.Context(), d.Delay):
 		m.refund(d)
 		m.headers.writeWait(w.Header(), tooLate)
 		discourageRetry(w.Header(), int64(tooLate.Seconds()))
-		m.refuse(w, r, newProblem(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
+		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
 	default:
 		if r.MultipartForm == nil {
 			defer removeUploads(r)

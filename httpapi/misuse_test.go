@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -118,7 +119,7 @@ func TestFailureModes(t *testing.T) {
 			if reached {
 				return
 			}
-			if p := decoded[problem](t, w); p.Type != tt.kind || p.Status != tt.status {
+			if p := decoded[problem.Details](t, w); p.Type != tt.kind || p.Status != tt.status {
 				t.Errorf("got %+v, want type %s", p, tt.kind)
 			}
 			if got := w.Header().Get("Retry-After"); got != "1" {

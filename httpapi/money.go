@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"github.com/murmurate/murmurate/internal/base/signedcost"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -13,7 +15,7 @@ func (r *reader) amount() (policy.Amount, error) {
 	}
 	amount, err := policy.ParseAmount(text)
 	if err != nil {
-		return 0, inputError("", err.Error())
+		return 0, problem.Invalid("", err.Error())
 	}
 	return amount, nil
 }
@@ -30,7 +32,7 @@ func (r *reader) charge(currency string) (policy.Amount, error) {
 	}
 	amount, err := parse(currency, text)
 	if err != nil {
-		return 0, inputError("", err.Error())
+		return 0, problem.Invalid("", err.Error())
 	}
 	return amount, nil
 }
@@ -47,7 +49,7 @@ func onlyAmounts(costs policy.Costs) bool {
 
 // appendMoney appends the "money" field, which repeats the numbers of a money limit as decimals.
 func appendMoney(b []byte, l *policy.LimitResult) []byte {
-	b = appendString(b, `,"money":{"currency":`, l.Currency())
+	b = httptext.AppendString(b, `,"money":{"currency":`, l.Currency())
 	b = appendAmount(b, `,"limit":`, l.Limit)
 	b = appendAmount(b, `,"remaining":`, l.Remaining)
 	if used, ok := l.Used(); ok {
@@ -59,5 +61,5 @@ func appendMoney(b []byte, l *policy.LimitResult) []byte {
 }
 
 func appendAmount(b []byte, label string, millionths int64) []byte {
-	return appendPlain(b, label, policy.Amount(millionths).String())
+	return httptext.AppendPlain(b, label, policy.Amount(millionths).String())
 }

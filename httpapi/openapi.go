@@ -3,6 +3,8 @@ package httpapi
 import (
 	_ "embed"
 	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // openAPIDocument describes every route in OpenAPI 3.1. Its response objects allow additional
@@ -14,7 +16,7 @@ var openAPIDocument []byte
 // openAPI serves GET /openapi.json.
 func openAPI(w http.ResponseWriter, _ *http.Request) {
 	h := w.Header()
-	h["Content-Type"] = jsonType
-	h["Cache-Control"] = noStore
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
 	_, _ = w.Write(openAPIDocument) // fails only if the client has gone
 }

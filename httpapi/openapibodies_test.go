@@ -11,6 +11,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -79,7 +80,7 @@ func TestOpenAPIAllowsTheBodiesThatANodeAccepts(t *testing.T) {
 
 // accepts reports whether a node had no objection to a body. A denial is no objection.
 func accepts(answer *httptest.ResponseRecorder) bool {
-	return answer.Code != http.StatusBadRequest || answer.Header().Get("Content-Type") != problemType
+	return answer.Code != http.StatusBadRequest || answer.Header().Get("Content-Type") != problem.MediaType
 }
 
 func allows(t *testing.T, schema *openapi3.Schema, body string) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -89,11 +90,11 @@ func newOriginalRequest(r *http.Request, client *ClientAddress) *originalRequest
 	o.peer, _ = parseNode(r.RemoteAddr)
 	o.addr = client.behind(o.peer, r)
 	o.ipKey = client.identify(o.addr)
-	if method := lastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
+	if method := httptext.LastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
 		o.method = method
 	}
-	originalURL := lastHeaderValue(r.Header, "X-Original-Url")
-	if uri := lastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri"); uri != "" {
+	originalURL := httptext.LastHeaderValue(r.Header, "X-Original-Url")
+	if uri := httptext.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri"); uri != "" {
 		_, o.path, o.rawQuery = splitTarget(uri)
 	} else if originalURL != "" {
 		_, o.path, o.rawQuery = splitTarget(originalURL)
@@ -101,23 +102,12 @@ func newOriginalRequest(r *http.Request, client *ClientAddress) *originalRequest
 		o.path = path
 		o.rawQuery = r.URL.RawQuery
 	}
-	if list := lastHeaderValue(r.Header, "X-Forwarded-Host"); list != "" {
+	if list := httptext.LastHeaderValue(r.Header, "X-Forwarded-Host"); list != "" {
 		o.host = strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) // written by the nearest proxy
 	} else if host, _, _ := splitTarget(originalURL); host != "" {
 		o.host = host
 	}
 	return o
-}
-
-// lastHeaderValue returns the last line of the first named header whose last line is not
-// empty, or "". The names must be canonical.
-func lastHeaderValue(h http.Header, names ...string) string {
-	for _, name := range names {
-		if lines := h[name]; len(lines) > 0 && lines[len(lines)-1] != "" {
-			return lines[len(lines)-1]
-		}
-	}
-	return ""
 }
 
 // splitTarget splits a request target in origin-form or absolute-form (RFC 9112, section 3.2),

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -146,7 +147,7 @@ func (r *reader) limitsFor(p *policy.Policy, o *overrideRequest) error {
 	err := r.array("limits", func(i int) error {
 		if i == limiter.MaxCharges {
 			o.Limits = nil
-			return inputError("limits", fmt.Sprintf("must hold at most %d limits, as a policy does", limiter.MaxCharges))
+			return problem.Invalid("limits", fmt.Sprintf("must hold at most %d limits, as a policy does", limiter.MaxCharges))
 		}
 		var spec policy.LimitSpec
 		item := &reader{data: r.value()}
@@ -164,7 +165,7 @@ func (r *reader) limitsFor(p *policy.Policy, o *overrideRequest) error {
 			}
 		}
 		for _, f := range own {
-			errs = append(errs, policy.InputErrors(prefixField(fmt.Sprintf("limits[%d]", i), f))...)
+			errs = append(errs, policy.InputErrors(problem.PrefixField(fmt.Sprintf("limits[%d]", i), f))...)
 		}
 		if warning := spec.AlignWarning(&limit); warning != "" {
 			o.limitWarnings = append(o.limitWarnings, fmt.Sprintf("limit %q %s", replaced.Name, warning))
@@ -190,9 +191,9 @@ func (r *reader) expiry(field string) (time.Duration, error) {
 	period, err := policy.ParsePeriod(text)
 	switch {
 	case err != nil:
-		return 0, inputError(field, err.Error())
+		return 0, problem.Invalid(field, err.Error())
 	case period.Length > maxExpiry:
-		return 0, inputError(field, fmt.Sprintf("must be at most %d days, got %q", maxExpiry/(24*time.Hour), clip(text)))
+		return 0, problem.Invalid(field, fmt.Sprintf("must be at most %d days, got %q", maxExpiry/(24*time.Hour), problem.Clip(text)))
 	}
 	return period.Length, nil
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -27,7 +28,7 @@ func FuzzDecodeOverride(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		o, err := decodeOverride(body, overrideNames, set, "api", new(policy.Override))
 		if err != nil {
-			if p := problemOf(err); !errors.Is(err, policy.ErrInput) || p.Status != http.StatusBadRequest || p.Detail == "" {
+			if p := problem.Of(err); !errors.Is(err, policy.ErrInput) || p.Status != http.StatusBadRequest || p.Detail == "" {
 				t.Fatalf("%q: %v is answered with %+v", body, err, p)
 			}
 			return

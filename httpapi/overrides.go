@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -118,7 +120,7 @@ func newOverrideJSON(o *RuntimeOverride, set *policy.Set) overrideJSON {
 		Unlimited:   o.Override.Unlimited,
 		Blocked:     o.Override.Blocked,
 		InForce:     inForce(o, set),
-		ExpiresInMS: ceil(o.Expires, time.Millisecond),
+		ExpiresInMS: httptext.Ceil(o.Expires, time.Millisecond),
 		SetOn:       o.Node,
 		CreatedAt:   o.Created.UTC().Truncate(time.Second),
 		Note:        o.Override.Note,
@@ -172,7 +174,7 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 	}
 	if name != "" && len(response.Overrides) == 0 { // a removed policy may still have overrides
 		if _, err := set.Policy(name); err != nil {
-			writeProblem(w, problemOf(err))
+			problem.Write(w, problem.Of(err))
 			return
 		}
 	}
@@ -208,7 +210,7 @@ func (a *API) byBody(next overrideHandler) http.HandlerFunc {
 func (a *API) getOverride(w http.ResponseWriter, _ *http.Request, t *policy.Target) {
 	o, err := a.overrideOf(t)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	writeJSON(w, newOverrideJSON(&o, a.node.Policies()))
@@ -258,7 +260,9 @@ func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (ove
 	return wanted, err
 }
 
-func errNoLayers() error { return inputError("layer", "is not supported by this server: leave it out") }
+func errNoLayers() error {
+	return problem.Invalid("layer", "is not supported by this server: leave it out")
+}
 
 // setOverride gives t an override, and answers with it.
 func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Target, wanted overrideRequest) {
@@ -343,7 +347,7 @@ func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
 func (a *API) removeOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
 	case err != nil:
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	case !found:
 		a.removeUnseen(w, r, t, a.targetOverrides().RemoveTargetOverride, a.noOverride(t))
 	default:
@@ -356,13 +360,13 @@ func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Targ
 	layers, supported := a.overrides.(LayerOverrides)
 	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
 	case !supported:
-		writeProblem(w, problemOf(errNoLayers()))
+		problem.Write(w, problem.Of(errNoLayers()))
 	case err != nil:
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 	case !found:
 		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, a.noOverride(t))
 	case !o.Override.Layer:
-		noLayer := newProblem(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged")
+		noLayer := problem.New(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged")
 		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, noLayer)
 	default:
 		o.Beneath = nil
@@ -372,7 +376,7 @@ func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Targ
 
 // removeUnseen responds with notFound. It calls do all the same, because the caller will rely on there
 // being no such override, and an earlier change that sets one may still be on its way.
-func (a *API) removeUnseen(w http.ResponseWriter, r *http.Request, t *policy.Target, do func(policy.Target) (bool, error), notFound *problem) {
+func (a *API) removeUnseen(w http.ResponseWriter, r *http.Request, t *policy.Target, do func(policy.Target) (bool, error), notFound *problem.Details) {
 	if a.refuseAbandoned(w, r) {
 		return
 	}
@@ -384,7 +388,7 @@ func (a *API) removeUnseen(w http.ResponseWriter, r *http.Request, t *policy.Tar
 	if removed {
 		a.audit(r, slog.LevelInfo, "override removed", a.targetLogAttrs(t)...)
 	}
-	writeProblem(w, notFound)
+	problem.Write(w, notFound)
 }
 
 // remove calls do to remove the override o of t, and responds with o.
@@ -396,7 +400,7 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o
 	case err != nil:
 		a.overrideFailed(w, r, t, "not removed", err)
 	case !removed: // another caller removed it first
-		writeProblem(w, a.noOverride(t))
+		problem.Write(w, a.noOverride(t))
 	default:
 		for each := o; each != nil; each = each.Beneath {
 			a.audit(r, slog.LevelInfo, "override removed", overrideLogAttrs(each)...)
@@ -415,23 +419,23 @@ func (a *API) overrideOf(t *policy.Target) (RuntimeOverride, error) {
 }
 
 // noOverride returns the 404 problem for a target without an override.
-func (a *API) noOverride(t *policy.Target) *problem {
+func (a *API) noOverride(t *policy.Target) *problem.Details {
 	what := "key"
 	if t.Network.IsValid() {
 		what = "network"
 	}
-	detail := fmt.Sprintf("no override is set at run time for that %s in policy %q; GET %s lists all", what, clip(t.Policy), overridesPath)
+	detail := fmt.Sprintf("no override is set at run time for that %s in policy %q; GET %s lists all", what, problem.Clip(t.Policy), overridesPath)
 	if hint, _ := a.node.Policies().TargetHint(t); hint != "" {
 		detail += "; " + hint
 	}
-	return newProblem(http.StatusNotFound, detail)
+	return problem.New(http.StatusNotFound, detail)
 }
 
 // overrideFailed responds to a failure to set or remove an override, and logs it unless the
 // input was invalid.
 func (a *API) overrideFailed(w http.ResponseWriter, r *http.Request, t *policy.Target, what string, err error) {
 	if errors.Is(err, policy.ErrInput) {
-		writeProblem(w, problemOf(joinInputErrors(bodyErrors(err))))
+		problem.Write(w, problem.Of(joinInputErrors(bodyErrors(err))))
 		return
 	}
 	a.audit(r, slog.LevelWarn, "override "+what, append(a.targetLogAttrs(t), "error", err)...)
@@ -439,5 +443,5 @@ func (a *API) overrideFailed(w http.ResponseWriter, r *http.Request, t *policy.T
 	if errors.Is(err, ErrOverridesFull) {
 		status = http.StatusInsufficientStorage // RFC 4918, section 11.5: clients must not retry automatically
 	}
-	writeProblem(w, newProblem(status, what+": "+err.Error()))
+	problem.Write(w, problem.New(status, what+": "+err.Error()))
 }

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -17,10 +18,10 @@ import (
 func (l *limitInfo) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
 	if l.window == 0 || l.quota == 0 || (size == l.quota && l.window%time.Second == 0) {
-		return l.quota, ceil(l.window, time.Second)
+		return l.quota, httptext.Ceil(l.window, time.Second)
 	}
 	// q is rounded down. Lengthen w until that costs at most 2%, which takes at most 50 steps.
-	for seconds = ceil(l.timeFor(size), time.Second); seconds < math.MaxInt64/int64(time.Second); seconds++ {
+	for seconds = httptext.Ceil(l.timeFor(size), time.Second); seconds < math.MaxInt64/int64(time.Second); seconds++ {
 		span := time.Duration(seconds) * time.Second
 		units = l.unitsIn(span)
 		if units >= 50 || l.timeFor(units) >= span-span/50 {
@@ -37,7 +38,7 @@ type pace struct {
 }
 
 // seconds is the span rounded up.
-func (p pace) seconds() int64 { return ceil(p.span, time.Second) }
+func (p pace) seconds() int64 { return httptext.Ceil(p.span, time.Second) }
 
 // setPaces sets the remaining units and reset time that the headers report for each limit; see
 // paceFor.
@@ -178,7 +179,7 @@ func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 // evenSpan returns the time in which l restores 20 units, rounded up to seconds and at most w
 // seconds. With so many units, rounding them down costs little.
 func (l *limitInfo) evenSpan(w int64) time.Duration {
-	return time.Duration(min(ceil(l.timeFor(20), time.Second), w)) * time.Second
+	return time.Duration(min(httptext.Ceil(l.timeFor(20), time.Second), w)) * time.Second
 }
 
 func (l *limitInfo) isBucket() bool {
@@ -224,7 +225,7 @@ func (t ticks) up(d time.Duration) time.Duration {
 	if d > math.MaxInt64-2*time.Second {
 		return d
 	}
-	return time.Duration(ceil(d+time.Duration(t), time.Second))*time.Second - time.Duration(t)
+	return time.Duration(httptext.Ceil(d+time.Duration(t), time.Second))*time.Second - time.Duration(t)
 }
 
 // within returns the time until the last tick that is at most longest away, or until the

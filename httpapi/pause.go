@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -29,7 +30,7 @@ func (a *API) pause(w http.ResponseWriter, r *http.Request) {
 	}
 	d, err := a.pauseFor(r.Context(), c.Request)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	a.writeDecision(w, buf, &d, http.StatusOK)
@@ -39,7 +40,7 @@ func (a *API) pause(w http.ResponseWriter, r *http.Request) {
 func (a *API) pauseFor(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	node, ok := a.node.(pauser)
 	if !ok {
-		return policy.Decision{}, inputError("policy", "cannot be paused, because this server's node has no Pause method")
+		return policy.Decision{}, problem.Invalid("policy", "cannot be paused, because this server's node has no Pause method")
 	}
 	length := r.TTL
 	r.TTL = 0
@@ -62,9 +63,9 @@ func decodePause(data []byte) (c checkRequest, err error) {
 	switch {
 	case err != nil:
 	case c.Policy == "":
-		err = inputError("policy", "is required: give the name of a policy")
+		err = problem.Invalid("policy", "is required: give the name of a policy")
 	case c.TTL == 0:
-		err = inputError("for_ms", "is required: how long to pause, in milliseconds")
+		err = problem.Invalid("for_ms", "is required: how long to pause, in milliseconds")
 	}
 	return c, err
 }

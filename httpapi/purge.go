@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -22,7 +23,7 @@ func (a *API) purge(w http.ResponseWriter, r *http.Request) {
 	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "purge not confirmed", "origin", origin.String(), "counters", counters, "error", err)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "not every node has purged its counters; repeat it after fixing the cause: "+err.Error()))
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "not every node has purged its counters; repeat it after fixing the cause: "+err.Error()))
 	default:
 		a.audit(r, slog.LevelInfo, "counters purged", "origin", origin.String(), "counters", counters)
 		writeJSON(w, struct {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -32,7 +33,7 @@ func strictQuery(path string, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery != "" {
 			if err := checkQuery(r.URL.RawQuery, path, known); err != nil {
-				writeProblem(w, problemOf(err))
+				problem.Write(w, problem.Of(err))
 				return
 			}
 		}
@@ -44,7 +45,7 @@ func strictQuery(path string, next http.HandlerFunc) http.HandlerFunc {
 func checkQuery(raw, path string, known []string) error {
 	query, err := url.ParseQuery(raw)
 	if err != nil {
-		return newProblem(http.StatusBadRequest, "the query cannot be read: "+err.Error())
+		return problem.New(http.StatusBadRequest, "the query cannot be read: "+err.Error())
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, name) {
@@ -60,7 +61,7 @@ func unknownParameter(name, path string, known []string) error {
 	detail := "is no parameter of this path"
 	switch near := policy.Nearest(name, known); {
 	case name == "":
-		return inputError("query", "has a parameter without a name")
+		return problem.Invalid("query", "has a parameter without a name")
 	case near != "":
 		detail += fmt.Sprintf("; did you mean %q?", near)
 	case name == explainQuery:
@@ -74,5 +75,5 @@ func unknownParameter(name, path string, known []string) error {
 	default:
 		detail += ", which takes none"
 	}
-	return inputError(clip(name), detail)
+	return problem.Invalid(problem.Clip(name), detail)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,7 +29,7 @@ type backgroundUsageSettler interface {
 func ReportUsage(ctx context.Context, s policy.Settlement) error {
 	actual := actualCosts{costs: s.Costs, model: s.Model}
 	if len(s.Usage) > 0 && json.Unmarshal(s.Usage, &actual.usage) != nil {
-		return inputError("usage", "must be a JSON object: give the usage field of the provider's response")
+		return problem.Invalid("usage", "must be a JSON object: give the usage field of the provider's response")
 	}
 	maps.DeleteFunc(actual.usage, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
 	return report(ctx, &actual)

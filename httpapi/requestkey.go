@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -144,9 +145,9 @@ func commonValue(values []string) string {
 	if len(values) == 0 {
 		return ""
 	}
-	first := trimSpace(values[0]) // HTTP/1 has done so, HTTP/2 may not have
+	first := httptext.TrimSpace(values[0]) // HTTP/1 has done so, HTTP/2 may not have
 	for _, other := range values[1:] {
-		if trimSpace(other) != first {
+		if httptext.TrimSpace(other) != first {
 			return ""
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // noRetry means that waiting does not help, so Retry-After is not sent.
@@ -22,7 +24,7 @@ func retryAfter(limits []limitInfo) int64 {
 		case l.retryAfter < 0:
 			return noRetry
 		default:
-			longest = max(longest, ceil(l.retryAfter, time.Second))
+			longest = max(longest, httptext.Ceil(l.retryAfter, time.Second))
 		}
 	}
 	return longest
@@ -61,7 +63,7 @@ func (f *headerWriter) writeRetryAfter(h http.Header, limits []limitInfo) {
 // writeWait sets Retry-After to wait, if that is positive.
 func (f *headerWriter) writeWait(h http.Header, wait time.Duration) {
 	if wait > 0 {
-		f.writeSeconds(h, ceil(wait, time.Second))
+		f.writeSeconds(h, httptext.Ceil(wait, time.Second))
 	}
 }
 
@@ -75,5 +77,5 @@ func (f *headerWriter) writeSeconds(h http.Header, seconds int64) {
 	if f.retryAfterDate {
 		value = time.Unix(f.unixAfter(seconds), 0).UTC().Format(http.TimeFormat)
 	}
-	setHeader(h, "Retry-After", value)
+	httptext.SetHeader(h, "Retry-After", value)
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // Paths that are named in more than one place.
@@ -142,7 +144,7 @@ func (r *route) orExplained(protect func(http.HandlerFunc) http.HandlerFunc) htt
 	return func(w http.ResponseWriter, q *http.Request) {
 		switch explain, err := wantsExplanation(q); {
 		case err != nil:
-			writeProblem(w, problemOf(err))
+			problem.Write(w, problem.Of(err))
 		case explain:
 			explained(w, q)
 		default:
@@ -192,7 +194,7 @@ func (a *API) checksFirst(next http.Handler) http.Handler {
 }
 
 func noSuchPath(w http.ResponseWriter, _ *http.Request) {
-	writeProblem(w, newProblem(http.StatusNotFound, "there is no such path; GET / lists the endpoints"))
+	problem.Write(w, problem.New(http.StatusNotFound, "there is no such path; GET / lists the endpoints"))
 }
 
 // wrongMethod returns a handler that responds with 405 and the allowed methods.
@@ -201,7 +203,7 @@ func wrongMethod(allowed []string) http.HandlerFunc {
 	allow := strings.Join(allowed, ", ")
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Allow", allow)
-		writeProblem(w, newProblem(http.StatusMethodNotAllowed, "this path answers "+allow))
+		problem.Write(w, problem.New(http.StatusMethodNotAllowed, "this path answers "+allow))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/base/unpriced"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -19,7 +20,7 @@ func (a *API) settle(w http.ResponseWriter, r *http.Request) {
 	}
 	d, skipped, err := s.applySkipping(r.Context(), a.node)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	// Omit the cost: if the receipt was already settled, the earlier cost stands.
@@ -60,7 +61,7 @@ func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, err
 		SettleCosts(context.Context, string, policy.Costs) (policy.Decision, error)
 	})
 	if !ok {
-		return policy.Decision{}, inputError("costs", "this node cannot settle named costs: give cost instead")
+		return policy.Decision{}, problem.Invalid("costs", "this node cannot settle named costs: give cost instead")
 	}
 	return named.SettleCosts(ctx, s.receipt, *s.costs)
 }
@@ -74,7 +75,7 @@ type usageSettler interface {
 func (s *settlement) applyUsage(ctx context.Context, node Node) (policy.Decision, error) {
 	settler, ok := node.(usageSettler)
 	if !ok {
-		return policy.Decision{}, inputError("usage", "this node cannot read a usage object or a model: give cost or costs instead")
+		return policy.Decision{}, problem.Invalid("usage", "this node cannot read a usage object or a model: give cost or costs instead")
 	}
 	actual := policy.Settlement{Usage: s.usage, Model: s.model, SkipUnpriced: s.skipUnpriced}
 	if s.costs != nil {

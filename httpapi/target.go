@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -83,9 +84,9 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	case err != nil:
 		return t, err
 	case t.Policy == "":
-		return t, inputError("policy", "is required: give the name of a policy")
+		return t, problem.Invalid("policy", "is required: give the name of a policy")
 	case selectors != 1:
-		return t, inputError("", "must have exactly one of "+selectorsIn(names))
+		return t, problem.Invalid("", "must have exactly one of "+selectorsIn(names))
 	}
 	if counts != nil {
 		t.Counts, err = counts.counts(a.node.Policies(), t.Policy)
@@ -115,7 +116,7 @@ func (r *reader) counts(set *policy.Set, policyName string) (*map[string]int64, 
 		counts[name] = int64(amount)
 		return err
 	})
-	return &counts, prefixField("counts", err)
+	return &counts, problem.PrefixField("counts", err)
 }
 
 // selectorsIn lists, for an error message, the fields among names that select a target.
@@ -137,7 +138,7 @@ func (r *reader) cidr(field string) (netip.Prefix, error) {
 	}
 	network, err := policy.ParseAddressRange(text)
 	if err != nil {
-		return netip.Prefix{}, inputError(field, err.Error())
+		return netip.Prefix{}, problem.Invalid(field, err.Error())
 	}
 	return network, nil
 }
@@ -147,6 +148,6 @@ func writeIfInputError(w http.ResponseWriter, err error) bool {
 	if !errors.Is(err, policy.ErrInput) {
 		return false
 	}
-	writeProblem(w, problemOf(err))
+	problem.Write(w, problem.Of(err))
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // tokenHeader carries a token when Authorization belongs to someone else, as
@@ -49,7 +50,7 @@ func (s *tokenSet) roleOf(text string) role {
 // token is empty only if r has none.
 func (s *tokenSet) identify(r *http.Request) (string, role) {
 	first := bearer(r)
-	second := lastHeaderValue(r.Header, tokenHeader)
+	second := httptext.LastHeaderValue(r.Header, tokenHeader)
 	firstRole := s.roleOf(first)
 	secondRole := s.roleOf(second)
 	if first == "" || secondRole > firstRole {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -22,7 +23,7 @@ type topNode interface {
 func (a *API) top(w http.ResponseWriter, r *http.Request) {
 	q, err := topQuery(r.URL.Query())
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	var unknown error
@@ -31,7 +32,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)
 	if unknown != nil && len(report.Busiest.Keys) == 0 { // a removed policy may still have counts
-		writeProblem(w, problemOf(unknown))
+		problem.Write(w, problem.Of(unknown))
 		return
 	}
 	writeJSON(w, report)
@@ -42,24 +43,24 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 	q := topkeys.Query{Policy: values.Get("policy"), Limit: topkeys.DefaultLimit, Window: topkeys.DefaultWindow}
 	for _, name := range queryParameters[topPath] {
 		if len(values[name]) > 1 {
-			return q, inputError(name, "must be given at most once")
+			return q, problem.Invalid(name, "must be given at most once")
 		}
 	}
 	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
-		return q, inputError("policy", policy.NameRule+", or redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
+		return q, problem.Invalid("policy", policy.NameRule+", or redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error
 		q.Limit, err = strconv.Atoi(text)
 		if err != nil || q.Limit < 1 || q.Limit > topkeys.MaxLimit {
-			return q, inputError("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
+			return q, problem.Invalid("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
 		}
 	}
 	if text := values.Get("window"); text != "" {
 		period, err := policy.ParsePeriod(text)
 		q.Window = period.Length
 		if err != nil || q.Window < topkeys.MinWindow || q.Window > topkeys.MaxWindow {
-			return q, inputError("window", "must be a duration from 1m to 1h, such as 15m")
+			return q, problem.Invalid("window", "must be a duration from 1m to 1h, such as 15m")
 		}
 	}
 	return q, nil

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"os"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
 // transferIdle replaces the server's timeouts, which bound a whole request. A backup or a list
@@ -42,7 +44,7 @@ func (t *transfer) Write(b []byte) (int, error) {
 	if !t.started {
 		t.started = true
 		t.w.Header().Set("Content-Type", t.contentType)
-		t.w.Header()["Cache-Control"] = noStore
+		t.w.Header()["Cache-Control"] = httptext.NoStore
 	}
 	t.extendWriteDeadline()
 	n, err := t.w.Write(b)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -38,16 +40,16 @@ func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 	case "csv":
 		a.streamUsage(w, r, &q)
 	default:
-		writeProblem(w, problemOf(inputError("format", "must be json or csv")))
+		problem.Write(w, problem.Of(problem.Invalid("format", "must be json or csv")))
 	}
 }
 
 // writeUsagePage answers with one page as JSON.
 func (a *API) writeUsagePage(w http.ResponseWriter, r *http.Request, q *policy.UsageQuery) {
-	out := &transfer{w: w, contentType: jsonType[0]}
+	out := &transfer{w: w, contentType: httptext.JSONType[0]}
 	page, err := a.readUsage(r.Context(), out, q)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	_ = usagelist.WritePage(out, q.Policy, &page) // fails only if the client has gone
@@ -61,7 +63,7 @@ func (a *API) streamUsage(w http.ResponseWriter, r *http.Request, q *policy.Usag
 	out := &transfer{w: w, contentType: "text/csv; charset=utf-8"}
 	page, err := a.readUsage(r.Context(), out, q)
 	if err != nil {
-		writeProblem(w, problemOf(err))
+		problem.Write(w, problem.Of(err))
 		return
 	}
 	file := map[string]string{"filename": "usage-" + q.Policy + ".csv"}
