@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -116,24 +117,24 @@ func formatCosts(costs policy.Costs) string {
 // decodeAdjustment decodes the body of POST /v1/adjust.
 func (a *API) decodeAdjustment(data []byte) (policy.Adjustment, error) {
 	var adjustment policy.Adjustment
-	r, err := newReader(data, exampleAdjust)
+	r, err := jsonreader.New(data, exampleAdjust)
 	if err != nil {
 		return adjustment, err
 	}
-	r.signed = true
+	r.Signed = true
 	var costs *policy.Costs
 	costGiven := false
-	err = r.object(adjustNames, func(name string) (err error) {
+	err = r.Object(adjustNames, func(name string) (err error) {
 		switch name {
 		case "cost":
 			costGiven = true
-			adjustment.Cost, err = r.integer(name)
+			adjustment.Cost, err = r.Integer(name)
 		case "costs", "amounts":
-			costs, err = r.costs(name, costs)
+			costs, err = readCosts(&r, name, costs)
 		case "id":
-			adjustment.ID, err = r.id(name)
+			adjustment.ID, err = readID(&r, name)
 		default:
-			r.value() // decodeTarget reads it
+			r.Value() // decodeTarget reads it
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,9 +26,9 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var calls []*admitCall
-	var item reader
+	var item jsonreader.Reader
 	err = admissionBatch.decode(&item, body, func() error {
-		c := item.admitCall()
+		c := readAdmitCall(&item)
 		calls = append(calls, c)
 		return c.invalid
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
@@ -26,51 +27,51 @@ const exampleAdmit = `{"request":{"method":"GET","path":"/orders","peer":"203.0.
 
 // decodeAdmit decodes the body of POST /v1/admit.
 func decodeAdmit(data []byte) (*admitCall, error) {
-	r, err := newReader(data, exampleAdmit)
+	r, err := jsonreader.New(data, exampleAdmit)
 	if err != nil {
 		return nil, err
 	}
-	c := r.admitCall()
+	c := readAdmitCall(&r)
 	return c, c.invalid
 }
 
-// admitCall reads one call. It stores any error in the call's invalid field.
-func (r *reader) admitCall() *admitCall {
+// readAdmitCall reads one call. It stores any error in the call's invalid field.
+func readAdmitCall(r *jsonreader.Reader) *admitCall {
 	c := new(admitCall)
 	c.Attributes = &c.described
 	c.described.charged = new(charged.Record)
-	c.invalid = r.object(admitNames, func(name string) error { return r.admitField(c, name) })
+	c.invalid = r.Object(admitNames, func(name string) error { return readAdmitField(r, c, name) })
 	if c.invalid == nil {
 		c.invalid = cmp.Or(c.checkCombination(), c.finish(), c.Validate())
 	}
 	return c
 }
 
-// admitField reads the value of the named field into c.
-func (r *reader) admitField(c *admitCall, name string) (err error) {
+// readAdmitField reads the value of the named field into c.
+func readAdmitField(r *jsonreader.Reader, c *admitCall, name string) (err error) {
 	d := &c.described
 	switch name {
 	case "request":
-		err = problem.PrefixField(name, r.described(d))
+		err = problem.PrefixField(name, readDescribed(r, d))
 	case "rate":
 		c.hasRate = true
-		c.rate, err = r.text(name)
+		c.rate, err = r.Text(name)
 	case "name":
-		c.name, err = r.text(name)
+		c.name, err = r.Text(name)
 	case "key":
-		c.DefaultKey, err = r.applicationKey(name)
+		c.DefaultKey, err = readApplicationKey(r, name)
 	case "attributes":
 		d.custom = make(map[string]string)
-		err = problem.PrefixField(name, r.members(func(name string) (err error) {
-			d.custom[name], err = r.scalar()
+		err = problem.PrefixField(name, r.Members(func(name string) (err error) {
+			d.custom[name], err = r.Scalar()
 			return err
 		}))
 	case "charged":
-		d.charged.Enclosing, err = r.enclosingCharges(name)
+		d.charged.Enclosing, err = readEnclosingCharges(r, name)
 	case "on_unreachable":
-		c.OnUnreachable, err = r.failureMode(name)
+		c.OnUnreachable, err = readFailureMode(r, name)
 	default:
-		err = r.checkField(&c.checkRequest, name)
+		err = readCheckField(r, &c.checkRequest, name)
 	}
 	return err
 }
@@ -90,23 +91,20 @@ func (c *admitCall) checkCombination() error {
 	return nil
 }
 
-// applicationKey reads the result of the application's key function, and returns a valid key or "".
-// The limited client often chooses that text, so it is counted even if it is too long or is not
+// readApplicationKey reads the result of the application's key function, and returns a valid key or
+// "". The limited client often chooses that text, so it is counted even if it is too long or is not
 // valid Unicode, as in a [Middleware].
-func (r *reader) applicationKey(field string) (string, error) {
-	if r.next() != '"' {
-		return "", r.wrongType(field, "a string")
-	}
-	text, _ := unquote(r.quoted()) // invalid Unicode is returned as it was written
-	if text == "" {
-		return "", nil
+func readApplicationKey(r *jsonreader.Reader, field string) (string, error) {
+	text, err := r.LenientText(field)
+	if err != nil || text == "" {
+		return "", err
 	}
 	return policy.PlainKey(text), nil
 }
 
-// enclosingCharges reads what an earlier admission has charged the same request.
-func (r *reader) enclosingCharges(field string) ([]charged.Counter, error) {
-	text, err := r.text(field)
+// readEnclosingCharges reads what an earlier admission has charged the same request.
+func readEnclosingCharges(r *jsonreader.Reader, field string) ([]charged.Counter, error) {
+	text, err := r.Text(field)
 	if err != nil {
 		return nil, err
 	}
@@ -117,9 +115,9 @@ func (r *reader) enclosingCharges(field string) ([]charged.Counter, error) {
 	return counters, nil
 }
 
-// failureMode reads a value of on_unreachable.
-func (r *reader) failureMode(field string) (*policy.Unreachable, error) {
-	text, err := r.text(field)
+// readFailureMode reads a value of on_unreachable.
+func readFailureMode(r *jsonreader.Reader, field string) (*policy.Unreachable, error) {
+	text, err := r.Text(field)
 	mode, known := policy.ParseUnreachable(text)
 	if err == nil && !known {
 		err = problem.Invalid(field, fmt.Sprintf("must be local, share, allow or deny, got %q", problem.Clip(text)))
@@ -127,42 +125,42 @@ func (r *reader) failureMode(field string) (*policy.Unreachable, error) {
 	return &mode, err
 }
 
-// described reads the description of a request into d.
-func (r *reader) described(d *describedRequest) error {
+// readDescribed reads the description of a request into d.
+func readDescribed(r *jsonreader.Reader, d *describedRequest) error {
 	request := &http.Request{Header: make(http.Header)}
 	d.request = request
 	var target, query, bodyError string
-	err := r.object(describedNames, func(name string) (err error) {
+	err := r.Object(describedNames, func(name string) (err error) {
 		switch name {
 		case "method":
-			request.Method, err = r.latin1(name)
+			request.Method, err = readLatin1(r, name)
 		case "path":
-			target, err = r.latin1(name)
+			target, err = readLatin1(r, name)
 		case "host":
-			request.Host, err = r.latin1(name)
+			request.Host, err = readLatin1(r, name)
 		case "peer":
-			request.RemoteAddr, err = r.text(name)
+			request.RemoteAddr, err = r.Text(name)
 		case "ip":
-			d.ip, err = r.address()
+			d.ip, err = readAddress(r)
 			err = problem.PrefixField(name, err)
 		case "headers":
-			err = r.array(name, func(i int) error {
-				if err := r.headerLine(d); err != nil {
+			err = r.Array(name, func(i int) error {
+				if err := readHeaderLine(r, d); err != nil {
 					return problem.PrefixField(fmt.Sprintf("headers[%d]", i), err)
 				}
 				return nil
 			})
 		case "query":
 			d.hasQuery = true
-			query, err = r.latin1(name)
+			query, err = readLatin1(r, name)
 		case "body":
-			err = r.describedBody(d)
+			err = readDescribedBody(r, d)
 		case "body_error":
-			bodyError, err = r.text(name)
+			bodyError, err = r.Text(name)
 		case "app_path":
-			d.paths.App, err = r.latin1(name)
+			d.paths.App, err = readLatin1(r, name)
 		case "other_paths":
-			d.paths.Others, err = r.otherPaths(name)
+			d.paths.Others, err = readOtherPaths(r, name)
 		}
 		return err
 	})
@@ -186,24 +184,24 @@ func (r *reader) described(d *describedRequest) error {
 	return err
 }
 
-// otherPaths reads a list of paths.
-func (r *reader) otherPaths(field string) (paths []string, err error) {
-	err = r.array(field, func(i int) error {
+// readOtherPaths reads a list of paths.
+func readOtherPaths(r *jsonreader.Reader, field string) (paths []string, err error) {
+	err = r.Array(field, func(i int) error {
 		if i == requestinfo.MaxOtherPaths {
 			return problem.Invalid(field, fmt.Sprintf("must have at most %d paths", requestinfo.MaxOtherPaths))
 		}
-		path, err := r.latin1(field)
+		path, err := readLatin1(r, field)
 		paths = append(paths, path)
 		return err
 	})
 	return paths, err
 }
 
-// headerLine reads [name, value], or [name] for a header whose value is withheld.
-func (r *reader) headerLine(d *describedRequest) error {
+// readHeaderLine reads [name, value], or [name] for a header whose value is withheld.
+func readHeaderLine(r *jsonreader.Reader, d *describedRequest) error {
 	line := make([]string, 0, 2)
-	err := r.array("", func(int) error {
-		text, err := r.latin1("")
+	err := r.Array("", func(int) error {
+		text, err := readLatin1(r, "")
 		line = append(line, text)
 		return err
 	})
@@ -221,23 +219,23 @@ func (r *reader) headerLine(d *describedRequest) error {
 
 var errBodyNotSent = errors.New("the body is too large for the middleware, or was read before it ran")
 
-// describedBody reads a request's body, or false for one that the caller cannot send.
-func (r *reader) describedBody(d *describedRequest) error {
+// readDescribedBody reads a request's body, or false for one that the caller cannot send.
+func readDescribedBody(r *jsonreader.Reader, d *describedRequest) error {
 	d.hasBody = true
-	if r.next() == 'f' {
-		r.literal()
+	if r.Next() == 'f' {
+		r.Value()
 		d.body = &requestBody{err: errBodyNotSent}
 		return nil
 	}
-	body, err := r.latin1("body")
+	body, err := readLatin1(r, "body")
 	d.request.Body = io.NopCloser(strings.NewReader(body))
 	return err
 }
 
-// latin1 reads a string in which each character stands for one byte. A request need not be
+// readLatin1 reads a string in which each character stands for one byte. A request need not be
 // valid UTF-8, and this is how Node.js and WSGI present it.
-func (r *reader) latin1(field string) (string, error) {
-	text, err := r.text(field)
+func readLatin1(r *jsonreader.Reader, field string) (string, error) {
+	text, err := r.Text(field)
 	var b strings.Builder
 	b.Grow(len(text))
 	for _, c := range text {

@@ -5,6 +5,7 @@ import (
 	"net/textproto"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -47,44 +48,34 @@ func (a *checkAttributes) Claim(name string) (value string, verified bool, err e
 
 func (a *checkAttributes) ClaimList(name string) []string { return a.token.list(name) }
 
-// attributes reads the "attributes" object of a check.
-func (r *reader) attributes() (*checkAttributes, error) {
+// readAttributes reads the "attributes" object of a check.
+func readAttributes(r *jsonreader.Reader) (*checkAttributes, error) {
 	a := &checkAttributes{custom: make(map[string]string), prefixes: defaultPrefixes}
-	err := r.members(func(name string) (err error) {
+	err := r.Members(func(name string) (err error) {
 		switch name {
 		case "ip":
-			a.addr, err = r.address()
+			a.addr, err = readAddress(r)
 		case "method":
-			a.method, err = r.text("")
+			a.method, err = r.Text("")
 		case "host":
-			a.host, err = r.text("")
+			a.host, err = r.Text("")
 		case "path":
-			a.path, err = r.text("")
+			a.path, err = r.Text("")
 		case "query":
-			a.query, err = r.stringMap(keepName)
+			a.query, err = readStringMap(r, keepName)
 		case "headers":
-			a.headers, err = r.stringMap(textproto.CanonicalMIMEHeaderKey)
+			a.headers, err = readStringMap(r, textproto.CanonicalMIMEHeaderKey)
 		case "cookies":
-			a.cookies, err = r.stringMap(keepName)
+			a.cookies, err = readStringMap(r, keepName)
 		default:
 			if meant := intendedAttribute(name); meant != "" {
 				return problem.Invalid("", "is no attribute of your own, it is too near to what requests have: write "+meant)
 			}
-			a.custom[name], err = r.scalar()
+			a.custom[name], err = r.Scalar()
 		}
 		return err
 	})
 	return a, problem.PrefixField("attributes", err)
-}
-
-// scalar reads a string, or returns the text of a number or boolean.
-func (r *reader) scalar() (string, error) {
-	switch c := r.next(); {
-	case c == '-' || (c >= '0' && c <= '9') || c == 't' || c == 'f':
-		return string(r.literal()), nil
-	default:
-		return r.text("")
-	}
 }
 
 // intendedAttribute returns the built-in attribute that name probably misspells, or "". A
@@ -101,59 +92,27 @@ func intendedAttribute(name string) string {
 	return ""
 }
 
-// keepName is the normalization for stringMap that leaves names unchanged.
+// keepName is the normalization for readStringMap that leaves names unchanged.
 func keepName(name string) string { return name }
 
-// stringMap reads an object of strings. It normalizes the names with form.
-func (r *reader) stringMap(form func(name string) string) (map[string]string, error) {
+// readStringMap reads an object of strings. It normalizes the names with form.
+func readStringMap(r *jsonreader.Reader, form func(name string) string) (map[string]string, error) {
 	texts := make(map[string]string)
-	err := r.members(func(name string) error {
+	err := r.Members(func(name string) error {
 		key := form(name)
 		if _, twice := texts[key]; twice {
 			return problem.Invalid("", "is given twice")
 		}
-		text, err := r.text("")
+		text, err := r.Text("")
 		texts[key] = text
 		return err
 	})
 	return texts, err
 }
 
-// members reads an object with arbitrary names. It calls set for each name, with the reader
-// positioned at the value, and skips null values. It adds the name to the field path of set's
-// errors.
-func (r *reader) members(set func(name string) error) error {
-	if r.next() != '{' {
-		return r.wrongType("", "an object")
-	}
-	r.pos++
-	seen := make(map[string]bool)
-	for r.more('}') {
-		r.next()
-		name, err := unquote(r.quoted())
-		switch {
-		case err != nil:
-			return problem.Invalid("", "holds a name that "+err.Error())
-		case seen[name]:
-			return problem.Invalid(problem.Clip(name), "is given twice")
-		}
-		seen[name] = true
-		r.next()
-		r.pos++ // the colon
-		if r.next() == 'n' {
-			r.literal()
-			continue
-		}
-		if err := set(name); err != nil {
-			return problem.PrefixField(problem.Clip(name), err)
-		}
-	}
-	return nil
-}
-
-// address reads the address of a client.
-func (r *reader) address() (netip.Addr, error) {
-	text, err := r.text("")
+// readAddress reads the address of a client.
+func readAddress(r *jsonreader.Reader) (netip.Addr, error) {
+	text, err := r.Text("")
 	if err != nil {
 		return netip.Addr{}, err
 	}

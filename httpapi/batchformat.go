@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
@@ -32,22 +33,21 @@ func (f *batchFormat) read(buf *buffers, w http.ResponseWriter, r *http.Request)
 // decode moves r to each item of body, and calls readItem. If that fails, it continues with the
 // next item. It returns only errors in the batch itself. The caller provides r, because an argument
 // of readItem would escape to the heap.
-func (f *batchFormat) decode(r *reader, body []byte, readItem func() error) (err error) {
-	*r, err = newReader(body, f.example)
+func (f *batchFormat) decode(r *jsonreader.Reader, body []byte, readItem func() error) (err error) {
+	*r, err = jsonreader.New(body, f.example)
 	if err != nil {
 		return err
 	}
 	empty := true
-	err = r.object([]string{f.field}, func(name string) error {
-		return r.array(name, func(i int) error {
+	err = r.Object([]string{f.field}, func(name string) error {
+		return r.Array(name, func(i int) error {
 			if i == f.maxItems {
 				return problem.Invalid(name, fmt.Sprintf("must hold at most %d %s; send the others in another batch", f.maxItems, name))
 			}
 			empty = false
-			start := r.pos
+			start := r.Offset()
 			if readItem() != nil { // r's position is undefined after an error
-				r.pos = start
-				r.value()
+				r.SkipValueAt(start)
 			}
 			return nil
 		})

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -86,78 +87,63 @@ const exampleCheck = `{"policy":"default","key":"user:42"}`
 // decodeCheck decodes the body of a check. It validates only the form. Invalid values and
 // missing fields are reported when the policy is looked up.
 func decodeCheck(data []byte) (checkRequest, error) {
-	r, err := newReader(data, exampleCheck)
+	r, err := jsonreader.New(data, exampleCheck)
 	if err != nil {
 		return checkRequest{}, err
 	}
-	return r.check(checkNames)
+	return readCheckObject(&r, checkNames)
 }
 
-// check reads a check that may have the given fields.
-func (r *reader) check(names []string) (c checkRequest, err error) {
-	err = r.checkInto(&c, names)
+// readCheckObject reads a check that may have the given fields.
+func readCheckObject(r *jsonreader.Reader, names []string) (c checkRequest, err error) {
+	err = readCheckInto(r, &c, names)
 	return c, err
 }
 
-// checkInto is like check, but fills the zero c, which spares a batch two copies of each check.
-func (r *reader) checkInto(c *checkRequest, names []string) error {
-	if err := r.object(names, func(name string) error { return r.checkField(c, name) }); err != nil {
+// readCheckInto is like readCheckObject, but fills the zero c, which spares a batch two copies of
+// each check.
+func readCheckInto(r *jsonreader.Reader, c *checkRequest, names []string) error {
+	if err := r.Object(names, func(name string) error { return readCheckField(r, c, name) }); err != nil {
 		return err
 	}
 	return c.finish()
 }
 
-// checkField reads the value of the named field into c.
-func (r *reader) checkField(c *checkRequest, name string) (err error) {
+// readCheckField reads the value of the named field into c.
+func readCheckField(r *jsonreader.Reader, c *checkRequest, name string) (err error) {
 	switch name {
 	case "policy":
-		c.Policy, err = r.policyName(name)
+		c.Policy, err = r.RepeatedText(name)
 	case "key":
-		c.Key, err = r.text(name)
+		c.Key, err = r.Text(name)
 	case "attributes":
-		c.Attributes, err = r.attributes()
+		c.Attributes, err = readAttributes(r)
 	case "limit":
-		err = r.limit(&c.Request)
+		err = readLimit(r, &c.Request)
 	case "cost":
-		c.Cost, err = r.integer(name)
+		c.Cost, err = r.Integer(name)
 		c.free = c.Cost == 0
 	case "costs", "amounts":
-		c.Costs, err = r.costs(name, c.Costs)
+		c.Costs, err = readCosts(r, name, c.Costs)
 	case "peek":
-		c.Peek, err = r.boolean(name)
+		c.Peek, err = r.Boolean(name)
 	case "ttl_ms":
-		c.TTL, err = r.ttl(name)
+		c.TTL, err = readTTL(r, name)
 	case "receipt":
-		c.Receipt, err = r.boolean(name)
+		c.Receipt, err = r.Boolean(name)
 	case "id":
-		c.ID, err = r.id(name)
+		c.ID, err = readID(r, name)
 	}
 	return err
 }
 
-// id reads the ID that makes a call safe to repeat.
-func (r *reader) id(field string) (string, error) {
-	id, err := r.text(field)
+// readID reads the ID that makes a call safe to repeat.
+func readID(r *jsonreader.Reader, field string) (string, error) {
+	id, err := r.Text(field)
 	if err == nil && id == "" {
 		err = problem.Invalid(field, "must not be empty: leave it out, or give a value that is unique to this call")
 	}
 	return id, err
-}
-
-// policyName is like text, but reuses the previous name, which the checks of a batch often repeat.
-func (r *reader) policyName(field string) (name string, err error) {
-	r.next()
-	start := r.pos
-	if len(r.quotedPolicy) > 0 && bytes.HasPrefix(r.data[start:], r.quotedPolicy) {
-		r.pos += len(r.quotedPolicy)
-		return r.policy, nil
-	}
-	name, err = r.text(field)
-	if err == nil {
-		r.policy = name
-		r.quotedPolicy = r.data[start:r.pos]
-	}
-	return name, err
 }
 
 // finish checks the fields of c against each other, and turns a cost of 0 into a peek.
@@ -178,20 +164,20 @@ func (c *checkRequest) finish() error {
 
 var errBothCosts = problem.Invalid("costs", "give either cost or costs, not both; amounts go with costs")
 
-// costs reads the field "costs" or "amounts", and adds its entries to those of the other one,
+// readCosts reads the field "costs" or "amounts", and adds its entries to those of the other one,
 // which may be nil. The names and ranges are checked against the policies.
-func (r *reader) costs(field string, other *policy.Costs) (*policy.Costs, error) {
+func readCosts(r *jsonreader.Reader, field string, other *policy.Costs) (*policy.Costs, error) {
 	costs := policy.Costs{}
 	if other != nil {
 		costs = *other
 	}
-	err := r.members(func(name string) (err error) {
+	err := r.Members(func(name string) (err error) {
 		before := len(costs)
 		if field == "costs" {
-			costs[name], err = r.integer("")
+			costs[name], err = r.Integer("")
 		} else {
 			var amount policy.Amount
-			amount, err = r.charge(name)
+			amount, err = readCharge(r, name)
 			maps.Copy(costs, policy.Costs(nil).WithAmount(name, amount))
 		}
 		if err == nil && len(costs) == before {
@@ -219,27 +205,27 @@ func (s *settlement) fromProvider() bool { return s.usage != nil || s.model != "
 // decodeSettlement decodes the body of POST /v1/settle.
 func decodeSettlement(data []byte) (settlement, error) {
 	var s settlement
-	r, err := newReader(data, `{"receipt":"...","cost":812}`)
+	r, err := jsonreader.New(data, `{"receipt":"...","cost":812}`)
 	if err != nil {
 		return s, err
 	}
 	var receiptGiven, costGiven bool
-	err = r.object(settleNames, func(name string) (err error) {
+	err = r.Object(settleNames, func(name string) (err error) {
 		switch name {
 		case "receipt":
 			receiptGiven = true
-			s.receipt, err = r.text(name)
+			s.receipt, err = r.Text(name)
 		case "cost":
 			costGiven = true
-			s.cost, err = r.integer(name)
+			s.cost, err = r.Integer(name)
 		case "costs", "amounts":
-			s.costs, err = r.costs(name, s.costs)
+			s.costs, err = readCosts(&r, name, s.costs)
 		case "usage":
-			s.usage = bytes.Clone(r.value()) // data is pooled
+			s.usage = bytes.Clone(r.Value()) // data is pooled
 		case "model":
-			s.model, err = r.text(name)
+			s.model, err = r.Text(name)
 		case "skip_unpriced":
-			s.skipUnpriced, err = r.boolean(name)
+			s.skipUnpriced, err = r.Boolean(name)
 		}
 		return err
 	})
@@ -255,10 +241,10 @@ func decodeSettlement(data []byte) (settlement, error) {
 	return s, err
 }
 
-// limit reads a check's inline limit.
-func (r *reader) limit(to *policy.Request) error {
+// readLimit reads a check's inline limit.
+func readLimit(r *jsonreader.Reader, to *policy.Request) error {
 	var spec policy.LimitSpec
-	err := r.object(limitNames, func(name string) error { return r.specField(&spec, name) })
+	err := r.Object(limitNames, func(name string) error { return readSpecField(r, &spec, name) })
 	if err != nil {
 		return problem.PrefixField("limit", err)
 	}
@@ -273,42 +259,42 @@ func (r *reader) limit(to *policy.Request) error {
 	return nil
 }
 
-// specField reads the value of one of limitNames into spec.
-func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
+// readSpecField reads the value of one of limitNames into spec.
+func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (err error) {
 	switch name {
 	case "name":
-		spec.Name, err = r.text(name)
+		spec.Name, err = r.Text(name)
 	case "algorithm":
-		spec.Algorithm, err = r.text(name)
+		spec.Algorithm, err = r.Text(name)
 	case "rate":
-		spec.Rate, err = r.text(name)
+		spec.Rate, err = r.Text(name)
 	case "count":
-		err = r.specNumber(spec, name, &spec.Count)
+		err = readSpecNumber(r, spec, name, &spec.Count)
 	case "period":
-		spec.Period, err = r.text(name)
+		spec.Period, err = r.Text(name)
 	case "ttl":
-		spec.TTL, err = r.text(name)
+		spec.TTL, err = r.Text(name)
 	case "burst":
-		err = r.specNumber(spec, name, &spec.Burst)
+		err = readSpecNumber(r, spec, name, &spec.Burst)
 	case "align":
-		spec.Align, err = r.text(name)
+		spec.Align, err = r.Text(name)
 	case "timezone":
-		spec.Timezone, err = r.text(name)
+		spec.Timezone, err = r.Text(name)
 	case "anchor":
-		err = r.specNumber(spec, name, &spec.Anchor)
+		err = readSpecNumber(r, spec, name, &spec.Anchor)
 	case "unit":
-		spec.Unit, err = r.text(name)
+		spec.Unit, err = r.Text(name)
 	case "starts_at":
-		spec.StartsAt, err = r.text(name)
+		spec.StartsAt, err = r.Text(name)
 	case "spill_to":
-		spec.SpillTo, err = r.text(name)
+		spec.SpillTo, err = r.Text(name)
 	case "soft":
 		spec.Soft = new(bool)
-		*spec.Soft, err = r.boolean(name)
+		*spec.Soft, err = r.Boolean(name)
 	case "notify_at":
 		spec.NotifyAt = new([]string)
-		err = r.array(name, func(int) error {
-			percent, err := r.scalar()
+		err = r.Array(name, func(int) error {
+			percent, err := r.Scalar()
 			*spec.NotifyAt = append(*spec.NotifyAt, percent)
 			return problem.PrefixField(name, err)
 		})
@@ -316,12 +302,12 @@ func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 	return err
 }
 
-// specNumber reads an integer into whole, a field of spec, or else sets that field from an
+// readSpecNumber reads an integer into whole, a field of spec, or else sets that field from an
 // amount or a weekday. A value outside int64 is clamped, because the limit's validation has
 // narrower bounds and reports them.
-func (r *reader) specNumber(spec *policy.LimitSpec, field string, whole **int64) error {
-	if r.next() == '"' {
-		text, err := r.text(field)
+func readSpecNumber(r *jsonreader.Reader, spec *policy.LimitSpec, field string, whole **int64) error {
+	if r.Next() == '"' {
+		text, err := r.Text(field)
 		if err != nil {
 			return err
 		}
@@ -330,7 +316,7 @@ func (r *reader) specNumber(spec *policy.LimitSpec, field string, whole **int64)
 		}
 		return nil
 	}
-	switch n, raw, err := r.number(field); {
+	switch n, raw, err := r.Number(field); {
 	case err == nil || errors.Is(err, strconv.ErrRange):
 		*whole = &n
 	case raw == nil || spec.Set(field, string(raw)) != nil:
@@ -349,11 +335,11 @@ type batchItem struct {
 // in the batch itself, and stores an item's error in the item.
 func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 	items = items[:0]
-	var r reader
+	var r jsonreader.Reader
 	err := checksBatch.decode(&r, data, func() error {
 		items = append(items, batchItem{})
 		item := &items[len(items)-1]
-		item.err = r.checkInto(&item.checkRequest, checkNames)
+		item.err = readCheckInto(&r, &item.checkRequest, checkNames)
 		return item.err
 	})
 	return items, err

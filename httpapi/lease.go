@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -101,11 +102,11 @@ func leaseFields(g *policy.Grant) []byte {
 // decodeAcquire decodes the body of POST /v1/acquire. Cost 0 requires a receipt, and takes
 // only the slot until that is settled.
 func decodeAcquire(data []byte) (checkRequest, error) {
-	r, err := newReader(data, exampleCheck)
+	r, err := jsonreader.New(data, exampleCheck)
 	if err != nil {
 		return checkRequest{}, err
 	}
-	c, err := r.check(acquireNames)
+	c, err := readCheckObject(&r, acquireNames)
 	if err == nil && c.free && !c.Receipt {
 		err = problem.Invalid("cost", "must be at least 1, or be settled with a receipt: whoever has a slot is not free")
 	}
@@ -124,15 +125,15 @@ func decodeRelease(data []byte) (leaseCall, error) { return decodeLease(data, re
 
 // decodeLease reads a body that names a lease.
 func decodeLease(data []byte, names []string) (l leaseCall, err error) {
-	r, err := newReader(data, `{"lease":"..."}`)
+	r, err := jsonreader.New(data, `{"lease":"..."}`)
 	if err != nil {
 		return l, err
 	}
-	err = r.object(names, func(name string) (err error) {
+	err = r.Object(names, func(name string) (err error) {
 		if name == "lease" {
-			l.token, err = r.text(name)
+			l.token, err = r.Text(name)
 		} else {
-			l.ttl, err = r.ttl(name)
+			l.ttl, err = readTTL(&r, name)
 		}
 		return err
 	})
@@ -142,15 +143,15 @@ func decodeLease(data []byte, names []string) (l leaseCall, err error) {
 	return l, err
 }
 
-// ttl reads a duration in milliseconds. It clamps a large value to just above limiter.MaxTTL,
+// readTTL reads a duration in milliseconds. It clamps a large value to just above limiter.MaxTTL,
 // so that it cannot overflow and is still refused.
-func (r *reader) ttl(field string) (time.Duration, error) {
-	return r.millis(field, limiter.MaxTTL+time.Millisecond)
+func readTTL(r *jsonreader.Reader, field string) (time.Duration, error) {
+	return readMillis(r, field, limiter.MaxTTL+time.Millisecond)
 }
 
-// millis reads a positive duration in milliseconds, and caps it at most.
-func (r *reader) millis(field string, most time.Duration) (time.Duration, error) {
-	ms, err := r.integer(field)
+// readMillis reads a positive duration in milliseconds, and caps it at most.
+func readMillis(r *jsonreader.Reader, field string, most time.Duration) (time.Duration, error) {
+	ms, err := r.Integer(field)
 	if err != nil {
 		return 0, err
 	}

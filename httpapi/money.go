@@ -3,13 +3,14 @@ package httpapi
 import (
 	"github.com/murmurate/murmurate/internal/base/signedcost"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// amount reads an amount of money from a string, or from the digits of a number.
-func (r *reader) amount() (policy.Amount, error) {
-	text, err := r.scalar()
+// readAmount reads an amount of money from a string, or from the digits of a number.
+func readAmount(r *jsonreader.Reader) (policy.Amount, error) {
+	text, err := r.Scalar()
 	if err != nil {
 		return 0, err
 	}
@@ -20,14 +21,14 @@ func (r *reader) amount() (policy.Amount, error) {
 	return amount, nil
 }
 
-// charge is like amount for what a call costs in a currency, and rounds up.
-func (r *reader) charge(currency string) (policy.Amount, error) {
-	text, err := r.scalar()
+// readCharge is like readAmount for what a call costs in a currency, and rounds up.
+func readCharge(r *jsonreader.Reader, currency string) (policy.Amount, error) {
+	text, err := r.Scalar()
 	if err != nil {
 		return 0, err
 	}
 	parse := policy.ParseCharge
-	if r.signed {
+	if r.Signed {
 		parse = signedcost.ParseCharge
 	}
 	amount, err := parse(currency, text)

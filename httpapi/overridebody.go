@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -45,13 +46,13 @@ func (o *overrideRequest) baseWarnings() []string {
 
 // decodeLayer reads the field "layer" of a body that may have the given fields.
 func decodeLayer(data []byte, names []string) (layer bool, err error) {
-	r, err := newReader(data, exampleTarget)
+	r, err := jsonreader.New(data, exampleTarget)
 	if err != nil {
 		return false, err
 	}
-	err = joinInputErrors(r.objectErrors(names, func(v *reader, name string) (err error) {
+	err = joinInputErrors(r.ObjectErrors(names, func(v *jsonreader.Reader, name string) (err error) {
 		if name == "layer" {
-			layer, err = v.boolean(name)
+			layer, err = v.Boolean(name)
 		}
 		return err
 	}))
@@ -67,27 +68,27 @@ func decodeOverride(data []byte, names []string, set *policy.Set, policyName str
 	if err != nil {
 		return o, err
 	}
-	r, err := newReader(data, `{"blocked":true,"expires_in":"24h"}`)
+	r, err := jsonreader.New(data, `{"blocked":true,"expires_in":"24h"}`)
 	if err != nil {
 		return o, err
 	}
 	if layer, _ := decodeLayer(data, names); layer { // any errors are found again below
 		p = withLimits(p, base.Limits)
 	}
-	errs := r.objectErrors(names, func(v *reader, name string) (err error) {
+	errs := r.ObjectErrors(names, func(v *jsonreader.Reader, name string) (err error) {
 		switch name {
 		case "layer":
-			o.Layer, err = v.boolean(name)
+			o.Layer, err = v.Boolean(name)
 		case "note":
-			o.Note, err = v.text(name)
+			o.Note, err = v.Text(name)
 		case "limits":
-			err = v.limitsFor(p, &o)
+			err = readLimitsFor(v, p, &o)
 		case "unlimited":
-			o.Unlimited, err = v.boolean(name)
+			o.Unlimited, err = v.Boolean(name)
 		case "blocked":
-			o.Blocked, err = v.boolean(name)
+			o.Blocked, err = v.Boolean(name)
 		case "expires_in":
-			o.expiresIn, err = v.expiry(name)
+			o.expiresIn, err = readExpiry(v, name)
 		}
 		return err
 	})
@@ -140,18 +141,18 @@ func joinInputErrors(list []*policy.InputError) error {
 	return errors.Join(errs...)
 }
 
-// limitsFor reads limits that replace p's into o. It substitutes a placeholder for an invalid one,
+// readLimitsFor reads limits that replace p's into o. It substitutes a placeholder for an invalid one,
 // so that its name can still be validated.
-func (r *reader) limitsFor(p *policy.Policy, o *overrideRequest) error {
+func readLimitsFor(r *jsonreader.Reader, p *policy.Policy, o *overrideRequest) error {
 	var errs []*policy.InputError
-	err := r.array("limits", func(i int) error {
+	err := r.Array("limits", func(i int) error {
 		if i == limiter.MaxCharges {
 			o.Limits = nil
 			return problem.Invalid("limits", fmt.Sprintf("must hold at most %d limits, as a policy does", limiter.MaxCharges))
 		}
 		var spec policy.LimitSpec
-		item := &reader{data: r.value()}
-		own := item.objectErrors(limitNames, func(v *reader, name string) error { return v.specField(&spec, name) })
+		item := r.Sub()
+		own := item.ObjectErrors(limitNames, func(v *jsonreader.Reader, name string) error { return readSpecField(v, &spec, name) })
 		replaced := replacedLimit(&spec, p)
 		limit, err := spec.LimitLike(replaced)
 		if len(own) == 0 {
@@ -182,9 +183,9 @@ func replacedLimit(spec *policy.LimitSpec, p *policy.Policy) *limiter.Limit {
 	return cmp.Or(p.LimitNamed(spec.Name), &p.Limits[0])
 }
 
-// expiry reads how long an override lasts.
-func (r *reader) expiry(field string) (time.Duration, error) {
-	text, err := r.text(field)
+// readExpiry reads how long an override lasts.
+func readExpiry(r *jsonreader.Reader, field string) (time.Duration, error) {
+	text, err := r.Text(field)
 	if err != nil {
 		return 0, err
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -49,15 +50,15 @@ func (a *API) pauseFor(ctx context.Context, r policy.Request) (policy.Decision, 
 
 // decodePause decodes the body of POST /v1/pause. The result's TTL is the length of the pause.
 func decodePause(data []byte) (c checkRequest, err error) {
-	r, err := newReader(data, examplePause)
+	r, err := jsonreader.New(data, examplePause)
 	if err != nil {
 		return c, err
 	}
-	err = r.object(pauseNames, func(name string) (err error) {
+	err = r.Object(pauseNames, func(name string) (err error) {
 		if name != "for_ms" {
-			return r.checkField(&c, name)
+			return readCheckField(&r, &c, name)
 		}
-		c.TTL, err = r.millis(name, limiter.MaxPause)
+		c.TTL, err = readMillis(&r, name, limiter.MaxPause)
 		return err
 	})
 	switch {

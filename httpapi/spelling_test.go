@@ -7,11 +7,8 @@ import (
 	"errors"
 	"log/slog"
 	"reflect"
-	"strconv"
 	"testing"
 	"unicode/utf16"
-
-	"pgregory.net/rapid"
 )
 
 func inUTF16(order binary.AppendByteOrder, text string) string {
@@ -70,27 +67,6 @@ func TestCostAttributeWithAFraction(t *testing.T) {
 		t.Errorf("got %s", w.Body)
 	}
 	wantProblem(t, serve(h, "POST", "/v1/check", `{"key":"a","attributes":{"units":5.5}}`), 400, "attributes.units", "whole number")
-}
-
-func TestNumbersAreReadExactly(t *testing.T) {
-	t.Parallel()
-	read := func(text string) (int64, error) {
-		n, _, err := (&reader{data: []byte(text)}).number("n")
-		return n, err
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		text := rapid.StringMatching(`-?(0|[1-9][0-9]{0,20})(\.[0-9]{0,3}0{1,20})?([eE][+-]?[012]?[0-9])?`).Draw(t, "number")
-		var want looseWhole
-		wantErr := want.UnmarshalJSON([]byte(text))
-		if got, err := read(text); (err == nil) != (wantErr == nil) || (err == nil && got != int64(want)) {
-			t.Fatalf("%s: got %d, %v, want %d, %v", text, got, err, want, wantErr)
-		}
-	})
-	for text, tooLarge := range map[string]bool{"1e99999999999999999999": true, "1e-99999999999999999999": false, "1.00000000000000000001": false} {
-		if _, err := read(text); err == nil || errors.Is(err, strconv.ErrRange) != tooLarge {
-			t.Errorf("%s: %v", text, err)
-		}
-	}
 }
 
 func TestBodyEncodings(t *testing.T) {

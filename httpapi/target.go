@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -47,36 +48,36 @@ func (a *API) readTarget(w http.ResponseWriter, r *http.Request, names []string)
 // decodeTarget reads the fields of a target, and skips the other ones among names.
 func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	t := targetRequest{Target: a.keyTarget("", "")}
-	r, err := newReader(data, exampleTarget)
+	r, err := jsonreader.New(data, exampleTarget)
 	if err != nil {
 		return t, err
 	}
 	selectors := 0
-	var counts *reader // read last, because the policy has their units
-	err = r.object(names, func(name string) (err error) {
+	var counts *jsonreader.Reader // read last, because the policy has their units
+	err = r.Object(names, func(name string) (err error) {
 		switch name {
 		case "policy":
-			t.Policy, err = r.text(name)
+			t.Policy, err = r.Text(name)
 		case "tier":
-			t.Tier, err = r.text(name)
+			t.Tier, err = r.Text(name)
 		case "counts":
-			counts = &reader{data: r.value()}
+			counts = r.Sub()
 		case "key":
 			selectors++
-			t.Key, err = r.text(name)
+			t.Key, err = r.Text(name)
 		case "attributes":
 			selectors++
-			t.Attributes, err = r.attributes()
+			t.Attributes, err = readAttributes(&r)
 		case "cidr":
 			selectors++
-			t.Network, err = r.cidr(name)
+			t.Network, err = readCIDR(&r, name)
 		case "all":
-			t.all, err = r.boolean(name)
+			t.all, err = r.Boolean(name)
 			if t.all {
 				selectors++
 			}
 		default:
-			r.value()
+			r.Value()
 		}
 		return err
 	})
@@ -89,7 +90,7 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 		return t, problem.Invalid("", "must have exactly one of "+selectorsIn(names))
 	}
 	if counts != nil {
-		t.Counts, err = counts.counts(a.node.Policies(), t.Policy)
+		t.Counts, err = readCounts(counts, a.node.Policies(), t.Policy)
 		if err != nil {
 			return t, err
 		}
@@ -100,19 +101,19 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	return t, err
 }
 
-// counts reads counts by the names of a policy's limits. That of a money limit is an amount.
-func (r *reader) counts(set *policy.Set, policyName string) (*map[string]int64, error) {
+// readCounts reads counts by the names of a policy's limits. That of a money limit is an amount.
+func readCounts(r *jsonreader.Reader, set *policy.Set, policyName string) (*map[string]int64, error) {
 	p, err := set.Policy(policyName)
 	if err != nil {
 		return nil, err
 	}
 	counts := make(map[string]int64)
-	err = r.members(func(name string) (err error) {
+	err = r.Members(func(name string) (err error) {
 		if l := p.LimitNamed(name); l == nil || l.Unit != limiter.Money {
-			counts[name], err = r.integer("")
+			counts[name], err = r.Integer("")
 			return err
 		}
-		amount, err := r.amount()
+		amount, err := readAmount(r)
 		counts[name] = int64(amount)
 		return err
 	})
@@ -130,9 +131,9 @@ func selectorsIn(names []string) string {
 	return "key and attributes"
 }
 
-// cidr reads a network, or an address as a network of one.
-func (r *reader) cidr(field string) (netip.Prefix, error) {
-	text, err := r.text(field)
+// readCIDR reads a network, or an address as a network of one.
+func readCIDR(r *jsonreader.Reader, field string) (netip.Prefix, error) {
+	text, err := r.Text(field)
 	if err != nil {
 		return netip.Prefix{}, err
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package jsonreader
 
 // simpleDepth is the deepest nesting of simple JSON: a batch, its array, a check, and its
 // attributes.
@@ -8,13 +8,13 @@ const simpleDepth = 4
 // escapes, no empty objects or arrays, and only unsigned integers. It is much faster than
 // json.Valid, which checks everything else, and saves a node 5% of its CPU time in batches.
 func isSimpleJSON(data []byte) bool {
-	r := reader{data: data}
-	return r.simpleValue(simpleDepth) && r.next() == 0 && r.pos == len(data)
+	r := Reader{data: data}
+	return r.simpleValue(simpleDepth) && r.Next() == 0 && r.pos == len(data)
 }
 
 // simpleValue consumes the next value and reports whether it is simple JSON.
-func (r *reader) simpleValue(depth int) bool {
-	switch r.next() {
+func (r *Reader) simpleValue(depth int) bool {
+	switch r.Next() {
 	case '"':
 		return r.simpleString()
 	case '{':
@@ -33,9 +33,9 @@ func (r *reader) simpleValue(depth int) bool {
 
 // simpleItems consumes an object or array that is closed by end, and reports whether it is
 // simple JSON.
-func (r *reader) simpleItems(end byte, depth int) bool {
+func (r *Reader) simpleItems(end byte, depth int) bool {
 	for r.pos++; ; {
-		named := end == ']' || (r.next() == '"' && r.simpleString() && r.skip(':'))
+		named := end == ']' || (r.Next() == '"' && r.simpleString() && r.skip(':'))
 		if !named || !r.simpleValue(depth) {
 			return false
 		}
@@ -46,7 +46,7 @@ func (r *reader) simpleItems(end byte, depth int) bool {
 }
 
 // simpleString consumes a string and reports whether it has no escapes or control characters.
-func (r *reader) simpleString() bool {
+func (r *Reader) simpleString() bool {
 	for i, c := range r.data[r.pos+1:] {
 		if c == '"' || c == '\\' || c < ' ' {
 			r.pos += i + 2
@@ -57,8 +57,8 @@ func (r *reader) simpleString() bool {
 }
 
 // skip consumes c if it is next, and reports whether it was.
-func (r *reader) skip(c byte) bool {
-	if r.next() != c {
+func (r *Reader) skip(c byte) bool {
+	if r.Next() != c {
 		return false
 	}
 	r.pos++

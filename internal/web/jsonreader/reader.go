@@ -1,4 +1,4 @@
-package httpapi
+package jsonreader
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// reader decodes JSON that newReader has validated, so it only has to find where values begin
+// Reader decodes JSON that New has validated, so it only has to find where values begin
 // and end.
 //
 // encoding/json cannot be made strict. Decoding into a struct accepts "KEY" for "key", keeps
@@ -23,37 +23,37 @@ import (
 // share one counter. Decoder.Token treats strings the same way, and takes 3.2 µs and 45
 // allocations for a 45-byte check; decoding into a struct takes 1.3 µs and 11. This reader
 // takes less than 0.4 µs, and allocates only the strings that it returns.
-type reader struct {
+type Reader struct {
 	data []byte
 	pos  int
-	// signed is set if costs and amounts may be negative.
-	signed bool
-	// policy is the last result of policyName, and quotedPolicy is its text in data.
-	policy       string
-	quotedPolicy []byte
+	// Signed is set if costs and amounts may be negative.
+	Signed bool
+	// repeated is the last result of RepeatedText, and quotedRepeated is its text in data.
+	repeated       string
+	quotedRepeated []byte
 }
 
-// newReader returns a reader if data is valid JSON. The error gives the offset of a syntax
+// New returns a reader if data is valid JSON. The error gives the offset of a syntax
 // error, or shows example if data is empty.
-func newReader(data []byte, example string) (reader, error) {
+func New(data []byte, example string) (Reader, error) {
 	if isSimpleJSON(data) || json.Valid(data) {
-		return reader{data: data}, nil
+		return Reader{data: data}, nil
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return reader{}, problem.Invalid("", "is empty: send a JSON object such as "+example)
+		return Reader{}, problem.Invalid("", "is empty: send a JSON object such as "+example)
 	}
 	var ignored json.RawMessage
 	err := json.Unmarshal(data, &ignored)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return reader{}, problem.Invalid("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
+		return Reader{}, problem.Invalid("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
 	}
-	return reader{}, problem.Invalid("", "is not JSON")
+	return Reader{}, problem.Invalid("", "is not JSON")
 }
 
-// object reads an object whose fields must be among names. It calls set for each field, with
-// the reader positioned at the value, and skips null values.
-func (r *reader) object(names []string, set func(name string) error) error {
-	if r.next() != '{' {
+// Object reads an object whose fields must be among names, of which there are at most 16. It calls
+// set for each field, with the reader positioned at the value, and skips null values.
+func (r *Reader) Object(names []string, set func(name string) error) error {
+	if r.Next() != '{' {
 		return r.wrongType("", "an object")
 	}
 	r.pos++
@@ -67,9 +67,9 @@ func (r *reader) object(names []string, set func(name string) error) error {
 			return problem.Invalid(names[i], "is given twice")
 		}
 		seen[i] = true
-		r.next()
+		r.Next()
 		r.pos++ // the colon
-		if r.next() == 'n' {
+		if r.Next() == 'n' {
 			r.literal()
 			continue
 		}
@@ -80,10 +80,10 @@ func (r *reader) object(names []string, set func(name string) error) error {
 	return nil
 }
 
-// objectErrors is like object, but continues after an error until it has more than problem.MaxErrors.
+// ObjectErrors is like Object, but continues after an error until it has more than problem.MaxErrors.
 // set gets a reader of only the value, and may return joined errors.
-func (r *reader) objectErrors(names []string, set func(v *reader, name string) error) []*policy.InputError {
-	if r.next() != '{' {
+func (r *Reader) ObjectErrors(names []string, set func(v *Reader, name string) error) []*policy.InputError {
+	if r.Next() != '{' {
 		return policy.InputErrors(r.wrongType("", "an object"))
 	}
 	r.pos++
@@ -91,16 +91,16 @@ func (r *reader) objectErrors(names []string, set func(v *reader, name string) e
 	var seen [16]bool
 	for len(errs) <= problem.MaxErrors && r.more('}') {
 		i, err := r.name(names)
-		r.next()
+		r.Next()
 		r.pos++ // the colon
-		v := &reader{data: r.value()}
+		v := r.Sub()
 		switch {
 		case err != nil:
 		case seen[i]:
 			err = problem.Invalid(names[i], "is given twice")
 		default:
 			seen[i] = true
-			if v.next() != 'n' {
+			if v.Next() != 'n' {
 				err = set(v, names[i])
 			}
 		}
@@ -110,8 +110,8 @@ func (r *reader) objectErrors(names []string, set func(v *reader, name string) e
 }
 
 // name reads the name of a field and returns its index in names.
-func (r *reader) name(names []string) (int, error) {
-	r.next()
+func (r *Reader) name(names []string) (int, error) {
+	r.Next()
 	raw := r.quoted()
 	for i, known := range names {
 		if string(raw[1:len(raw)-1]) == known {
@@ -139,13 +139,13 @@ func unknownField(name string, names []string) error {
 	return problem.Invalid(problem.Clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
 }
 
-// array calls item with the index of each element, with the reader positioned at it. A single
+// Array calls item with the index of each element, with the reader positioned at it. A single
 // object counts as an array of one.
-func (r *reader) array(field string, item func(i int) error) error {
-	if r.next() == '{' {
+func (r *Reader) Array(field string, item func(i int) error) error {
+	if r.Next() == '{' {
 		return item(0)
 	}
-	if r.next() != '[' {
+	if r.Next() != '[' {
 		return r.wrongType(field, "an array")
 	}
 	r.pos++
@@ -157,9 +157,9 @@ func (r *reader) array(field string, item func(i int) error) error {
 	return nil
 }
 
-// text reads a string, and refuses one that is not valid Unicode.
-func (r *reader) text(field string) (string, error) {
-	if r.next() != '"' {
+// Text reads a string, and refuses one that is not valid Unicode.
+func (r *Reader) Text(field string) (string, error) {
+	if r.Next() != '"' {
 		return "", r.wrongType(field, "a string")
 	}
 	s, err := unquote(r.quoted())
@@ -169,11 +169,11 @@ func (r *reader) text(field string) (string, error) {
 	return s, nil
 }
 
-// integer reads a number whose value is whole, however it is written.
-func (r *reader) integer(field string) (int64, error) {
-	n, raw, err := r.number(field)
+// Integer reads a number whose value is whole, however it is written.
+func (r *Reader) Integer(field string) (int64, error) {
+	n, raw, err := r.Number(field)
 	switch {
-	case errors.Is(err, strconv.ErrRange) && r.signed:
+	case errors.Is(err, strconv.ErrRange) && r.Signed:
 		err = problem.Invalid(field, fmt.Sprintf("must be -%d to %[1]d, got %s", int64(limiter.MaxCount), problem.Clip(string(raw))))
 	case errors.Is(err, strconv.ErrRange) && n < 0:
 		err = problem.Invalid(field, "must not be negative, got "+problem.Clip(string(raw)))
@@ -183,10 +183,10 @@ func (r *reader) integer(field string) (int64, error) {
 	return n, err
 }
 
-// number is like integer, and also returns the number's text. Outside the range of int64, the
+// Number is like Integer, and also returns the number's text. Outside the range of int64, the
 // error is strconv.ErrRange and n is clamped.
-func (r *reader) number(field string) (n int64, raw []byte, err error) {
-	if c := r.next(); c != '-' && (c < '0' || c > '9') {
+func (r *Reader) Number(field string) (n int64, raw []byte, err error) {
+	if c := r.Next(); c != '-' && (c < '0' || c > '9') {
 		return 0, nil, r.wrongType(field, "a whole number")
 	}
 	raw = r.literal()
@@ -197,19 +197,20 @@ func (r *reader) number(field string) (n int64, raw []byte, err error) {
 	return n, raw, err
 }
 
-func (r *reader) boolean(field string) (bool, error) {
-	if c := r.next(); c != 't' && c != 'f' {
+// Boolean reads true or false.
+func (r *Reader) Boolean(field string) (bool, error) {
+	if c := r.Next(); c != 't' && c != 'f' {
 		return false, r.wrongType(field, "true or false")
 	}
 	return r.literal()[0] == 't', nil
 }
 
-// value skips whatever value follows and returns it.
-func (r *reader) value() []byte {
-	r.next()
+// Value skips whatever value follows and returns it.
+func (r *Reader) Value() []byte {
+	r.Next()
 	start := r.pos
 	for depth := 0; ; {
-		switch r.next() {
+		switch r.Next() {
 		case '{', '[':
 			depth++
 			r.pos++
@@ -229,8 +230,8 @@ func (r *reader) value() []byte {
 	}
 }
 
-// next skips white space and returns the byte that follows, 0 at the end.
-func (r *reader) next() byte {
+// Next skips white space and returns the byte that follows, 0 at the end.
+func (r *Reader) Next() byte {
 	for ; r.pos < len(r.data); r.pos++ {
 		switch c := r.data[r.pos]; c {
 		case ' ', '\t', '\r', '\n':
@@ -243,8 +244,8 @@ func (r *reader) next() byte {
 
 // more reports whether another element follows in an object or array that is closed by end. It
 // consumes the comma or end.
-func (r *reader) more(end byte) bool {
-	c := r.next()
+func (r *Reader) more(end byte) bool {
+	c := r.Next()
 	if c == ',' || c == end {
 		r.pos++
 	}
@@ -252,7 +253,7 @@ func (r *reader) more(end byte) bool {
 }
 
 // quoted steps over a string and returns it with its quotes.
-func (r *reader) quoted() []byte {
+func (r *Reader) quoted() []byte {
 	rest := r.data[r.pos:]
 	end := 1
 	for ; rest[end] != '"'; end++ {
@@ -265,7 +266,7 @@ func (r *reader) quoted() []byte {
 }
 
 // literal steps over a number, true, false or null and returns it.
-func (r *reader) literal() []byte {
+func (r *Reader) literal() []byte {
 	start := r.pos
 	for ; r.pos < len(r.data); r.pos++ {
 		switch r.data[r.pos] {
@@ -277,9 +278,9 @@ func (r *reader) literal() []byte {
 }
 
 // wrongType returns the error for a value that does not have the wanted type.
-func (r *reader) wrongType(field, want string) error {
+func (r *Reader) wrongType(field, want string) error {
 	got := "a number"
-	switch r.next() {
+	switch r.Next() {
 	case '{':
 		got = "an object"
 	case '[':
@@ -292,4 +293,85 @@ func (r *reader) wrongType(field, want string) error {
 		got = "null"
 	}
 	return problem.Invalid(field, "must be "+want+", got "+got)
+}
+
+// Members reads an object with arbitrary names. It calls set for each name, with the reader
+// positioned at the value, and skips null values. It adds the name to the field path of set's
+// errors.
+func (r *Reader) Members(set func(name string) error) error {
+	if r.Next() != '{' {
+		return r.wrongType("", "an object")
+	}
+	r.pos++
+	seen := make(map[string]bool)
+	for r.more('}') {
+		r.Next()
+		name, err := unquote(r.quoted())
+		switch {
+		case err != nil:
+			return problem.Invalid("", "holds a name that "+err.Error())
+		case seen[name]:
+			return problem.Invalid(problem.Clip(name), "is given twice")
+		}
+		seen[name] = true
+		r.Next()
+		r.pos++ // the colon
+		if r.Next() == 'n' {
+			r.literal()
+			continue
+		}
+		if err := set(name); err != nil {
+			return problem.PrefixField(problem.Clip(name), err)
+		}
+	}
+	return nil
+}
+
+// Scalar reads a string, or returns the text of a number or boolean.
+func (r *Reader) Scalar() (string, error) {
+	switch c := r.Next(); {
+	case c == '-' || (c >= '0' && c <= '9') || c == 't' || c == 'f':
+		return string(r.literal()), nil
+	default:
+		return r.Text("")
+	}
+}
+
+// RepeatedText is like Text, but reuses its previous result if the string is the same. The checks
+// of a batch often repeat the name of their policy.
+func (r *Reader) RepeatedText(field string) (name string, err error) {
+	r.Next()
+	start := r.pos
+	if len(r.quotedRepeated) > 0 && bytes.HasPrefix(r.data[start:], r.quotedRepeated) {
+		r.pos += len(r.quotedRepeated)
+		return r.repeated, nil
+	}
+	name, err = r.Text(field)
+	if err == nil {
+		r.repeated = name
+		r.quotedRepeated = r.data[start:r.pos]
+	}
+	return name, err
+}
+
+// LenientText is like Text, but returns a string that is not valid Unicode as it was written.
+func (r *Reader) LenientText(field string) (string, error) {
+	if r.Next() != '"' {
+		return "", r.wrongType(field, "a string")
+	}
+	text, _ := unquote(r.quoted())
+	return text, nil
+}
+
+// Sub skips the next value, and returns a Reader of only that value.
+func (r *Reader) Sub() *Reader { return &Reader{data: r.Value()} }
+
+// Offset returns the position of r, for SkipValueAt.
+func (r *Reader) Offset() int { return r.pos }
+
+// SkipValueAt moves r past the value at offset. It lets the caller continue after an error in
+// that value.
+func (r *Reader) SkipValueAt(offset int) {
+	r.pos = offset
+	r.Value()
 }
