@@ -9,7 +9,6 @@ import (
 
 // Test helpers that package httpapi_test shares with this package's own tests.
 var (
-	PauseOf    = pauseOf
 	Serve      = serve
 	NewAddress = newAddress
 	NewSink    = newSink

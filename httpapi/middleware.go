@@ -7,9 +7,11 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -269,7 +271,7 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 	m.headers.writeLimits(w.Header(), limits)
 	state.request = *r.WithContext(m.withReport(ctx))
 	r = &state.request
-	tooLate := pastDeadline(r.Context(), d.Delay)
+	tooLate := delay.PastDeadline(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:
 		m.deny(w, r, d, limits)
@@ -278,7 +280,7 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
 		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
-	case !sleep(r.Context(), d.Delay):
+	case !delay.Sleep(r.Context(), d.Delay):
 		m.refund(d)
 		m.headers.writeWait(w.Header(), tooLate)
 		discourageRetry(w.Header(), int64(tooLate.Seconds()))
@@ -304,4 +306,11 @@ func removeUploads(r *http.Request) {
 	if r.MultipartForm != nil {
 		_ = r.MultipartForm.RemoveAll() // net/http ignores this error too
 	}
+}
+
+// hasEnded reports whether ctx is canceled or past its deadline. A check that ends at
+// the deadline can return before ctx has an error.
+func hasEnded(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || (limited && !time.Now().Before(deadline))
 }

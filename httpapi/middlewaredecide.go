@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -29,7 +30,7 @@ func (m *middleware) decide(ctx context.Context, check *policy.Request, d *polic
 		peek.Peek = true
 		peek.Receipt = false
 		*d, err = m.node.Check(ctx, peek)
-		if errors.Is(err, policy.ErrInput) || (d.Allowed && pastDeadline(ctx, d.Delay) > 0) {
+		if errors.Is(err, policy.ErrInput) || (d.Allowed && delay.PastDeadline(ctx, d.Delay) > 0) {
 			return nil, err
 		}
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// pauser is an optional interface of a [Node] or a [Waiter]. *murmurate.Node and
-// *client.Client implement it.
+// pauser is an optional interface of a [Node]. *murmurate.Node implements it.
 type pauser interface {
 	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
 }

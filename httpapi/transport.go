@@ -3,12 +3,11 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/pacer"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -16,13 +15,6 @@ import (
 const (
 	DefaultRetries = 2
 	DefaultMaxWait = time.Minute
-)
-
-// maxDrain and maxDrainTime bound the reading of a discarded response, which lets its
-// connection be reused.
-const (
-	maxDrain     = 4 << 10
-	maxDrainTime = 100 * time.Millisecond
 )
 
 // Waiter paces calls at the rate of a limit. It must be safe for concurrent use.
@@ -73,54 +65,26 @@ type Transport struct {
 	// DefaultMaxWait. Negative: it never waits. Node always gets at least 100 ms to answer.
 	MaxWait time.Duration
 
-	holds holds
+	holds pacer.Holds
 }
 
 // RoundTrip sends r when the limits allow it. See [Transport].
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := t.validate(r); err != nil {
-		closeBody(r)
+		pacer.CloseBody(r)
 		return nil, err
 	}
-	wait := requestWait{transport: t, key: t.key(r), left: t.maxWait()}
-	if err := wait.untilReady(r.Context()); err != nil {
-		closeBody(r)
-		return nil, err
+	call := pacer.Call{
+		Node:      t.Node,
+		Policy:    t.Policy,
+		Key:       t.key(r),
+		Base:      t.base(),
+		Holds:     &t.holds,
+		Retries:   t.retries(),
+		WaitLeft:  t.maxWait(),
+		HeldError: func(until time.Time) error { return &HeldError{Until: until} },
 	}
-	for attempt, send := 0, r; ; attempt++ {
-		response, err := t.base().RoundTrip(send)
-		if err != nil {
-			return nil, err
-		}
-		pause, refused := pauseOf(response, time.Now())
-		if !refused && isSecondaryLimit(response) {
-			pause = secondaryLimitPause(attempt)
-			refused = true
-		}
-		t.pause(r.Context(), wait.key, pause)
-		if !refused || attempt >= t.retries() || !wait.canWait(r.Context(), pause) {
-			return response, nil
-		}
-		send, err = rewind(r)
-		if err != nil {
-			return response, nil //nolint:nilerr // r cannot be retried, so its response stands
-		}
-		if err := wait.untilReady(r.Context()); err != nil {
-			return abandonRetry(r.Context(), response, send, err)
-		}
-		discard(response)
-	}
-}
-
-// abandonRetry ends a retry whose wait failed with err. It returns the last response if the
-// wait would merely take too long, and err if ctx has ended or there is another cause.
-func abandonRetry(ctx context.Context, response *http.Response, send *http.Request, err error) (*http.Response, error) {
-	closeBody(send)
-	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
-		_ = response.Body.Close()
-		return nil, err
-	}
-	return response, nil
+	return call.Send(r)
 }
 
 // CloseIdleConnections closes the idle connections of Base, if Base supports that.
@@ -171,36 +135,28 @@ func (t *Transport) maxWait() time.Duration {
 	return max(t.MaxWait, 0)
 }
 
-// errNoBody means that a request's body cannot be sent again.
-var errNoBody = errors.New("the body is gone")
-
-// rewind returns r with a fresh body for a retry. It does not modify r.
-func rewind(r *http.Request) (*http.Request, error) {
-	if r.Body == nil || r.Body == http.NoBody {
-		return r, nil
-	}
-	if r.GetBody == nil {
-		return nil, errNoBody
-	}
-	body, err := r.GetBody()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errNoBody, err)
-	}
-	next := r.WithContext(r.Context())
-	next.Body = body
-	return next, nil
+// HeldError is returned for a request that a [Transport] did not send because it would have to
+// wait longer than its context or MaxWait allows. It wraps context.DeadlineExceeded, and is a
+// net.Error that reports a timeout.
+type HeldError struct {
+	// Until is when the server accepts requests again. It is zero if the request waited for
+	// the local limit.
+	Until time.Time
 }
 
-func closeBody(r *http.Request) {
-	if r.Body != nil {
-		_ = r.Body.Close()
+// Error describes which limit held the request.
+func (e *HeldError) Error() string {
+	if e.Until.IsZero() {
+		return "httpapi: request not sent: its own limit has no room for it in the time that it may wait"
 	}
+	return "httpapi: request not sent: the other side takes none before " + e.Until.UTC().Format(time.RFC3339)
 }
 
-// discard drains a short response body and closes it.
-func discard(response *http.Response) {
-	timer := time.AfterFunc(maxDrainTime, func() { _ = response.Body.Close() })
-	defer timer.Stop()
-	_, _ = io.CopyN(io.Discard, response.Body, maxDrain)
-	_ = response.Body.Close()
-}
+// Unwrap returns context.DeadlineExceeded.
+func (e *HeldError) Unwrap() error { return context.DeadlineExceeded }
+
+// Timeout returns true.
+func (e *HeldError) Timeout() bool { return true }
+
+// Temporary returns true. It completes the net.Error interface.
+func (e *HeldError) Temporary() bool { return true }

@@ -1,4 +1,4 @@
-package httpapi
+package pacer
 
 import (
 	"context"
@@ -12,14 +12,19 @@ import (
 // shareTimeout bounds how long a response is held while its pause is shared.
 const shareTimeout = time.Second
 
-// pause holds key for d in this Transport and, through its Node, in all that share the policy.
-func (t *Transport) pause(ctx context.Context, key string, d time.Duration) {
-	t.holds.set(key, time.Now(), d)
-	if node, ok := t.Node.(pauser); ok && d > 0 {
+// pauser is an optional interface of a [Waiter]. *murmurate.Node and *client.Client implement it.
+type pauser interface {
+	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
+}
+
+// pause holds the key for d in this transport and, through the node, in all that share the policy.
+func (c *Call) pause(ctx context.Context, d time.Duration) {
+	c.Holds.set(c.Key, time.Now(), d)
+	if node, ok := c.Node.(pauser); ok && d > 0 {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shareTimeout)
 		defer cancel()
 		// After a failure, each of the others learns of the pause from its own next response.
-		_, _ = node.Pause(ctx, policy.Request{Policy: t.Policy, Key: key}, min(d, maxHold))
+		_, _ = node.Pause(ctx, policy.Request{Policy: c.Policy, Key: c.Key}, min(d, maxHold))
 	}
 }
 

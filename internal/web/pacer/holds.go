@@ -1,4 +1,4 @@
-package httpapi
+package pacer
 
 import (
 	"sync"
@@ -15,16 +15,16 @@ const (
 	maxHold = limiter.MaxPause
 )
 
-// holds records, for each key, until when the server has asked for no requests. The zero value
+// Holds records, for each key, until when the server has asked for no requests. The zero value
 // is empty.
-type holds struct {
+type Holds struct {
 	mu    sync.Mutex
 	until map[string]time.Time
 }
 
 // set blocks requests with key for the duration pause, at most maxHold. It keeps an existing
 // later time, because responses can arrive out of order.
-func (h *holds) set(key string, now time.Time, pause time.Duration) {
+func (h *Holds) set(key string, now time.Time, pause time.Duration) {
 	if pause <= 0 {
 		return
 	}
@@ -44,7 +44,7 @@ func (h *holds) set(key string, now time.Time, pause time.Duration) {
 }
 
 // makeRoom deletes the expired holds or, if there are none, the one that expires first.
-func (h *holds) makeRoom(now time.Time) {
+func (h *Holds) makeRoom(now time.Time) {
 	var first string
 	for key, until := range h.until {
 		if !until.After(now) {
@@ -59,7 +59,7 @@ func (h *holds) makeRoom(now time.Time) {
 }
 
 // remaining returns how much longer key is held, or 0 or less if it is not.
-func (h *holds) remaining(key string, now time.Time) time.Duration {
+func (h *Holds) remaining(key string, now time.Time) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	until, held := h.until[key]

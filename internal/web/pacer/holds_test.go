@@ -1,4 +1,4 @@
-package httpapi
+package pacer
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ func TestHolds(t *testing.T) {
 	t.Parallel()
 	begin := time.Unix(0, 0)
 	at := func(seconds int) time.Time { return begin.Add(time.Duration(seconds) * time.Second) }
-	var h holds
+	var h Holds
 	steps := []struct {
 		why      string
 		key      string
@@ -38,7 +38,7 @@ func TestHolds(t *testing.T) {
 func TestHoldsAreBounded(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(0, 0)
-	var h holds
+	var h Holds
 	for i := range 3 * maxHolds {
 		h.set(fmt.Sprint(i), now, time.Minute+time.Duration(i))
 	}

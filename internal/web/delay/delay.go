@@ -1,0 +1,38 @@
+package delay
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for delay and reports true, unless ctx ends first. It returns false at once if
+// the deadline of ctx is too early.
+func Sleep(ctx context.Context, delay time.Duration) bool {
+	if delay <= 0 {
+		return true
+	}
+	if PastDeadline(ctx, delay) > 0 {
+		return false
+	}
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// PastDeadline returns how far beyond the deadline of ctx a delay would end, or 0 or less if
+// it would not.
+func PastDeadline(ctx context.Context, delay time.Duration) time.Duration {
+	if delay <= 0 {
+		return 0
+	}
+	deadline, limited := ctx.Deadline()
+	if !limited {
+		return 0
+	}
+	return delay - time.Until(deadline)
+}
