@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -72,8 +73,8 @@ func (a *API) prepareAdmit(c *admitCall) bool {
 	}
 
 	if !described.ip.IsValid() {
-		peer, _ := parseNode(described.request.RemoteAddr)
-		if a.client.mayBeProxy(described.request, peer) {
+		peer, _ := clientaddr.Parse(described.request.RemoteAddr)
+		if a.client.MayBeProxy(described.request, peer) {
 			a.reportIgnoredAddress(described.request, peer)
 		}
 	}

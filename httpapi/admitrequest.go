@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
@@ -36,15 +37,15 @@ type needs struct {
 
 // configure applies the node's settings, and requires the headers that are read whatever the
 // policies are.
-func (d *describedRequest) configure(client *ClientAddress, jwt *tokenSource, c *cors) {
+func (d *describedRequest) configure(client *clientaddr.Finder, jwt *tokenSource, c *cors) {
 	d.address = client
 	d.readers.jwt = jwt
 	always := []string{"Content-Type"} // identifies a gRPC call
 	if d.ip.IsValid() {
-		d.address = &ClientAddress{prefixes: client.prefixes}
+		d.address = clientaddr.Direct(client.Prefixes())
 		d.request.RemoteAddr = d.ip.String()
 	} else {
-		always = append(always, client.header.name)
+		always = append(always, client.Header())
 	}
 	if c != nil {
 		always = append(always, "Origin", requestMethod, requestHeaders)

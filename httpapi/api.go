@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -111,7 +112,7 @@ const warningInterval = time.Minute
 // API is the HTTP API of one node. It is safe for concurrent use.
 type API struct {
 	node      Node
-	client    *ClientAddress
+	client    *clientaddr.Finder
 	jwt       *tokenSource
 	cluster   func(policyName, key string) (ClusterStatus, error)
 	evict     func(id string, force bool) error
@@ -143,7 +144,7 @@ type API struct {
 func New(o Options) *API {
 	a := &API{
 		node:      o.Node,
-		client:    o.Client,
+		client:    o.Client.internal(),
 		jwt:       newTokenSource(o.JWT),
 		cluster:   o.Cluster,
 		evict:     o.Evict,
@@ -158,7 +159,7 @@ func New(o Options) *API {
 		log:       o.Logger,
 	}
 	if a.client == nil {
-		a.client = &ClientAddress{header: xForwardedFor, prefixes: defaultPrefixes}
+		a.client = clientaddr.Direct(clientaddr.DefaultPrefixes)
 	}
 	if a.ready == nil {
 		a.ready = func() Readiness { return Readiness{Ready: true} }

@@ -5,6 +5,7 @@ import (
 	"net/textproto"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
@@ -14,7 +15,7 @@ import (
 type checkAttributes struct {
 	method, host, path      string
 	addr                    netip.Addr
-	prefixes                prefixBits
+	prefixes                clientaddr.Prefixes
 	jwt                     *tokenSource
 	token                   *requestToken     // nil: not verified yet
 	query, headers, cookies map[string]string // headers by their canonical names
@@ -30,7 +31,7 @@ func (a *checkAttributes) Method() string            { return a.method }
 func (a *checkAttributes) Host() string              { return a.host }
 func (a *checkAttributes) Path() string              { return a.path }
 func (a *checkAttributes) Addr() netip.Addr          { return a.addr }
-func (a *checkAttributes) IPKey() string             { return a.prefixes.key(a.addr) }
+func (a *checkAttributes) IPKey() string             { return a.prefixes.Key(a.addr) }
 func (a *checkAttributes) Header(name string) string { return a.headers[name] }
 func (a *checkAttributes) Cookie(name string) string { return a.cookies[name] }
 func (a *checkAttributes) Query(name string) string  { return a.query[name] }
@@ -50,7 +51,7 @@ func (a *checkAttributes) ClaimList(name string) []string { return a.token.list(
 
 // readAttributes reads the "attributes" object of a check.
 func readAttributes(r *jsonreader.Reader) (*checkAttributes, error) {
-	a := &checkAttributes{custom: make(map[string]string), prefixes: defaultPrefixes}
+	a := &checkAttributes{custom: make(map[string]string), prefixes: clientaddr.DefaultPrefixes}
 	err := r.Members(func(name string) (err error) {
 		switch name {
 		case "ip":

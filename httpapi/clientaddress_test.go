@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // addressCase is one row of testdata/client_ip.json.
@@ -261,17 +260,6 @@ func TestInvalidClientAddressOptions(t *testing.T) {
 		c, err := NewClientAddress(tt.options)
 		if err == nil || c != nil || err.Error() != strings.Join(tt.want, "\n") {
 			t.Errorf("%s: got %v, %v", tt.why, c, err)
-		}
-	}
-}
-
-func TestAddressKeyAgreesWithJoinKey(t *testing.T) {
-	t.Parallel()
-	for peer, value := range map[string]string{"203.0.113.9": "203.0.113.9/32", "[fe80::1%eth0]:80": "fe80::/64", "@": "unknown"} {
-		addr, _ := parseNode(peer)
-		want := policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: value})
-		if got := defaultPrefixes.joinedKey(addr); string(got) != want || got.value() != value {
-			t.Errorf("%s has the key %q, want %q", peer, got, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
@@ -57,12 +58,12 @@ func (a *API) prepare(c *checkRequest, set *policy.Set) error {
 	if attrs, ok := c.Attributes.(*checkAttributes); ok {
 		attrs.jwt = a.jwt
 	}
-	return c.completeAttributes(a.client.prefixes, set)
+	return c.completeAttributes(a.client.Prefixes(), set)
 }
 
 // completeAttributes sets the prefix lengths of c's attributes. It returns an error if an
 // attribute that no policy uses looks like a misspelled built-in one.
-func (c *checkRequest) completeAttributes(by prefixBits, set *policy.Set) error {
+func (c *checkRequest) completeAttributes(by clientaddr.Prefixes, set *policy.Set) error {
 	attrs, ok := c.Attributes.(*checkAttributes)
 	if !ok {
 		return nil

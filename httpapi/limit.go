@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/limiter"
@@ -48,8 +49,8 @@ func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Ha
 type rateLimit struct {
 	*middleware
 	scope      *routescope.Scope
-	keyAddress *ClientAddress // nil if the key does not use the address
-	inline     limiter.Limit  // without WithName, each route has a copy with its own name
+	keyAddress *clientaddr.Finder // nil if the key does not use the address
+	inline     limiter.Limit      // without WithName, each route has a copy with its own name
 
 	// These fields are unused with WithName.
 	rate   routelimit.Rate
@@ -84,7 +85,7 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 		}
 	}
 
-	key := ByClientAddress(s.address)
+	key := ByClientAddress((*ClientAddress)(s.address))
 	if s.limit.key != nil {
 		key = *s.limit.key
 		key.orAddress = true

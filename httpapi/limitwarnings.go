@@ -1,6 +1,10 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
+)
 
 // warn logs a message, unless a limit of the same node has done so recently.
 func (l *rateLimit) warn(message string, attrs ...any) {
@@ -26,21 +30,21 @@ func (l *rateLimit) warnOfProxy(r *http.Request) {
 	if a == nil {
 		return
 	}
-	peer, _ := parseNode(r.RemoteAddr)
+	peer, _ := clientaddr.Parse(r.RemoteAddr)
 	if !peer.IsValid() {
-		if onUnixSocket(r) && !a.behind(peer, r).IsValid() {
+		if clientaddr.OnUnixSocket(r) && !a.Behind(peer, r).IsValid() {
 			l.warn(`requests on a Unix socket have no address, so all clients share one limit: have the proxy send X-Forwarded-For, and use httpapi.WithTrustedProxies("127.0.0.1")`)
 		}
 		return
 	}
 	realIP := r.Header.Get("X-Real-Ip")
-	onlyRealIP := realIP != "" && len(r.Header[a.header.name]) == 0 && realIP != peer.String()
-	ignored := onlyRealIP || a.whyIgnored(r, peer) != ""
-	if !ignored || !a.mayBeProxy(r, peer) {
+	onlyRealIP := realIP != "" && len(r.Header[a.Header()]) == 0 && realIP != peer.String()
+	ignored := onlyRealIP || a.WhyIgnored(r, peer) != ""
+	if !ignored || !a.MayBeProxy(r, peer) {
 		return
 	}
-	if a.trusts(peer) {
-		l.warn("the proxy sends client addresses in another header, so all its clients share one limit: choose the header with httpapi.WithClientAddress", "proxy", peer, "expected", a.header.name)
+	if a.Trusts(peer) {
+		l.warn("the proxy sends client addresses in another header, so all its clients share one limit: choose the header with httpapi.WithClientAddress", "proxy", peer, "expected", a.Header())
 		return
 	}
 	l.warn("requests come through a proxy that is not trusted, so all its clients share one limit: list it in httpapi.WithTrustedProxies", "proxy", peer)

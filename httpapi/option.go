@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -16,7 +17,7 @@ type settings struct {
 	hasPolicy  bool // WithPolicy was given
 	policy     string
 	hasAddress bool // WithClientAddress was given
-	address    *ClientAddress
+	address    *clientaddr.Finder
 	proxiesErr error
 	attr       func(r *http.Request, name string) string
 	cost       func(*http.Request) int64
@@ -97,7 +98,7 @@ func WithPolicy(name string) Option {
 func WithClientAddress(a *ClientAddress) Option {
 	return func(s *settings) {
 		s.hasAddress = true
-		s.address = a
+		s.address = a.internal()
 	}
 }
 
@@ -107,7 +108,7 @@ func WithTrustedProxies(proxies ...string) Option {
 	address, err := NewClientAddress(ClientAddressOptions{TrustedProxies: proxies})
 	return func(s *settings) {
 		s.hasAddress = true
-		s.address = address
+		s.address = address.internal()
 		s.proxiesErr = err
 	}
 }

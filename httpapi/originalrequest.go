@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
@@ -24,7 +25,7 @@ type originalRequest struct {
 	rawQuery           string
 	addr               netip.Addr // the zero Addr: there is none
 	peer               netip.Addr // the gateway's own address
-	ipKey              addressKey
+	ipKey              clientaddr.Key
 	gateway            *http.Request // has the client's headers and cookies
 	jwt                *tokenSource
 	keyWait            time.Duration // how long jwt may wait for the token's key
@@ -41,7 +42,7 @@ func (o *originalRequest) Method() string            { return o.method }
 func (o *originalRequest) Host() string              { return o.host }
 func (o *originalRequest) Path() string              { return o.path }
 func (o *originalRequest) Addr() netip.Addr          { return o.addr }
-func (o *originalRequest) IPKey() string             { return o.ipKey.value() }
+func (o *originalRequest) IPKey() string             { return o.ipKey.Value() }
 func (o *originalRequest) Header(name string) string { return firstValue(o.gateway.Header, name) }
 func (o *originalRequest) Cookie(name string) string { return cookieOf(o.gateway, name) }
 func (o *originalRequest) Attr(string) string        { return "" } // gateways cannot send attributes
@@ -85,11 +86,11 @@ func (o *originalRequest) BodyDoubt(string) requestinfo.Doubt {
 }
 
 // newOriginalRequest reconstructs the client's request from the gateway's request r.
-func newOriginalRequest(r *http.Request, client *ClientAddress) *originalRequest {
+func newOriginalRequest(r *http.Request, client *clientaddr.Finder) *originalRequest {
 	o := &originalRequest{gateway: r, method: r.Method, host: r.Host}
-	o.peer, _ = parseNode(r.RemoteAddr)
-	o.addr = client.behind(o.peer, r)
-	o.ipKey = client.identify(o.addr)
+	o.peer, _ = clientaddr.Parse(r.RemoteAddr)
+	o.addr = client.Behind(o.peer, r)
+	o.ipKey = client.Identify(o.addr)
 	if method := httptext.LastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
 		o.method = method
 	}

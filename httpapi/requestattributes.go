@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
@@ -16,14 +17,14 @@ import (
 // requestAttributes implements policy.Attributes for a request that reached a middleware.
 type requestAttributes struct {
 	request *http.Request
-	address *ClientAddress                            // nil: the request has no address
+	address *clientaddr.Finder                        // nil: the request has no address
 	attr    func(r *http.Request, name string) string // nil: there are none
 	readers requestReaders
-	addr    netip.Addr    // zero: not found yet
-	ipKey   addressKey    // empty: not computed yet
-	query   url.Values    // nil: not parsed yet
-	token   *requestToken // nil: not verified yet
-	body    *requestBody  // nil: not read yet
+	addr    netip.Addr     // zero: not found yet
+	ipKey   clientaddr.Key // empty: not computed yet
+	query   url.Values     // nil: not parsed yet
+	token   *requestToken  // nil: not verified yet
+	body    *requestBody   // nil: not read yet
 
 	ambiguousKeyHeader string
 	charged            *charged.Record // nil outside middleware
@@ -73,15 +74,15 @@ func (a *requestAttributes) Addr() netip.Addr {
 
 func (a *requestAttributes) IPKey() string {
 	if a.address == nil {
-		return unknownKey
+		return clientaddr.UnknownKey
 	}
-	return a.addressKey().value()
+	return a.addressKey().Value()
 }
 
 // addressKey returns the key of the client's address. a.address must not be nil.
-func (a *requestAttributes) addressKey() addressKey {
+func (a *requestAttributes) addressKey() clientaddr.Key {
 	if a.ipKey == "" {
-		a.ipKey = a.address.identify(a.Addr())
+		a.ipKey = a.address.Identify(a.Addr())
 	}
 	return a.ipKey
 }
@@ -92,8 +93,8 @@ func (a *requestAttributes) PeerKey() string {
 	if a.address != nil {
 		return a.IPKey()
 	}
-	peer, _ := parseNode(a.request.RemoteAddr) // the zero Addr has the key "unknown"
-	return defaultPrefixes.key(peer)
+	peer, _ := clientaddr.Parse(a.request.RemoteAddr) // the zero Addr has the key "unknown"
+	return clientaddr.DefaultPrefixes.Key(peer)
 }
 
 // RawQuery returns the query as it came, without the question mark.

@@ -17,7 +17,7 @@ func TestRequestAttributes(t *testing.T) {
 	r.Header = http.Header{
 		"X-Api-Key": {"k", "other"}, "Cookie": {"session=s; session=t"}, "X-Forwarded-For": {"2001:db8:1:2:3::4"},
 	}
-	proxied := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}})
+	proxied := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}}).internal()
 	bare := &requestAttributes{request: r}
 	full := &requestAttributes{request: r, address: proxied, attr: func(r *http.Request, name string) string { return name + " of " + r.Method }}
 	for _, tt := range []struct{ what, got, want string }{

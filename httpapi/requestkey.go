@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/policy"
@@ -28,7 +29,7 @@ type Key struct {
 	kind    policy.KeyKind
 	name    string
 	value   func(*http.Request) string
-	address *ClientAddress // set by ByClientAddress
+	address *clientaddr.Finder // set by ByClientAddress
 
 	keys    []Key
 	firstOf bool // keys are alternatives
@@ -211,7 +212,7 @@ func ByClientAddress(a *ClientAddress) Key {
 	if a == nil {
 		return invalidKey("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
 	}
-	return Key{kind: policy.KeyIP, value: a.Key, address: a}
+	return Key{kind: policy.KeyIP, value: a.internal().Key, address: a.internal()}
 }
 
 // ByFunc keys requests by what f returns, such as the authenticated user. f must be safe for
@@ -303,7 +304,7 @@ func (k *Key) describe() string {
 }
 
 // clientAddress returns the argument of the first [ByClientAddress] in k, or nil.
-func (k *Key) clientAddress() *ClientAddress {
+func (k *Key) clientAddress() *clientaddr.Finder {
 	address := k.address
 	for i := range k.keys {
 		address = cmp.Or(address, k.keys[i].clientAddress())

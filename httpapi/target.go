@@ -35,7 +35,7 @@ func (a *API) keyTarget(policyName, key string) policy.Target {
 
 // addressBits returns the prefix lengths by which client addresses are grouped into keys.
 func (a *API) addressBits() policy.AddressBits {
-	return policy.AddressBits{IPv4: a.client.prefixes.ipv4, IPv6: a.client.prefixes.ipv6}
+	return policy.AddressBits{IPv4: a.client.Prefixes().IPv4, IPv6: a.client.Prefixes().IPv6}
 }
 
 // readTarget reads a body with the given fields. If that fails, it has answered and ok is false.

@@ -1,4 +1,4 @@
-package httpapi
+package clientaddr
 
 import (
 	"net/http"
@@ -8,7 +8,7 @@ import (
 
 func TestForwardedGrammar(t *testing.T) {
 	t.Parallel()
-	c := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}, Header: "forwarded"})
+	c := newAddress(t, Options{TrustedProxies: []string{"10.0.0.0/8"}, Header: "forwarded"})
 	const proxy = "10.1.2.3"
 	for _, tt := range []struct {
 		why   string
@@ -95,7 +95,7 @@ func TestLongHeadersAreReadOnce(t *testing.T) {
 		{"quotes", "Forwarded", strings.Repeat(`"`, 2*entries+1), "10.1.2.3"},
 		{"escaped quotes", "Forwarded", strings.Repeat(`\"`, entries), "10.1.2.3"},
 	} {
-		c := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}, Header: tt.header})
+		c := newAddress(t, Options{TrustedProxies: []string{"10.0.0.0/8"}, Header: tt.header})
 		r := &http.Request{RemoteAddr: "10.1.2.3:80", Header: http.Header{tt.header: {tt.line}}}
 		if got, ok := c.Of(r); !ok || got.String() != tt.want {
 			t.Errorf("%s: client %v, want %s", tt.why, got, tt.want)

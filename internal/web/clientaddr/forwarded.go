@@ -1,4 +1,4 @@
-package httpapi
+package clientaddr
 
 import (
 	"net/netip"
@@ -66,7 +66,7 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 			found = true
 		}
 	}
-	return parseNode(unescape(node))
+	return Parse(unescape(node))
 }
 
 // cutValue splits a parameter's value off s, the text after the equals sign. It removes the

@@ -1,4 +1,4 @@
-package httpapi
+package clientaddr
 
 import (
 	"net/http"
@@ -19,7 +19,7 @@ type forwardingHeader struct {
 }
 
 // xForwardedFor is the X-Forwarded-For header: a comma-separated list of addresses.
-var xForwardedFor = forwardingHeader{"X-Forwarded-For", cutLastAddress, parseNode}
+var xForwardedFor = forwardingHeader{"X-Forwarded-For", cutLastAddress, Parse}
 
 // forwardingHeaderNamed returns how to read the header with the given name. A header
 // such as X-Real-IP is read like X-Forwarded-For: if a proxy appends its address
@@ -34,19 +34,19 @@ func forwardingHeaderNamed(name string) forwardingHeader {
 	case "Cloudfront-Viewer-Address":
 		return forwardingHeader{name, cutLastAddress, parseViewerAddress}
 	}
-	return forwardingHeader{name, cutLastAddress, parseNode}
+	return forwardingHeader{name, cutLastAddress, Parse}
 }
 
 // parseViewerAddress reads CloudFront's form, in which a port follows even an IPv6
 // address without brackets.
 func parseViewerAddress(s string) (addr netip.Addr, ok bool) {
 	if colon := strings.LastIndexByte(s, ':'); colon >= 0 && isPort(s[colon:]) {
-		addr, ok = parseNode(s[:colon])
+		addr, ok = Parse(s[:colon])
 		if ok {
 			return addr, true
 		}
 	}
-	return parseNode(s)
+	return Parse(s)
 }
 
 // cutLastAddress splits the last entry off a comma-separated list.
@@ -55,9 +55,9 @@ func cutLastAddress(list string) (rest, entry string, more bool) {
 	return list[:max(comma, 0)], httptext.TrimSpace(list[comma+1:]), comma >= 0
 }
 
-// parseNode parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
+// Parse parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
 // an optional port, or bare IPv6. The result has no zone and is not IPv4-mapped.
-func parseNode(s string) (addr netip.Addr, ok bool) {
+func Parse(s string) (addr netip.Addr, ok bool) {
 	host := s
 	bracketed := false
 	switch colon := strings.IndexByte(s, ':'); {

@@ -1,4 +1,4 @@
-package httpapi
+package clientaddr
 
 import (
 	"net/http"
@@ -24,9 +24,9 @@ func FuzzClientAddress(f *testing.F) {
 		f.Add("203.0.113.9:1", header, header)
 	}
 	f.Add("@", "10.1.1.1", "for=10.1.1.1")
-	readers := map[string]*ClientAddress{}
+	readers := map[string]*Finder{}
 	for _, name := range []string{"X-Forwarded-For", "Forwarded"} {
-		readers[name] = newAddress(f, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8", "fd00::/8"}, Header: name})
+		readers[name] = newAddress(f, Options{TrustedProxies: []string{"10.0.0.0/8", "fd00::/8"}, Header: name})
 	}
 	f.Fuzz(func(t *testing.T, remote, first, second string) {
 		for name, c := range readers {
@@ -39,7 +39,7 @@ func FuzzClientAddress(f *testing.F) {
 				t.Fatalf("%s %q from %q: client %v %t, key %s (%v)", name, lines, remote, addr, ok, key, err)
 			}
 			bare := &http.Request{RemoteAddr: remote}
-			if peer, _ := c.Of(bare); !c.trusts(peer) && c.Key(bare) != key {
+			if peer, _ := c.Of(bare); !c.Trusts(peer) && c.Key(bare) != key {
 				t.Fatalf("%s %q from %q, which is not trusted: key %s", name, lines, remote, key)
 			}
 			if name == "X-Forwarded-For" && ok && addr != naiveClient(c, r) {
@@ -62,13 +62,13 @@ var proxied = map[string]string{
 }
 
 // naiveClient reads X-Forwarded-For by splitting it all.
-func naiveClient(c *ClientAddress, r *http.Request) netip.Addr {
-	client, _ := parseNode(r.RemoteAddr)
+func naiveClient(c *Finder, r *http.Request) netip.Addr {
+	client, _ := Parse(r.RemoteAddr)
 	entries := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
 	for _, entry := range slices.Backward(entries) {
-		addr, ok := parseNode(strings.Trim(entry, " \t"))
+		addr, ok := Parse(strings.Trim(entry, " \t"))
 		switch {
-		case !c.trusts(client):
+		case !c.Trusts(client):
 			return client
 		case ok:
 			client = addr
@@ -83,7 +83,7 @@ func naiveClient(c *ClientAddress, r *http.Request) netip.Addr {
 func TestForwardedAgreesWithXForwardedFor(t *testing.T) {
 	t.Parallel()
 	byX := newAddress(t, behindProxies)
-	byForwarded := newAddress(t, ClientAddressOptions{TrustedProxies: behindProxies.TrustedProxies, Header: "Forwarded"})
+	byForwarded := newAddress(t, Options{TrustedProxies: behindProxies.TrustedProxies, Header: "Forwarded"})
 	other := rapid.SampledFrom([]string{"", ";", ";proto=https", `;by="10.1.1.1:80"`, `;host="a,\"b;for=6.6.6.6\\"`, `; x="\\\"," ;`})
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := rapid.SliceOfN(rapid.SampledFrom([]string{
