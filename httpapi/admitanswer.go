@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -71,9 +72,9 @@ func (a *API) recordDecision(w *recorder, c *admitCall) {
 		d.Policy = policy.InlineName // a policy of the same name must not supply its custom denial
 	}
 
-	var room [usualLimits]limitInfo
-	limits := mergeLimits(room[:0], &d)
-	a.headers.writeLimits(w.header, limits)
+	var room [limitheader.UsualLimits]limitheader.Limit
+	limits := limitheader.Merge(room[:0], &d)
+	a.headers.WriteLimits(w.header, limits)
 	if !d.Allowed {
 		a.middleware.deny(w, r, &d, limits)
 	} else if len(limits) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -122,7 +123,7 @@ type API struct {
 	metrics   http.Handler
 	profiler  http.Handler
 	dashboard http.Handler
-	headers   *headerWriter
+	headers   *limitheader.Writer
 	cors      *cors
 	denier    *denier
 	openAdmin bool
@@ -154,7 +155,7 @@ func New(o Options) *API {
 		metrics:   o.Metrics,
 		profiler:  o.Profiler,
 		dashboard: o.Dashboard,
-		headers:   newHeaderWriter(o.Fields),
+		headers:   limitheader.NewWriter(o.Fields.internal()),
 		openAdmin: o.OpenAdmin,
 		log:       o.Logger,
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -107,12 +108,12 @@ func BenchmarkAppendDecision(b *testing.B) {
 
 func BenchmarkFields(b *testing.B) {
 	n := newQuick(b, benchBody)
-	f := newHeaderWriter(bothDialects)
+	f := limitheader.NewWriter(bothDialects.internal())
 	h := make(http.Header)
-	limits := appendLimitInfos(nil, &n.decision)
+	limits := limitheader.Merge(nil, &n.decision)
 	b.ReportAllocs()
 	for b.Loop() {
-		f.writeLimits(h, limits)
+		f.WriteLimits(h, limits)
 	}
 }
 

@@ -87,12 +87,6 @@ func undecided(d *policy.Decision) bool {
 	return !d.Allowed && d.Source == limiter.SourceFailClosed && d.OnUnreachable == policy.Deny
 }
 
-// uncounted reports whether a decision from s was made without a counter, so that the
-// remaining units are unknown.
-func uncounted(s limiter.Source) bool {
-	return s == limiter.SourceFailOpen || s == limiter.SourceFailClosed
-}
-
 // writeDecision responds with d.
 //
 // extra holds more JSON fields to add to the decision's.
@@ -112,6 +106,6 @@ func (a *API) writeDecisionHead(w http.ResponseWriter, d *policy.Decision, statu
 	h := w.Header()
 	h["Content-Type"] = httptext.JSONType
 	h["Cache-Control"] = httptext.NoStore
-	a.headers.write(h, d, status != http.StatusOK)
+	a.headers.Write(h, d, status != http.StatusOK)
 	w.WriteHeader(status)
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -133,7 +134,7 @@ func TestGatewayHeadersFit(t *testing.T) {
 	p := policy.Policy{Name: strings.Repeat("p", 64), Deny: policy.Denial{
 		Body: "{{path}}", Headers: []policy.Field{{Name: strings.Repeat("n", 450), Value: strings.Repeat("{{path}}", 6)}},
 	}}
-	for i := range maxShown {
+	for i := range limitheader.MaxShown {
 		p.Limits = append(p.Limits, bucket(fmt.Sprintf("l%063d", i), 1_000_000)...)
 	}
 	h := New(Options{Node: denied(t, p), Fields: Fields{Dialects: []Dialect{IETF12, Legacy, X}}, CORSOrigins: appOnly}).Public()

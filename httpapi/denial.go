@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -21,47 +22,8 @@ const (
 	reducedCapacity = "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity"
 )
 
-// mergeLimits appends the limits of decisions to buf, for the headers of one response. Only
-// the limits of a denied decision count as violated. A limit that was checked under several
-// keys appears once, with the result that is closest to denying.
-func mergeLimits(buf []limitInfo, decisions ...*policy.Decision) []limitInfo {
-	if len(decisions) == 1 && !needsMerging(decisions[0].Limits) {
-		return appendLimitInfos(buf, decisions[0])
-	}
-	var room [usualLimits]policy.LimitResult
-	all := room[:0]
-	for _, d := range decisions {
-		for _, l := range d.Limits {
-			l.Allowed = l.Allowed || d.Allowed
-			same := slices.IndexFunc(all, func(other policy.LimitResult) bool { return other.Name == l.Name })
-			switch {
-			case same < 0:
-				all = append(all, l)
-			case policy.Closer(&l.Result, &all[same].Result):
-				all[same] = l
-			}
-		}
-	}
-	return appendLimitInfos(buf, &policy.Decision{Limits: all})
-}
-
-// needsMerging reports whether any of limits denies, or appears twice.
-func needsMerging(limits []policy.LimitResult) bool {
-	for i := range limits {
-		if !limits[i].Allowed {
-			return true
-		}
-		for earlier := range i {
-			if limits[earlier].Name == limits[i].Name {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // deny responds to a denied request. The rate limit headers are already set.
-func (m *middleware) deny(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitInfo) {
+func (m *middleware) deny(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitheader.Limit) {
 	if m.answerPreflight(w, r) {
 		return
 	}
@@ -150,20 +112,16 @@ func (m *middleware) answerPreflight(w http.ResponseWriter, r *http.Request) boo
 
 // problem returns the problem for a denial. A denial by a share or a failure mode is
 // reported as reduced capacity, even if the client's own requests used up the share.
-func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem.Details {
+func (n *denier) problem(d *policy.Decision, limits []limitheader.Limit) *problem.Details {
 	p := &problem.Details{Type: quotaExceeded, Title: "Quota Exceeded", Status: statusOf(d)}
-	for i := range limits {
-		if !limits[i].allowed {
-			p.Violated = append(p.Violated, limits[i].name)
-		}
-	}
+	p.Violated = limitheader.Violated(limits)
 	reason := "limit exceeded: "
 	switch {
-	case quotaUsedUp(limits):
+	case limitheader.QuotaUsedUp(limits):
 		p.Title = "Plan Quota Used Up"
 		p.Policy = d.Policy
 		reason = "the plan's quota is used up: "
-	case slices.ContainsFunc(limits, func(l limitInfo) bool { return l.cooling && !l.allowed }):
+	case limitheader.CoolingDown(limits):
 		p.Type = abnormalUsage
 		p.Title = "Abnormal Usage Detected"
 		reason = "limit exceeded, and cooling down: "
@@ -180,10 +138,10 @@ func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem.Detail
 	}
 	advice := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked"
 	wait := ""
-	if seconds := retryAfter(limits); seconds != noRetry {
+	if seconds := limitheader.RetryAfter(limits); seconds != limitheader.NoRetry {
 		advice = "; try again in "
-		wait = formatWait(seconds)
-	} else if l := closest(limits); l != nil && l.lifetime {
+		wait = limitheader.FormatWait(seconds)
+	} else if limitheader.NeverResets(limits) {
 		advice = "; waiting does not help: that limit never resets"
 	}
 	p.Detail = reason + strings.Join(p.Violated, ", ") + advice + wait
@@ -205,12 +163,6 @@ func (n *denier) paused(d *policy.Decision) bool {
 		p, err := set.Policy(name)
 		return err != nil || p.Cooldown.For > 0
 	})
-}
-
-// quotaUsedUp reports whether the denying limit with the longest wait is a quota.
-func quotaUsedUp(limits []limitInfo) bool {
-	longest := closest(limits)
-	return longest != nil && !longest.allowed && longest.isQuota
 }
 
 // misuseOf returns the message for a check that the node rejected because the middleware is

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -22,21 +23,21 @@ type denialResponse struct {
 
 // denier prepares denials for the middleware and for gateways.
 type denier struct {
-	headers  *headerWriter
+	headers  *limitheader.Writer
 	cors     *cors
 	policies func() *policy.Set
 	custom   setCache[map[string]*denial.Response]
 }
 
-func newDenier(headers *headerWriter, cors *cors, policies func() *policy.Set) *denier {
+func newDenier(headers *limitheader.Writer, cors *cors, policies func() *policy.Set) *denier {
 	return &denier{headers: headers, cors: cors, policies: policies}
 }
 
 // prepare sets the headers of the denial d in h, and returns the status and body to send. The
 // rate limit headers are set already. request is what the policies saw.
-func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitInfo) denialResponse {
-	n.headers.writeRetryAfter(h, limits)
-	discourageRetry(h, retryAfter(limits))
+func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitheader.Limit) denialResponse {
+	n.headers.WriteRetryAfter(h, limits)
+	discourageRetry(h, limitheader.RetryAfter(limits))
 	h["Cache-Control"] = httptext.NoStore
 	response := denialResponse{problem: n.problem(d, limits), grpcCode: grpcResourceExhausted}
 	response.problem.Cause.Message = response.problem.Detail // so that encoding need not copy it
@@ -75,9 +76,9 @@ const maxRetrySeconds = 60
 var shouldNotRetry = []string{"false"}
 
 // discourageRetry tells the OpenAI and Anthropic SDKs to report a refusal at once if its wait is
-// long or is noRetry. Otherwise they sleep for days, or retry too early to succeed.
+// long or is limitheader.NoRetry. Otherwise they sleep for days, or retry too early to succeed.
 func discourageRetry(h http.Header, waitSeconds int64) {
-	if waitSeconds == noRetry || waitSeconds > maxRetrySeconds {
+	if waitSeconds == limitheader.NoRetry || waitSeconds > maxRetrySeconds {
 		h["X-Should-Retry"] = shouldNotRetry
 	}
 }
@@ -85,31 +86,13 @@ func discourageRetry(h http.Header, waitSeconds int64) {
 // requestLine is the method and path of the client's request.
 type requestLine struct{ method, path string }
 
-// templateValues returns the values for the placeholders of a custom denial. It takes the
-// numbers from the headers, so that the two cannot disagree.
-func (n *denier) templateValues(h http.Header, request requestLine, d *policy.Decision, limits []limitInfo) *denial.Values {
-	legacy := make(http.Header)
-	(&headerWriter{legacy: true}).writeLimits(legacy, limits)
-	v := &denial.Values{
-		Limit:     legacy.Get("Ratelimit-Limit"),
-		Remaining: legacy.Get("Ratelimit-Remaining"),
-		Reset:     legacy.Get("Ratelimit-Reset"),
-		Status:    strconv.Itoa(statusOf(d)),
-		Policy:    d.Policy,
-		Method:    request.method,
-		Path:      request.path,
-	}
-	if l := closest(limits); l != nil && l.money {
-		quota, _ := l.advertised()
-		v.Limit = policy.Amount(clamp(quota)).String()
-		v.Remaining = policy.Amount(l.pace.units).String()
-	}
-	if seconds := retryAfter(limits); seconds != noRetry {
-		v.RetryAfter = h.Get("Retry-After") // with its jitter
-		if at, err := http.ParseTime(v.RetryAfter); err == nil {
-			v.RetryAfter = strconv.FormatInt(max(seconds, at.Unix()-n.headers.unixAfter(0)), 10)
-		}
-	}
+// templateValues returns the values for the placeholders of a custom denial.
+func (n *denier) templateValues(h http.Header, request requestLine, d *policy.Decision, limits []limitheader.Limit) *denial.Values {
+	v := n.headers.DenialValues(h, limits)
+	v.Status = strconv.Itoa(statusOf(d))
+	v.Policy = d.Policy
+	v.Method = request.method
+	v.Path = request.path
 	return v
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 )
 
 // Dialect is a format of rate limit headers.
@@ -67,4 +69,12 @@ func (f Fields) Validate() error {
 		fail("Jitter: must be 0 to %v, got %v", MaxJitter, f.Jitter)
 	}
 	return errors.Join(errs...)
+}
+
+func (f Fields) internal() limitheader.Fields {
+	dialects := make([]limitheader.Dialect, len(f.Dialects))
+	for i, d := range f.Dialects {
+		dialects[i] = limitheader.Dialect(d)
+	}
+	return limitheader.Fields{Dialects: dialects, RetryAfterDate: f.RetryAfterDate, Jitter: f.Jitter}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -83,9 +84,9 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		refuseInputForGateway(w, r, err, mapping)
 		return
 	}
-	var room [usualLimits]limitInfo
-	limits := mergeLimits(room[:0], &d)
-	a.headers.writeLimits(w.Header(), limits)
+	var room [limitheader.UsualLimits]limitheader.Limit
+	limits := limitheader.Merge(room[:0], &d)
+	a.headers.WriteLimits(w.Header(), limits)
 	if d.Allowed {
 		a.admitForGateway(w, r, &d, limits)
 	} else {
@@ -108,7 +109,7 @@ func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, ma
 }
 
 // admitForGateway responds to a gateway with 200 and no body.
-func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitInfo) {
+func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitheader.Limit) {
 	h := w.Header()
 	if isDegraded(d) {
 		httptext.SetHeader(h, gatewayStatus, degraded)
@@ -124,7 +125,7 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 // denyForGateway responds to a gateway with a denial. It never sends a 2xx status, which would
 // admit the request. For approved preflights and gRPC calls, the gateway has to change the
 // status.
-func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitInfo, mapping statusMapping) {
+func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitheader.Limit, mapping statusMapping) {
 	h := w.Header()
 	r := original.gateway
 	a.cors.refuse(h, original.method, r.Header)

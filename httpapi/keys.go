@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -255,7 +256,7 @@ func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
 // writeKey responds with d, the state of its counters, and the JSON fields in others.
 func (a *API) writeKey(w http.ResponseWriter, d *policy.Decision, others []byte) {
 	status := http.StatusOK
-	if uncounted(d.Source) { // no counter was read
+	if limitheader.Uncounted(d.Source) { // no counter was read
 		status = http.StatusServiceUnavailable
 	}
 	buf := getBuffers()

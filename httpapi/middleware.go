@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -98,7 +99,7 @@ type middleware struct {
 	acquirer     Acquirer // nil if node does not implement it
 	admitter     admitter // likewise
 	key          Key
-	headers      *headerWriter
+	headers      *limitheader.Writer
 	denier       *denier
 	misuse       string // the configuration error that fails every request, or ""
 	misuseLogged sync.Once
@@ -138,7 +139,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware {
 	if m.misuse == "" && m.address == nil && m.policies().Uses(policy.KeyIP) {
 		m.log.Warn("a policy uses the client's address, but this middleware has no WithClientAddress: all clients share one ip key, and no cidr matches")
 	}
-	m.headers = newHeaderWriter(m.fields)
+	m.headers = limitheader.NewWriter(m.fields.internal())
 	m.denier = newDenier(m.headers, m.cors, m.policies)
 	return m
 }
@@ -259,16 +260,16 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 	r := state.attributes.request
 	ctx := &state.context
 	ctx.Context = r.Context()
-	var room [usualLimits]limitInfo
-	var limits []limitInfo
+	var room [limitheader.UsualLimits]limitheader.Limit
+	var limits []limitheader.Limit
 	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
 		ctx.decision = combineNested(outer, d)
-		limits = mergeLimits(room[:0], outer, d)
+		limits = limitheader.Merge(room[:0], outer, d)
 	} else {
 		ctx.decision = *d
-		limits = mergeLimits(room[:0], d)
+		limits = limitheader.Merge(room[:0], d)
 	}
-	m.headers.writeLimits(w.Header(), limits)
+	m.headers.WriteLimits(w.Header(), limits)
 	state.request = *r.WithContext(m.withReport(ctx))
 	r = &state.request
 	tooLate := delay.PastDeadline(r.Context(), d.Delay)
@@ -282,7 +283,7 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
 	case !delay.Sleep(r.Context(), d.Delay):
 		m.refund(d)
-		m.headers.writeWait(w.Header(), tooLate)
+		m.headers.WriteWait(w.Header(), tooLate)
 		discourageRetry(w.Header(), int64(tooLate.Seconds()))
 		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
 	default:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -66,7 +67,7 @@ func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *po
 	if !mayDelay && !set.Concurrency() {
 		return false, false
 	}
-	var room [usualLimits]policy.Applied
+	var room [limitheader.UsualLimits]policy.Applied
 	applied := matchAhead(room[:0], set, check)
 	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
 	return peekFirst, set.Concurrency() && takesSlots(applied)

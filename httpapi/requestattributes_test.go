@@ -193,15 +193,3 @@ func TestMiddlewareMatchesAtMostOnce(t *testing.T) {
 		t.Errorf("%d matches beside a leaky bucket and a concurrency limit, want the node's and one more", got)
 	}
 }
-
-// A policy in shadow makes nobody wait longer.
-func TestRetryAfterLeavesOutShadow(t *testing.T) {
-	t.Parallel()
-	wait := func(d time.Duration) limiter.Result { return limiter.Result{RetryAfter: d} }
-	d := policy.Decision{Limits: []policy.LimitResult{
-		{Result: wait(limiter.Never), Shadow: true}, {Result: wait(2 * time.Second)}, {Result: wait(time.Hour), Shadow: true},
-	}}
-	if got := retryAfter(appendLimitInfos(nil, &d)); got != 2 {
-		t.Errorf("got %d s, want 2", got)
-	}
-}

@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ type pacedServer struct {
 	t       *testing.T
 	plan    *policy.Plan
 	table   *limiter.Table
-	writer  *headerWriter
+	writer  *Writer
 	dialect Dialect
 	now     time.Time
 }
@@ -36,7 +36,7 @@ func newPacedServer(t *testing.T, d Dialect, start time.Time, limits ...limiter.
 	}
 	s := &pacedServer{
 		t: t, plan: policy.NewPlan(&policy.Policy{Name: "p", Limits: limits}), dialect: d, now: start,
-		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: newHeaderWriter(Fields{Dialects: []Dialect{d}}),
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: NewWriter(Fields{Dialects: []Dialect{d}}),
 	}
 	s.writer.now = func() time.Time { return s.now }
 	return s
@@ -63,7 +63,7 @@ func (s *pacedServer) request() (h http.Header, allowed bool) {
 	d := s.decide()
 	s.now = s.now.Add(10 * time.Microsecond) // the headers are written after the decision
 	h = make(http.Header)
-	s.writer.write(h, &d, !d.Allowed)
+	s.writer.Write(h, &d, !d.Allowed)
 	return h, d.Allowed
 }
 
@@ -305,7 +305,7 @@ func TestAdvertisedRate(t *testing.T) {
 		l := randomLimit(rng, 1)
 		s := newPacedServer(t, IETF, pacedEpoch, l)
 		d := s.decide()
-		fields := &appendLimitInfos(nil, &d)[0]
+		fields := &appendLimits(nil, &d)[0]
 		rate := float64(l.Count) / l.Period.Seconds()
 		if q, w := fields.advertised(); float64(q)/float64(w) > rate*1.000001 || float64(q)/float64(w) < rate*0.979999 || q < l.Burst {
 			t.Errorf("%v: q=%d;w=%d", s, q, w)

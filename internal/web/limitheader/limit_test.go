@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"fmt"
@@ -16,28 +16,28 @@ import (
 func TestHeadersAreBounded(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("n", 62)
-	var limits []limitInfo
+	var limits []Limit
 	for i := range 100 {
-		limits = append(limits, limitInfo{
+		limits = append(limits, Limit{
 			name: fmt.Sprintf("%s%02d.%[1]s%02[2]d", long, i), unit: "concurrent-requests", quota: maxInteger, window: 366 * 24 * time.Hour,
 			remaining: maxInteger, nextUnit: 366 * 24 * time.Hour, allowed: true,
 		})
 	}
-	for i, change := range map[int]func(l *limitInfo){
-		7: func(l *limitInfo) {
+	for i, change := range map[int]func(l *Limit){
+		7: func(l *Limit) {
 			l.allowed = false
 			l.retryAfter = time.Second
 		},
-		90: func(l *limitInfo) {
+		90: func(l *Limit) {
 			l.allowed = false
 			l.retryAfter = limiter.Never
 		},
-		20: func(l *limitInfo) { l.remaining = 3 },
+		20: func(l *Limit) { l.remaining = 3 },
 	} {
 		change(&limits[i])
 	}
 	h := make(http.Header)
-	newHeaderWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}).writeLimits(h, limits)
+	NewWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}).WriteLimits(h, limits)
 	size := 0
 	for name, values := range h {
 		size += len(name) + len(": \r\n") + len(values[0])
@@ -47,7 +47,7 @@ func TestHeadersAreBounded(t *testing.T) {
 	}
 	for _, field := range []string{"Ratelimit", "Ratelimit-Policy"} {
 		members := strings.Split(h.Get(field), ", ")
-		if len(members) != maxShown || !slices.IsSorted(members) {
+		if len(members) != MaxShown || !slices.IsSorted(members) {
 			t.Errorf("%s has %d members: %s", field, len(members), h.Get(field))
 		}
 		for i, want := range map[int]bool{7: true, 20: true, 90: true, 99: false} {

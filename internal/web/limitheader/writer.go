@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"net/http"
@@ -13,8 +13,8 @@ import (
 // 3.3.1).
 const maxInteger = 999_999_999_999_999
 
-// headerWriter writes the rate limit headers of decisions. It is safe for concurrent use.
-type headerWriter struct {
+// Writer writes the rate limit headers of decisions. It is safe for concurrent use.
+type Writer struct {
 	ietf, ietf12, legacy, x bool
 	retryAfterDate          bool
 	jitter                  float64
@@ -22,10 +22,10 @@ type headerWriter struct {
 	now func() time.Time
 }
 
-// newHeaderWriter returns a writer of the headers that fields selects.
-func newHeaderWriter(fields Fields) *headerWriter {
+// NewWriter returns a writer of the headers that fields selects.
+func NewWriter(fields Fields) *Writer {
 	on := func(d Dialect) bool { return slices.Contains(fields.Dialects, d) }
-	f := &headerWriter{
+	f := &Writer{
 		ietf:           on(IETF) || on(IETF12),
 		ietf12:         on(IETF12),
 		legacy:         on(Legacy),
@@ -39,21 +39,21 @@ func newHeaderWriter(fields Fields) *headerWriter {
 	return f
 }
 
-// write sets the rate limit headers of d, and Retry-After if denies is set. A response that
+// Write sets the rate limit headers of d, and Retry-After if denies is set. A response that
 // only reports an exhausted key does not deny.
-func (f *headerWriter) write(h http.Header, d *policy.Decision, denies bool) {
-	var room [usualLimits]limitInfo
-	limits := appendLimitInfos(room[:0], d)
-	f.writeLimits(h, limits)
+func (f *Writer) Write(h http.Header, d *policy.Decision, denies bool) {
+	var room [UsualLimits]Limit
+	limits := appendLimits(room[:0], d)
+	f.WriteLimits(h, limits)
 	if denies {
-		f.writeRetryAfter(h, limits)
+		f.WriteRetryAfter(h, limits)
 	}
 }
 
-// writeLimits sets the headers of the enabled dialects. A limit that was not counted appears
+// WriteLimits sets the headers of the enabled dialects. A limit that was not counted appears
 // only in RateLimit-Policy, because its remaining units are unknown. A limit that a share
-// decided appears with the share's numbers. At most maxShown limits are reported.
-func (f *headerWriter) writeLimits(to http.Header, limits []limitInfo) {
+// decided appears with the share's numbers. At most MaxShown limits are reported.
+func (f *Writer) WriteLimits(to http.Header, limits []Limit) {
 	var room [256]byte
 	var values headerValues
 	text := room[:0]
@@ -131,7 +131,7 @@ func (v *headerValues) setIn(h http.Header, text string) {
 }
 
 // unixAfter returns the Unix time that is the given seconds from now, rounded up.
-func (f *headerWriter) unixAfter(seconds int64) int64 {
+func (f *Writer) unixAfter(seconds int64) int64 {
 	now := f.now()
 	if now.Nanosecond() > 0 {
 		seconds++

@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"math"
@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
-func deniedFor(wait time.Duration) []limitInfo {
-	return []limitInfo{{name: "a", retryAfter: wait, nextUnit: wait}}
+func deniedFor(wait time.Duration) []Limit {
+	return []Limit{{name: "a", retryAfter: wait, nextUnit: wait}}
 }
 
 // sent is the Retry-After that f writes.
-func sent(f *headerWriter, limits []limitInfo) string {
+func sent(f *Writer, limits []Limit) string {
 	h := make(http.Header)
-	f.writeRetryAfter(h, limits)
+	f.WriteRetryAfter(h, limits)
 	return h.Get("Retry-After")
 }
 
@@ -40,7 +41,7 @@ func TestRetryAfterAsDate(t *testing.T) {
 		{"never", onTheSecond, limiter.Never, ""},
 		{"as long as can be", onTheSecond, math.MaxInt64, "Sat, 13 Apr 2318 12:47:17 GMT"},
 	} {
-		f := newHeaderWriter(Fields{RetryAfterDate: true})
+		f := NewWriter(Fields{RetryAfterDate: true})
 		f.now = func() time.Time { return tt.now }
 		got := sent(f, deniedFor(tt.wait))
 		if got != tt.want {
@@ -68,7 +69,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 		{-1, 1000 * time.Second, 1000, 1000},
 		{math.NaN(), 1000 * time.Second, 1000, 1000},
 	} {
-		f := newHeaderWriter(Fields{Jitter: tt.jitter})
+		f := NewWriter(Fields{Jitter: tt.jitter})
 		seen := make(map[int64]bool)
 		for range 1000 {
 			seconds, err := strconv.ParseInt(sent(f, deniedFor(tt.wait)), 10, 64)
@@ -81,7 +82,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 			t.Errorf("jitter %v on %v: only %v", tt.jitter, tt.wait, seen)
 		}
 	}
-	f := newHeaderWriter(Fields{Jitter: MaxJitter})
+	f := NewWriter(Fields{Jitter: MaxJitter})
 	if got := sent(f, deniedFor(limiter.Never)); got != "" {
 		t.Errorf("never became %q", got)
 	}
@@ -89,7 +90,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 
 func TestJitterOfADate(t *testing.T) {
 	t.Parallel()
-	f := newHeaderWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter})
+	f := NewWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter})
 	f.now = func() time.Time { return time.Unix(0, 0) }
 	seen := make(map[string]bool)
 	for range 1000 {
@@ -112,8 +113,20 @@ func TestFormatWait(t *testing.T) {
 		86_340: "23 h 59 min", 86_341: "1 d", 86_400: "1 d", 86_401: "1 d 1 h",
 		2_667_394: "30 d 21 h", 2_678_400: "31 d", 366 * 86_400: "366 d", 1 << 33: "99420 d 13 h",
 	} {
-		if got := formatWait(seconds); got != want {
+		if got := FormatWait(seconds); got != want {
 			t.Errorf("%d s: %s, want %s", seconds, got, want)
 		}
+	}
+}
+
+// A policy in shadow makes nobody wait longer.
+func TestRetryAfterLeavesOutShadow(t *testing.T) {
+	t.Parallel()
+	wait := func(d time.Duration) limiter.Result { return limiter.Result{RetryAfter: d} }
+	d := policy.Decision{Limits: []policy.LimitResult{
+		{Result: wait(limiter.Never), Shadow: true}, {Result: wait(2 * time.Second)}, {Result: wait(time.Hour), Shadow: true},
+	}}
+	if got := RetryAfter(appendLimits(nil, &d)); got != 2 {
+		t.Errorf("got %d s, want 2", got)
 	}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"github.com/dunglas/httpsfv"
@@ -11,7 +11,7 @@ import (
 
 // appendPolicyHeader appends the value of RateLimit-Policy, which lists every limit that applied.
 // It appends nothing if a header cannot hold a name or unit, which no policy accepts.
-func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
+func appendPolicyHeader(b []byte, limits []Limit) []byte {
 	start := len(b)
 	separator := ""
 	for i := range limits {
@@ -39,7 +39,7 @@ func appendPolicyHeader(b []byte, limits []limitInfo) []byte {
 
 // appendStateHeader is like appendPolicyHeader for RateLimit, which lists every limit that was
 // counted. With ietf12, it repeats r and t as a and w.
-func appendStateHeader(b []byte, limits []limitInfo, ietf12 bool) []byte {
+func appendStateHeader(b []byte, limits []Limit, ietf12 bool) []byte {
 	start := len(b)
 	separator := ""
 	for i := range limits {

@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"math"
@@ -15,7 +15,7 @@ import (
 // advertised returns the quota (q) and window (w) of the RateLimit-Policy header: the limit's
 // rate over a whole number of seconds, long enough for q to cover the burst. seconds is 0 if the
 // limit has no period.
-func (l *limitInfo) advertised() (units, seconds int64) {
+func (l *Limit) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
 	if l.window == 0 || l.quota == 0 || (size == l.quota && l.window%time.Second == 0) {
 		return l.quota, httptext.Ceil(l.window, time.Second)
@@ -42,7 +42,7 @@ func (p pace) seconds() int64 { return httptext.Ceil(p.span, time.Second) }
 
 // setPaces sets the remaining units and reset time that the headers report for each limit; see
 // paceFor.
-func setPaces(limits []limitInfo, clock ticks) {
+func setPaces(limits []Limit, clock ticks) {
 	for i := range limits {
 		limits[i].pace = limits[i].paceFor(clock)
 	}
@@ -50,7 +50,7 @@ func setPaces(limits []limitInfo, clock ticks) {
 
 // paceFor returns the remaining units and reset time to report for l: the client may spend those
 // units evenly over that time. The time ends on a whole second of clock.
-func (l *limitInfo) paceFor(clock ticks) pace {
+func (l *Limit) paceFor(clock ticks) pace {
 	quota, seconds := l.advertised()
 	p := pace{units: l.remaining}
 	if quota > 0 { // an idle leaky bucket has room for its burst and one more
@@ -79,7 +79,7 @@ func (l *limitInfo) paceFor(clock ticks) pace {
 
 // spanOf returns the reset time to report with the given remaining units. If there are any,
 // every time is safe, and the choice only sets the speed of a client that spreads them over it.
-func (l *limitInfo) spanOf(units int64, clock ticks) time.Duration {
+func (l *Limit) spanOf(units int64, clock ticks) time.Duration {
 	switch {
 	case units == 0, l.algorithm.Windowed() && l.nextUnit > 0:
 		return l.untilMore(clock)
@@ -98,7 +98,7 @@ func (l *limitInfo) spanOf(units int64, clock ticks) time.Duration {
 
 // untilMore returns the time until the first whole second of clock at which another unit is
 // available.
-func (l *limitInfo) untilMore(clock ticks) time.Duration {
+func (l *Limit) untilMore(clock ticks) time.Duration {
 	if l.aligned && clock != 0 && l.nextUnit > 0 {
 		// The clock is read after the decision, so the window appears to end just after its tick.
 		return clock.up(max(l.nextUnit-100*time.Millisecond, 1))
@@ -113,7 +113,7 @@ const shortPeriod = 10 * time.Second
 // time. Without them, 10/100ms could promise only 10 a second. It leaves room for one more
 // request at the end. The result has no units if l needs no such correction. w is the window of
 // RateLimit-Policy, in seconds.
-func (l *limitInfo) evenPace(w int64, clock ticks) pace {
+func (l *Limit) evenPace(w int64, clock ticks) pace {
 	switch {
 	case !l.allowed || l.partial:
 		return pace{}
@@ -125,7 +125,7 @@ func (l *limitInfo) evenPace(w int64, clock ticks) pace {
 
 // evenBucketPace implements evenPace for a bucket. It applies only to one that refills in less
 // than a second or holds a single unit.
-func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
+func (l *Limit) evenBucketPace(w int64, clock ticks) pace {
 	if l.capacity > 1 && l.capacity >= l.quota && l.window >= time.Second { // the usual case needs no division
 		return pace{}
 	}
@@ -139,7 +139,7 @@ func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
 
 // evenWindowPace implements evenPace for a short window or log. It reports the steady rate, or
 // the slower one at which the available units last until the next is restored.
-func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
+func (l *Limit) evenWindowPace(w int64, clock ticks) pace {
 	if l.window >= shortPeriod || l.nextUnit >= time.Second {
 		return pace{}
 	}
@@ -178,16 +178,16 @@ func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 
 // evenSpan returns the time in which l restores 20 units, rounded up to seconds and at most w
 // seconds. With so many units, rounding them down costs little.
-func (l *limitInfo) evenSpan(w int64) time.Duration {
+func (l *Limit) evenSpan(w int64) time.Duration {
 	return time.Duration(min(httptext.Ceil(l.timeFor(20), time.Second), w)) * time.Second
 }
 
-func (l *limitInfo) isBucket() bool {
+func (l *Limit) isBucket() bool {
 	return l.algorithm == limiter.TokenBucket || l.algorithm == limiter.LeakyBucket
 }
 
 // timeFor returns how long the limit takes to restore units at its steady rate, rounded up.
-func (l *limitInfo) timeFor(units int64) time.Duration {
+func (l *Limit) timeFor(units int64) time.Duration {
 	d, exact := mulDiv(units, int64(l.window), l.quota)
 	if !exact && d < math.MaxInt64 {
 		d++
@@ -196,7 +196,7 @@ func (l *limitInfo) timeFor(units int64) time.Duration {
 }
 
 // unitsIn returns how many whole units the limit restores in span at its steady rate.
-func (l *limitInfo) unitsIn(span time.Duration) int64 {
+func (l *Limit) unitsIn(span time.Duration) int64 {
 	return scale(l.quota, span, l.window)
 }
 
@@ -237,8 +237,8 @@ func (t ticks) within(longest, shortest time.Duration) time.Duration {
 // tightest returns the figures for dialects that describe one limit: the one that denies
 // longest, or else the one with the fewest units. ok is false if no limit was counted.
 // The paces must have been set for the same clock.
-func tightest(limits []limitInfo, clock ticks) (quota int64, p pace, ok bool) {
-	var chosen *limitInfo
+func tightest(limits []Limit, clock ticks) (quota int64, p pace, ok bool) {
+	var chosen *Limit
 	var gap time.Duration // the longest interval that an even pace relies on
 	for i := range limits {
 		l := &limits[i]

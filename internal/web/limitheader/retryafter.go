@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"fmt"
@@ -10,19 +10,19 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
-// noRetry means that waiting does not help, so Retry-After is not sent.
-const noRetry = 0
+// NoRetry means that waiting does not help, so Retry-After is not sent.
+const NoRetry = 0
 
-// retryAfter returns the whole seconds, at least 1, after which a denied request would pass
-// every limit, or noRetry.
-func retryAfter(limits []limitInfo) int64 {
+// RetryAfter returns the whole seconds, at least 1, after which a denied request would pass
+// every limit, or NoRetry.
+func RetryAfter(limits []Limit) int64 {
 	longest := int64(1)
 	for i := range limits {
 		l := &limits[i]
 		switch {
 		case l.allowed:
 		case l.retryAfter < 0:
-			return noRetry
+			return NoRetry
 		default:
 			longest = max(longest, httptext.Ceil(l.retryAfter, time.Second))
 		}
@@ -30,9 +30,9 @@ func retryAfter(limits []limitInfo) int64 {
 	return longest
 }
 
-// formatWait formats a wait for people, rounded up: in seconds below an hour, in hours and
+// FormatWait formats a wait for people, rounded up: in seconds below an hour, in hours and
 // minutes below a day, and otherwise in days and hours.
-func formatWait(seconds int64) string {
+func FormatWait(seconds int64) string {
 	minutes := (seconds + 59) / 60
 	hours := (seconds + 3599) / 3600
 	switch {
@@ -53,22 +53,22 @@ func formatUnits(n, per int64, large, small string) string {
 	return fmt.Sprintf("%d %s %d %s", n/per, large, n%per, small)
 }
 
-// writeRetryAfter sets Retry-After for a denial, unless waiting does not help.
-func (f *headerWriter) writeRetryAfter(h http.Header, limits []limitInfo) {
-	if seconds := retryAfter(limits); seconds != noRetry {
+// WriteRetryAfter sets Retry-After for a denial, unless waiting does not help.
+func (f *Writer) WriteRetryAfter(h http.Header, limits []Limit) {
+	if seconds := RetryAfter(limits); seconds != NoRetry {
 		f.writeSeconds(h, seconds)
 	}
 }
 
-// writeWait sets Retry-After to wait, if that is positive.
-func (f *headerWriter) writeWait(h http.Header, wait time.Duration) {
+// WriteWait sets Retry-After to wait, if that is positive.
+func (f *Writer) WriteWait(h http.Header, wait time.Duration) {
 	if wait > 0 {
 		f.writeSeconds(h, httptext.Ceil(wait, time.Second))
 	}
 }
 
 // writeSeconds sets Retry-After, with the configured jitter and format.
-func (f *headerWriter) writeSeconds(h http.Header, seconds int64) {
+func (f *Writer) writeSeconds(h http.Header, seconds int64) {
 	if f.jitter > 0 {
 		most := int64(float64(seconds) * f.jitter)
 		seconds += rand.Int64N(most + 1) //nolint:gosec // it scatters clients and guards nothing

@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"slices"
@@ -9,11 +9,11 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// usualLimits is how many limits of a request are kept on the stack. More need an allocation.
-const usualLimits = 4
+// UsualLimits is how many limits of a request are kept on the stack. More need an allocation.
+const UsualLimits = 4
 
-// limitInfo holds what the rate limit headers need to know about one limit.
-type limitInfo struct {
+// Limit holds what the rate limit headers need to know about one limit.
+type Limit struct {
 	name       string // without its policy, as long as that is unambiguous
 	isQuota    bool   // a denial means that a quota is used up
 	unit       string // the quota unit, empty for requests
@@ -35,9 +35,9 @@ type limitInfo struct {
 	lifetime   bool // the limit never resets
 }
 
-// appendLimitInfos appends the limits of d to buf. It skips shadow and soft limits, so that
+// appendLimits appends the limits of d to buf. It skips shadow and soft limits, so that
 // clients do not slow down for a limit that is not enforced.
-func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
+func appendLimits(buf []Limit, d *policy.Decision) []Limit {
 	for i := range d.Limits {
 		l := &d.Limits[i]
 		if l.Shadow || (l.Soft && l.Allowed) { // a paused key is denied by a soft limit too
@@ -46,7 +46,7 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		if l.Details != nil && l.Details.Pooled { // the limit that spills to it includes it
 			continue
 		}
-		buf = append(buf, limitInfo{})
+		buf = append(buf, Limit{})
 		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
 		f.name = shortName(d.Limits, i)
 		f.unit = quotaUnit(l.Unit)
@@ -61,7 +61,7 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		f.retryAfter = l.RetryAfter
 		f.allowed = l.Allowed
 		f.cooling = l.Cooling
-		f.uncounted = uncounted(l.Source)
+		f.uncounted = Uncounted(l.Source)
 		f.partial = !l.Source.Whole()
 		f.aligned = l.Aligned() && l.Window%time.Second == 0 && !f.partial && !l.Cooling && l.NextUnit == l.ResetAfter
 		if l.Details != nil && l.Details.UnitName != "" {
@@ -123,19 +123,19 @@ func trimPolicy(full string) string {
 	return full[strings.IndexByte(full, '/')+1:]
 }
 
-// maxShown is the most limits that the headers report. Proxies and clients often bound
+// MaxShown is the most limits that the headers report. Proxies and clients often bound
 // response headers to 4 or 8 KiB, and may admit a request whose response exceeds that. 16
 // limits with the longest names and numbers take less than 7 KiB.
-const maxShown = 16
+const MaxShown = 16
 
-// limitsToShow returns the maxShown limits that are closest to denying, in their original
+// limitsToShow returns the MaxShown limits that are closest to denying, in their original
 // order.
-func limitsToShow(limits []limitInfo) []limitInfo {
-	if len(limits) <= maxShown {
+func limitsToShow(limits []Limit) []Limit {
+	if len(limits) <= MaxShown {
 		return limits
 	}
 	ranked := slices.Clone(limits)
-	slices.SortStableFunc(ranked, func(a, b limitInfo) int {
+	slices.SortStableFunc(ranked, func(a, b Limit) int {
 		switch {
 		case a.closer(&b):
 			return -1
@@ -144,12 +144,12 @@ func limitsToShow(limits []limitInfo) []limitInfo {
 		}
 		return 0
 	})
-	return slices.DeleteFunc(slices.Clone(limits), func(l limitInfo) bool { return !slices.Contains(ranked[:maxShown], l) })
+	return slices.DeleteFunc(slices.Clone(limits), func(l Limit) bool { return !slices.Contains(ranked[:MaxShown], l) })
 }
 
 // closest returns the limit that is closest to denying, or nil if none was counted.
-func closest(limits []limitInfo) *limitInfo {
-	var found *limitInfo
+func closest(limits []Limit) *Limit {
+	var found *Limit
 	for i := range limits {
 		l := &limits[i]
 		if !l.uncounted && (found == nil || l.closer(found)) {
@@ -161,7 +161,7 @@ func closest(limits []limitInfo) *limitInfo {
 
 // closer reports whether l is closer to denying than the other limit. As in a decision, a
 // denial comes first, then the longer wait, then fewer remaining units.
-func (l *limitInfo) closer(than *limitInfo) bool {
+func (l *Limit) closer(than *Limit) bool {
 	if l.allowed != than.allowed {
 		return than.allowed
 	}
@@ -169,4 +169,10 @@ func (l *limitInfo) closer(than *limitInfo) bool {
 		return l.remaining < than.remaining
 	}
 	return uint64(l.retryAfter) > uint64(than.retryAfter) // limiter.Never, -1, is the longest
+}
+
+// Uncounted reports whether a decision from s was made without a counter, so that the
+// remaining units are unknown.
+func Uncounted(s limiter.Source) bool {
+	return s == limiter.SourceFailOpen || s == limiter.SourceFailClosed
 }

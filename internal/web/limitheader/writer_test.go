@@ -1,4 +1,4 @@
-package httpapi
+package limitheader
 
 import (
 	"encoding/json"
@@ -44,11 +44,11 @@ func millis(n int64) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-func (c *fieldCase) limits() (limits []limitInfo, denied bool) {
+func (c *fieldCase) limits() (limits []Limit, denied bool) {
 	for _, l := range c.Limits {
 		algorithm, _ := limiter.ParseAlgorithm(l.Algorithm)
 		capacity := (&limiter.Limit{Algorithm: algorithm, Count: l.Limit, Burst: l.Burst}).Capacity()
-		limits = append(limits, limitInfo{
+		limits = append(limits, Limit{
 			name: l.Name, unit: strings.TrimPrefix(l.Unit, "requests"), quota: l.Limit, window: millis(l.WindowMS), remaining: l.Remaining,
 			nextUnit: millis(l.NextUnitMS), retryAfter: millis(l.RetryAfterMS), allowed: l.Allowed,
 			algorithm: algorithm, capacity: capacity, burst: burstOf(algorithm, l.Limit, capacity),
@@ -72,11 +72,11 @@ func TestHeadersTestdata(t *testing.T) {
 			t.Parallel()
 			limits, denied := c.limits()
 			h := make(http.Header)
-			f := newHeaderWriter(Fields{Dialects: c.Dialects})
+			f := NewWriter(Fields{Dialects: c.Dialects})
 			f.now = func() time.Time { return time.UnixMilli(c.NowMS) }
-			f.writeLimits(h, limits)
+			f.WriteLimits(h, limits)
 			if denied {
-				f.writeRetryAfter(h, limits)
+				f.WriteRetryAfter(h, limits)
 			}
 			for name, want := range c.Headers {
 				if got := h.Values(name); len(got) != 1 || got[0] != want {
@@ -182,7 +182,7 @@ func TestHeadersOfDecisions(t *testing.T) {
 			t.Parallel()
 			d := policy.Decision{Policy: "api", Limits: tt.limits}
 			h := make(http.Header)
-			newHeaderWriter(bothDialects).write(h, &d, d.Denied())
+			NewWriter(Fields{Dialects: []Dialect{IETF, Legacy}}).Write(h, &d, d.Denied())
 			for name, want := range map[string]string{
 				"RateLimit-Policy": tt.policy, "RateLimit": tt.state, "RateLimit-Reset": tt.reset, "Retry-After": tt.retry,
 			} {
@@ -201,27 +201,30 @@ func TestHeadersOfDecisions(t *testing.T) {
 
 func TestPolicyHeader(t *testing.T) {
 	t.Parallel()
-	d, err := newFake(t, api()).Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
-	testkit.Must(t, err)
+	p := policy.Policy{Name: "api", Limits: []limiter.Limit{
+		{Name: "burst", Algorithm: limiter.TokenBucket, Count: 20, Period: time.Second},
+		{Name: "minute", Algorithm: limiter.SlidingWindow, Count: 600, Period: time.Minute},
+	}}
+	d := policy.NewPlan(&p).Decide(1, []limiter.Result{{Allowed: true, Limit: 20}, {Allowed: true, Limit: 600}})
 	for _, c := range []struct {
 		name   string
-		change func(first *limitInfo)
+		change func(first *Limit)
 		want   string
 	}{
-		{"as configured", func(*limitInfo) {}, `"burst";q=20;w=1, "minute";q=600;w=60`},
-		{"a share", func(l *limitInfo) { l.quota = 6 }, `"burst";q=6;w=1, "minute";q=600;w=60`},
-		{"unknown", func(l *limitInfo) { *l = limitInfo{uncounted: true} }, `"minute";q=600;w=60`},
-		{"escapes", func(l *limitInfo) {
+		{"as configured", func(*Limit) {}, `"burst";q=20;w=1, "minute";q=600;w=60`},
+		{"a share", func(l *Limit) { l.quota = 6 }, `"burst";q=6;w=1, "minute";q=600;w=60`},
+		{"unknown", func(l *Limit) { *l = Limit{uncounted: true} }, `"minute";q=600;w=60`},
+		{"escapes", func(l *Limit) {
 			l.name = `a"b`
 			l.unit = `c\`
 		}, `"a\"b";q=20;qu="c\\";w=1, "minute";q=600;w=60`},
-		{"invalid name", func(l *limitInfo) {
+		{"invalid name", func(l *Limit) {
 			l.name = "a\r\nb"
 			l.unit = "c"
 		}, ""},
-		{"invalid unit", func(l *limitInfo) { l.unit = "\u20ac" }, ""},
+		{"invalid unit", func(l *Limit) { l.unit = "\u20ac" }, ""},
 	} {
-		limits := appendLimitInfos(nil, &d)
+		limits := appendLimits(nil, &d)
 		c.change(&limits[0])
 		if got := string(appendPolicyHeader([]byte("before "), limits)); got != "before "+c.want {
 			t.Errorf("%s: got %s, want before %s", c.name, got, c.want)
