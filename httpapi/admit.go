@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -97,7 +98,7 @@ func (a *API) setRouteLimit(c *admitCall) (err error) {
 // matchPolicies finds out whether the policies need a lease, or a withheld part of the request.
 func (c *admitCall) matchPolicies(set *policy.Set) {
 	var room [limitheader.UsualLimits]policy.Applied
-	c.needsLease = takesSlots(matchAhead(room[:0], set, &c.Request))
+	c.needsLease = policyset.TakesSlots(policyset.MatchAhead(room[:0], set, &c.Request))
 	missing := c.described.needs
 	if missing != nil && missing.Body > 0 {
 		missing.Fields = set.BodyFields()

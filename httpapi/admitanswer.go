@@ -27,7 +27,7 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	allowed := c.free
 	decided := false
 	if errors.Is(c.checkErr, policy.ErrInput) {
-		a.middleware.refuseInput(response, c.described.request, c.checkErr)
+		a.refusals.RefuseInput(response, c.described.request, c.checkErr)
 	} else if !c.free {
 		a.recordDecision(response, c)
 		allowed = d.Allowed
@@ -76,9 +76,9 @@ func (a *API) recordDecision(w *recorder, c *admitCall) {
 	limits := limitheader.Merge(room[:0], &d)
 	a.headers.WriteLimits(w.header, limits)
 	if !d.Allowed {
-		a.middleware.deny(w, r, &d, limits)
+		a.refusals.Deny(w, r, &d, limits)
 	} else if len(limits) > 0 {
-		a.cors.admit(w.header, r.Header)
+		a.cors.Admit(w.header, r.Header)
 	}
 }
 

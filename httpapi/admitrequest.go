@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
@@ -37,7 +38,7 @@ type needs struct {
 
 // configure applies the node's settings, and requires the headers that are read whatever the
 // policies are.
-func (d *describedRequest) configure(client *clientaddr.Finder, jwt *tokenSource, c *cors) {
+func (d *describedRequest) configure(client *clientaddr.Finder, jwt *tokenSource, c *cors.Origins) {
 	d.address = client
 	d.readers.jwt = jwt
 	always := []string{"Content-Type"} // identifies a gRPC call
@@ -48,7 +49,7 @@ func (d *describedRequest) configure(client *clientaddr.Finder, jwt *tokenSource
 		always = append(always, client.Header())
 	}
 	if c != nil {
-		always = append(always, "Origin", requestMethod, requestHeaders)
+		always = append(always, "Origin", cors.RequestMethod, cors.RequestHeaders)
 	}
 	d.require(needs{}, always...)
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -124,12 +126,10 @@ type API struct {
 	profiler  http.Handler
 	dashboard http.Handler
 	headers   *limitheader.Writer
-	cors      *cors
-	denier    *denier
+	cors      *cors.Origins
+	refusals  *refusal.Writer
 	openAdmin bool
 	log       *slog.Logger
-	// middleware writes the refusals of /v1/admit.
-	middleware *middleware
 	// routeLimits holds the limits for the rates that /v1/admit is given.
 	routeLimits routelimit.Cache
 
@@ -169,12 +169,11 @@ func New(o Options) *API {
 		a.log = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	a.cors, err = newCORS(o.CORSOrigins)
+	a.cors, err = cors.New(o.CORSOrigins)
 	if err != nil {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
-	a.denier = newDenier(a.headers, a.cors, o.Node.Policies)
-	a.middleware = &middleware{settings: settings{cors: a.cors, log: a.log}, denier: a.denier}
+	a.refusals = &refusal.Writer{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
 	a.rejections.Interval = warningInterval
 	a.ignoredAddresses.Interval = warningInterval
 	a.SetTokens(o.Tokens, o.CheckTokens)

@@ -1,14 +1,13 @@
 package httpapi
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -48,13 +47,13 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 	if explained != nil {
 		explained = append([]byte(`"explain":`), explained...)
 	}
-	a.writeDecision(w, buf, &d, statusOf(&d), explained, failureField(&d, err))
+	a.writeDecision(w, buf, &d, refusal.StatusOf(&d), explained, failureField(&d, err))
 }
 
 // failureField returns the JSON field that says why the limiter could not decide, or nil if it
 // could. err is the error of the check.
 func failureField(d *policy.Decision, err error) []byte {
-	if err == nil || !undecided(d) {
+	if err == nil || !refusal.Undecided(d) {
 		return nil
 	}
 	return httptext.AppendString(nil, `"detail":`, err.Error())
@@ -67,24 +66,6 @@ func (c *checkRequest) restoreZeroCost(d *policy.Decision) {
 		d.Cost = 0
 		d.Delay = 0
 	}
-}
-
-// statusOf returns the HTTP status of a decision: 200, the policy's deny status, or 503 if the
-// limiter could not decide.
-func statusOf(d *policy.Decision) int {
-	switch {
-	case d.Allowed:
-		return http.StatusOK
-	case undecided(d):
-		return http.StatusServiceUnavailable
-	}
-	return cmp.Or(d.DenyStatus, policy.DefaultDenyStatus)
-}
-
-// undecided reports whether d denies because the limiter could not decide and the failure mode
-// is deny.
-func undecided(d *policy.Decision) bool {
-	return !d.Allowed && d.Source == limiter.SourceFailClosed && d.OnUnreachable == policy.Deny
 }
 
 // writeDecision responds with d.

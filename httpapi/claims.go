@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -70,10 +68,4 @@ func (t *requestToken) list(name string) []string {
 		return lists.ClaimList(name)
 	}
 	return nil
-}
-
-// refuseToken answers a request whose token is invalid (RFC 6750, section 3.1).
-func refuseToken(w http.ResponseWriter, r *http.Request, err *policy.InputError) {
-	w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
-	refuse(w, r, problem.New(http.StatusUnauthorized, err.Error()))
 }

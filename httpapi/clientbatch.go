@@ -13,6 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -106,13 +107,13 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied := matchAhead(nil, set, new(call.Request))
+	applied := policyset.MatchAhead(nil, set, new(call.Request))
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}
 	if call.Op == wire.Admit {
 		call.Op = wire.Check
-		if takesSlots(applied) {
+		if policyset.TakesSlots(applied) {
 			call.Op = wire.Acquire
 		}
 	}

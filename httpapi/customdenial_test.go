@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -48,7 +50,7 @@ func TestCustomDenialWithoutBody(t *testing.T) {
 	for _, door := range frontDoors {
 		w := door.send(denying(t, 0, deny), appOnly, "GET", "/")
 		wantResponse(t, door.name, w, 429, "Content-Type", "application/json", "Retry-After", "60", "Vary", "Origin | Accept")
-		if p := decoded[problem.Details](t, w); p.Type != quotaExceeded {
+		if p := decoded[problem.Details](t, w); p.Type != refusal.QuotaExceeded {
 			t.Errorf("%s: %+v", door.name, p)
 		}
 	}
@@ -97,7 +99,7 @@ func TestWithDeniedReplacesTheCustomBody(t *testing.T) {
 	h := Middleware(denying(t, 0, ownDenial), ByHost(), WithDenied(own), WithCORS(appOrigin))(nothing)
 	for _, contentType := range []string{"text/plain", "application/grpc"} {
 		w := serve(h, "POST", "/", "", "Origin", appOrigin, "Content-Type", contentType)
-		wantResponse(t, contentType, w, 418, "X-Wait", "7", allowOrigin, appOrigin, "Content-Type", "", "Grpc-Status", "")
+		wantResponse(t, contentType, w, 418, "X-Wait", "7", cors.AllowOrigin, appOrigin, "Content-Type", "", "Grpc-Status", "")
 	}
 }
 
@@ -105,8 +107,8 @@ func TestCustomDenialFollowsThePolicies(t *testing.T) {
 	t.Parallel()
 	n := denying(t, 0, policy.Denial{Body: "old"})
 	a := New(Options{Node: n})
-	if first := a.denier.customDenial("api"); first == nil || first != a.denier.customDenial("api") {
-		t.Error("the denial is not compiled exactly once")
+	if w := serve(a.Public(), "GET", "/gateway", ""); w.Body.String() != "old" {
+		t.Errorf("body %q before a reload", w.Body)
 	}
 	n.set = denying(t, 0, policy.Denial{Body: "new"}).set
 	if w := serve(a.Public(), "GET", "/gateway", ""); w.Body.String() != "new" {
@@ -117,7 +119,7 @@ func TestCustomDenialFollowsThePolicies(t *testing.T) {
 func TestGatewayRepeatsTheBodyForNginx(t *testing.T) {
 	t.Parallel()
 	const detail = `"limit exceeded: api; try again in 7 s"`
-	const document = `{"type":"` + quotaExceeded + `","title":"Quota Exceeded","status":429,"detail":` + detail +
+	const document = `{"type":"` + refusal.QuotaExceeded + `","title":"Quota Exceeded","status":429,"detail":` + detail +
 		`,"violated-policies":["api"],"error":{"message":` + detail + `}}`
 	for body, want := range map[string]string{"Slow\ndown, {{status}}.": "Slow down, 429.", "": document, strings.Repeat("a", 8<<10): ""} {
 		w := serve(New(Options{Node: denying(t, 0, policy.Denial{Body: body}), Fields: bothDialects}).Public(), "GET", "/gateway?deny_status=403", "")
@@ -140,7 +142,7 @@ func TestGatewayHeadersFit(t *testing.T) {
 	h := New(Options{Node: denied(t, p), Fields: Fields{Dialects: []Dialect{IETF12, Legacy, X}}, CORSOrigins: appOnly}).Public()
 	for _, contentType := range []string{"text/plain", "application/grpc"} {
 		w := serve(h, "OPTIONS", "/gateway?deny_status=403", "", "X-Forwarded-Uri", strings.Repeat("/a", 4000), "Content-Type", contentType,
-			"Origin", appOrigin, requestMethod, "PUT", "Access-Control-Request-Headers", strings.Repeat("h", maxEchoBytes-3))
+			"Origin", appOrigin, cors.RequestMethod, "PUT", "Access-Control-Request-Headers", strings.Repeat("h", cors.MaxEchoBytes-3))
 		wantResponse(t, contentType, w, 403, allowMethods, "PUT", "Retry-After", "7")
 		if size := headerBytes(w.Header()) + len("HTTP/1.1 403 Forbidden\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\n\r\n"); size > 8<<10 {
 			t.Errorf("%s: %d bytes of headers", contentType, size)

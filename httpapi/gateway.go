@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -65,8 +66,8 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		mapping, err = statusMappingOf(r.Header, u.ownQuery, original.rawQuery)
 	}
 	if err != nil {
-		a.cors.refuse(w.Header(), original.method, r.Header)
-		refuse(w, r, problem.Of(err))
+		a.cors.Refuse(w.Header(), original.method, r.Header)
+		refusal.WriteProblem(w, r, problem.Of(err))
 		return
 	}
 	a.reportIgnoredAddress(r, original.peer)
@@ -80,7 +81,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	d, err := a.node.Check(ctx, policy.Request{Attributes: original, DefaultKey: string(original.ipKey)})
 	if errors.Is(err, policy.ErrInput) {
-		a.cors.refuse(w.Header(), original.method, r.Header)
+		a.cors.Refuse(w.Header(), original.method, r.Header)
 		refuseInputForGateway(w, r, err, mapping)
 		return
 	}
@@ -97,15 +98,15 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 // refuseInputForGateway responds to a gateway whose check failed with a policy.ErrInput.
 func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, mapping statusMapping) {
 	if input, ok := errors.AsType[*policy.InputError](err); ok && input.Token {
-		refuseToken(w, r, input)
+		refusal.WriteInvalidToken(w, r, input)
 		return
 	}
 	p := problem.Of(err)
-	if mapping.forbidden && grpcTypeOf(r) == "" {
-		repeatBody(w.Header(), &denialResponse{problem: p})
+	if mapping.forbidden && refusal.GRPCTypeOf(r) == "" {
+		repeatBody(w.Header(), &refusal.Response{Problem: p})
 		fitGatewayHeaders(w.Header())
 	}
-	refuse(w, r, p)
+	refusal.WriteProblem(w, r, p)
 }
 
 // admitForGateway responds to a gateway with 200 and no body.
@@ -115,7 +116,7 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 		httptext.SetHeader(h, gatewayStatus, degraded)
 	}
 	if len(limits) > 0 {
-		a.cors.admit(h, r.Header)
+		a.cors.Admit(h, r.Header)
 	}
 	h["Cache-Control"] = httptext.NoStore
 	h["Content-Length"] = httptext.NoBytes
@@ -128,17 +129,17 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitheader.Limit, mapping statusMapping) {
 	h := w.Header()
 	r := original.gateway
-	a.cors.refuse(h, original.method, r.Header)
-	response := a.denier.prepare(h, r, requestLine{original.method, original.path}, d, limits)
-	if status, ok := mapping.replacement(response.problem.Status, undecided(d)); ok {
-		httptext.SetHeader(h, gatewayStatus, strconv.Itoa(response.problem.Status))
-		response.problem.Status = status
+	a.cors.Refuse(h, original.method, r.Header)
+	response := a.refusals.Prepare(h, r, refusal.RequestLine{Method: original.method, Path: original.path}, d, limits)
+	if status, ok := mapping.replacement(response.Problem.Status, refusal.Undecided(d)); ok {
+		httptext.SetHeader(h, gatewayStatus, strconv.Itoa(response.Problem.Status))
+		response.Problem.Status = status
 	}
-	if mapping.forbidden && grpcTypeOf(r) == "" {
+	if mapping.forbidden && refusal.GRPCTypeOf(r) == "" {
 		repeatBody(h, &response)
 	}
 	fitGatewayHeaders(h)
-	response.write(w, r)
+	response.Write(w, r)
 }
 
 // isDegraded reports whether d was made without the counters of some limit.

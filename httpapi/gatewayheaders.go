@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 )
 
 const (
@@ -13,18 +14,18 @@ const (
 	gatewayBodyHeader = "X-Ratelimit-Body"
 	// maxGatewayHeaderBytes leaves room within 8 KiB for the status line and for
 	// the headers that are set last, of which Grpc-Message is the longest.
-	maxGatewayHeaderBytes = 8<<10 - maxGRPCMessage - 256
+	maxGatewayHeaderBytes = 8<<10 - refusal.MaxGRPCMessage - 256
 )
 
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
 // repeatBody copies the body of response into gatewayBodyHeader.
-func repeatBody(h http.Header, response *denialResponse) {
-	if response.hasBody {
-		httptext.SetHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.body))
+func repeatBody(h http.Header, response *refusal.Response) {
+	if response.HasBody {
+		httptext.SetHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.Body))
 		return
 	}
-	p := *response.problem
+	p := *response.Problem
 	if p.Status == http.StatusForbidden {
 		// nginx has asked for denials as 403, and sends them to its client as 429.
 		p.Status = http.StatusTooManyRequests

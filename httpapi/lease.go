@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -35,7 +36,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 	case errors.Is(err, policy.ErrInput):
 		problem.Write(w, problem.Of(err))
 	case grant.Token == "":
-		a.writeDecision(w, buf, &grant.Decision, statusOf(&grant.Decision), failureField(&grant.Decision, err))
+		a.writeDecision(w, buf, &grant.Decision, refusal.StatusOf(&grant.Decision), failureField(&grant.Decision, err))
 	default:
 		a.writeDecision(w, buf, &grant.Decision, http.StatusOK, leaseFields(&grant))
 	}

@@ -9,11 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -84,7 +86,7 @@ func Middleware(node Checker, key Key, opts ...Option) func(http.Handler) http.H
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if next == nil {
-				m.reportMisuse(w, r, "the middleware goes around a handler, and this one is nil")
+				m.refusals.ReportMisuse(w, r, "the middleware goes around a handler, and this one is nil")
 				return
 			}
 			m.serve(w, r, next, nil)
@@ -95,18 +97,15 @@ func Middleware(node Checker, key Key, opts ...Option) func(http.Handler) http.H
 // middleware holds the configuration and state that the handlers of one Middleware share.
 type middleware struct {
 	settings
-	node         Checker
-	acquirer     Acquirer // nil if node does not implement it
-	admitter     admitter // likewise
-	key          Key
-	headers      *limitheader.Writer
-	denier       *denier
-	misuse       string // the configuration error that fails every request, or ""
-	misuseLogged sync.Once
+	node     Checker
+	acquirer Acquirer // nil if node does not implement it
+	admitter admitter // likewise
+	key      Key
+	headers  *limitheader.Writer
+	refusals *refusal.Writer
+	misuse   string // the configuration error that fails every request, or ""
 
-	invalidLogged logsample.Sampler[struct{}]
-
-	leakyBuckets setCache[bool] // whether the policies have any
+	leakyBuckets policyset.Cache[bool] // whether the policies have any
 
 	settler        Settler   // nil without WithCostAfter
 	negativeLogged sync.Once // logs the first negative cost
@@ -140,7 +139,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware {
 		m.log.Warn("a policy uses the client's address, but this middleware has no WithClientAddress: all clients share one ip key, and no cidr matches")
 	}
 	m.headers = limitheader.NewWriter(m.fields.internal())
-	m.denier = newDenier(m.headers, m.cors, m.policies)
+	m.refusals = &refusal.Writer{Headers: m.headers, CORS: m.cors, Policies: m.policies, Denied: m.denied, Log: m.log}
 	return m
 }
 
@@ -201,7 +200,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	if m.misuse != "" {
-		m.reportMisuse(w, r, m.misuse)
+		m.refusals.ReportMisuse(w, r, m.misuse)
 		return
 	}
 	state := m.newRequestState(r)
@@ -222,7 +221,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		check.Cost = m.cost(r)
 		switch {
 		case check.Cost < 0:
-			m.reportMisuse(w, r, "the function of WithCost returned a negative cost; 0 is free")
+			m.refusals.ReportMisuse(w, r, "the function of WithCost returned a negative cost; 0 is free")
 			return
 		case check.Cost == 0:
 			next.ServeHTTP(w, r)
@@ -230,7 +229,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		}
 	}
 	if misuse := m.costs.add(&check, r); misuse != "" {
-		m.reportMisuse(w, r, misuse)
+		m.refusals.ReportMisuse(w, r, misuse)
 		return
 	}
 	var d policy.Decision
@@ -239,16 +238,16 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		defer func() { _ = lease.Release(r.Context()) }() // the node retries after a failure
 	}
 	if misuse := afterReading(w, check.Attributes); misuse != "" {
-		m.reportMisuse(w, r, misuse)
+		m.refusals.ReportMisuse(w, r, misuse)
 		return
 	}
 	if errors.Is(err, policy.ErrInput) {
 		if state.attributes.body.overBudget() { // not the client's fault
 			w.Header().Set("Retry-After", "1")
-			m.refuse(w, r, problem.New(http.StatusServiceUnavailable, errBodyBudget.Error()))
+			m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, errBodyBudget.Error()))
 			return
 		}
-		m.refuseInput(w, r, err)
+		m.refusals.RefuseInput(w, r, err)
 		return
 	}
 	m.enforce(w, state, next, &d)
@@ -275,23 +274,23 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 	tooLate := delay.PastDeadline(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:
-		m.deny(w, r, d, limits)
+		m.refusals.Deny(w, r, d, limits)
 	case (!d.Source.Whole() || m.costs.reported) && d.Source != limiter.SourceNone && hasEnded(r.Context()):
 		// A client must not bypass the limit by disconnecting or by setting a short deadline.
 		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
-		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
+		m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
 	case !delay.Sleep(r.Context(), d.Delay):
 		m.refund(d)
 		m.headers.WriteWait(w.Header(), tooLate)
-		discourageRetry(w.Header(), int64(tooLate.Seconds()))
-		m.refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
+		refusal.DiscourageRetry(w.Header(), int64(tooLate.Seconds()))
+		m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
 	default:
 		if r.MultipartForm == nil {
 			defer removeUploads(r)
 		}
-		if len(limits) > 0 && m.cors.admit(w.Header(), r.Header) {
-			next = keepExposed(next)
+		if len(limits) > 0 && m.cors.Admit(w.Header(), r.Header) {
+			next = cors.KeepExposed(next)
 		}
 		if d.Receipt != "" {
 			m.serveAndSettle(w, r, next, d.Receipt)

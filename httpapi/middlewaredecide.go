@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -63,36 +64,20 @@ func (m *middleware) chargeContext(ctx context.Context) context.Context {
 // not a match. chooseCalls adds at most one match, and only if set has such a limit.
 func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *policy.Request) (peekFirst, needsLease bool) {
 	_, hasDeadline := ctx.Deadline()
-	mayDelay := hasDeadline && m.leakyBuckets.get(set, hasLeakyBucket)
+	mayDelay := hasDeadline && m.leakyBuckets.Get(set, hasLeakyBucket)
 	if !mayDelay && !set.Concurrency() {
 		return false, false
 	}
 	var room [limitheader.UsualLimits]policy.Applied
-	applied := matchAhead(room[:0], set, check)
+	applied := policyset.MatchAhead(room[:0], set, check)
 	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
-	return peekFirst, set.Concurrency() && takesSlots(applied)
-}
-
-// matchAhead appends the policies that the node will apply to r, and reads the same parts of r. It
-// leaves errors for the node to report. A missing price does not stop it, because a pause needs
-// none, and nor does a key that is unlimited by a run-time override.
-func matchAhead(buf []policy.Applied, set *policy.Set, r *policy.Request) []policy.Applied {
-	applied, err := set.Apply(buf, r, policy.MatchOptions{})
-	if err != nil {
-		applied, _ = set.Apply(buf, r, policy.MatchOptions{Lookup: true})
-	}
-	return applied
-}
-
-// takesSlots reports whether any of the applied policies has a concurrency limit.
-func takesSlots(applied []policy.Applied) bool {
-	return slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Concurrency() })
+	return peekFirst, set.Concurrency() && policyset.TakesSlots(applied)
 }
 
 // hasLeakyBucket reports whether any policy, tier or configured override of set has a leaky bucket.
 func hasLeakyBucket(set *policy.Set) bool {
 	return slices.ContainsFunc(set.Policies(), func(p policy.Policy) bool {
-		return anyLimit(&p, func(l limiter.Limit) bool { return l.Algorithm == limiter.LeakyBucket })
+		return policyset.AnyLimit(&p, func(l limiter.Limit) bool { return l.Algorithm == limiter.LeakyBucket })
 	})
 }
 

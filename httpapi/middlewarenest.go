@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -44,10 +45,10 @@ func (m *middleware) mayHoldSlots(check *policy.Request) bool {
 	if !record.IsNested() {
 		return false
 	}
-	others := slices.DeleteFunc(matchAhead(nil, m.policies(), check), func(a policy.Applied) bool {
+	others := slices.DeleteFunc(policyset.MatchAhead(nil, m.policies(), check), func(a policy.Applied) bool {
 		return record.HasPolicy(a.Plan.Namespace())
 	})
-	return !takesSlots(others)
+	return !policyset.TakesSlots(others)
 }
 
 // combineNested combines the decisions of two nested middlewares. Either may have had no limit

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -96,11 +97,11 @@ func TestFailureModes(t *testing.T) {
 		kind   string
 	}{
 		{"a share admits", policy.Local, limiter.Result{Allowed: true, Source: limiter.SourceShare, Limit: 6, Remaining: 5}, http.StatusOK, ""},
-		{"a share denies", policy.Local, limiter.Result{Source: limiter.SourceShare, Limit: 6, RetryAfter: 1e9}, http.StatusTooManyRequests, reducedCapacity},
-		{"no room to count", policy.Local, closed, http.StatusTooManyRequests, reducedCapacity},
+		{"a share denies", policy.Local, limiter.Result{Source: limiter.SourceShare, Limit: 6, RetryAfter: 1e9}, http.StatusTooManyRequests, refusal.ReducedCapacity},
+		{"no room to count", policy.Local, closed, http.StatusTooManyRequests, refusal.ReducedCapacity},
 		{"open", policy.Allow, limiter.Result{Allowed: true, Source: limiter.SourceFailOpen, Limit: 20}, http.StatusOK, ""},
-		{"closed", policy.Deny, closed, http.StatusServiceUnavailable, reducedCapacity},
-		{"counted after all", policy.Deny, limiter.Result{Limit: 20, RetryAfter: 1e9}, http.StatusTooManyRequests, quotaExceeded},
+		{"closed", policy.Deny, closed, http.StatusServiceUnavailable, refusal.ReducedCapacity},
+		{"counted after all", policy.Deny, limiter.Result{Limit: 20, RetryAfter: 1e9}, http.StatusTooManyRequests, refusal.QuotaExceeded},
 	}
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {

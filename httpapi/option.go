@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -25,7 +26,7 @@ type settings struct {
 	noEstimate bool // WithoutEstimate was given
 	skip       func(*http.Request) bool
 	denied     http.Handler
-	cors       *cors
+	cors       *cors.Origins
 	corsErr    error
 	mode       *policy.Unreachable
 	wait       time.Duration // for a slot
@@ -191,7 +192,7 @@ func WithDenied(h http.Handler) Option {
 // For these origins the handler gets a wrapped ResponseWriter, as described at
 // [WithCostAfter]. Each of several nested middlewares needs the option.
 func WithCORS(origins ...string) Option {
-	c, err := newCORS(origins)
+	c, err := cors.New(origins)
 	return func(s *settings) {
 		s.cors = c
 		s.corsErr = err

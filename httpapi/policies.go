@@ -3,10 +3,10 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -135,24 +135,12 @@ func formatKeepUsage(d time.Duration) string {
 // quotas and other limits, whose defaults differ.
 func defaultDenyStatus(p *policy.Policy) int {
 	switch {
-	case !anyLimit(p, func(l limiter.Limit) bool { return l.Algorithm == limiter.Quota }):
+	case !policyset.AnyLimit(p, func(l limiter.Limit) bool { return l.Algorithm == limiter.Quota }):
 		return policy.DefaultDenyStatus
-	case !anyLimit(p, func(l limiter.Limit) bool { return l.Algorithm != limiter.Quota }):
+	case !policyset.AnyLimit(p, func(l limiter.Limit) bool { return l.Algorithm != limiter.Quota }):
 		return policy.QuotaDenyStatus
 	}
 	return 0
-}
-
-// anyLimit reports whether a limit of p, of its tiers or of its overrides satisfies f.
-func anyLimit(p *policy.Policy, f func(limiter.Limit) bool) bool {
-	found := slices.ContainsFunc(p.Limits, f)
-	for i := range p.Tiers.Sets {
-		found = found || slices.ContainsFunc(p.Tiers.Sets[i].Limits, f)
-	}
-	for i := range p.Overrides {
-		found = found || slices.ContainsFunc(p.Overrides[i].Limits, f)
-	}
-	return found
 }
 
 // newCooldownJSON converts c for a response. It returns nil if there is no cooldown.

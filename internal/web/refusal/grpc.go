@@ -1,4 +1,4 @@
-package httpapi
+package refusal
 
 import (
 	"fmt"
@@ -20,12 +20,12 @@ const (
 	grpcUnauthenticated   grpcCode = 16
 )
 
-// maxGRPCMessage bounds Grpc-Message, in bytes.
-const maxGRPCMessage = 512
+// MaxGRPCMessage bounds Grpc-Message, in bytes.
+const MaxGRPCMessage = 512
 
-// grpcTypeOf returns the content type of responses to a gRPC or gRPC-Web
+// GRPCTypeOf returns the content type of responses to a gRPC or gRPC-Web
 // request, and "" for any other request.
-func grpcTypeOf(r *http.Request) string {
+func GRPCTypeOf(r *http.Request) string {
 	mediaType, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
 	mediaType, codec, _ := strings.Cut(strings.ToLower(strings.TrimSpace(mediaType)), "+")
 	if mediaType != "application/grpc" && mediaType != "application/grpc-web" && mediaType != "application/grpc-web-text" {
@@ -62,7 +62,7 @@ func writeGRPC(w http.ResponseWriter, status int, contentType string, code grpcC
 }
 
 // encodeGRPCMessage percent-encodes message as the gRPC protocol requires. It truncates the
-// result to maxGRPCMessage bytes, without splitting a character.
+// result to MaxGRPCMessage bytes, without splitting a character.
 func encodeGRPCMessage(message string) string {
 	var out []byte
 	for _, c := range message {
@@ -74,7 +74,7 @@ func encodeGRPCMessage(message string) string {
 				out = append(out, b)
 			}
 		}
-		if len(out) > maxGRPCMessage {
+		if len(out) > MaxGRPCMessage {
 			out = out[:before]
 			break
 		}
@@ -86,7 +86,7 @@ func encodeGRPCMessage(message string) string {
 // gRPC calls then get status 200, as the protocol requires. A gateway would take
 // that for an admission.
 func toCaller(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
-	if r.Method == http.MethodPost && grpcTypeOf(r) != "" {
+	if r.Method == http.MethodPost && GRPCTypeOf(r) != "" {
 		return statusOKWriter{w}
 	}
 	return w

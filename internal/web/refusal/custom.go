@@ -1,4 +1,4 @@
-package httpapi
+package refusal
 
 import (
 	"net/http"
@@ -8,8 +8,8 @@ import (
 )
 
 // customDenial returns the denial that the named policy configures, or nil.
-func (n *denier) customDenial(policyName string) *denial.Response {
-	return n.custom.get(n.policies(), compileDenials)[policyName]
+func (f *Writer) customDenial(policyName string) *denial.Response {
+	return f.custom.Get(f.Policies(), compileDenials)[policyName]
 }
 
 // compileDenials returns the custom denials of set by policy name.

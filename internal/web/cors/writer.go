@@ -1,4 +1,4 @@
-package httpapi
+package cors
 
 import (
 	"bufio"
@@ -7,9 +7,9 @@ import (
 	"net/http"
 )
 
-// keepExposed runs next and restores the headers of [cors.admit] before they are
+// KeepExposed runs next and restores the headers of [Origins.Admit] before they are
 // sent. An application's CORS layer usually overwrites them with its own.
-func keepExposed(next http.Handler) http.Handler {
+func KeepExposed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		e := &exposingWriter{ResponseWriter: w}
 		if _, ok := w.(http.Hijacker); ok {
@@ -32,7 +32,7 @@ func (e *exposingWriter) restore() {
 	if !e.sent {
 		e.sent = true
 		addOnce(e.Header(), "Vary", "Origin")
-		addOnce(e.Header(), exposeHeaders, limitHeaders)
+		addOnce(e.Header(), ExposeHeaders, LimitHeaders)
 	}
 }
 

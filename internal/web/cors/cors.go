@@ -1,4 +1,4 @@
-package httpapi
+package cors
 
 import (
 	"errors"
@@ -12,42 +12,43 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httptext"
 )
 
+// Header names, and the bounds of their values.
 const (
-	allowOrigin    = "Access-Control-Allow-Origin"
-	exposeHeaders  = "Access-Control-Expose-Headers"
-	requestMethod  = "Access-Control-Request-Method"
-	requestHeaders = "Access-Control-Request-Headers"
+	AllowOrigin    = "Access-Control-Allow-Origin"
+	ExposeHeaders  = "Access-Control-Expose-Headers"
+	RequestMethod  = "Access-Control-Request-Method"
+	RequestHeaders = "Access-Control-Request-Headers"
 
-	// limitHeaders are the headers of all dialects.
-	limitHeaders = "RateLimit, RateLimit-Policy, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, " +
+	// LimitHeaders are the headers of all dialects.
+	LimitHeaders = "RateLimit, RateLimit-Policy, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, " +
 		"X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset"
-	// refusalHeaders are those that a script may need from a refusal.
-	refusalHeaders = limitHeaders + ", X-RateLimit-Status, Retry-After, X-Should-Retry, Date, WWW-Authenticate, Grpc-Status, Grpc-Message"
+	// RefusalHeaders are those that a script may need from a refusal.
+	RefusalHeaders = LimitHeaders + ", X-RateLimit-Status, Retry-After, X-Should-Retry, Date, WWW-Authenticate, Grpc-Status, Grpc-Message"
 
-	// maxEchoBytes bounds what a response repeats of a preflight.
-	maxEchoBytes = 1 << 10
+	// MaxEchoBytes bounds what a response repeats of a preflight.
+	MaxEchoBytes = 1 << 10
 )
 
 // tokenList matches what browsers put into a preflight: a method, or header names.
 var tokenList = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z, ]*$")
 
-// cors lets scripts of some origins read the limiter's responses and headers, following the
-// Fetch standard. A refusal is the limiter's own response, so cors grants access to it. An
-// admitted response is the application's: cors only exposes the rate limit headers, which has
+// Origins lets scripts of some origins read the limiter's responses and headers, following the
+// Fetch standard. A refusal is the limiter's own response, so Origins grants access to it. An
+// admitted response is the application's: Origins only exposes the rate limit headers, which has
 // no effect unless the application grants access.
 //
-// A nil *cors adds no headers.
-type cors struct {
+// A nil *Origins adds no headers.
+type Origins struct {
 	named map[string]bool // may send credentials
 	all   bool
 }
 
-// newCORS returns nil for an empty list. It skips invalid origins and reports them.
-func newCORS(list []string) (*cors, error) {
+// New returns nil for an empty list. It skips invalid origins and reports them.
+func New(list []string) (*Origins, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
-	c := &cors{named: make(map[string]bool)}
+	c := &Origins{named: make(map[string]bool)}
 	var errs []error
 	for i, written := range list {
 		switch origin, err := httpsyntax.ParseOrigin(written); {
@@ -63,7 +64,7 @@ func newCORS(list []string) (*cors, error) {
 }
 
 // grant returns the Access-Control-Allow-Origin for a request's headers, or "".
-func (c *cors) grant(request http.Header) string {
+func (c *Origins) grant(request http.Header) string {
 	switch origin := request["Origin"]; {
 	case len(origin) != 1:
 	case c.named[origin[0]]:
@@ -74,9 +75,9 @@ func (c *cors) grant(request http.Header) string {
 	return ""
 }
 
-// admit sets the CORS headers of an admitted response in h. It reports whether the request's
+// Admit sets the CORS headers of an admitted response in h. It reports whether the request's
 // origin may read the rate limit headers.
-func (c *cors) admit(h, request http.Header) bool {
+func (c *Origins) Admit(h, request http.Header) bool {
 	if c == nil {
 		return false
 	}
@@ -84,15 +85,15 @@ func (c *cors) admit(h, request http.Header) bool {
 	if c.grant(request) == "" {
 		return false
 	}
-	addOnce(h, exposeHeaders, limitHeaders)
+	addOnce(h, ExposeHeaders, LimitHeaders)
 	return true
 }
 
-// refuse sets the headers of a refusal. It reports whether the request is a
+// Refuse sets the headers of a refusal. It reports whether the request is a
 // preflight that they approve. The response must then reach the browser with a
 // 2xx status: a script cannot see the status of a preflight, only that of the
 // request that follows it.
-func (c *cors) refuse(h http.Header, method string, request http.Header) (approved bool) {
+func (c *Origins) Refuse(h http.Header, method string, request http.Header) (approved bool) {
 	if c == nil {
 		return false
 	}
@@ -102,12 +103,12 @@ func (c *cors) refuse(h http.Header, method string, request http.Header) (approv
 	case origin == "":
 		return false
 	case origin != httpsyntax.AnyOrigin:
-		h.Set(allowOrigin, origin)
+		h.Set(AllowOrigin, origin)
 		h.Set("Access-Control-Allow-Credentials", "true")
-	case h.Get(allowOrigin) == "": // an outer layer's grant may include credentials
-		h.Set(allowOrigin, httpsyntax.AnyOrigin)
+	case h.Get(AllowOrigin) == "": // an outer layer's grant may include credentials
+		h.Set(AllowOrigin, httpsyntax.AnyOrigin)
 	}
-	addOnce(h, exposeHeaders, refusalHeaders)
+	addOnce(h, ExposeHeaders, RefusalHeaders)
 	return method == http.MethodOptions && approvePreflight(h, request, origin != httpsyntax.AnyOrigin)
 }
 
@@ -115,9 +116,9 @@ func (c *cors) refuse(h http.Header, method string, request http.Header) (approv
 // application is not consulted, so origins that match only "*" get only the methods that need
 // no preflight.
 func approvePreflight(h, request http.Header, named bool) bool {
-	method := request.Get(requestMethod)
-	names := strings.Join(request.Values(requestHeaders), ", ")
-	if method == "" || len(method)+len(names) > maxEchoBytes || !tokenList.MatchString(method+names) {
+	method := request.Get(RequestMethod)
+	names := strings.Join(request.Values(RequestHeaders), ", ")
+	if method == "" || len(method)+len(names) > MaxEchoBytes || !tokenList.MatchString(method+names) {
 		return false
 	}
 	if !named && method != http.MethodGet && method != http.MethodHead && method != http.MethodPost {
@@ -129,10 +130,10 @@ func approvePreflight(h, request http.Header, named bool) bool {
 	return true
 }
 
-// expose lets permitted scripts read one more header of a refusal.
-func (c *cors) expose(h, request http.Header, name string) {
+// Expose lets permitted scripts read one more header of a refusal.
+func (c *Origins) Expose(h, request http.Header, name string) {
 	if c != nil && c.grant(request) != "" {
-		addOnce(h, exposeHeaders, name)
+		addOnce(h, ExposeHeaders, name)
 	}
 }
 

@@ -1,0 +1,28 @@
+package policyset
+
+import (
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Cache caches a value that is computed from a policy set. It is safe for concurrent use,
+// and the zero value is empty.
+type Cache[T any] struct {
+	last atomic.Pointer[cacheEntry[T]]
+}
+
+type cacheEntry[T any] struct {
+	set   *policy.Set
+	value T
+}
+
+// Get returns compute(set), and calls compute only if the set has changed.
+func (c *Cache[T]) Get(set *policy.Set, compute func(*policy.Set) T) T {
+	entry := c.last.Load()
+	if entry == nil || entry.set != set {
+		entry = &cacheEntry[T]{set, compute(set)}
+		c.last.Store(entry)
+	}
+	return entry.value
+}

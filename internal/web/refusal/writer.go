@@ -1,0 +1,72 @@
+package refusal
+
+import (
+	"log/slog"
+	"net/http"
+	"sync"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/internal/web/denial"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Writer writes refusals. It is safe for concurrent use, and must not be copied or modified after
+// first use.
+type Writer struct {
+	Headers *limitheader.Writer
+	CORS    *cors.Origins // may be nil
+	// Policies returns the policies in force, which may have their own denials.
+	Policies func() *policy.Set
+	// Denied, if not nil, writes the status and the body for Deny.
+	Denied http.Handler
+	Log    *slog.Logger
+
+	custom        policyset.Cache[map[string]*denial.Response]
+	misuseLogged  sync.Once
+	invalidLogged logsample.Sampler[struct{}]
+}
+
+// Deny responds to a denied request. The rate limit headers are already set.
+func (f *Writer) Deny(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitheader.Limit) {
+	if f.answerPreflight(w, r) {
+		return
+	}
+	response := f.Prepare(w.Header(), r, RequestLine{r.Method, r.URL.EscapedPath()}, d, limits)
+	if f.Denied != nil {
+		f.Denied.ServeHTTP(w, r)
+		return
+	}
+	response.Write(toCaller(w, r), r)
+}
+
+// Refuse answers a request that does not reach the handler, although no limit denied it.
+func (f *Writer) Refuse(w http.ResponseWriter, r *http.Request, p *problem.Details) {
+	if !f.answerPreflight(w, r) {
+		WriteProblem(toCaller(w, r), r, p)
+	}
+}
+
+// answerPreflight sets the CORS headers of a refusal. If they approve a
+// preflight, it sends them with status 204 and reports true.
+func (f *Writer) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
+	if !f.CORS.Refuse(w.Header(), r.Method, r.Header) {
+		return false
+	}
+	w.Header()["Cache-Control"] = httptext.NoStore
+	w.WriteHeader(http.StatusNoContent)
+	return true
+}
+
+// ReportMisuse responds with 500 because the middleware is misconfigured, and logs the first
+// occurrence. Admitting the request would silently disable the limit.
+func (f *Writer) ReportMisuse(w http.ResponseWriter, r *http.Request, misuse string) {
+	f.misuseLogged.Do(func() {
+		f.Log.ErrorContext(r.Context(), "the rate limit middleware answers with 500 until its use is mended", "fault", misuse)
+	})
+	f.Refuse(w, r, problem.New(http.StatusInternalServerError, misuse))
+}
