@@ -75,9 +75,9 @@ func (a *API) prepareAdmit(c *admitCall) bool {
 	}
 
 	if !described.ip.IsValid() {
-		peer, _ := clientaddr.Parse(described.request.RemoteAddr)
-		if a.client.MayBeProxy(described.request, peer) {
-			a.reportIgnoredAddress(described.request, peer)
+		peer, _ := clientaddr.Parse(described.Request.RemoteAddr)
+		if a.client.MayBeProxy(described.Request, peer) {
+			a.reportIgnoredAddress(described.Request, peer)
 		}
 	}
 	return true

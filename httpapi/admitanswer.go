@@ -27,7 +27,7 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	allowed := c.free
 	decided := false
 	if errors.Is(c.checkErr, policy.ErrInput) {
-		a.refusals.RefuseInput(response, c.described.request, c.checkErr)
+		a.refusals.RefuseInput(response, c.described.Request, c.checkErr)
 	} else if !c.free {
 		a.recordDecision(response, c)
 		allowed = d.Allowed
@@ -43,7 +43,7 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	}
 	b = appendNonEmpty(b, `,"receipt":`, d.Receipt)
 	if allowed {
-		b = appendNonEmpty(b, `,"charged":`, charged.Encode(c.described.charged.All()))
+		b = appendNonEmpty(b, `,"charged":`, charged.Encode(c.described.Record.All()))
 	}
 	if decided {
 		b = append(b, `,"decision":`...)
@@ -63,9 +63,9 @@ func appendNonEmpty(b []byte, label, s string) []byte {
 
 // recordDecision writes what a [Middleware] sends after the decision of c.
 func (a *API) recordDecision(w *recorder, c *admitCall) {
-	r := c.described.request
+	r := c.described.Request
 	d := c.grant.Decision
-	if d.Allowed && c.described.charged.IsNested() {
+	if d.Allowed && c.described.Record.IsNested() {
 		d.Limits = slices.DeleteFunc(slices.Clone(d.Limits), c.alreadyReported)
 	}
 	if c.hasRate {
@@ -85,7 +85,7 @@ func (a *API) recordDecision(w *recorder, c *admitCall) {
 // alreadyReported reports whether enclosing middleware has put l into the response's headers.
 func (c *admitCall) alreadyReported(l policy.LimitResult) bool {
 	policyName, _, _ := strings.Cut(l.Name, "/")
-	return c.described.charged.Repeats(policyName)
+	return c.described.Record.Repeats(policyName)
 }
 
 // recorder is a ResponseWriter that keeps the response. Call reset before each use.

@@ -66,7 +66,7 @@ func (a *API) admitAll(ctx context.Context, buf *buffers, calls []*admitCall) {
 			continue
 		}
 		// The node's batches take no leases, and do not deduct what enclosing middleware has charged.
-		if c.needsLease || c.described.charged.IsNested() {
+		if c.needsLease || c.described.Record.IsNested() {
 			others.Go(func() { a.decideAdmit(ctx, c) })
 			continue
 		}

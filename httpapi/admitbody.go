@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -39,7 +40,7 @@ func decodeAdmit(data []byte) (*admitCall, error) {
 func readAdmitCall(r *jsonreader.Reader) *admitCall {
 	c := new(admitCall)
 	c.Attributes = &c.described
-	c.described.charged = new(charged.Record)
+	c.described.Record = new(charged.Record)
 	c.invalid = r.Object(admitNames, func(name string) error { return readAdmitField(r, c, name) })
 	if c.invalid == nil {
 		c.invalid = cmp.Or(c.checkCombination(), c.finish(), c.Validate())
@@ -67,7 +68,7 @@ func readAdmitField(r *jsonreader.Reader, c *admitCall, name string) (err error)
 			return err
 		}))
 	case "charged":
-		d.charged.Enclosing, err = readEnclosingCharges(r, name)
+		d.Record.Enclosing, err = readEnclosingCharges(r, name)
 	case "on_unreachable":
 		c.OnUnreachable, err = readFailureMode(r, name)
 	default:
@@ -79,7 +80,7 @@ func readAdmitField(r *jsonreader.Reader, c *admitCall, name string) (err error)
 // checkCombination returns an error if c lacks a field, or has two that exclude each other.
 func (c *admitCall) checkCombination() error {
 	switch {
-	case c.described.request == nil:
+	case c.described.Request == nil:
 		return problem.Invalid("request", "is required, as in "+exampleAdmit)
 	case c.hasRate && c.Policy != "":
 		return problem.Invalid("rate", "applies instead of a policy: give either rate or policy")
@@ -128,7 +129,7 @@ func readFailureMode(r *jsonreader.Reader, field string) (*policy.Unreachable, e
 // readDescribed reads the description of a request into d.
 func readDescribed(r *jsonreader.Reader, d *describedRequest) error {
 	request := &http.Request{Header: make(http.Header)}
-	d.request = request
+	d.Request = request
 	var target, query, bodyError string
 	err := r.Object(describedNames, func(name string) (err error) {
 		switch name {
@@ -169,12 +170,12 @@ func readDescribed(r *jsonreader.Reader, d *describedRequest) error {
 	}
 	if bodyError != "" {
 		d.hasBody = true
-		d.body = &requestBody{err: errors.New(bodyError)}
+		d.SetBodyError(errors.New(bodyError))
 	}
 	if query != "" {
 		target += "?" + query
 	}
-	host, path, query := splitTarget(target)
+	host, path, query := requestattr.SplitTarget(target)
 	d.path = path
 	d.hasQuery = d.hasQuery || query != ""
 	request.Host = cmp.Or(request.Host, host)
@@ -210,7 +211,7 @@ func readHeaderLine(r *jsonreader.Reader, d *describedRequest) error {
 	case len(line) == 1:
 		d.withheld = append(d.withheld, line[0])
 	case len(line) == 2:
-		d.request.Header.Add(line[0], line[1])
+		d.Request.Header.Add(line[0], line[1])
 	default:
 		err = problem.Invalid("", "must be [name, value], or [name] to withhold the value")
 	}
@@ -224,11 +225,11 @@ func readDescribedBody(r *jsonreader.Reader, d *describedRequest) error {
 	d.hasBody = true
 	if r.Next() == 'f' {
 		r.Value()
-		d.body = &requestBody{err: errBodyNotSent}
+		d.SetBodyError(errBodyNotSent)
 		return nil
 	}
 	body, err := readLatin1(r, "body")
-	d.request.Body = io.NopCloser(strings.NewReader(body))
+	d.Request.Body = io.NopCloser(strings.NewReader(body))
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -15,7 +16,7 @@ import (
 // describedRequest implements policy.Attributes for the request in a call of /v1/admit. It
 // reads the request as a [Middleware] does, and notes the withheld parts that are asked for.
 type describedRequest struct {
-	requestAttributes
+	requestattr.Attributes
 	path   string // as sent, even if net/url would refuse it
 	paths  requestinfo.Paths
 	ip     netip.Addr // the client's address, if the caller has found it
@@ -38,13 +39,13 @@ type needs struct {
 
 // configure applies the node's settings, and requires the headers that are read whatever the
 // policies are.
-func (d *describedRequest) configure(client *clientaddr.Finder, jwt *tokenSource, c *cors.Origins) {
-	d.address = client
-	d.readers.jwt = jwt
+func (d *describedRequest) configure(client *clientaddr.Finder, jwt *requestattr.TokenSource, c *cors.Origins) {
+	d.Address = client
+	d.JWT = jwt
 	always := []string{"Content-Type"} // identifies a gRPC call
 	if d.ip.IsValid() {
-		d.address = clientaddr.Direct(client.Prefixes())
-		d.request.RemoteAddr = d.ip.String()
+		d.Address = clientaddr.Direct(client.Prefixes())
+		d.Request.RemoteAddr = d.ip.String()
 	} else {
 		always = append(always, client.Header())
 	}
@@ -80,33 +81,33 @@ func (d *describedRequest) Attr(name string) string  { return d.custom[name] }
 
 func (d *describedRequest) Header(name string) string {
 	d.require(needs{}, name)
-	return d.requestAttributes.Header(name)
+	return d.Attributes.Header(name)
 }
 
 func (d *describedRequest) Cookie(name string) string {
 	d.require(needs{}, "Cookie")
-	return d.requestAttributes.Cookie(name)
+	return d.Attributes.Cookie(name)
 }
 
 func (d *describedRequest) Query(name string) string {
 	d.require(needs{Query: !d.hasQuery})
-	return d.requestAttributes.Query(name)
+	return d.Attributes.Query(name)
 }
 
 func (d *describedRequest) BodyField(name string) []string {
 	n := needs{Query: !d.hasQuery} // a form's fields may also be there
-	if !d.hasBody && !httpsyntax.BodyEncoded(d.request.Header) {
-		n.Body = smallBody
+	if !d.hasBody && !httpsyntax.BodyEncoded(d.Request.Header) {
+		n.Body = requestattr.SmallBody
 	}
 	d.require(n, "Content-Encoding")
-	return d.requestAttributes.BodyField(name)
+	return d.Attributes.BodyField(name)
 }
 
 func (d *describedRequest) Claim(name string) (value string, verified bool, err error) {
-	if d.token == nil {
-		d.token = d.readers.jwt.read(d, maxKeyWait)
+	if d.Token == nil {
+		d.Token = d.JWT.Read(d, requestattr.MaxKeyWait)
 	}
-	return d.token.claim(name)
+	return d.Token.Claim(name)
 }
 
 var _ policy.Attributes = (*describedRequest)(nil)

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -116,7 +117,7 @@ const warningInterval = time.Minute
 type API struct {
 	node      Node
 	client    *clientaddr.Finder
-	jwt       *tokenSource
+	jwt       *requestattr.TokenSource
 	cluster   func(policyName, key string) (ClusterStatus, error)
 	evict     func(id string, force bool) error
 	explain   func(r policy.Request) []policy.Explanation

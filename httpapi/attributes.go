@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -16,10 +17,10 @@ type checkAttributes struct {
 	method, host, path      string
 	addr                    netip.Addr
 	prefixes                clientaddr.Prefixes
-	jwt                     *tokenSource
-	token                   *requestToken     // nil: not verified yet
-	query, headers, cookies map[string]string // headers by their canonical names
-	custom                  map[string]string // attributes that the caller defines
+	jwt                     *requestattr.TokenSource
+	token                   *requestattr.Token // nil: not verified yet
+	query, headers, cookies map[string]string  // headers by their canonical names
+	custom                  map[string]string  // attributes that the caller defines
 }
 
 var (
@@ -42,12 +43,12 @@ func (a *checkAttributes) Repeats(policy.KeyKind, string) []string { return nil 
 
 func (a *checkAttributes) Claim(name string) (value string, verified bool, err error) {
 	if a.token == nil {
-		a.token = a.jwt.read(a, maxKeyWait)
+		a.token = a.jwt.Read(a, requestattr.MaxKeyWait)
 	}
-	return a.token.claim(name)
+	return a.token.Claim(name)
 }
 
-func (a *checkAttributes) ClaimList(name string) []string { return a.token.list(name) }
+func (a *checkAttributes) ClaimList(name string) []string { return a.token.List(name) }
 
 // readAttributes reads the "attributes" object of a check.
 func readAttributes(r *jsonreader.Reader) (*checkAttributes, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -59,29 +60,29 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	if !a.authorizeGateway(w, r) {
 		return
 	}
-	original := newOriginalRequest(r, a.client)
+	original := requestattr.NewOriginal(r, gatewayPath, a.client)
 	var mapping statusMapping
 	u, err := parseGatewayURL(r)
 	if err == nil {
-		mapping, err = statusMappingOf(r.Header, u.ownQuery, original.rawQuery)
+		mapping, err = statusMappingOf(r.Header, u.ownQuery, original.RawQuery())
 	}
 	if err != nil {
-		a.cors.Refuse(w.Header(), original.method, r.Header)
+		a.cors.Refuse(w.Header(), original.Method(), r.Header)
 		refusal.WriteProblem(w, r, problem.Of(err))
 		return
 	}
-	a.reportIgnoredAddress(r, original.peer)
+	a.reportIgnoredAddress(r, original.Peer)
 	// Leave most of the time for the counters, even if a token's key must be fetched.
-	original.jwt = a.jwt
-	original.keyWait = min(u.wait/3, maxKeyWait)
+	original.JWT = a.jwt
+	original.KeyWait = min(u.wait/3, requestattr.MaxKeyWait)
 	ctx := withLazyTimeout(r.Context(), u.wait)
 	defer ctx.stop()
 	if u.wait == defaultGatewayWait {
 		ctx.ownExtra = defaultGatewayOwnerWait - defaultGatewayWait
 	}
-	d, err := a.node.Check(ctx, policy.Request{Attributes: original, DefaultKey: string(original.ipKey)})
+	d, err := a.node.Check(ctx, policy.Request{Attributes: original, DefaultKey: string(original.ClientKey)})
 	if errors.Is(err, policy.ErrInput) {
-		a.cors.Refuse(w.Header(), original.method, r.Header)
+		a.cors.Refuse(w.Header(), original.Method(), r.Header)
 		refuseInputForGateway(w, r, err, mapping)
 		return
 	}
@@ -126,11 +127,11 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 // denyForGateway responds to a gateway with a denial. It never sends a 2xx status, which would
 // admit the request. For approved preflights and gRPC calls, the gateway has to change the
 // status.
-func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitheader.Limit, mapping statusMapping) {
+func (a *API) denyForGateway(w http.ResponseWriter, original *requestattr.Original, d *policy.Decision, limits []limitheader.Limit, mapping statusMapping) {
 	h := w.Header()
-	r := original.gateway
-	a.cors.Refuse(h, original.method, r.Header)
-	response := a.refusals.Prepare(h, r, refusal.RequestLine{Method: original.method, Path: original.path}, d, limits)
+	r := original.Gateway
+	a.cors.Refuse(h, original.Method(), r.Header)
+	response := a.refusals.Prepare(h, r, refusal.RequestLine{Method: original.Method(), Path: original.Path()}, d, limits)
 	if status, ok := mapping.replacement(response.Problem.Status, refusal.Undecided(d)); ok {
 		httptext.SetHeader(h, gatewayStatus, strconv.Itoa(response.Problem.Status))
 		response.Problem.Status = status

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -68,7 +69,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 
 // hasPath reports whether the decoded path of a request target is path.
 func hasPath(target, path string) bool {
-	_, escaped, _ := splitTarget(target)
+	_, escaped, _ := requestattr.SplitTarget(target)
 	decoded, err := url.PathUnescape(escaped)
 	return err == nil && decoded == path
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -79,7 +80,7 @@ func TestWhereTheTokenIs(t *testing.T) {
 		{"two cookies", "", "session", http.Header{"Cookie": {"session=" + ana + "; session=" + bob}}, "", errSeveralTokens},
 	} {
 		j := newTestJWT(t, jwtclaims.Options{Secret: jwtSecret, Header: tt.header, Cookie: tt.cookie})
-		for _, claims := range []policy.Claims{claimsOf(t, j, tt.sent), &originalRequest{gateway: &http.Request{Header: tt.sent}, jwt: newTokenSource(j)}} {
+		for _, claims := range []policy.Claims{claimsOf(t, j, tt.sent), &requestattr.Original{Gateway: &http.Request{Header: tt.sent}, JWT: newTokenSource(j)}} {
 			if got, verified, err := claims.Claim("sub"); got != tt.want || verified != (got != "") || fmt.Sprint(err) != fmt.Sprint(tt.err) {
 				t.Errorf("%s, %T: got %q, verified %v, %v", tt.why, claims, got, verified, err)
 			}
@@ -146,7 +147,7 @@ func TestRemoteKeys(t *testing.T) {
 		o := jwtclaims.Options{JWKSURL: "https://localhost/keys", Transport: s}
 		start := time.Now()
 		j := newTestJWT(t, o)
-		_, _, err := (&originalRequest{gateway: &http.Request{Header: h}, jwt: newTokenSource(j)}).Claim("sub")
+		_, _, err := (&requestattr.Original{Gateway: &http.Request{Header: h}, JWT: newTokenSource(j)}).Claim("sub")
 		if !errors.Is(err, policy.ErrCannotVerify) || time.Since(start) >= defaultGatewayWait {
 			t.Errorf("a gateway got %v after %v", err, time.Since(start))
 		}
@@ -198,9 +199,5 @@ func TestInvalidJWTAndBodyOptions(t *testing.T) {
 		if err == nil || w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), err.Error()) {
 			t.Errorf("got %v, and %d %s", err, w.Code, w.Body)
 		}
-	}
-	a := &requestAttributes{request: r}
-	if _, _, err := a.Claim("sub"); !errors.Is(err, errNoJWT) || afterReading(httptest.NewRecorder(), a) != errNoJWT.Error() {
-		t.Errorf("without WithJWT: %v", err)
 	}
 }

@@ -41,7 +41,7 @@ func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Ha
 	if l.limit.hasName {
 		return l.wrapNamed
 	}
-	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.key.describe())
+	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.key.internal().Describe())
 	return l.wrapRoute
 }
 
@@ -88,9 +88,9 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 	key := ByClientAddress((*ClientAddress)(s.address))
 	if s.limit.key != nil {
 		key = *s.limit.key
-		key.orAddress = true
+		key.internal().FallBackToAddress()
 	}
-	l.keyAddress = key.clientAddress()
+	l.keyAddress = key.internal().ClientAddress()
 	l.middleware = newMiddleware(node, key, &s)
 	return l, l.misuse
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -93,7 +94,7 @@ func lostPrefix(r *http.Request) bool {
 		return false
 	}
 	if !strings.HasPrefix(sent, "/") {
-		_, sent, _ = splitTarget(sent)
+		_, sent, _ = requestattr.SplitTarget(sent)
 	}
 	sent = httpsyntax.Unescape(sent)
 	if prefix, unchanged := strings.CutSuffix(sent, r.URL.Path); unchanged {

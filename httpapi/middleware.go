@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -121,8 +122,8 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware {
 	switch misuse := m.settings.misuse(); {
 	case isNil(node):
 		m.misuse = nilNodeMessage
-	case key.validate() != "":
-		m.misuse = key.validate()
+	case key.internal().Validate() != "":
+		m.misuse = key.internal().Validate()
 	case misuse != "":
 		m.misuse = misuse
 	default:
@@ -167,7 +168,7 @@ func isNil(v any) bool {
 // requestState holds the memory of one request in one allocation. The handler may retain it,
 // so it is never reused.
 type requestState struct {
-	attributes requestAttributes
+	attributes requestattr.Attributes
 	context    decisionContext
 	request    http.Request // a copy of the request, with that context
 
@@ -181,11 +182,12 @@ type requestState struct {
 // newRequestState returns the state of r before it is decided.
 func (m *middleware) newRequestState(r *http.Request) *requestState {
 	state := &requestState{middleware: m}
-	state.attributes.request = r
-	state.attributes.address = m.address
-	state.attributes.attr = m.attr
-	state.attributes.readers = m.readers
-	state.attributes.charged = &state.charged
+	state.attributes.Request = r
+	state.attributes.Address = m.address
+	state.attributes.Custom = m.attr
+	state.attributes.JWT = m.readers.jwt
+	state.attributes.BodyLimit = m.readers.bodyLimit
+	state.attributes.Record = &state.charged
 	state.context.state = state
 	state.charged.Enclosing = m.enclosingCharges(r)
 	state.charged.Own = state.counter[:0]
@@ -211,7 +213,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		Receipt:       m.after != nil,
 		Peek:          m.noEstimate,
 	}
-	check.DefaultKey, check.FormerKey = m.key.spellings(&state.attributes)
+	check.DefaultKey, check.FormerKey = m.key.internal().Spellings(&state.attributes)
 	if inline != nil {
 		check.Limit = inline
 		check.Isolated = true
@@ -237,14 +239,14 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	if lease != nil {
 		defer func() { _ = lease.Release(r.Context()) }() // the node retries after a failure
 	}
-	if misuse := afterReading(w, check.Attributes); misuse != "" {
+	if misuse := state.attributes.AfterReading(w); misuse != "" {
 		m.refusals.ReportMisuse(w, r, misuse)
 		return
 	}
 	if errors.Is(err, policy.ErrInput) {
-		if state.attributes.body.overBudget() { // not the client's fault
+		if state.attributes.BodyOverBudget() { // not the client's fault
 			w.Header().Set("Retry-After", "1")
-			m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, errBodyBudget.Error()))
+			m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, requestattr.ErrBodyBudget.Error()))
 			return
 		}
 		m.refusals.RefuseInput(w, r, err)
@@ -256,7 +258,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 // enforce sets the rate limit headers and acts on d: it denies the request, or waits for its
 // delay and calls next.
 func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next http.Handler, d *policy.Decision) {
-	r := state.attributes.request
+	r := state.attributes.Request
 	ctx := &state.context
 	ctx.Context = r.Context()
 	var room [limitheader.UsualLimits]limitheader.Limit

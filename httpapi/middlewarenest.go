@@ -31,7 +31,7 @@ func (m *middleware) enclosingCharges(r *http.Request) []charged.Counter {
 			}
 			return outer.charged.All()
 		}
-		ctx = outer.attributes.request.Context()
+		ctx = outer.attributes.Request.Context()
 	}
 }
 

@@ -1,15 +1,13 @@
 package httpapi
 
 import (
-	"cmp"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,89 +22,9 @@ import (
 // A client that can choose the value freely, such as an unverified header or an invented
 // method, gets as many counters as it likes. Limit by something that the application
 // authenticates, or by [ByClientAddress].
-type Key struct {
-	// A Key is a single part with a value, or is made of other keys.
-	kind    policy.KeyKind
-	name    string
-	value   func(*http.Request) string
-	address *clientaddr.Finder // set by ByClientAddress
+type Key requestattr.Key
 
-	keys    []Key
-	firstOf bool // keys are alternatives
-
-	orAddress bool // a request that lacks every part is counted by its address
-
-	misuse string // why the Key is invalid, or ""
-}
-
-// appendParts appends the parts of a request's key.
-func (k *Key) appendParts(parts []policy.KeyPart, a *requestAttributes) []policy.KeyPart {
-	switch {
-	case k.address != nil && k.address == a.address: // policies may need the same text
-		return append(parts, policy.KeyPart{Kind: k.kind, Value: a.IPKey()})
-	case k.value != nil:
-		value := k.value(a.request)
-		if value == "" && k.kind == policy.KeyHeader && len(a.request.Header.Values(k.name)) > 1 {
-			a.ambiguousKeyHeader = k.name
-		}
-		return append(parts, policy.KeyPart{Kind: k.kind, Name: k.name, Value: value})
-	}
-	before := len(parts)
-	for i := range k.keys {
-		if k.firstOf {
-			parts = parts[:before]
-		}
-		parts = k.keys[i].appendParts(parts, a)
-		if k.firstOf && allPresent(parts[before:]) {
-			break
-		}
-	}
-	return parts
-}
-
-// spellings returns the key of a request, and the spelling that the first release gave it if that differs.
-func (k *Key) spellings(a *requestAttributes) (key, former string) {
-	if k.kind == policy.KeyFunc {
-		value := k.value(a.request)
-		if value == "" && k.orAddress {
-			return string(a.addressKey()), ""
-		}
-		return policy.PlainKey(value), ""
-	}
-	if k.address != nil && k.address == a.address {
-		return string(a.addressKey()), ""
-	}
-	var room [4]policy.KeyPart
-	parts := k.appendParts(room[:0], a)
-	if k.orAddress && !anyPresent(parts) {
-		return string(a.addressKey()), ""
-	}
-	for i := range parts {
-		if normal := normalValue(&parts[i]); normal != parts[i].Value {
-			if former == "" {
-				former = policy.JoinKey(parts...)
-			}
-			parts[i].Value = normal
-		}
-	}
-	return policy.JoinKey(parts...), former
-}
-
-// normalValue returns p's value in normal form, so that equivalent credentials, cookies and
-// methods give the same key.
-func normalValue(p *policy.KeyPart) string {
-	switch {
-	case p.Kind == policy.KeyHeader && httpsyntax.IsCredentialHeader(p.Name):
-		return httpsyntax.NormalCredentials(p.Value)
-	case p.Kind == policy.KeyCookie:
-		return httpsyntax.NormalEscapes(p.Value)
-	case p.Kind == policy.KeyMethod && strings.EqualFold(p.Value, http.MethodHead):
-		return http.MethodGet
-	case p.Kind == policy.KeyMethod:
-		return strings.ToUpper(p.Value)
-	}
-	return p.Value
-}
+func (k *Key) internal() *requestattr.Key { return (*requestattr.Key)(k) }
 
 // ByHeader keys requests by the named header. The name is case-insensitive. A header that is
 // repeated with different values counts as missing, because the application could use any of
@@ -155,24 +73,6 @@ func commonValue(values []string) string {
 	return first
 }
 
-// cookieOf returns the value of the first cookie with the given name, or "".
-func cookieOf(r *http.Request, name string) string {
-	cookie, err := r.Cookie(name)
-	if err != nil { // there is none
-		return ""
-	}
-	return cookie.Value
-}
-
-// cookiesOf returns the values of all cookies with the given name.
-func cookiesOf(r *http.Request, name string) []string {
-	var values []string
-	for _, cookie := range r.CookiesNamed(name) {
-		values = append(values, cookie.Value)
-	}
-	return values
-}
-
 // ByPathValue keys requests by a wildcard of the route's pattern ([http.Request.PathValue]).
 // The middleware must be inside the router, as in mux.Handle(pattern, middleware(handler)).
 // Outside it, every request lacks the key.
@@ -212,7 +112,7 @@ func ByClientAddress(a *ClientAddress) Key {
 	if a == nil {
 		return invalidKey("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
 	}
-	return Key{kind: policy.KeyIP, value: a.internal().Key, address: a.internal()}
+	return Key(requestattr.AddressKey(a.internal()))
 }
 
 // ByFunc keys requests by what f returns, such as the authenticated user. f must be safe for
@@ -235,7 +135,7 @@ func Join(keys ...Key) Key {
 	if misuse := firstMisuse("Join", keys); misuse != "" {
 		return invalidKey(misuse)
 	}
-	return Key{keys: slices.Clone(keys)}
+	return Key(requestattr.JoinedKey(internalKeys(keys)))
 }
 
 // FirstOf keys requests by the first of keys that they have, such as an API key or else the
@@ -245,31 +145,25 @@ func FirstOf(keys ...Key) Key {
 	if misuse := firstMisuse("FirstOf", keys); misuse != "" {
 		return invalidKey(misuse)
 	}
-	return Key{keys: slices.Clone(keys), firstOf: true}
+	return Key(requestattr.FirstKey(internalKeys(keys)))
+}
+
+// internalKeys returns a converted copy of keys.
+func internalKeys(keys []Key) []requestattr.Key {
+	converted := make([]requestattr.Key, len(keys))
+	for i, k := range keys {
+		converted[i] = requestattr.Key(k)
+	}
+	return converted
 }
 
 // singlePartKey returns a Key that has one part.
 func singlePartKey(kind policy.KeyKind, name string, value func(*http.Request) string) Key {
-	return Key{kind: kind, name: name, value: value}
-}
-
-// allPresent reports whether every part has a value.
-func allPresent(parts []policy.KeyPart) bool {
-	for i := range parts {
-		if parts[i].Value == "" {
-			return false
-		}
-	}
-	return true
-}
-
-// anyPresent reports whether some part has a value.
-func anyPresent(parts []policy.KeyPart) bool {
-	return slices.ContainsFunc(parts, func(p policy.KeyPart) bool { return p.Value != "" })
+	return Key(requestattr.PartKey(kind, name, value))
 }
 
 // invalidKey returns a Key that makes a middleware report misuse.
-func invalidKey(misuse string) Key { return Key{misuse: misuse} }
+func invalidKey(misuse string) Key { return Key(requestattr.InvalidKey(misuse)) }
 
 // firstMisuse describes the first invalid one of keys, or returns "". maker is the name of the
 // function that combines them.
@@ -278,36 +172,9 @@ func firstMisuse(maker string, keys []Key) string {
 		return maker + " needs at least one key"
 	}
 	for i := range keys {
-		if misuse := keys[i].validate(); misuse != "" {
+		if misuse := keys[i].internal().Validate(); misuse != "" {
 			return misuse
 		}
 	}
 	return ""
-}
-
-// validate describes why k is invalid, or returns "".
-func (k *Key) validate() string {
-	if k.misuse == "" && k.value == nil && k.keys == nil {
-		return "the key is the zero Key, which says nothing of requests; make one with ByHeader, ByClientAddress, ByFunc and their like"
-	}
-	return k.misuse
-}
-
-// describe returns a text that tells keys with different parts apart. It is part of the names of
-// counters, so it must not change.
-func (k *Key) describe() string {
-	parts := make([]string, len(k.keys))
-	for i := range k.keys {
-		parts[i] = k.keys[i].describe()
-	}
-	return string(k.kind) + ":" + k.name + "(" + strings.Join(parts, ",") + ")"
-}
-
-// clientAddress returns the argument of the first [ByClientAddress] in k, or nil.
-func (k *Key) clientAddress() *clientaddr.Finder {
-	address := k.address
-	for i := range k.keys {
-		address = cmp.Or(address, k.keys[i].clientAddress())
-	}
-	return address
 }

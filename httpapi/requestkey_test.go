@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -68,7 +69,7 @@ func TestKeys(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {
 			t.Parallel()
-			if fault := tt.key.validate(); fault != "" {
+			if fault := tt.key.internal().Validate(); fault != "" {
 				t.Fatal(fault)
 			}
 			r := ordinary()
@@ -216,7 +217,7 @@ func TestKeysOfOptions(t *testing.T) {
 }
 
 func (k *Key) of(r *http.Request) string {
-	key, _ := k.spellings(&requestAttributes{request: r})
+	key, _ := k.internal().Spellings(&requestattr.Attributes{Request: r})
 	return key
 }
 
@@ -226,7 +227,7 @@ func TestEquivalentRequestsShareAKey(t *testing.T) {
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodHead, "/", nil)
 	r.Header.Set("Authorization", "bearer  k")
 	r.Header.Set("Cookie", `a=b; id=j:{"ü"}`)
-	got, former := key.spellings(&requestAttributes{request: r})
+	got, former := key.internal().Spellings(&requestattr.Attributes{Request: r})
 	if want := `header:authorization=Bearer k&method=GET&cookie:id=j:{"ü"}`; got != want {
 		t.Errorf("key %q, want %q", got, want)
 	}

@@ -3,20 +3,18 @@ package httpapi
 import (
 	"errors"
 	"net/http"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
-const (
-	defaultBodyLimit = 32 << 20
-	maxBodyLimit     = 64 << 20
-)
+const maxBodyLimit = 64 << 20
 
-// requestReaders holds a middleware's settings for reading tokens and bodies. Every request
-// copies it, so it is kept small.
+// requestReaders holds a middleware's settings for reading tokens and bodies.
 type requestReaders struct {
-	jwt          *tokenSource
-	bodyLimit    int32 // 0: defaultBodyLimit
+	jwt          *requestattr.TokenSource
+	bodyLimit    int32 // 0: the default
 	nilJWT       bool
 	badBodyLimit bool
 }
@@ -32,7 +30,21 @@ func (r *requestReaders) misuse() string {
 	return ""
 }
 
-var errNoJWT = errors.New("a policy uses jwt:CLAIM, but the middleware cannot read tokens: pass it WithJWT")
+// TokenVerifier verifies the tokens of requests, for policies that use jwt:CLAIM.
+// A *jwtclaims.Verifier is one. It must be safe for concurrent use.
+type TokenVerifier interface {
+	// VerifyToken returns the claims of the request's token, or nil if it has none. It may
+	// wait up to maxWait for the issuer's keys. Its errors are those of [policy.Claims].
+	VerifyToken(request policy.Attributes, maxWait time.Duration) (policy.Claims, error)
+}
+
+// newTokenSource returns a source that verifies with v, or nil if v is nil or a nil pointer.
+func newTokenSource(v TokenVerifier) *requestattr.TokenSource {
+	if isNil(v) {
+		return nil
+	}
+	return &requestattr.TokenSource{Verifier: v}
+}
 
 // WithJWT verifies tokens with v, for policies that use jwt:CLAIM. A request with an
 // invalid token is answered with 401, unless the policy's key has another alternative.
@@ -62,23 +74,10 @@ func AttributesOf(r *http.Request, opts ...Option) (policy.Attributes, error) {
 	if misuse := s.misuse(); misuse != "" {
 		return nil, errors.New(misuse)
 	}
-	return &requestAttributes{request: r, address: s.address, attr: s.attr, readers: s.readers}, nil
+	return s.attributesOf(r), nil
 }
 
-// afterReading runs after the policies have read a middleware's request. It closes an HTTP/1
-// connection whose body was partly read, and returns a message if a policy needs WithJWT.
-func afterReading(w http.ResponseWriter, read policy.Attributes) (misuse string) {
-	a, ok := read.(*requestAttributes)
-	if !ok {
-		return ""
-	}
-	if a.body != nil && a.body.partial && a.request.ProtoMajor == 1 {
-		// Once Body is replaced, net/http no longer notices that a handler has left
-		// part of it unread, and could take that part for the next request.
-		w.Header().Set("Connection", "close")
-	}
-	if a.token != nil && a.readers.jwt == nil {
-		return errNoJWT.Error()
-	}
-	return ""
+// attributesOf returns r as a middleware with these settings reads it.
+func (s *settings) attributesOf(r *http.Request) *requestattr.Attributes {
+	return &requestattr.Attributes{Request: r, Address: s.address, Custom: s.attr, JWT: s.readers.jwt, BodyLimit: s.readers.bodyLimit}
 }

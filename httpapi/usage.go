@@ -20,13 +20,13 @@ func Usage(node Checker, r *http.Request, key Key, opts ...Option) (policy.Decis
 		return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, nilNodeMessage)
 	}
 	s := newSettings(opts)
-	for _, misuse := range [...]string{key.validate(), s.misuse()} {
+	for _, misuse := range [...]string{key.internal().Validate(), s.misuse()} {
 		if misuse != "" {
 			return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, misuse)
 		}
 	}
-	a := &requestAttributes{request: r, address: s.address, attr: s.attr, readers: s.readers}
+	a := s.attributesOf(r)
 	peek := policy.Request{Policy: s.policy, Attributes: a, OnUnreachable: s.mode, Peek: true}
-	peek.DefaultKey, peek.FormerKey = key.spellings(a)
+	peek.DefaultKey, peek.FormerKey = key.internal().Spellings(a)
 	return node.Check(r.Context(), peek)
 }

@@ -1,4 +1,4 @@
-package httpapi
+package requestattr
 
 import (
 	"net/http"
@@ -6,18 +6,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/policy"
 )
 
+const gatewayPath = "/gateway"
+
 // original is the request that a gateway asks about with target and the header
 // fields given as name, value and so on. An equal name adds a line.
-func original(t testing.TB, method, target string, header ...string) *originalRequest {
+func original(t testing.TB, method, target string, header ...string) *Original {
 	t.Helper()
 	r := httptest.NewRequest(method, target, nil)
 	for i := 0; i+1 < len(header); i += 2 {
 		r.Header.Add(header[i], header[i+1])
 	}
-	return newOriginalRequest(r, New(Options{Node: newFake(t)}).client)
+	return NewOriginal(r, gatewayPath, clientaddr.Direct(clientaddr.DefaultPrefixes))
 }
 
 func TestOriginalRequest(t *testing.T) {
@@ -100,7 +103,7 @@ func FuzzOriginalRequest(f *testing.F) {
 		if strings.ContainsAny(one.Path(), "?#") {
 			t.Errorf("path %q", one.Path())
 		}
-		for _, other := range []*originalRequest{
+		for _, other := range []*Original{
 			original(t, http.MethodGet, "/gateway/d?q=d", "X-Original-Uri", target),
 			original(t, http.MethodGet, "/gateway", "X-Original-Url", target),
 		} {
@@ -112,7 +115,7 @@ func FuzzOriginalRequest(f *testing.F) {
 		if err != nil || target[0] != '/' || r.URL.EscapedPath()+"?"+r.URL.RawQuery != gatewayPath+target {
 			return // no path that reaches a server so
 		}
-		prefixed := newOriginalRequest(r, New(Options{Node: newFake(t)}).client)
+		prefixed := NewOriginal(r, gatewayPath, clientaddr.Direct(clientaddr.DefaultPrefixes))
 		if got := policy.NormalPath(prefixed.Path()); got != path || prefixed.Query("q") != one.Query("q") {
 			t.Errorf("%q: path %q, q %q, but %q, %q as a prefix", target, path, one.Query("q"), got, prefixed.Query("q"))
 		}

@@ -1,4 +1,4 @@
-package httpapi
+package requestattr
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
 )
+
+const defaultBodyLimit = 32 << 20
 
 // requestBody is what has been read of a request's body, for body:FIELD.
 type requestBody struct {
@@ -50,7 +52,7 @@ func peekBody(r *http.Request, limit int64, budget *bodyBudget) *requestBody {
 	ended := err == io.EOF //nolint:errorlint // a reader ends with io.EOF itself
 	b := &requestBody{data: data, partial: !ended}
 	switch {
-	case errors.Is(err, errBodyBudget):
+	case errors.Is(err, ErrBodyBudget):
 		b.err = err
 		replay.err = nil // the rest of the body is intact
 	case int64(len(data)) > limit:
@@ -78,9 +80,6 @@ func (b *requestBody) field(r *http.Request, name string) httpsyntax.BodyField {
 	}
 	return field
 }
-
-// overBudget reports whether b, which may be nil, was left unread for lack of memory.
-func (b *requestBody) overBudget() bool { return b != nil && errors.Is(b.err, errBodyBudget) }
 
 // replayedBody returns head, and then err or, if that is nil, the rest of the body.
 type replayedBody struct {

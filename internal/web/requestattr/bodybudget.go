@@ -1,4 +1,4 @@
-package httpapi
+package requestattr
 
 import (
 	"errors"
@@ -7,15 +7,16 @@ import (
 )
 
 const (
-	// smallBody is how much of each body is read without a claim on the budget, so that long
+	// SmallBody is how much of each body is read without a claim on the budget, so that long
 	// bodies cannot crowd out ordinary ones.
-	smallBody = 64 << 10
+	SmallBody = 64 << 10
 	// bodyBudgetBytes bounds the memory of the bodies that a process reads for its policies at
 	// one time.
 	bodyBudgetBytes = 256 << 20
 )
 
-var errBodyBudget = errors.New("too many large bodies are being read at once; try again in 1 second")
+// ErrBodyBudget means that a body was left unread for lack of memory.
+var ErrBodyBudget = errors.New("too many large bodies are being read at once; try again in 1 second")
 
 // sharedBodyBudget is the budget of all middleware in the process.
 var sharedBodyBudget = &bodyBudget{size: bodyBudgetBytes}
@@ -27,7 +28,7 @@ type bodyBudget struct {
 }
 
 // read reads from r until that fails or limit bytes have arrived. The error is that of r,
-// including io.EOF, or errBodyBudget. The caller must pass data to release, even after an error.
+// including io.EOF, or ErrBodyBudget. The caller must pass data to release, even after an error.
 //
 // The buffer grows as data arrives, so a client cannot claim memory by only declaring a length.
 func (b *bodyBudget) read(r io.Reader, limit int) (data []byte, err error) {
@@ -38,7 +39,7 @@ func (b *bodyBudget) read(r io.Reader, limit int) (data []byte, err error) {
 				size = limit
 			}
 			if !b.claim(budgeted(size) - budgeted(cap(data))) {
-				return data, errBodyBudget
+				return data, ErrBodyBudget
 			}
 			data = append(make([]byte, 0, size), data...)
 		}
@@ -66,4 +67,4 @@ func (b *bodyBudget) release(data []byte) {
 }
 
 // budgeted returns how much of a buffer of the given size counts against the budget.
-func budgeted(size int) int64 { return int64(max(size-smallBody, 0)) }
+func budgeted(size int) int64 { return int64(max(size-SmallBody, 0)) }

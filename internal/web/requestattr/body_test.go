@@ -1,4 +1,4 @@
-package httpapi
+package requestattr
 
 import (
 	"errors"
@@ -64,7 +64,7 @@ func TestHandlerReadsTheSameBody(t *testing.T) {
 		r := httptest.NewRequest(http.MethodPost, "/?other=1", body)
 		r.ContentLength = tt.length
 		r.Header.Set("Content-Encoding", tt.encoding)
-		a := &requestAttributes{request: r, readers: requestReaders{bodyLimit: int32(tt.limit)}}
+		a := &Attributes{Request: r, BodyLimit: int32(tt.limit)}
 		for range 2 {
 			if got := strings.Join(a.BodyField("user"), "|"); got != tt.want || body.read != tt.read {
 				t.Errorf("%s: got %q after %d bytes, want %q after %d", tt.why, got, body.read, tt.want, tt.read)
@@ -74,7 +74,7 @@ func TestHandlerReadsTheSameBody(t *testing.T) {
 			t.Errorf("%s: the field in the query is %q", tt.why, other)
 		}
 		w := httptest.NewRecorder()
-		if fault := afterReading(w, a); fault != "" || (w.Header().Get("Connection") == "close") != tt.closes {
+		if fault := a.AfterReading(w); fault != "" || (w.Header().Get("Connection") == "close") != tt.closes {
 			t.Errorf("%s: %q, header %v", tt.why, fault, w.Header())
 		}
 		got, err := io.ReadAll(r.Body)
