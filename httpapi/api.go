@@ -1,53 +1,13 @@
 package httpapi
 
 import (
-	"context"
+	_ "embed"
 	"log/slog"
 	"net/http"
-	"sync/atomic"
-	"time"
 
-	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/refusal"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/internal/web/restapi"
 	"github.com/murmurate/murmurate/policy"
 )
-
-// Node decides the checks of an [API]. It must be safe for concurrent use. *murmurate.Node
-// implements it.
-type Node interface {
-	// Check decides one request. If the error is policy.ErrInput, nothing was decided or
-	// charged. With any other error, the policy's failure mode made the decision.
-	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
-	// CheckAll decides each request as Check would, and returns the outcomes in the same order. It
-	// must not retain rs. If the Node also has the CheckAllInto method of murmurate.Node, batches
-	// use that.
-	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
-	// Settle replaces a receipt's estimated cost with the actual cost, once. If the error is
-	// policy.ErrInput (such as policy.ErrReceiptExpired), the receipt or the cost is invalid
-	// and nothing changed. After any other error the settlement may be incomplete, and calling
-	// Settle again completes it.
-	Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error)
-	// Reset clears the counters of a key, under each of its policy.Set.LookupKeys, and returns
-	// what a check would then see. After an error the counters may not have been reset.
-	Reset(ctx context.Context, policyName, key string) (policy.Decision, error)
-	// Grant decides one request and, if it is admitted, gives it a lease on its concurrency
-	// limits. Its errors are those of Check.
-	Grant(ctx context.Context, r policy.Request) (policy.Grant, error)
-	// Renew restarts the TTL of a lease. The error is policy.ErrInput if the token is invalid
-	// or ttl is too long, and policy.ErrLapsed if the lease is lost. After any other error the
-	// state of the lease is unknown.
-	Renew(ctx context.Context, token string, ttl time.Duration) (policy.Grant, error)
-	// Release frees the slots of a lease and reports whether all are free. The only error is a
-	// policy.ErrInput for an invalid token.
-	Release(ctx context.Context, token string) (released bool, err error)
-	// Policies returns the policies in force.
-	Policies() *policy.Set
-}
 
 // Options configures an [API].
 type Options struct {
@@ -110,78 +70,66 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// warningInterval is the shortest time between two warnings of one kind.
-const warningInterval = time.Minute
+// openAPIDocument describes every route in OpenAPI 3.1. Its response objects allow additional
+// properties, since fields may be added. Tests check that it and the handlers agree.
+//
+//go:embed openapi.json
+var openAPIDocument []byte
+
+func (o *Options) internal() restapi.Options {
+	converted := restapi.Options{
+		Node:           o.Node,
+		Client:         o.Client.internal(),
+		Evict:          o.Evict,
+		Explain:        o.Explain,
+		Overrides:      o.Overrides,
+		Metrics:        o.Metrics,
+		Profiler:       o.Profiler,
+		Dashboard:      o.Dashboard,
+		Fields:         o.Fields.internal(),
+		CORSOrigins:    o.CORSOrigins,
+		JWT:            newTokenSource(o.JWT),
+		Tokens:         o.Tokens,
+		CheckTokens:    o.CheckTokens,
+		OpenAdmin:      o.OpenAdmin,
+		NoInlineLimits: o.NoInlineLimits,
+		Logger:         o.Logger,
+		OpenAPI:        openAPIDocument,
+	}
+	if o.Cluster != nil {
+		converted.Cluster = func(policyName, key string) (restapi.ClusterStatus, error) {
+			status, err := o.Cluster(policyName, key)
+			return status.internal(), err
+		}
+	}
+	if o.Ready != nil {
+		converted.Ready = func() restapi.Readiness {
+			ready := o.Ready()
+			return ready.internal()
+		}
+	}
+	return converted
+}
 
 // API is the HTTP API of one node. It is safe for concurrent use.
-type API struct {
-	node      Node
-	client    *clientaddr.Finder
-	jwt       *requestattr.TokenSource
-	cluster   func(policyName, key string) (ClusterStatus, error)
-	evict     func(id string, force bool) error
-	explain   func(r policy.Request) []policy.Explanation
-	overrides Overrides
-	ready     func() Readiness
-	metrics   http.Handler
-	profiler  http.Handler
-	dashboard http.Handler
-	headers   *limitheader.Writer
-	cors      *cors.Origins
-	refusals  *refusal.Writer
-	openAdmin bool
-	log       *slog.Logger
-	// routeLimits holds the limits for the rates that /v1/admit is given.
-	routeLimits routelimit.Cache
-
-	tokens       atomic.Pointer[tokenSet]
-	inlineLimits atomic.Bool
-	outline      atomic.Pointer[encodedOutline]
-
-	// These throttle the warnings about denied access and about ignored client addresses.
-	rejections, ignoredAddresses logsample.Sampler[struct{}]
-}
+type API restapi.API
 
 // New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
-func New(o Options) *API {
-	a := &API{
-		node:      o.Node,
-		client:    o.Client.internal(),
-		jwt:       newTokenSource(o.JWT),
-		cluster:   o.Cluster,
-		evict:     o.Evict,
-		explain:   o.Explain,
-		overrides: o.Overrides,
-		ready:     o.Ready,
-		metrics:   o.Metrics,
-		profiler:  o.Profiler,
-		dashboard: o.Dashboard,
-		headers:   limitheader.NewWriter(o.Fields.internal()),
-		openAdmin: o.OpenAdmin,
-		log:       o.Logger,
-	}
-	if a.client == nil {
-		a.client = clientaddr.Direct(clientaddr.DefaultPrefixes)
-	}
-	if a.ready == nil {
-		a.ready = func() Readiness { return Readiness{Ready: true} }
-	}
-	if a.log == nil {
-		a.log = slog.New(slog.DiscardHandler)
-	}
-	var err error
-	a.cors, err = cors.New(o.CORSOrigins)
-	if err != nil {
-		a.log.Error("ignoring invalid CORS origins", "error", err)
-	}
-	a.refusals = &refusal.Writer{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
-	a.rejections.Interval = warningInterval
-	a.ignoredAddresses.Interval = warningInterval
-	a.SetTokens(o.Tokens, o.CheckTokens)
-	a.SetInlineLimits(!o.NoInlineLimits)
-	return a
-}
+func New(o Options) *API { return (*API)(restapi.New(o.internal())) }
+
+func (a *API) internal() *restapi.API { return (*restapi.API)(a) }
+
+// Handler returns a handler for all routes, including administration.
+func (a *API) Handler() http.Handler { return a.internal().Handler() }
+
+// Public returns a handler that refuses administration and serves the other routes. Use it for
+// the main listener when administration has its own.
+func (a *API) Public() http.Handler { return a.internal().Public() }
+
+// SetTokens replaces Options.Tokens and Options.CheckTokens. All handlers of
+// the API use the new tokens from their next request on.
+func (a *API) SetTokens(admin, check []string) { a.internal().SetTokens(admin, check) }
 
 // SetInlineLimits changes whether requests may bring their own limit. Leases
 // and receipts that were already issued stay valid.
-func (a *API) SetInlineLimits(allowed bool) { a.inlineLimits.Store(allowed) }
+func (a *API) SetInlineLimits(allowed bool) { a.internal().SetInlineLimits(allowed) }

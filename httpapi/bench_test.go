@@ -48,9 +48,8 @@ type quickNode struct {
 
 func newQuick(b *testing.B, body string) *quickNode {
 	fake := newFake(b, policy.Default(), api())
-	c, err := decodeCheck([]byte(body))
-	testkit.Must(b, err)
-	d, err := fake.Check(b.Context(), c.Request)
+	serve(New(Options{Node: fake}).Handler(), http.MethodPost, checkPath, body)
+	d, err := fake.Check(b.Context(), fake.asked[0])
 	testkit.Must(b, err)
 	return &quickNode{fake, d}
 }
@@ -74,7 +73,7 @@ func BenchmarkCheckHandler(b *testing.B) {
 // BenchmarkTrivialHandler is the floor: it reads the same body, decodes it
 // with encoding/json, and writes the same answer without deciding anything.
 func BenchmarkTrivialHandler(b *testing.B) {
-	answer := appendDecision(nil, &newQuick(b, benchBody).decision)
+	answer := serve(New(Options{Node: newQuick(b, benchBody)}).Handler(), http.MethodPost, checkPath, benchBody).Body.Bytes()
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var request struct{ Policy, Key string }
 		if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
@@ -85,25 +84,6 @@ func BenchmarkTrivialHandler(b *testing.B) {
 		_, _ = w.Write(answer)
 	})
 	benchmark(b, h, "/v1/check", benchBody)
-}
-
-func BenchmarkDecodeCheck(b *testing.B) {
-	body := []byte(benchBody)
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := decodeCheck(body); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkAppendDecision(b *testing.B) {
-	n := newQuick(b, benchBody)
-	buf := make([]byte, 0, 4096)
-	b.ReportAllocs()
-	for b.Loop() {
-		buf = appendDecision(buf[:0], &n.decision)
-	}
 }
 
 func BenchmarkFields(b *testing.B) {

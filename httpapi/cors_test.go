@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/internal/web/restapi"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -188,14 +189,14 @@ func TestCORSKeepsHijacking(t *testing.T) {
 func TestCORSOpensNoOtherRoute(t *testing.T) {
 	t.Parallel()
 	a := New(Options{Node: denying(t, 0, policy.Denial{}), CORSOrigins: []string{"*", appOrigin}, OpenAdmin: true})
-	for _, r := range a.routes() {
-		if r.method == anyMethod {
+	for _, r := range a.internal().Routes() {
+		if r.Method == restapi.AnyMethod {
 			continue
 		}
-		for _, method := range []string{r.method, http.MethodOptions} {
-			w := serve(a.Handler(), method, r.path, `{"key":"a"}`, "Origin", appOrigin, "Sec-Fetch-Site", "cross-site", cors.RequestMethod, r.method)
+		for _, method := range []string{r.Method, http.MethodOptions} {
+			w := serve(a.Handler(), method, r.Path, `{"key":"a"}`, "Origin", appOrigin, "Sec-Fetch-Site", "cross-site", cors.RequestMethod, r.Method)
 			if w.Header().Get(cors.AllowOrigin) != "" || (method != http.MethodGet && w.Code != 403 && w.Code != 405) {
-				t.Errorf("%s %s: status %d, headers %v", method, r.path, w.Code, w.Header())
+				t.Errorf("%s %s: status %d, headers %v", method, r.Path, w.Code, w.Header())
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
@@ -144,7 +145,9 @@ func TestGatewayHeadersFit(t *testing.T) {
 		w := serve(h, "OPTIONS", "/gateway?deny_status=403", "", "X-Forwarded-Uri", strings.Repeat("/a", 4000), "Content-Type", contentType,
 			"Origin", appOrigin, cors.RequestMethod, "PUT", "Access-Control-Request-Headers", strings.Repeat("h", cors.MaxEchoBytes-3))
 		wantResponse(t, contentType, w, 403, allowMethods, "PUT", "Retry-After", "7")
-		if size := headerBytes(w.Header()) + len("HTTP/1.1 403 Forbidden\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\n\r\n"); size > 8<<10 {
+		var head strings.Builder
+		testkit.Must(t, w.Header().Write(&head))
+		if size := head.Len() + len("HTTP/1.1 403 Forbidden\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\n\r\n"); size > 8<<10 {
 			t.Errorf("%s: %d bytes of headers", contentType, size)
 		}
 	}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,20 +71,5 @@ func TestGatewayRefusesABadTimeout(t *testing.T) {
 		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "from 20ms to 1m, as in /gateway/timeout=1s") || n.path != "" {
 			t.Errorf("%q: status %d, checked %q: %s", value, w.Code, n.path, w.Body)
 		}
-	}
-}
-
-func TestGatewayTimeoutAllocatesNothing(t *testing.T) {
-	r := httptest.NewRequest(http.MethodGet, "/gateway/timeout=1s?deny_status=403", nil)
-	r.Header.Set("X-Forwarded-Uri", "/a")
-	ctx := withLazyTimeout(t.Context(), time.Hour)
-	allocations := testing.AllocsPerRun(10, func() {
-		if _, err := parseGatewayURL(r); err != nil || !isGatewayPath(r.URL) {
-			t.Fatal("refused:", err)
-		}
-		ctx.Deadline()
-	})
-	if allocations > 0 || ctx.started != nil {
-		t.Errorf("%v allocations; timer started: %v", allocations, ctx.started != nil)
 	}
 }

@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"net/http"
-	"strings"
-
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/restapi"
 )
 
 // Readiness reports whether a node should be sent requests.
@@ -27,61 +25,10 @@ type Condition struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// summary describes r in one line. Failed conditions without a Detail are consequences of
-// those with one, so they are listed only if no condition has one.
-func (r *Readiness) summary() string {
-	var details, names []string
+func (r *Readiness) internal() restapi.Readiness {
+	ready := restapi.Readiness{Ready: r.Ready, Alone: r.Alone}
 	for _, c := range r.Conditions {
-		switch {
-		case c.OK:
-		case c.Detail != "":
-			details = append(details, c.Detail)
-		default:
-			names = append(names, "not "+c.Name)
-		}
+		ready.Conditions = append(ready.Conditions, problem.Condition(c))
 	}
-	if len(details) == 0 {
-		details = names
-	}
-	list := strings.Join(details, "; ")
-	switch {
-	case !r.Ready && list == "":
-		return "not ready"
-	case !r.Ready:
-		return "not ready: " + list
-	case r.Alone:
-		return "alone"
-	case list != "":
-		return "degraded: " + list
-	}
-	return "ready"
-}
-
-// livez serves GET /livez.
-func livez(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, struct {
-		Live bool `json:"live"`
-	}{true})
-}
-
-// readyz serves GET /readyz.
-func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
-	ready := a.ready()
-	var conditions []Condition
-	if r.URL.Query().Has("verbose") {
-		conditions = ready.Conditions
-	}
-	if !ready.Ready {
-		p := problem.New(http.StatusServiceUnavailable, ready.summary())
-		for _, c := range conditions {
-			p.Conditions = append(p.Conditions, problem.Condition(c))
-		}
-		problem.Write(w, p)
-		return
-	}
-	writeJSON(w, struct {
-		Ready      bool        `json:"ready"`
-		Detail     string      `json:"detail"`
-		Conditions []Condition `json:"conditions,omitempty"`
-	}{true, ready.summary(), conditions})
+	return ready
 }

@@ -56,7 +56,8 @@ func TestIgnoredForwardedAddressesAreLoggedOnceAMinute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var said bytes.Buffer
-		a := New(Options{Node: newFake(t), Logger: slog.New(slog.NewTextHandler(&said, nil))})
+		client := newAddress(t, ClientAddressOptions{})
+		a := New(Options{Node: newFake(t), Client: client, Logger: slog.New(slog.NewTextHandler(&said, nil))})
 		for i := range 180 { // one each second
 			serve(a.Handler(), "GET", "/gateway", "", "X-Forwarded-For", "203.0.113.9")
 			if lines := strings.Count(said.String(), "\n"); lines != i/60+1 {
@@ -64,8 +65,8 @@ func TestIgnoredForwardedAddressesAreLoggedOnceAMinute(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		if text := said.String(); strings.Count(text, "more_since_last_line=59") != 2 || a.client.Unheeded() != 180 {
-			t.Errorf("%d requests, log %s", a.client.Unheeded(), text)
+		if text := said.String(); strings.Count(text, "more_since_last_line=59") != 2 || client.Unheeded() != 180 {
+			t.Errorf("%d requests, log %s", client.Unheeded(), text)
 		}
 	})
 }

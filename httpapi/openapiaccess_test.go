@@ -3,6 +3,8 @@ package httpapi
 import (
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/web/restapi"
 )
 
 // accessCalls are the refusals that all routes have in common. Since they come
@@ -14,19 +16,19 @@ func accessCalls(t *testing.T) []apiCall {
 	h := a.Handler()
 	concrete := strings.NewReplacer("{policy}", "api", "{key...}", "k", "{id}", "n2", "{origin}", "redis", "{profile...}", "heap", "*", "x")
 	var calls []apiCall
-	for _, r := range append(a.routes(), route{method: "GET", path: "/"}) {
-		hasBody := r.method == "POST" || r.method == "PUT"
-		method := strings.Replace(r.method, anyMethod, "GET", 1)
+	for _, r := range append(a.internal().Routes(), restapi.Route{Method: "GET", Path: "/"}) {
+		hasBody := r.Method == "POST" || r.Method == "PUT"
+		method := strings.Replace(r.Method, restapi.AnyMethod, "GET", 1)
 		add := func(status int, header ...string) {
-			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.path), status: status, header: header, refused: hasBody || r.path == usagePath})
+			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.Path), status: status, header: header, refused: hasBody || r.Path == usagePath})
 		}
-		if r.path == livePath || r.path == readyPath {
+		if r.Path == livePath || r.Path == readyPath {
 			add(200)
 			continue
 		}
 		add(401)
 		add(401, "Authorization", "Bearer wrong", tokenHeader, "wrong")
-		if r.admin {
+		if r.Admin {
 			add(403, tokenHeader, "check")
 		}
 		if method != "GET" {

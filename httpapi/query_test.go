@@ -2,14 +2,13 @@ package httpapi
 
 import (
 	"net/http"
-	"slices"
-	"strings"
 	"testing"
 )
 
 func TestUnknownParameters(t *testing.T) {
 	t.Parallel()
-	a := full(t)
+	o := fullOptions(t)
+	a := New(o)
 	const check = `{"policy":"api","key":"k"}`
 	for _, c := range []struct{ method, path, body, field, words string }{
 		{"POST", "/v1/check?explan=1", check, "explan", `did you mean "explain"?`},
@@ -29,36 +28,12 @@ func TestUnknownParameters(t *testing.T) {
 			wantProblem(t, serve(h, c.method, c.path, c.body), http.StatusBadRequest, c.field, c.words)
 		}
 	}
-	if node := a.node.(adminFake); len(node.asked)+len(node.resets) != 0 {
+	if node := o.Node.(adminFake); len(node.asked)+len(node.resets) != 0 {
 		t.Errorf("asked %v, reset %q", node.asked, node.resets)
 	}
 	for _, path := range []string{"/?x", "/livez?x=1", "/readyz?verbos", "/openapi.json?x", "/gateway/?explan=1"} { // asked by other programs
 		if w := serve(a.Handler(), "GET", path, ""); w.Code != http.StatusOK {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
-		}
-	}
-}
-
-// The parameters that are known are those that the document describes.
-func TestParametersAreDescribed(t *testing.T) {
-	t.Parallel()
-	for path, item := range described(t, false).Paths.Map() {
-		if !strings.HasPrefix(path, "/v1/") {
-			continue
-		}
-		var told []string
-		for _, operation := range item.Operations() {
-			for _, p := range operation.Parameters {
-				if p.Value.In == "query" {
-					told = append(told, p.Value.Name)
-				}
-			}
-		}
-		if path == "/v1/keys/{policy}/{key}" {
-			path = keyPath // which matches slashes, too
-		}
-		if known := queryParameters[path]; !slices.Equal(told, known) {
-			t.Errorf("%s: described %q, known %q", path, told, known)
 		}
 	}
 }

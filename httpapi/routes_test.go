@@ -7,16 +7,18 @@ import (
 )
 
 // full is an API with every endpoint.
-func full(t *testing.T) *API {
+func full(t *testing.T) *API { return New(fullOptions(t)) }
+
+func fullOptions(t *testing.T) Options {
 	node := newFake(t, api())
-	return New(Options{
+	return Options{
 		Node:      adminFake{node},
 		Overrides: &fakeOverrides{set: node.set},
 		Cluster:   func(string, string) (ClusterStatus, error) { return ClusterStatus{}, nil },
 		Evict:     func(string, bool) error { return nil },
 		Metrics:   http.NotFoundHandler(),
 		OpenAdmin: true,
-	})
+	}
 }
 
 func TestUnknownPathsAndMethods(t *testing.T) {

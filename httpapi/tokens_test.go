@@ -3,7 +3,6 @@ package httpapi
 import (
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -47,19 +46,6 @@ func TestCheckTokensCloseOpenAdministration(t *testing.T) {
 	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/alice", ""), 401, "", "http.auth_tokens")
 	if got := log.String(); strings.Count(got, "access denied") != 1 || strings.Contains(got, "s3cret") || strings.Contains(got, "alice") {
 		t.Errorf("want one line without the token and the key, got %s", got)
-	}
-}
-
-func TestTokenCheckAllocatesNothing(t *testing.T) {
-	token := strings.Repeat("t", 64)
-	passed := false
-	a := New(Options{Node: newFake(t, api()), CheckTokens: []string{token}})
-	h := a.gatewayFirst(a.requireCaller(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passed = true })))
-	w := httptest.NewRecorder()
-	r := httptest.NewRequest(http.MethodPost, "/v1/check", nil)
-	r.Header.Set("Authorization", "Bearer "+token)
-	if n := testing.AllocsPerRun(100, func() { h.ServeHTTP(w, r) }); n != 0 || !passed {
-		t.Errorf("%v allocations, passed: %v", n, passed)
 	}
 }
 

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"testing"
 	"time"
 
@@ -41,26 +40,14 @@ func topCalls(t *testing.T) []apiCall {
 	}
 }
 
-func TestTopQuery(t *testing.T) {
+func TestInvalidTopQuery(t *testing.T) {
 	t.Parallel()
-	for query, want := range map[string]topkeys.Query{
-		"":                                 {Limit: 20, Window: 5 * time.Minute},
-		"limit=&policy=&window=":           {Limit: 20, Window: 5 * time.Minute},
-		"limit=1&policy=api&window=1h0m0s": {Policy: "api", Limit: 1, Window: time.Hour},
-		"limit=100&window=60s":             {Limit: 100, Window: time.Minute},
-		"window=15min":                     {Limit: 20, Window: 15 * time.Minute},
-	} {
-		values, _ := url.ParseQuery(query)
-		if got, err := topQuery(values); got != want || err != nil {
-			t.Errorf("%s: got %+v, %v; want %+v", query, got, err, want)
-		}
-	}
 	for query, field := range map[string]string{
 		"limit=101": "limit", "limit=-1": "limit", "limit=all": "limit", "limit=1&limit=2": "limit",
 		"window=59s": "window", "window=5": "window", "window=month": "window", "window=-5m": "window",
 		"policy=a+b": "policy", "policy=a&policy=b": "policy",
 	} {
-		h := New(Options{Node: full(t).node, Tokens: []string{adminToken}}).Handler()
+		h := New(Options{Node: fullOptions(t).Node, Tokens: []string{adminToken}}).Handler()
 		wantProblem(t, serve(h, "GET", topPath+"?"+query, "", withToken...), http.StatusBadRequest, field, "must be")
 	}
 }

@@ -1,0 +1,57 @@
+package httpapi
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/wire"
+)
+
+// The paths, headers and bounds that clients of the API rely on.
+const (
+	adjustPath   = "/v1/adjust"
+	checkPath    = "/v1/check"
+	gatewayPath  = "/gateway"
+	livePath     = "/livez"
+	policiesPath = "/v1/policies"
+	purgePath    = "/v1/counters/{origin}"
+	readyPath    = "/readyz"
+	topPath      = "/v1/top"
+	usagePath    = "/v1/usage"
+
+	deny5xxHeader     = "X-Murmurate-Deny-5xx"
+	gatewayBodyHeader = "X-Ratelimit-Body"
+	gatewayStatus     = "X-Ratelimit-Status"
+	tokenHeader       = "X-Murmurate-Token"
+
+	csvEndMark   = "\x00end of usage\x00"
+	exampleAdmit = `{"request":{"method":"GET","path":"/orders","peer":"203.0.113.9"}}`
+	examplePause = `{"policy":"provider","key":"account:7","for_ms":2000}`
+	ndjsonType   = "application/x-ndjson"
+	redacted     = wire.Redacted
+
+	defaultGatewayWait = 15 * time.Millisecond
+	maxBatch           = 1000
+	maxBody            = 1 << 20
+)
+
+// decisionJSON has the fields of a decision that the tests read.
+type decisionJSON struct {
+	Allowed   bool                    `json:"allowed"`
+	Policy    string                  `json:"policy"`
+	Limit     int64                   `json:"limit"`
+	Remaining int64                   `json:"remaining"`
+	Cost      int64                   `json:"cost"`
+	Source    string                  `json:"source"`
+	DeniedBy  []string                `json:"denied_by"`
+	Limits    []struct{ Name string } `json:"limits"`
+}
+
+// explanationJSON has the fields of an explanation that the tests read.
+type explanationJSON struct {
+	Policy  string   `json:"policy"`
+	Applies bool     `json:"applies"`
+	Because string   `json:"because"`
+	Key     string   `json:"key"`
+	KeyFrom []string `json:"key_from"`
+	Cost    int64    `json:"cost"`
+}

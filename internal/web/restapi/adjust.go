@@ -1,0 +1,154 @@
+package restapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+const (
+	adjustPath    = "/v1/adjust"
+	exampleAdjust = `{"policy":"plan","key":"acme","cost":-500,"id":"ticket-81"}`
+)
+
+var adjustNames = []string{"policy", "key", "attributes", "tier", "cost", "costs", "amounts", "id"}
+
+// adjustNode is a Node that serves POST /v1/adjust, as murmurate.Node does.
+type adjustNode interface {
+	Adjust(ctx context.Context, a policy.Adjustment) (policy.Decision, error)
+}
+
+// adjust returns the handler of POST /v1/adjust. An adjustment that needs admin access goes through
+// protect. That is decided from the very value that the node gets, so no spelling can get around it.
+func (a *API) adjust(protect func(http.HandlerFunc) http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		buf := getBuffers()
+		defer buf.release()
+		adjustment, ok := a.readAdjustment(buf, w, r)
+		if !ok {
+			return
+		}
+		restricted := adjustment.Subtracts() || a.namesFingerprint(&adjustment.Target)
+		apply := func(w http.ResponseWriter, r *http.Request) {
+			d, err := a.node.(adjustNode).Adjust(r.Context(), adjustment)
+			if restricted && !errors.Is(err, policy.ErrInput) {
+				a.auditAdjustment(r, &adjustment, d.Repeated, err)
+			}
+			a.writeAdjusted(w, r, &d, err)
+		}
+		if restricted {
+			apply = protect(apply)
+		}
+		apply(w, r)
+	}
+}
+
+// readAdjustment reads the body of r. If ok is false, it has answered.
+func (a *API) readAdjustment(buf *buffers, w http.ResponseWriter, r *http.Request) (_ policy.Adjustment, ok bool) {
+	if fromGoClient(r) {
+		return a.readClientAdjustment(buf, w, r)
+	}
+	return decodeBody(buf, w, r, a.decodeAdjustment)
+}
+
+// writeAdjusted answers with the result of an adjustment.
+func (a *API) writeAdjusted(w http.ResponseWriter, r *http.Request, d *policy.Decision, err error) {
+	switch {
+	case fromGoClient(r):
+		a.writeReply(w, r, &wire.Reply{Grant: policy.Grant{Decision: *d}, Err: err})
+	case err != nil:
+		problem.Write(w, problem.Of(err))
+	default:
+		a.writeDecisionHead(w, d, http.StatusOK)
+		body := appendDecisionWith(nil, d, false, appendLimit)
+		_, _ = w.Write(append(body, '\n')) // fails only if the client has gone
+	}
+}
+
+// namesFingerprint reports whether t selects a key by its fingerprint. Fingerprints appear in logs,
+// so knowing one must not be enough to charge its key.
+func (a *API) namesFingerprint(t *policy.Target) bool {
+	keys, _ := a.node.Policies().TargetKeys(t) // the node reports an invalid target
+	return slices.ContainsFunc(append(keys, t.Key), func(key string) bool {
+		_, isFingerprint := limiter.ParseSubject(key)
+		return isFingerprint
+	})
+}
+
+// auditAdjustment logs an adjustment. It omits the ID, which callers often build from the key.
+func (a *API) auditAdjustment(r *http.Request, adjustment *policy.Adjustment, repeated bool, err error) {
+	attrs := a.targetLogAttrs(&adjustment.Target)
+	if adjustment.Costs == nil {
+		attrs = append(attrs, "cost", adjustment.Cost)
+	} else {
+		attrs = append(attrs, "costs", formatCosts(adjustment.Costs))
+	}
+	if err != nil {
+		a.audit(r, slog.LevelWarn, "adjustment not confirmed", append(attrs, "error", err)...)
+		return
+	}
+	a.audit(r, slog.LevelInfo, "usage adjusted", append(attrs, "repeated", repeated)...)
+}
+
+// formatCosts returns a text such as "tokens:-500,usd:-2.50".
+func formatCosts(costs policy.Costs) string {
+	var parts []string
+	for name, units := range costs {
+		if currency, isAmount := policy.AmountCurrency(name); isAmount {
+			parts = append(parts, fmt.Sprintf("%s:%v", currency, policy.Amount(units)))
+		} else if units != 0 { // a cost of 0 may have any name
+			parts = append(parts, fmt.Sprintf("%s:%d", name, units))
+		}
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ",")
+}
+
+// decodeAdjustment decodes the body of POST /v1/adjust.
+func (a *API) decodeAdjustment(data []byte) (policy.Adjustment, error) {
+	var adjustment policy.Adjustment
+	r, err := jsonreader.New(data, exampleAdjust)
+	if err != nil {
+		return adjustment, err
+	}
+	r.Signed = true
+	var costs *policy.Costs
+	costGiven := false
+	err = r.Object(adjustNames, func(name string) (err error) {
+		switch name {
+		case "cost":
+			costGiven = true
+			adjustment.Cost, err = r.Integer(name)
+		case "costs", "amounts":
+			costs, err = readCosts(&r, name, costs)
+		case "id":
+			adjustment.ID, err = readID(&r, name)
+		default:
+			r.Value() // decodeTarget reads it
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return adjustment, err
+	case costGiven && costs != nil:
+		return adjustment, errBothCosts
+	case costs != nil:
+		adjustment.Costs = *costs
+	case !costGiven:
+		return adjustment, problem.Invalid("cost", "is required: give cost, costs or amounts, with a minus sign to subtract")
+	}
+	t, err := a.decodeTarget(data, adjustNames)
+	adjustment.Target = t.Target
+	return adjustment, err
+}

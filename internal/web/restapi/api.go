@@ -1,0 +1,133 @@
+package restapi
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Node decides the checks of an [API]. See httpapi.Node.
+type Node interface {
+	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
+	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
+	Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error)
+	Reset(ctx context.Context, policyName, key string) (policy.Decision, error)
+	Grant(ctx context.Context, r policy.Request) (policy.Grant, error)
+	Renew(ctx context.Context, token string, ttl time.Duration) (policy.Grant, error)
+	Release(ctx context.Context, token string) (released bool, err error)
+	Policies() *policy.Set
+}
+
+// Options configures an [API]. See httpapi.Options.
+type Options struct {
+	Node           Node
+	Client         *clientaddr.Finder
+	Cluster        func(policyName, key string) (ClusterStatus, error)
+	Evict          func(id string, force bool) error
+	Explain        func(r policy.Request) []policy.Explanation
+	Overrides      Overrides
+	Ready          func() Readiness
+	Metrics        http.Handler
+	Profiler       http.Handler
+	Dashboard      http.Handler
+	Fields         limitheader.Fields
+	CORSOrigins    []string
+	JWT            *requestattr.TokenSource
+	Tokens         []string
+	CheckTokens    []string
+	OpenAdmin      bool
+	NoInlineLimits bool
+	Logger         *slog.Logger
+
+	// OpenAPI is the response to GET /openapi.json.
+	OpenAPI []byte
+}
+
+// warningInterval is the shortest time between two warnings of one kind.
+const warningInterval = time.Minute
+
+// API is the HTTP API of one node. It is safe for concurrent use.
+type API struct {
+	node      Node
+	client    *clientaddr.Finder
+	jwt       *requestattr.TokenSource
+	cluster   func(policyName, key string) (ClusterStatus, error)
+	evict     func(id string, force bool) error
+	explain   func(r policy.Request) []policy.Explanation
+	overrides Overrides
+	ready     func() Readiness
+	metrics   http.Handler
+	profiler  http.Handler
+	dashboard http.Handler
+	document  []byte // OpenAPI
+	headers   *limitheader.Writer
+	cors      *cors.Origins
+	refusals  *refusal.Writer
+	openAdmin bool
+	log       *slog.Logger
+	// routeLimits holds the limits for the rates that /v1/admit is given.
+	routeLimits routelimit.Cache
+
+	tokens       atomic.Pointer[tokenSet]
+	inlineLimits atomic.Bool
+	outline      atomic.Pointer[encodedOutline]
+
+	// These throttle the warnings about denied access and about ignored client addresses.
+	rejections, ignoredAddresses logsample.Sampler[struct{}]
+}
+
+// New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
+func New(o Options) *API {
+	a := &API{
+		node:      o.Node,
+		client:    o.Client,
+		jwt:       o.JWT,
+		cluster:   o.Cluster,
+		evict:     o.Evict,
+		explain:   o.Explain,
+		overrides: o.Overrides,
+		ready:     o.Ready,
+		metrics:   o.Metrics,
+		profiler:  o.Profiler,
+		dashboard: o.Dashboard,
+		document:  o.OpenAPI,
+		headers:   limitheader.NewWriter(o.Fields),
+		openAdmin: o.OpenAdmin,
+		log:       o.Logger,
+	}
+	if a.client == nil {
+		a.client = clientaddr.Direct(clientaddr.DefaultPrefixes)
+	}
+	if a.ready == nil {
+		a.ready = func() Readiness { return Readiness{Ready: true} }
+	}
+	if a.log == nil {
+		a.log = slog.New(slog.DiscardHandler)
+	}
+	var err error
+	a.cors, err = cors.New(o.CORSOrigins)
+	if err != nil {
+		a.log.Error("ignoring invalid CORS origins", "error", err)
+	}
+	a.refusals = &refusal.Writer{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
+	a.rejections.Interval = warningInterval
+	a.ignoredAddresses.Interval = warningInterval
+	a.SetTokens(o.Tokens, o.CheckTokens)
+	a.SetInlineLimits(!o.NoInlineLimits)
+	return a
+}
+
+// SetInlineLimits changes whether requests may bring their own limit. Leases
+// and receipts that were already issued stay valid.
+func (a *API) SetInlineLimits(allowed bool) { a.inlineLimits.Store(allowed) }

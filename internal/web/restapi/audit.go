@@ -1,0 +1,67 @@
+package restapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// anonymous is the caller that is logged for administration without a token.
+const anonymous = "anonymous"
+
+type callerKey struct{}
+
+// withCaller returns a copy of r that names its caller for the audit log.
+func withCaller(r *http.Request, caller string) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
+}
+
+// tokenID names a token in the log. Unlike a position in the list, it is the
+// same on every node and after a reload.
+func tokenID(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return "token:" + hex.EncodeToString(sum[:4])
+}
+
+// audit logs an administrative action and who requested it. It omits forwarded
+// addresses, which may be rate-limit keys.
+func (a *API) audit(r *http.Request, level slog.Level, message string, attrs ...any) {
+	who := []any{"caller", r.Context().Value(callerKey{}), "remote", r.RemoteAddr}
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		who = append(who, "certificate", r.TLS.VerifiedChains[0][0].Subject.String())
+	}
+	a.log.Log(r.Context(), level, message, slices.Concat(attrs, who)...)
+}
+
+// targetLogAttrs returns the log attributes of a target: its policy, the fingerprint of its key,
+// and the fingerprints of the keys that the policy derives from it, such as
+// header:x-api-key=KEY.
+func (a *API) targetLogAttrs(t *policy.Target) []any {
+	attrs := []any{"policy", t.Policy}
+	node, ok := a.node.(interface {
+		Fingerprint(policyName, key string) (string, error)
+	})
+	if !ok {
+		return attrs
+	}
+	keys, _ := a.node.Policies().TargetKeys(t) // none if a reload has just removed the policy
+	var prints []string
+	for _, key := range keys {
+		if fp, err := node.Fingerprint(t.Policy, key); err == nil && !slices.Contains(prints, fp) {
+			prints = append(prints, fp)
+		}
+	}
+	if len(prints) > 0 {
+		attrs = append(attrs, "fingerprint", prints[0])
+	}
+	if len(prints) > 1 {
+		attrs = append(attrs, "derived_fingerprints", strings.Join(prints[1:], ","))
+	}
+	return attrs
+}

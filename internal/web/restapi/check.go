@@ -1,0 +1,92 @@
+package restapi
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/callertimeout"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// check serves POST /v1/check.
+func (a *API) check(w http.ResponseWriter, r *http.Request) { a.serveCheck(w, r, false) }
+
+// explainedCheck serves POST /v1/check?explain=1.
+func (a *API) explainedCheck(w http.ResponseWriter, r *http.Request) { a.serveCheck(w, r, true) }
+
+// serveCheck decides one check and writes the response, with an explanation if explain is set.
+func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := a.readCheck(buf, w, r, decodeCheck)
+	if !ok {
+		return
+	}
+	var explained []byte
+	if explain {
+		var err error
+		explained, err = a.explanation(&c.Request)
+		if err != nil {
+			problem.Write(w, problem.Of(err))
+			return
+		}
+	}
+	d, err := a.node.Check(callertimeout.Context(r), c.Request)
+	if errors.Is(err, policy.ErrInput) {
+		if explained != nil { // the explanation shows which policy caused the error
+			writeJSON(w, undecidedCheck{problem.Of(err), explained})
+			return
+		}
+		problem.Write(w, problem.Of(err))
+		return
+	}
+	c.restoreZeroCost(&d)
+	if explained != nil {
+		explained = append([]byte(`"explain":`), explained...)
+	}
+	a.writeDecision(w, buf, &d, refusal.StatusOf(&d), explained, failureField(&d, err))
+}
+
+// failureField returns the JSON field that says why the limiter could not decide, or nil if it
+// could. err is the error of the check.
+func failureField(d *policy.Decision, err error) []byte {
+	if err == nil || !refusal.Undecided(d) {
+		return nil
+	}
+	return httptext.AppendString(nil, `"detail":`, err.Error())
+}
+
+// restoreZeroCost adjusts d if the caller asked for cost 0, which is evaluated as a peek of
+// cost 1.
+func (c *checkRequest) restoreZeroCost(d *policy.Decision) {
+	if c.free {
+		d.Cost = 0
+		d.Delay = 0
+	}
+}
+
+// writeDecision responds with d.
+//
+// extra holds more JSON fields to add to the decision's.
+func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decision, status int, extra ...[]byte) {
+	a.writeDecisionHead(w, d, status)
+	buf.response = appendDecision(buf.response, d)
+	for _, fields := range extra {
+		buf.response = addFields(buf.response, fields)
+	}
+	buf.response = append(buf.response, '\n')
+	_, _ = w.Write(buf.response) // fails only if the client has gone
+}
+
+// writeDecisionHead writes the status and headers for d. A decision must not be cached,
+// because an admission is valid only once.
+func (a *API) writeDecisionHead(w http.ResponseWriter, d *policy.Decision, status int) {
+	h := w.Header()
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
+	a.headers.Write(h, d, status != http.StatusOK)
+	w.WriteHeader(status)
+}

@@ -1,0 +1,41 @@
+package restapi
+
+import (
+	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// fromGoClient reports whether the body of r is in the protocol of package client.
+func fromGoClient(r *http.Request) bool { return r.Header.Get("Content-Type") == wire.MediaType }
+
+// readClientAdjustment reads what package client posts to /v1/adjust or, without costs, to /v1/erase.
+// If that is invalid or lacks a value that the policy reads, it has answered and ok is false.
+func (a *API) readClientAdjustment(buf *buffers, w http.ResponseWriter, r *http.Request) (_ policy.Adjustment, ok bool) {
+	calls, ok := readClientCalls(buf, w, r)
+	if !ok {
+		return policy.Adjustment{}, false
+	}
+	var call wire.Call
+	if len(calls) != 1 || call.Decode(calls[0]) != nil {
+		problem.Write(w, errClientBatch)
+		return policy.Adjustment{}, false
+	}
+	adjustment := call.Adjustment()
+	adjustment.Target.AddressBits = a.addressBits()
+	if call.Snapshot != nil {
+		wire.ReadAttributes(a.node.Policies(), &adjustment)
+		if missing := call.Snapshot.Missing(); len(missing) > 0 {
+			a.writeReply(w, r, &wire.Reply{Missing: missing})
+			return policy.Adjustment{}, false
+		}
+	}
+	return adjustment, true
+}
+
+// writeReply answers a single call of package client.
+func (a *API) writeReply(w http.ResponseWriter, r *http.Request, reply *wire.Reply) {
+	a.writeReplies(w, r, [][]byte{reply.Append(nil)})
+}

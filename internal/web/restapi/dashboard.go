@@ -1,0 +1,82 @@
+package restapi
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
+)
+
+const (
+	dashboardPath     = "/ui/"
+	dashboardDataPath = "/ui/api/"
+)
+
+// csvEndMark follows a complete CSV file, and the dashboard removes it before saving. An aborted
+// response is not enough of a signal: behind a proxy that speaks HTTP/1.0, it ends like any other.
+const csvEndMark = "\x00end of usage\x00"
+
+// dashboardRoutes returns the routes below /ui, if there is a dashboard.
+func (a *API) dashboardRoutes() []Route {
+	if a.dashboard == nil {
+		return nil
+	}
+	serve := a.dashboard.ServeHTTP
+	routes := []Route{
+		{http.MethodGet, strings.TrimSuffix(dashboardPath, "/"), "", false, toDashboard, nil},
+		{http.MethodGet, dashboardPath + "{file...}", "the dashboard, for a browser", false, serve, nil},
+		{http.MethodPost, dashboardDataPath + "{action...}", "", true, serve, nil},
+	}
+	if _, ok := a.node.(usageNode); ok {
+		routes = append(routes, Route{http.MethodPost, dashboardDataPath + "usage", "", true, a.dashboardUsage, nil})
+	}
+	return routes
+}
+
+// dashboardUsage serves POST /ui/api/usage, which is GET /v1/usage with its parameters in the
+// body. The dashboard keeps keys out of URLs, because proxies log those.
+func (a *API) dashboardUsage(w http.ResponseWriter, r *http.Request) {
+	query, ok := readParameters(w, r)
+	if !ok {
+		return
+	}
+	list := r.Clone(r.Context())
+	list.URL.RawQuery = query.Encode()
+	a.listUsage(w, list) // does not return if a file fails midway
+	if strings.HasPrefix(w.Header().Get("Content-Type"), "text/csv") {
+		_, _ = io.WriteString(w, csvEndMark) // without it, the dashboard reports the failure
+	}
+}
+
+// readParameters reads a JSON object of strings. On an error it writes the response and returns false.
+func readParameters(w http.ResponseWriter, r *http.Request) (url.Values, bool) {
+	buf := getBuffers()
+	defer buf.release()
+	return decodeBody(buf, w, r, func(body []byte) (url.Values, error) {
+		var fields map[string]string
+		if err := json.Unmarshal(body, &fields); err != nil {
+			return nil, problem.Invalid("body", `must be an object of strings, such as {"policy":"plan"}`)
+		}
+		query := make(url.Values)
+		for name, value := range fields {
+			query.Set(name, value)
+		}
+		return query, nil
+	})
+}
+
+// toDashboard redirects /ui to /ui/. The location is relative, so that it is right below any prefix.
+func toDashboard(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Location", "ui/")
+	w.WriteHeader(http.StatusFound)
+}
+
+// isDashboardFile reports whether a decoded path is one of the dashboard's files. An unclean path
+// never is, because a handler that cleans it could arrive at the data.
+func isDashboardFile(path string) bool {
+	dir := path + "/"
+	return strings.HasPrefix(dir, dashboardPath) && !strings.HasPrefix(dir, dashboardDataPath) && isClean(path)
+}

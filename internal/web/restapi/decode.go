@@ -1,0 +1,347 @@
+package restapi
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"net/http"
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// maxBatch bounds the checks of one batch.
+const maxBatch = 1000
+
+var (
+	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
+	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
+	settleNames = []string{"receipt", "cost", "costs", "amounts", "usage", "model", "skip_unpriced"}
+)
+
+// checkRequest is a decoded check.
+type checkRequest struct {
+	policy.Request
+	// free is set if the caller gave cost 0. The check is then a peek of cost 1, because
+	// Request.Cost 0 means the default cost.
+	free bool
+}
+
+// readCheck reads, decodes and prepares a check. On an error it writes the response and
+// returns false.
+func (a *API) readCheck(buf *buffers, w http.ResponseWriter, r *http.Request, decode func([]byte) (checkRequest, error)) (c checkRequest, ok bool) {
+	c, ok = decodeBody(buf, w, r, decode)
+	if !ok {
+		return c, false
+	}
+	if err := a.prepare(&c, a.node.Policies()); err != nil {
+		problem.Write(w, problem.Of(err))
+		return c, false
+	}
+	return c, true
+}
+
+var errInlineOff = problem.Invalid("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
+
+// prepare applies the API's settings for inline limits, JWTs and address prefixes to a decoded
+// check. Every route that accepts a check calls it.
+func (a *API) prepare(c *checkRequest, set *policy.Set) error {
+	if c.Limit != nil {
+		if !a.inlineLimits.Load() {
+			return errInlineOff
+		}
+		c.Isolated = true
+	}
+	if attrs, ok := c.Attributes.(*checkAttributes); ok {
+		attrs.jwt = a.jwt
+	}
+	return c.completeAttributes(a.client.Prefixes(), set)
+}
+
+// completeAttributes sets the prefix lengths of c's attributes. It returns an error if an
+// attribute that no policy uses looks like a misspelled built-in one.
+func (c *checkRequest) completeAttributes(by clientaddr.Prefixes, set *policy.Set) error {
+	attrs, ok := c.Attributes.(*checkAttributes)
+	if !ok {
+		return nil
+	}
+	attrs.prefixes = by
+	var first, write string
+	for name := range attrs.custom {
+		if meant := set.MisspeltAttribute(name); meant != "" && (first == "" || name < first) {
+			first = name
+			write = meant
+		}
+	}
+	if first == "" {
+		return nil
+	}
+	return problem.Invalid("attributes."+first, "is an attribute that no policy uses, and a letter away from what requests have: write "+write)
+}
+
+// exampleCheck appears in the error for an empty body.
+const exampleCheck = `{"policy":"default","key":"user:42"}`
+
+// decodeCheck decodes the body of a check. It validates only the form. Invalid values and
+// missing fields are reported when the policy is looked up.
+func decodeCheck(data []byte) (checkRequest, error) {
+	r, err := jsonreader.New(data, exampleCheck)
+	if err != nil {
+		return checkRequest{}, err
+	}
+	return readCheckObject(&r, checkNames)
+}
+
+// readCheckObject reads a check that may have the given fields.
+func readCheckObject(r *jsonreader.Reader, names []string) (c checkRequest, err error) {
+	err = readCheckInto(r, &c, names)
+	return c, err
+}
+
+// readCheckInto is like readCheckObject, but fills the zero c, which spares a batch two copies of
+// each check.
+func readCheckInto(r *jsonreader.Reader, c *checkRequest, names []string) error {
+	if err := r.Object(names, func(name string) error { return readCheckField(r, c, name) }); err != nil {
+		return err
+	}
+	return c.finish()
+}
+
+// readCheckField reads the value of the named field into c.
+func readCheckField(r *jsonreader.Reader, c *checkRequest, name string) (err error) {
+	switch name {
+	case "policy":
+		c.Policy, err = r.RepeatedText(name)
+	case "key":
+		c.Key, err = r.Text(name)
+	case "attributes":
+		c.Attributes, err = readAttributes(r)
+	case "limit":
+		err = readLimit(r, &c.Request)
+	case "cost":
+		c.Cost, err = r.Integer(name)
+		c.free = c.Cost == 0
+	case "costs", "amounts":
+		c.Costs, err = readCosts(r, name, c.Costs)
+	case "peek":
+		c.Peek, err = r.Boolean(name)
+	case "ttl_ms":
+		c.TTL, err = readTTL(r, name)
+	case "receipt":
+		c.Receipt, err = r.Boolean(name)
+	case "id":
+		c.ID, err = readID(r, name)
+	}
+	return err
+}
+
+// readID reads the ID that makes a call safe to repeat.
+func readID(r *jsonreader.Reader, field string) (string, error) {
+	id, err := r.Text(field)
+	if err == nil && id == "" {
+		err = problem.Invalid(field, "must not be empty: leave it out, or give a value that is unique to this call")
+	}
+	return id, err
+}
+
+// finish checks the fields of c against each other, and turns a cost of 0 into a peek.
+func (c *checkRequest) finish() error {
+	switch {
+	case c.Peek && c.Receipt:
+		return problem.Invalid("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
+	case c.Attributes != nil && c.Limit != nil:
+		return problem.Invalid("attributes", "must be empty when the check brings its own limit")
+	case c.Costs != nil && (c.free || (c.Cost != 0 && !onlyAmounts(*c.Costs))):
+		return errBothCosts
+	case c.free:
+		c.Peek = true
+		c.Cost = 1
+	}
+	return nil
+}
+
+var errBothCosts = problem.Invalid("costs", "give either cost or costs, not both; amounts go with costs")
+
+// readCosts reads the field "costs" or "amounts", and adds its entries to those of the other one,
+// which may be nil. The names and ranges are checked against the policies.
+func readCosts(r *jsonreader.Reader, field string, other *policy.Costs) (*policy.Costs, error) {
+	costs := policy.Costs{}
+	if other != nil {
+		costs = *other
+	}
+	err := r.Members(func(name string) (err error) {
+		before := len(costs)
+		if field == "costs" {
+			costs[name], err = r.Integer("")
+		} else {
+			var amount policy.Amount
+			amount, err = readCharge(r, name)
+			maps.Copy(costs, policy.Costs(nil).WithAmount(name, amount))
+		}
+		if err == nil && len(costs) == before {
+			err = problem.Invalid("", "is given twice")
+		}
+		return err
+	})
+	return &costs, problem.PrefixField(field, err)
+}
+
+// settlement is the body of POST /v1/settle.
+type settlement struct {
+	receipt string
+	cost    int64
+	costs   *policy.Costs // nil: cost applies to every limit
+	usage   []byte        // the provider's object
+	model   string
+
+	skipUnpriced bool
+}
+
+// fromProvider reports whether s has a provider's usage object or model.
+func (s *settlement) fromProvider() bool { return s.usage != nil || s.model != "" }
+
+// decodeSettlement decodes the body of POST /v1/settle.
+func decodeSettlement(data []byte) (settlement, error) {
+	var s settlement
+	r, err := jsonreader.New(data, `{"receipt":"...","cost":812}`)
+	if err != nil {
+		return s, err
+	}
+	var receiptGiven, costGiven bool
+	err = r.Object(settleNames, func(name string) (err error) {
+		switch name {
+		case "receipt":
+			receiptGiven = true
+			s.receipt, err = r.Text(name)
+		case "cost":
+			costGiven = true
+			s.cost, err = r.Integer(name)
+		case "costs", "amounts":
+			s.costs, err = readCosts(&r, name, s.costs)
+		case "usage":
+			s.usage = bytes.Clone(r.Value()) // data is pooled
+		case "model":
+			s.model, err = r.Text(name)
+		case "skip_unpriced":
+			s.skipUnpriced, err = r.Boolean(name)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+	case costGiven && s.costs != nil:
+		err = errBothCosts
+	case costGiven && s.fromProvider():
+		err = problem.Invalid("cost", "cannot be combined with usage or model: leave it out, or give it a name in costs")
+	case !receiptGiven || (!costGiven && s.costs == nil && !s.fromProvider()):
+		err = problem.Invalid("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
+	}
+	return s, err
+}
+
+// readLimit reads a check's inline limit.
+func readLimit(r *jsonreader.Reader, to *policy.Request) error {
+	var spec policy.LimitSpec
+	err := r.Object(limitNames, func(name string) error { return readSpecField(r, &spec, name) })
+	if err != nil {
+		return problem.PrefixField("limit", err)
+	}
+	if spec.SpillTo != "" {
+		return problem.Invalid("limit.spill_to", "needs a second limit: define both in a policy, and name that instead")
+	}
+	limit, err := spec.Limit()
+	if err != nil {
+		return problem.PrefixField("limit", err)
+	}
+	to.Limit = &limit
+	return nil
+}
+
+// readSpecField reads the value of one of limitNames into spec.
+func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (err error) {
+	switch name {
+	case "name":
+		spec.Name, err = r.Text(name)
+	case "algorithm":
+		spec.Algorithm, err = r.Text(name)
+	case "rate":
+		spec.Rate, err = r.Text(name)
+	case "count":
+		err = readSpecNumber(r, spec, name, &spec.Count)
+	case "period":
+		spec.Period, err = r.Text(name)
+	case "ttl":
+		spec.TTL, err = r.Text(name)
+	case "burst":
+		err = readSpecNumber(r, spec, name, &spec.Burst)
+	case "align":
+		spec.Align, err = r.Text(name)
+	case "timezone":
+		spec.Timezone, err = r.Text(name)
+	case "anchor":
+		err = readSpecNumber(r, spec, name, &spec.Anchor)
+	case "unit":
+		spec.Unit, err = r.Text(name)
+	case "starts_at":
+		spec.StartsAt, err = r.Text(name)
+	case "spill_to":
+		spec.SpillTo, err = r.Text(name)
+	case "soft":
+		spec.Soft = new(bool)
+		*spec.Soft, err = r.Boolean(name)
+	case "notify_at":
+		spec.NotifyAt = new([]string)
+		err = r.Array(name, func(int) error {
+			percent, err := r.Scalar()
+			*spec.NotifyAt = append(*spec.NotifyAt, percent)
+			return problem.PrefixField(name, err)
+		})
+	}
+	return err
+}
+
+// readSpecNumber reads an integer into whole, a field of spec, or else sets that field from an
+// amount or a weekday. A value outside int64 is clamped, because the limit's validation has
+// narrower bounds and reports them.
+func readSpecNumber(r *jsonreader.Reader, spec *policy.LimitSpec, field string, whole **int64) error {
+	if r.Next() == '"' {
+		text, err := r.Text(field)
+		if err != nil {
+			return err
+		}
+		if err := spec.Set(field, text); err != nil {
+			return problem.Invalid(field, err.Error())
+		}
+		return nil
+	}
+	switch n, raw, err := r.Number(field); {
+	case err == nil || errors.Is(err, strconv.ErrRange):
+		*whole = &n
+	case raw == nil || spec.Set(field, string(raw)) != nil:
+		return err
+	}
+	return nil
+}
+
+// batchItem is one item of a batch: a check, or the error that makes it invalid.
+type batchItem struct {
+	checkRequest
+	err error
+}
+
+// decodeBatch decodes the body of a batch, reusing the memory of items. It returns only errors
+// in the batch itself, and stores an item's error in the item.
+func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
+	items = items[:0]
+	var r jsonreader.Reader
+	err := checksBatch.decode(&r, data, func() error {
+		items = append(items, batchItem{})
+		item := &items[len(items)-1]
+		item.err = readCheckInto(&r, &item.checkRequest, checkNames)
+		return item.err
+	})
+	return items, err
+}

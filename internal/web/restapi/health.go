@@ -1,0 +1,72 @@
+package restapi
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
+)
+
+// Readiness reports whether a node should be sent requests. See httpapi.Readiness.
+type Readiness struct {
+	Ready      bool
+	Alone      bool
+	Conditions []problem.Condition
+}
+
+// summary describes r in one line. Failed conditions without a Detail are consequences of
+// those with one, so they are listed only if no condition has one.
+func (r *Readiness) summary() string {
+	var details, names []string
+	for _, c := range r.Conditions {
+		switch {
+		case c.OK:
+		case c.Detail != "":
+			details = append(details, c.Detail)
+		default:
+			names = append(names, "not "+c.Name)
+		}
+	}
+	if len(details) == 0 {
+		details = names
+	}
+	list := strings.Join(details, "; ")
+	switch {
+	case !r.Ready && list == "":
+		return "not ready"
+	case !r.Ready:
+		return "not ready: " + list
+	case r.Alone:
+		return "alone"
+	case list != "":
+		return "degraded: " + list
+	}
+	return "ready"
+}
+
+// livez serves GET /livez.
+func livez(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, struct {
+		Live bool `json:"live"`
+	}{true})
+}
+
+// readyz serves GET /readyz.
+func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
+	ready := a.ready()
+	var conditions []problem.Condition
+	if r.URL.Query().Has("verbose") {
+		conditions = ready.Conditions
+	}
+	if !ready.Ready {
+		p := problem.New(http.StatusServiceUnavailable, ready.summary())
+		p.Conditions = conditions
+		problem.Write(w, p)
+		return
+	}
+	writeJSON(w, struct {
+		Ready      bool                `json:"ready"`
+		Detail     string              `json:"detail"`
+		Conditions []problem.Condition `json:"conditions,omitempty"`
+	}{true, ready.summary(), conditions})
+}

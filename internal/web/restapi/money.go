@@ -1,0 +1,66 @@
+package restapi
+
+import (
+	"github.com/murmurate/murmurate/internal/base/signedcost"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// readAmount reads an amount of money from a string, or from the digits of a number.
+func readAmount(r *jsonreader.Reader) (policy.Amount, error) {
+	text, err := r.Scalar()
+	if err != nil {
+		return 0, err
+	}
+	amount, err := policy.ParseAmount(text)
+	if err != nil {
+		return 0, problem.Invalid("", err.Error())
+	}
+	return amount, nil
+}
+
+// readCharge is like readAmount for what a call costs in a currency, and rounds up.
+func readCharge(r *jsonreader.Reader, currency string) (policy.Amount, error) {
+	text, err := r.Scalar()
+	if err != nil {
+		return 0, err
+	}
+	parse := policy.ParseCharge
+	if r.Signed {
+		parse = signedcost.ParseCharge
+	}
+	amount, err := parse(currency, text)
+	if err != nil {
+		return 0, problem.Invalid("", err.Error())
+	}
+	return amount, nil
+}
+
+// onlyAmounts reports whether costs has entries, and all are amounts of money.
+func onlyAmounts(costs policy.Costs) bool {
+	for name := range costs {
+		if _, ok := policy.AmountCurrency(name); !ok {
+			return false
+		}
+	}
+	return len(costs) > 0
+}
+
+// appendMoney appends the "money" field, which repeats the numbers of a money limit as decimals.
+func appendMoney(b []byte, l *policy.LimitResult) []byte {
+	b = httptext.AppendString(b, `,"money":{"currency":`, l.Currency())
+	b = appendAmount(b, `,"limit":`, l.Limit)
+	b = appendAmount(b, `,"remaining":`, l.Remaining)
+	if used, ok := l.Used(); ok {
+		b = appendAmount(b, `,"used":`, used)
+	}
+	b = appendAmount(b, `,"excess":`, l.Excess)
+	b = appendAmount(b, `,"charged":`, int64(l.Charged()))
+	return append(b, '}')
+}
+
+func appendAmount(b []byte, label string, millionths int64) []byte {
+	return httptext.AppendPlain(b, label, policy.Amount(millionths).String())
+}

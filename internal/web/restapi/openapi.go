@@ -1,0 +1,15 @@
+package restapi
+
+import (
+	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/httptext"
+)
+
+// openAPI serves GET /openapi.json.
+func (a *API) openAPI(w http.ResponseWriter, _ *http.Request) {
+	h := w.Header()
+	h["Content-Type"] = httptext.JSONType
+	h["Cache-Control"] = httptext.NoStore
+	_, _ = w.Write(a.document) // fails only if the client has gone
+}

@@ -1,0 +1,425 @@
+package restapi
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+const (
+	overridesPath = "/v1/overrides"
+	// overridePath must have as many slashes as keyPath; see pathPolicyAndKey.
+	overridePath = overridesPath + "/{policy}/{key...}"
+	// maxExpiry is the longest lifetime of an override that expires.
+	maxExpiry = limiter.MaxPeriod
+)
+
+// Overrides manages the overrides that are set at run time. See httpapi.Overrides.
+type Overrides interface {
+	SetOverride(policyName, key string, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error)
+	Override(policyName, key string) (policy.RuntimeOverride, bool, error)
+	RemoveOverride(policyName, key string) (bool, error)
+	Overrides() []policy.RuntimeOverride
+}
+
+// TargetOverrides is an optional interface of [Overrides]. See httpapi.TargetOverrides.
+type TargetOverrides interface {
+	SetTargetOverride(t policy.Target, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error)
+	TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, error)
+	RemoveTargetOverride(t policy.Target) (bool, error)
+}
+
+// LayerOverrides is an optional interface of [TargetOverrides]. See httpapi.LayerOverrides.
+type LayerOverrides interface {
+	BaseOverride(t policy.Target) (policy.Override, bool, error)
+	RemoveOverrideLayer(t policy.Target) (bool, error)
+}
+
+// keyOverrides adapts Overrides to targets that have a Key.
+type keyOverrides struct{ Overrides }
+
+func (k keyOverrides) SetTargetOverride(t policy.Target, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
+	return k.SetOverride(t.Policy, t.Key, o, expiresIn)
+}
+
+func (k keyOverrides) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, error) {
+	return k.Override(t.Policy, t.Key)
+}
+
+func (k keyOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
+	return k.RemoveOverride(t.Policy, t.Key)
+}
+
+// targetOverrides returns the API's overrides as TargetOverrides, with an adapter if needed.
+func (a *API) targetOverrides() TargetOverrides {
+	if o, ok := a.overrides.(TargetOverrides); ok {
+		return o
+	}
+	return keyOverrides{a.overrides}
+}
+
+// overrideJSON is the JSON form of a policy.RuntimeOverride.
+type overrideJSON struct {
+	Policy      string            `json:"policy"`
+	Fingerprint string            `json:"fingerprint"`
+	Network     string            `json:"network,omitempty"`
+	Limits      policy.LimitSpecs `json:"limits,omitempty"`
+	Unlimited   bool              `json:"unlimited"`
+	Blocked     bool              `json:"blocked"`
+	InForce     bool              `json:"in_force"`
+	ExpiresInMS int64             `json:"expires_in_ms,omitempty"` // 0: never
+	SetOn       string            `json:"set_on"`
+	CreatedAt   time.Time         `json:"created_at,omitzero"`
+	Note        string            `json:"note,omitempty"`
+	Layer       bool              `json:"layer,omitempty"`
+	Beneath     *overrideJSON     `json:"beneath,omitempty"`
+	// The following fields appear only in the response that sets the override.
+	Replaced []overrideJSON `json:"replaced,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
+}
+
+// newOverrideJSON converts o for a response.
+func newOverrideJSON(o *policy.RuntimeOverride, set *policy.Set) overrideJSON {
+	out := overrideJSON{
+		Policy:      o.Policy,
+		Fingerprint: o.Subject.String(),
+		Network:     o.Network,
+		Limits:      overrideSpecs(&o.Override),
+		Unlimited:   o.Override.Unlimited,
+		Blocked:     o.Override.Blocked,
+		InForce:     inForce(o, set),
+		ExpiresInMS: httptext.Ceil(o.Expires, time.Millisecond),
+		SetOn:       o.Node,
+		CreatedAt:   o.Created.UTC().Truncate(time.Second),
+		Note:        o.Override.Note,
+		Layer:       o.Override.Layer,
+	}
+	if o.Beneath != nil {
+		out.Beneath = new(newOverrideJSON(o.Beneath, set))
+	}
+	for i := range o.Replaced {
+		out.Replaced = append(out.Replaced, newOverrideJSON(&o.Replaced[i], set))
+	}
+	return out
+}
+
+// overrideSpecs returns the limits of o. One that denies even in a soft tier shows soft: false.
+func overrideSpecs(o *policy.Override) policy.LimitSpecs {
+	specs := specsOf(o.Limits)
+	for i, l := range o.Limits {
+		if l.Algorithm.Windowed() && slices.Contains(o.Explicit[l.Name], "soft") {
+			specs[i].Soft = new(l.Soft)
+		}
+	}
+	return specs
+}
+
+// inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
+// has one of them in the same currency.
+func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
+	p, err := set.Policy(o.Policy)
+	if err != nil {
+		return false
+	}
+	return o.Override.Unlimited || o.Override.Blocked || slices.ContainsFunc(o.Override.Limits, func(l limiter.Limit) bool {
+		own := p.LimitNamed(l.Name)
+		return own != nil && ((own.Unit != limiter.Money && l.Unit != limiter.Money) || own.UnitLabel() == l.UnitLabel())
+	})
+}
+
+// listOverrides serves GET /v1/overrides.
+func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
+	name := r.URL.Query().Get("policy")
+	all := a.overrides.Overrides()
+	set := a.node.Policies()
+	response := struct {
+		Overrides []overrideJSON `json:"overrides"`
+	}{[]overrideJSON{}}
+	for i := range all {
+		if name == "" || name == all[i].Policy {
+			response.Overrides = append(response.Overrides, newOverrideJSON(&all[i], set))
+		}
+	}
+	if name != "" && len(response.Overrides) == 0 { // a removed policy may still have overrides
+		if _, err := set.Policy(name); err != nil {
+			problem.Write(w, problem.Of(err))
+			return
+		}
+	}
+	writeJSON(w, response)
+}
+
+// overrideHandler serves a call about the override of one target.
+type overrideHandler func(w http.ResponseWriter, r *http.Request, t *policy.Target)
+
+// byPath returns a handler that calls next with the target in the request's path.
+func (a *API) byPath(next overrideHandler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		name, key, err := pathPolicyAndKey(r)
+		if err == nil {
+			err = policy.CheckLookup(key)
+		}
+		if !writeIfInputError(w, err) {
+			next(w, r, new(a.keyTarget(name, key)))
+		}
+	}
+}
+
+// byBody returns a handler that calls next with the target in the request's body.
+func (a *API) byBody(next overrideHandler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if t, ok := a.readTarget(w, r, overrideTargetNames); ok {
+			next(w, r, &t.Target)
+		}
+	}
+}
+
+// getOverride answers with the override of t.
+func (a *API) getOverride(w http.ResponseWriter, _ *http.Request, t *policy.Target) {
+	o, err := a.overrideOf(t)
+	if err != nil {
+		problem.Write(w, problem.Of(err))
+		return
+	}
+	writeJSON(w, newOverrideJSON(&o, a.node.Policies()))
+}
+
+// putOverride serves PUT /v1/overrides/{policy}/{key}.
+func (a *API) putOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
+	buf := getBuffers()
+	defer buf.release()
+	wanted, ok := decodeBody(buf, w, r, func(body []byte) (overrideRequest, error) {
+		return a.decodeOverride(body, overrideNames, t)
+	})
+	if ok {
+		a.setOverride(w, r, t, wanted)
+	}
+}
+
+// postOverride serves POST /v1/overrides/set.
+func (a *API) postOverride(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	var t targetRequest
+	wanted, ok := decodeBody(buf, w, r, func(body []byte) (_ overrideRequest, err error) {
+		t, err = a.decodeTarget(body, setOverrideNames)
+		if err != nil {
+			return overrideRequest{}, err
+		}
+		return a.decodeOverride(body, setOverrideNames, &t.Target)
+	})
+	if ok {
+		a.setOverride(w, r, &t.Target, wanted)
+	}
+}
+
+// decodeOverride decodes an override for t, and looks up the one that it replaces or is
+// layered on.
+func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (overrideRequest, error) {
+	var base policy.Override
+	layers, supported := a.overrides.(LayerOverrides)
+	if supported {
+		base, _, _ = layers.BaseOverride(*t) // setting the override reports an invalid target
+	}
+	wanted, err := decodeOverride(body, names, a.node.Policies(), t.Policy, &base)
+	if err == nil && wanted.Layer && !supported {
+		err = errNoLayers()
+	}
+	return wanted, err
+}
+
+func errNoLayers() error {
+	return problem.Invalid("layer", "is not supported by this server: leave it out")
+}
+
+// setOverride gives t an override, and answers with it.
+func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Target, wanted overrideRequest) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
+	o, err := a.targetOverrides().SetTargetOverride(*t, wanted.Override, wanted.expiresIn)
+	if err != nil {
+		a.overrideFailed(w, r, t, "not set", err)
+		return
+	}
+	set := a.node.Policies()
+	response := newOverrideJSON(&o, set)
+	response.Warnings = slices.Concat(overrideWarnings(set, t, &o), wanted.baseWarnings(), wanted.limitWarnings)
+	attrs := overrideLogAttrs(&o)
+	for _, warning := range response.Warnings {
+		a.log.Warn("override may not do what is meant", slices.Concat(attrs, []any{"warning", warning})...)
+	}
+	if o.Expires > 0 {
+		attrs = append(attrs, "expires_in", o.Expires)
+	}
+	if len(o.Replaced) > 0 {
+		attrs = append(attrs, "replaced", len(o.Replaced))
+	}
+	a.audit(r, slog.LevelInfo, "override set", attrs...)
+	writeJSON(w, response)
+}
+
+// overrideWarnings returns the reasons why o, which was just set for t, may not have the
+// intended effect.
+func overrideWarnings(set *policy.Set, t *policy.Target, o *policy.RuntimeOverride) []string {
+	candidate := o.Override
+	candidate.Key = t.Key
+	switch keys, _ := set.TargetKeys(t); {
+	case t.Key == "":
+		candidate.Key = o.Subject.String() // a placeholder that is a valid key
+	case len(keys) > 0 && strings.Contains("&"+keys[len(keys)-1], "&ip="):
+		candidate.Key = keys[len(keys)-1] // with its addresses as networks
+	}
+	warnings := set.OverrideWarnings(t.Policy, &candidate, t.AddressBits)
+	if hint, _ := set.TargetHint(t); hint != "" {
+		warnings = append(warnings, hint)
+	}
+	return warnings
+}
+
+// overrideLogAttrs returns the log attributes of o. It omits the note, which may contain personal
+// data.
+func overrideLogAttrs(o *policy.RuntimeOverride) []any {
+	attrs := []any{"policy", o.Policy, "fingerprint", o.Subject.String()}
+	if o.Network != "" {
+		attrs = append(attrs, "network", o.Network)
+	}
+	if o.Override.Layer {
+		attrs = append(attrs, "layer", true)
+	}
+	return attrs
+}
+
+// postRemoveOverride serves POST /v1/overrides/remove.
+func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	var onlyLayer bool
+	t, ok := decodeBody(buf, w, r, func(body []byte) (t targetRequest, err error) {
+		t, err = a.decodeTarget(body, removeOverrideNames)
+		if err == nil {
+			onlyLayer, err = decodeLayer(body, removeOverrideNames)
+		}
+		return t, err
+	})
+	switch {
+	case !ok:
+	case onlyLayer:
+		a.removeLayer(w, r, &t.Target)
+	default:
+		a.removeOverride(w, r, &t.Target)
+	}
+}
+
+// removeOverride removes the override of t and its layer, and answers with them.
+func (a *API) removeOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
+	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
+	case err != nil:
+		problem.Write(w, problem.Of(err))
+	case !found:
+		a.removeUnseen(w, r, t, a.targetOverrides().RemoveTargetOverride, a.noOverride(t))
+	default:
+		a.remove(w, r, t, &o, a.targetOverrides().RemoveTargetOverride)
+	}
+}
+
+// removeLayer removes only the layer of t, and answers with it.
+func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Target) {
+	layers, supported := a.overrides.(LayerOverrides)
+	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
+	case !supported:
+		problem.Write(w, problem.Of(errNoLayers()))
+	case err != nil:
+		problem.Write(w, problem.Of(err))
+	case !found:
+		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, a.noOverride(t))
+	case !o.Override.Layer:
+		noLayer := problem.New(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged")
+		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, noLayer)
+	default:
+		o.Beneath = nil
+		a.remove(w, r, t, &o, layers.RemoveOverrideLayer)
+	}
+}
+
+// removeUnseen responds with notFound. It calls do all the same, because the caller will rely on there
+// being no such override, and an earlier change that sets one may still be on its way.
+func (a *API) removeUnseen(w http.ResponseWriter, r *http.Request, t *policy.Target, do func(policy.Target) (bool, error), notFound *problem.Details) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
+	removed, err := do(*t)
+	if err != nil {
+		a.overrideFailed(w, r, t, "not removed", err)
+		return
+	}
+	if removed {
+		a.audit(r, slog.LevelInfo, "override removed", a.targetLogAttrs(t)...)
+	}
+	problem.Write(w, notFound)
+}
+
+// remove calls do to remove the override o of t, and responds with o.
+func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o *policy.RuntimeOverride, do func(policy.Target) (bool, error)) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
+	switch removed, err := do(*t); {
+	case err != nil:
+		a.overrideFailed(w, r, t, "not removed", err)
+	case !removed: // another caller removed it first
+		problem.Write(w, a.noOverride(t))
+	default:
+		for each := o; each != nil; each = each.Beneath {
+			a.audit(r, slog.LevelInfo, "override removed", overrideLogAttrs(each)...)
+		}
+		writeJSON(w, newOverrideJSON(o, a.node.Policies()))
+	}
+}
+
+// overrideOf returns the override of t. It is an error if there is none.
+func (a *API) overrideOf(t *policy.Target) (policy.RuntimeOverride, error) {
+	o, found, err := a.targetOverrides().TargetOverride(*t)
+	if err == nil && !found {
+		err = a.noOverride(t)
+	}
+	return o, err
+}
+
+// noOverride returns the 404 problem for a target without an override.
+func (a *API) noOverride(t *policy.Target) *problem.Details {
+	what := "key"
+	if t.Network.IsValid() {
+		what = "network"
+	}
+	detail := fmt.Sprintf("no override is set at run time for that %s in policy %q; GET %s lists all", what, problem.Clip(t.Policy), overridesPath)
+	if hint, _ := a.node.Policies().TargetHint(t); hint != "" {
+		detail += "; " + hint
+	}
+	return problem.New(http.StatusNotFound, detail)
+}
+
+// overrideFailed responds to a failure to set or remove an override, and logs it unless the
+// input was invalid.
+func (a *API) overrideFailed(w http.ResponseWriter, r *http.Request, t *policy.Target, what string, err error) {
+	if errors.Is(err, policy.ErrInput) {
+		problem.Write(w, problem.Of(joinInputErrors(bodyErrors(err))))
+		return
+	}
+	a.audit(r, slog.LevelWarn, "override "+what, append(a.targetLogAttrs(t), "error", err)...)
+	status := http.StatusServiceUnavailable
+	if errors.Is(err, resources.ErrOverridesFull) {
+		status = http.StatusInsufficientStorage // RFC 4918, section 11.5: clients must not retry automatically
+	}
+	problem.Write(w, problem.New(status, what+": "+err.Error()))
+}

@@ -1,0 +1,71 @@
+package restapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// pauser is an optional interface of a [Node]. *murmurate.Node implements it.
+type pauser interface {
+	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
+}
+
+var pauseNames = []string{"policy", "key", "attributes", "for_ms"}
+
+const examplePause = `{"policy":"provider","key":"account:7","for_ms":2000}`
+
+// pause serves POST /v1/pause.
+func (a *API) pause(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := a.readCheck(buf, w, r, decodePause)
+	if !ok {
+		return
+	}
+	d, err := a.pauseFor(r.Context(), c.Request)
+	if err != nil {
+		problem.Write(w, problem.Of(err))
+		return
+	}
+	a.writeDecision(w, buf, &d, http.StatusOK)
+}
+
+// pauseFor pauses the key of r for r.TTL.
+func (a *API) pauseFor(ctx context.Context, r policy.Request) (policy.Decision, error) {
+	node, ok := a.node.(pauser)
+	if !ok {
+		return policy.Decision{}, problem.Invalid("policy", "cannot be paused, because this server's node has no Pause method")
+	}
+	length := r.TTL
+	r.TTL = 0
+	return node.Pause(ctx, r, length)
+}
+
+// decodePause decodes the body of POST /v1/pause. The result's TTL is the length of the pause.
+func decodePause(data []byte) (c checkRequest, err error) {
+	r, err := jsonreader.New(data, examplePause)
+	if err != nil {
+		return c, err
+	}
+	err = r.Object(pauseNames, func(name string) (err error) {
+		if name != "for_ms" {
+			return readCheckField(&r, &c, name)
+		}
+		c.TTL, err = readMillis(&r, name, limiter.MaxPause)
+		return err
+	})
+	switch {
+	case err != nil:
+	case c.Policy == "":
+		err = problem.Invalid("policy", "is required: give the name of a policy")
+	case c.TTL == 0:
+		err = problem.Invalid("for_ms", "is required: how long to pause, in milliseconds")
+	}
+	return c, err
+}

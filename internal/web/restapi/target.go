@@ -1,0 +1,154 @@
+package restapi
+
+import (
+	"errors"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// The fields of the bodies that select a policy.Target.
+var (
+	peekNames           = []string{"policy", "key", "attributes", "tier", "counts"}
+	resetNames          = []string{"policy", "key", "attributes", "all"}
+	overrideTargetNames = []string{"policy", "key", "attributes", "cidr"}
+)
+
+const exampleTarget = `{"policy":"login","attributes":{"ip":"203.0.113.9","user":"ana"}}`
+
+// targetRequest is a body that selects a client of a policy, or all of them.
+type targetRequest struct {
+	policy.Target
+	all bool
+}
+
+// keyTarget returns a policy.Target that selects one key of the named policy, with the API's
+// prefix lengths for addresses.
+func (a *API) keyTarget(policyName, key string) policy.Target {
+	return policy.Target{Policy: policyName, Key: key, AddressBits: a.addressBits()}
+}
+
+// addressBits returns the prefix lengths by which client addresses are grouped into keys.
+func (a *API) addressBits() policy.AddressBits {
+	return policy.AddressBits{IPv4: a.client.Prefixes().IPv4, IPv6: a.client.Prefixes().IPv6}
+}
+
+// readTarget reads a body with the given fields. If that fails, it has answered and ok is false.
+func (a *API) readTarget(w http.ResponseWriter, r *http.Request, names []string) (t targetRequest, ok bool) {
+	buf := getBuffers()
+	defer buf.release()
+	return decodeBody(buf, w, r, func(body []byte) (targetRequest, error) { return a.decodeTarget(body, names) })
+}
+
+// decodeTarget reads the fields of a target, and skips the other ones among names.
+func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
+	t := targetRequest{Target: a.keyTarget("", "")}
+	r, err := jsonreader.New(data, exampleTarget)
+	if err != nil {
+		return t, err
+	}
+	selectors := 0
+	var counts *jsonreader.Reader // read last, because the policy has their units
+	err = r.Object(names, func(name string) (err error) {
+		switch name {
+		case "policy":
+			t.Policy, err = r.Text(name)
+		case "tier":
+			t.Tier, err = r.Text(name)
+		case "counts":
+			counts = r.Sub()
+		case "key":
+			selectors++
+			t.Key, err = r.Text(name)
+		case "attributes":
+			selectors++
+			t.Attributes, err = readAttributes(&r)
+		case "cidr":
+			selectors++
+			t.Network, err = readCIDR(&r, name)
+		case "all":
+			t.all, err = r.Boolean(name)
+			if t.all {
+				selectors++
+			}
+		default:
+			r.Value()
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return t, err
+	case t.Policy == "":
+		return t, problem.Invalid("policy", "is required: give the name of a policy")
+	case selectors != 1:
+		return t, problem.Invalid("", "must have exactly one of "+selectorsIn(names))
+	}
+	if counts != nil {
+		t.Counts, err = readCounts(counts, a.node.Policies(), t.Policy)
+		if err != nil {
+			return t, err
+		}
+	}
+	c := checkRequest{Request: policy.Request{Policy: t.Policy, Attributes: t.Attributes}}
+	err = a.prepare(&c, a.node.Policies())
+	t.Attributes = c.Attributes
+	return t, err
+}
+
+// readCounts reads counts by the names of a policy's limits. That of a money limit is an amount.
+func readCounts(r *jsonreader.Reader, set *policy.Set, policyName string) (*map[string]int64, error) {
+	p, err := set.Policy(policyName)
+	if err != nil {
+		return nil, err
+	}
+	counts := make(map[string]int64)
+	err = r.Members(func(name string) (err error) {
+		if l := p.LimitNamed(name); l == nil || l.Unit != limiter.Money {
+			counts[name], err = r.Integer("")
+			return err
+		}
+		amount, err := readAmount(r)
+		counts[name] = int64(amount)
+		return err
+	})
+	return &counts, problem.PrefixField("counts", err)
+}
+
+// selectorsIn lists, for an error message, the fields among names that select a target.
+func selectorsIn(names []string) string {
+	switch {
+	case slices.Contains(names, "all"):
+		return `key, attributes and "all":true`
+	case slices.Contains(names, "cidr"):
+		return "key, attributes and cidr"
+	}
+	return "key and attributes"
+}
+
+// readCIDR reads a network, or an address as a network of one.
+func readCIDR(r *jsonreader.Reader, field string) (netip.Prefix, error) {
+	text, err := r.Text(field)
+	if err != nil {
+		return netip.Prefix{}, err
+	}
+	network, err := policy.ParseAddressRange(text)
+	if err != nil {
+		return netip.Prefix{}, problem.Invalid(field, err.Error())
+	}
+	return network, nil
+}
+
+// writeIfInputError answers with err and reports true if the caller's input caused it.
+func writeIfInputError(w http.ResponseWriter, err error) bool {
+	if !errors.Is(err, policy.ErrInput) {
+		return false
+	}
+	problem.Write(w, problem.Of(err))
+	return true
+}

@@ -1,0 +1,67 @@
+package restapi
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/policy"
+)
+
+const topPath = "/v1/top"
+
+// topNode is a Node that can serve GET /v1/top, such as the node of package server.
+type topNode interface {
+	TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report
+}
+
+// top serves GET /v1/top. The node is a topNode.
+func (a *API) top(w http.ResponseWriter, r *http.Request) {
+	q, err := topQuery(r.URL.Query())
+	if err != nil {
+		problem.Write(w, problem.Of(err))
+		return
+	}
+	var unknown error
+	if q.Policy != "" && q.Policy != policy.InlineName && !listenerlabel.Is(q.Policy) {
+		_, unknown = a.node.Policies().Policy(q.Policy)
+	}
+	report := a.node.(topNode).TopKeys(r.Context(), q)
+	if unknown != nil && len(report.Busiest.Keys) == 0 { // a removed policy may still have counts
+		problem.Write(w, problem.Of(unknown))
+		return
+	}
+	writeJSON(w, report)
+}
+
+// topQuery reads the parameters. An empty one counts as left out.
+func topQuery(values url.Values) (topkeys.Query, error) {
+	q := topkeys.Query{Policy: values.Get("policy"), Limit: topkeys.DefaultLimit, Window: topkeys.DefaultWindow}
+	for _, name := range queryParameters[topPath] {
+		if len(values[name]) > 1 {
+			return q, problem.Invalid(name, "must be given at most once")
+		}
+	}
+	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
+		return q, problem.Invalid("policy", policy.NameRule+", or redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
+	}
+	if text := values.Get("limit"); text != "" {
+		var err error
+		q.Limit, err = strconv.Atoi(text)
+		if err != nil || q.Limit < 1 || q.Limit > topkeys.MaxLimit {
+			return q, problem.Invalid("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
+		}
+	}
+	if text := values.Get("window"); text != "" {
+		period, err := policy.ParsePeriod(text)
+		q.Window = period.Length
+		if err != nil || q.Window < topkeys.MinWindow || q.Window > topkeys.MaxWindow {
+			return q, problem.Invalid("window", "must be a duration from 1m to 1h, such as 15m")
+		}
+	}
+	return q, nil
+}
