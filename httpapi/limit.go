@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/middleware"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/limiter"
@@ -41,13 +42,14 @@ func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Ha
 	if l.limit.hasName {
 		return l.wrapNamed
 	}
-	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.key.internal().Describe())
+	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.Key.Describe())
 	return l.wrapRoute
 }
 
 // rateLimit is the state that the handlers of one Limit share.
 type rateLimit struct {
-	*middleware
+	*middleware.Limiter
+	limit      limitSettings
 	scope      *routescope.Scope
 	keyAddress *clientaddr.Finder // nil if the key does not use the address
 	inline     limiter.Limit      // without WithName, each route has a copy with its own name
@@ -91,11 +93,13 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 		key.internal().FallBackToAddress()
 	}
 	l.keyAddress = key.internal().ClientAddress()
-	l.middleware = newMiddleware(node, key, &s)
-	return l, l.misuse
+	l.limit = s.limit
+	l.Limiter = newMiddleware(node, key, &s)
+	return l, l.Misuse
 }
 
-// wrapNamed limits next with the counters that WithName has chosen.
+// wrapNamed limits next with the counters that WithName has chosen. A Limit around the result has
+// the name of this method in that of its counter, so the method must not move or be renamed.
 func (l *rateLimit) wrapNamed(next http.Handler) http.Handler {
 	requireHandler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -109,7 +113,7 @@ func (l *rateLimit) serveUnder(w http.ResponseWriter, r *http.Request, next http
 		l.warnIfAlone()
 	}
 	l.warnOfProxy(r)
-	l.serve(w, r, next, limit)
+	l.Serve(w, r, next, limit)
 }
 
 func requireHandler(h http.Handler) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/middleware"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/limiter"
@@ -53,7 +54,7 @@ func (h *limitedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	passed := &passedMount{mount: h.mount, pattern: route.Pattern, outer: outer}
 	r = r.WithContext(context.WithValue(r.Context(), passedKey{}, passed))
 	if r.MultipartForm == nil {
-		defer removeUploads(r) // the handler gets this copy if the request is skipped
+		defer middleware.RemoveUploads(r) // the handler gets this copy if the request is skipped
 	}
 	h.limit.serveUnder(w, r, h.next, h.limit.limitOf(h.mount, route))
 }

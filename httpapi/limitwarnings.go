@@ -9,7 +9,7 @@ import (
 // warn logs a message, unless a limit of the same node has done so recently.
 func (l *rateLimit) warn(message string, attrs ...any) {
 	if l.scope.Warnings.Due(message) {
-		l.log.Warn("murmurate: "+message, attrs...)
+		l.Log.Warn("murmurate: "+message, attrs...)
 	}
 }
 
@@ -18,7 +18,7 @@ func (l *rateLimit) warnIfAlone() {
 	if l.scope.WhyAlone == nil {
 		return
 	}
-	reason := l.scope.WhyAlone(l.node)
+	reason := l.scope.WhyAlone(l.Node)
 	if reason != "" {
 		l.warn(reason)
 	}

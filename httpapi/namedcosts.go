@@ -64,16 +64,3 @@ func (c *namedCosts) misuse(s *settings, node Checker) string {
 	}
 	return ""
 }
-
-// add sets the named costs of r in check. It returns a message if they are invalid.
-func (c *namedCosts) add(check *policy.Request, r *http.Request) (misuse string) {
-	check.Receipt = check.Receipt || c.after != nil || c.reported
-	if c.before == nil {
-		return ""
-	}
-	check.Costs = new(c.before(r))
-	if err := (&policy.Request{Costs: check.Costs}).Validate(); err != nil {
-		return "the function of WithCosts returned an invalid cost: " + err.Error()
-	}
-	return ""
-}

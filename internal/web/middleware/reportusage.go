@@ -1,4 +1,4 @@
-package httpapi
+package middleware
 
 import (
 	"context"
@@ -12,20 +12,7 @@ import (
 
 var errNoUsageReports = errors.New("httpapi: the usage is not charged, because the middleware's node has no SettleUsageSoon")
 
-// backgroundUsageSettler is the part of a node that [ReportUsage] needs. *murmurate.Node and
-// *client.Client implement it.
-type backgroundUsageSettler interface {
-	SettleUsageSoon(receipt string, s policy.Settlement)
-}
-
 // ReportUsage is [ReportCosts] for the usage object and the model in a provider's response.
-//
-// A streaming handler can report every event. A later object replaces the fields of an earlier one,
-// except with null, so Anthropic's message_start and message_delta give the whole usage together.
-// An empty or null Usage and an empty Model are ignored. A Model alone settles nothing.
-//
-// It also returns an error if Usage is not a JSON object. The node reads the fields after the handler
-// has returned. If they are invalid, that is logged and the estimate stays charged.
 func ReportUsage(ctx context.Context, s policy.Settlement) error {
 	actual := actualCosts{costs: s.Costs, model: s.Model}
 	if len(s.Usage) > 0 && json.Unmarshal(s.Usage, &actual.usage) != nil {

@@ -1,4 +1,4 @@
-package httpapi
+package middleware
 
 import (
 	"context"
@@ -10,9 +10,7 @@ import (
 // decisionKey is the key of a context's decision.
 type decisionKey struct{}
 
-// DecisionFrom returns the decision that a [Middleware] stored in a request's context. If
-// several policies or middlewares applied, their decisions are combined as by
-// [policy.Combine]. ok is false if there is no decision. The caller must not modify it.
+// DecisionFrom returns the decision that a [Limiter] has stored in a request's context, if any.
 func DecisionFrom(ctx context.Context) (d policy.Decision, ok bool) {
 	if stored, ok := ctx.Value(decisionKey{}).(*policy.Decision); ok {
 		return *stored, true

@@ -1,4 +1,4 @@
-package httpapi
+package middleware
 
 import (
 	"context"
@@ -17,13 +17,13 @@ import (
 // that a leaky bucket would delay beyond its deadline is not charged, so it takes no place in
 // the queue. An admitted request gets a lease if a concurrency limit applies. After a
 // policy.ErrInput nothing was decided. After any other error the failure mode has decided.
-func (m *middleware) decide(ctx context.Context, check *policy.Request, d *policy.Decision) (lease policy.Lease, err error) {
+func (m *Limiter) decide(ctx context.Context, check *policy.Request, d *policy.Decision) (lease policy.Lease, err error) {
 	if check.Limit != nil { // a sliding log, which neither delays a request nor takes a slot
-		*d, err = m.node.Check(m.chargeContext(ctx), *check)
+		*d, err = m.Node.Check(m.chargeContext(ctx), *check)
 		return nil, err
 	}
 	set := m.policies()
-	if !m.hasPolicy && len(set.Policies()) == 0 {
+	if m.Policy == "" && len(set.Policies()) == 0 {
 		return nil, &policy.InputError{Field: "policy", Detail: "the node has none, so nothing would be limited"}
 	}
 	peekFirst, needsLease := m.chooseCalls(ctx, set, check)
@@ -31,7 +31,7 @@ func (m *middleware) decide(ctx context.Context, check *policy.Request, d *polic
 		peek := *check
 		peek.Peek = true
 		peek.Receipt = false
-		*d, err = m.node.Check(ctx, peek)
+		*d, err = m.Node.Check(ctx, peek)
 		if errors.Is(err, policy.ErrInput) || (d.Allowed && delay.PastDeadline(ctx, d.Delay) > 0) {
 			return nil, err
 		}
@@ -42,7 +42,7 @@ func (m *middleware) decide(ctx context.Context, check *policy.Request, d *polic
 	case m.admitter != nil:
 		lease, *d, err = m.admitter.Admit(m.chargeContext(ctx), *check)
 	default:
-		*d, err = m.node.Check(m.chargeContext(ctx), *check)
+		*d, err = m.Node.Check(m.chargeContext(ctx), *check)
 	}
 	return lease, err
 }
@@ -50,8 +50,8 @@ func (m *middleware) decide(ctx context.Context, check *policy.Request, d *polic
 // chargeContext returns the context of the call that charges a request. With reported costs, that
 // call outlasts a client that leaves, because only its receipt can refund the estimate. The node's
 // own timeout still bounds it.
-func (m *middleware) chargeContext(ctx context.Context) context.Context {
-	if m.costs.reported {
+func (m *Limiter) chargeContext(ctx context.Context) context.Context {
+	if m.ReportedCosts {
 		return context.WithoutCancel(ctx)
 	}
 	return ctx
@@ -62,7 +62,7 @@ func (m *middleware) chargeContext(ctx context.Context) context.Context {
 //
 // The node matches the policies in every call, because Checker and Acquirer take a request and
 // not a match. chooseCalls adds at most one match, and only if set has such a limit.
-func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *policy.Request) (peekFirst, needsLease bool) {
+func (m *Limiter) chooseCalls(ctx context.Context, set *policy.Set, check *policy.Request) (peekFirst, needsLease bool) {
 	_, hasDeadline := ctx.Deadline()
 	mayDelay := hasDeadline && m.leakyBuckets.Get(set, hasLeakyBucket)
 	if !mayDelay && !set.Concurrency() {
@@ -83,19 +83,19 @@ func hasLeakyBucket(set *policy.Set) bool {
 
 // acquire decides a request that needs a concurrency slot, and waits for one as long as
 // WithConcurrency allows. If the wait fails, it tries once more to get the denial.
-func (m *middleware) acquire(ctx context.Context, check policy.Request) (lease policy.Lease, d policy.Decision, err error) {
+func (m *Limiter) acquire(ctx context.Context, check policy.Request) (lease policy.Lease, d policy.Decision, err error) {
 	if m.acquirer == nil {
 		return nil, d, &policy.InputError{Field: "policy", Detail: "has a concurrency limit, but the node of this middleware has no methods Acquire and WaitAcquire"}
 	}
-	if m.wait > 0 && m.mayHoldSlots(&check) {
+	if m.SlotWait > 0 && m.mayHoldSlots(&check) {
 		// A request that has its slot must not queue behind those that wait for that slot.
 		lease, d, err = m.acquirer.Acquire(m.chargeContext(ctx), check)
 		if d.Allowed || err != nil {
 			return lease, d, err
 		}
 	}
-	if m.wait > 0 {
-		bounded, cancel := context.WithTimeout(ctx, m.wait)
+	if m.SlotWait > 0 {
+		bounded, cancel := context.WithTimeout(ctx, m.SlotWait)
 		defer cancel()
 		lease, d, err = m.acquirer.WaitAcquire(bounded, check)
 		if lease != nil || errors.Is(err, policy.ErrInput) || errors.Is(err, wire.ErrUncertain) {

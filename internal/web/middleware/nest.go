@@ -1,4 +1,4 @@
-package httpapi
+package middleware
 
 import (
 	"net/http"
@@ -18,14 +18,14 @@ type stateKey struct{}
 //
 // A batch handler may pass many requests through a router under its own context. Each of those
 // must pay, so the charges are handed on only once, and only to a request with the same target.
-func (m *middleware) enclosingCharges(r *http.Request) []charged.Counter {
+func (m *Limiter) enclosingCharges(r *http.Request) []charged.Counter {
 	ctx := r.Context()
 	for {
 		outer, nested := ctx.Value(stateKey{}).(*requestState)
 		if !nested || outer.request.RequestURI != r.RequestURI {
 			return nil
 		}
-		if sameNode(outer.middleware.node, m.node) {
+		if sameNode(outer.middleware.Node, m.Node) {
 			if outer.handedOn.Swap(true) {
 				return nil
 			}
@@ -40,7 +40,7 @@ func sameNode(a, b Checker) bool { return reflect.ValueOf(a).Comparable() && a =
 
 // mayHoldSlots reports whether enclosing middleware has applied every policy in which check
 // needs a slot.
-func (m *middleware) mayHoldSlots(check *policy.Request) bool {
+func (m *Limiter) mayHoldSlots(check *policy.Request) bool {
 	record := charged.RecordOf(check.Attributes)
 	if !record.IsNested() {
 		return false

@@ -1,0 +1,97 @@
+package middleware
+
+import (
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Config configures a [Limiter]. Node, Key, Headers and Log are required. The options of package
+// httpapi document the fields.
+type Config struct {
+	Node Checker
+	// Misuse, if not empty, is the configuration error that fails every request.
+	Misuse string
+	Log    *slog.Logger
+
+	// These fields select the requests and their limits.
+	Skip        func(*http.Request) bool
+	Policy      string // empty: every policy that matches
+	Inline      bool   // each request brings a limit, and no policy applies
+	FailureMode *policy.Unreachable
+	SlotWait    time.Duration
+
+	// These fields say how a request is read.
+	Key        requestattr.Key
+	Address    *clientaddr.Finder
+	Attributes func(r *http.Request, name string) string
+	JWT        *requestattr.TokenSource
+	BodyLimit  int32
+
+	// These fields give a request its cost.
+	Cost          func(*http.Request) int64
+	Costs         func(*http.Request) policy.Costs
+	CostAfter     func(status int, header http.Header, bytes int64, elapsed time.Duration) int64
+	CostsAfter    func(r *http.Request, status int, header http.Header, bytes int64, elapsed time.Duration) policy.Costs
+	ReportedCosts bool
+	NoEstimate    bool
+
+	// These fields shape the response.
+	Headers *limitheader.Writer
+	CORS    *cors.Origins
+	Denied  http.Handler
+}
+
+// Limiter holds the configuration and state that the handlers of one middleware share. It is safe
+// for concurrent use.
+type Limiter struct {
+	Config
+	acquirer Acquirer // nil if the node does not implement it
+	admitter admitter // likewise
+	settler  Settler  // likewise
+	refusals *refusal.Writer
+
+	leakyBuckets   policyset.Cache[bool] // whether the policies have any
+	negativeLogged sync.Once             // logs the first negative cost
+}
+
+// New returns a Limiter for c.
+func New(c Config) *Limiter {
+	m := &Limiter{Config: c}
+	m.acquirer, _ = c.Node.(Acquirer)
+	m.admitter, _ = c.Node.(admitter)
+	m.settler, _ = c.Node.(Settler)
+	m.refusals = &refusal.Writer{Headers: m.Headers, CORS: m.CORS, Policies: m.policies, Denied: m.Denied, Log: m.Log}
+	if m.Misuse == "" && m.Address == nil && m.policies().Uses(policy.KeyIP) {
+		m.Log.Warn("a policy uses the client's address, but this middleware has no WithClientAddress: all clients share one ip key, and no cidr matches")
+	}
+	return m
+}
+
+// policies returns the node's current policies, never nil. An inline limit has none, so that it
+// does not get the denial of a policy with the same name.
+func (m *Limiter) policies() *policy.Set {
+	if m.Inline {
+		return emptyPolicySet
+	}
+	if set := m.Node.Policies(); set != nil {
+		return set
+	}
+	return emptyPolicySet
+}
+
+var emptyPolicySet = new(policy.Set)
+
+// ReportMisuse responds with 500 because the middleware is misconfigured.
+func (m *Limiter) ReportMisuse(w http.ResponseWriter, r *http.Request, misuse string) {
+	m.refusals.ReportMisuse(w, r, misuse)
+}

@@ -1,0 +1,171 @@
+package middleware
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// requestState holds the memory of one request in one allocation. The handler may retain it,
+// so it is never reused.
+type requestState struct {
+	attributes requestattr.Attributes
+	context    decisionContext
+	request    http.Request // a copy of the request, with that context
+
+	// These fields are for middleware further in.
+	middleware *Limiter
+	charged    charged.Record
+	counter    [1]charged.Counter // the memory of charged.Own for a single limit
+	handedOn   atomic.Bool
+}
+
+// newRequestState returns the state of r before it is decided.
+func (m *Limiter) newRequestState(r *http.Request) *requestState {
+	state := &requestState{middleware: m}
+	state.attributes.Request = r
+	state.attributes.Address = m.Address
+	state.attributes.Custom = m.Attributes
+	state.attributes.JWT = m.JWT
+	state.attributes.BodyLimit = m.BodyLimit
+	state.attributes.Record = &state.charged
+	state.context.state = state
+	state.charged.Enclosing = m.enclosingCharges(r)
+	state.charged.Own = state.counter[:0]
+	return state
+}
+
+// Serve decides r, and then calls next or writes a refusal. If inline is not nil, it applies
+// instead of the policies.
+func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handler, inline *limiter.Limit) {
+	if m.Skip != nil && m.Skip(r) {
+		next.ServeHTTP(w, r)
+		return
+	}
+	if m.Misuse != "" {
+		m.ReportMisuse(w, r, m.Misuse)
+		return
+	}
+	state := m.newRequestState(r)
+	check := policy.Request{
+		Policy:        m.Policy,
+		Attributes:    &state.attributes,
+		OnUnreachable: m.FailureMode,
+		Receipt:       m.CostAfter != nil,
+		Peek:          m.NoEstimate,
+	}
+	check.DefaultKey, check.FormerKey = m.Key.Spellings(&state.attributes)
+	if inline != nil {
+		check.Limit = inline
+		check.Isolated = true
+		check.Key = check.DefaultKey
+	}
+	if m.Cost != nil {
+		check.Cost = m.Cost(r)
+		switch {
+		case check.Cost < 0:
+			m.ReportMisuse(w, r, "the function of WithCost returned a negative cost; 0 is free")
+			return
+		case check.Cost == 0:
+			next.ServeHTTP(w, r)
+			return
+		}
+	}
+	if misuse := m.addCosts(&check, r); misuse != "" {
+		m.ReportMisuse(w, r, misuse)
+		return
+	}
+	var d policy.Decision
+	lease, err := m.decide(r.Context(), &check, &d)
+	if lease != nil {
+		defer func() { _ = lease.Release(r.Context()) }() // the node retries after a failure
+	}
+	if misuse := state.attributes.AfterReading(w); misuse != "" {
+		m.ReportMisuse(w, r, misuse)
+		return
+	}
+	if errors.Is(err, policy.ErrInput) {
+		if state.attributes.BodyOverBudget() { // not the client's fault
+			w.Header().Set("Retry-After", "1")
+			m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, requestattr.ErrBodyBudget.Error()))
+			return
+		}
+		m.refusals.RefuseInput(w, r, err)
+		return
+	}
+	m.enforce(w, state, next, &d)
+}
+
+// enforce sets the rate limit headers and acts on d: it denies the request, or waits for its
+// delay and calls next.
+func (m *Limiter) enforce(w http.ResponseWriter, state *requestState, next http.Handler, d *policy.Decision) {
+	r := state.attributes.Request
+	ctx := &state.context
+	ctx.Context = r.Context()
+	var room [limitheader.UsualLimits]limitheader.Limit
+	var limits []limitheader.Limit
+	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
+		ctx.decision = combineNested(outer, d)
+		limits = limitheader.Merge(room[:0], outer, d)
+	} else {
+		ctx.decision = *d
+		limits = limitheader.Merge(room[:0], d)
+	}
+	m.Headers.WriteLimits(w.Header(), limits)
+	state.request = *r.WithContext(m.withReport(ctx))
+	r = &state.request
+	tooLate := delay.PastDeadline(r.Context(), d.Delay)
+	switch {
+	case !d.Allowed:
+		m.refusals.Deny(w, r, d, limits)
+	case (!d.Source.Whole() || m.ReportedCosts) && d.Source != limiter.SourceNone && hasEnded(r.Context()):
+		// A client must not bypass the limit by disconnecting or by setting a short deadline.
+		// Nor does it owe an estimate for work that has not begun.
+		m.refund(d)
+		m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
+	case !delay.Sleep(r.Context(), d.Delay):
+		m.refund(d)
+		m.Headers.WriteWait(w.Header(), tooLate)
+		refusal.DiscourageRetry(w.Header(), int64(tooLate.Seconds()))
+		m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
+	default:
+		if r.MultipartForm == nil {
+			defer RemoveUploads(r)
+		}
+		if len(limits) > 0 && m.CORS.Admit(w.Header(), r.Header) {
+			next = cors.KeepExposed(next)
+		}
+		if d.Receipt != "" {
+			m.serveAndSettle(w, r, next, d.Receipt)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	}
+}
+
+// hasEnded reports whether ctx is canceled or past its deadline. A check that ends at
+// the deadline can return before ctx has an error.
+func hasEnded(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || (limited && !time.Now().Before(deadline))
+}
+
+// RemoveUploads deletes the temporary files of a multipart form that the handler has parsed.
+// net/http does so only for its own request, and the handler got a copy.
+func RemoveUploads(r *http.Request) {
+	if r.MultipartForm != nil {
+		_ = r.MultipartForm.RemoveAll() // net/http ignores this error too
+	}
+}
