@@ -3,6 +3,8 @@ package policy
 import (
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // tooBroadWarning returns a warning if e exempts every request that selected matches, or
@@ -75,7 +77,7 @@ func (p *pathPattern) covers(other *pathPattern) bool {
 				return false
 			}
 		case s.kind == literalSegment && (o.kind != literalSegment || o.literal != s.literal),
-			s.kind == globSegment && !slices.Equal(s.pieces, o.pieces) && (o.kind != literalSegment || !matchGlob(s.pieces, o.literal, false, nil)):
+			s.kind == globSegment && !slices.Equal(s.pieces, o.pieces) && (o.kind != literalSegment || !usertext.MatchGlob(s.pieces, o.literal, false, nil)):
 			return false
 		}
 	}

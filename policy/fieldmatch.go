@@ -1,6 +1,10 @@
 package policy
 
-import "regexp"
+import (
+	"regexp"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
+)
 
 // Field is a named value that a request must have.
 type Field struct {
@@ -49,7 +53,7 @@ func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes [
 		field := indexed(list+"_regex", i)
 		m := add(field, f.Name)
 		var err error
-		m.regex, err = compileRegex(f.Regex)
+		m.regex, err = usertext.CompileRegex(f.Regex)
 		if err != nil {
 			report(field+".regex", "%v", err)
 		}

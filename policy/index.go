@@ -1,6 +1,10 @@
 package policy
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
+)
 
 // index narrows down the policies that a request can match. It maps each method, host,
 // leading path segment and commonly tested field value to a bitset of policies. Only the
@@ -78,7 +82,7 @@ func (d *dimension) lookup(value string) bitset {
 // case-folded value.
 func (d *dimension) lookupFolded(value string) bitset {
 	var room [64]byte
-	if folded := appendFolded(room[:0], value); string(folded) != value && d.byValue[string(folded)] != nil {
+	if folded := usertext.AppendFolded(room[:0], value); string(folded) != value && d.byValue[string(folded)] != nil {
 		return d.byValue[string(folded)]
 	}
 	return d.any

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // spellings returns the keys that an override's key stands for: the key itself and, for a
@@ -114,7 +115,7 @@ func (r *rules) normalizeValue(s *source, value string, whole bool) string {
 	case value == "":
 		return ""
 	case !whole && s.lower:
-		return lower(value)
+		return usertext.Lower(value)
 	case !whole && s.isCredential():
 		return httpsyntax.NormalScheme(value)
 	case !whole:

@@ -2,16 +2,13 @@ package policy
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strings"
-)
 
-// maxRegexBytes bounds the text of a regular expression.
-const maxRegexBytes = 4096
+	"github.com/murmurate/murmurate/policy/internal/usertext"
+)
 
 // pathMatcher is the path conditions of a Match. The zero value matches every path.
 type pathMatcher struct {
@@ -51,7 +48,7 @@ func (m *Match) compilePaths(anyCase bool, report reportFunc) pathMatcher {
 
 // addRegex compiles Match.PathRegex, and adds its named groups to c.names.
 func (c *pathMatcher) addRegex(written string) (err error) {
-	c.regex, err = compileRegex(written)
+	c.regex, err = usertext.CompileRegex(written)
 	if err != nil {
 		return err
 	}
@@ -70,27 +67,6 @@ func (c *pathMatcher) addRegex(written string) (err error) {
 		return fmt.Errorf("must have at most %d named groups and {name} segments: remove the names that no key uses", maxCaptures)
 	}
 	return nil
-}
-
-// compileRegex compiles an RE2 expression. The error does not quote it, because that
-// of an exemption may be a secret.
-func compileRegex(written string) (*regexp.Regexp, error) {
-	if written == "" || len(written) > maxRegexBytes {
-		return nil, fmt.Errorf("must be a regular expression of 1 to %d bytes, got %d", maxRegexBytes, len(written))
-	}
-	re, err := regexp.Compile(written)
-	bad, ok := errors.AsType[*syntax.Error](err)
-	if !ok {
-		return re, err
-	}
-	hint := ""
-	switch {
-	case bad.Code == syntax.ErrMissingRepeatArgument:
-		hint = `; write .* for any text, and \* for a star`
-	case bad.Code == syntax.ErrInvalidPerlOp, bad.Code == syntax.ErrInvalidEscape, strings.HasPrefix(bad.Expr, "(?<"):
-		hint = "; RE2 has no lookaround or backreferences"
-	}
-	return nil, fmt.Errorf("invalid regular expression: %s%s", bad.Code, hint)
 }
 
 // matchesAll reports whether c has no condition.
@@ -187,12 +163,12 @@ func (c *pathMatcher) keySpelling(path string) string {
 	spans := c.regex.FindStringSubmatchIndex(path)
 	for i, name := range c.regex.SubexpNames() {
 		if name != "" && spans != nil && spans[2*i] >= done {
-			b.WriteString(lower(path[done:spans[2*i]]))
+			b.WriteString(usertext.Lower(path[done:spans[2*i]]))
 			done = spans[2*i+1]
 			b.WriteString(path[spans[2*i]:done])
 		}
 	}
-	return b.String() + lower(path[done:])
+	return b.String() + usertext.Lower(path[done:])
 }
 
 // segmentsAt returns the segments that a matching path can have at position i, or nil for any.
@@ -202,7 +178,7 @@ func (c *pathMatcher) segmentsAt(i int) (segments []string) {
 		if !ok {
 			return nil
 		}
-		segments = append(segments, string(appendFolded(nil, segment)))
+		segments = append(segments, string(usertext.AppendFolded(nil, segment)))
 	}
 	return segments
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // maxCaptures bounds the {name} segments of one policy.
@@ -200,7 +202,7 @@ func (s *patternSegment) match(segment string, anyCase bool, kept *captures) boo
 	case literalSegment:
 		return s.literal == segment || (anyCase && strings.EqualFold(s.literal, segment))
 	case globSegment:
-		return matchGlob(s.pieces, segment, anyCase, nil)
+		return usertext.MatchGlob(s.pieces, segment, anyCase, nil)
 	default:
 		return true
 	}
@@ -222,7 +224,7 @@ func (p *pathPattern) keySpelling(path string) string {
 			spelled = s.literal
 		case globSegment:
 			var b strings.Builder
-			matchGlob(s.pieces, segment, true, &b)
+			usertext.MatchGlob(s.pieces, segment, true, &b)
 			spelled = b.String()
 		default:
 		}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // Unreachable is the failure mode: what a check does when the owner of its key does not
@@ -114,15 +114,13 @@ const DefaultDenyStatus = 429
 // retrying soon does not help.
 const QuotaDenyStatus = 403
 
-var nameForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]{0,63}$`)
-
 // ValidName reports whether name can name a policy or a limit: it must be
 // valid as a metric label, in JSON, and as a string and a token of
 // structured header fields (RFC 9651).
-func ValidName(name string) bool { return nameForm.MatchString(name) }
+func ValidName(name string) bool { return usertext.ValidName(name) }
 
 // NameRule describes the names that [ValidName] accepts, for error messages.
-const NameRule = "must be a letter followed by at most 63 letters, digits, '_', '.' or '-'"
+const NameRule = usertext.NameRule
 
 // Delays reports whether an admitted request may have to wait before it proceeds: the
 // policy has a leaky bucket and is not in shadow mode.
@@ -229,3 +227,6 @@ func splitErrors(err error) []error {
 
 // defaultCost returns the cost of a request that gives none.
 func (p *Policy) defaultCost() int64 { return max(p.Cost.Default, 1) }
+
+// clip shortens user input for an error message.
+func clip(s string) string { return usertext.Clip(s) }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // pricePattern is a price set with * in its name.
@@ -33,7 +35,7 @@ func (l *priceList) find(name string) *Quote {
 		return exact
 	}
 	for _, p := range l.patterns {
-		if !matchGlob(p.pieces, name, false, nil) {
+		if !usertext.MatchGlob(p.pieces, name, false, nil) {
 			continue
 		}
 		// The set gpt-4o-mini says more about gpt-4o-mini-2024-07-18 than the pattern gpt-4o* does.
@@ -57,7 +59,7 @@ func (s *Set) ModelQuote(policyName, model, currency string) *Quote {
 		return nil
 	}
 	if slices.ContainsFunc(r.prices.by, func(s source) bool { return s.lower }) && r.prices.sets[model] == nil {
-		model = lower(model)
+		model = usertext.Lower(model)
 	}
 	found := r.prices.find(model)
 

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // priceWarnings warns of a forgotten Per, of misspelled costs, and of sets that no request can select.
@@ -21,7 +22,7 @@ func (r *rules) priceWarnings() (warnings []Warning) {
 		return warnings
 	}
 	for i, name := range prices.setNames() {
-		if name != lower(name) && name != prices.Default {
+		if name != usertext.Lower(name) && name != prices.Default {
 			warnings = append(warnings, Warning{indexed("prices.sets", i) + ".name", "never matches, because prices.by uses lower(): write it in lower case"})
 		}
 	}
@@ -65,7 +66,7 @@ func (p *Prices) spellingWarnings() (warnings []Warning) {
 	names := p.costNames()
 	for _, name := range names {
 		for _, other := range names {
-			if editDistance(lower(name), lower(other)) > 1 || withoutDigits(name) == withoutDigits(other) || firstWith(name, other) >= 0 {
+			if editDistance(usertext.Lower(name), usertext.Lower(other)) > 1 || withoutDigits(name) == withoutDigits(other) || firstWith(name, other) >= 0 {
 				continue
 			}
 			at := firstWith(name, name)

@@ -80,12 +80,3 @@ func isDigits(s string) bool {
 	}
 	return s != ""
 }
-
-// clip shortens user input to 80 bytes for an error message.
-func clip(s string) string {
-	const most = 80
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
-}

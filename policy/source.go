@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // source is a place in a request from which a key part, condition, tier or count is read.
@@ -153,7 +154,7 @@ func (s *source) normalize(value string) string {
 		value = httpsyntax.NormalEscapes(value)
 	}
 	if s.lower {
-		return lower(value)
+		return usertext.Lower(value)
 	}
 	return value
 }

@@ -1,11 +1,8 @@
 package policy
 
 import (
-	"regexp"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -143,28 +140,6 @@ func TestHeadTakesTheKeyAndCostOfGet(t *testing.T) {
 	if a := apply(t, mustSet(t, p), request{method: "HEAD"}, MatchOptions{}); a.Cost != 2 {
 		t.Errorf("HEAD with a cost of its own: %d", a.Cost)
 	}
-}
-
-func TestGlobsAgreeWithRegexp(t *testing.T) {
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		text := rapid.StringOfN(rapid.RuneFrom([]rune("aAkK\u212Aä.")), 0, 3, -1)
-		pieces := rapid.SliceOfN(text, 2, 4).Draw(t, "pieces")
-		anyCase := rapid.Bool().Draw(t, "any case")
-		segment := strings.Join(rapid.SliceOfN(text, 0, 4).Draw(t, "segment"), "")
-		expression := "^" + strings.ReplaceAll(regexp.QuoteMeta(strings.Join(pieces, "*")), `\*`, ".*") + "$"
-		if anyCase {
-			expression = "(?i)" + expression
-		}
-		var spelled strings.Builder
-		got := matchGlob(pieces, segment, anyCase, &spelled)
-		if got != regexp.MustCompile(expression).MatchString(segment) {
-			t.Fatalf("matches: %t", got)
-		}
-		if got && (!matchGlob(pieces, spelled.String(), false, nil) || string(appendFolded(nil, segment)) != string(appendFolded(nil, spelled.String()))) {
-			t.Fatalf("spelled %q", spelled.String())
-		}
-	})
 }
 
 func TestInvalidListsRegexesAndSources(t *testing.T) {

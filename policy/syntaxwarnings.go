@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // knownMethods are the methods in the IANA registry, and those that caches use.
@@ -162,6 +164,6 @@ func warnValue(f Field, field string, secret bool, warn reportFunc) {
 
 // matchesAnything reports whether a regular expression seems to restrict nothing, as ^ does.
 func matchesAnything(written string) bool {
-	re, err := compileRegex(written)
+	re, err := usertext.CompileRegex(written)
 	return err == nil && re.MatchString("") && re.MatchString("/q\x00 Z9~") && re.MatchString("7é")
 }

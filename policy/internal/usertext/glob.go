@@ -1,15 +1,14 @@
-package policy
+package usertext
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
-// matchGlob reports whether text matches a glob. pieces are the literals around its wildcards,
+// MatchGlob reports whether text matches a glob. pieces are the literals around its wildcards,
 // at least two. If spelled is not nil, it receives text with those literals in the glob's letter
 // case.
-func matchGlob(pieces []string, text string, anyCase bool, spelled *strings.Builder) bool {
+func MatchGlob(pieces []string, text string, anyCase bool, spelled *strings.Builder) bool {
 	for i, piece := range pieces {
 		begin := 0
 		if i == len(pieces)-1 {
@@ -59,40 +58,4 @@ func prefixLength(text, prefix string, anyCase bool) int {
 		return length
 	}
 	return -1
-}
-
-// appendFolded appends a form of s that it shares with exactly the strings that
-// [strings.EqualFold] finds equal to it.
-func appendFolded(b []byte, s string) []byte {
-	for _, r := range s {
-		if r >= utf8.RuneSelf {
-			for first, other := r, unicode.SimpleFold(r); other != first; other = unicode.SimpleFold(other) {
-				r = min(r, other)
-			}
-		}
-		if 'A' <= r && r <= 'Z' {
-			r += 'a' - 'A'
-		}
-		b = utf8.AppendRune(b, r)
-	}
-	return b
-}
-
-// lower is [strings.ToLower] that keeps bytes that are not UTF-8, so that values that
-// differ in them stay different.
-func lower(s string) string {
-	if utf8.ValidString(s) {
-		return strings.ToLower(s)
-	}
-	b := make([]byte, 0, len(s))
-	for s != "" {
-		r, size := utf8.DecodeRuneInString(s)
-		if r == utf8.RuneError {
-			b = append(b, s[:size]...)
-		} else {
-			b = utf8.AppendRune(b, unicode.ToLower(r))
-		}
-		s = s[size:]
-	}
-	return string(b)
 }
