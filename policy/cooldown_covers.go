@@ -9,7 +9,7 @@ func (r *rules) compileCovers(p *Policy, report reportFunc) {
 	}
 	r.covers = p.Cooldown.Covers.compile(false, report)
 	for _, s := range slices.Concat(r.key...) {
-		if s.kind == KeyPath && s.name != "" && s.capture >= 0 && slices.Index(r.covers.path.names, s.name) != s.capture {
+		if s.kind == KeyPath && s.name != "" && s.capture >= 0 && slices.Index(r.covers.path.Names(), s.name) != s.capture {
 			report("path", "must capture the same names as match.path, because the key uses %s", clip(s.String()))
 		}
 	}
@@ -46,7 +46,7 @@ func (r *rules) coversWarnings() []Warning {
 	case r.covers == nil:
 	case r.match.covers(r.covers):
 		return []Warning{{"cooldown.covers", "adds nothing, because the policy's match already has these requests: widen it, or remove it"}}
-	case !r.match.path.matchesAll() && slices.Contains(r.policy().Key, string(KeyPath)):
+	case !r.match.path.MatchesAll() && slices.Contains(r.policy().Key, string(KeyPath)):
 		return []Warning{{"cooldown.covers", "cannot reach other paths, because the path is a part of the key: remove path from key"}}
 	}
 	return nil

@@ -3,8 +3,6 @@ package policy
 import (
 	"slices"
 	"strings"
-
-	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // tooBroadWarning returns a warning if e exempts every request that selected matches, or
@@ -36,18 +34,21 @@ func (m *matcher) covers(other *matcher) bool {
 	})) {
 		return false
 	}
-	return len(m.fields) == 0 && m.path.regex == nil &&
-		coverAll(m.hosts, other.hosts, func(a, b hostPattern) bool { return a.covers(&b) }) &&
-		(coverAll(m.path.patterns, other.path.patterns, (*pathPattern).covers) ||
-			slices.ContainsFunc(m.path.patterns, func(p *pathPattern) bool { return p.covers(nil) }))
+	return len(m.fields) == 0 && coversHosts(m.hosts, other.hosts) && m.path.Covers(&other.path)
 }
 
-// coverAll reports whether each of others is covered by one of patterns. An empty list
-// matches everything.
-func coverAll[T any](patterns, others []T, covers func(pattern, other T) bool) bool {
-	return len(patterns) == 0 || (len(others) > 0 && !slices.ContainsFunc(others, func(other T) bool {
-		return !slices.ContainsFunc(patterns, func(p T) bool { return covers(p, other) })
-	}))
+// coversHosts reports whether each of others is covered by one of patterns. An empty list
+// matches every host.
+func coversHosts(patterns, others []hostPattern) bool {
+	if len(patterns) == 0 {
+		return true
+	}
+	for _, other := range others {
+		if !slices.ContainsFunc(patterns, func(h hostPattern) bool { return h.covers(&other) }) {
+			return false
+		}
+	}
+	return len(others) > 0
 }
 
 // covers reports whether h matches every host that other matches.
@@ -56,30 +57,4 @@ func (h *hostPattern) covers(other *hostPattern) bool {
 		return strings.HasSuffix(other.suffix, h.suffix) && h.suffix != ""
 	}
 	return h.match(other.name)
-}
-
-// covers reports whether p matches every path that other matches. It returns false if it
-// cannot tell. A nil other matches every path.
-func (p *pathPattern) covers(other *pathPattern) bool {
-	if other == nil {
-		other = &pathPattern{segments: []patternSegment{{kind: anySegments}}}
-	}
-	for i, s := range p.segments {
-		switch {
-		case s.kind == anySegments && i == len(p.segments)-1:
-			return true
-		case i >= len(other.segments):
-			return false
-		}
-		switch o := other.segments[i]; {
-		case s.kind == anySegments, o.kind == anySegments:
-			if s.kind != o.kind {
-				return false
-			}
-		case s.kind == literalSegment && (o.kind != literalSegment || o.literal != s.literal),
-			s.kind == globSegment && !slices.Equal(s.pieces, o.pieces) && (o.kind != literalSegment || !usertext.MatchGlob(s.pieces, o.literal, false, nil)):
-			return false
-		}
-	}
-	return len(other.segments) == len(p.segments)
 }

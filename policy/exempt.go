@@ -3,9 +3,6 @@ package policy
 import (
 	"fmt"
 	"net/netip"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // Exemption selects requests that a policy never charges. All of its conditions must
@@ -38,7 +35,7 @@ func (e *Exemption) compile(report reportFunc) exemption {
 	}
 	// An empty list is not a condition. For compatibility, an exemption with only an empty
 	// list of methods or fields is a warning and not an error.
-	if len(m.hosts)+len(m.networks) == 0 && m.path.matchesAll() && e.PathRegex == "" && len(m.fields) == 0 &&
+	if len(m.hosts)+len(m.networks) == 0 && m.path.MatchesAll() && e.PathRegex == "" && len(m.fields) == 0 &&
 		e.Method == nil && e.Header == nil && e.Query == nil && e.Attribute == nil {
 		report("", "would exempt every request: give it a path, cidr, method, host, header, query or attribute")
 	}
@@ -79,16 +76,8 @@ func (e *exemption) matchesOtherForm(v *view) bool {
 	}
 	other := *v
 	other.pathIndex = appPath - v.pathIndex
-	if v.route != nil && v.route.find(other.paths(), &other.captures) == "" {
+	if v.route != nil && v.route.Find(other.paths(), &other.captures) == "" {
 		return false
 	}
 	return e.matches(&other)
-}
-
-// isAmbiguousPath reports whether servers may split a normalized path into different
-// segments.
-func isAmbiguousPath(path string) bool {
-	return strings.Contains(path, "/..") || !utf8.ValidString(path) || strings.ContainsFunc(path, func(c rune) bool {
-		return c == '%' || c == '\\' || unicode.IsControl(c)
-	})
 }

@@ -3,6 +3,7 @@ package policy
 import (
 	"math/bits"
 
+	"github.com/murmurate/murmurate/policy/internal/pathmatch"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
@@ -95,13 +96,13 @@ func newIndex(all []*rules) index {
 	}
 	for i, r := range all {
 		m := r.required()
-		if len(m.methods) > 0 || len(m.hosts) > 0 || len(m.fields) > 0 || !m.path.matchesAll() {
+		if len(m.methods) > 0 || len(m.hosts) > 0 || len(m.fields) > 0 || !m.path.MatchesAll() {
 			x.conditional++
 		}
 		x.method.add(i, m.methods...)
 		x.host.add(i, hostNames(m.hosts)...)
 		for at := range x.segments {
-			x.segments[at].add(i, m.path.segmentsAt(at)...)
+			x.segments[at].add(i, m.path.SegmentsAt(at)...)
 		}
 	}
 	x.addFields(all)
@@ -182,13 +183,13 @@ func (x *index) eachCandidate(v *view, f func(policy int) bool) {
 			sets = append(sets, x.fields[i].lookup(s.normalize(s.trim(value))))
 		}
 	}
-	first := x.lookupPath(v.url().paths.all()[0])
+	first := x.lookupPath(v.url().paths.All()[0])
 	var others [][indexedSegments]bitset
-	for _, path := range v.url().paths.all()[1:] {
+	for _, path := range v.url().paths.All()[1:] {
 		others = append(others, x.lookupPath(path))
 	}
 	for i := range v.url().further {
-		for _, path := range v.url().further[i].all() {
+		for _, path := range v.url().further[i].All() {
 			others = append(others, x.lookupPath(path))
 		}
 	}
@@ -210,7 +211,7 @@ func (x *index) eachCandidate(v *view, f func(policy int) bool) {
 func (x *index) lookupPath(path string) (sets [indexedSegments]bitset) {
 	for i := range sets {
 		var segment string
-		segment, path = nextSegment(path)
+		segment, path = pathmatch.NextSegment(path)
 		sets[i] = x.segments[i].byValue[segment]
 		if sets[i] == nil {
 			sets[i] = x.segments[i].lookupFolded(segment)

@@ -131,7 +131,7 @@ func (r *rules) normalizeValue(s *source, value string, whole bool) string {
 	case s.kind == KeyMethod && value != "preflight":
 		value = strings.ToUpper(value)
 	case s.kind == KeyPath && s.name == "" && strings.HasPrefix(value, "/"):
-		value = r.match.path.keySpelling(NormalPath(value))
+		value = r.match.path.KeySpelling(NormalPath(value))
 	}
 	return s.normalize(s.trim(value))
 }

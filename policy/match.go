@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/policy/internal/pathmatch"
 )
 
 // Match selects requests: all of its conditions must hold. The zero value selects every
@@ -44,12 +45,28 @@ type Match struct {
 	AttributeRegex []RegexField `json:"attribute_regex,omitempty" yaml:"attribute_regex,omitempty"`
 }
 
+// NormalPath returns the form of a path that policies match and use in keys, so that
+// another spelling cannot evade a limit: /login, /login/, //login, /%6Cogin, /x/../login
+// and /login;a=b are all /login.
+//
+//   - Percent-encodings are decoded (RFC 3986, section 6.2.2.2), including reserved
+//     characters, as servers do. Those of '/', '%', '?' and '#' are kept, because
+//     decoding would change the meaning. A '%' that encodes nothing becomes "%25".
+//   - Segment parameters (section 3.3) are removed, from a plain or encoded semicolon
+//     on.
+//   - Empty segments are dropped, and then dot segments are resolved (section 5.2.4).
+//   - A query or fragment is removed. Letter case is kept.
+//
+// The result begins with '/', ends with '/' only if it is "/", and is its own normal
+// form. The empty path is "/".
+func NormalPath(path string) string { return pathmatch.Normalize(path) }
+
 // matcher is a compiled Match.
 type matcher struct {
 	methods  []string
 	hosts    []hostPattern  // none: any
 	networks []netip.Prefix // none: any
-	path     pathMatcher
+	path     pathmatch.Matcher
 	fields   []fieldMatcher
 	// strict is set in exemptions: letter case matters, GET does not include HEAD, and every
 	// value of a field and every reading of the path must match.
@@ -131,9 +148,15 @@ func (m *Match) compile(strict bool, report reportFunc) *matcher {
 		}
 		c.networks = append(c.networks, network)
 	}
-	c.path = m.compilePaths(!strict && !m.CaseSensitive, report)
+	anyCase := !strict && !m.CaseSensitive
+	c.path = pathmatch.New(alternatives("path", m.Path, m.Paths), anyCase, report)
+	if m.PathRegex != "" {
+		if err := c.path.AddRegex(m.PathRegex); err != nil {
+			report("path_regex", "%v", err)
+		}
+	}
 	switch {
-	case m.PathRegex != "" && len(c.path.patterns) > 0:
+	case m.PathRegex != "" && c.path.HasPatterns():
 		c.notPath += ", or does not match " + m.PathRegex
 	case m.PathRegex != "":
 		c.notPath = "path: does not match " + m.PathRegex
@@ -172,7 +195,7 @@ func (c *matcher) mismatch(v *view) string {
 		return c.notMethod
 	case len(c.hosts) > 0 && !slices.ContainsFunc(c.hosts, func(h hostPattern) bool { return h.match(v.url().host) }):
 		return c.notHost
-	case !c.path.matchesAll() && !c.matchesPath(v):
+	case !c.path.MatchesAll() && !c.matchesPath(v):
 		return c.notPath
 	case len(c.networks) > 0 && !slices.ContainsFunc(c.networks, func(n netip.Prefix) bool { return n.Contains(v.address()) }):
 		return c.notNetwork
@@ -190,12 +213,7 @@ func (c *matcher) matchesPath(v *view) bool {
 	if !c.strict {
 		return c.route(v)
 	}
-	for _, path := range v.paths().unsplit() {
-		if (!c.path.isLiteral() && isAmbiguousPath(path) && !hasDotSegment(path)) || !c.path.match(path, new(captures)) {
-			return false
-		}
-	}
-	return true
+	return c.path.MatchStrictly(v.paths())
 }
 
 // route finds the first of v's paths that c matches, and stores it and its captures in v.
@@ -206,13 +224,13 @@ func (c *matcher) route(v *view) bool {
 			i = appPath - i // the handler's parameters come from the rewritten path, so that goes first
 		}
 		readings := u.path(i)
-		v.routed = c.path.find(readings, &v.captures)
+		v.routed = c.path.Find(readings, &v.captures)
 		if v.routed == "" {
 			continue
 		}
 		v.route = &c.path
 		v.pathIndex = i
-		v.ambiguous = readings.dotted && c.path.dropConflicts(readings, &v.captures)
+		v.ambiguous = readings.Dotted() && c.path.DropConflicts(readings, &v.captures)
 		return true
 	}
 	return false

@@ -163,8 +163,8 @@ func (r *rules) addressIn(key string) netip.Addr {
 // of a blocked key. Servers use the first or the last value of a repeated field. Of
 // several blocks, the longest applies.
 func (r *rules) blockIfAnyReadingBlocked(a *Applied, v view, o *MatchOptions) {
-	for _, path := range v.paths().all() {
-		if v.route != nil && !v.route.matchWithSlash(path, &v.captures) {
+	for _, path := range v.paths().All() {
+		if v.route != nil && !v.route.MatchWithSlash(path, &v.captures) {
 			continue
 		}
 		for _, v.choice = range []choice{chooseFirst, chooseLast} {

@@ -32,7 +32,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	p.validateCost(report.under("cost"))
 	r := &rules{plans: []*Plan{NewPlan(p)}}
 	r.match = p.Match.compile(false, report.under("match"))
-	r.key = parseKey(p.Key, r.match.path.names, report)
+	r.key = parseKey(p.Key, r.match.path.Names(), report)
 	for i := range p.Exempt {
 		r.exempt = append(r.exempt, p.Exempt[i].compile(report.under(indexed("exempt", i))))
 	}
@@ -40,7 +40,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	r.compileCounts(p, report)
 	r.compileAnchors(p, report)
 	r.compileCovers(p, report.under("cooldown.covers"))
-	r.prices = p.compilePrices(r.match.path.names, report.under("prices"))
+	r.prices = p.compilePrices(r.match.path.Names(), report.under("prices"))
 	r.money = slices.ContainsFunc(p.Limits, isMoney)
 	r.billed = r.hasBilledLimit()
 	r.namedCosts = r.money || len(p.Cost.Named) > 0

@@ -146,7 +146,7 @@ func (v *view) whyUnreadable(s *source) string {
 			return err.Error()
 		}
 	case KeyPath:
-		if v.route != nil && v.paths().dotted {
+		if v.route != nil && v.paths().Dotted() {
 			return "the path has a . or .. segment; send the resolved path"
 		}
 		if _, others := v.values(s); len(others) > 0 {

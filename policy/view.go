@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/policy/internal/pathmatch"
 )
 
 const (
@@ -29,9 +30,9 @@ type view struct {
 	hasURL, hasAddr bool
 
 	// The result of the latest path match, from which keys are built.
-	route     *pathMatcher // nil: it has no path condition, or that failed
-	routed    string       // the reading that it matched
-	captures  captures
+	route     *pathmatch.Matcher // nil: it has no path condition, or that failed
+	routed    string             // the reading that it matched
+	captures  pathmatch.Captures
 	pathIndex int // which of the request's paths it matched; see requestURL.path
 
 	// ambiguous is set if the key leaves out a value that may be blocked: one of several
@@ -56,10 +57,10 @@ const (
 // requestURL is the normalized host and path of a request.
 type requestURL struct {
 	host  string
-	paths pathReadings // of the path as it was sent
+	paths pathmatch.Readings // of the path as it was sent
 	// further holds the readings of the request's [requestinfo.Paths], beginning with App if
 	// hasAppPath is set.
-	further    []pathReadings
+	further    []pathmatch.Readings
 	hasAppPath bool
 	// rewritten is set if App is not just the sent path without a prefix.
 	rewritten bool
@@ -78,7 +79,7 @@ const (
 func (u *requestURL) pathCount() int { return 1 + len(u.further) }
 
 // path returns the readings of one of the request's paths.
-func (u *requestURL) path(i int) *pathReadings {
+func (u *requestURL) path(i int) *pathmatch.Readings {
 	if i == sentPath {
 		return &u.paths
 	}
@@ -93,15 +94,15 @@ func (u *requestURL) addPaths(paths requestinfo.Paths) {
 		u.hasAppPath = true
 	}
 	for _, path := range all {
-		var readings pathReadings
-		readings.parse(path)
+		var readings pathmatch.Readings
+		readings.Parse(path)
 		u.further = append(u.further, readings)
 	}
-	u.rewritten = u.hasAppPath && !strings.HasSuffix(u.paths.normal(), u.path(appPath).normal())
+	u.rewritten = u.hasAppPath && !strings.HasSuffix(u.paths.Normal(), u.path(appPath).Normal())
 }
 
 // paths returns the readings of the path that the latest match has used.
-func (v *view) paths() *pathReadings { return v.url().path(v.pathIndex) }
+func (v *view) paths() *pathmatch.Readings { return v.url().path(v.pathIndex) }
 
 // newView normalizes the method of a, which may be nil. Other values are read on demand.
 func newView(a Attributes) (v view) {
@@ -152,7 +153,7 @@ func (v *view) parseURL() {
 		u.host = normalHost(name)
 		u.respelled = true
 	}
-	if u.paths.parse(path) && u.query == "" {
+	if u.paths.Parse(path) && u.query == "" {
 		path, _, _ = strings.Cut(path, "#")
 		_, u.query, _ = strings.Cut(path, "?")
 	}
@@ -168,7 +169,7 @@ func (v *view) respelled() bool { return v.method != v.Method() || v.url().respe
 // the host and path, but skips the other rewriting of newView and parseURL.
 func (v *view) asSent() view {
 	l := view{Attributes: v.Attributes, method: v.Method(), cachedURL: requestURL{host: normalHost(v.Host())}, hasURL: true}
-	l.cachedURL.paths.parse(v.Path())
+	l.cachedURL.paths.Parse(v.Path())
 	return l
 }
 
@@ -215,9 +216,9 @@ func (v *view) values(s *source) (first string, others []string) {
 		case s.name != "":
 			return v.captures[s.capture], nil
 		case v.route != nil:
-			return v.route.keySpelling(v.routed), nil
+			return v.route.KeySpelling(v.routed), nil
 		}
-		return v.url().paths.normal(), nil
+		return v.url().paths.Normal(), nil
 	default: // global has no value
 	}
 	return "", nil
@@ -320,7 +321,7 @@ func (v *view) formerValue(s *source, value string) string {
 		case v.respelled():
 			return NormalPath(v.Path())
 		}
-		return v.paths().normal()
+		return v.paths().Normal()
 	default:
 		return value
 	}

@@ -27,7 +27,7 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 	warnings = append(warnings, r.contradictionWarnings()...)
 	warnings = append(warnings, p.syntaxWarnings()...)
 	// On a single endpoint, such as a login, the address is often the only safe key.
-	oneEndpoint := !r.match.path.matchesAll() && r.match.path.isLiteral()
+	oneEndpoint := !r.match.path.MatchesAll() && r.match.path.IsLiteral()
 	if p.keyedByAddressOnly() && !oneEndpoint {
 		warnings = append(warnings, Warning{"key", "identifies clients by address alone, so clients behind one address share the limit, " +
 			"as in offices and mobile networks; allow for that in the rate, or use an identity that is verified before the check (a client can forge any other)"})

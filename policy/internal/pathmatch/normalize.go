@@ -1,25 +1,13 @@
-package policy
+package pathmatch
 
 import (
 	"bytes"
 	"strings"
 )
 
-// NormalPath returns the form of a path that policies match and use in keys, so that
-// another spelling cannot evade a limit: /login, /login/, //login, /%6Cogin, /x/../login
-// and /login;a=b are all /login.
-//
-//   - Percent-encodings are decoded (RFC 3986, section 6.2.2.2), including reserved
-//     characters, as servers do. Those of '/', '%', '?' and '#' are kept, because
-//     decoding would change the meaning. A '%' that encodes nothing becomes "%25".
-//   - Segment parameters (section 3.3) are removed, from a plain or encoded semicolon
-//     on.
-//   - Empty segments are dropped, and then dot segments are resolved (section 5.2.4).
-//   - A query or fragment is removed. Letter case is kept.
-//
-// The result begins with '/', ends with '/' only if it is "/", and is its own normal
-// form. The empty path is "/".
-func NormalPath(path string) string {
+// Normalize returns the form of a path that patterns match and keys use. The comment of
+// policy.NormalPath has the rules.
+func Normalize(path string) string {
 	if isPlainlyNormal(path) {
 		return path
 	}
@@ -30,7 +18,7 @@ func NormalPath(path string) string {
 type pathForm uint8
 
 const (
-	resolveAll     pathForm = iota // the NormalPath
+	resolveAll     pathForm = iota // the normal form
 	keepEncoded                    // the same, but an encoded semicolon is a character like any other
 	keepParameters                 // as servers that know no parameters: /a/..;/b is below /a
 	keepDots                       // as routers that know no dot segments either: /a/../b is below /a
@@ -150,9 +138,9 @@ func hexDigit(c byte) byte {
 	return 255
 }
 
-// nextSegment splits a normalized path after its first segment. Both results are empty at
+// NextSegment splits a normalized path after its first segment. Both results are empty at
 // the end of the path.
-func nextSegment(path string) (segment, rest string) {
+func NextSegment(path string) (segment, rest string) {
 	if path == "/" || path == "" {
 		return "", ""
 	}

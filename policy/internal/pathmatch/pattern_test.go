@@ -1,4 +1,4 @@
-package policy
+package pathmatch
 
 import (
 	"slices"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 func TestPathPatterns(t *testing.T) {
@@ -38,14 +40,14 @@ func TestPathPatterns(t *testing.T) {
 		}
 		for _, text := range c.match {
 			path, want, _ := strings.Cut(text, " ")
-			var kept captures
-			matches := p.match(NormalPath(path), &kept)
+			var kept Captures
+			matches := p.match(Normalize(path), &kept)
 			if got := strings.Join(kept[:len(p.names)], ","); !matches || got != want {
 				t.Errorf("%s matches %s: %v, captures %q, want %q", c.pattern, path, matches, got, want)
 			}
 		}
 		for _, path := range c.not {
-			if p.match(NormalPath(path), new(captures)) {
+			if p.match(Normalize(path), new(Captures)) {
 				t.Errorf("%s matches %s", c.pattern, path)
 			}
 		}
@@ -63,8 +65,8 @@ func TestInvalidPathPatterns(t *testing.T) {
 		"/{a":                                  `{name} stands for a whole segment, not for a part of "{a": use * or path_regex, or write %7B and %7D for the characters`,
 		"/a;b/c":                               `path parameters are removed before matching: delete the semicolon and what follows it in "a;b"`,
 		"/a/*%3Bb":                             `path parameters are removed before matching: delete the semicolon and what follows it in "*%3Bb"`,
-		"/{}":                                  "the name in {} " + NameRule,
-		"/{a b}":                               "the name in {a b} " + NameRule,
+		"/{}":                                  "the name in {} " + usertext.NameRule,
+		"/{a b}":                               "the name in {a b} " + usertext.NameRule,
 		"/{a}/{a}":                             "{a} is listed twice: give the second another name, or write *",
 		"/a/../b":                              "must not have .. segments, because paths are normalized before matching: write the resolved path",
 		"/a/%2e./b":                            "must not have .. segments, because paths are normalized before matching: write the resolved path",
@@ -107,7 +109,7 @@ func TestPathPatternsAgreeWithANaiveMatcher(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var kept captures
+		var kept Captures
 		got := p.match("/"+strings.Join(path, "/"), &kept)
 		want := naiveMatch(pattern, path)
 		if got != want {
@@ -126,16 +128,16 @@ func FuzzPathPattern(f *testing.F) {
 	f.Add("/**/a/**/b/**", "/a/a/a/b/c")
 	f.Add("/%2A//", "/*")
 	f.Fuzz(func(t *testing.T, pattern, path string) {
-		normal := NormalPath(path)
+		normal := Normalize(path)
 		if p, err := parsePathPattern(pattern); err == nil {
-			got := p.match(normal, new(captures))
-			if again := p.match(NormalPath(normal+"/x/%2e%2e/."), new(captures)); again != got {
+			got := p.match(normal, new(Captures))
+			if again := p.match(Normalize(normal+"/x/%2e%2e/."), new(Captures)); again != got {
 				t.Fatalf("%q matches %q: %v, and written otherwise: %v", pattern, path, got, again)
 			}
 		}
 		literal := strings.NewReplacer("*", "%2A", "{", "%7B", "}", "%7D").Replace(normal)
 		p, err := parsePathPattern(literal)
-		if err != nil || !p.match(normal, new(captures)) {
+		if err != nil || !p.match(normal, new(Captures)) {
 			t.Fatalf("the pattern %q does not match the path %q: %v", literal, normal, err)
 		}
 	})

@@ -1,15 +1,17 @@
-package policy
+package pathmatch
 
 import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
-// pathReadings holds the normalized paths that different servers may read one path as. A
+// Readings holds the normalized paths that different servers may read one path as. A
 // policy applies if it matches any reading. An exemption must match all unsplit readings.
-type pathReadings struct {
-	plain [1]string // see normal
+type Readings struct {
+	plain [1]string // see Normal
 	// several holds all readings, or is nil if the path is plainly normal. Keys are built
 	// from the first that matches.
 	several []string
@@ -28,9 +30,9 @@ var (
 	backslashes    = strings.NewReplacer("%5C", "/", "%5c", "/", `\`, "/")
 )
 
-// parse sets r to the normalized paths that different servers may read path as. It returns false
+// Parse sets r to the normalized paths that different servers may read path as. It returns false
 // if isPlainlyNormal shows that path is its own only reading.
-func (r *pathReadings) parse(path string) (unusual bool) {
+func (r *Readings) Parse(path string) (unusual bool) {
 	path = cmp.Or(path, "/")
 	if isPlainlyNormal(path) && path[len(path)-1] != '\n' {
 		r.plain[0] = path
@@ -57,7 +59,7 @@ func (r *pathReadings) parse(path string) (unusual bool) {
 }
 
 // addForms adds the readings in which only a slash separates segments, and returns the normal one.
-func (r *pathReadings) addForms(path string) (normal string) {
+func (r *Readings) addForms(path string) (normal string) {
 	// Python's routers end their patterns with $, which also matches before a final line feed.
 	// That reading comes first, so that /login%0A has the key of /login.
 	if trimmed, found := cutFinalLineFeeds(path); found {
@@ -88,7 +90,7 @@ func cutFinalLineFeeds(path string) (trimmed string, found bool) {
 }
 
 // addSpelling adds the readings that differ in parameters and dot segments, and returns the normal one.
-func (r *pathReadings) addSpelling(path string) (normal string) {
+func (r *Readings) addSpelling(path string) (normal string) {
 	encodedSemicolon := strings.Contains(path, "%3B") || strings.Contains(path, "%3b")
 	if encodedSemicolon {
 		r.add(normalizePath(path, keepEncoded))
@@ -106,13 +108,17 @@ func (r *pathReadings) addSpelling(path string) (normal string) {
 	return normal
 }
 
-func (r *pathReadings) add(path string) {
+func (r *Readings) add(path string) {
 	if !slices.Contains(r.several, path) {
 		r.several = append(r.several, path)
 	}
 }
 
-func (r *pathReadings) all() []string {
+// Dotted reports whether some server sees a dot segment in the path.
+func (r *Readings) Dotted() bool { return r.dotted }
+
+// All returns the readings, at least one. The caller must not change them.
+func (r *Readings) All() []string {
 	if r.several != nil {
 		return r.several
 	}
@@ -122,13 +128,13 @@ func (r *pathReadings) all() []string {
 // unsplit returns the readings in which only a slash separates segments. Exemptions need
 // no others: their wildcards never match %2F or a backslash, and a literal one is
 // deliberate.
-func (r *pathReadings) unsplit() []string {
-	all := r.all()
+func (r *Readings) unsplit() []string {
+	all := r.All()
 	return all[:len(all)-r.split]
 }
 
-// normal returns the [NormalPath] of the parsed path, without final line feeds.
-func (r *pathReadings) normal() string { return r.plain[0] }
+// Normal returns the normal form of the parsed path, without final line feeds.
+func (r *Readings) Normal() string { return r.plain[0] }
 
 // hasDotSegment reports whether a reading has unresolved dot segments. Another reading then
 // has them resolved.
@@ -145,4 +151,12 @@ func hasDotSegment(path string) bool {
 func mayBeDotSegment(segment string) bool {
 	segment, _, _ = strings.Cut(segment, ";")
 	return segment == "." || segment == ".."
+}
+
+// isAmbiguousPath reports whether servers may split a normalized path into different
+// segments.
+func isAmbiguousPath(path string) bool {
+	return strings.Contains(path, "/..") || !utf8.ValidString(path) || strings.ContainsFunc(path, func(c rune) bool {
+		return c == '%' || c == '\\' || unicode.IsControl(c)
+	})
 }

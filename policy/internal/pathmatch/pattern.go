@@ -1,4 +1,4 @@
-package policy
+package pathmatch
 
 import (
 	"errors"
@@ -12,8 +12,8 @@ import (
 // maxCaptures bounds the {name} segments of one policy.
 const maxCaptures = 8
 
-// captures are the values of a policy's {name} segments, in the order of their names.
-type captures [maxCaptures]string
+// Captures are the values of a policy's {name} segments, in the order of their names.
+type Captures [maxCaptures]string
 
 // pathPattern is a pattern of normalized paths, segment by segment.
 type pathPattern struct {
@@ -26,7 +26,7 @@ type patternSegment struct {
 	kind    segmentKind
 	literal string
 	pieces  []string // of a glob: the text around its stars
-	capture int      // index into captures
+	capture int      // index into Captures
 }
 
 type segmentKind uint8
@@ -44,9 +44,9 @@ const (
 func parsePathPattern(pattern string) (*pathPattern, error) {
 	switch {
 	case !strings.HasPrefix(pattern, "/"):
-		return nil, fmt.Errorf("must begin with /, got %q", clip(pattern))
+		return nil, fmt.Errorf("must begin with /, got %q", usertext.Clip(pattern))
 	case strings.ContainsAny(pattern, "?#"):
-		return nil, fmt.Errorf("%q has a query or fragment, which no path has: use query for parameters, %%3F and %%23 for the characters", clip(pattern))
+		return nil, fmt.Errorf("%q has a query or fragment, which no path has: use query for parameters, %%3F and %%23 for the characters", usertext.Clip(pattern))
 	}
 	p := &pathPattern{}
 	for segment := range strings.SplitSeq(pattern[1:], "/") {
@@ -70,11 +70,11 @@ func (p *pathPattern) addSegment(written string) error {
 	case strings.HasPrefix(written, "{") && strings.HasSuffix(written, "}"): // as in capturesIn
 		return p.addCapture(written[1 : len(written)-1])
 	case strings.Contains(normalizePath(written, keepParameters), ";"):
-		return fmt.Errorf("path parameters are removed before matching: delete the semicolon and what follows it in %q", clip(written))
+		return fmt.Errorf("path parameters are removed before matching: delete the semicolon and what follows it in %q", usertext.Clip(written))
 	case strings.ContainsAny(written, "{}"):
-		return fmt.Errorf("{name} stands for a whole segment, not for a part of %q: use * or path_regex, or write %%7B and %%7D for the characters", clip(written))
+		return fmt.Errorf("{name} stands for a whole segment, not for a part of %q: use * or path_regex, or write %%7B and %%7D for the characters", usertext.Clip(written))
 	case strings.Contains(written, "**"):
-		return fmt.Errorf("** stands for whole segments, not for a part of %q: write * within a segment, as in /**/*.css", clip(written))
+		return fmt.Errorf("** stands for whole segments, not for a part of %q: write * within a segment, as in /**/*.css", usertext.Clip(written))
 	case strings.Contains(written, "*"):
 		glob := patternSegment{kind: globSegment}
 		for piece := range strings.SplitSeq(written, "*") {
@@ -83,10 +83,10 @@ func (p *pathPattern) addSegment(written string) error {
 		}
 		p.segments = append(p.segments, glob)
 	default:
-		if NormalPath("/x/"+written) == "/" {
+		if Normalize("/x/"+written) == "/" {
 			return errors.New("must not have .. segments, because paths are normalized before matching: write the resolved path")
 		}
-		if literal, _ := nextSegment(NormalPath(written)); literal != "" {
+		if literal, _ := NextSegment(Normalize(written)); literal != "" {
 			p.segments = append(p.segments, patternSegment{literal: literal})
 		}
 	}
@@ -96,11 +96,11 @@ func (p *pathPattern) addSegment(written string) error {
 func (p *pathPattern) addCapture(name string) error {
 	switch {
 	case strings.HasSuffix(name, "..."):
-		return fmt.Errorf("write ** instead of {%s} for the rest of a path", clip(name))
+		return fmt.Errorf("write ** instead of {%s} for the rest of a path", usertext.Clip(name))
 	case strings.Contains(name, ":"):
-		return fmt.Errorf("{%s} cannot have a condition: write {name} alone, or use path_regex with (?P<name>...)", clip(name))
-	case !ValidName(name):
-		return fmt.Errorf("the name in {%s} %s", clip(name), NameRule)
+		return fmt.Errorf("{%s} cannot have a condition: write {name} alone, or use path_regex with (?P<name>...)", usertext.Clip(name))
+	case !usertext.ValidName(name):
+		return fmt.Errorf("the name in {%s} %s", usertext.Clip(name), usertext.NameRule)
 	case slices.Contains(p.names, name):
 		return fmt.Errorf("{%s} is listed twice: give the second another name, or write *", name)
 	case len(p.names) == maxCaptures:
@@ -155,18 +155,18 @@ func (p *pathPattern) isLiteral() bool {
 }
 
 // match reports whether p matches a normalized path, and keeps the captures.
-func (p *pathPattern) match(path string, kept *captures) bool { return p.matchOffsets(path, kept, nil) }
+func (p *pathPattern) match(path string, kept *Captures) bool { return p.matchOffsets(path, kept, nil) }
 
 // matchOffsets is like match, but if starts is not nil it also records the offset in path
 // at which each segment of p matched. ** matches as few segments as possible. The work is
 // at most the segments of p times those of path, because only the last ** is ever
 // extended.
-func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bool {
+func (p *pathPattern) matchOffsets(path string, kept *Captures, starts []int) bool {
 	i := 0
 	again := -1      // the segment after the last **
 	var retry string // the rest of the path at which that segment was last tried
 	for rest := path; ; {
-		segment, after := nextSegment(rest)
+		segment, after := NextSegment(rest)
 		switch {
 		case i < len(p.segments) && p.segments[i].kind == anySegments:
 			i++
@@ -186,7 +186,7 @@ func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bo
 		case segment == "" || again < 0:
 			return false
 		default:
-			_, retry = nextSegment(retry)
+			_, retry = NextSegment(retry)
 			i = again
 			rest = retry
 		}
@@ -194,7 +194,7 @@ func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bo
 }
 
 // match reports whether s, which is not **, matches segment. It stores a capture in kept.
-func (s *patternSegment) match(segment string, anyCase bool, kept *captures) bool {
+func (s *patternSegment) match(segment string, anyCase bool, kept *Captures) bool {
 	switch s.kind {
 	case captureSegment:
 		kept[s.capture] = segment
@@ -213,11 +213,11 @@ func (s *patternSegment) match(segment string, anyCase bool, kept *captures) boo
 func (p *pathPattern) keySpelling(path string) string {
 	var room [16]int
 	starts := append(room[:0], make([]int, len(p.segments))...)
-	if !p.anyCase || !p.matchOffsets(path, new(captures), starts) {
+	if !p.anyCase || !p.matchOffsets(path, new(Captures), starts) {
 		return path
 	}
 	for i := len(p.segments) - 1; i >= 0; i-- { // backwards, because a letter's case can change its length
-		segment, rest := nextSegment(path[starts[i]:])
+		segment, rest := NextSegment(path[starts[i]:])
 		spelled := segment
 		switch s := &p.segments[i]; s.kind {
 		case literalSegment:

@@ -1,0 +1,202 @@
+package pathmatch
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
+)
+
+// Matcher holds the conditions on a path. The zero value matches every path.
+type Matcher struct {
+	patterns []*pathPattern // any of them
+	regex    *regexp.Regexp // and this, unless it is nil
+	anyCase  bool
+	// names are the captures that every matching path has: first those that all
+	// patterns share, and then the named groups of regex.
+	names []string
+}
+
+// New returns a matcher for the paths that match any of patterns, which yields the name of a field
+// and its pattern. If New reports a field as invalid, the matcher must not be used for requests.
+func New(patterns iter.Seq2[string, string], anyCase bool, report func(field, format string, args ...any)) Matcher {
+	m := Matcher{anyCase: anyCase}
+	for field, written := range patterns {
+		p, err := parsePathPattern(written)
+		if err != nil {
+			report(field, "%v", err)
+			p = &pathPattern{names: capturesIn(written)}
+		}
+		p.anyCase = anyCase
+		if len(m.patterns) == 0 {
+			m.names = slices.Clone(p.names)
+		}
+		m.names = slices.DeleteFunc(m.names, func(name string) bool { return !slices.Contains(p.names, name) })
+		m.patterns = append(m.patterns, p)
+	}
+	for _, p := range m.patterns {
+		p.keepCaptures(m.names)
+	}
+	return m
+}
+
+// AddRegex makes m also require a regular expression, and adds its named groups to the captures.
+func (m *Matcher) AddRegex(written string) (err error) {
+	m.regex, err = usertext.CompileRegex(written)
+	if err != nil {
+		return err
+	}
+	if m.anyCase {
+		m.regex, err = regexp.Compile("(?i)" + written)
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range m.regex.SubexpNames() {
+		if name != "" && !slices.Contains(m.names, name) {
+			m.names = append(slices.Clip(m.names), name)
+		}
+	}
+	if len(m.names) > maxCaptures {
+		return fmt.Errorf("must have at most %d named groups and {name} segments: remove the names that no key uses", maxCaptures)
+	}
+	return nil
+}
+
+// Names returns the names of the captures that every matching path has. The caller must not change them.
+func (m *Matcher) Names() []string { return m.names }
+
+// HasPatterns reports whether m has a condition other than a regular expression.
+func (m *Matcher) HasPatterns() bool { return len(m.patterns) > 0 }
+
+// MatchesAll reports whether m has no condition.
+func (m *Matcher) MatchesAll() bool { return len(m.patterns) == 0 && m.regex == nil }
+
+// IsLiteral reports whether m is a list of paths without wildcards.
+func (m *Matcher) IsLiteral() bool {
+	return m.regex == nil && !slices.ContainsFunc(m.patterns, func(p *pathPattern) bool { return !p.isLiteral() })
+}
+
+// Find returns the first reading of a request's path that m matches, or "".
+func (m *Matcher) Find(paths *Readings, kept *Captures) string {
+	for _, path := range paths.All() {
+		if m.MatchWithSlash(path, kept) {
+			return path
+		}
+	}
+	return ""
+}
+
+// MatchStrictly reports whether m matches a request's path however a server reads it. Wildcards and
+// the regular expression match no ambiguous reading.
+func (m *Matcher) MatchStrictly(paths *Readings) bool {
+	for _, path := range paths.unsplit() {
+		if !m.IsLiteral() && isAmbiguousPath(path) && !hasDotSegment(path) {
+			return false
+		}
+		if !m.match(path, new(Captures)) {
+			return false
+		}
+	}
+	return true
+}
+
+// MatchWithSlash reports whether m matches one reading. It also tries the regular expression with a
+// trailing slash, which normalization removes.
+func (m *Matcher) MatchWithSlash(path string, kept *Captures) bool {
+	return m.match(path, kept) || (m.regex != nil && m.matchPatterns(path, kept) && path != "/" && m.matchRegex(path+"/", kept))
+}
+
+// DropConflicts empties the captures on which the readings of a path disagree, and
+// reports whether there were any. /t/eve/../acme is for acme on one server and for eve on
+// another, so neither may be charged. Readings that capture a dot segment are ignored.
+func (m *Matcher) DropConflicts(paths *Readings, kept *Captures) (dropped bool) {
+	for _, path := range paths.All() {
+		var other Captures
+		if !m.MatchWithSlash(path, &other) || slices.ContainsFunc(other[:], mayBeDotSegment) {
+			continue
+		}
+		for i := range kept {
+			if kept[i] != other[i] {
+				kept[i] = ""
+				dropped = true
+			}
+		}
+	}
+	return dropped
+}
+
+// match reports whether m matches one normalized path.
+func (m *Matcher) match(path string, kept *Captures) bool {
+	return m.matchPatterns(path, kept) && (m.regex == nil || m.matchRegex(path, kept))
+}
+
+// matchPatterns reports whether m has no patterns, or path matches one of them.
+func (m *Matcher) matchPatterns(path string, kept *Captures) bool {
+	for _, p := range m.patterns {
+		if p.match(path, kept) {
+			return true
+		}
+	}
+	return len(m.patterns) == 0
+}
+
+// matchRegex reports whether path matches m.regex, and stores its named groups in kept.
+func (m *Matcher) matchRegex(path string, kept *Captures) bool {
+	if len(m.names) == 0 {
+		return m.regex.MatchString(path)
+	}
+	groups := m.regex.FindStringSubmatch(path)
+	for i, name := range m.names {
+		if groups == nil || m.regex.SubexpIndex(name) < 0 {
+			continue
+		}
+		kept[i] = ""
+		for j, group := range m.regex.SubexpNames() { // alternatives may share a name
+			if group == name {
+				kept[i] = cmp.Or(kept[i], groups[j])
+			}
+		}
+	}
+	return groups != nil
+}
+
+// KeySpelling returns path in the letter case that keys use. A regular expression has no
+// spelling of its own, so everything outside its named groups is put in lower case.
+func (m *Matcher) KeySpelling(path string) string {
+	for _, p := range m.patterns {
+		if m.regex == nil && p.match(path, new(Captures)) {
+			return p.keySpelling(path)
+		}
+	}
+	if m.regex == nil || !m.anyCase {
+		return path
+	}
+	var b strings.Builder
+	done := 0
+	spans := m.regex.FindStringSubmatchIndex(path)
+	for i, name := range m.regex.SubexpNames() {
+		if name != "" && spans != nil && spans[2*i] >= done {
+			b.WriteString(usertext.Lower(path[done:spans[2*i]]))
+			done = spans[2*i+1]
+			b.WriteString(path[spans[2*i]:done])
+		}
+	}
+	return b.String() + usertext.Lower(path[done:])
+}
+
+// SegmentsAt returns the segments that a matching path can have at position i, or nil for any.
+func (m *Matcher) SegmentsAt(i int) (segments []string) {
+	for _, p := range m.patterns {
+		segment, ok := p.segmentAt(i)
+		if !ok {
+			return nil
+		}
+		segments = append(segments, string(usertext.AppendFolded(nil, segment)))
+	}
+	return segments
+}
