@@ -2,57 +2,37 @@ package policy
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"strconv"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // Amount is an amount of money in millionths of its currency: 250_000 is 0.25. In JSON and YAML
 // it is a decimal string.
 type Amount int64
 
-const (
-	amountDecimals = 6
-	million        = 1_000_000
-	maxAmount      = Amount(limiter.MaxCount)
-)
+const maxAmount = Amount(quantity.MaxAmount)
 
 // ParseAmount parses a decimal from 0 to one billion that is exact to a millionth, such as
 // "249.50", "0.000105" or "1.5k". It never rounds. The error does not name a field.
 func ParseAmount(s string) (Amount, error) {
-	millionths, err := parseMillionths(s)
-	if err != nil {
-		return 0, err
-	}
-	if !millionths.IsInt() {
-		return 0, fmt.Errorf("must have at most %d decimal places, got %q", amountDecimals, clip(strings.TrimSpace(s)))
-	}
-	return Amount(millionths.Num().Int64()), nil
+	millionths, err := quantity.ParseAmount(s)
+	return Amount(millionths), err
 }
 
 // ParseCharge parses what a call costs in a currency such as "usd". Unlike [ParseAmount], it
 // rounds up to a millionth, and accepts a symbol of that currency: "$1.5e-07" is 0.000001.
 func ParseCharge(currency, s string) (Amount, error) {
-	millionths, err := parseMoney(s, keyword(currency))
-	if err != nil {
-		return 0, err
-	}
-	return roundUp(millionths), nil
+	millionths, err := quantity.ParseCharge(s, keyword(currency))
+	return Amount(millionths), err
 }
 
 // String returns a with two to six decimal places, such as "249.50" or "0.000105".
 func (a Amount) String() string {
-	sign := ""
-	n := uint64(a)
-	if a < 0 {
-		sign = "-"
-		n = -n
-	}
-	fraction := strconv.FormatUint(million+n%million, 10)[1:]
-	return sign + strconv.FormatUint(n/million, 10) + "." + fraction[:2] + strings.TrimRight(fraction[2:], "0")
+	return quantity.FormatAmount(int64(a))
 }
 
 // MarshalText returns the result of String.
@@ -98,7 +78,7 @@ func (c Costs) WithAmount(currency string, a Amount) Costs {
 // for the name of any other cost.
 func AmountCurrency(costName string) (currency string, ok bool) {
 	currency, ok = strings.CutPrefix(costName, amountPrefix)
-	if ok && currencies[currency] {
+	if ok && quantity.IsCurrency(currency) {
 		return currency, true
 	}
 	return "", false

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // CountFrom lets a request supply the count of a limit, so that each customer's plan can
@@ -107,7 +108,7 @@ func parseTrustedSources(written, field string, report reportFunc) (from keyEntr
 func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, report reportFunc) {
 	switch {
 	case s.max < 0 && s.money:
-		report("max_count", "must be an amount of at most %v, with at most %d decimal places", maxAmount, amountDecimals)
+		report("max_count", "must be an amount of at most %v, with at most %d decimal places", maxAmount, quantity.AmountDecimals)
 		return
 	case s.max < 0:
 		report("max_count", "must be a whole number, at least 1")
@@ -195,7 +196,7 @@ func (s *countSource) parse(written string) (int64, error) {
 		count, err := ParseSize(written)
 		return min(count, s.max), err
 	}
-	if whole, _, _ := strings.Cut(written, "."); isDecimal(written) && parseSaturating(whole) > s.max/million {
+	if whole, _, _ := strings.Cut(written, "."); quantity.IsDecimal(written) && quantity.ParseSaturating(whole) > s.max/quantity.Million {
 		return s.max, nil // it may exceed the largest amount
 	}
 	amount, err := ParseAmount(written)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 func TestParseCharge(t *testing.T) {
@@ -68,7 +70,7 @@ func TestMoneyLimitsAsPeopleWriteThem(t *testing.T) {
 			limit, err := spec.Limit()
 			err = errors.Join(append(errs, err)...)
 			switch {
-			case err != nil && (isDecimal(test.want) || !strings.Contains(err.Error(), test.want)):
+			case err != nil && (quantity.IsDecimal(test.want) || !strings.Contains(err.Error(), test.want)):
 				t.Errorf("%v in %q: got %v, want %s", settings, test.unit, err, test.want)
 			case err == nil && Amount(limit.Count).String() != test.want:
 				t.Errorf("%v in %q: got %v, want %s", settings, test.unit, Amount(limit.Count), test.want)
@@ -79,7 +81,7 @@ func TestMoneyLimitsAsPeopleWriteThem(t *testing.T) {
 
 func TestChargeInEuros(t *testing.T) {
 	t.Parallel()
-	for written, want := range map[string]Amount{"1.000": million, "1,5 €": 1_500_000, "0,0000001 €": 1} {
+	for written, want := range map[string]Amount{"1.000": quantity.Million, "1,5 €": 1_500_000, "0,0000001 €": 1} {
 		got, err := ParseCharge("eur", written)
 		if err != nil || got != want {
 			t.Errorf("%s: got %v, %v; want %v", written, got, err, want)

@@ -1,29 +1,26 @@
 package policy
 
 import (
-	"fmt"
 	"math/big"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
-
-// maxPriceDecimals bounds the length of a price in a receipt.
-const maxPriceDecimals = 40
 
 // SetPrice sets the price of a cost from a decimal such as "0.04", "1.5e-07" or "$3", without
 // rounding it. A currency symbol must agree with the policy's currency. The error does not name
 // a field.
 func (s *PriceSet) SetPrice(cost, written string) error {
-	millionths, err := parsePrice(written, anyCurrency)
+	millionths, err := quantity.ParsePrice(written, quantity.AnyCurrency)
 	if err != nil {
 		return err
 	}
 	if s.Costs == nil {
 		s.Costs = make(map[string]Amount)
 	}
-	s.Costs[cost] = roundUp(millionths)
-	_, sign := cutSign(written)
+	s.Costs[cost] = Amount(quantity.RoundUp(millionths))
+	_, sign := quantity.CutSign(written)
 	if sign == "" && millionths.IsInt() {
 		delete(s.Exact, cost)
 		return nil
@@ -35,26 +32,13 @@ func (s *PriceSet) SetPrice(cost, written string) error {
 	return nil
 }
 
-// parsePrice returns a price in millionths of currency.
-func parsePrice(written, currency string) (*big.Rat, error) {
-	millionths, err := parseMoney(written, currency)
-	if err != nil {
-		return nil, err
-	}
-	decimals, _ := millionths.FloatPrec()
-	if decimals+amountDecimals > maxPriceDecimals {
-		return nil, fmt.Errorf("must have at most %d decimal places, got %q", maxPriceDecimals, clip(written))
-	}
-	return millionths, nil
-}
-
 // price returns the price of a cost in millionths, or nil if it has none.
 func (s *PriceSet) price(cost string) *big.Rat {
 	rounded, priced := s.Costs[cost]
 	if !priced {
 		return nil
 	}
-	exact, err := parsePrice(s.Exact[cost], anyCurrency)
+	exact, err := quantity.ParsePrice(s.Exact[cost], quantity.AnyCurrency)
 	if err != nil { // there is none, or validation reports it
 		return big.NewRat(int64(rounded), 1)
 	}
@@ -89,10 +73,9 @@ func (s *PriceSet) newQuoteItem(cost string, factor int64) QuoteItem {
 		return QuoteItem{Name: cost, Price: NoPrice}
 	}
 	price.Mul(price, big.NewRat(factor, 1))
-	item := QuoteItem{Name: cost, Price: roundUp(price)}
+	item := QuoteItem{Name: cost, Price: Amount(quantity.RoundUp(price))}
 	if !price.IsInt() {
-		price.Quo(price, big.NewRat(million, 1))
-		item.Exact = strings.TrimRight(price.FloatString(maxPriceDecimals), "0")
+		item.Exact = quantity.FormatPrice(price)
 	}
 	return item
 }
@@ -107,7 +90,7 @@ func (q *Quote) exactTotal(actual Costs) (int64, error) {
 		}
 		price := big.NewRat(int64(max(item.Price, 0)), 1)
 		if item.Exact != "" && units > 0 {
-			price, err = parseMillionths(item.Exact)
+			price, err = quantity.ParseMillionths(item.Exact)
 			if err != nil {
 				return 0, &InputError{Field: "receipt", Detail: "has a price that " + err.Error()}
 			}
@@ -118,5 +101,5 @@ func (q *Quote) exactTotal(actual Costs) (int64, error) {
 	if sum.Cmp(big.NewRat(int64(maxAmount), 1)) > 0 {
 		return 0, errTotalTooLarge()
 	}
-	return int64(roundUp(sum)), nil
+	return int64(Amount(quantity.RoundUp(sum))), nil
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // Prices turns the named [Costs] of a request into the amount that a policy's money limits are
@@ -173,22 +174,22 @@ func (s *PriceSet) validateCosts(p *Policy, report reportFunc) {
 	}
 	currency := p.priceCurrency()
 	for _, name := range slices.Sorted(maps.Keys(s.Exact)) {
-		exact, err := parsePrice(s.Exact[name], currency)
+		exact, err := quantity.ParsePrice(s.Exact[name], currency)
 		switch {
 		case err != nil:
 			report("costs."+name, "%v", err)
-		case roundUp(exact) != s.Costs[name]:
+		case Amount(quantity.RoundUp(exact)) != s.Costs[name]:
 			report("costs."+name, "differs from its exact price %q: set both with SetPrice", clip(s.Exact[name]))
 		}
 	}
 }
 
-// priceCurrency returns the currency of p's prices, or anyCurrency if no limit counts money.
+// priceCurrency returns the currency of p's prices, or quantity.AnyCurrency if no limit counts money.
 func (p *Policy) priceCurrency() string {
 	if i := slices.IndexFunc(p.Limits, isMoney); i >= 0 {
 		return p.Limits[i].UnitName
 	}
-	return anyCurrency
+	return quantity.AnyCurrency
 }
 
 // namesMoney reports whether name is that of a money limit of p, its currency or its amount.

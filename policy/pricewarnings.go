@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
@@ -43,7 +44,7 @@ func (p *Policy) missingPerWarnings() []Warning {
 			price := set.Costs[name]
 			usedUp := func(l limiter.Limit) bool { return isMoney(l) && l.Count > 0 && Amount(l.Count/fewUnits) < price }
 			switch {
-			case strings.Contains(name, "token") && price >= million/100:
+			case strings.Contains(name, "token") && price >= quantity.Million/100:
 				return []Warning{{"prices", "have no per, so each price is for a single token: " + advice}}
 			case name != requestsUnit && slices.ContainsFunc(p.Limits, usedUp):
 				return []Warning{{"prices", fmt.Sprintf("have no per, so a single unit of %s costs %v, and fewer than %d use up a limit: %s", name, price, fewUnits, advice)}}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 func TestPriceWarnings(t *testing.T) {
@@ -17,14 +18,14 @@ func TestPriceWarnings(t *testing.T) {
 	}{
 		{0, costs{"tin": 110_000}, nil, "a single unit of tin costs 0.11"},
 		{1, costs{"tin": 110_000}, nil, ""},
-		{0, costs{"images": 40_000, "requests": million}, nil, ""}, // 40.00 buys 1,000 images
+		{0, costs{"images": 40_000, "requests": quantity.Million}, nil, ""}, // 40.00 buys 1,000 images
 		{1, costs{"tin": 1}, costs{"tinn": 1}, `looks like "tin" of set "a"`},
 		{1, costs{"hd": 1, "sd": 1}, costs{"sd": 1}, ""},
 		{1, costs{"video_4k": 1}, costs{"video_8k": 1}, ""},
 		{1, costs{"input_tokens": 1}, costs{"output_tokens": 1}, ""},
 	} {
 		p := Policy{
-			Limits: []limiter.Limit{{Unit: limiter.Money, Count: 40 * million}},
+			Limits: []limiter.Limit{{Unit: limiter.Money, Count: 40 * quantity.Million}},
 			Prices: Prices{Per: c.per, Sets: []PriceSet{{Name: "a", Costs: c.a}, {Name: "b", Costs: c.b}}},
 		}
 		got := append(p.missingPerWarnings(), p.Prices.spellingWarnings()...)

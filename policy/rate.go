@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // Rate is a count of units per period.
@@ -121,14 +122,14 @@ func parseRate(s, currency string) (Rate, error) {
 		return Rate{}, fmt.Errorf("must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got %q", clip(s))
 	}
 	count = strings.TrimSpace(count)
-	_, sign := cutSign(count) // the r of "20 EUR" does not stand for requests
+	_, sign := quantity.CutSign(count) // the r of "20 EUR" does not stand for requests
 	for _, noun := range []string{"r", "req", "reqs", "request", "requests"} {
 		if rest, found := cutSuffixFold(count, noun); found && !money && sign == "" {
 			count = rest
 			break
 		}
 	}
-	n, err := parseCount(count, currency)
+	n, err := quantity.ParseCount(count, currency)
 	if err != nil {
 		if whole := wholeRate(strings.TrimSpace(count), period); whole != "" && !money {
 			return Rate{}, fmt.Errorf("the count must be a whole number: write %s", whole)
@@ -215,7 +216,7 @@ func ParsePeriod(s string) (Period, error) {
 	switch {
 	case s == "m", s == "M":
 		return Period{}, fmt.Errorf("%q could be a minute or a month: write min or month", s)
-	case isDecimal(s):
+	case quantity.IsDecimal(s):
 		return Period{}, fmt.Errorf("needs a unit: write %[1]ss, %[1]sm or %[1]sh", clip(s))
 	case strings.HasPrefix(s, "-"):
 		return Period{}, fmt.Errorf("must not be negative, got %q", clip(s))
@@ -243,11 +244,6 @@ func cutTerm(s string) (number, unit, rest string) {
 	return number, s[:len(s)-len(rest)], strings.TrimSpace(rest)
 }
 
-func isDecimal(s string) bool {
-	whole, fraction, ok := strings.Cut(s, ".")
-	return isDigits(whole) && (!ok || isDigits(fraction))
-}
-
 // parseDuration adds up the terms of a duration. The days and the smaller
 // units are each bounded by limiter.MaxPeriod.
 func parseDuration(s string) (time.Duration, error) {
@@ -256,7 +252,7 @@ func parseDuration(s string) (time.Duration, error) {
 		var number, unit string
 		number, unit, rest = cutTerm(rest)
 		switch {
-		case !isDecimal(number):
+		case !quantity.IsDecimal(number):
 			return 0, errNotPeriod(s)
 		case unit == "M":
 			return 0, fmt.Errorf("%q could be minutes or months: write %smin, or month", clip(s), clip(number))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // LimitSpec is a limit as it is written in a configuration file or an inline check. A
@@ -177,7 +178,7 @@ func (r *specParser) parseRate() Period {
 	case s.Rate != "":
 		rate, err := parseRate(s.Rate, currencyOf(&r.limit))
 		if err != nil {
-			amount, _ := parseRate(s.Rate, anyCurrency)
+			amount, _ := parseRate(s.Rate, quantity.AnyCurrency)
 			r.report("rate", "%v%s", err, r.currencyHint(amount.Count))
 		}
 		r.limit.Count = rate.Count
@@ -212,9 +213,9 @@ func (r *specParser) parseCount(field string, whole *int64, text string) (n int6
 	case whole != nil:
 		text = strconv.FormatInt(*whole, 10)
 	}
-	n, err := parseCount(text, currencyOf(&r.limit))
+	n, err := quantity.ParseCount(text, currencyOf(&r.limit))
 	if err != nil {
-		amount, _ := parseCount(text, anyCurrency)
+		amount, _ := quantity.ParseCount(text, quantity.AnyCurrency)
 		r.report(field, "%v%s", err, r.currencyHint(amount))
 	}
 	return n, true
@@ -226,7 +227,7 @@ func (r *specParser) currencyHint(amount int64) string {
 	switch meant := meantCurrency(&r.limit); {
 	case amount > 0 && meant != "":
 		return fmt.Sprintf("%s (did you mean %q?)", hint, meant)
-	case amount%million != 0 && !isMoney(r.limit) && r.limit.Algorithm == limiter.Quota:
+	case amount%quantity.Million != 0 && !isMoney(r.limit) && r.limit.Algorithm == limiter.Quota:
 		return hint
 	}
 	return ""

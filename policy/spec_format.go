@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // SpecOf returns the spec whose Limit method gives l again. It has a count and a period, not a
@@ -75,8 +76,8 @@ func writtenCount(l *limiter.Limit, n int64) (whole *int64, text string) {
 	switch {
 	case l.Unit != limiter.Money:
 		return &n, ""
-	case n%million == 0:
-		return new(n / million), ""
+	case n%quantity.Million == 0:
+		return new(n / quantity.Million), ""
 	}
 	return nil, Amount(n).String()
 }

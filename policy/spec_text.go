@@ -3,9 +3,10 @@ package policy
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // specText holds the values that do not fit the integer fields of a LimitSpec: amounts with a
@@ -129,27 +130,22 @@ func (s *LimitSpec) Set(name, value string) error {
 
 // checkRateSyntax returns an error if rate is invalid whatever the limit's unit is.
 func checkRateSyntax(rate string) error {
-	_, notMoney := parseRate(rate, anyCurrency)
+	_, notMoney := parseRate(rate, quantity.AnyCurrency)
 	if notMoney == nil {
 		return nil
 	}
 	_, err := parseRate(rate, "")
 	count, _, _ := splitRate(rate)
-	number, sign := cutSign(count)
-	if err != nil && (sign != "" || hasFraction(number)) {
+	number, sign := quantity.CutSign(count)
+	if err != nil && (sign != "" || quantity.HasFraction(number)) {
 		return notMoney
 	}
 	return err
 }
 
-// hasFraction reports whether s is a decimal with a point that is unlikely to separate thousands.
-func hasFraction(s string) bool {
-	return isDecimal(s) && !isDigits(s) && !maybeThousands.MatchString(s)
-}
-
 func (n specNumber) set(value string, isAnchor bool) error {
 	// A count such as 010 could be meant as octal, but days are commonly written as 05.
-	if isAnchor && len(value) == 2 && isDigits(value) {
+	if isAnchor && len(value) == 2 && quantity.IsDigits(value) {
 		value = strings.TrimPrefix(value, "0")
 	}
 	whole, err := ParseSize(value)
@@ -159,12 +155,12 @@ func (n specNumber) set(value string, isAnchor bool) error {
 		*n.text = ""
 		return nil
 	case !isAnchor:
-		_, notAmount := parseCount(value, anyCurrency)
-		_, sign := cutSign(value)
+		_, notAmount := quantity.ParseCount(value, quantity.AnyCurrency)
+		_, sign := quantity.CutSign(value)
 		if notAmount != nil && sign != "" {
 			return notAmount
 		}
-		if notAmount != nil && !hasFraction(value) {
+		if notAmount != nil && !quantity.HasFraction(value) {
 			return err // LimitSpec.Limit reports other decimals, because it knows the unit
 		}
 	case parseWeekday(value) == 0:
@@ -173,25 +169,6 @@ func (n specNumber) set(value string, isAnchor bool) error {
 	*n.whole = nil
 	*n.text = value
 	return nil
-}
-
-// maybeThousands matches an amount such as 2.500, whose point probably separates thousands.
-var maybeThousands = regexp.MustCompile(`^[1-9][0-9]{0,2}\.[0-9]{2}0$`)
-
-// parseCount parses a count or a burst. It is an amount of money unless currency is empty.
-func parseCount(written, currency string) (int64, error) {
-	written, err := withoutSign(written, currency)
-	if err != nil {
-		return 0, err
-	}
-	if currency == "" {
-		return ParseSize(written)
-	}
-	amount, err := ParseAmount(written)
-	if maybeThousands.MatchString(written) {
-		return 0, fmt.Errorf("%q has an ambiguous separator: write %v or %s", written, amount, separators.Replace(written))
-	}
-	return int64(amount), err
 }
 
 // Get returns the named setting in the form that [LimitSpec.Set] takes, or "" if it is omitted.
@@ -231,3 +208,11 @@ func (s *LimitSpec) value(name string) any {
 	}
 	return nil
 }
+
+// ParseSize parses a whole, non-negative number with an optional decimal
+// suffix k, M or G, such as "250", "10k", "1.5M", "10_000", "1,000,000", "1e6" or "1.0".
+// It rejects "1,000", "1.000" and "5m", which have more than one reading.
+//
+// A number too large for an int64 is returned as math.MaxInt64, so that the
+// caller can report its own bound. The error does not name a field.
+func ParseSize(s string) (int64, error) { return quantity.ParseSize(s) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // ThresholdEvent reports that a key's usage has reached one of a limit's NotifyAt percentages.
@@ -50,8 +51,8 @@ func (r *specParser) parseThresholds() {
 	for _, written := range *r.spec.NotifyAt {
 		digits, hasSign := strings.CutSuffix(strings.TrimSpace(written), "%")
 		digits = strings.TrimSpace(digits)
-		switch n := parseSaturating(digits); {
-		case !hasSign || !isDigits(digits):
+		switch n := quantity.ParseSaturating(digits); {
+		case !hasSign || !quantity.IsDigits(digits):
 			r.report("notify_at", "must be whole percentages with a percent sign, such as 80%%, got %q", clip(written))
 		case n < 1 || n > maxSoftThreshold:
 			r.report("notify_at", "must be 1%% to 100%%, or up to %d%% in a soft limit, got %q", maxSoftThreshold, clip(written))

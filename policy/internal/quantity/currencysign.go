@@ -1,4 +1,4 @@
-package policy
+package quantity
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // currencySigns maps a sign, in lower case, to the currencies that it stands for, the likeliest first.
@@ -24,8 +26,8 @@ var currencySigns = map[string]string{
 // $1,000 separates thousands.
 var pointCurrencies = strings.Fields("usd gbp jpy cny inr aud cad nzd hkd sgd krw")
 
-// anyCurrency agrees with every sign. It is for checking syntax before the unit is known.
-const anyCurrency = "*"
+// AnyCurrency agrees with every sign. It is for checking syntax before the unit is known.
+const AnyCurrency = "*"
 
 // signCurrencies returns the currencies that a sign or an ISO 4217 code can stand for.
 func signCurrencies(sign string) []string {
@@ -36,8 +38,8 @@ func signCurrencies(sign string) []string {
 	return strings.Fields(currencySigns[sign])
 }
 
-// cutSign splits a currency sign or code off either end of s. sign is empty if there is none.
-func cutSign(s string) (number, sign string) {
+// CutSign splits a currency sign or code off either end of s. sign is empty if there is none.
+func CutSign(s string) (number, sign string) {
 	inSign := func(r rune) bool { return unicode.IsLetter(r) || unicode.Is(unicode.Sc, r) }
 	s = strings.TrimSpace(s)
 	number = strings.TrimLeftFunc(s, inSign)
@@ -56,21 +58,21 @@ func cutSign(s string) (number, sign string) {
 // number is not money.
 func withoutSign(s, currency string) (string, error) {
 	s = strings.TrimSpace(s)
-	number, sign := cutSign(s)
+	number, sign := CutSign(s)
 	if sign == "" {
 		return number, nil
 	}
 	meant := signCurrencies(sign)
 	switch {
-	case currency == anyCurrency && decimalComma.MatchString(number) && slices.ContainsFunc(meant, mayUseComma):
+	case currency == AnyCurrency && decimalComma.MatchString(number) && slices.ContainsFunc(meant, mayUseComma):
 		// $99,50 is valid in pesos, so only the unit can rule it out.
 		return withDecimalPoint(number)
-	case currency == anyCurrency:
+	case currency == AnyCurrency:
 		currency = meant[0]
 	case currency == "":
-		return "", fmt.Errorf("%q is money, but the unit is not a currency: set the unit to one, such as %s, or remove %s", clip(s), meant[0], sign)
+		return "", fmt.Errorf("%q is money, but the unit is not a currency: set the unit to one, such as %s, or remove %s", usertext.Clip(s), meant[0], sign)
 	case !slices.Contains(meant, currency):
-		return "", fmt.Errorf("%q is not in %s: write the amount in that currency, or change the unit to %s", clip(s), clip(currency), meant[0])
+		return "", fmt.Errorf("%q is not in %s: write the amount in that currency, or change the unit to %s", usertext.Clip(s), usertext.Clip(currency), meant[0])
 	}
 	if mayUseComma(currency) {
 		return withDecimalPoint(number)
@@ -106,11 +108,11 @@ func withDecimalPoint(number string) (string, error) {
 	return number, nil
 }
 
-// parseMoney is parseMillionths for a decimal that may have a symbol of currency.
+// parseMoney is ParseMillionths for a decimal that may have a symbol of currency.
 func parseMoney(s, currency string) (*big.Rat, error) {
 	number, err := withoutSign(s, currency)
 	if err != nil {
 		return nil, err
 	}
-	return parseMillionths(number)
+	return ParseMillionths(number)
 }

@@ -1,4 +1,4 @@
-package policy
+package quantity
 
 import (
 	"cmp"
@@ -6,16 +6,18 @@ import (
 	"math/big"
 	"regexp"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // maxDecimalBytes bounds the work of parsing an amount. Any float64 fits, written out in full.
 const maxDecimalBytes = 1200
 
-// parseMillionths returns the exact number of millionths in a decimal from 0 to one billion.
-func parseMillionths(s string) (*big.Rat, error) {
+// ParseMillionths returns the exact number of millionths in a decimal from 0 to one billion.
+func ParseMillionths(s string) (*big.Rat, error) {
 	s = strings.TrimSpace(s)
 	if len(s) > maxDecimalBytes {
-		return nil, fmt.Errorf("must have at most %d digits, got %q", maxDecimalBytes, clip(s))
+		return nil, fmt.Errorf("must have at most %d digits, got %q", maxDecimalBytes, usertext.Clip(s))
 	}
 	number := ungroup(s)
 	if strings.HasPrefix(number, ".") {
@@ -24,27 +26,27 @@ func parseMillionths(s string) (*big.Rat, error) {
 	parts := sizeForm.FindStringSubmatch(number)
 	switch {
 	case strings.HasPrefix(s, "-"):
-		return nil, fmt.Errorf("must not be negative, got %q", clip(s))
+		return nil, fmt.Errorf("must not be negative, got %q", usertext.Clip(s))
 	case oneComma.MatchString(s):
 		asFraction := strings.TrimSuffix(strings.Replace(s, ",", ".", 1), "0")
 		return nil, fmt.Errorf("%q has an ambiguous separator: write %s or %s", s, asFraction, separators.Replace(s))
 	case parts == nil, parts[4] == "m", len(parts[1]) > 1 && s[0] == '0':
-		return nil, fmt.Errorf("must be an amount such as 1249.50, with a point before the fraction, got %q", clip(s))
+		return nil, fmt.Errorf("must be an amount such as 1249.50, with a point before the fraction, got %q", usertext.Clip(s))
 	}
 	whole := strings.ReplaceAll(parts[1], "_", "")
 	n, _ := new(big.Rat).SetString(whole + "." + parts[2] + "e" + cmp.Or(parts[3], "0")) // sizeForm has checked it
-	for range amountDecimals + sizeExponents[parts[4]] {
+	for range AmountDecimals + sizeExponents[parts[4]] {
 		n.Mul(n, big.NewRat(10, 1))
 	}
-	if n.Cmp(big.NewRat(int64(maxAmount), 1)) > 0 {
-		return nil, fmt.Errorf("must be at most %v, got %q", maxAmount, clip(s))
+	if n.Cmp(big.NewRat(MaxAmount, 1)) > 0 {
+		return nil, fmt.Errorf("must be at most %v, got %q", FormatAmount(MaxAmount), usertext.Clip(s))
 	}
 	return n, nil
 }
 
-// roundUp returns the smallest Amount that is not below millionths, which is 0 to maxAmount.
-func roundUp(millionths *big.Rat) Amount {
-	whole := Amount(new(big.Int).Quo(millionths.Num(), millionths.Denom()).Int64())
+// RoundUp returns the smallest amount that is not below millionths, which is 0 to MaxAmount.
+func RoundUp(millionths *big.Rat) int64 {
+	whole := new(big.Int).Quo(millionths.Num(), millionths.Denom()).Int64()
 	if millionths.IsInt() {
 		return whole
 	}

@@ -1,4 +1,4 @@
-package policy
+package quantity
 
 import (
 	"cmp"
@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
 // sizeExponents are the powers of ten that the suffixes of a size stand for.
@@ -14,29 +16,25 @@ var sizeExponents = map[string]int{"k": 3, "K": 3, "M": 6, "g": 9, "G": 9}
 // sizeForm captures the integer part, the fraction, the exponent and the suffix.
 var sizeForm = regexp.MustCompile(`^([0-9]+(?:_[0-9]+)*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]{1,3})| ?([kKmMgG]))?$`)
 
-// ParseSize parses a whole, non-negative number with an optional decimal
-// suffix k, M or G, such as "250", "10k", "1.5M", "10_000", "1,000,000", "1e6" or "1.0".
-// It rejects "1,000", "1.000" and "5m", which have more than one reading.
-//
-// A number too large for an int64 is returned as math.MaxInt64, so that the
-// caller can report its own bound. The error does not name a field.
+// ParseSize parses a whole, non-negative number such as "250" or "1.5M". The comment of
+// policy.ParseSize has the rules.
 func ParseSize(s string) (int64, error) {
 	s = strings.TrimSpace(s)
-	if isDigits(s) && s[0] != '0' {
-		return parseSaturating(s), nil
+	if IsDigits(s) && s[0] != '0' {
+		return ParseSaturating(s), nil
 	}
 	parts := sizeForm.FindStringSubmatch(ungroup(s))
 	switch {
 	case strings.HasPrefix(s, "-"):
-		return 0, fmt.Errorf("must not be negative, got %q", clip(s))
+		return 0, fmt.Errorf("must not be negative, got %q", usertext.Clip(s))
 	case oneSeparator.MatchString(s):
-		return 0, fmt.Errorf("%q has an ambiguous separator: write a whole number without it, such as %s", clip(s), clip(separators.Replace(s)))
+		return 0, fmt.Errorf("%q has an ambiguous separator: write a whole number without it, such as %s", usertext.Clip(s), usertext.Clip(separators.Replace(s)))
 	case parts == nil:
 		return 0, errNotWhole(s)
 	case len(parts[1]) > 1 && s[0] == '0':
-		return 0, fmt.Errorf("must not begin with 0, got %q", clip(s))
+		return 0, fmt.Errorf("must not begin with 0, got %q", usertext.Clip(s))
 	case parts[4] == "m":
-		return 0, fmt.Errorf("%q is ambiguous: write %sM for millions", clip(s), clip(strings.TrimRight(s, " m")))
+		return 0, fmt.Errorf("%q is ambiguous: write %sM for millions", usertext.Clip(s), usertext.Clip(strings.TrimRight(s, " m")))
 	}
 	n, exact := scale(parts)
 	if !exact {
@@ -58,25 +56,30 @@ func scale(parts []string) (n int64, exact bool) {
 	case zeros < 0:
 		return 0, false
 	}
-	return parseSaturating(significant + strings.Repeat("0", zeros)), true
+	return ParseSaturating(significant + strings.Repeat("0", zeros)), true
 }
 
 func errNotWhole(s string) error {
-	return fmt.Errorf("must be a whole number such as 250, 10k, 5M or 1G, got %q", clip(s))
+	return fmt.Errorf("must be a whole number such as 250, 10k, 5M or 1G, got %q", usertext.Clip(s))
 }
 
-// parseSaturating returns the value of digits, or math.MaxInt64 if it is larger.
-func parseSaturating(digits string) int64 {
+// ParseSaturating returns the value of digits, or math.MaxInt64 if it is larger.
+func ParseSaturating(digits string) int64 {
 	n, _ := strconv.ParseInt(digits, 10, 64) // a range error comes with the nearest value
 	return n
 }
 
-// isDigits reports whether s is one ASCII digit or more.
-func isDigits(s string) bool {
+// IsDigits reports whether s is one ASCII digit or more.
+func IsDigits(s string) bool {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
 			return false
 		}
 	}
 	return s != ""
+}
+
+func IsDecimal(s string) bool {
+	whole, fraction, ok := strings.Cut(s, ".")
+	return IsDigits(whole) && (!ok || IsDigits(fraction))
 }
