@@ -46,8 +46,7 @@ func (s *PriceSet) price(cost string) *big.Rat {
 }
 
 // wholeScale returns the power of ten that makes every price of s a whole number of millionths, or
-// 1 if that would take a price or per out of range. A quote with whole prices is faster to total,
-// and a node of release 0.3 can settle it.
+// 1 if that would take a price or per out of range. A quote with whole prices is faster to total.
 func (s *PriceSet) wholeScale(per int64) int64 {
 	decimals := 0
 	largest := per
@@ -82,7 +81,7 @@ func (s *PriceSet) newQuoteItem(cost string, factor int64) QuoteItem {
 
 // exactTotal is Quote.total for a quote with prices that are finer than a millionth.
 func (q *Quote) exactTotal(actual Costs) (int64, error) {
-	sum := new(big.Rat)
+	var sum quantity.FineSum
 	for _, item := range q.Items {
 		units, err := item.unitsIn(actual)
 		if err != nil {
@@ -95,11 +94,11 @@ func (q *Quote) exactTotal(actual Costs) (int64, error) {
 				return 0, &InputError{Field: "receipt", Detail: "has a price that " + err.Error()}
 			}
 		}
-		sum.Add(sum, price.Mul(price, big.NewRat(units, 1)))
+		sum.Add(units, price)
 	}
-	sum.Quo(sum, big.NewRat(max(q.Per, 1), 1))
-	if sum.Cmp(big.NewRat(int64(maxAmount), 1)) > 0 {
+	total, ok := sum.Amount(max(q.Per, 1))
+	if !ok {
 		return 0, errTotalTooLarge()
 	}
-	return int64(Amount(quantity.RoundUp(sum))), nil
+	return total, nil
 }

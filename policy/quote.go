@@ -2,10 +2,10 @@ package policy
 
 import (
 	"fmt"
-	"math/bits"
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/tokenusage"
+	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
 
 // Quote holds the prices that applied to one check, and the costs that it gave. A receipt carries
@@ -69,14 +69,12 @@ func (q *Quote) LimitCosts() []LimitCost {
 }
 
 // total returns the price of q's items in millionths, with the units in actual where it has them.
-// It adds exact 128-bit products and rounds up once. Each factor is below 2^50.
+// It rounds up once.
 func (q *Quote) total(actual Costs) (int64, error) {
 	if len(q.Above) > 0 {
 		q = q.atSize(actual)
 	}
-	per := uint64(max(q.Per, 1))
-	hi := uint64(0)
-	lo := per - 1
+	var sum quantity.Sum
 	for _, item := range q.Items {
 		if item.Exact != "" {
 			return q.exactTotal(actual)
@@ -85,17 +83,13 @@ func (q *Quote) total(actual Costs) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		productHi, productLo := bits.Mul64(uint64(units), uint64(max(item.Price, 0)))
-		var carry uint64
-		lo, carry = bits.Add64(lo, productLo, 0)
-		hi += productHi + carry
+		sum = sum.Plus(units, int64(max(item.Price, 0)))
 	}
-	if hi < per {
-		if total, _ := bits.Div64(hi, lo, per); total <= uint64(maxAmount) {
-			return int64(total), nil
-		}
+	total, ok := sum.Amount(max(q.Per, 1))
+	if !ok {
+		return 0, errTotalTooLarge()
 	}
-	return 0, errTotalTooLarge()
+	return total, nil
 }
 
 func errTotalTooLarge() error {
