@@ -29,7 +29,6 @@ type Budget struct {
 	work                   workQueue    // guarded by transfers.mu
 	bulkBatches            atomic.Int32 // in progress
 
-	started  time.Time
 	log      *slog.Logger
 	warnings logsample.Sampler[string]
 }
@@ -37,9 +36,9 @@ type Budget struct {
 // New returns the budget of a process with the given memory limit in bytes.
 func New(memory int64, log *slog.Logger) *Budget {
 	memory = max(memory, minMemory)
-	b := &Budget{started: time.Now(), log: log}
-	b.connections = pool{budget: b, name: "connections", limit: memory / 3, grace: connectionGrace}
-	b.transfers = pool{budget: b, name: "transfers", limit: min(memory/5, maxPart), grace: transferGrace}
+	b := &Budget{log: log}
+	b.connections = newPool(b, "connections", memory/3, connectionGrace)
+	b.transfers = newPool(b, "transfers", min(memory/5, maxPart), transferGrace)
 	b.work.limit = min(memory/10, maxPart)
 	return b
 }
@@ -65,8 +64,6 @@ func (b *Budget) Usage() [2]Usage { return [2]Usage{b.connections.usage(), b.tra
 
 // TransferLimit returns how many bytes all holds may have together.
 func (b *Budget) TransferLimit() int64 { return b.transfers.limit }
-
-func (b *Budget) clock(now time.Time) int64 { return int64(now.Sub(b.started)) }
 
 func (b *Budget) warn(p *pool) {
 	if skipped, due := b.warnings.Due(p.name, time.Now()); due {

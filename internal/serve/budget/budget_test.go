@@ -26,7 +26,7 @@ func bubble(t *testing.T, test func(t *testing.T, b *Budget)) {
 		b := New(50*mib, slog.New(slog.DiscardHandler))
 		test(t, b)
 		synctest.Wait()
-		if u := b.Usage(); u[0].Bytes != 0 || u[1].Bytes != 0 || b.work.used != 0 || len(b.transfers.holds)+len(b.work.waiting) != 0 {
+		if u := b.Usage(); u[0].Bytes != 0 || u[1].Bytes != 0 || b.work.used != 0 || b.transfers.holds.Len()+len(b.work.waiting) != 0 {
 			t.Errorf("left over: %+v, and %d bytes of work", u, b.work.used)
 		}
 	})

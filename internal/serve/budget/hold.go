@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/serve/eviction"
 )
 
 // state says what a hold waits for, and so whether it can be evicted.
@@ -20,14 +22,14 @@ const (
 // Hold is the memory of a request or a response in transfer. It starts empty, and awaiting its
 // client. Its methods are safe for concurrent use.
 type Hold struct {
+	eviction.Entry // idle from when it began to await its client
+
 	pool      *pool
 	interrupt func()
-	since     atomic.Int64 // when it began to await its client, by Budget.clock
-	served    atomic.Bool  // it is a Connection that has been answered
+	served    atomic.Bool // it is a Connection that has been answered
 
 	// pool.mu guards the rest.
 	bytes int64
-	index int // in pool.holds, while bytes is not 0
 	state state
 
 	want   int64     // what it has asked of Take
@@ -74,7 +76,7 @@ func (h *Hold) enter(s state) bool {
 }
 
 // Progress restarts the time for which the hold has awaited its client.
-func (h *Hold) Progress() { h.since.Store(h.pool.budget.clock(time.Now())) }
+func (h *Hold) Progress() { h.pool.holds.Touch(&h.Entry, time.Now()) }
 
 // Release frees everything that the hold has, including the memory from Work.
 func (h *Hold) Release() {
@@ -115,7 +117,7 @@ func (c *Connection) Take(ctx context.Context, n int) bool { return c.hold.Take(
 
 // Served notes that the connection has been of use to its client. It takes no lock.
 func (c *Connection) Served(now time.Time) {
-	c.hold.since.Store(c.hold.pool.budget.clock(now))
+	c.hold.pool.holds.Touch(&c.hold.Entry, now)
 	if !c.hold.served.Load() {
 		c.hold.served.Store(true)
 	}

@@ -2,9 +2,10 @@ package budget
 
 import (
 	"math"
-	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/serve/eviction"
 )
 
 const (
@@ -29,10 +30,14 @@ type pool struct {
 	grace time.Duration
 
 	mu      sync.Mutex
-	holds   []*Hold          // those that have bytes
-	bytes   [numStates]int64 // of the holds, by state
+	holds   *eviction.Set[*Hold] // those that have bytes
+	bytes   [numStates]int64     // of the holds, by state
 	line    line
 	dropped uint64
+}
+
+func newPool(b *Budget, name string, limit int64, grace time.Duration) pool {
+	return pool{budget: b, name: name, limit: limit, grace: grace, holds: eviction.NewSet[*Hold](candidates)}
 }
 
 // live returns the bytes that are not about to be freed.
@@ -61,18 +66,13 @@ func (p *pool) add(h *Hold, n int64) {
 		return
 	}
 	if h.bytes == 0 {
-		h.index = len(p.holds)
-		p.holds = append(p.holds, h)
+		p.holds.Add(h)
 		h.Progress()
 	}
 	p.bytes[h.state] += n
 	h.bytes += n
 	if h.bytes == 0 {
-		last := len(p.holds) - 1
-		p.holds[h.index] = p.holds[last]
-		p.holds[h.index].index = h.index
-		p.holds[last] = nil
-		p.holds = p.holds[:last]
+		p.holds.Remove(h)
 	}
 }
 
@@ -120,22 +120,9 @@ func (p *pool) shed(h *Hold) bool {
 	return true
 }
 
-// sample calls visit for a bounded number of the holds in state s.
-func (p *pool) sample(s state, visit func(*Hold)) {
-	start := rand.IntN(len(p.holds) + 1) //nolint:gosec // not a secret
-	for i, seen := 0, 0; i < len(p.holds) && seen < candidates; i++ {
-		if h := p.holds[(start+i)%len(p.holds)]; h.state == s {
-			seen++
-			visit(h)
-		}
-	}
-}
-
-func (p *pool) largestQueued() (largest *Hold) {
-	p.sample(queued, func(h *Hold) {
-		if largest == nil || h.bytes > largest.bytes {
-			largest = h
-		}
+func (p *pool) largestQueued() *Hold {
+	largest, _ := p.holds.Victim(func(h *Hold, _ time.Duration) (float64, bool) {
+		return float64(h.bytes), h.state == queued
 	})
 	return largest
 }
@@ -145,26 +132,29 @@ func (p *pool) largestQueued() (largest *Hold) {
 //
 // Time counts for more than size, so that many small stalled requests do not displace a large one
 // that arrives promptly.
-func (p *pool) stalest(spare time.Duration) (victim *Hold) {
-	now := p.budget.clock(time.Now())
-	var highest float64
+func (p *pool) stalest(spare time.Duration) *Hold {
+	const passedOver = -1 // below every other rank
 	var sampled, spared int64
-	p.sample(awaiting, func(h *Hold) {
-		waited := max(now-h.since.Load(), 0)
-		served := h.served.Load()
-		rank := float64(waited) * math.Sqrt(float64(max(h.bytes, 0)))
-		if served {
-			rank /= servedDiscount
+	victim, highest := p.holds.Victim(func(h *Hold, idle time.Duration) (float64, bool) {
+		if h.state != awaiting {
+			return 0, false
 		}
 		sampled += h.bytes
-		if !served && waited < int64(spare) {
+		waited := max(idle, 0)
+		rank := float64(waited) * math.Sqrt(float64(max(h.bytes, 0)))
+		switch {
+		case h.served.Load():
+			rank /= servedDiscount
+		case waited < spare:
 			spared += h.bytes
-		} else if rank >= highest {
-			victim = h
-			highest = rank
+			rank = passedOver
 		}
+		return rank, true
 	})
-	if victim != nil && victim.served.Load() && spared > sampled/4 {
+	if victim == nil || highest == passedOver {
+		return nil
+	}
+	if victim.served.Load() && spared > sampled/4 {
 		return nil // this is a flood of new connections, which are about to run out of time
 	}
 	return victim

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/serve/eviction"
 )
 
 const (
@@ -24,19 +25,25 @@ const (
 // Limiter caps the total number of connections of one or more servers.
 type Limiter struct {
 	limit   int
-	log     *slog.Logger
-	started time.Time
+	warn    func()        // logs that the cap is reached
 	closed  chan struct{} // signals that a connection has closed
 	waiting atomic.Int32  // accept loops that are waiting for room
+	dropped atomic.Uint64 // connections closed because of the cap
 
 	mu       sync.Mutex
-	slots    map[*Slot]struct{}
+	slots    *eviction.Set[*Slot]
 	warnings logsample.Sampler[struct{}]
 }
 
 // New returns a Limiter that allows limit connections, which must be at least 1.
 func New(limit int, log *slog.Logger) *Limiter {
-	return &Limiter{limit: limit, log: log, closed: make(chan struct{}, 1), started: time.Now(), slots: make(map[*Slot]struct{})}
+	return newLimiter(limit, func() {
+		log.Warn("HTTP connection limit reached: closing idle connections; raise the open file limit (ulimit -n) to allow more", "limit", limit)
+	})
+}
+
+func newLimiter(limit int, warn func()) *Limiter {
+	return &Limiter{limit: limit, warn: warn, closed: make(chan struct{}, 1), slots: eviction.NewSet[*Slot](candidates)}
 }
 
 // Handler returns next, but asks clients to reconnect while others wait for room.
@@ -51,21 +58,49 @@ func (l *Limiter) Handler(next http.Handler) http.Handler {
 
 // Slot is the place of one connection under the cap. Its methods are safe for concurrent use.
 type Slot struct {
-	limiter  *Limiter
-	socket   net.Conn
-	graceEnd atomic.Int64 // since limiter.started
+	eviction.Entry // idle from the end of its grace period
+
+	limiter *Limiter
+	socket  net.Conn
 }
 
 // Add waits until there is room for socket, which the Limiter may later close to make room for
 // another. It must not be a TLS connection, because closing one can block.
 func (l *Limiter) Add(socket net.Conn) *Slot {
+	for {
+		slot, graceLeft := l.tryAdd(socket, idleGrace)
+		if slot != nil {
+			return slot
+		}
+		l.wait(min(graceLeft, idleGrace)) // an active connection may become idle meanwhile
+	}
+}
+
+// tryAdd gives socket a slot that is protected for grace. At the cap, it closes the connection whose
+// grace period ended first. If none has ended, it returns nil and the time until one does.
+func (l *Limiter) tryAdd(socket net.Conn, grace time.Duration) (slot *Slot, graceLeft time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.makeRoom()
-	s := &Slot{limiter: l, socket: socket}
-	s.Idle(time.Now())
-	l.slots[s] = struct{}{}
-	return s
+	if l.slots.Len() >= l.limit {
+		if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
+			l.warn()
+		}
+		victim, idle := l.slots.Victim(byIdleTime)
+		if idle < 0 {
+			return nil, time.Duration(-idle)
+		}
+		l.slots.Remove(victim)
+		l.dropped.Add(1)
+		_ = victim.socket.Close()
+	}
+	slot = &Slot{limiter: l, socket: socket}
+	slot.protect(time.Now(), grace)
+	l.slots.Add(slot)
+	return slot, 0
+}
+
+func byIdleTime(_ *Slot, idle time.Duration) (rank float64, candidate bool) {
+	return float64(idle), true
 }
 
 // Active notes that the head of a request has arrived.
@@ -75,7 +110,7 @@ func (s *Slot) Active(now time.Time) { s.protect(now, activeGrace) }
 func (s *Slot) Idle(now time.Time) { s.protect(now, idleGrace) }
 
 func (s *Slot) protect(now time.Time, grace time.Duration) {
-	s.graceEnd.Store(int64(now.Sub(s.limiter.started) + grace))
+	s.limiter.slots.Touch(&s.Entry, now.Add(grace))
 }
 
 // Release frees the slot of a connection that has closed.
@@ -83,51 +118,17 @@ func (s *Slot) Release() {
 	l := s.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.slots, s)
+	l.slots.Remove(s)
 	select {
 	case l.closed <- struct{}{}:
 	default:
 	}
 }
 
-// makeRoom returns when another connection fits. It releases mu while it waits.
-func (l *Limiter) makeRoom() {
-	for len(l.slots) >= l.limit {
-		if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
-			l.log.Warn("HTTP connection limit reached: closing idle connections; raise the open file limit (ulimit -n) to allow more", "limit", l.limit)
-		}
-		slot, graceEnd := l.oldest()
-		if wait := graceEnd - time.Since(l.started); wait > 0 {
-			l.wait(min(wait, idleGrace)) // an active connection may become idle meanwhile
-			continue
-		}
-		delete(l.slots, slot)
-		_ = slot.socket.Close()
-	}
-}
-
-// oldest returns the slot whose grace period ends first, among a random sample.
-func (l *Limiter) oldest() (oldest *Slot, graceEnd time.Duration) {
-	seen := 0
-	for slot := range l.slots {
-		if end := time.Duration(slot.graceEnd.Load()); oldest == nil || end < graceEnd {
-			oldest = slot
-			graceEnd = end
-		}
-		seen++
-		if seen == candidates {
-			break
-		}
-	}
-	return oldest, graceEnd
-}
-
-// wait releases mu until a connection closes or d has passed.
+// wait blocks until a connection closes or d has passed.
 func (l *Limiter) wait(d time.Duration) {
 	l.waiting.Add(1)
 	defer l.waiting.Add(-1)
-	l.mu.Unlock()
-	defer l.mu.Lock()
 	select {
 	case <-l.closed:
 	case <-time.After(d):

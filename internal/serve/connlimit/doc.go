@@ -1,5 +1,5 @@
 // Package connlimit caps the connections of servers without locking new
-// clients out. A [Limiter] is for HTTP, and a [Listener] for other protocols.
+// clients out. An HTTP server uses a [Limiter] directly, and other servers through a [Listener].
 //
 // A listener that only stops accepting at its cap lets idle connections block
 // health probes. Here a new connection replaces an idle one, and busy HTTP clients

@@ -3,11 +3,7 @@ package connlimit
 import (
 	"log/slog"
 	"net"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/socket"
 )
 
@@ -16,19 +12,16 @@ import (
 // If there is none, the new connection is closed.
 type Listener struct {
 	net.Listener
-	limit   int
-	log     *slog.Logger
-	started time.Time
-	dropped atomic.Uint64
-
-	mu       sync.Mutex
-	conns    map[*conn]struct{}
-	warnings logsample.Sampler[struct{}]
+	limiter *Limiter
 }
 
 // Listen allows limit connections on l, which must return them as *net.TCPConn.
 func Listen(l net.Listener, limit int, log *slog.Logger) *Listener {
-	return &Listener{Listener: l, limit: limit, log: log, started: time.Now(), conns: make(map[*conn]struct{})}
+	warn := func() {
+		log.Warn("connection limit reached: closing idle or new connections; raise the open file limit (ulimit -n) to allow more",
+			"address", l.Addr().String(), "limit", limit)
+	}
+	return &Listener{Listener: l, limiter: newLimiter(limit, warn)}
 }
 
 // Accept returns the next connection for which there is room.
@@ -38,72 +31,36 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &conn{Conn: socket.New(accepted.(*net.TCPConn)), listener: l}
-		c.touch()
-		surplus := l.add(c)
-		if surplus != nil {
-			l.dropped.Add(1)
-			_ = surplus.Close()
+		c := socket.New(accepted.(*net.TCPConn))
+		slot, _ := l.limiter.tryAdd(c, activeGrace)
+		if slot != nil {
+			return &conn{Conn: c, slot: slot}, nil
 		}
-		if surplus != c {
-			return c, nil
-		}
+		l.limiter.dropped.Add(1)
+		_ = c.Close()
 	}
-}
-
-// add tracks c, and returns the connection to close if there is one too many.
-func (l *Listener) add(c *conn) (surplus *conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.conns[c] = struct{}{}
-	if len(l.conns) <= l.limit {
-		return nil
-	}
-	if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
-		l.log.Warn("connection limit reached: closing idle or new connections; raise the open file limit (ulimit -n) to allow more",
-			"address", l.Addr().String(), "limit", l.limit)
-	}
-	surplus = c
-	oldest := c.lastWrite.Load() - int64(activeGrace)
-	seen := 0
-	for other := range l.conns {
-		if last := other.lastWrite.Load(); last <= oldest {
-			surplus = other
-			oldest = last
-		}
-		seen++
-		if seen == candidates {
-			break
-		}
-	}
-	return surplus
 }
 
 // Stats returns the number of open connections, and of those closed because of the cap.
 func (l *Listener) Stats() (open int, dropped uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.conns), l.dropped.Load()
+	l.limiter.mu.Lock()
+	defer l.limiter.mu.Unlock()
+	return l.limiter.slots.Len(), l.limiter.dropped.Load()
 }
 
 // conn notes writes rather than reads, so that a client cannot hold its place by trickling in
 // a request that never ends.
 type conn struct {
 	socket.Conn
-	listener  *Listener
-	lastWrite atomic.Int64 // since listener.started
+	slot *Slot
 }
 
-func (c *conn) touch() { c.lastWrite.Store(int64(time.Since(c.listener.started))) }
-
 func (c *conn) Write(p []byte) (int, error) {
-	c.touch()
+	c.slot.protect(c.slot.limiter.slots.Now(), activeGrace)
 	return c.Conn.Write(p)
 }
 
 func (c *conn) Close() error {
-	c.listener.mu.Lock()
-	delete(c.listener.conns, c)
-	c.listener.mu.Unlock()
+	c.slot.Release()
 	return c.Conn.Close()
 }

@@ -42,12 +42,12 @@ func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
 	idle := <-accepted
 	_ = dial()
 	busy := <-accepted
-	idle.lastWrite.Store(int64(time.Hour))
-	busy.lastWrite.Store(int64(time.Hour))
+	idle.slot.Active(time.Now().Add(time.Hour))
+	busy.slot.Active(time.Now().Add(time.Hour))
 	expectClosed("surplus", dial())
 
-	idle.lastWrite.Store(-int64(time.Minute))
-	busy.lastWrite.Store(-int64(time.Hour))
+	idle.slot.Active(time.Now().Add(-time.Minute))
+	busy.slot.Active(time.Now().Add(-time.Hour))
 	busy.Write([]byte("reply"))
 	_ = dial()
 	next := <-accepted
