@@ -6,7 +6,7 @@
 // [github.com/murmurate/murmurate] or [github.com/murmurate/murmurate/client].
 //
 //   - A [Limit] says how much a key may spend. [PerSecond], [PerMinute], [PerHour], [PerDay]
-//     and [Per] build one.
+//     and [Per] build a rate. The example of Limit shows a quota and a concurrency limit.
 //   - An [Algorithm] selects how a limit counts.
 //   - A [Result] is one limit's answer to a check, and its [Source] says who decided.
 //

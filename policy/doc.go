@@ -1,11 +1,22 @@
 // Package policy decides which limits apply to a request, and builds the decision from
 // their results.
 //
-// Applications need [Policy] and [NewSet] to define limits, and [Request] and [Decision] to check
-// them. [Applied] and [Plan] are for the node, which takes the steps below.
+// # What applications need
 //
-// A [Policy] selects requests, builds a key for each, and lists limits. [NewSet]
-// validates policies and compiles them into a [Set]. A check then has three steps:
+// Applications use this package to define policies and to read decisions. They run checks with
+// [github.com/murmurate/murmurate] or [github.com/murmurate/murmurate/client].
+//
+//   - A [Policy] selects requests with a [Match], builds a key for each, and lists limits.
+//   - [NewSet] validates policies, and compiles them into the [Set] that a node is started with.
+//   - A [Request] is one check, and a [Decision] its answer. A denial is not an error.
+//   - [ErrInput] matches the errors that a caller can fix by changing the request.
+//
+// [Tiers] and an [Override] give some clients other limits. [Costs] and [Prices] count tokens and
+// money. A [LimitSpec] builds a limit from the settings of a configuration file.
+//
+// # How a check is decided
+//
+// Most other names, including [Applied] and [Plan], are for the node, which takes three steps:
 //
 //   - [Set.Apply] turns a [Request] into one [Applied] for each policy that applies. It
 //     holds the key, the cost, and a [Plan] with the limits in force after tiers and
@@ -22,7 +33,7 @@
 // A money limit counts millionths ([Amount]). [Prices] turn the named costs of a request into its
 // charge, and a [Quote] keeps those prices for the settlement.
 //
-// Applications need [Policy], [NewSet], [Request] and [Decision]; a node runs the steps above.
+// # Limitations
 //
 // A Set is immutable: a changed configuration is a new Set. This package reads no clock, keeps no
 // counters, and knows nothing of other nodes.
