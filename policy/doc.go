@@ -9,6 +9,7 @@
 //   - A [Policy] selects requests with a [Match], builds a key for each, and lists limits.
 //   - [NewSet] validates policies, and compiles them into the [Set] that a node is started with.
 //   - A [Request] is one check, and a [Decision] its answer. A denial is not an error.
+//   - [Values] describes a request for policies to match, outside an HTTP handler.
 //   - [ErrInput] matches the errors that a caller can fix by changing the request.
 //
 // [Tiers] and an [Override] give some clients other limits. [Costs] and [Prices] count tokens and

@@ -3,11 +3,8 @@ package policy_test
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -69,10 +66,8 @@ func ExampleMatch() {
 	defer func() { _ = node.Close(ctx) }()
 
 	for _, path := range []string{"/acme/reports", "/acme/Reports/", "/globex/reports", "/acme/orders"} {
-		attributes, err := httpapi.AttributesOf(httptest.NewRequest(http.MethodPost, path, nil))
-		if err != nil {
-			panic(err)
-		}
+		// The middleware of package httpapi takes these values from the request.
+		attributes := policy.Values{RequestMethod: "POST", RequestPath: path}
 		d, err := node.Check(ctx, policy.Request{Attributes: attributes})
 		if err != nil {
 			panic(err)

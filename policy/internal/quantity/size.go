@@ -79,6 +79,7 @@ func IsDigits(s string) bool {
 	return s != ""
 }
 
+// IsDecimal reports whether s is digits, with an optional point and fraction.
 func IsDecimal(s string) bool {
 	whole, fraction, ok := strings.Cut(s, ".")
 	return IsDigits(whole) && (!ok || IsDigits(fraction))
