@@ -1,6 +1,11 @@
 package cluster
 
-import "github.com/murmurate/murmurate/internal/cluster/base"
+import (
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
+)
 
 // ErrUnreachable matches every error that means that a key's owner did not decide a call. The
 // caller applies the policy's failure mode.
@@ -20,6 +25,33 @@ var ErrNotSent = base.ErrNotSent
 // limit, or on the standby for a conserved one. A call with a durable limit was not charged, unless
 // the error also matches policy.ErrMaybeApplied. Any other call may have been.
 var ErrNotKept = base.ErrNotKept
+
+// ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
+// across a network split, so a node cannot spend a share of it on its own.
+var ErrConserved = fallback.ErrConserved
+
+// ErrDuplicate means that another live node has the same name.
+var ErrDuplicate = membership.ErrDuplicate
+
+// The errors of murmurate.Node.Evict.
+var (
+	// ErrNoMember means that the ring has no member of that name.
+	ErrNoMember = membership.ErrNoMember
+	// ErrMemberAlive means that the member is reachable, and would rejoin at once.
+	ErrMemberAlive = membership.ErrMemberAlive
+	// ErrMinority means that this node does not reach a majority, so it may be the one
+	// that is cut off.
+	ErrMinority = membership.ErrMinority
+)
+
+// The errors of setting an override.
+var (
+	// ErrOverridesFull means that MaxOverrides are in force.
+	ErrOverridesFull = overrides.ErrOverridesFull
+	// ErrOverridesClosed means that the overrides are closed. A node returns murmurate.ErrClosed
+	// instead.
+	ErrOverridesClosed = overrides.ErrOverridesClosed
+)
 
 // ElsewhereError is the redirect from a node that does not have the counters of a call. Nothing
 // was charged.

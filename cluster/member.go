@@ -54,10 +54,6 @@ type Member struct {
 	Version string
 }
 
-func exportMember(m base.Member) Member {
-	return Member{ID: m.ID, Incarnation: m.Incarnation, Address: m.Address, Role: Role(m.Role), State: State(m.State), Version: m.Version}
-}
-
 // MemberStatus is what this node knows of one member.
 type MemberStatus struct {
 	Member

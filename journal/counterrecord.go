@@ -2,12 +2,13 @@ package journal
 
 import (
 	"encoding/binary"
-	"iter"
 	"log/slog"
 
-	"github.com/murmurate/murmurate/journal/internal/wal"
 	"github.com/murmurate/murmurate/limiter"
 )
+
+// counterBucket holds the durable counters.
+const counterBucket Bucket = "counters"
 
 // The key of a counter's record is its ID: the subject and tag (big-endian), then the algorithm.
 // The value is a version byte, then the window's end in Unix ns and the mark (little-endian).
@@ -49,22 +50,6 @@ func (r *counter) valueIn(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(r.mark))
 }
 
-// counterRecords yields the records of counters. Each is valid until the next.
-func counterRecords(counters []counter) iter.Seq[wal.Record] {
-	return func(yield func(wal.Record) bool) {
-		bucket := []byte(counterBucket)
-		key := make([]byte, 0, counterKeyBytes)
-		value := make([]byte, counterValueBytes)
-		for i := range counters {
-			r := &counters[i]
-			record := wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}
-			if !yield(record) {
-				return
-			}
-		}
-	}
-}
-
 // decodeCounter decodes a record. ok is false for a deletion, a later version or an invalid
 // record. The ID is set whenever the key is valid.
 func decodeCounter(key, value []byte) (r counter, ok bool) {
@@ -80,11 +65,6 @@ func decodeCounter(key, value []byte) (r counter, ok bool) {
 	r.end = stored.End
 	r.mark = stored.Units
 	return r, r.mark > 0
-}
-
-func isCounterValue(value []byte) bool {
-	_, ok := decodeValue(value)
-	return ok
 }
 
 // logUnknown reports the records that could not be decoded, if there are any.

@@ -12,6 +12,9 @@ import (
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
+// maintainEvery is the interval at which the backlog is written and the disk is checked.
+const maintainEvery = time.Second
+
 // entryStore stores the ledger of a node. The ledger's retired periods are in historyBucket, and all
 // its other entries in counterBucket, in a form that [Counters] reads too.
 type entryStore struct {
@@ -38,7 +41,7 @@ func (j *Journal) Entries(o ledger.DirectoryOptions) ledger.Directory {
 
 // maintain writes the journal's backlog, watches the disk and ages the history, until Close.
 func (s *entryStore) maintain() {
-	seconds := time.Tick(sweepEvery)
+	seconds := time.Tick(maintainEvery)
 	hours := time.Tick(time.Hour)
 	lossExpired := time.After(lossReportedFor)
 	for {

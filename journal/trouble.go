@@ -14,6 +14,9 @@ const troubleLogInterval = time.Minute
 // slowFor is how long a write that missed a call's deadline is reported.
 const slowFor = 10 * time.Second
 
+// errSlow is returned when a wait for the disk times out.
+var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk, or remove cluster.deadline if it is set")
+
 // trouble holds the reasons why the next process may not find what this one writes.
 type trouble struct {
 	mu     sync.Mutex

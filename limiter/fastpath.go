@@ -51,19 +51,3 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 	}
 	return decided
 }
-
-// windowWithRoom is the fast path of [Table.Preview] for a simple take. It returns the
-// call's counter if that is durable, in an open window, and would be charged.
-func (s *shard) windowWithRoom(now Instant, call *Call) (w Window, ok bool) {
-	c := &call.Charges[0]
-	at := s.find(call.Subject, c)
-	if at < 0 || !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
-		return w, false
-	}
-
-	e := s.slots.at(at)
-	w = Window{Used: e.state.a, End: e.state.b}
-	isOpen := w.Used > 0 && now.Wall < w.End
-	room := min(c.Limit.Count, MaxCount) - w.Used
-	return w, isOpen && c.Cost > 0 && c.Cost <= room
-}

@@ -73,13 +73,6 @@ func (t *Table) Flush(now Instant, f replication.Flush) {
 	}
 }
 
-// CloseChanged atomically closes a partition and reports its final changes like
-// [Table.Changed]. It may also report changes of other partitions. It must not be called
-// concurrently with Changed or Track.
-func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
-	t.Flush(now, replication.Flush{Visit: visit, Closes: true, Partition: partition})
-}
-
 // flushAndClose closes f.Partition and reports the changes of its shard.
 func (t *Table) flushAndClose(now Instant, f *replication.Flush) {
 	if !t.partitions.exists(f.Partition) {

@@ -2,12 +2,6 @@ package limiter
 
 import "time"
 
-// Share returns one member's part of a limit divided among n members. For n below 2 it
-// returns l itself.
-//
-// Deprecated: Use [Limit.Part] with k = 1.
-func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
-
 // Part returns k/n of l: the limit that k of n members may spend together. However the
 // members are grouped, the parts add up to at most l. For k >= n it returns l itself. ok is
 // false if the part can never admit a call, as for k < 1.

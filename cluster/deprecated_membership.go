@@ -7,37 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
-
-// DefaultEvictAfter is how long a member may be unreachable before the others evict it.
-const DefaultEvictAfter = 5 * time.Minute
-
-// ErrDuplicate means that another live node has the same name.
-var ErrDuplicate = membership.ErrDuplicate
 
 // ErrPlacement means that a placement could not be merged. Nothing was changed.
 //
 // Deprecated: Use murmurate.Start. A node merges placements itself.
 var ErrPlacement = membership.ErrPlacement
-
-// The errors of murmurate.Node.Evict.
-var (
-	// ErrNoMember means that the ring has no member of that name.
-	ErrNoMember = membership.ErrNoMember
-	// ErrMemberAlive means that the member is reachable, and would rejoin at once.
-	ErrMemberAlive = membership.ErrMemberAlive
-	// ErrMinority means that this node does not reach a majority, so it may be the one
-	// that is cut off.
-	ErrMinority = membership.ErrMinority
-)
-
-// GossipTransport carries the packets and streams of gossip; see murmurate.Network. It serves one
-// node, which shuts it down.
-type GossipTransport = memberlist.Transport
 
 // MembershipOptions configures a Membership.
 //
@@ -229,3 +206,7 @@ func (m *Membership) Leave(ctx context.Context) error { return m.impl.Leave(ctx)
 // Close ends the membership without telling the others, as a crash would, so they keep this node
 // in the ring. It is idempotent, and safe after Leave.
 func (m *Membership) Close() { m.impl.Close() }
+
+func exportMember(m base.Member) Member {
+	return Member{ID: m.ID, Incarnation: m.Incarnation, Address: m.Address, Role: Role(m.Role), State: State(m.State), Version: m.Version}
+}

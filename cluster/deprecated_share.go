@@ -8,10 +8,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
-// across a network split, so a node cannot spend a share of it on its own.
-var ErrConserved = fallback.ErrConserved
-
 // Share decides calls from this node's fraction of each limit while the owner is
 // unreachable. The fraction is 1/n of the count and burst, rounded down, where n is the
 // number of owners (on a client, of owners and clients). Together the owners' shares do

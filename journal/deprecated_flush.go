@@ -1,8 +1,11 @@
 package journal
 
 import (
+	"iter"
 	"runtime"
 	"time"
+
+	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
 const (
@@ -193,4 +196,20 @@ func (c *Counters) dropEnded(now int64) (many bool) {
 
 	c.records.journal.backlog.add(edits)
 	return len(edits[counterBucket]) >= sweepCounters/4
+}
+
+// counterRecords yields the records of counters. Each is valid until the next.
+func counterRecords(counters []counter) iter.Seq[wal.Record] {
+	return func(yield func(wal.Record) bool) {
+		bucket := []byte(counterBucket)
+		key := make([]byte, 0, counterKeyBytes)
+		value := make([]byte, counterValueBytes)
+		for i := range counters {
+			r := &counters[i]
+			record := wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}
+			if !yield(record) {
+				return
+			}
+		}
+	}
 }

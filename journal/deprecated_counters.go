@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -10,9 +9,6 @@ import (
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// counterBucket holds the durable counters.
-const counterBucket Bucket = "counters"
 
 // Counters stores the usage of durable counters. The stored value, called the mark, is at least
 // the acknowledged usage and at most one reserved chunk more; see [Counters.Keep]. After
@@ -215,9 +211,6 @@ func (c *Counters) scheduleLocked(id limiter.CounterID, m *mark, to int64) {
 	}
 }
 
-// errSlow is returned when a wait for the disk times out.
-var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk, or remove cluster.deadline if it is set")
-
 // wait waits at most within for b to be written, and returns the commit's error or errSlow.
 func (b *batch) wait(within time.Duration) error {
 	select {
@@ -350,6 +343,11 @@ func (c *Counters) replayLocked(now int64) (ended map[limiter.CounterID]counter,
 	}
 	logUnknown(c.log, unknown)
 	return ended, nil
+}
+
+func isCounterValue(value []byte) bool {
+	_, ok := decodeValue(value)
+	return ok
 }
 
 // inheritLocked sets a counter's state in memory from r, a record that was read from the disk.

@@ -9,22 +9,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// MaxOverrides is how many overrides can be in force. There can be more after a network split in
-// which both sides set some.
-const MaxOverrides = 10_000
-
-// MaxOverrideBytes bounds the value of an override.
-const MaxOverrideBytes = 8 << 10
-
-// The errors of setting an override.
-var (
-	// ErrOverridesFull means that MaxOverrides are in force.
-	ErrOverridesFull = overrides.ErrOverridesFull
-	// ErrOverridesClosed means that the overrides are closed. A node returns murmurate.ErrClosed
-	// instead.
-	ErrOverridesClosed = overrides.ErrOverridesClosed
-)
-
 // Override is one record of [Overrides].
 //
 // Deprecated: Use policy.RuntimeOverride.
