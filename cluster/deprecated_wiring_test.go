@@ -194,7 +194,7 @@ func (c *wiredCluster) startWith(name, dir string, o wiredTime) {
 	if o.open != nil {
 		counters, err = o.open(disk, clock)
 	} else {
-		counters, err = disk.Counters(log, clock.Now().Wall, partition) //nolint:staticcheck // the released API must keep working
+		counters, err = disk.Counters(log, clock.Now().Wall, partition)
 	}
 	testkit.Must(c.t, err)
 	closers = append(closers, counters.Close)
@@ -212,7 +212,7 @@ func (c *wiredCluster) startWith(name, dir string, o wiredTime) {
 		Standby: &cluster.StandbyOptions{
 			Copies: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true}),
 			Heard: func(id string, latest uint64) bool {
-				ago, ok := server.Heard(id, latest) //nolint:staticcheck // the released API must keep working
+				ago, ok := server.Heard(id, latest)
 				return ok && ago < 300*time.Millisecond
 			},
 			Debts: share.Debts,

@@ -14,7 +14,7 @@ import (
 // the acknowledged usage and at most one reserved chunk more; see [Counters.Keep]. After
 // [Counters.Close], it equals the usage. Counters is safe for concurrent use.
 //
-// A node does not use Counters. It stores exact counts through [Journal.Entries].
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 type Counters struct {
 	records *Records
 	log     *slog.Logger
@@ -51,6 +51,8 @@ type Counters struct {
 }
 
 // Stats holds the counts of a [Counters] since it was opened.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, and the metrics of package observe.
 type Stats struct {
 	// Syncs counts the commits, each of which waits for the disk once.
 	Syncs int64
@@ -249,7 +251,7 @@ func (c *Counters) Len() int {
 // Counters is [Journal.CountersBy] with a clock that starts at now, in Unix ns,
 // and ignores steps of the wall clock.
 //
-// Deprecated: Use [Journal.CountersBy].
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.Subject) int) (*Counters, error) {
 	start := time.Now()
 	return j.CountersBy(log, func() int64 { return now + int64(time.Since(start)) }, partition)
@@ -259,6 +261,8 @@ func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.S
 // windows, in Unix ns; if it steps back, call [Counters.Reopen]. partition maps a subject to its
 // partition, the unit in which counters change owner. Call CountersBy once, and call
 // [Counters.Close] before closing the journal.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
 		records:   j.Bucket(counterBucket),

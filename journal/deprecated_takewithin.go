@@ -9,8 +9,9 @@ import "github.com/murmurate/murmurate/limiter"
 // It also charges nothing and reports false if the clock was once ahead, a durable counter has no mark
 // in that window, or a durable limit is [limiter.Limit.Billed], which rules out reserving in advance.
 //
-// Deprecated: It holds a lock of all counters while the table decides. Call
-// [limiter.Table.Preview], [Counters.Keep] and [limiter.Table.DoReserved].
+// It holds a lock of all counters while the table decides.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, marks []limiter.Window) bool {
 	if len(call.Charges) > limiter.MaxCharges {
 		return false // the call is invalid

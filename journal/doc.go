@@ -3,13 +3,11 @@
 //
 // [Open] locks a data directory for this process. A caller gets the records of its [Bucket],
 // reads them once with [Records.All], and then writes changes with [Records.Put], which returns
-// when they are durable. [Counters] does the same for durable counters, and writes all pending
-// changes with one sync. A counter's mark is the usage stored for it, which may include units
-// that are reserved in advance.
+// when they are durable. A node stores its durable counts through [Journal.Entries].
 //
 // Changes are appended to a log in which every record has a checksum. The log is compacted in
 // the background. Open migrates the directory of an earlier release, which cannot open it
-// afterwards. Counters and a node can use one directory in turn, and see each other's counts.
+// afterwards.
 //
 // A record that Put has acknowledged survives a failure of any later write, sync or rename, a
 // crash of the process, and a power loss if the disk honors syncs. A Put that fails is rolled
@@ -19,4 +17,11 @@
 //
 // [Journal.Trouble] reports that a write has failed. While a node or a [Counters] uses the journal,
 // it also reports within a second that the directory was removed or replaced.
+//
+// # Deprecated parts
+//
+// [Counters] stores durable counters for a program that assembles its own node, and writes all
+// pending changes with one sync. A counter's mark is the usage stored for it, which may include
+// units that are reserved in advance. Counters and a node can use one directory in turn, and see
+// each other's counts.
 package journal

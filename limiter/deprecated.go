@@ -15,12 +15,16 @@ func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
 // CloseChanged atomically closes a partition and reports its final changes like
 // [Table.Changed]. It may also report changes of other partitions. It must not be called
 // concurrently with Changed or Track.
+//
+// Deprecated: Use murmurate.Start, which replicates and hands off counters itself.
 func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
 	t.Flush(now, replication.Flush{Visit: visit, Closes: true, Partition: partition})
 }
 
 // Rewind sets a windowed counter to w if the counter is in a later window, as happens when
 // the clock was ahead. Otherwise it does nothing.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (t *Table) Rewind(id CounterID, w Window) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
@@ -39,6 +43,8 @@ func (t *Table) Rewind(id CounterID, w Window) {
 // Restore loads a stored window into a table that is not yet in use. It ignores w if w has
 // ended, or if the counter has a later window or a higher count in the same one. It returns
 // [ErrFull] if there is no room.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 	now = now.clamp()
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {

@@ -5,6 +5,8 @@ import "time"
 // PreviewRecords returns the records that [Table.CallRecords] will add once call is charged, or
 // its hold is confirmed. needs is the result of [Table.Preview]. A caller that stores them
 // with the reservations must hide them from [Table.Recall] until then.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores IDs and receipts itself.
 func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (records []WindowCount) {
 	if call.Op == Settle {
 		return []WindowCount{call.settlementRecord(now)}
@@ -32,6 +34,8 @@ func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (re
 // Recall restores the call records that call needs, in case the table has lost them. The function
 // stored must return the record with the given ID, or the zero Window if there is none. Call Recall
 // right before the call is decided.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores IDs and receipts itself.
 func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 	var id, settlement Window
 	var charges [MaxCharges]Window

@@ -4,9 +4,13 @@ import "errors"
 
 // ErrNotReserved is returned by [Table.DoReserved] for a call that needs a
 // reservation and has none. Nothing was charged.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 var ErrNotReserved = errors.New("the charge of a durable limit is not reserved")
 
 // Reservation is what a call would add to one durable counter.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 type Reservation struct {
 	// Charge is the index in [Call.Charges].
 	Charge int
@@ -20,6 +24,8 @@ type Reservation struct {
 // Preview returns what call would add to durable counters at now, so that the
 // caller can store it before [Table.DoReserved] charges it. It returns nothing
 // for a call that is denied or invalid. It charges nothing and overwrites results.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (t *Table) Preview(now Instant, call *Call, results []Result) []Reservation {
 	return t.preview(make([]Reservation, 0, 2), now, call, results) // once inlined, this allocates nothing
 }
@@ -68,6 +74,8 @@ func (s *shard) windowWithRoom(now Instant, call *Call) (w Window, ok bool) {
 // DoReserved is like [Table.Do] for a call whose reservations expire at until, an
 // Instant.Wall. From then on, a call that would add to a durable counter fails with
 // [ErrNotReserved]. DoReserved never falls back to a sketch.
+//
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Result) error {
 	now = now.clamp()
 	if len(results) == 1 && call.isSimpleTake() {
@@ -96,7 +104,7 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 // past its mark or into another window, has an ID or thresholds, or cannot be decided, TakeWithin
 // charges nothing and reports false. Otherwise it leaves the new counts in marks.
 //
-// Deprecated: Call [Table.Preview] and [Table.DoReserved].
+// Deprecated: Use murmurate.Start with Options.DataDir, which stores durable counts itself.
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
 	simple := len(results) == 1 && call.isSimpleTake()
 	if !simple {
