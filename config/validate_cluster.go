@@ -27,7 +27,7 @@ func (v *validator) cluster() {
 		v.report("cluster.deadline", "must be %v to %v, or 0s for the default, got %v", minDeadline, maxDeadline, c.Deadline)
 	}
 	if c.EvictAfter < minEvictAfter {
-		v.report("cluster.evict_after", "must be at least %v, got %v", minEvictAfter, c.EvictAfter)
+		v.report(evictAfterPath, "must be at least %v, got %v", minEvictAfter, c.EvictAfter)
 	}
 	tls := c.TLS
 	if given := tls != (PeerTLS{}); given {

@@ -12,6 +12,9 @@ type Watch struct {
 	valid  *files // of the last valid configuration
 	loaded *files // of the last load, valid or not
 	polled *files // as of the last poll or load
+
+	// notes are kept apart from the Config, so that spelling out a default gives an equal Config.
+	notes []Fault
 }
 
 // NewWatch returns a Watch for s. Call [Watch.Load] before its other methods.
@@ -84,6 +87,7 @@ func (w *Watch) loadThrough(f *files, current *Config) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.notes = d.notes
 	return next, nil
 }
 

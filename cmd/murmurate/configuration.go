@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/base/confignotes"
 	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
@@ -43,7 +44,8 @@ and exits with code 4 if there are any. FILE may be /dev/stdin and defaults to
 MURMURATE_CONFIG. With neither, only the environment and --domains-dir are checked.
 
 Settings that are valid but probably mistakes, such as an expired certificate,
-cause warnings on standard error. With --strict they also cause exit code 4.`,
+cause warnings on standard error. With --strict they also cause exit code 4.
+A note only explains a setting, and never changes the exit code.`,
 		Example: `  murmurate config validate murmurate.yaml
   murmurate config validate --strict murmurate.yaml
   murmurate config validate --domains-dir ratelimit/config
@@ -71,7 +73,7 @@ cause warnings on standard error. With --strict they also cause exit code 4.`,
 // validate reports on a configuration, and returns its errors. If strict is
 // set, warnings make it invalid too.
 func (sh *shell) validate(source config.Source, strict bool) error {
-	cfg, err := config.Load(source)
+	cfg, notes, err := loadWithNotes(source)
 	pointToDomainsDir(err, source.File)
 	v := validation{File: source.File, Faults: []config.Fault{}}
 	if err == nil && cfg.GRPC.DomainsDir != "" {
@@ -94,10 +96,12 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 	}
 	if sh.output != formatJSON {
 		sh.warn(warnings)
+		sh.printNotes(notes)
 	}
 	v.Valid = true
 	v.Policies = len(cfg.Policies)
 	v.BuiltIn = cfg.BuiltIn()
+	v.Notes = notes
 	v.Warnings, v.OmittedWarnings = firstFaults(warnings)
 	if !strict || len(warnings) == 0 {
 		return sh.print(v)
@@ -109,6 +113,14 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 		}
 	}
 	return strictFailure(source.File, len(warnings))
+}
+
+// loadWithNotes is config.Load that also returns the notes on the configuration.
+func loadWithNotes(source config.Source) (*config.Config, []config.Fault, error) {
+	watch := config.NewWatch(source)
+	cfg, err := watch.Load()
+	notesOf := confignotes.Of.(func(*config.Watch) []config.Fault)
+	return cfg, notesOf(watch), err
 }
 
 // pointToDomainsDir adds advice to the errors that Envoy's rule files cause when they are given
@@ -170,6 +182,13 @@ func (sh *shell) warn(warnings []config.Fault) {
 	}
 }
 
+// printNotes prints notes to standard error.
+func (sh *shell) printNotes(notes []config.Fault) {
+	for _, note := range notes {
+		_, _ = fmt.Fprintln(sh.stderr, "note:", escape.Text(note.String()))
+	}
+}
+
 // validation is what is to be said of a configuration.
 type validation struct {
 	File     string         `json:"file"`
@@ -179,6 +198,7 @@ type validation struct {
 	Envoy    *ruleFiles     `json:"envoy,omitempty"`
 	Faults   []config.Fault `json:"faults"`
 	Warnings []config.Fault `json:"warnings,omitempty"`
+	Notes    []config.Fault `json:"notes,omitempty"`
 
 	OmittedFaults   int `json:"omitted_faults,omitempty"`
 	OmittedWarnings int `json:"omitted_warnings,omitempty"`
