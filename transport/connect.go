@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/base/socket"
 )
 
@@ -18,6 +20,8 @@ func (c *Client) run(ctx context.Context) {
 	defer close(c.done)
 	first := true
 	lost := c.clock.now()
+	// The jitter differs for each pair of nodes, and repeats on virtual time.
+	seed := jitter.Seed(xxhash.Sum64String(c.options.Self.ID + " " + c.options.Peer))
 	for {
 		s, err := c.connect(ctx, first)
 		if err == nil {
@@ -43,7 +47,8 @@ func (c *Client) run(ctx context.Context) {
 			level = slog.LevelInfo
 		}
 		c.log.write(level, "no connection to peer", c.options.Peer, err, slog.String("address", c.options.Address))
-		wait := backoff(c.clock.now()-lost, rand.Float64()) //nolint:gosec // jitter is no secret
+		random := seed.Rand(time.Now().UnixNano())
+		wait := backoff(c.clock.now()-lost, random.Float64())
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():

@@ -8,6 +8,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/jitter"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
@@ -123,7 +125,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	o := &n.options
 	events := n.newEvents()
 	n.queue = n.startQueue()
-	if err := n.startCounters(); err != nil {
+	if err := n.startCounters(jitter.Seed(token.MemberID(ctx))); err != nil {
 		return err
 	}
 	if n.options.Alone {
@@ -160,7 +162,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 // startCounters opens the data directory, restores the counter tables from it, and
 // makes the parts that decide calls from them.
-func (n *Node) startCounters() (err error) {
+func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	o := &n.options
 	n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger)
 	if err != nil {
@@ -195,7 +197,7 @@ func (n *Node) startCounters() (err error) {
 	n.clock.Attach(n.tables.Shares)
 	n.share = fallback.NewShare(n.tables.Shares, n.clock, n.View)
 	if !o.Alone && (!o.NoTokenLeases || !o.NoDeniedCache) {
-		n.hotKeys = hotkey.New(hotkey.Options{NoLeases: o.NoTokenLeases, NoDenials: o.NoDeniedCache})
+		n.hotKeys = hotkey.New(hotkey.Options{NoLeases: o.NoTokenLeases, NoDenials: o.NoDeniedCache, Jitter: seed})
 	}
 	n.owner = driver.NewOwner(driver.OwnerOptions{
 		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Ledger: n.ledger, Share: n.share, Hot: n.hotKeys,

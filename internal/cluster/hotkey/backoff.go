@@ -3,6 +3,7 @@ package hotkey
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -26,9 +27,9 @@ func (r backoff) remaining(now int64) time.Duration {
 
 // scheduleNext schedules the next request in 10 to 20 ms, or sooner if a fifth of the bucket
 // refills before that. The jitter keeps any one node from always being first.
-func (b *bucket) scheduleNext(now int64) {
+func (b *bucket) scheduleNext(now int64, seed jitter.Seed) {
 	most := min(loanSpan, int64(b.limit.RefillTime(b.limit.Capacity()/5)))
-	b.backoff.next = now + most - int64(b.pending.Hi%uint64(most/2+1))
+	b.backoff.next = now + most - int64(seed.Uint64(now)%uint64(most/2+1))
 }
 
 // updateBackoff starts, extends or ends the backoff according to lastResult. asked is when its

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -17,6 +18,8 @@ type Options struct {
 	NoLeases bool
 	// NoDenials turns off cached denials.
 	NoDenials bool
+	// Jitter determines the pauses between requests to an empty bucket.
+	Jitter jitter.Seed
 }
 
 // Cache holds one node's cached denials and token loans. It is safe for concurrent use, and
@@ -101,7 +104,7 @@ func (c *Cache) Answer(q *Question) bool {
 		return true
 	}
 
-	if leases && b.borrow(q) {
+	if leases && b.borrow(q, c.options.Jitter) {
 		k.keep(q.At + int64(limiter.LoanLife))
 		q.borrower = k
 	}

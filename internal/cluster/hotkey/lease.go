@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -100,7 +101,7 @@ func (c *Cache) Unspend(call *limiter.Call, results []limiter.Result) bool {
 
 // borrow makes q request a new loan and return the current one. It returns false if the key is not
 // hot or another request is pending.
-func (b *bucket) borrow(q *Question) bool {
+func (b *bucket) borrow(q *Question, seed jitter.Seed) bool {
 	if b.demand.perSpan == 0 || b.pending != (limiter.HoldID{}) {
 		return false
 	}
@@ -108,7 +109,7 @@ func (b *bucket) borrow(q *Question) bool {
 	q.Call.Loan = b.endLoan()
 	q.Call.Loan.ID = b.pending
 	q.Call.Loan.Want = b.demand.perSpan
-	b.scheduleNext(q.At)
+	b.scheduleNext(q.At, seed)
 	return true
 }
 

@@ -235,7 +235,7 @@ func (m *Membership) reachesAll(boots []boot) bool {
 // pushState exchanges state directly with up to maxTargets owners, which is faster than
 // gossip.
 func (m *Membership) pushState(ctx context.Context) {
-	m.exchange(ctx, sample(m.liveTargets(), maxTargets))
+	m.exchange(ctx, m.sample(m.liveTargets(), maxTargets))
 }
 
 // announceLoop gossips this node's meta whenever it changes, until ctx ends.

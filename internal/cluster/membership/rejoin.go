@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -51,13 +52,13 @@ func (b boot) target() target { return target{addr: b.gossip, recipient: b.name}
 // itself: after a network split of more than half a minute, the two sides have forgotten each
 // other.
 func (m *Membership) rejoinLoop(ctx context.Context) {
-	nextMix := time.Now().Add(mixInterval + jitter(mixJitter))
+	nextMix := time.Now().Add(mixInterval + m.jitter(mixJitter))
 	for ctx.Err() == nil {
 		began := time.Now()
 		targets := append(m.thinSeeds(m.seeds.addresses(ctx)), m.lostTargets()...)
 		if began.After(nextMix) {
-			nextMix = began.Add(mixInterval + jitter(mixJitter))
-			targets = append(targets, sample(m.liveTargets(), 1)...)
+			nextMix = began.Add(mixInterval + m.jitter(mixJitter))
+			targets = append(targets, m.sample(m.liveTargets(), 1)...)
 		}
 		m.exchangeUntilContact(ctx, targets)
 		m.seedsTried.Store(true)
@@ -85,11 +86,11 @@ func (m *Membership) thinSeeds(seeds []target) []target {
 		}
 	}
 	// A hundred clients that kept asking the same three owners could overload them.
-	skipsRound := rand.N(m.slowdown()) != 0 //nolint:gosec // spreads load in time, protects nothing
+	skipsRound := m.random().IntN(m.slowdown()) != 0
 	if skipsRound {
 		return others
 	}
-	return append(others, sample(connected, maxConnectedSeeds)...)
+	return append(others, m.sample(connected, maxConnectedSeeds)...)
 }
 
 // exchangeUntilContact exchanges state with maxTargets random targets. While this node knows no
@@ -97,7 +98,7 @@ func (m *Membership) thinSeeds(seeds []target) []target {
 func (m *Membership) exchangeUntilContact(ctx context.Context, targets []target) {
 	var batches sync.WaitGroup
 	defer batches.Wait()
-	for batch := range slices.Chunk(sample(targets, len(targets)), maxTargets) {
+	for batch := range slices.Chunk(m.sample(targets, len(targets)), maxTargets) {
 		batches.Go(func() { m.exchange(ctx, batch) })
 		if len(batch) < maxTargets {
 			return
@@ -135,7 +136,7 @@ func (m *Membership) rejoinPause() time.Duration {
 	if len(m.seeds.list) > 0 && len(m.table.boots()) == 0 {
 		return aloneInterval
 	}
-	return rejoinInterval + jitter(rejoinJitter)
+	return rejoinInterval + m.jitter(rejoinJitter)
 }
 
 // needsRelay reports whether the ring differs from before by more than new owners that are alive
@@ -157,7 +158,7 @@ func (m *Membership) relayLoop(ctx context.Context) {
 		}
 		select {
 		case <-time.After(relayDelay):
-			m.exchange(ctx, sample(m.liveTargets(), relayTargets))
+			m.exchange(ctx, m.sample(m.liveTargets(), relayTargets))
 		case <-ctx.Done():
 			return
 		}
@@ -225,14 +226,19 @@ func (m *Membership) pushPull(t target) error {
 }
 
 // sample shuffles targets in place, and returns at most n of them.
-func sample(targets []target, n int) []target {
-	rand.Shuffle(len(targets), func(i, j int) { //nolint:gosec // spreads load over members, protects nothing
+func (m *Membership) sample(targets []target, n int) []target {
+	m.random().Shuffle(len(targets), func(i, j int) {
 		targets[i], targets[j] = targets[j], targets[i]
 	})
 	return targets[:min(n, len(targets))]
 }
 
 // jitter returns a random duration below limit.
-func jitter(limit time.Duration) time.Duration {
-	return rand.N(limit) //nolint:gosec // spreads load in time, protects nothing
+func (m *Membership) jitter(limit time.Duration) time.Duration {
+	return time.Duration(m.random().Int64N(int64(limit)))
+}
+
+// random returns a generator for one choice. Only tests set the MemberID that makes it repeatable.
+func (m *Membership) random() *rand.Rand {
+	return jitter.Seed(m.settings.MemberID).Rand(time.Now().UnixNano())
 }

@@ -52,14 +52,14 @@ func (m *Membership) startSearch(ctx context.Context, b boot, now time.Time) {
 	}
 	pause := m.searchPause()
 	if b.State < base.StateLeaving { // a leaving node needs the whole pause to stop
-		pause = jitter(pause)
+		pause = m.jitter(pause)
 	}
 	m.running.Go(func() { m.search(ctx, b.gossip, pause) })
 }
 
 // searchPause returns how long to wait before the next attempt.
 func (m *Membership) searchPause() time.Duration {
-	return time.Duration(m.slowdown()) * (searchInterval + jitter(searchJitter))
+	return time.Duration(m.slowdown()) * (searchInterval + m.jitter(searchJitter))
 }
 
 // slowdown is by how much a node of a large cluster stretches the intervals between its exchanges
