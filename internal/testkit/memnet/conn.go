@@ -27,8 +27,9 @@ type conn struct {
 
 // connect creates a stream from a host to a listener. The caller holds n.mu.
 func (n *Network) connect(from *Host, to *listener, owner *Transport) (near, far *conn) {
-	there := newFlow(n, from.addr, to.host.addr)
-	back := newFlow(n, to.host.addr, from.addr)
+	sequences := n.randomFor(route{forStreams, from.addr, to.addr})
+	there := newFlow(n, from.addr, to.host.addr, sequences.Uint64())
+	back := newFlow(n, to.host.addr, from.addr, sequences.Uint64())
 	there.back = back
 	back.back = there
 	s := &stream{}

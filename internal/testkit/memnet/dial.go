@@ -77,7 +77,10 @@ func (d *pendingDial) try() (*conn, dialWait, error) {
 		d.answered = time.Time{}
 		return nil, dialWait{changed: n.changed}, nil
 	case d.answered.IsZero():
-		d.answered = n.nextRunTime(d.from.addr, now).Add(n.delay(there.from, there.to) + n.delay(back.from, back.to) + n.retransmitDelay(redialAfter) + n.retransmitDelay(redialAfter))
+		random := n.randomFor(route{forDials, d.from.addr, d.to})
+		request := n.delay(random, there.from, there.to) + n.retransmitDelay(random, redialAfter)
+		reply := n.delay(random, back.from, back.to) + n.retransmitDelay(random, redialAfter)
+		d.answered = n.nextRunTime(d.from.addr, now).Add(request + reply)
 	}
 	if d.answered.After(now) {
 		return nil, dialWait{until: d.answered, changed: n.changed}, nil

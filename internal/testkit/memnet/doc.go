@@ -9,8 +9,8 @@
 //
 // The network can delay, reorder, lose and duplicate packets, cut one or both directions
 // of a link, and reject traffic like a firewall. A host can be slow, paused, stalled,
-// throttled, crashed or powered off. All random choices come from one seeded source, in
-// the order of sending.
+// throttled, crashed or powered off. All random choices follow from one seed. Each stream, and
+// the packets from each host to each port, have their own sequence, which other traffic does not affect.
 //
 // Streams behave like TCP: bytes arrive once and in order, and loss only delays them.
 // A cut holds bytes back until it heals, and makes a dial wait. A dial is refused if

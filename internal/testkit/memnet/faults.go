@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"math/rand/v2"
 	"net/netip"
 	"time"
 )
@@ -114,10 +115,10 @@ func (n *Network) paused(addr netip.Addr) bool {
 }
 
 // delay returns the latency of one message between two hosts, including random jitter.
-func (n *Network) delay(from, to netip.Addr) time.Duration {
+func (n *Network) delay(random *rand.Rand, from, to netip.Addr) time.Duration {
 	d := n.faults.base
 	if n.faults.jitter > 0 {
-		d += time.Duration(n.random.Int64N(int64(n.faults.jitter) + 1))
+		d += time.Duration(random.Int64N(int64(n.faults.jitter) + 1))
 	}
 	for _, addr := range []netip.Addr{from, to} {
 		if h := n.hosts[addr]; h != nil {
@@ -127,15 +128,12 @@ func (n *Network) delay(from, to netip.Addr) time.Duration {
 	return d
 }
 
-// chance returns true with probability p.
-func (n *Network) chance(p float64) bool { return p > 0 && n.random.Float64() < p }
-
 // retransmitDelay returns the random delay that loss adds to one message. first is the wait
 // before the first retransmission.
-func (n *Network) retransmitDelay(first time.Duration) time.Duration {
+func (n *Network) retransmitDelay(random *rand.Rand, first time.Duration) time.Duration {
 	var late time.Duration
 	for range maxRetransmits {
-		if !n.chance(n.faults.loss) {
+		if !chance(random, n.faults.loss) {
 			break
 		}
 		late += first

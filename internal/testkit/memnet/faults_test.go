@@ -130,6 +130,27 @@ func TestSameSeedGivesSameFaults(t *testing.T) {
 	})
 }
 
+func TestOtherTrafficChangesNoFault(t *testing.T) {
+	inBubble(t, func(t *testing.T, _ *memnet.Network) {
+		arrivals := func(writes int) []string {
+			n := memnet.New(1)
+			n.Loss(0.3)
+			n.Delay(0, 20*time.Millisecond)
+			other := gossip(t, n, 3)
+			for range writes {
+				if _, err := other.WriteTo([]byte("x"), at(4)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			return sendMany(t, n, 100)
+		}
+		alone := arrivals(0)
+		if beside := arrivals(7); !slices.Equal(beside, alone) {
+			t.Errorf("%v came beside other traffic, and %v without it", beside, alone)
+		}
+	})
+}
+
 func TestPacketsInFlightAreLostInACut(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		n.Delay(time.Second, 0)

@@ -2,6 +2,7 @@ package memnet
 
 import (
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -18,6 +19,7 @@ type flow struct {
 	network  *Network
 	from, to netip.Addr
 	back     *flow // the other direction
+	random   *rand.Rand
 
 	arrived  buffer
 	inFlight []segment // in order of arrival
@@ -45,9 +47,10 @@ type side struct {
 	deadline time.Time
 }
 
-func newFlow(n *Network, from, to netip.Addr) *flow {
+func newFlow(n *Network, from, to netip.Addr, sequence uint64) *flow {
 	return &flow{
 		network: n, from: from, to: to,
+		random: n.newRandom(sequence),
 		held:   n.blocked(from, to),
 		writer: side{waiter: newWaiter()},
 		reader: side{waiter: newWaiter()},
@@ -120,7 +123,8 @@ func (f *flow) finish(end, closed error) {
 // queued, because it is delayed, held or behind another segment.
 func (f *flow) arrivalTime(now time.Time) (at time.Time, wait bool) {
 	n := f.network
-	at = n.nextRunTime(f.to, n.nextRunTime(f.from, now).Add(n.delay(f.from, f.to)+n.retransmitDelay(retransmitAfter)))
+	latency := n.delay(f.random, f.from, f.to) + n.retransmitDelay(f.random, retransmitAfter)
+	at = n.nextRunTime(f.to, n.nextRunTime(f.from, now).Add(latency))
 	if at.Before(f.last) {
 		at = f.last
 	}
@@ -166,7 +170,7 @@ func (f *flow) reroute(now time.Time) {
 	}
 	f.last = now
 	for i := range f.inFlight {
-		at := f.network.nextRunTime(f.to, f.network.nextRunTime(f.from, now).Add(f.network.delay(f.from, f.to)))
+		at := f.network.nextRunTime(f.to, f.network.nextRunTime(f.from, now).Add(f.network.delay(f.random, f.from, f.to)))
 		if at.Before(f.last) {
 			at = f.last
 		}

@@ -12,7 +12,8 @@ type Network struct {
 	// mu guards everything on the network, down to the bytes in its streams.
 	// It is never held while anything waits.
 	mu      sync.Mutex
-	random  *rand.Rand
+	seed    uint64
+	random  map[route]*rand.Rand
 	hosts   map[netip.Addr]*Host
 	streams map[*stream]struct{}
 	faults  faults
@@ -27,7 +28,8 @@ type Network struct {
 // follow from seed.
 func New(seed uint64) *Network {
 	return &Network{
-		random:  rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // to be repeated, not to be secret
+		seed:    seed,
+		random:  make(map[route]*rand.Rand),
 		hosts:   make(map[netip.Addr]*Host),
 		streams: make(map[*stream]struct{}),
 		faults:  faults{cut: make(map[link]bool), rejected: make(map[link]bool)},

@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -23,12 +24,13 @@ type packet struct {
 // send transmits a packet, which may be lost or duplicated. The caller of this and the following
 // methods, except deliverDue, holds n.mu.
 func (n *Network) send(p packet) {
-	if n.intercept(p) || n.chance(n.faults.loss) {
+	random := n.randomFor(route{forPackets, p.from.Addr(), p.to})
+	if n.intercept(p) || chance(random, n.faults.loss) {
 		return
 	}
-	n.transmit(p)
-	if n.chance(n.faults.duplicate) {
-		n.transmit(p)
+	n.transmit(random, p)
+	if chance(random, n.faults.duplicate) {
+		n.transmit(random, p)
 	}
 }
 
@@ -50,10 +52,10 @@ func (n *Network) intercept(p packet) bool {
 }
 
 // transmit delivers a packet, or schedules its delivery if it is delayed.
-func (n *Network) transmit(p packet) {
+func (n *Network) transmit(random *rand.Rand, p packet) {
 	now := time.Now()
 	p.sent = n.nextRunTime(p.from.Addr(), now)
-	p.at = n.nextRunTime(p.to.Addr(), p.sent.Add(n.delay(p.from.Addr(), p.to.Addr())))
+	p.at = n.nextRunTime(p.to.Addr(), p.sent.Add(n.delay(random, p.from.Addr(), p.to.Addr())))
 	if !p.at.After(now) {
 		n.deliver(p, now)
 		return
