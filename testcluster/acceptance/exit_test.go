@@ -43,6 +43,7 @@ func TestBurstAtASilentOwnerOfALargeCluster(t *testing.T) {
 		key := c.keysOf(daily, 1, "n2")
 		c.PowerOff("n2")
 		got := c.ask(c.named("n1"), daily, slices.Repeat(key, limit+10), 1, 10*time.Millisecond)
+		c.requireDelay(got, 100*time.Millisecond)
 		c.require(got.admitted == limit, "admitted %d, want %d", got.admitted, limit)
 	})
 }

@@ -114,6 +114,7 @@ func TestOwnerReturnsWithoutStandby(t *testing.T) {
 			c.Resume("n3")
 			time.Sleep(1500 * time.Millisecond)
 		}))
+		c.require(got.errors > 0, "%d calls found the owner unreachable, want some", got.errors)
 		c.require(got.admitted == 0, "%d of %d calls for spent keys were admitted, want 0", got.admitted, got.calls)
 	})
 }

@@ -26,6 +26,8 @@ func TestDebtSettledDuringSplit(t *testing.T) {
 			if !d.Allowed {
 				c.t.Fatalf("%s denied a first call: %+v", n.Name(), d)
 			}
+			fromShare := d.Source == limiter.SourceShare
+			c.require(fromShare == (n.Name() == "n3"), "the source at %s is %v, want a share only at n3", n.Name(), d.Source)
 			_, _ = n.Settle(c.t.Context(), d.Receipt, 9000) // n3 reports that the owner is out of reach
 		}
 		c.Heal()
@@ -55,6 +57,7 @@ func TestShareAfterOneTimeout(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		got.add(c.ask(c.named("n3"), daily, slices.Repeat(key, 19), 1, 0))
 		c.require(got.admitted == 20, "%+v, want 20 admitted", got)
+		c.requireShares(got, 20)
 		c.Heal()
 		c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
 		c.requireCharged(daily, map[string]int{key[0]: 20})
@@ -137,6 +140,7 @@ func TestHungOwner(t *testing.T) {
 					calls.Wait()
 					wrong = slices.DeleteFunc(wrong, func(s string) bool { return s == "" })
 					c.require(len(wrong) == 0, "%d of %d calls were not decided by the standby, want 0; the first: %q", len(wrong), len(keys), wrong[:min(3, len(wrong))])
+					c.require(waits[0] > 0, "the first call waited %v, want it to wait for the takeover", waits[0])
 					c.require(slices.Max(waits) <= longestWait, "the longest wait was %v, want at most %v", slices.Max(waits), longestWait)
 				})
 			})

@@ -22,6 +22,7 @@ func TestConserveAt20msRoundTrip(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		got := c.ask(c.Nodes(), p, c.keys(500), 1, 5*time.Second)
 		c.require(got.errors == 0, "%d of %d checks failed (%.1f%%), want 0", got.errors, got.calls, percent(got.errors, got.calls))
+		c.requireDelay(got, 20*time.Millisecond)
 		c.requireFirstCalls(got, "on a healthy cluster")
 	})
 }
@@ -71,7 +72,9 @@ func TestRoundTripOverDeadline(t *testing.T) {
 	var log testkit.Log
 	run(t, 10, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Delay(40*time.Millisecond, 0)
-		c.requireFirstCalls(c.logins(10*time.Second), "at a round trip of 80 ms")
+		got := c.logins(10 * time.Second)
+		c.requireShares(got, got.calls/2)
+		c.requireFirstCalls(got, "at a round trip of 80 ms")
 		c.require(log.Contains(setting), "the log names %s: %t", setting, log.Contains(setting))
 		naming := 0
 		for _, n := range c.Nodes() {

@@ -18,6 +18,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 var long = flag.Bool("long", false, "also run the tests that take minutes")
@@ -64,7 +65,7 @@ func (c *trial) require(met bool, format string, args ...any) {
 }
 
 // run runs test on virtual time with the nodes n1 to nN. The
-// policies default to daily and login.
+// policies default to daily and login. Afterwards the cluster must serve again.
 func run(t *testing.T, size int, o testcluster.Options, test func(c *trial)) {
 	t.Helper()
 	t.Parallel()
@@ -86,5 +87,6 @@ func measure(t *testing.T, size int, o testcluster.Options, test func(c *trial))
 		c.Cluster = testcluster.New(t, o)
 		c.form(slices.Repeat([]string{""}, size)...)
 		test(&c)
+		recovery.Require(t, c.Cluster)
 	})
 }

@@ -60,15 +60,7 @@ func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change
 	c.Delay(5*time.Millisecond, 0)
 	c.Cut(majority, minority)
 	time.Sleep(3 * time.Second)
-	var spent []string
-	for _, key := range keys {
-		if len(spent) < n && c.ask(c.named("n4"), p, []string{key}, 1, 0).admitted == 1 {
-			spent = append(spent, key)
-		}
-	}
-	if len(spent) < n {
-		c.t.Fatalf("the minority admitted only %d of %d first calls", len(spent), len(keys))
-	}
+	spent := c.spendShares("n4", p, keys, n)
 	// remaining asks a key's owner, which takes no virtual time.
 	remaining := func(key string) int64 {
 		for _, node := range c.Nodes() {

@@ -74,6 +74,7 @@ func TestQuotaOverSlowLinks(t *testing.T) {
 		c.Delay(15*time.Millisecond, 0)
 		time.Sleep(2 * time.Second)
 		got := c.ask(c.Nodes(), large, keys, 1, 0)
+		c.requireDelay(got, 60*time.Millisecond)
 		c.require(got.denied+got.errors == 0, "at a round trip of 30 ms: %+v, want all admitted", got)
 	})
 }

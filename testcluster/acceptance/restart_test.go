@@ -80,6 +80,7 @@ func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
 		c.Restart("n2")
 		time.Sleep(5 * time.Second)
 		c.requireSpent(quota, keys)
+		c.Restart("n3")
 	})
 }
 

@@ -48,6 +48,7 @@ func TestNewNodesJoinMinority(t *testing.T) {
 
 				totals, twice := c.exhaustSides(a, b, daily, 200)
 				c.require(twice == 0, "both sides admitted the whole limit for %d of 200 keys, want 0", twice)
+				c.require(slices.Max(totals) > limit, "available admitted up to %d, want the split to cause an excess", slices.Max(totals))
 				bound := limit*3/2 + len(c.Nodes()) // plus one first call per process
 				c.require(slices.Max(totals) <= bound, "available admitted up to %d of %d, want at most %d", slices.Max(totals), limit, bound)
 				totals, _ = c.exhaustSides(a, b, conserved, 200)
@@ -66,6 +67,7 @@ func TestRejectingFirewall(t *testing.T) {
 		a := c.named("n1", "n2")
 		b := c.named("n3")
 		totals, _ := c.exhaustSides(a, b, daily, 40)
+		c.require(slices.Max(totals) > limit, "available admitted up to %d, want the firewall to cause an excess", slices.Max(totals))
 		c.require(slices.Max(totals) <= 2*limit, "available admitted up to %d of %d, want at most twice that", slices.Max(totals), limit)
 		totals, _ = c.exhaustSides(a, b, conserved, 40)
 		c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
@@ -89,15 +91,7 @@ func reconcile(t *testing.T, n int) {
 		c.Delay(5*time.Millisecond, 0)
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(3 * time.Second)
-		var keys []string
-		for _, key := range candidates {
-			if len(keys) < n && c.ask(c.named("n3"), daily, []string{key}, 1, 0).admitted == 1 {
-				keys = append(keys, key)
-			}
-		}
-		if len(keys) < n {
-			c.t.Fatalf("the minority admitted only %d of %d first calls", len(keys), len(candidates))
-		}
+		keys := c.spendShares("n3", daily, candidates, n)
 		c.Heal()
 		c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
 		time.Sleep(5 * time.Second)
@@ -130,6 +124,7 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 				c.Pause("n3")
 				time.Sleep(time.Second)
 				useUp("n3")
+				c.require(slices.Min(totals) > 0 && slices.Max(totals) <= limit/3, "the paused owner admitted %v, want its escrow", totals)
 				c.Resume("n3")
 				time.Sleep(up)
 				c.Cut([]string{"n3"}, []string{"n1", "n2"})

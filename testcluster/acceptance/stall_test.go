@@ -39,30 +39,43 @@ func (c *trial) allBut(name string) nodes {
 	return slices.DeleteFunc(c.Nodes(), func(n *testcluster.Node) bool { return n.Name() == name })
 }
 
-// The limit has fewer units than the cluster has nodes, and one node often
+// impatient has a deadline that a throttled or slow owner misses. With the default, checks would
+// wait for that owner, and no share would decide.
+var impatient = testcluster.Options{Deadline: 50 * time.Millisecond}
+
+// beforeHandoff ends before a slow owner gives its keys to the others, which would then decide them.
+const beforeHandoff = 2500 * time.Millisecond
+
+// The limit has fewer units than the cluster has nodes, and the owner often
 // answers after the deadline. The number of calls is prime so that they fall
 // on all phases of the throttling.
 func TestThrottledOwnerFirstLogins(t *testing.T) {
 	testkit.FullOnly(t)
-	run(t, 6, testcluster.Options{}, func(c *trial) {
-		c.requireFirstCalls(c.ask(c.throttle(), login, c.keys(1999), 1, 10*time.Second), "with one node throttled")
+	run(t, 6, impatient, func(c *trial) {
+		keys := c.keysOf(login, 1999, "n2")
+		got := c.ask(c.throttle(), login, keys, 1, beforeHandoff)
+		c.requireShares(got, got.calls/5)
+		c.requireFirstCalls(got, "with the owner throttled")
 	})
 }
 
-// The same with a node that always answers after the deadline.
+// The same with an owner that always answers after the deadline.
 func TestSlowOwnerFirstLogins(t *testing.T) {
 	testkit.FullOnly(t)
-	run(t, 6, testcluster.Options{}, func(c *trial) {
+	run(t, 6, impatient, func(c *trial) {
+		keys := c.keysOf(login, 1000, "n2")
 		c.Slow("n2", 30*time.Millisecond)
-		time.Sleep(5 * time.Second)
-		c.requireFirstCalls(c.ask(c.allBut("n2"), login, c.keys(1000), 1, 5*time.Second), "with one node slow")
+		got := c.ask(c.allBut("n2"), login, keys, 1, beforeHandoff)
+		c.requireShares(got, got.calls)
+		c.requireFirstCalls(got, "with the owner slow")
 	})
 }
 
 func TestThrottledOwnerSpentKeys(t *testing.T) {
-	run(t, 3, testcluster.Options{}, func(c *trial) {
-		spent := c.spend(daily, 301, limit)
-		got := c.ask(c.throttle(), daily, slices.Repeat(spent, 7), 1, 10*time.Second)
+	run(t, 3, impatient, func(c *trial) {
+		spent := c.spendOn(daily, c.keysOf(daily, 301, "n2"), limit)
+		got := c.ask(c.throttle(), daily, slices.Repeat(spent, 7), 1, beforeHandoff)
+		c.requireShares(got, got.calls/5)
 		share := percent(got.admitted, got.calls)
 		c.require(share <= 2, "%.1f%% of %d calls for spent keys were admitted, want at most 2%%", share, got.calls)
 	})

@@ -37,6 +37,8 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 					c.Throttle(fmt.Sprint("n", i+1), time.Duration(ms)*time.Millisecond, 100*time.Millisecond)
 					time.Sleep(37 * time.Millisecond)
 				}
+				probes := c.ask(c.named("n1"), login, c.keysOf(login, 10, "n2"), 1, 100*time.Millisecond)
+				c.requireDelay(probes, 40*time.Millisecond)
 				test(c)
 			})
 		})

@@ -80,10 +80,19 @@ func (c *trial) ownerOf(p policy.Policy, key string) string {
 
 // tally counts answers. An answer with an error is also admitted or denied,
 // by the policy's failure mode.
-type tally struct{ calls, admitted, denied, errors int }
+type tally struct {
+	calls, admitted, denied, errors int
+	shared                          int // the answers that came from a share
+	slowest                         time.Duration
+}
 
 func (a *tally) add(b tally) {
-	*a = tally{a.calls + b.calls, a.admitted + b.admitted, a.denied + b.denied, a.errors + b.errors}
+	a.calls += b.calls
+	a.admitted += b.admitted
+	a.denied += b.denied
+	a.errors += b.errors
+	a.shared += b.shared
+	a.slowest = max(a.slowest, b.slowest)
 }
 
 // ask checks each key once, through the nodes in turn, spread evenly over the
@@ -93,10 +102,15 @@ func (c *trial) ask(via nodes, p policy.Policy, keys []string, cost int64, over 
 	var calls sync.WaitGroup
 	for i, key := range keys {
 		calls.Go(func() {
+			began := time.Now()
 			d, err := via[i%len(via)].AllowN(c.t.Context(), p.Name, key, cost)
 			mu.Lock()
 			defer mu.Unlock()
 			total.calls++
+			total.slowest = max(total.slowest, time.Since(began))
+			if d.Source == limiter.SourceShare {
+				total.shared++
+			}
 			if d.Allowed {
 				total.admitted++
 			} else {
@@ -125,6 +139,22 @@ func (c *trial) spendOn(p policy.Policy, keys []string, cost int64) []string {
 	}
 	time.Sleep(time.Second)
 	return keys
+}
+
+// spendShares returns n of the candidates, for each of which a node has admitted a call from its share.
+func (c *trial) spendShares(via string, p policy.Policy, candidates []string, n int) (spent []string) {
+	c.t.Helper()
+	for _, key := range candidates {
+		got := c.ask(c.named(via), p, []string{key}, 1, 0)
+		if got.admitted == 1 && got.shared == 1 {
+			spent = append(spent, key)
+		}
+		if len(spent) == n {
+			return spent
+		}
+	}
+	c.t.Fatalf("the share of %s admitted only %d of %d first calls", via, len(spent), len(candidates))
+	return nil
 }
 
 // logins lets new users log in, 50 a second, through all running nodes.
@@ -207,6 +237,18 @@ func (c *trial) requireSpent(p policy.Policy, keys []string) {
 func (c *trial) requireFirstCalls(got tally, when string) {
 	c.t.Helper()
 	c.require(got.denied == 0, "%s, %d of %d first calls were denied (%.1f%%), want 0", when, got.denied, got.calls, percent(got.denied, got.calls))
+}
+
+// requireShares requires that a fault made shares decide at least so many calls.
+func (c *trial) requireShares(got tally, least int) {
+	c.t.Helper()
+	c.require(got.shared >= least, "shares decided %d of %d calls, want at least %d", got.shared, got.calls, least)
+}
+
+// requireDelay requires that a fault made some call wait at least so long.
+func (c *trial) requireDelay(got tally, least time.Duration) {
+	c.t.Helper()
+	c.require(got.slowest >= least, "the slowest call took %v, want at least %v", got.slowest, least)
 }
 
 func percent(part, all int) float64 { return 100 * float64(part) / float64(all) }

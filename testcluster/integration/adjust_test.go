@@ -237,10 +237,12 @@ func TestAdjustCountsOnceThroughAFailover(t *testing.T) {
 						c.adjustLeaves(adjustmentOf(policyName, fmt.Sprint(key), 700, ""), 300)
 					}
 					c.Delay(time.Millisecond, 3*time.Millisecond)
+					var timer callTimer
 					var callers sync.WaitGroup
 					for i := range keys * rounds {
 						callers.Go(func() {
 							time.Sleep(time.Duration(i) * time.Millisecond / 2)
+							defer timer.record(time.Now())
 							a := adjustmentOf(policyName, fmt.Sprint(i%keys), -10, fmt.Sprint(i))
 							_, err := n.Adjust(t.Context(), a)
 							for attempt := 0; err != nil && attempt < 10; attempt++ {
@@ -255,6 +257,7 @@ func TestAdjustCountsOnceThroughAFailover(t *testing.T) {
 					time.Sleep(35 * time.Millisecond)
 					fault(c)
 					callers.Wait()
+					timer.wantDelay(t, 20*time.Millisecond)
 					time.Sleep(5 * time.Second)
 					for key := range keys {
 						c.adjustLeaves(adjustmentOf(policyName, fmt.Sprint(key), -10, fmt.Sprint(key)), 300+10*rounds)

@@ -91,6 +91,7 @@ func TestAllOrNothingAcrossSplits(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, time.Millisecond)
+		var timer callTimer
 		for round := range 12 {
 			v := visitOf(c, round, round, "n2", "n3")
 			cut := time.AfterFunc(time.Duration(round)*time.Millisecond, func() {
@@ -100,7 +101,9 @@ func TestAllOrNothingAcrossSplits(t *testing.T) {
 					c.Cut([]string{"n1"}, []string{"n3"})
 				}
 			})
+			began := time.Now()
 			admitted := int64(sendAll(t, c, v, 4, "n1"))
+			timer.record(began)
 			time.Sleep(100 * time.Millisecond) // whatever is on its way arrives, and holds lapse
 			cut.Stop()
 			c.Heal()
@@ -116,5 +119,6 @@ func TestAllOrNothingAcrossSplits(t *testing.T) {
 				t.Errorf("round %d: afterwards %d admitted, want the %d that are left", round, got, left[0])
 			}
 		}
+		timer.wantDelay(t, 40*time.Millisecond)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAuthority plays")
@@ -44,6 +45,7 @@ func TestOneAuthority(t *testing.T) {
 // quarrels has something happen to the cluster every so often, and looks who decides
 // all the time.
 func quarrels(t *testing.T, c *testcluster.Cluster, random *rand.Rand) {
+	defer recovery.Require(t, c)
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
 	ruled := 0
 	looks := 0

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 const banPolicies = `
@@ -104,6 +105,7 @@ func TestCoveringPolicyAppliesOnlyDuringABan(t *testing.T) {
 
 func TestCoveredRequestPassesIfTheOwnerOfItsBanIsSilent(t *testing.T) {
 	runPlans(t, 3, banPolicies, func(t *testing.T, c *planCluster) {
+		defer recovery.Require(t, c.Cluster)
 		user := 0
 		owner := func(policyName string) string {
 			return testkit.Value(c.first().OwnerOf(policyName, fmt.Sprint("attr:user=", user)))
@@ -115,8 +117,12 @@ func TestCoveredRequestPassesIfTheOwnerOfItsBanIsSilent(t *testing.T) {
 		c.Stall("n2", time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
+		var timer callTimer
+		began := time.Now()
 		if d, err := c.first().Check(ctx, browse(fmt.Sprint(user), "/shop")); err != nil || !d.Allowed || d.Source != limiter.SourceOwner {
 			t.Errorf("%+v, %v", d, err)
 		}
+		timer.record(began)
+		timer.wantDelay(t, 20*time.Millisecond)
 	})
 }

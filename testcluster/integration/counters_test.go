@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/node"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -184,7 +185,7 @@ func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
 		runOp(t, n, key, opIncr)
 		c.Cut([]string{"n1"}, []string{"n3"})
 		time.Sleep(time.Second)
-		runOp(t, n, key, opHour)
+		wantValue(t, "source of the expiry", runOp(t, n, key, opHour).Source, limiter.SourceShare)
 		c.Heal()
 		time.Sleep(15 * time.Second)
 		wantCount(t, c, key, 1)
@@ -192,7 +193,7 @@ func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
 		runOp(t, n, key, counter.Op{Kind: counter.Delete})
 		c.Cut([]string{"n1"}, []string{"n3"})
 		time.Sleep(time.Second)
-		runOp(t, n, key, opIncr)
+		wantValue(t, "source of the increment", runOp(t, n, key, opIncr).Source, limiter.SourceShare)
 		c.Heal()
 		for runOp(t, n, key, opGet).Source == limiter.SourceShare {
 			time.Sleep(time.Millisecond)
@@ -245,6 +246,7 @@ func TestCountersWaitForAStalledOwner(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		defer recovery.Require(t, c)
 		n := c.Node("n1")
 		key := counterOf(n, "n3")
 		classic(t, n, key)

@@ -44,6 +44,7 @@ func TestCountersUnderFaults(t *testing.T) {
 				callers := []*testcluster.Node{c.Node("n1"), c.Node("n2")}
 				c.Delay(time.Millisecond, time.Millisecond)
 				var (
+					timer       callTimer
 					load        sync.WaitGroup
 					total, late [keys]int64
 				)
@@ -53,6 +54,7 @@ func TestCountersUnderFaults(t *testing.T) {
 							n := callers[total[k]%2]
 							began := time.Now()
 							classic(t, n, counterKey(n, k))
+							timer.record(began)
 							total[k]++
 							if time.Since(began) >= 50*time.Millisecond {
 								late[k]++
@@ -63,6 +65,7 @@ func TestCountersUnderFaults(t *testing.T) {
 				time.Sleep(time.Duration(random.Int64N(int64(time.Second))))
 				faults[seed%uint64(len(faults))](c)
 				load.Wait()
+				timer.wantDelay(t, 10*time.Millisecond)
 				time.Sleep(12 * time.Second)
 				for k := range keys {
 					got := runOp(t, callers[0], counterKey(callers[0], k), opGet).Result

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 const denialPolicies = `
@@ -44,6 +45,7 @@ func wantFromShare(t *testing.T, n *testcluster.Node, allowed bool, batch ...pol
 
 func TestDeniedKeysStayDeniedInAShare(t *testing.T) {
 	runPlans(t, 3, denialPolicies, func(t *testing.T, c *planCluster) {
+		defer recovery.Require(t, c.Cluster)
 		// A client has no replica to start its share from.
 		n := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 		c.Await(time.Minute, "sessions", c.Connected)
@@ -90,6 +92,7 @@ func TestDeniedKeysStayDeniedInAShare(t *testing.T) {
 func TestDeniedKeysStayDeniedInASplit(t *testing.T) {
 	testkit.FullOnly(t)
 	runPlans(t, 5, denialPolicies, func(t *testing.T, c *planCluster) {
+		defer recovery.Require(t, c.Cluster)
 		n := c.Node("n1")
 		var logins, paused []policy.Request
 		for i := range 40 {

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // withCredentials runs test with three nodes and the policies plan0, plan1 and so on,
@@ -78,6 +79,7 @@ func TestFormerKeysShareTheDeadline(t *testing.T) {
 	const deadline = 50 * time.Millisecond
 	for _, plans := range []int{1, 3} {
 		withCredentials(t, plans, deadline, func(t *testing.T, c *testcluster.Cluster) {
+			defer recovery.Require(t, c)
 			n := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 			c.Await(time.Minute, "the client to connect", c.Connected)
 			c.Slow("client", 20*time.Millisecond)

@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // keyOf is a key of the policy that the named node owns.
@@ -147,6 +148,7 @@ func TestLeaseWhileItsOwnerIsUnreachable(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
+		defer recovery.Require(t, c)
 		n := c.Node("n2")
 		key := keyOf(t, n.Node, "api", "n1")
 		began := time.Now()
@@ -387,6 +389,7 @@ func TestLeasesWhileTheOwnerHasNoMajority(t *testing.T) {
 		c.Pause("n2")
 		c.Pause("n3")
 		time.Sleep(2 * time.Second)
+		wantNoOwner(t, owner, "api", "unused")
 		if _, err := owner.Renew(t.Context(), grant.Token, 0); errors.Is(err, policy.ErrLapsed) {
 			t.Errorf("the renewal: %v", err)
 		}

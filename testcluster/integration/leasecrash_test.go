@@ -52,6 +52,7 @@ func TestSlotsSurviveSplits(t *testing.T) {
 		few := c.Node("n3").Node
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(limiter.DefaultTTL + time.Second) // slots of which a side knows nothing count as taken for so long
+		wantNoOwner(t, c.Node("n3"), "api", "unused")
 		leases := make(map[string]murmurate.Lease)
 		for _, owner := range []string{"n1", "n3"} {
 			key := keyOf(t, many, "api", owner)

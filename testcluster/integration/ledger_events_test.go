@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/serve/webhook"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -248,6 +249,7 @@ func TestEventsOfAShareNeedNoFurtherCheck(t *testing.T) {
 		for i := range 6 {
 			d, _ := c.first().AllowN(t.Context(), "shared", fmt.Sprint(i), 10)
 			wantValue(t, "admitted", d.Allowed, true)
+			wantValue(t, "source", d.Source, limiter.SourceShare)
 		}
 		c.Heal()
 		time.Sleep(15 * time.Second)

@@ -108,6 +108,7 @@ func TestIntentAgreesWithTheFailureModes(t *testing.T) {
 		runBudgets(t, modes, func(t *testing.T, c *testcluster.Cluster) {
 			outcomes := purchaseAmid(t, c, func() { c.Cut([]string{"n1"}, []string{"n2", "n3"}) })
 			time.Sleep(intentsDone)
+			wantNoOwner(t, c.Node("n1"), "a", "unused")
 			c.Heal()
 			c.Await(time.Minute, "the nodes to meet", func() bool { return c.Agree() && c.Connected() })
 			time.Sleep(intentsDone)

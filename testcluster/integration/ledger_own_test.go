@@ -55,7 +55,9 @@ func TestAReturningNodeUndoesNothing(t *testing.T) {
 	// The isolated node admits limits in full after a while. What it counts then must survive.
 	longSplit := func(t *testing.T, c *testcluster.Cluster, lower func()) {
 		isolate(c)
-		time.Sleep(18 * time.Second)
+		time.Sleep(2 * time.Second)
+		wantNoOwner(t, c.Node("n3"), "kept", "unused")
+		time.Sleep(16 * time.Second)
 		lower()
 		for i := range loweredKeys {
 			spendUnits(t, c.Node("n3").Node, "kept", fmt.Sprint("apart", i), 70)
@@ -72,17 +74,19 @@ func TestAReturningNodeUndoesNothing(t *testing.T) {
 		options testcluster.Options
 		story   story
 	}{
-		"stall": {disks, func(_ *testing.T, c *testcluster.Cluster, lower func()) {
+		"stall": {disks, func(t *testing.T, c *testcluster.Cluster, lower func()) {
 			c.Pause("n3")
 			time.Sleep(time.Second)
 			lower()
 			time.Sleep(time.Second)
+			wantNoOwner(t, c.Node("n3"), "kept", "unused")
 			c.Resume("n3")
 		}},
-		"just before a split": {disks, func(_ *testing.T, c *testcluster.Cluster, lower func()) {
+		"just before a split": {disks, func(t *testing.T, c *testcluster.Cluster, lower func()) {
 			lower()
 			isolate(c)
 			time.Sleep(2 * time.Second)
+			wantNoOwner(t, c.Node("n3"), "kept", "unused")
 			c.Heal()
 		}},
 		"long split":             {disks, longSplit},
@@ -127,6 +131,7 @@ func TestTheNextOwnerSettlesAnOrdinaryReceipt(t *testing.T) {
 		c.Reject([]string{"n1"}, []string{"n2"})
 		n.SettleSoon(receipt, 1)
 		time.Sleep(800 * time.Millisecond)
+		wantValue(t, "connected during the fault", c.Connected(), false)
 		c.Heal()
 		time.Sleep(3 * time.Second)
 		wantUnits(t, n, "tokens", key, 999)
@@ -138,7 +143,9 @@ func TestCountsOfASideOutlastTheNodeThatMadeThem(t *testing.T) {
 	t.Parallel()
 	testcluster.RunWith(t, 2, testcluster.Options{Disks: true, Policies: loweredPolicies()}, func(t *testing.T, c *testcluster.Cluster) {
 		c.Pause("n1")
-		time.Sleep(18 * time.Second)
+		time.Sleep(2 * time.Second)
+		wantNoOwner(t, c.Node("n2"), "kept", "unused")
+		time.Sleep(16 * time.Second)
 		spendUnits(t, c.Node("n2").Node, "kept", "k", 70)
 		c.Start("n3", testcluster.NodeOptions{})
 		time.Sleep(15 * time.Second)

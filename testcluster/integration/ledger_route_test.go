@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // runTwoRules starts three nodes with the policies a and b, which both apply to bothRules.
@@ -70,13 +71,16 @@ func TestOwnerDiesAmidDurableCalls(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			runTwoBudgets(t, func(t *testing.T, c *testcluster.Cluster) {
+				defer recovery.Require(t, c)
 				c.Delay(time.Millisecond, 0)
 				n := c.Node("n1")
+				var timer callTimer
 				var failed atomic.Int64
 				var running sync.WaitGroup
 				for user := range 160 {
 					running.Go(func() {
 						time.Sleep(time.Duration(user) * 100 * time.Microsecond)
+						defer timer.record(time.Now())
 						if checkAndRefund(t, n, user) != nil {
 							failed.Add(1)
 						}
@@ -86,6 +90,7 @@ func TestOwnerDiesAmidDurableCalls(t *testing.T) {
 				synctest.Wait()
 				fault(c, "n2")
 				running.Wait()
+				timer.wantDelay(t, 100*time.Millisecond)
 				t.Logf("%d calls failed", failed.Load())
 				if name == "killed" && failed.Load() > 0 {
 					t.Error("calls did not wait for the takeover")

@@ -15,6 +15,7 @@ import (
 func (c shareTrial) isolateN3() {
 	c.Cut([]string{"n3"}, []string{"n1", "n2"})
 	time.Sleep(3 * time.Second)
+	wantNoOwner(c.t, c.Node("n3"), "plan", "unused")
 }
 
 // receipts makes one check for each key at a node, and requires that it is admitted.
@@ -171,6 +172,7 @@ func TestShareIsExactThroughStallsAndCrashes(t *testing.T) {
 			7:  func() { c.PowerOff("n2") },
 			9:  func() { c.Restart("n2") },
 			14: func() { c.CutOneWay([]string{"n1", "n2"}, []string{"n3"}) }, // calls arrive, but answers do not
+			15: func() { wantNoOwner(c.t, c.Node("n3"), "plan", "unused") },
 			16: c.Heal,
 			20: func() { c.Kill("n1") },
 			22: func() { c.Restart("n1") },

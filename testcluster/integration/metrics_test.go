@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 func apiOf(count int64) policy.Policy {
@@ -119,6 +120,7 @@ func TestMetricsOfOrderlyChanges(t *testing.T) {
 func TestMetricsOfASplit(t *testing.T) {
 	testkit.FullOnly(t)
 	runMonitored(t, 3, withPolicies(apiOf(90)), func(t *testing.T, c *monitored) {
+		defer recovery.Require(t, c.Cluster)
 		foreign := c.keyAt("n2", "api")
 		c.Cut([]string{"n1"}, []string{"n2", "n3"})
 		time.Sleep(time.Second)
@@ -144,6 +146,7 @@ func TestMetricsOfASlowPeer(t *testing.T) {
 	o := withPolicies(apiOf(90))
 	o.Deadline = 50 * time.Millisecond
 	runMonitored(t, 2, o, func(t *testing.T, c *monitored) {
+		defer recovery.Require(t, c.Cluster)
 		n1 := c.Node("n1")
 		own := c.keyAt("n1", "api")
 		foreign := c.keyAt("n2", "api")

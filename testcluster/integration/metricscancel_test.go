@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // wantNoOutage fails if a node's metrics or the log since offset suggest an outage.
@@ -167,6 +168,7 @@ func TestCancelledCheckEndsItsHoldInAShare(t *testing.T) {
 	narrow.Name = "narrow"
 	broad.Name = "broad"
 	runMonitored(t, 3, withPolicies(narrow, broad), func(t *testing.T, c *monitored) {
+		defer recovery.Require(t, c.Cluster)
 		node := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 		key := "k"
 		time.Sleep(2 * time.Second)

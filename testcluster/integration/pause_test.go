@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 const providerPolicies = `
@@ -93,6 +94,7 @@ func TestPauseHoldsCallersThatSleepForTheirTurn(t *testing.T) {
 
 func TestPauseFailsIfItsOwnerIsSilent(t *testing.T) {
 	runPlans(t, 3, providerPolicies, func(t *testing.T, c *planCluster) {
+		defer recovery.Require(t, c.Cluster)
 		owner, n := c.stranger("fast", "acme")
 		c.Stall(owner, time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 func init() { keyspace.NewRunner = func() keyspace.Runner { return logRunner{} } }
@@ -109,6 +110,7 @@ func TestProgramsUnderFaults(t *testing.T) {
 				callers := []*testcluster.Node{c.Node("n1"), c.Node("n2")}
 				c.Delay(time.Millisecond, time.Millisecond)
 				var (
+					timer    callTimer
 					load     sync.WaitGroup
 					admitted [keys]int
 				)
@@ -117,9 +119,11 @@ func TestProgramsUnderFaults(t *testing.T) {
 						for i := range 4 * logLimit {
 							n := callers[i%2]
 							word := fmt.Sprint(i)
+							began := time.Now()
 							if log, _ := appendWord(t, n, counterKey(n, k), word); slices.Contains(log, word) {
 								admitted[k]++
 							}
+							timer.record(began)
 							time.Sleep(interval)
 						}
 					})
@@ -127,6 +131,9 @@ func TestProgramsUnderFaults(t *testing.T) {
 				time.Sleep(interval * logLimit / 2)
 				fault.play(c)
 				load.Wait()
+				if fault.name != "restart" { // an orderly restart need not delay any call
+					timer.wantDelay(t, 10*time.Millisecond)
+				}
 				t.Log("admitted:", admitted)
 				for k, n := range admitted {
 					log, source := appendWord(t, callers[0], counterKey(callers[0], k), "")
@@ -166,6 +173,7 @@ func TestProgramsWaitForAFailoverAfterAStall(t *testing.T) {
 func TestProgramsWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		defer recovery.Require(t, c)
 		n := c.Node("n2")
 		key := counterOf(n, "n1")
 		appendWord(t, n, key, "a")

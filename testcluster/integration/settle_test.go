@@ -18,6 +18,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // estimated has node decide r, which is admitted, and returns the receipt.
@@ -200,6 +201,7 @@ func TestSettlingAShare(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		defer recovery.Require(t, c)
 		key := ownedBy(t, c.Node("n2").Node, "tokens")
 		c.Cut([]string{"n1"}, []string{"n2"})
 		var receipt string
@@ -441,6 +443,7 @@ func TestSettleSoonIsRepeated(t *testing.T) {
 			c.Reject([]string{"n1"}, []string{"n2"})
 			n.SettleSoon(receipt, 1)
 			time.Sleep(400 * time.Millisecond)
+			wantValue(t, "connected during the fault", c.Connected(), false)
 			c.Heal()
 			if !closes {
 				time.Sleep(8 * time.Second)
