@@ -107,7 +107,11 @@ func (r *run) endCall(c *call, interruptions int, began periods) {
 	if began.boundedPeriod == r.health.boundedPeriod {
 		c.boundedPeriod = began.boundedPeriod
 	}
+	r.history.addCall(c)
 	for _, i := range r.invariantsOf(c) {
-		r.fail(i.afterCall(c))
+		if err := i.afterCall(c); err != nil {
+			r.history.freeze(c)
+			r.fail(err)
+		}
 	}
 }

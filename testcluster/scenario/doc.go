@@ -22,7 +22,7 @@
 //	policy NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [cooldown=DURATION] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve] [durable]
 //	deadline 50ms                of a check; by default, checks wait up to 800ms
 //	disks                        every node has a data directory
-//	seed 1                       of the members' IDs and the network's random choices
+//	seed 1                       of the members' IDs, their jitter and the network's random choices
 //
 // Nodes follow. Owners are named n1, n2, ..., or 1, 2, ... for short, and clients c1, c2, ...
 //
@@ -122,6 +122,9 @@
 //
 // Most invariants apply only in certain periods; see type periods in health.go.
 //
+// After the last command, the runner ends all faults and restarts the nodes that are down.
+// Every node must then get answers from the owners again.
+//
 // # Random runs and mutations
 //
 // [Random] generates a one-minute scenario from a seed. It alternates overlapping faults,
@@ -134,8 +137,10 @@
 // [RandomThrottled] generates scenarios in which nodes are only throttled, with and
 // without a deadline. The first command runs those too.
 //
-// A seed fixes the scenario, the members' IDs and the network's choices. The order of
-// goroutines and the timing of gossip still vary, so replay a failure with -count.
+// A seed fixes the scenario, the members' IDs, their jitter and the network's choices. The order of
+// goroutines and memberlist's own choices still vary, so replay a failure with -count. A failure
+// also prints its history: every command and answer, the nodes' latest log lines, the totals of
+// each node's calls for every 250 ms, and the latest calls of the key that violated an invariant.
 //
 // Each file in testdata/mutations removes one rule from the product, and
 // names a test that must then fail:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
+	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
 
 // RunOptions configures [Scenario.Run]. The zero value is usable.
@@ -33,10 +34,13 @@ func (s *Scenario) Run(t *testing.T, o RunOptions) {
 			keys:     make(map[string]string),
 			members:  make(map[string]*member),
 		}
+		r.cluster.Logger = r.history.logger()
 		r.health.run = r
 		r.balance = balance{run: r, accounts: make(map[counterKey]*account)}
 		r.invariants = r.newInvariants()
+		defer r.explainFailure(time.Now())
 		r.play()
+		r.requireRecovery()
 	})
 }
 
@@ -46,6 +50,7 @@ type run struct {
 	o        RunOptions
 	scenario *Scenario
 	at       *line // the line being executed
+	history  history
 
 	cluster  testcluster.Options
 	policies []policy.Policy
@@ -90,7 +95,11 @@ func (r *run) play() {
 			continue
 		}
 		r.at = l
+		r.history.addCommand(l, l.command)
 		said, err := l.step.run(r)
+		if len(said) > 0 {
+			r.history.addCommand(l, "-> "+said.String())
+		}
 		r.checkInvariants()
 		if violation := r.firstViolation(); violation != nil {
 			r.t.Errorf("%s:%d: %s\n%v", r.scenario.Name, l.number, l.command, violation)
@@ -103,6 +112,26 @@ func (r *run) play() {
 		r.compare(l, said)
 	}
 	r.at = nil
+}
+
+// requireRecovery ends the faults that the scenario has left, and requires that the cluster serves again.
+func (r *run) requireRecovery() {
+	if r.nodes == nil || r.t.Failed() {
+		return
+	}
+	for _, name := range r.names {
+		if r.members[name].down() {
+			r.nodes.Restart(name)
+		}
+	}
+	recovery.Require(r.t, r.nodes)
+}
+
+// explainFailure logs the history if the run has failed.
+func (r *run) explainFailure(began time.Time) {
+	if r.t.Failed() {
+		r.t.Logf("history until the first failure:\n%s", r.history.format(began))
+	}
 }
 
 // compare compares a step's answer with the line's expectation.
@@ -118,6 +147,7 @@ func (r *run) compare(l *line, said answer) {
 	if len(broken) == 0 {
 		return
 	}
+	r.history.freeze(nil)
 	r.t.Errorf("%s:%d: %s\nsaid:     %s\nexpected: %s", r.scenario.Name, l.number, l.command, said, strings.Join(broken, " "))
 }
 
@@ -150,6 +180,7 @@ func (r *run) checkInvariants() {
 // fail records err if it is the first violation. It ignores nil. The caller holds r.mu.
 func (r *run) fail(err error) {
 	if r.violation == nil && err != nil {
+		r.history.freeze(nil)
 		r.violation = fmt.Errorf("after %v: %w", time.Since(r.health.began).Round(time.Microsecond), err)
 	}
 }
