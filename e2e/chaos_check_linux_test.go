@@ -91,6 +91,12 @@ func (c chaosCall) failed() bool { return c.err != nil || strings.HasPrefix(c.so
 
 func (c chaosCall) fromShare() bool { return c.source == "share" }
 
+// missedOwner reports whether the call had to do without its owner, or waited as for a takeover.
+func (c chaosCall) missedOwner() bool {
+	const shortestTakeover = 200 * time.Millisecond
+	return c.failed() || c.fromShare() || c.source == "standby" || c.done.Sub(c.sent) >= shortestTakeover
+}
+
 func (c chaosCall) overlaps(from, to time.Time) bool {
 	return !c.done.Before(from) && !c.sent.After(to)
 }
@@ -157,11 +163,14 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
 //   - A shared quota is exceeded only by what shares admit, and within availableBounds.
+//   - Callers notice each split, and each crash or stall of at least noticedWithin.
+//   - At least a quarter of each policy's keys reach their limit, so that its bound is tested.
 //
 // Keys that fall under a documented exception are counted apart.
 func (r *chaosRecord) check() string {
 	var b strings.Builder
 	r.summarizeFaults(&b)
+	r.checkEffects()
 	fmt.Fprintf(&b, "\n%-10s %8s %8s %8s %14s %16s %9s\n", "policy", "checks", "admitted", "by share", "failed (live)", "first calls", "slowest")
 	for _, policy := range append([]string{"login"}, chaosLimited...) {
 		r.checkCalls(&b, policy)
@@ -186,6 +195,18 @@ func (r *chaosRecord) summarizeFaults(b *strings.Builder) {
 	fmt.Fprintf(b, "\n%-15s %5s %17s\n", "fault", "count", "slowest recovery")
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		fmt.Fprintf(b, "%-15s %5d %17v\n", kind, counts[kind], slowest[kind].Round(time.Millisecond))
+	}
+}
+
+// checkEffects requires that callers noticed the faults that took nodes out of contact for a while.
+// Throttling and floods check their own effect.
+func (r *chaosRecord) checkEffects() {
+	for _, f := range r.faults {
+		mustShow := len(f.onsets) > 0 && f.ended.Sub(f.began) >= noticedWithin
+		noticed := func(c chaosCall) bool { return c.overlaps(f.began, f.ended) && c.missedOwner() }
+		if mustShow && !slices.ContainsFunc(r.calls, noticed) {
+			r.violate("fault had no effect", "%v: the owners answered every call at once", f)
+		}
 	}
 }
 
@@ -259,6 +280,9 @@ func (r *chaosRecord) checkKeys(b *strings.Builder, policy string) {
 		}
 	}
 	f := byException[""]
+	if reached := f.full + f.over; 4*reached < f.keys {
+		r.violate("bound not tested", "%s: only %d of %d keys reached their limit", policy, reached, f.keys)
+	}
 	fmt.Fprintf(b, "%-10s %6d %9d %11d %14d", policy, f.keys, f.full, f.over, f.most)
 	for _, exception := range slices.Sorted(maps.Keys(byException))[1:] {
 		f := byException[exception]
@@ -390,6 +414,8 @@ func TestChaosCheck(t *testing.T) {
 	longSplit := fault(twoWayFactor, 0)
 	longSplit[0].sides = 2
 	longSplit[0].healed = at(30)
+	endedSplit := fault(twoWayFactor, 0)
+	endedSplit[0].ended = at(19)
 	spent := func(policy string, more ...[]chaosCall) []chaosCall {
 		return slices.Concat(admit(policy, "owner", 1, chaosLimit), slices.Concat(more...))
 	}
@@ -419,6 +445,9 @@ func TestChaosCheck(t *testing.T) {
 		"shared quota in a split": {spent("shared", admit("shared", "share", 15, 11)), split, ""},
 		"shares beyond the bound": {spent("shared", admit("shared", "share", 15, 12)), split, "shared limit exceeded"},
 		"shared quota lost":       {spent("shared", admit("shared", "owner", 30, 1)), killTwo, "shared limit exceeded"},
+		"limit never reached":     {admit("conserve", "owner", 1, chaosLimit-1), nil, "bound not tested"},
+		"split that shows":        {spent("available", admit("available", "share", 15, 1)), endedSplit, ""},
+		"split without effect":    {admit("available", "owner", 15, chaosLimit), endedSplit, "fault had no effect"},
 		"first call denied":       {spent("available", []chaosCall{{policy: "available", first: true, live: true}}), killTwo, "first call denied"},
 		"failure on a live node":  {spent("available", []chaosCall{{policy: "available", key: "x", live: true, err: errors.New("EOF")}}), kill, "ordinary check failed"},
 		"failure on a dying node": {spent("available", []chaosCall{{policy: "available", first: true, err: errors.New("EOF")}}), kill, ""},

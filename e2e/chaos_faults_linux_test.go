@@ -32,16 +32,19 @@ func (c *chaos) inject(kind string) {
 	c.fault = &chaosFault{kind: kind, began: time.Now(), factor: sharesFactor}
 	c.record.faults = append(c.record.faults, c.fault)
 	c.note("fault %d: %s, with %d nodes", len(c.record.faults), kind, len(c.running))
+	besideLostMember := len(c.lost) > 0
 	chaosFaults[kind](c)
 	c.fault.ended = time.Now()
-	err := c.awaitHealthy()
+	c.awaitRecovery(c.healthy)
 	c.fault.healed = time.Now()
-	if err != nil {
-		// More faults would take the run outside the documented bounds.
-		c.record.violate("no recovery", "%s: %v after %v: %v", stamp(c.fault.healed), patience, c.fault, err)
-		c.t.FailNow()
-	}
 	c.note("healthy after %v", c.fault.healed.Sub(c.fault.ended).Round(time.Millisecond))
+
+	// A lost member stays for one more fault, so that faults also meet a cluster with a member down.
+	if besideLostMember {
+		c.evictLost()
+	}
+	c.awaitRecovery(c.serves)
+	c.note("serving after %v", time.Since(c.fault.ended).Round(time.Millisecond))
 }
 
 func (c *chaos) markOnset() { c.fault.onsets = append(c.fault.onsets, time.Now()) }
@@ -66,6 +69,8 @@ func (c *chaos) crash(count, keep int) {
 		}
 		if keep&keepDisk != 0 {
 			disk = p.disk
+		} else {
+			c.lost = append(c.lost, p.name)
 		}
 		c.launch(name, disk)
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -53,11 +54,13 @@ type chaos struct {
 	config setup
 	dir    string
 	// started and keysMade number the processes and the keys.
-	started, keysMade int
-	record            chaosRecord
-	fault             *chaosFault // the current one
-	audits            []*chaosAudit
-	bulk              bulkCounts // the batches of all spikes
+	started  int
+	keysMade atomic.Int64
+	record   chaosRecord
+	fault    *chaosFault // the current one
+	audits   []*chaosAudit
+	bulk     bulkCounts // the batches of all spikes
+	lost     []string   // the members that have lost their disks, and are not evicted yet
 
 	mu      sync.Mutex // guards record.calls, and running against the load
 	running []*chaosProcess
@@ -92,7 +95,7 @@ func TestLongChaos(t *testing.T) {
 		first := c.running[0]
 		first.await(first.ready, "become ready")
 	}
-	if err := c.awaitHealthy(); err != nil {
+	if err := retryPatiently(c.healthy); err != nil {
 		t.Fatal("before any fault:", err)
 	}
 
@@ -116,6 +119,7 @@ func TestLongChaos(t *testing.T) {
 		})
 		deck = deck[1:]
 	}
+	c.evictLost()
 	time.Sleep(reconcileWithin)
 	if c.fault != nil {
 		time.Sleep(time.Until(c.fault.ended.Add(healsWithin)))
@@ -206,16 +210,6 @@ func (c *chaos) note(format string, args ...any) {
 	fmt.Println(line)
 }
 
-func (c *chaos) awaitHealthy() error {
-	deadline := time.Now().Add(patience)
-	for {
-		if err := c.healthy(); err == nil || time.Now().After(deadline) {
-			return err
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
-}
-
 // healthy returns nil if all running nodes are ready, agree on the ring, and
 // reach each other as active members. Dead members may still be listed.
 func (c *chaos) healthy() error {
@@ -260,9 +254,7 @@ func isClosed(event <-chan struct{}) bool {
 	}
 }
 
-// checkFreshKeys requires that new keys get exactly an ordinary limit. The
-// other limits are only measured: dead members reserve escrow until they are
-// evicted.
+// checkFreshKeys requires that new keys get exactly their limit.
 func (c *chaos) checkFreshKeys() {
 	for _, policy := range chaosLimited {
 		var counts []int
@@ -275,8 +267,8 @@ func (c *chaos) checkFreshKeys() {
 				}
 			}
 			counts = append(counts, admitted)
-			if policy == "available" && admitted != chaosLimit {
-				c.record.violate("limit not whole at the end", "%s: key %s got %d of %d", stamp(time.Now()), key, admitted, chaosLimit)
+			if admitted != chaosLimit {
+				c.record.violate("limit not whole at the end", "%s: %s/%s got %d of %d", stamp(time.Now()), policy, key, admitted, chaosLimit)
 			}
 		}
 		c.record.fresh = append(c.record.fresh, fmt.Sprintf("%s %d to %d", policy, slices.Min(counts), slices.Max(counts)))

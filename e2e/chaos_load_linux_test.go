@@ -42,8 +42,7 @@ func (k *chaosKeys) next(rng *rand.Rand, fresh func() string) string {
 }
 
 func (c *chaos) freshKey() string {
-	c.keysMade++
-	return fmt.Sprint("k", c.keysMade)
+	return fmt.Sprint("k", c.keysMade.Add(1))
 }
 
 // startLoad sends checks at a fixed rate, whether or not earlier ones have been
