@@ -18,33 +18,33 @@ func TestBusyBehindGateways(t *testing.T) {
 	// Each policy applies to the path of its name, and counts by a header.
 	config := regexp.MustCompile(`(?m)^  - name: (\w+)$`).
 		ReplaceAllString(busyPolicies, "$0\n    match: {path: /$1}\n    key: [header:X-Api-Key]")
-	for _, proxy := range gateways[:2] {
-		for name, throttled := range map[string]int{"one node": 1, "all nodes": 3} {
-			t.Run(proxy.name+"/"+name, func(t *testing.T) {
+	for name, throttled := range map[string]int{"one node": 1, "all nodes": 3} {
+		t.Run(name, func(t *testing.T) {
+			app := application(t, new(atomic.Int64), "")
+			c := newTrial(t, trialOptions{size: 3, disks: true, config: config})
+			var addrs []string
+			for _, proxy := range gateways[:2] {
 				program := find(t, proxy.name)
-				app := application(t, new(atomic.Int64), "")
-				c := newTrial(t, trialOptions{size: 3, disks: true, config: config})
-				var addrs []string
 				for _, n := range c.nodes {
 					addrs = append(addrs, proxy.start(t, program, app, n.http, unchanged))
 				}
-				groups := []*callers{
-					c.gatewayCallers("logins", "login", 5, 20, 3),
-					c.gatewayCallers("abusers", "api", 100, 1, 250),
-					c.gatewayCallers("quota", "quota", 100, 1, 130),
-					c.gatewayCallers("conserve", "conserve", 100, 1, 130),
-				}
-				stop := throttle(t, c.nodes[:throttled]...)
-				defer stop()
-				callThrough(t, addrs, groups)
-				stop()
-				for _, g := range groups {
-					t.Log(g)
-					g.requireExact(t)
-				}
-				c.requireCharged(groups...)
-			})
-		}
+			}
+			groups := []*callers{
+				c.gatewayCallers("logins", "login", 5, 20, 3),
+				c.gatewayCallers("abusers", "api", 100, 1, 250),
+				c.gatewayCallers("quota", "quota", 100, 1, 130),
+				c.gatewayCallers("conserve", "conserve", 100, 1, 130),
+			}
+			stop := throttle(t, c.nodes[:throttled]...)
+			defer stop()
+			callThrough(t, addrs, groups)
+			stop()
+			for _, g := range groups {
+				t.Log(g)
+				g.requireExact(t)
+			}
+			c.requireCharged(groups...)
+		})
 	}
 }
 

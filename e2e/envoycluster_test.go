@@ -11,19 +11,14 @@ import (
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-
-	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// ShouldRateLimit admits exactly 100 of 1,000 parallel calls through three nodes, and the counts
-// survive a rolling restart.
-func TestEnvoyCountsExactlyAcrossRollingRestart(t *testing.T) {
-	testkit.FullOnly(t)
-	t.Parallel()
+// envoySetup gives a node a gRPC listener, and a limit of 100 a year for each user.
+func envoySetup(t *testing.T) setup {
+	t.Helper()
 	const (
-		calls, limit = 1000, 100
-		year         = 365 * 24 * 60 * 60
-		rules        = `domain: edge
+		year  = 365 * 24 * 60 * 60
+		rules = `domain: edge
 descriptors:
   - key: user
     rate_limit: {unit: year, requests_per_unit: 100}
@@ -36,7 +31,13 @@ descriptors:
 	if err := os.WriteFile(filepath.Join(dir, "edge.yaml"), []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := newFleet(t, 3, alike(setup{args: []string{"--grpc", "127.0.0.1:0"}, env: []string{"MURMURATE_GRPC_DOMAINS_DIR=" + dir}}))
+	return setup{args: []string{"--grpc", "127.0.0.1:0"}, env: []string{"MURMURATE_GRPC_DOMAINS_DIR=" + dir}}
+}
+
+// countThroughEnvoy requires that ShouldRateLimit admits exactly 100 of 1,000 parallel calls through
+// three nodes. Each call of askAll then requires that no count has been lost.
+func countThroughEnvoy(t *testing.T, f *fleet) (askAll func()) {
+	const calls, limit = 1000, 100
 	ask := func(client rls.RateLimitServiceClient, user string) (admitted bool, remaining int) {
 		got, err := client.ShouldRateLimit(t.Context(), &rls.RateLimitRequest{Domain: "edge", Descriptors: []*common.RateLimitDescriptor{
 			{Entries: []*common.RateLimitDescriptor_Entry{{Key: "user", Value: user}}},
@@ -60,7 +61,7 @@ descriptors:
 	}
 
 	used := 0
-	askAll := func(*node) {
+	askAll = func() {
 		used++
 		clients := f.envoyClients()
 		for i, user := range numbered(30) {
@@ -72,8 +73,8 @@ descriptors:
 			t.Errorf("a spent limit admits a call after %d restarts", used-1)
 		}
 	}
-	askAll(nil)
-	f.roll(askAll)
+	askAll()
+	return askAll
 }
 
 // envoyClients returns one client for each node.

@@ -46,12 +46,16 @@ func (f *fleet) redisClients() (clients []*redis.Client) {
 // The classic pattern admits exactly 100 of 1,000 parallel calls through three nodes. Then every
 // node restarts under load. Every answered call counts once, although go-redis repeats a command or
 // pipeline whose connection breaks. The first key keeps its count and its expiry.
-func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
+// The counts of Envoy's API survive the same restarts.
+func TestRedisAndEnvoyCountExactlyAcrossRollingRestart(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	const calls, limit = 1000, 100
 	ctx := t.Context()
-	f := redisFleet(t)
+	s := envoySetup(t)
+	s.args = append(s.args, "--redis", "127.0.0.1:0")
+	f := newFleet(t, 3, alike(s))
+	askEnvoy := countThroughEnvoy(t, f)
 
 	clients := f.redisClients()
 	began := time.Now()
@@ -95,7 +99,10 @@ func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 		}
 		return err
 	})
-	f.roll(front.add)
+	f.roll(func(n *node) {
+		front.add(n)
+		askEnvoy()
+	})
 	stop()
 
 	clients = f.redisClients()
