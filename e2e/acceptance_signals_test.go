@@ -87,24 +87,34 @@ func TestAcceptanceLeaveAfterStall(t *testing.T) {
 	}
 }
 
-// throttle throttles n2 until the test ends, and returns the other nodes.
-func (c *trial) throttle() []*node {
-	throttle(c.t, c.nodes[1])
-	return slices.Delete(slices.Clone(c.nodes), 1, 2)
+// impatientConfig has a deadline that a throttled owner misses. With the default, checks would wait
+// for that owner, and no share would decide.
+const impatientConfig = "cluster: {deadline: 50ms}\n" + trialPolicies
+
+// askBesideThrottled checks the keys through the other nodes while n2 is throttled. It is brief,
+// because a slow owner soon gives its keys to the others.
+func (c *trial) askBesideThrottled(policy string, keys []string) verdicts {
+	stop := throttle(c.t, c.nodes[1])
+	defer stop()
+	others := slices.Delete(slices.Clone(c.nodes), 1, 2)
+	return c.ask(others, policy, keys, 1, 3*time.Second)
 }
 
 func TestAcceptanceThrottledOwnerFirstLogins(t *testing.T) {
 	long(t)
-	runTrial(t, trialOptions{size: 6}, func(c *trial) {
-		c.requireFirstCalls(c.ask(c.throttle(), "login", c.freshKeys(1999), 1, 10*time.Second), "with one node throttled")
+	runTrial(t, trialOptions{size: 6, config: impatientConfig}, func(c *trial) {
+		v := c.askBesideThrottled("login", c.keysOwnedBy(c.nodes[1], "login", 1999))
+		c.requireShares(v, 100)
+		c.requireFirstCalls(v, "with the owner throttled")
 	})
 }
 
 func TestAcceptanceThrottledOwnerSpentKeys(t *testing.T) {
 	long(t)
-	runTrial(t, trialOptions{size: 3}, func(c *trial) {
+	runTrial(t, trialOptions{size: 3, config: impatientConfig}, func(c *trial) {
 		spent := c.spend("daily", 301, trialLimit)
-		v := c.ask(c.throttle(), "daily", slices.Repeat(spent, 7), 1, 10*time.Second)
+		v := c.askBesideThrottled("daily", slices.Repeat(spent, 7))
+		c.requireShares(v, 50)
 		share := percent(v.admitted, v.calls)
 		c.require(share <= 2, "%.1f%% of %d calls for spent keys were admitted, want at most 2%%", share, v.calls)
 	})

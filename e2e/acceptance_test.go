@@ -45,10 +45,12 @@ type trialOptions struct {
 	config string // the configuration file; empty for trialPolicies
 }
 
-// runTrial runs test with the nodes n1 to nN.
+// runTrial runs test with the nodes n1 to nN. Afterwards those that run must serve.
 func runTrial(t *testing.T, o trialOptions, test func(c *trial)) {
 	t.Helper()
-	test(newTrial(t, o))
+	c := newTrial(t, o)
+	test(c)
+	c.requireServes("daily")
 }
 
 func newTrial(t *testing.T, o trialOptions) *trial {
@@ -142,10 +144,16 @@ func (c *trial) take(n *node, policy, key string, cost int) answer {
 }
 
 // verdicts counts answers.
-type verdicts struct{ calls, admitted, denied, unavailable int }
+type verdicts struct {
+	calls, admitted, denied, unavailable int
+	shared                               int // the answers that came from a share
+}
 
 func (v *verdicts) count(a answer) {
 	v.calls++
+	if a.Source == "share" {
+		v.shared++
+	}
 	switch {
 	case a.Allowed:
 		v.admitted++
@@ -157,7 +165,7 @@ func (v *verdicts) count(a answer) {
 }
 
 func (v *verdicts) add(w verdicts) {
-	*v = verdicts{v.calls + w.calls, v.admitted + w.admitted, v.denied + w.denied, v.unavailable + w.unavailable}
+	*v = verdicts{v.calls + w.calls, v.admitted + w.admitted, v.denied + w.denied, v.unavailable + w.unavailable, v.shared + w.shared}
 }
 
 // ask checks each key once through the nodes in turn: evenly spread over the
@@ -235,6 +243,26 @@ func (c *trial) requireFirstCalls(v verdicts, when string) {
 	c.t.Helper()
 	denied := v.calls - v.admitted
 	c.require(denied == 0, "%s, %d of %d first calls were denied (%.1f%%), want 0", when, denied, v.calls, percent(denied, v.calls))
+}
+
+// requireShares requires that a fault made shares decide at least so many calls.
+func (c *trial) requireShares(v verdicts, least int) {
+	c.t.Helper()
+	c.require(v.shared >= least, "shares decided %d of %d calls, want at least %d", v.shared, v.calls, least)
+}
+
+// requireServes waits until owners or their standbys would admit new keys through every running node.
+func (c *trial) requireServes(policy string) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		for range 10 {
+			key := c.freshKeys(1)[0]
+			n.eventually("serve "+key, func() bool {
+				a, _ := check(n.http, fmt.Sprintf(`{"policy":%q,"key":%q,"peek":true}`, policy, key))
+				return a.Allowed && (a.exact() || a.Source == "standby")
+			})
+		}
+	}
 }
 
 func percent(part, all int) float64 { return 100 * float64(part) / float64(all) }

@@ -6,8 +6,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // At a load average of 15, five of seven nodes get SIGTERM at once. The other two have whole
@@ -49,7 +47,7 @@ func TestBusyScaleDown(t *testing.T) {
 }
 
 func TestBusyRestartGivesNoEvictionAdvice(t *testing.T) {
-	testkit.FullOnly(t)
+	busy(t)
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
 			c := newTrial(t, trialOptions{size: 3, disks: disks})
@@ -65,6 +63,7 @@ func TestBusyRestartGivesNoEvictionAdvice(t *testing.T) {
 				readiness.Write(n.get("/readyz"))
 				return strings.Contains(n.said(), "\nready") && agreed(c.nodes)
 			})
+			c.requireServes("daily")
 			for _, unwanted := range []string{"members evict", "member evicted", "member returned without", "member is down"} {
 				for line := range strings.Lines(n.said() + readiness.String()) {
 					if strings.Contains(line, unwanted) {

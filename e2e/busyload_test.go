@@ -22,6 +22,9 @@ func burnCPU(t *testing.T, load int) (stop func()) {
 		}
 		for _, b := range burners {
 			_ = b.Wait() // reports the kill
+			if b.ProcessState.Exited() {
+				t.Errorf("a busy loop ended early: %v", b.ProcessState)
+			}
 		}
 	})
 	t.Cleanup(stop)

@@ -42,7 +42,6 @@ func retryAtAnotherNode(t *testing.T, afterPause bool) {
 	}
 	impatient := &http.Client{Timeout: 300 * time.Millisecond, Transport: client.Transport}
 	paused.signal(sigStop)
-	time.Sleep(100 * time.Millisecond) // until all its threads have stopped
 	var running sync.WaitGroup
 	for _, u := range all {
 		running.Go(func() {

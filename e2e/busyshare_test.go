@@ -49,6 +49,8 @@ func TestBusyTwoNodesShare(t *testing.T) {
 		if a := c.take(c.nodes[0], "quota", "k", 1); a.Status != http.StatusServiceUnavailable {
 			t.Errorf("got status %d, want 503", a.Status)
 		}
+		c.launch("n1")
+		c.requireServes("quota")
 	})
 }
 

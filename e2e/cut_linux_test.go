@@ -131,6 +131,7 @@ func cutsFor(t *testing.T, lasts, within time.Duration) {
 				t.Log(o.report())
 				o.check(t, within)
 				b.remember(t, o)
+				b.requireWhole(t, o)
 			}
 		})
 	}
@@ -141,6 +142,12 @@ func (o *outcome) check(t *testing.T, within time.Duration) {
 	t.Helper()
 	if o.agreed > healWithin {
 		t.Errorf("the nodes agreed %v after the cut", o.agreed)
+	}
+	missedOwners := func(side *tally) bool {
+		return side.sources["share"]+side.sources["standby"]+side.sources["fail_closed"] > 0
+	}
+	if !slices.ContainsFunc(o.sides, missedOwners) {
+		t.Errorf("%s: the cut had no effect: the owners decided every check", o.policy)
 	}
 	most := o.most * float64(o.due())
 	if o.most > 1 {
@@ -211,6 +218,18 @@ func (b *bridged) remember(t *testing.T, o *outcome) {
 		}
 		return units <= most
 	})
+}
+
+// requireWhole waits until a new key could have its whole limit through every node.
+func (b *bridged) requireWhole(t *testing.T, o *outcome) {
+	t.Helper()
+	for _, n := range b.nodes {
+		body := fmt.Sprintf(`{"policy":%q,"key":%q,"cost":%d,"peek":true}`, o.policy, "unused "+n.name, cutLimit)
+		testkit.Eventually(t, n.name+" to serve the whole limit", func() bool {
+			a, _ := check(n.http, body)
+			return a.Allowed && a.exact()
+		})
+	}
 }
 
 // cutConfig counts from the first call on, so that the time of day makes no

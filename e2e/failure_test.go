@@ -61,6 +61,9 @@ func TestKilledOwnersWithDisks(t *testing.T) {
 		return a.Source == "share" && metric(last, `source="share"`)
 	})
 	last.eventually("log the lost majority", func() bool { return strings.Contains(last.said(), "lost contact with a majority") })
+
+	c.launch("n1")
+	c.requireServes("daily")
 }
 
 // requireSources checks new keys through all nodes, and requires that one of the sources admits each.

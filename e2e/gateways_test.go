@@ -306,7 +306,6 @@ func TestGatewaysWithoutALimiter(t *testing.T) {
 				}
 			}
 			limiter.signal(sigStop)
-			testkit.Eventually(t, "the limiter to stop", func() bool { return stopped(t, limiter.cmd.Process.Pid) })
 			want("the limiter hangs", http.StatusOK, g.hung)
 			limiter.signal(syscall.SIGKILL)
 			<-limiter.done

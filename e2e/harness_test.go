@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -215,10 +216,14 @@ func (n *node) await(event <-chan struct{}, what string) {
 	}
 }
 
+// signal sends s to the node. After sigStop it waits until the node has stopped, where /proc shows that.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
 	if err := n.cmd.Process.Signal(s); err != nil {
 		n.t.Fatal(err)
+	}
+	if s == sigStop && runtime.GOOS == "linux" {
+		n.eventually("stop", func() bool { return stopped(n.t, n.cmd.Process.Pid) })
 	}
 }
 

@@ -25,7 +25,8 @@ func busy(t *testing.T) {
 }
 
 // throttle stops each node for 60 to 80 ms of every 100 ms, as a tight CPU limit does,
-// until stop is called or the test ends. Each node has its own phase.
+// until stop is called or the test ends. Each node has its own phase. The test fails unless
+// callers of each node had to wait.
 func throttle(t *testing.T, nodes ...*node) (stop func()) {
 	t.Helper()
 	return throttleWithSeed(t, cmp.Or(*throttleSeed, 1+rand.Uint64N(1e9)), nodes...)
@@ -40,6 +41,11 @@ func throttleWithSeed(t *testing.T, seed uint64, nodes ...*node) (stop func()) {
 	for i, n := range nodes {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)))
 		upTo := func(d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
+		running.Go(func() {
+			if !delaysCallers(n, least/2, stopped) {
+				t.Errorf("throttling had no effect: %s kept no caller waiting for %v", n.name, least/2)
+			}
+		})
 		running.Go(func() {
 			for runs := upTo(period); ; {
 				select {
@@ -65,4 +71,25 @@ func throttleWithSeed(t *testing.T, seed uint64, nodes ...*node) (stop func()) {
 	})
 	t.Cleanup(stop)
 	return stop
+}
+
+// delaysCallers calls n until an answer takes at least the given time, or stopped is closed. It
+// reports whether one did.
+func delaysCallers(n *node, least time.Duration, stopped <-chan struct{}) bool {
+	for {
+		select {
+		case <-stopped:
+			return false
+		case <-time.After(10 * time.Millisecond):
+		}
+		began := time.Now()
+		resp, err := client.Get("http://" + n.http + "/healthz")
+		if err != nil {
+			continue
+		}
+		_ = resp.Body.Close()
+		if time.Since(began) >= least {
+			return true
+		}
+	}
 }
