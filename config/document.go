@@ -19,7 +19,7 @@ type document struct {
 	env        *expander
 	faults     []Fault
 	warnings   []Fault
-	notes      []Fault // see package confignotes
+	notes      []Fault // see Watch.Notes
 	// unsound holds the paths that have an error, or that a misspelled name
 	// probably meant. Further errors about them would only confuse.
 	unsound map[string]bool

@@ -1,10 +1,8 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/base/confignotes"
-
-func init() {
-	confignotes.Of = func(w *Watch) []Fault { return w.notes }
-}
+// Notes explains the settings of the last valid configuration whose effect may surprise.
+// Unlike a warning, a note does not suggest a mistake.
+func (w *Watch) Notes() []Fault { return w.notes }
 
 const evictAfterPath = "cluster.evict_after"
 

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/confignotes"
 	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
@@ -73,7 +72,8 @@ A note only explains a setting, and never changes the exit code.`,
 // validate reports on a configuration, and returns its errors. If strict is
 // set, warnings make it invalid too.
 func (sh *shell) validate(source config.Source, strict bool) error {
-	cfg, notes, err := loadWithNotes(source)
+	watch := config.NewWatch(source)
+	cfg, err := watch.Load()
 	pointToDomainsDir(err, source.File)
 	v := validation{File: source.File, Faults: []config.Fault{}}
 	if err == nil && cfg.GRPC.DomainsDir != "" {
@@ -96,12 +96,12 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 	}
 	if sh.output != formatJSON {
 		sh.warn(warnings)
-		sh.printNotes(notes)
+		sh.printNotes(watch.Notes())
 	}
 	v.Valid = true
 	v.Policies = len(cfg.Policies)
 	v.BuiltIn = cfg.BuiltIn()
-	v.Notes = notes
+	v.Notes = watch.Notes()
 	v.Warnings, v.OmittedWarnings = firstFaults(warnings)
 	if !strict || len(warnings) == 0 {
 		return sh.print(v)
@@ -113,14 +113,6 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 		}
 	}
 	return strictFailure(source.File, len(warnings))
-}
-
-// loadWithNotes is config.Load that also returns the notes on the configuration.
-func loadWithNotes(source config.Source) (*config.Config, []config.Fault, error) {
-	watch := config.NewWatch(source)
-	cfg, err := watch.Load()
-	notesOf := confignotes.Of.(func(*config.Watch) []config.Fault)
-	return cfg, notesOf(watch), err
 }
 
 // pointToDomainsDir adds advice to the errors that Envoy's rule files cause when they are given
