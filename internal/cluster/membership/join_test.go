@@ -164,8 +164,8 @@ type fixedMeta struct {
 
 func (d fixedMeta) NodeMeta(int) []byte { return d.meta.encode() }
 
-// Released versions use memberlist's transport as it is.
-func TestGossipsWithANodeThatReadsNoRecipient(t *testing.T) {
+// Release 0.3 uses memberlist's transport as it is, and has no bootSeparator in its gossip name.
+func TestRefusesANodeOfRelease03(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1 := c.start("n1", 1, nil)
 		at := gossipAt(host(2))
@@ -183,12 +183,8 @@ func TestGossipsWithANodeThatReadsNoRecipient(t *testing.T) {
 			c.t.Fatal(err)
 		}
 		defer old.Shutdown()
-		if _, err := old.Join(seedsOn(1)); err != nil {
-			c.t.Fatal(err)
-		}
-		c.await(time.Second, "n1 lists it", formed("n1 old", n1))
-		c.always(time.Minute, "each hears the other", func() bool {
-			return old.NumMembers() == 2 && len(n1.table.boots()) == 1 && !c.log.Contains("level=WARN")
-		})
+		_, _ = old.Join(seedsOn(1)) // memberlist does not tell the caller of a refusal
+		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all nodes to 0.4 first") })
+		c.always(time.Minute, "n1 stays alone", formed("n1", n1))
 	})
 }
