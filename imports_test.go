@@ -70,7 +70,7 @@ internal/testkit < go.uber.org/goleak
 internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
 internal/testkit/memnet < github.com/hashicorp/memberlist
-httpapi       < github.com/dunglas/httpsfv
+internal/web/limitheader < github.com/dunglas/httpsfv
 internal/monitor/metrics < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
 internal/base/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2

@@ -3,5 +3,5 @@ package resources
 import "errors"
 
 // ErrOverridesFull is wrapped by cluster.ErrOverridesFull and is httpapi.ErrOverridesFull,
-// so that httpapi recognizes a node's error without importing cluster.
+// so that restapi recognizes a node's error without importing cluster.
 var ErrOverridesFull = errors.New("no room for another override")

@@ -31,7 +31,7 @@ var identity = func() cluster.Identity {
 var errFull = errors.New("the log needs more counters than a table can hold: replay a shorter period")
 
 // engine decides requests as one node does. It mirrors decide.Engine and
-// cluster.Router.DoAll, which need a running node; TestMatchesNode compares the two.
+// route.Router.DoAll, which need a running node; TestMatchesNode compares the two.
 type engine struct {
 	table   *limiter.Table
 	unswept int    // charges since the last sweep

@@ -1,7 +1,7 @@
 // Package denial compiles and renders the response that a policy configures for
 // its denials: a body, its content type, and headers.
 //
-// Package policy calls [Compile] to validate a policy. Package httpapi compiles
+// Package policy calls [Compile] to validate a policy. Package refusal compiles
 // it once more for each set of policies, and renders it with the [Values] of a
 // denied request.
 //

@@ -7,7 +7,7 @@ const route = 'api/usage';
 // A sorted list reads every key, which takes much longer than other calls.
 const timeoutMillis = 120_000;
 
-// The node writes this after the last row. See csvEndMark in httpapi/dashboard.go.
+// The node writes this after the last row. See csvEndMark in internal/web/restapi/dashboard.go.
 const endMark = '\0end of usage\0';
 
 /** @param {Policy} policy Returns its durable limits, and then those of its tiers. */
