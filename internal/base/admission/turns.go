@@ -20,10 +20,11 @@ const (
 	workPerSample = 32
 	// probeInterval is the least time between two probes.
 	probeInterval = 10 * time.Millisecond
-	// The process is backlogged if a probe has waited for maxLag, and behind the work of maxLagTurns turns.
-	// Time alone would take a throttled container with little traffic for an overloaded one.
-	maxLag      = 30 * time.Millisecond
-	maxLagTurns = 8
+	// The process is backlogged if a probe has waited for maxLag, and behind maxOvertaken requests.
+	// Time alone would take a throttled container with little traffic for an overloaded one. The number
+	// does not grow with the processors, of which a container may get only a small part.
+	maxLag       = 30 * time.Millisecond
+	maxOvertaken = 5 * workPerSample
 	// A backlogged process is swamped if sockets still wait for swampedLag, because reading the requests alone
 	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
 	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
@@ -87,7 +88,7 @@ func (t *turns) sample(work int) {
 	switch {
 	case t.polling:
 		t.overtaken += work
-		if age >= maxLag && t.overtaken >= maxLagTurns*t.size {
+		if age >= maxLag && t.overtaken >= maxOvertaken {
 			t.backlogged.Store(true)
 		}
 	case age >= probeInterval:

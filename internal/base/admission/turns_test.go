@@ -47,6 +47,18 @@ func TestAStallWithLittleTrafficStartsNoTurns(t *testing.T) {
 	})
 }
 
+// A container with a fraction of a core still has several processors.
+func TestTwoHundredClientsCanStartTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := New(Options{Processors: 4, Deadline: deadline, MaxWaiting: 1 << 20, Poll: func() { <-t.Context().Done() }})
+		startsAtOnce(q, 1)
+		time.Sleep(maxLag)
+		if startsAtOnce(q, 200/workPerSample) {
+			t.Error("checks still start while a socket is waiting")
+		}
+	})
+}
+
 func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, poll := polledQueue(t)
