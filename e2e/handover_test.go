@@ -19,8 +19,14 @@ const (
 	thriceBody = `{"policy":"thrice","key":%q}`
 )
 
-// Every node is started anew under load: no check fails, and no key gets a
-// fresh start.
+// handoverPolicies adds the policies of holdSlots and trackReceipts.
+const handoverPolicies = thrice + `  - name: uploads
+    limits: [{algorithm: concurrency, count: 2, ttl: 1h}]
+  - name: tokens
+    limits: [{algorithm: fixed_window, rate: 1000/24h, align: first}]
+`
+
+// Every node restarts under load. No check fails, no key gets a new limit, and slots stay taken.
 func TestRollingRestartIsExact(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -29,16 +35,22 @@ func TestRollingRestartIsExact(t *testing.T) {
 
 func rolls(t *testing.T, size, keys, perSecond int) {
 	t.Helper()
-	f := newFleet(t, size, alike(configured(t, thrice)))
+	f := newFleet(t, size, alike(configured(t, handoverPolicies)))
 	load := &traffic{perSecond: perSecond, keys: numbered(keys), body: thriceBody}
 	load.start(t, f.nodes...)
 	load.turns(1)
-	f.roll(load.add)
+	requireFull, renewAndRelease := holdSlots(t, f)
+	f.roll(func(n *node) {
+		load.add(n)
+		requireFull()
+	})
+	renewAndRelease()
 	load.turns(3) // so that a fresh start would show
 	load.end().exact(t, 3)
 }
 
-// The cluster doubles under load, and shrinks to what it was.
+// The cluster doubles under load, and shrinks to what it was. A receipt from before a change is
+// settled once, whichever node has its counter by then.
 func TestScalingIsExact(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -47,36 +59,37 @@ func TestScalingIsExact(t *testing.T) {
 
 func scales(t *testing.T, size, keys, perSecond int) {
 	t.Helper()
-	f := newFleet(t, size, alike(configured(t, thrice)))
+	f := newFleet(t, size, alike(configured(t, handoverPolicies)))
 	load := &traffic{perSecond: perSecond, keys: numbered(keys), body: thriceBody}
 	load.start(t, f.nodes...)
 	load.turns(1)
+	take, settle := trackReceipts(t, f)
+
+	take()
 	for i := range size {
 		load.add(f.begin(fmt.Sprintf("n%d", size+i+1)))
 	}
+	settle("after the joins")
+	settle("after the joins, once more")
+
+	take()
 	for _, n := range slices.Clone(f.nodes[size:]) {
 		f.end(n)
 	}
+	settle("after the leaves")
+	settle("after the leaves, once more")
+
 	load.turns(3) // so that a fresh start would show
 	load.end().exact(t, 3)
 }
 
-// A receipt that was taken before a node came or went is settled once, whoever
-// has the counter by then.
-func TestReceiptsOutliveHandovers(t *testing.T) {
-	testkit.FullOnly(t)
-	t.Parallel()
-	const (
-		estimate, cost = 10, 25
-		config         = `policies:
-  - name: tokens
-    limits: [{algorithm: fixed_window, rate: 1000/24h, align: first}]
-`
-	)
-	f := newFleet(t, 3, alike(configured(t, config)))
+// trackReceipts returns take, which gets a receipt for each of many keys, and settle, which sends
+// all receipts to two nodes at once and requires that each counts once.
+func trackReceipts(t *testing.T, f *fleet) (take func(), settle func(when string)) {
+	const estimate, cost = 10, 25
 	keys := numbered(60) // some of which move each time
 	receipts := make(map[string][]string)
-	take := func() {
+	take = func() {
 		t.Helper()
 		for i, key := range keys {
 			n := f.nodes[i%len(f.nodes)]
@@ -88,8 +101,7 @@ func TestReceiptsOutliveHandovers(t *testing.T) {
 			receipts[key] = append(receipts[key], receipt)
 		}
 	}
-	// settle brings all receipts there are to two nodes at one time.
-	settle := func(when string) {
+	settle = func(when string) {
 		t.Helper()
 		for i, key := range keys {
 			for _, receipt := range receipts[key] {
@@ -111,26 +123,12 @@ func TestReceiptsOutliveHandovers(t *testing.T) {
 			}
 		}
 	}
-	take()
-	fourth := f.begin("n4")
-	settle("after a join")
-	settle("after a join, once more")
-	take()
-	f.end(fourth)
-	settle("after a leave")
-	settle("after a leave, once more")
+	return take, settle
 }
 
-// Slots are held across a restart of every node, renewed and released after it,
-// and never more than there are.
-func TestLeasesOutliveARollingRestart(t *testing.T) {
-	testkit.FullOnly(t)
-	t.Parallel()
-	const config = `policies:
-  - name: uploads
-    limits: [{algorithm: concurrency, count: 2, ttl: 1m}]
-`
-	f := newFleet(t, 3, alike(configured(t, config)))
+// holdSlots takes both slots of many keys. requireFull requires that no key gets a third, and
+// renewAndRelease that the concurrency leases still work.
+func holdSlots(t *testing.T, f *fleet) (requireFull, renewAndRelease func()) {
 	keys := numbered(30)
 	acquire := func(n *node, key string) (lease string) {
 		t.Helper()
@@ -150,7 +148,7 @@ func TestLeasesOutliveARollingRestart(t *testing.T) {
 			t.Fatalf("%s has no two slots", key)
 		}
 	}
-	full := func() {
+	requireFull = func() {
 		t.Helper()
 		for i, key := range keys {
 			if acquire(f.nodes[i%len(f.nodes)], key) != "" {
@@ -158,23 +156,27 @@ func TestLeasesOutliveARollingRestart(t *testing.T) {
 			}
 		}
 	}
-	full()
-	f.roll(func(*node) { full() })
-	for i, key := range keys {
-		n := f.nodes[i%len(f.nodes)]
-		for _, lease := range leases[key] {
-			if status, got := n.post("/v1/renew", fmt.Sprintf(`{"lease":%q}`, lease)); status != http.StatusOK {
-				t.Errorf("%s is not renewed: %d %v", key, status, got)
+	requireFull()
+
+	renewAndRelease = func() {
+		t.Helper()
+		for i, key := range keys {
+			n := f.nodes[i%len(f.nodes)]
+			for _, lease := range leases[key] {
+				if status, got := n.post("/v1/renew", fmt.Sprintf(`{"lease":%q}`, lease)); status != http.StatusOK {
+					t.Errorf("%s is not renewed: %d %v", key, status, got)
+				}
+			}
+			if status, got := n.post("/v1/release", fmt.Sprintf(`{"lease":%q}`, leases[key][0])); status != http.StatusOK || got["released"] != true {
+				t.Errorf("%s is not released: %d %v", key, status, got)
+			}
+			if acquire(n, key) == "" {
+				t.Errorf("%s: the slot that was released is not free", key)
 			}
 		}
-		if status, got := n.post("/v1/release", fmt.Sprintf(`{"lease":%q}`, leases[key][0])); status != http.StatusOK || got["released"] != true {
-			t.Errorf("%s is not released: %d %v", key, status, got)
-		}
-		if acquire(n, key) == "" {
-			t.Errorf("%s: the slot that was released is not free", key)
-		}
+		requireFull()
 	}
-	full()
+	return requireFull, renewAndRelease
 }
 
 // The use of quotas outlives restarts one by one and a crash of all at once, and
