@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -87,6 +88,9 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 	for i := range keys {
 		keys[i] = c.name + " " + keys[i]
 	}
+	// A few random keys can all belong to a node that every side still reaches.
+	keys[0] = b.keyOfFirstNode(keys[0])
+
 	var sides [][]*node
 	for _, size := range c.sides {
 		from := len(slices.Concat(sides...))
@@ -119,6 +123,23 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 		}
 	}
 	return outcomes
+}
+
+// keyOfFirstNode returns a key with the prefix that the first node owns under both policies.
+// Every cut separates that node from some other.
+func (b *bridged) keyOfFirstNode(prefix string) string {
+	n := b.nodes[0]
+	owns := func(policy, key string) bool {
+		return n.statusOf("?policy="+policy+"&key="+url.QueryEscape(key)).Owner == n.name
+	}
+	for i := range 1000 {
+		key := fmt.Sprint(prefix, "-", i)
+		if owns("available", key) && owns("conserve", key) {
+			return key
+		}
+	}
+	n.t.Fatalf("%s owns no key", n.name)
+	return ""
 }
 
 // cutsFor has the network fall apart in every way. within is the wait for an owner
