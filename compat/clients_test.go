@@ -81,15 +81,19 @@ func TestNPMClients(t *testing.T) {
 	_, err = os.Stat(tools)
 	need(t, "`npm ci --prefix contrib/npm`", err)
 	for _, file := range recordings(t, "client.txt") { // both clients were first released together
-		dir := filepath.Join(releasedSource(t, file), "contrib/npm")
-		testkit.Must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
-		givePairsDisks(t, filepath.Join(dir, "test/consumer/harness.mjs"))
-		line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs"}
-		hasMiddleware := filepath.Base(filepath.Dir(file)) != "069f779"
-		if hasMiddleware {
-			line = append(line, "table.test.mjs")
-		}
-		t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary}, line...))
+		release := filepath.Base(filepath.Dir(file))
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			dir := filepath.Join(releasedSource(t, file), "contrib/npm")
+			testkit.Must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
+			givePairsDisks(t, filepath.Join(dir, "test/consumer/harness.mjs"))
+			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs"}
+			hasMiddleware := release != "069f779"
+			if hasMiddleware {
+				line = append(line, "table.test.mjs")
+			}
+			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary}, line...))
+		})
 	}
 }
 
