@@ -3,10 +3,10 @@ package cluster
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // The released constants are written out so that the documentation shows their values.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // A table recognizes repeated [ForReconcile] calls by one record per sequence and

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 const (

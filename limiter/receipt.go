@@ -3,7 +3,7 @@ package limiter
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // ReceiptID identifies the charge of one request, so that it can be settled. The caller

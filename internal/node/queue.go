@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 const (

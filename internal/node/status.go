@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // Status has the fields of murmurate.Status, which documents them.

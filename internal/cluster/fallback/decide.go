@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/ops"
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -2,8 +2,8 @@ package ledger
 
 import (
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 func TestOverdue(t *testing.T) {

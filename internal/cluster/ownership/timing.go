@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // Time is a reading of a node's monotonic clock. It is always positive. Readings

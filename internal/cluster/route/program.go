@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // What a program has done can be neither refunded nor charged later. So unlike other calls, a

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

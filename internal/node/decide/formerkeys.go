@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -3,7 +3,7 @@ package durableshare
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 

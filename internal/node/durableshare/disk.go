@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // Store keeps records across restarts, as journal.Records does.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/batchnumber"
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/murmurate/murmurate/internal/base/room"
-	"github.com/murmurate/murmurate/internal/base/timing"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
