@@ -36,6 +36,9 @@ func TestSlotsAreReusedWithoutReplica(t *testing.T) {
 					}
 				}
 				c.require(denied == 0, "%d of %d keys were denied with no slot in use, want 0", denied, len(keys))
+
+				// Shares decide until the slots that were lost with both copies have expired.
+				time.Sleep(slots.Limits[0].Period)
 			})
 		})
 	}
