@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ func accessCalls(t *testing.T) []apiCall {
 	concrete := strings.NewReplacer("{policy}", "api", "{key...}", "k", "{id}", "n2", "{origin}", "redis", "{profile...}", "heap", "*", "x")
 	var calls []apiCall
 	for _, r := range append(a.internal().Routes(), restapi.Route{Method: "GET", Path: "/"}) {
-		hasBody := r.Method == "POST" || r.Method == "PUT"
+		hasBody := r.Method == http.MethodPost || r.Method == http.MethodPut
 		method := strings.Replace(r.Method, restapi.AnyMethod, "GET", 1)
 		add := func(status int, header ...string) {
 			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.Path), status: status, header: header, refused: hasBody || r.Path == usagePath})

@@ -185,7 +185,7 @@ func playListChanges(m *mesh, seed uint64) {
 }
 
 func TestLongListsAreSentAsEdits(t *testing.T) {
-	inPair(t, func(m *mesh, a, b *meshNode) {
+	inPair(t, func(m *mesh, a, _ *meshNode) {
 		subject := clustertest.SubjectOf(m.t, a.view.Load(), "a")
 		var sent atomic.Int64
 		m.tap.Store(new(func(_ *meshNode, it item) {
