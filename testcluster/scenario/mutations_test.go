@@ -1,7 +1,7 @@
 package scenario_test
 
 import (
-	"encoding/json"
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -24,13 +24,11 @@ const scenarios = "testcluster/scenario"
 
 // mutation is one rule of the product taken away, to see whether it is missed.
 type mutation struct {
-	dir   string   // of the package whose tests are run, from the module's folder
-	tests []string // arguments of the test binary that must fail
-	edits []edit
+	name    string
+	dir     string   // of the package whose tests are run, from the module's folder
+	tests   []string // arguments of the test binary that must fail
+	mutated sources
 }
-
-// edit replaces a text that occurs exactly once in a file.
-type edit struct{ file, old, new string }
 
 // readMutation reads a file of testdata/mutations: comments that say what is
 // taken away, the line "caught by ARGUMENTS", the line "tested in DIR" unless the
@@ -45,7 +43,7 @@ func readMutation(path string) (*mutation, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &mutation{dir: scenarios}
+	m := &mutation{name: strings.TrimSuffix(filepath.Base(path), ".txt"), dir: scenarios, mutated: make(sources)}
 	head, rest, _ := strings.Cut("\n"+string(text), "\n--- ")
 	for line := range strings.Lines(head) {
 		if arguments, ok := strings.CutPrefix(line, "caught by "); ok {
@@ -61,7 +59,9 @@ func readMutation(path string) (*mutation, error) {
 		if !ok {
 			return nil, fmt.Errorf("%s: the edit of %s has no +++", path, file)
 		}
-		m.edits = append(m.edits, edit{file, strings.TrimPrefix(old, "\n"), strings.TrimSuffix(replacement, "\n")})
+		if err := m.edit(file, strings.TrimPrefix(old, "\n"), strings.TrimSuffix(replacement, "\n")); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
 	}
 	if len(m.tests) == 0 {
 		return nil, fmt.Errorf("%s: no line says by what it is caught", path)
@@ -69,38 +69,33 @@ func readMutation(path string) (*mutation, error) {
 	return m, nil
 }
 
-// overlay writes the mutated files to dir, and the file that go build takes
-// them from.
-func (m *mutation) overlay(dir string) (string, error) {
-	replace := make(map[string]string)
-	for i, e := range m.edits {
-		path, err := filepath.Abs(filepath.Join(root, e.file))
-		if err != nil {
-			return "", err
-		}
-		from := path
-		if earlier, ok := replace[path]; ok {
-			from = earlier
-		}
-		text, err := os.ReadFile(from)
-		if err != nil {
-			return "", err
-		}
-		if n := strings.Count(string(text), e.old); n != 1 {
-			return "", fmt.Errorf("stale: %s has this %d times, not once:\n%s", e.file, n, e.old)
-		}
-		replace[path] = filepath.Join(dir, fmt.Sprintf("%d.go", i))
-		mutated := strings.Replace(string(text), e.old, e.new, 1)
-		if err := os.WriteFile(replace[path], []byte(mutated), 0o600); err != nil {
-			return "", err
-		}
-	}
-	list, err := json.Marshal(map[string]any{"Replace": replace})
+// edit replaces a text that must occur exactly once in a file.
+func (m *mutation) edit(file, old, replacement string) error {
+	path, err := filepath.Abs(filepath.Join(root, file))
 	if err != nil {
-		return "", err
+		return err
 	}
-	path := filepath.Join(dir, "overlay.json")
-	return path, os.WriteFile(path, list, 0o600)
+	text, edited := m.mutated[path]
+	if !edited {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		text = string(content)
+	}
+	if n := strings.Count(text, old); n != 1 {
+		return fmt.Errorf("stale: %s has this %d times, not once:\n%s", file, n, old)
+	}
+	m.mutated[path] = strings.Replace(text, old, replacement, 1)
+	return nil
+}
+
+// command runs a test binary with m active, in its package's directory, where the tests find their files.
+func (m *mutation) command(ctx context.Context, binary string, arguments ...string) *exec.Cmd {
+	tests := exec.CommandContext(ctx, binary, arguments...)
+	tests.Dir = filepath.Join(root, m.dir)
+	tests.Env = append(tests.Environ(), mutantVariable+"="+m.name)
+	return tests
 }
 
 // TestMutations takes one rule of the product away at a time. Every mutation
@@ -111,25 +106,27 @@ func TestMutations(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no mutations: %v", err)
 	}
+	var all []*mutation
 	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			m, err := readMutation(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			dir := t.TempDir()
-			overlay, err := m.overlay(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			binary := filepath.Join(dir, "mutated.test")
-			switch {
-			case *searched && m.dir == scenarios:
-				build(t, binary, overlay, m.dir)
-				mustBeFound(t, binary)
-			case *mutations, *searched:
-				build(t, binary, overlay, m.dir)
-				mustFail(t, binary, m.dir, m.tests)
+		m, err := readMutation(path)
+		if err != nil {
+			t.Error(err)
+			continue
+		}
+		all = append(all, m)
+	}
+	if !*mutations && !*searched {
+		return
+	}
+
+	built := newMutants(t, all)
+	for _, m := range all {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			if *searched && m.dir == scenarios {
+				mustBeFound(t, m, built.binary(t, m))
+			} else {
+				mustFail(t, m, built.binary(t, m))
 			}
 		})
 	}
@@ -139,22 +136,12 @@ func TestMutations(t *testing.T) {
 // in some orders of the goroutines.
 const mutantRuns = "-test.count=5"
 
-// build makes the test binary of a package from the overlay.
-func build(t *testing.T, binary, overlay, dir string) {
-	t.Helper()
-	// Without the tag "invariants", because a test must notice the mutation by its effect.
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags=full", "-vet=off", "-ldflags=-s", "-overlay", overlay, "-o", binary, filepath.Join(root, dir))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("the mutation does not compile: %v\n%s", err, out)
-	}
-}
-
 // mustBeFound plays random scenarios until one fails.
-func mustBeFound(t *testing.T, binary string) {
+func mustBeFound(t *testing.T, m *mutation, binary string) {
 	t.Helper()
 	const most, atOnce = 200, 4
 	for seed := 1; seed <= most; seed += atOnce {
-		search := exec.CommandContext(t.Context(), binary, "-test.timeout=5m", "-test.run=TestRandom", fmt.Sprint("-seed=", seed), fmt.Sprint("-seeds=", atOnce))
+		search := m.command(t.Context(), binary, "-test.timeout=5m", "-test.run=TestRandom", fmt.Sprint("-seed=", seed), fmt.Sprint("-seeds=", atOnce))
 		if out, err := search.CombinedOutput(); err != nil {
 			t.Logf("found by seed %d or one of the next %d:\n%s", seed, atOnce-1, firstLines(string(out), 4))
 			return
@@ -163,11 +150,10 @@ func mustBeFound(t *testing.T, binary string) {
 	t.Errorf("none of %d random scenarios has found it", most)
 }
 
-// mustFail runs tests of the binary in their package's directory, where they find their files.
-func mustFail(t *testing.T, binary, dir string, arguments []string) {
+// mustFail runs the tests that m names.
+func mustFail(t *testing.T, m *mutation, binary string) {
 	t.Helper()
-	tests := exec.CommandContext(t.Context(), binary, append([]string{"-test.timeout=2m", "-test.failfast", mutantRuns}, arguments...)...)
-	tests.Dir = filepath.Join(root, dir)
+	tests := m.command(t.Context(), binary, append([]string{"-test.timeout=2m", "-test.failfast", mutantRuns}, m.tests...)...)
 	out, err := tests.CombinedOutput()
 	if err == nil {
 		t.Fatalf("nothing noticed the mutation:\n%s", out)
