@@ -292,7 +292,7 @@ func requireRefusedDirectory(t *testing.T, s setup) {
 
 // What each side logs about the other.
 const (
-	newRefusesOld = "stop all old nodes before you start new ones (see docs/upgrading-older.md)"
+	newRefusesOld = "stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
 	oldRefusesNew = "the versions are too far apart"
 )
 

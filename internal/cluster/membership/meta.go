@@ -81,7 +81,7 @@ func (m *meta) encode() []byte {
 }
 
 var errOldProtocol = errors.New("runs release 0.3 or earlier: upgrade all nodes to 0.4 first, " +
-	"or stop all old nodes before you start new ones (see docs/upgrading-older.md)")
+	"or stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)")
 
 var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
 
