@@ -23,14 +23,14 @@
 //
 // # How a check is sent
 //
-// A check is sent at once, or joins the next batch if two are in flight. The batch goes to the
-// least busy healthy address. A check is never charged twice: it moves on to another address only
+// A check is sent at once, or joins the next batch if two batches are in flight. The batch goes to
+// the least busy healthy address. A check is never charged twice: it moves on to another address only
 // if the first has provably not executed it, or if it has an ID (see Options.RetryChecks). If no
 // node answers within the timeout, the [FailureMode] decides, and the decision comes with an
 // error.
 //
 // # Limitations
 //
-// The client counts nothing itself: while no node answers, no limit is enforced. It needs nodes
-// of its own release or a later one.
+// The client counts nothing itself: while no node answers, the [FailureMode] admits or denies checks
+// without counting them. It needs nodes of its own release or a later one.
 package client

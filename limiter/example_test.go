@@ -70,6 +70,7 @@ func ExampleLimit() {
 		Period:    30 * 24 * time.Hour, // the nominal length of a month
 		Durable:   true,                // needs a node with a data directory
 	}
+	// The Period of a concurrency limit is the TTL of its leases.
 	parallel := limiter.Limit{Algorithm: limiter.Concurrency, Count: 4, Period: limiter.DefaultTTL}
 	fmt.Println(monthly.Validate(), parallel.Validate())
 

@@ -166,8 +166,8 @@ type Limit struct {
 	// counters, including a Quota without this flag, are saved only at a graceful shutdown.
 	//
 	// While the key's owner is unreachable, a check of a hard durable limit is denied by default.
-	// With on_unreachable: share, a node instead admits checks from its share of what the key has
-	// left, writes them to its own disk, and charges the owner later. That is the default if all
+	// With on_unreachable: share, a node instead admits checks from its share of the limit,
+	// writes them to its own disk, and charges the owner later. That is the default if all
 	// durable limits of the policy are Soft, unless it has on_cut: conserve.
 	Durable bool
 	// Counter takes the place of Name in the counter's identity. Set it to the former

@@ -22,7 +22,7 @@
 //   - [Set.Apply] turns a [Request] into one [Applied] for each policy that applies. It
 //     holds the key, the cost, and a [Plan] with the limits in force after tiers and
 //     overrides.
-//   - The caller charges [Applied.Charges] to its counters.
+//   - The node charges [Applied.Charges] to its counters.
 //   - [Plan.Decide] folds the results into a [Decision], and [Combine] merges the
 //     decisions of several policies.
 //

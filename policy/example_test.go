@@ -95,7 +95,7 @@ func ExamplePrices() {
 			Per: 1_000_000,
 			Sets: []policy.PriceSet{{
 				Name:  "chat",
-				Costs: map[string]policy.Amount{"input_tokens": 2_500_000, "output_tokens": 10_000_000}, // $2.50 and $10
+				Costs: map[string]policy.Amount{"input_tokens": 2_500_000, "output_tokens": 10_000_000}, // in millionths: $2.50 and $10
 			}},
 		},
 	})
