@@ -45,6 +45,7 @@ func TestDurableFloodRefusesOnlyItsNewKeys(t *testing.T) {
 		c.Stop("n1")
 		n = c.Restart("n1").Node
 		together(c)
+		synctest.Wait() // the node moves its stored counters into the table in the background
 		wantOnlyPlanFull("restarted")
 
 		var backup bytes.Buffer
