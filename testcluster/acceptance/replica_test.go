@@ -37,8 +37,11 @@ func TestSlotsAreReusedWithoutReplica(t *testing.T) {
 				}
 				c.require(denied == 0, "%d of %d keys were denied with no slot in use, want 0", denied, len(keys))
 
-				// Shares decide until the slots that were lost with both copies have expired.
-				time.Sleep(slots.Limits[0].Period)
+				// Shares decide a key that has lost both copies, until those nodes return or are evicted.
+				if name == "power_off" {
+					c.Restart("n4")
+					c.Restart("n5")
+				}
 			})
 		})
 	}
