@@ -89,7 +89,7 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 		keys[i] = c.name + " " + keys[i]
 	}
 	// A few random keys can all belong to a node that every side still reaches.
-	keys[0] = b.keyOfFirstNode(keys[0])
+	keys[0] = b.keyOfLastNode(keys[0])
 
 	var sides [][]*node
 	for _, size := range c.sides {
@@ -125,10 +125,10 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 	return outcomes
 }
 
-// keyOfFirstNode returns a key with the prefix that the first node owns under both policies.
+// keyOfLastNode returns a key with the prefix that the last node owns under both policies.
 // Every cut separates that node from some other.
-func (b *bridged) keyOfFirstNode(prefix string) string {
-	n := b.nodes[0]
+func (b *bridged) keyOfLastNode(prefix string) string {
+	n := b.nodes[len(b.nodes)-1]
 	owns := func(policy, key string) bool {
 		return n.statusOf("?policy="+policy+"&key="+url.QueryEscape(key)).Owner == n.name
 	}
