@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -68,4 +69,50 @@ func TestDeployUsageUpgrade(t *testing.T) {
 		return len(want) == 2*keys
 	})
 	restartAs(old)
+}
+
+// TestDeployCreditsUpgrade sells credits as the last release's manual says, and settles its receipts after the upgrade.
+func TestDeployCreditsUpgrade(t *testing.T) {
+	deployment(t)
+	base := configured(t, `policies:
+  - name: plan
+    limits:
+      - {name: yearly, algorithm: quota, rate: 20/year, spill_to: credits}
+      - {name: credits, algorithm: quota, rate: 0/lifetime}
+`)
+	binary := buildCommit(t, lastRelease)
+	dirs := map[string]string{"n1": t.TempDir(), "n2": t.TempDir(), "n3": t.TempDir()}
+	f := newFleet(t, len(dirs), func(name string) setup {
+		return setup{program: binary, args: append(slices.Clone(base.args), "--data-dir", dirs[name])}
+	})
+	receipts := make(map[string]string)
+	sell := func(round int) {
+		for _, number := range numbered(20) {
+			key := fmt.Sprint(round, "-", number)
+			f.nodes[0].putIn("plan", key, `{"limits":[{"name":"credits","rate":"500/lifetime"}]}`)
+			receipts[key] = f.nodes[0].check(fmt.Sprintf(`{"policy":"plan","key":%q,"cost":70,"receipt":true}`, key)).Receipt
+		}
+	}
+
+	binary = program
+	backup := filepath.Join(t.TempDir(), "mixed.backup")
+	for round := range len(dirs) {
+		sell(round)
+		leaving := f.nodes[0]
+		administer(leaving, new(any), "backup", backup)
+		f.end(leaving)
+		f.begin(leaving.name)
+		f.agree()
+	}
+
+	n := f.nodes[0]
+	for _, receipt := range receipts {
+		n.postJSON("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":30}`, receipt), new(any))
+	}
+	administer(n, new(any), "restore", backup) // owners of both releases have made it
+	for key := range receipts {
+		if left := n.check(fmt.Sprintf(`{"policy":"plan","key":%q,"peek":true}`, key)).Remaining; left != 490 {
+			t.Errorf("%s has %d credits left, want 490", key, left)
+		}
+	}
 }

@@ -201,6 +201,7 @@ func (n *Node) startOverrides() (err error) {
 	for _, o := range n.overrides.All() {
 		n.index.Follow(n.overrides, []limiter.Subject{o.Subject})
 	}
+	n.configureLedger(n.Policies())
 	n.overrides.Start()
 	n.onClose("overrides", n.overrides.Close)
 	return nil

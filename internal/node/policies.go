@@ -30,14 +30,22 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	n.policies.Store(set)
 	n.index.Compile(n.Policies)
 	n.tables.ReserveFor(set)
-	retention := usage.Retention(set)
-	n.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { m.SetRetention(retention) })
+	n.configureLedger(set)
 	n.data.CheckLimits(set, n.options.Logger)
 	if n.members != nil {
 		n.members.SetConfigDigest(policyDigest(set))
 	}
 	n.ledger.ReviewDescriptions()
 	return nil
+}
+
+func (n *Node) configureLedger(set *policy.Set) {
+	retention := usage.Retention(set)
+	policies := usage.Policies(set, n.index)
+	n.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+		m.SetRetention(retention)
+		m.SetPolicies(policies)
+	})
 }
 
 // checkDurable returns an error if set has durable limits and the node cannot store them.

@@ -97,6 +97,55 @@ func TestUpgradeAtANewNodeCausesNoExcess(t *testing.T) {
 	})
 }
 
+func TestNewNodeBillsAsOneClusterWould(t *testing.T) {
+	use := func(cost int64, tier string) func(*billedKey) {
+		return func(k *billedKey) { k.use(cost, tier) }
+	}
+	repeated := func(k *billedKey) { k.ask(policy.Request{Cost: 25, ID: "order-1"}) }
+	cases := []struct {
+		name          string
+		before, alone func(*billedKey)
+		want          string
+	}{
+		{"only the sum spills", use(15, freeTier), use(12, freeTier), "credits=7/500+0 month=20/20+0"},
+		{"both have spilled", use(25, freeTier), use(22, freeTier), "credits=27/500+0 month=20/20+0"},
+		{"only the seed knew the plan", use(30, proTier), use(25, freeTier), "month=55/100+0"},
+		{"only the new node has the key", func(*billedKey) {}, use(22, freeTier), "credits=2/500+0 month=20/20+0"},
+		{"one call reaches both", repeated, repeated, "credits=5/500+0 month=20/20+0"},
+	}
+	for _, wasReset := range []bool{false, true} {
+		t.Run(fmt.Sprint("reset ", wasReset), func(t *testing.T) {
+			runPlans(t, 1, billedPolicies, func(t *testing.T, c *planCluster) {
+				cases := cases
+				if wasReset {
+					cases = cases[:len(cases)-1] // an ID is hashed with its policy's latest reset
+					testkit.Must(t, c.first().ResetPolicy("prepaid"))
+					time.Sleep(time.Second)
+				}
+				for _, each := range cases {
+					each.before(&billedKey{c, c.first(), "prepaid", each.name})
+				}
+				c.Stop("n1")
+				n := startApart(t, c.Cluster, "n2", "n1")
+				for _, each := range cases {
+					each.alone(&billedKey{c, n, "prepaid", each.name})
+				}
+				c.Restart("n1")
+				awaitOneCluster(c.Cluster)
+				for _, each := range cases {
+					(&billedKey{c, n, "prepaid", each.name}).wantBill(each.want)
+				}
+
+				k := &billedKey{c, n, "prepaid", cases[0].name}
+				k.use(1, freeTier)
+				k.wantBill("credits=8/500+0 month=20/20+0")
+				k.adjust(-10, freeTier)
+				k.wantBill("month=18/20+0")
+			})
+		})
+	}
+}
+
 func TestNewNodesCallNoRowFinalWithoutTheirSeed(t *testing.T) {
 	t.Parallel()
 	const period = 30 * time.Second

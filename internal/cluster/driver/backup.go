@@ -91,28 +91,47 @@ func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 	return partitions, trouble
 }
 
-// Export returns what a backup has of a partition; see [ledger.Machine.Export].
-func (o *Owner) Export(p int) (entries []ledger.Entry, err error) {
+// ExportTimeout is how long a backup waits for the disks.
+const ExportTimeout = time.Second
+
+// Export returns what a backup has of a partition; see [ledger.Machine.Export]. The backup must call
+// confirm before it uses the entries.
+func (o *Owner) Export(p int) (entries []ledger.Entry, confirm base.Kept, err error) {
 	term, err := o.open(p)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	o.ledger.Step(func(m *ledger.Machine, now limiter.Instant) { entries, err = m.Export(now, p) })
+	stored, err := o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (*ledger.Pending, error) {
+		entries, err = m.Export(now, p)
+		if err != nil {
+			return nil, err
+		}
+		return m.NoteBackup(now, p)
+	})
 	if err != nil || !o.table.Has(p) { // a handoff closes the partition before it publishes that
-		return nil, errMoving
+		return nil, nil, errMoving
 	}
-	return entries, o.unchanged(p, term)
+	confirm = func(within time.Duration) error {
+		if stored != nil {
+			_ = stored(within) // a cluster whose disks are failing needs its backup most
+		}
+		return o.unchanged(p, term)
+	}
+	return entries, confirm, nil
 }
 
 // Quotas lists the counters that Export returns.
 func (o *Owner) Quotas(p int) (counts []limiter.WindowCount, err error) {
-	entries, err := o.Export(p)
+	entries, confirm, err := o.Export(p)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		if e.Key.Algorithm.Windowed() {
 			counts = append(counts, e.Count())
 		}
 	}
-	return counts, err
+	return counts, confirm(ExportTimeout)
 }
 
 // RaiseQuotas is Restore for counters.

@@ -70,14 +70,20 @@ func (d *draft) backupHadReceipt() bool {
 	return d.stamp.Recorded && slices.ContainsFunc(restored, func(s span) bool { return s.contains(d.stamp.CheckedAt) })
 }
 
-// InBackups reports whether a backup has entries of a kind. That includes the kinds of later releases.
+// InBackups reports whether a backup can have entries of a kind. That includes the kinds of later releases.
 func InBackups(kind limiter.Algorithm) bool {
 	switch kind {
-	case kindTicket, kindEvent, kindReceiptsSince, kindHead, kindAncestors, kindOrigin:
+	case kindTicket, kindEvent, kindReceiptsSince, kindHead, kindAncestors:
 		return false // they concern only the cluster that wrote them
 	default:
 		return kind.Windowed() || (kind >= kindCallID && kind < asideBit)
 	}
+}
+
+// isBackedUp reports whether this release saves and restores a kind. Release 0.4 also saves those that
+// it does not know, although they concern only the cluster that wrote them.
+func isBackedUp(kind limiter.Algorithm) bool {
+	return InBackups(kind) && kind != kindOrigin && kind != kindExported && kind != kindVoided
 }
 
 // LongestLife returns a bound on how long an entry lasts, unless it is a counter or of a later release.
@@ -111,7 +117,7 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 		switch kind := key.Algorithm; {
 		case kind.Windowed() && value.End <= now.Wall && now.Wall < m.keptUntil(&h.storedBook, Entry{key, value}):
 			entries = append(entries, Entry{key, value.external()})
-		case value.End <= now.Wall, !InBackups(kind), kind == limiter.Quota, kind == kindSavedSpans:
+		case value.End <= now.Wall, !isBackedUp(kind), kind == limiter.Quota, kind == kindSavedSpans:
 		case kind.Windowed() && value.Units <= 0:
 		case kind == kindReceipt:
 			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets, now.Wall)})

@@ -13,7 +13,9 @@ type Book struct {
 func (b *Book) put(key Key, value Value) { b.entries.put(key, value) }
 
 // combine returns a book with the records of a and b, on the branch of a. It may share their entries.
-func combine(a, b *Book, now int64) *Book {
+func combine(a, b *Book, now int64, policies Policies) *Book {
+	a = a.inCurrentGenerations(now, policies)
+	b = b.inCurrentGenerations(now, policies)
 	result := *a
 	switch {
 	case overrules(&a.version, &b.version):
@@ -32,7 +34,7 @@ func combine(a, b *Book, now int64) *Book {
 		for key, value := range b.entries.all {
 			result.mergeEntry(key, value, now)
 		}
-		result.addUp(a, b, now)
+		result.addUp(a, b, now, policies)
 	}
 	result.version.join(&b.version)
 	return &result

@@ -22,6 +22,8 @@ type callID struct {
 	repeats uint64
 	// charges are those of the first attempt, once that is voided. Until then its ticket has them.
 	charges []charge
+	// chargedAlone lists what a node that may have started alone has added to each timeline (sumcalls.go).
+	chargedAlone []charge
 }
 
 // The parts of the lowest byte of a callID's End.
@@ -36,6 +38,7 @@ func readCallID(e Entry) callID {
 	f := fields{e.Extra}
 	id := callID{Entry: e, fromShare: f.next() != 0, repeats: f.next(), charges: f.charges()}
 	f.steps(id.charges)
+	id.chargedAlone = f.charges()
 	if e.End&idRepeated != 0 {
 		id.repeats = max(id.repeats, 1) // release 0.3 does not count them
 	}
@@ -48,10 +51,15 @@ func (id callID) value() Value {
 	if id.repeats > 0 {
 		value.End |= idRepeated
 	}
-	if id.fromShare || id.repeats > 0 || len(id.charges) > 0 {
+	if id.fromShare || id.repeats > 0 || len(id.charges) > 0 || len(id.chargedAlone) > 0 {
 		extra := appendFlag(nil, id.fromShare)
 		extra = appendChargeFields(appendFields(extra, id.repeats), id.charges)
-		value.Extra = string(appendSteps(extra, id.charges))
+		if len(id.charges) > 0 {
+			extra = appendSteps(extra, id.charges)
+		} else if len(id.chargedAlone) > 0 {
+			extra = appendChargeFields(extra, id.chargedAlone)
+		}
+		value.Extra = string(extra)
 	}
 	return value
 }
@@ -68,11 +76,20 @@ func (d *draft) findCallID() callID {
 	}
 	own := callIDOf(d.call, d.stamp.CheckedAt)
 	known := d.get(own.Key)
-	apart := time.Duration(own.End&^0xff - known.End&^0xff).Abs()
-	if !known.Exists() || int64(apart) >= repeatWindow {
+	if !isRecent(known, own.Value) {
 		return callID{}
 	}
 	return readCallID(Entry{own.Key, known})
+}
+
+// isRecent reports whether the entry of an ID exists, and its check was made close enough to another's.
+func isRecent(id, other Value) bool {
+	apart := time.Duration(other.End&^0xff - id.End&^0xff).Abs()
+	return id.Exists() && int64(apart) < repeatWindow
+}
+
+func haveSameCosts(id, other Value) bool {
+	return id.Units>>32 == other.Units>>32 && id.End&idCosts == other.End&idCosts
 }
 
 // setCallID records the ID of a charged check, if it has one.
@@ -82,6 +99,9 @@ func (d *draft) setCallID() {
 	}
 	own := callIDOf(d.call, d.stamp.CheckedAt)
 	own.fromShare = d.call.Purpose == limiter.ForReconcile
+	if d.mayHaveStartedAlone() {
+		own.chargedAlone = d.ownCharges()
+	}
 	if own.End > d.get(own.Key).End { // or a later check has reused the ID
 		d.set(own.Key, own.value())
 	}
@@ -95,8 +115,7 @@ func (id callID) matches(call *limiter.Call) bool {
 		seen.Charges = slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return !IsDurable(c) })
 	}
 	asked := callIDOf(&seen, 0)
-	sameCosts := asked.Units>>32 == id.Units>>32 && asked.End&idCosts == id.End&idCosts
-	return sameCosts && asked.End&^id.End&(idReceipt|idLease) == 0
+	return haveSameCosts(asked.Value, id.Value) && asked.End&^id.End&(idReceipt|idLease) == 0
 }
 
 // receipt returns the low bits of the first attempt's ReceiptID.Lo.

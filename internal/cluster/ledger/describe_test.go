@@ -73,7 +73,7 @@ func TestDescriptionsOfBothBooksAreMerged(t *testing.T) {
 	fresh.useHours(1)
 	other := old.keysBook().Book
 	other.version = version{head: Position{Chain: 5, Sequence: 1}}
-	fresh.replace(fresh.keysBook(), combine(&fresh.keysBook().Book, &other, fresh.now.Wall))
+	fresh.replace(fresh.keysBook(), combine(&fresh.keysBook().Book, &other, fresh.now.Wall, noPolicies))
 	fresh.wantNames("a b")
 }
 

@@ -39,7 +39,7 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 			u := usageOf(value, nil)
 			found = found || u.key != "" || u.hasUsage()
 			d.set(key, Value{})
-		case kind == kindEvent:
+		case kind == kindEvent, kind == kindVoided:
 			d.set(key, Value{})
 		}
 	}

@@ -133,6 +133,43 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 	return examined
 }
 
+// inCurrentGenerations returns b, or a copy in which counters have moved to their policy's latest reset. A
+// node that starts a cluster by mistake knows no resets, but those before its start have not cleared its counts.
+func (b *Book) inCurrentGenerations(now int64, policies Policies) *Book {
+	o := originOf(b.entries.get(b.findOriginKey()))
+	if o.began == 0 || o.imported != 0 { // a restore brings earlier resets, and moves the counters itself
+		return b
+	}
+	moved := b
+	for key, value := range b.entries.all {
+		if !key.Algorithm.Windowed() {
+			continue
+		}
+		scope := scopeOf(value)
+		latest := policies(scope.Policy)
+		if latest.Generation <= scope.Generation || latest.Generation >= uint64(milliseconds(o.began)) {
+			continue
+		}
+		if moved == b {
+			moved = &Book{version: b.version, entries: b.entries.clone()}
+		}
+		moved.moveCounter(Entry{key, value}, latest, now)
+	}
+	return moved
+}
+
+func (b *Book) moveCounter(e Entry, to Policy, now int64) {
+	b.put(e.Key, Value{})
+	t, _ := termsOf(e.Value)
+	shift := t.salt ^ to.Salt
+	e.Key.Subject.Hi ^= shift
+	e.Value = e.MovedTo(durable.Scope{Policy: e.policy(), Generation: to.Generation}, shift)
+	if later := b.entries.get(e.Key); later.End > now && e.End > now {
+		e.Units += later.Units // the node heard of the reset a moment before it changed clusters
+	}
+	b.mergeEntry(e.Key, e.internal().Value, now)
+}
+
 // Scope returns the scope of a counter. It is zero if no call of this release has used the counter.
 func (v Value) Scope() durable.Scope { return scopeOf(v) }
 

@@ -38,7 +38,7 @@ func TestBookThatAWrongClockSweptErasesNoCount(t *testing.T) {
 	if m.Counters() != 0 {
 		t.Fatal("the counter is never swept")
 	}
-	if got := combine(peer, m.Stray(limiter.At(1), 0), 1).entries.get(counter.Key); got != counter.Value {
+	if got := combine(peer, m.Stray(limiter.At(1), 0), 1, noPolicies).entries.get(counter.Key); got != counter.Value {
 		t.Errorf("after the clock was set back, the merge has %+v", got)
 	}
 }

@@ -47,7 +47,7 @@ func (h *holding) books(yield func(*storedBook) bool) {
 }
 
 // stray returns what the node has that the partition's owner may lack.
-func (h *holding) stray(now int64) *Book {
+func (m *Machine) stray(h *holding, now int64) *Book {
 	aside := new(Book)
 	if h.aside != nil {
 		aside = &h.aside.Book
@@ -55,7 +55,7 @@ func (h *holding) stray(now int64) *Book {
 	if h.installed {
 		return aside
 	}
-	return combine(&h.Book, aside, now)
+	return combine(&h.Book, aside, now, m.policies)
 }
 
 // Apply carries out an operation of the ownership machine in the primary scope, after the table has.
@@ -87,7 +87,7 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 		}
 	case ownership.OpMerge:
 		if attached == nil {
-			attached = h.stray(now.Wall) // the node's own
+			attached = m.stray(h, now.Wall) // the node's own
 		}
 		m.lead(h, chainID(op.Copy.Span.Chain), op.Copy.Term)
 		m.merge(now, h, attached, op.Copy.Gap)
@@ -146,7 +146,7 @@ func (m *Machine) seal(h *holding, completeIn ownership.Version) {
 // install replaces the book with an owner's.
 func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasStray bool, gap ownership.Gap) {
 	if hasStray && !h.installed && snapshot.version.needs(&h.version, gap) {
-		m.replace(h.asideBook(), h.stray(now.Wall))
+		m.replace(h.asideBook(), m.stray(h, now.Wall))
 	}
 	m.replace(&h.storedBook, m.rewindByJournal(now, snapshot))
 	h.installed = true
@@ -163,7 +163,7 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap owners
 		// copy of it could not be told from what this cluster counts meanwhile.
 		m.noteBeginning(h, now.Wall)
 	}
-	merged := h.keepUndecided(combine(&h.Book, stray, now.Wall))
+	merged := h.keepUndecided(combine(&h.Book, stray, now.Wall, m.policies))
 	for _, key := range m.replace(&h.storedBook, m.rewindByJournal(now, merged)) {
 		m.pin(now, key, h.entries.get(key))
 	}
@@ -173,7 +173,7 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap owners
 func (m *Machine) takeBack(now limiter.Instant, h *holding) {
 	h.installed = false
 	if h.aside != nil {
-		m.replace(&h.storedBook, h.stray(now.Wall))
+		m.replace(&h.storedBook, m.stray(h, now.Wall))
 		m.replace(h.aside, new(Book))
 	}
 }
@@ -203,7 +203,7 @@ func (m *Machine) Stray(now limiter.Instant, p int) *Book {
 	h := m.holding(p)
 	m.admitEarlyEnds(now, h)
 	h.unseen = Position{}
-	return h.stray(now.Wall)
+	return m.stray(h, now.Wall)
 }
 
 // HasAside reports whether the node has entries of a partition that are not in its copy.

@@ -66,6 +66,7 @@ type Machine struct {
 	adjustments int
 	// generations is by Scope.Policy.
 	generations map[uint64]*generation
+	policies    Policies
 
 	// waiting has the calls whose records are not stored everywhere yet, by partition and in order.
 	waiting  map[int][]*Pending
@@ -82,7 +83,7 @@ type Machine struct {
 // New returns a Machine without entries.
 func New(o Options) *Machine {
 	return &Machine{
-		o: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom),
+		o: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom), policies: noPolicies,
 		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
 		callMemory: sync.Pool{New: func() any { return new(callMemory) }},
 	}

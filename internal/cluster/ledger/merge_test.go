@@ -115,7 +115,7 @@ func TestRecordsThatWaitedForTheStandbyAreNotMerged(t *testing.T) {
 		writeCount(m, 2, c.writtenIn, 80)
 		deposed := reloaded(m, c.damaged).Stray(now, 0)
 
-		for _, merged := range []*Book{combine(standby, deposed, 1), combine(deposed, standby, 1)} {
+		for _, merged := range []*Book{combine(standby, deposed, 1, noPolicies), combine(deposed, standby, 1, noPolicies)} {
 			if got := merged.entries.get(mergedCounter).Units; got != c.want {
 				t.Errorf("%s: the count is %d, want %d", name, got, c.want)
 			}

@@ -75,6 +75,9 @@ func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool
 	if err := d.runChanges(*d.refundCall(d.stamp.CheckedAt)); err != nil {
 		return err
 	}
+	if isVoid && d.mayBeInBackup() {
+		d.leaveTombstones(earlier, charges)
+	}
 	if earlier.id.Exists() {
 		d.set(earlier.id.Key, Value{})
 	}

@@ -45,7 +45,7 @@ func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 	return e.internal()
 }
 
-// updatePeriod enters in a period of the backup's entry e what this book has settled and subtracted since.
+// updatePeriod enters in a period of the backup's entry e what this book has settled, subtracted and voided since.
 // The higher of two counts would otherwise undo a refund or a subtraction, or hide an extra cost. own has
 // the book's periods.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
@@ -73,12 +73,18 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 			t.remove(estimate.step, estimate.units+estimate.spilled) // the book's own count has the actual cost
 		}
 	}
+	var current UsagePeriod
 	if i, found := own.find(p.End); found {
-		t.addSubtractionsOf(new(own.periods[i].readTimeline(nil)))
+		current = own.periods[i]
+		t.addSubtractionsOf(new(current.readTimeline(nil)))
 	}
 	if after := t.totals(); after != before {
 		p.Used += after.used() - before.used()
 		p.setTimeline(&t)
+	}
+	if d.differsOnlyByVoids(periodID{limitOf(e.Key), p.End}, p.Used-current.Used) {
+		p.Used = 0
+		p.stored = storedTimeline{}
 	}
 }
 
@@ -115,7 +121,8 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 		case store && e.End <= now.Wall && now.Wall < m.keptUntil(&d.h.storedBook, e):
 			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
 			raised[i] = d.restoreClosed(e)
-		case e.End <= now.Wall || !InBackups(e.Key.Algorithm):
+		case e.End <= now.Wall || !isBackedUp(e.Key.Algorithm):
+		case isCall(e.Key.Algorithm) && d.wasVoided(e.Key):
 		case e.Key.Algorithm.Windowed():
 			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
 			raised[i], err = d.restoreCounter(e, store)

@@ -49,3 +49,30 @@ func TestRestoreKeepsASubtractionFromACheckWithoutEstimate(t *testing.T) {
 	testkit.Must(t, err)
 	d.wantPeriods("0=30")
 }
+
+func TestRestoreDoesNotBringBackAVoidedCheck(t *testing.T) {
+	d := newDesk(t)
+	check := listed(d.attempt(30))
+	d.do(listed(d.call(limiter.Take, 5)), check)
+	p := d.partitionOf(check.Subject)
+	saved := testkit.Value(d.Export(d.now, p))
+	testkit.Value(d.NoteBackup(d.now, p))
+	d.do(listed(d.void(check)))
+
+	testkit.Value(d.Restore(d.now, p, saved, true, make([]bool, len(saved))))
+	d.wantUsed(5)
+	d.do(listed(d.attempt(30))) // the caller tries its ID again
+	d.wantUsed(35)
+}
+
+// Release 0.4 saves all entries that it does not know, as during a rolling upgrade.
+func TestRestoreSkipsWhatRelease04SavesByMistake(t *testing.T) {
+	d := newDesk(t)
+	for _, kind := range []limiter.Algorithm{kindOrigin, kindExported, kindVoided} {
+		e := Entry{d.partitionKey(0, kind, 9), Value{End: never, Units: 1}}
+		testkit.Value(d.Restore(d.now, 0, []Entry{e}, true, make([]bool, 1)))
+		if !InBackups(kind) || d.Has(0) {
+			t.Errorf("kind %#x: a file may have it: %v; restored: %v", uint8(kind), InBackups(kind), d.Has(0))
+		}
+	}
+}

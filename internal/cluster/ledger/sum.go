@@ -6,7 +6,7 @@ import "cmp"
 // later meets another, their books have counted different calls, and the usage is the sum of both.
 
 // addUp corrects b, which has the higher counts of own and other, for usage that separate clusters have counted.
-func (b *Book) addUp(own, other *Book, now int64) {
+func (b *Book) addUp(own, other *Book, now int64, policies Policies) {
 	key := cmp.Or(own.findOriginKey(), other.findOriginKey())
 	if key == (Key{}) {
 		return
@@ -28,6 +28,7 @@ func (b *Book) addUp(own, other *Book, now int64) {
 	if meetForFirstTime {
 		first.applySettlements(other, addends[0].used)
 		second.applySettlements(own, addends[0].used)
+		removeRepeats(first, second, addends[0].used)
 	}
 
 	older := own
@@ -36,14 +37,19 @@ func (b *Book) addUp(own, other *Book, now int64) {
 	}
 	b.keepTermsOf(older, now)
 	sum := b.indexed(now)
-	total := make(map[periodID]int64)
+	sums := make(periodSums)
 	for _, a := range addends {
 		a.used = sum.inOwnPeriods(a.used)
 		for id, used := range a.used {
-			total[id] += used
+			sums.of(id).used += used
 		}
 	}
-	b.setUsed(total, sum.highestCounts(first, second))
+	for _, book := range [...]*indexedBook{first, second} {
+		for id, p := range book.periods() {
+			sums.of(sum.ownPeriod(id)).include(p, meetForFirstTime)
+		}
+	}
+	b.setSums(sums, now, policies)
 	sum.adoptReceipts(first)
 	sum.adoptReceipts(second)
 	b.put(addendsKey(key), addendsValue(addends[1:], now))
@@ -56,51 +62,6 @@ func (b *Book) keepTermsOf(older *Book, now int64) {
 		isCurrent := key.Algorithm.Windowed() && (value.End > now || value.End == b.entries.get(key).End)
 		if isCurrent || key.Algorithm == kindReceiptsSince {
 			b.put(key, value)
-		}
-	}
-}
-
-// highestCounts returns, for each period of b, the highest limit that one of the books has applied in it.
-func (b *indexedBook) highestCounts(books ...*indexedBook) map[periodID]int64 {
-	counts := make(map[periodID]int64)
-	for _, book := range books {
-		book.eachPeriod(func(id periodID, p UsagePeriod) {
-			id = b.ownPeriod(id)
-			counts[id] = max(counts[id], p.Count)
-		})
-	}
-	return counts
-}
-
-// setUsed replaces the usage of every period. What it adds counts under the period's limit in counts, so
-// that an upgrade which only one cluster has seen causes no excess.
-func (b *Book) setUsed(used, counts map[periodID]int64) {
-	update := func(key Key, p *UsagePeriod) {
-		id := periodID{limitOf(key), p.End}
-		t := p.readTimeline(nil)
-		p.Used = min(max(used[id], 0), maxUnits)
-		p.Count = max(p.Count, counts[id])
-		t.fit(p.Used, p.Count)
-		p.setTimeline(&t)
-	}
-	for key, value := range b.entries.all {
-		switch {
-		case key.Algorithm.Windowed():
-			t, hasTerms := termsOf(value)
-			update(key, &t.UsagePeriod)
-			value.Units = t.Used
-			if hasTerms {
-				value = value.withTerms(t)
-			}
-			b.put(key, value)
-		case key.Algorithm == kindUsage:
-			u := usageOf(value, nil)
-			for i, p := range u.periods {
-				if p.Used > 0 { // or it only keeps the key or a reset
-					update(key, &u.periods[i])
-				}
-			}
-			b.put(key, u.value())
 		}
 	}
 }
@@ -128,9 +89,9 @@ func (b *Book) indexed(now int64) *indexedBook {
 	return x
 }
 
-// eachPeriod visits the periods that have usage. After a restore or a merge, it can find one both in its
-// counter and in the usage entry.
-func (b *indexedBook) eachPeriod(visit func(periodID, UsagePeriod)) {
+// periods returns those that have usage.
+func (b *indexedBook) periods() map[periodID]UsagePeriod {
+	all := make(map[periodID]UsagePeriod)
 	for key, value := range b.entries.all {
 		var periods []UsagePeriod
 		switch {
@@ -142,17 +103,29 @@ func (b *indexedBook) eachPeriod(visit func(periodID, UsagePeriod)) {
 			periods = append(periods, t.UsagePeriod)
 		}
 		for _, p := range periods {
-			if p.Used > 0 {
-				visit(periodID{limitOf(key), p.End}, p)
+			// After a restore or a merge, a period can be both in its counter and in the usage entry.
+			if id := (periodID{limitOf(key), p.End}); p.Used > all[id].Used {
+				all[id] = p
 			}
 		}
 	}
+	return all
+}
+
+func (b *indexedBook) periodsByLimit() map[keyLimit][]UsagePeriod {
+	byLimit := make(map[keyLimit][]UsagePeriod)
+	for id, p := range b.periods() {
+		byLimit[id.keyLimit] = append(byLimit[id.keyLimit], p)
+	}
+	return byLimit
 }
 
 // used returns the usage of every period.
 func (b *indexedBook) used() map[periodID]int64 {
 	used := make(map[periodID]int64)
-	b.eachPeriod(func(id periodID, p UsagePeriod) { used[id] = max(used[id], p.Used) })
+	for id, p := range b.periods() {
+		used[id] = p.Used
+	}
 	return used
 }
 

@@ -28,7 +28,7 @@ func inEveryOrder(books []*Book, check func(*Book)) {
 			if i == j {
 				continue
 			}
-			rest := []*Book{combine(a, b, 100)}
+			rest := []*Book{combine(a, b, 100, noPolicies)}
 			for k, other := range books {
 				if k != i && k != j {
 					rest = append(rest, other)
@@ -43,9 +43,9 @@ func TestBooksOfSeparateClustersAddUpOnce(t *testing.T) {
 	old := func(o origin) *Book { return withEntry(bookOf(1, 5, 1000), Key{Algorithm: kindOrigin}, o.value()) }
 	damaged := bookOf(3, 5, 600)
 	damaged.version.damaged = true
-	afterReset := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100), mergedCounter, Value{})
+	afterReset := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100, noPolicies), mergedCounter, Value{})
 	afterReset.version.head.Sequence++
-	forgetful := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100), Key{Algorithm: kindOrigin, Tag: tagAddends}, Value{})
+	forgetful := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100, noPolicies), Key{Algorithm: kindOrigin, Tag: tagAddends}, Value{})
 	otherBillingDay := withEntry(bookOf(3, 5, 600), mergedCounter, Value{End: day, Units: 600})
 
 	for name, c := range map[string]struct {

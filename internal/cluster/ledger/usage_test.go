@@ -176,7 +176,7 @@ func TestMergesAndRestoresKeepThePeriodsOfBothBooks(t *testing.T) {
 			} else {
 				other := b.holding(p).Book
 				other.version = version{head: Position{Chain: 5, Sequence: 1}}
-				a.replace(&a.holding(p).storedBook, combine(&a.holding(p).Book, &other, a.now.Wall))
+				a.replace(&a.holding(p).storedBook, combine(&a.holding(p).Book, &other, a.now.Wall, noPolicies))
 			}
 			a.wantPeriods("0=2 1=5 2=3 3=6")
 		}

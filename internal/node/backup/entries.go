@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -19,20 +21,28 @@ func toLedger(e backupfile.Entry) ledger.Entry {
 
 // serveRead answers opReadCounts.
 func (s *Service) serveRead(q *request, r *response) error {
+	var confirmations []base.Kept
 	for i, p := range q.Partitions {
 		if p < 0 || p >= ring.Partitions {
 			return errMalformed
 		}
 		if len(r.Data) >= responseBytes {
 			r.Partitions = q.Partitions[i:]
-			return nil
+			break
 		}
-		entries, err := s.node.Owner.Export(p)
+		entries, confirm, err := s.node.Owner.Export(p)
 		if err != nil {
 			return err
 		}
+		confirmations = append(confirmations, confirm)
 		for _, e := range entries {
 			r.Data = backupfile.AppendEntry(r.Data, backupfile.Entry{WindowCount: e.Count(), Extra: e.Extra})
+		}
+	}
+	deadline := time.Now().Add(driver.ExportTimeout)
+	for _, confirm := range confirmations {
+		if err := confirm(time.Until(deadline)); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -57,6 +57,32 @@ func Retention(set *policy.Set) ledger.Retention {
 	return r
 }
 
+// Policies returns what the ledger's merges need of the policies and their resets.
+func Policies(set *policy.Set, resets *overrideindex.Index) ledger.Policies {
+	names := make(map[uint64]string)
+	spillsTo := make(map[uint64]map[uint64]*limiter.Limit)
+	for _, p := range set.Policies() {
+		hash := overrideindex.Reset{}.Scope(p.Name).Policy
+		names[hash] = p.Name
+		spillsTo[hash] = nextLimits(durableLimits(&p))
+	}
+	return func(hash uint64) ledger.Policy {
+		name := names[hash]
+		return ledger.Policy{Salt: resets.Salt(name), Generation: resets.Scope(name).Generation, SpillsTo: spillsTo[hash]}
+	}
+}
+
+// nextLimits returns the limit to which each of limits spills, by tag.
+func nextLimits(limits []limiter.Limit) map[uint64]*limiter.Limit {
+	next := make(map[uint64]*limiter.Limit)
+	for _, l := range limits {
+		if i := slices.IndexFunc(limits, func(to limiter.Limit) bool { return to.Name == l.SpillTo }); i >= 0 {
+			next[l.Tag()] = &limits[i]
+		}
+	}
+	return next
+}
+
 func descriptionOf(l *limiter.Limit) ledger.LimitDescription {
 	return ledger.LimitDescription{
 		Tag: l.Tag(), Name: l.Name, Counter: cmp.Or(l.Counter, l.Name), Unit: l.UnitLabel(),

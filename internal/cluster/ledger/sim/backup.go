@@ -33,15 +33,27 @@ func (n *node) reaches(other *node) bool {
 
 func (b *business) backUp(n *node, p int) {
 	owner := n.soleOwner(p)
-	if owner == nil || !b.mayBackUp(owner, p) {
+	if owner == nil {
 		return
 	}
-	entries, err := owner.ledger.Export(owner.now(), p)
-	if err != nil {
-		b.failf("%s cannot export p%d: %w", owner.Name, p, err)
-	}
-	b.tracef("%s p%d makes backup %d", owner.Name, p, len(b.backups))
-	b.backups = append(b.backups, backup{p, entries})
+	owner.update(func() {
+		entries, err := owner.ledger.Export(owner.now(), p)
+		if err != nil {
+			b.failf("%s cannot export p%d: %w", owner.Name, p, err)
+		}
+		b.tracef("%s p%d exports", owner.Name, p)
+		save := func(err error) {
+			if err == nil {
+				b.tracef("%s p%d makes backup %d", owner.Name, p, len(b.backups))
+				b.backups = append(b.backups, backup{p, entries})
+			}
+		}
+		if stored, err := owner.ledger.NoteBackup(owner.now(), p); stored != nil {
+			owner.awaitRecord(stored, save)
+		} else {
+			save(err)
+		}
+	})
 }
 
 // restore restores any earlier backup, also of an earlier round. The auditor is not told, because no figure may change.

@@ -47,6 +47,7 @@ func (b *business) addCustomer() {
 			Align: limiter.AlignCalendar, Calendar: limiter.Lifetime, Period: limiter.MaxPeriod,
 		}
 		allowance.SpillTo = credits.Name
+		b.spillsTo = map[uint64]*limiter.Limit{allowance.Tag(): credits}
 		k.charges = append(k.charges, limiter.Charge{Limit: credits, Tag: credits.Tag()})
 	}
 	contract := audit.Contract{Since: b.wall(), BillingDay: billingDay, Spills: k.spills(), Skew: b.skew}

@@ -5,7 +5,7 @@ import "github.com/murmurate/murmurate/internal/cluster/ownership"
 // startAlone starts an empty node that reaches no seed. It founds a cluster, admits usage of a customer,
 // and then finds the others. No period ends meanwhile, because nobody could know that its rows are not final.
 func (b *business) startAlone(c *customer) {
-	if len(b.hosts) >= maxHosts || !c.mayUseTwoClusters() {
+	if len(b.hosts) >= maxHosts {
 		return
 	}
 	defer b.auditRows()

@@ -68,6 +68,7 @@ func newNode(h *host) *node {
 		offset: w.upTo(time.Hour), wallAhead: w.upTo(w.skew), rate: pick(w, []float64{0.97, 1, 1.03}),
 	}
 	n.ledger = ledger.New(ledger.Options{Table: n.table, Partitions: partitions, Nonce: w.rand.Uint64(), MaxCalls: 1 << 15})
+	n.ledger.SetPolicies(func(uint64) ledger.Policy { return ledger.Policy{SpillsTo: w.spillsTo} })
 	n.load()
 	n.openShare()
 	n.within(choreInterval, n.chores)

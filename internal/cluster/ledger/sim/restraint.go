@@ -57,28 +57,6 @@ func (b *business) maySubtract(c *customer) bool {
 	return !b.mayHaveEarlierCredits(c) || (b.unanswered(c) == 0 && !c.hasPendingUsage())
 }
 
-// mayBackUp reports whether the owner has no call that may yet be undone. A restore would bring that back.
-func (b *business) mayBackUp(owner *node, p int) bool {
-	inDoubt := func(c *customer) bool {
-		return partitionOf(c.key.subject) == p && (c.isAdjusting() || slices.ContainsFunc(c.purchases, (*purchase).mayBeUndone))
-	}
-	return len(owner.waiters) == 0 && !slices.ContainsFunc(b.customers, inDoubt)
-}
-
-func (p *purchase) mayBeUndone() bool {
-	for _, c := range p.checks {
-		isFinal := (c.admitted && !c.usesShare()) || (c.denied && !c.exposed())
-		if !isFinal && slices.ContainsFunc(c.parts, func(p *part) bool { return len(p.decisions) > 0 }) {
-			return true
-		}
-	}
-	return p.isSettling()
-}
-
-// mayUseTwoClusters is false if the allowance spills. A merge adds up each limit by itself, so usage that
-// credits should pay for becomes excess.
-func (c *customer) mayUseTwoClusters() bool { return !c.key.spills() }
-
 // unanswered counts the purchases whose check may yet get a later time than a call that begins now.
 func (b *business) unanswered(c *customer) (n int) {
 	for _, p := range c.purchases {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
@@ -39,6 +40,8 @@ type world struct {
 	callers
 	// confirmed says of which partitions an owner has confirmed a call.
 	confirmed [partitions]bool
+	// spillsTo is that of every policy.
+	spillsTo map[uint64]*limiter.Limit
 }
 
 // conditions describe the network and the disks. Each delay is random, up to the given time.

@@ -1,8 +1,10 @@
 package ledger
 
-// periodOf returns the period of a receipt's charge, and whether the charge still counts there.
-func (b *indexedBook) periodOf(r *receipt, c charge) (id periodID, counts bool) {
-	id = periodID{keyLimit{r.key.Subject.Lo, c.tag}, c.end}
+import "github.com/murmurate/murmurate/internal/cluster/ownership"
+
+// periodOf returns the period of a charge in a call's entry, and whether the charge still counts there.
+func (b *indexedBook) periodOf(call Key, c charge) (id periodID, counts bool) {
+	id = periodID{keyLimit{call.Subject.Lo, c.tag}, c.end}
 	return id, c.end != 0 && !c.isErasedBy(b.lastReset[id.keyLimit], b.now)
 }
 
@@ -15,7 +17,7 @@ func (b *indexedBook) adoptReceipts(added *indexedBook) {
 		}
 		r := receiptOf(key, value)
 		for i, c := range r.charges {
-			if id, counts := added.periodOf(&r, c); counts && c.end > b.now {
+			if id, counts := added.periodOf(key, c); counts && c.end > b.now {
 				r.charges[i].end = b.ownPeriod(id).end
 				r.charges[i].resetAt = max(c.resetAt, b.lastReset[id.keyLimit].Units)
 			}
@@ -31,13 +33,14 @@ func (b *indexedBook) applySettlements(other *Book, used map[periodID]int64) {
 			continue
 		}
 		settled := receiptOf(key, other.entries.get(key))
-		if settled.flags&receiptSettled == 0 {
+		r := receiptOf(key, value)
+		hadOwnAttempt := settled.lo != r.lo
+		if settled.flags&receiptSettled == 0 || hadOwnAttempt {
 			continue
 		}
-		r := receiptOf(key, value)
 		for _, estimate := range r.charges {
-			if id, counts := b.periodOf(&r, estimate); counts {
-				used[id] += max(settled.unapplied(estimate.tag), -estimate.units)
+			if id, counts := b.periodOf(key, estimate); counts {
+				used[id] += max(settled.unapplied(estimate.tag), -estimate.units-estimate.spilled)
 			}
 		}
 	}
@@ -63,11 +66,51 @@ func (d *draft) acknowledgeUnknown() error {
 	}
 	r := d.newReceipt()
 	r.flags = receiptSettled | receiptSpare
-	for _, c := range d.durableCharges {
+	for chain := range d.chains {
+		c := &d.call.Charges[chain[0]]
 		r.charges = append(r.charges, charge{tag: ignoredTag(c.Tag), units: c.Cost - d.call.Charged})
 	}
-	if len(d.call.SpillChains()) == 0 { // only the book with the check can divide a chain's cost
-		d.setReceipt(r)
-	}
+	d.setReceipt(r)
 	return nil
+}
+
+// mayHaveStartedAlone reports whether another cluster may get the same calls as this owner.
+func (d *draft) mayHaveStartedAlone() bool {
+	if d.m.authority == nil || len(d.replicas) > 0 {
+		return false
+	}
+	return d.now.Wall-d.m.authority.Config(ownership.Primary).Chain.Founded < day
+}
+
+// ownCharges returns the charges of the call's check, with spilled units counted at the limit that has spilled them.
+func (d *draft) ownCharges() (charges []charge) {
+	for chain := range d.chains {
+		var received int64
+		for _, i := range chain {
+			c := d.rows[i].charge
+			c.units += c.spilled - received
+			received = c.spilled
+			charges = append(charges, c)
+		}
+	}
+	return charges
+}
+
+// removeRepeats subtracts from used one charge of each check that a caller has sent to both clusters.
+func removeRepeats(first, second *indexedBook, used map[periodID]int64) {
+	for key, value := range first.entries.all {
+		other := second.entries.get(key)
+		if key.Algorithm != kindCallID || !isRecent(other, value) || !haveSameCosts(other, value) {
+			continue
+		}
+		book := second
+		if len(readCallID(Entry{key, value}).chargedAlone) > 0 {
+			book = first
+		}
+		for _, c := range readCallID(Entry{key, book.entries.get(key)}).chargedAlone {
+			if id, counts := book.periodOf(key, c); counts {
+				used[id] -= c.units
+			}
+		}
+	}
 }
