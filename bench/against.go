@@ -36,7 +36,7 @@ func (l *lab) programAt(commit, dir string) (string, error) {
 
 // againstCommit makes each of Murmurate's runs with this tree and with l.against, back to back.
 func (l *lab) againstCommit() error {
-	runs := append(comparedRuns(), run{"Murmurate, INCR", redisNode, overRESP(incr{})})
+	runs := append(comparedRuns(), run{"Murmurate, INCR", redisNode, overRESP(incr{})}, clusterQuotaRun, settledRun)
 	for _, r := range runs {
 		if !strings.HasPrefix(r.name, "Murmurate") {
 			continue
