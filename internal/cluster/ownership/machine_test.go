@@ -242,3 +242,34 @@ func TestAFormerOwnerBehindABrokenStreamGetsASnapshot(t *testing.T) {
 		t.Error("n2 counts as in sync, although it has missed writes")
 	}
 }
+
+func TestASwampedNodeWaitsLongerForALiveVoter(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		events []Event
+		after  time.Duration
+		silent bool
+	}{
+		"an idle node":        {nil, time.Second, true},
+		"a swamped node":      {[]Event{Swamped(true)}, time.Second, false},
+		"a long silence":      {[]Event{Swamped(true)}, 3 * time.Second, true},
+		"the spike is over":   {[]Event{Swamped(true), Swamped(false)}, time.Second, true},
+		"gossip says it died": {[]Event{Swamped(true), Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
+	} {
+		d := newDriver(t, options())
+		config := configOf(make([]Status, 3)...)
+		config.Lease = minLease
+		d.do(t, Peers{Live: []ID{2}})
+		d.learn(t, config)
+		asksForLease := Heartbeat{Sent: 2, Echo: d.clock, Health: &Health{Name: "n2"}}
+		d.do(t, &Message{From: identity(2).Process, To: d.self.Process, Version: config.Version, Body: asksForLease})
+		for _, e := range c.events {
+			d.do(t, e)
+		}
+		d.clock += c.after
+		d.do(t, Tick{})
+		if got := slices.Contains(d.primary.silentVoters(), 2); got != c.silent {
+			t.Errorf("%s: n2 counts as silent: %v", name, got)
+		}
+	}
+}
