@@ -1,6 +1,8 @@
 package murmurate
 
 import (
+	"context"
+
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -29,3 +31,11 @@ func (n *Node) SetPolicies(set *policy.Set) error { return n.impl().SetPolicies(
 func (n *Node) Explain(r policy.Request) []policy.Explanation {
 	return n.impl().Engine().Explain(r)
 }
+
+// InlinePolicies lists the one-line limits, and other isolated inline limits, that recent checks at any member have
+// declared. Their names work as policy names in PeekTarget, the resets and the overrides. It returns at most 1,000.
+func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline { return n.impl().InlinePolicies(ctx) }
+
+// InlineDecisions returns how many checks of such limits this node has answered, by the limit's name and
+// then by "allowed", "denied" or "error". Names beyond 500 are counted under "(other)".
+func (n *Node) InlineDecisions() map[string]map[string]uint64 { return n.impl().InlineDecisions() }

@@ -115,7 +115,7 @@ func (n *Node) Digest() uint64 { return n.impl().View().Digest }
 // OwnerOf returns the name of the node that owns key in the named policy, or "" if no owner
 // is known. The error is a policy.ErrInput.
 func (n *Node) OwnerOf(policyName, key string) (string, error) {
-	s, err := n.impl().Engine().SubjectOf(policyName, key)
+	_, s, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}
@@ -125,7 +125,7 @@ func (n *Node) OwnerOf(policyName, key string) (string, error) {
 // IsAuthority reports whether this node currently decides key in the named policy with its whole
 // limits, as the owner or in place of a lost one. The error is a policy.ErrInput.
 func (n *Node) IsAuthority(policyName, key string) (bool, error) {
-	s, err := n.impl().Engine().SubjectOf(policyName, key)
+	_, s, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return false, err
 	}
@@ -135,7 +135,7 @@ func (n *Node) IsAuthority(policyName, key string) (bool, error) {
 // Fingerprint returns the text that stands for key of the named policy in output: "fp:" and 32
 // hexadecimal digits. The error is a policy.ErrInput.
 func (n *Node) Fingerprint(policyName, key string) (string, error) {
-	s, err := n.impl().Engine().SubjectOf(policyName, key)
+	s, _, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}

@@ -12,14 +12,15 @@ import (
 	"github.com/murmurate/murmurate/internal/web/middleware"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // Limit returns middleware that admits each client at a rate such as "5/min", "100/15min" or
-// "10 per 2 hours", and never more than the count in any interval of that length. The count is
-// 1 to 10,000. node is a *murmurate.Node or a *client.Client, whose policies do not apply.
+// "10 per 2 hours", and never more than the count in any interval of that length. With several rates,
+// as in "10/min;100/day", a request must fit all of them. node is a *murmurate.Node or a *client.Client, whose policies do not apply.
 //
 //	mux.Handle("POST /login", httpapi.Limit(node, "5/min")(login))
+//
+// The limit is a policy.Inline, so operators can peek at it, reset it and override it.
 //
 // Clients are counted by their address unless [WithKey] is given. Behind a proxy, use
 // [WithTrustedProxies]. Responses and the other options are those of [Middleware].
@@ -52,12 +53,12 @@ type rateLimit struct {
 	limit      limitSettings
 	scope      *routescope.Scope
 	keyAddress *clientaddr.Finder // nil if the key does not use the address
-	inline     limiter.Limit      // without WithName, each route has a copy with its own name
+	inline     routelimit.Limit   // without WithName, each route has a copy with its own name
 
 	// These fields are unused with WithName.
 	rate   routelimit.Rate
 	mounts *routescope.Limit
-	routes sync.Map // from a mountedRoute to its *limiter.Limit
+	routes sync.Map // from a mountedRoute to its *routelimit.Limit
 }
 
 // newRateLimit returns the limit, or describes the first invalid argument.
@@ -108,7 +109,7 @@ func (l *rateLimit) wrapNamed(next http.Handler) http.Handler {
 }
 
 // serveUnder decides r under limit, and then calls next or writes a refusal.
-func (l *rateLimit) serveUnder(w http.ResponseWriter, r *http.Request, next http.Handler, limit *limiter.Limit) {
+func (l *rateLimit) serveUnder(w http.ResponseWriter, r *http.Request, next http.Handler, limit *routelimit.Limit) {
 	if l.scope.Warnings.LookDue() {
 		l.warnIfAlone()
 	}

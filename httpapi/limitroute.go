@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/middleware"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // limitedRoute is a handler inside a [Limit] without a name.
@@ -73,10 +73,10 @@ type mountedRoute struct {
 }
 
 // limitOf returns the limit of a route, which it names at the first request.
-func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *limiter.Limit {
+func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *routelimit.Limit {
 	key := mountedRoute{mount, route}
 	if limit, known := l.routes.Load(key); known {
-		return limit.(*limiter.Limit)
+		return limit.(*routelimit.Limit)
 	}
 	name, warning := mount.Name(route)
 	if warning != "" {

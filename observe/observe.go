@@ -60,6 +60,8 @@ type Options struct {
 	Keys func() int
 	// Forgotten is the node's Forgotten method. Nil: there is no such metric.
 	Forgotten func() map[string]uint64
+	// InlineDecisions is the node's InlineDecisions method. Nil: there is no such metric.
+	InlineDecisions func() map[string]map[string]uint64
 	// Overrides returns the number of overrides in force that were set at run
 	// time. Nil: there is no such metric. It is called on each scrape.
 	Overrides func() int
@@ -108,7 +110,7 @@ func New(o Options) *Metrics { return (*Metrics)(metrics.New(o.internal())) }
 func (o Options) internal() metrics.Options {
 	converted := metrics.Options{
 		Version: o.Version, Policies: o.Policies, Forwards: o.Forwards, Members: o.Members, Keys: o.Keys, Overrides: o.Overrides,
-		WithoutAddress: o.WithoutAddress, Unheeded: o.Unheeded, Status: o.Status, Forgotten: o.Forgotten,
+		WithoutAddress: o.WithoutAddress, Unheeded: o.Unheeded, Status: o.Status, Forgotten: o.Forgotten, InlineDecisions: o.InlineDecisions,
 		HTTPCertificates: o.HTTPCertificates, GRPCClientCA: o.GRPCClientCA, JWKS: o.JWKS, JWTRejections: o.JWTRejections,
 	}
 	if o.Reload != nil {

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -31,6 +30,8 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 		return buf, &InputError{Field: "tier", Detail: "is for a policy that is named, and not beside attributes, which say the tier themselves"}
 	case r.Limit != nil:
 		return applyInline(buf, r, &o)
+	case r.MoreLimits != nil:
+		return buf, &InputError{Field: "limit", Detail: "is required beside MoreLimits: move the first of them there"}
 	case r.Policy == "" && r.Attributes != nil:
 		return s.match(buf, r.Attributes, &o)
 	}
@@ -122,29 +123,6 @@ func (r *rules) unknownTierError(name string) error {
 	}
 	return &InputError{Field: "tier", Detail: fmt.Sprintf("must be a tier of policy %q (%s), got %q%s",
 		p.Name, strings.Join(names, ", "), clip(name), didYouMean(name, names))}
-}
-
-// applyInline appends the Applied for r's inline limit to buf.
-func applyInline(buf []Applied, r *Request, o *MatchOptions) ([]Applied, error) {
-	if r.Policy != "" {
-		return buf, &InputError{Field: "policy", Detail: "must be empty when the check brings its own limit"}
-	}
-	if err := CheckKey(r.Key); err != nil {
-		return buf, err
-	}
-	plan, err := inlinePlan(*r.Limit)
-	if err != nil {
-		return buf, err
-	}
-	a := Applied{Plan: plan, Key: r.Key, Cost: max(r.Cost, 1)}
-	if len(o.Costs) == 0 && !isMoney(*r.Limit) {
-		return append(buf, a), nil
-	}
-	inline := rules{plans: []*Plan{plan}, money: isMoney(*r.Limit)}
-	if err := cmp.Or(inline.checkPlainCost(o), a.resolveCosts(&inline, nil, o)); err != nil {
-		return buf, err
-	}
-	return o.Costs.appendApplied(buf, &a)
 }
 
 // emptyAttributes is a request without any attributes.

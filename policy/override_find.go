@@ -45,7 +45,7 @@ func (r *rules) overrideAddress(v *view, o *MatchOptions) netip.Addr {
 // the first that is neither temporary nor a layer.
 func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *Applied, client netip.Addr) []*CompiledOverride {
 	t := &r.overrides
-	name := r.policy().Name
+	name := cmp.Or(r.inline, r.policy().Name)
 	var complete bool
 	if o.Override != nil {
 		if live := o.Override(name, a.Key); live != nil {

@@ -23,7 +23,7 @@ type Plan struct {
 // conditions, tiers and overrides. It copies the limits, so the caller may change them
 // later.
 func NewPlan(p *Policy) *Plan {
-	// One allocation holds all of a plan with one limit, which each inline check builds.
+	// One allocation holds all of a plan with one limit, which some checks build.
 	memory := &struct {
 		plan   Plan
 		policy Policy

@@ -6,6 +6,9 @@ import "github.com/murmurate/murmurate/limiter"
 func (r *rules) newPlan(p *Policy, limits []limiter.Limit) *Plan {
 	plan := NewPlan(p.withLimits(limits))
 	r.markLowPriority(plan)
+	if r.inline != "" {
+		plan.markInline()
+	}
 	return plan
 }
 

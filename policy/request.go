@@ -22,6 +22,9 @@ const MaxIDBytes = 128
 // InlineName is the namespace of an inline limit without a name.
 const InlineName = "inline"
 
+// MaxInlineLimits is how many limits one check can bring.
+const MaxInlineLimits = 8
+
 // Request is one check.
 type Request struct {
 	// Policy names the policy to apply. It must be empty if Limit is set. If it is empty
@@ -45,10 +48,13 @@ type Request struct {
 	// namespace of its counter, and defaults to InlineName. If it has a policy's name,
 	// algorithm and period, it shares that policy's counter; see Isolated.
 	Limit *limiter.Limit
+	// MoreLimits, if not nil, has further limits that apply together with Limit, and count under its name.
+	// All are charged or none. No two may have the same period.
+	MoreLimits *[]limiter.Limit
 	// Isolated keeps the counter of Limit apart from those of all policies,
 	// whatever its name. Set it when Limit comes from an untrusted caller, as
 	// the HTTP API does. A named limit then shares its counter only with other
-	// isolated requests. Without Limit it has no effect.
+	// isolated requests, and is an [Inline] policy. Without Limit it has no effect.
 	Isolated bool
 	// Cost is the number of units to charge. 0 means the policy's cost, by default 1.
 	Cost int64
@@ -167,42 +173,13 @@ func (s *Set) unknownPolicyError(name string) error {
 		return &InputError{Field: "policy", Detail: "must name a policy, or the check must bring attributes that policies match, or a limit"}
 	}
 	detail := fmt.Sprintf("there is no policy %q%s", clip(name), didYouMean(name, s.Names()))
+	if strings.HasPrefix(name, InlinePrefix) {
+		detail = fmt.Sprintf("%q is an inline policy, which you can peek at, reset and override by its name; a check must bring its limit", clip(name))
+	}
 	if listenerlabel.Is(name) {
 		detail = fmt.Sprintf("%q labels a listener's counters and is no policy, so it has no check, peek, reset or override; for a Redis key, use GET or DEL", clip(name))
 	}
 	return &InputError{Field: "policy", Detail: detail, Unknown: true}
-}
-
-// inlinePlan validates an inline limit and returns its plan.
-func inlinePlan(l limiter.Limit) (*Plan, error) {
-	if l.Name == "" {
-		l.Name = InlineName
-	}
-	if !ValidName(l.Name) {
-		return nil, &InputError{Field: "limit.name", Detail: fmt.Sprintf("%s, got %q", NameRule, clip(l.Name))}
-	}
-	if errs := limitErrors(&l); errs != nil {
-		field, detail, _ := strings.Cut(errs[0].Error(), ": ")
-		return nil, &InputError{Field: "limit." + field, Detail: detail}
-	}
-	if l.Durable {
-		return nil, &InputError{Field: "limit.durable", Detail: "only the limits of policies can be durable: whoever may check could fill the disk"}
-	}
-	if l.SpillTo != "" {
-		return nil, &InputError{Field: "limit.spill_to", Detail: "only the limits of policies can spill: configure both limits in one policy"}
-	}
-	if l.Counter != "" {
-		return nil, &InputError{Field: "limit.counter", Detail: "only the limits of policies can have one: use it as the name"}
-	}
-	if l.Calendar == limiter.Lifetime {
-		return nil, &InputError{Field: "limit.period", Detail: "only the limits of policies can last a lifetime: whoever may check could fill the table for good"}
-	}
-	if l.NotifyAt[0] != 0 {
-		return nil, &InputError{Field: "limit.notify_at", Detail: "only the limits of policies can have thresholds: whoever may check could send events in a policy's name"}
-	}
-	plan := NewPlan(&Policy{Name: l.Name, Limits: []limiter.Limit{l}})
-	plan.charge[0].Origin = limiter.OriginInline
-	return plan, nil
 }
 
 // ErrMaybeApplied matches the error of a refused check, a settlement, an adjustment or a reset that may have changed

@@ -21,6 +21,8 @@ type rules struct {
 	billed    bool       // see hasBilledLimit
 	// namedCosts is set if the limits have separate costs even when a check names none.
 	namedCosts bool
+	// inline is the name of an [Inline] policy. Its plans have that name without the prefix.
+	inline string
 }
 
 // compile compiles p and reports all its errors. The result keeps references into p, and

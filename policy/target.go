@@ -79,7 +79,11 @@ func (s *Set) TargetKeys(t *Target) ([]string, error) {
 		return nil, err
 	}
 	keys, err := s.LookupKeys(t.Policy, t.Key)
-	if network := r.key.withNetworks(t.Key, t.AddressBits); network != t.Key && CheckKey(network) == nil {
+	builder := r.key
+	if r.inline != "" {
+		builder = nil // whatever its key, a one-line limit counts requests without one by their address
+	}
+	if network := builder.withNetworks(t.Key, t.AddressBits); network != t.Key && CheckKey(network) == nil {
 		forms, _ := s.LookupKeys(t.Policy, network) // the policy exists
 		keys = append(slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(forms, key) }), forms...)
 	}
@@ -157,7 +161,7 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 				p.Name, strings.Join(needs, " and "))
 		}
 		return hint, needs
-	case r.key.isFallbackAddress(t.Key):
+	case r.inline == "" && r.key.isFallbackAddress(t.Key):
 		return fmt.Sprintf("in policy %q a value alone means %s: give the address as the attribute ip, or write ip=ADDRESS",
 			p.Name, &r.key[0][0]), []string{string(KeyIP)}
 	case len(p.Key) < 2 || isFingerprint(t.Key) || (r.key.isJoined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1):

@@ -24,6 +24,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/lease"
@@ -63,6 +64,7 @@ type Node struct {
 
 	overrides        *overrides.Overrides
 	index            *overrideindex.Index
+	inline           inlinelist.List
 	overridesChanged chan struct{} // signals that an override was set or removed here
 
 	calls   *peercall.Exchange
@@ -103,6 +105,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.policies.Store(o.Policies)
 	n.options.Policies = nil // or the first set would stay in memory after SetPolicies
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
+	n.calls.Handle(inlinelist.Service, n.inline.Serve)
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()
 	}
@@ -143,6 +146,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
+		Inline: &n.inline, SetWith: n.setWithCounters,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -155,7 +159,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.onClose("backups", n.backups.Close)
 	n.startUsage()
 	floods := &floodLog{node: n}
-	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, floods.report))
+	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, func() {
+		floods.report()
+		n.inline.Sweep(time.Now())
+	}))
 	n.watchForTwoOwners()
 	return nil
 }

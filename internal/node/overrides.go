@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,7 +29,10 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 	if o.CIDR != "" {
 		return policy.RuntimeOverride{}, &policy.InputError{Field: "override.cidr", Detail: "is for the configuration: give the network as Target.Network"}
 	}
-	set := n.Policies()
+	set, warnings, err := n.prepareOverride(t.Policy, &o)
+	if err != nil {
+		return policy.RuntimeOverride{}, err
+	}
 	o.Key = t.Key
 	if t.Attributes != nil || t.Network.IsValid() {
 		o.Key = "any" // CheckOverride needs one
@@ -72,7 +76,10 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 	}
 	p, _ := set.Policy(t.Policy) // CheckOverride has found it
 	if warning := droppedWarning(p, &o, n.replacedLimits(&t, &o, place.Replaces)); warning != "" {
-		result.Warnings = []string{warning}
+		warnings = append(warnings, warning)
+	}
+	result.Warnings = warnings
+	for _, warning := range warnings {
 		n.options.Logger.Warn("override may not do what is meant", "policy", result.Policy, "fingerprint", result.Subject.String(), "warning", warning)
 	}
 	return result, nil
@@ -80,7 +87,11 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 
 // ResetPolicy stores a record that starts all counters of the named policy from zero.
 func (n *Node) ResetPolicy(policyName string) error {
-	if _, err := n.Policies().Policy(policyName); err != nil {
+	set, err := n.setWithCounters(context.Background(), policyName)
+	if err != nil {
+		return err
+	}
+	if _, err := set.Policy(policyName); err != nil {
 		return err
 	}
 	subject, value := overrideindex.ResetRecord(policyName, n.index.RecentResets(policyName)...)
@@ -93,7 +104,7 @@ func (n *Node) ResetPolicy(policyName string) error {
 
 // BaseOverride returns the override that a layer for t would be applied to.
 func (n *Node) BaseOverride(t policy.Target) (policy.Override, bool, error) {
-	found, err := n.index.Lookup(n.Policies(), &t)
+	found, err := n.overridesOf(&t)
 	if err != nil {
 		return policy.Override{}, false, err
 	}
@@ -102,6 +113,14 @@ func (n *Node) BaseOverride(t policy.Target) (policy.Override, bool, error) {
 	o.Explicit = maps.Clone(o.Explicit)
 	o.Inherited = nil // as in runtimeOverride
 	return o, ok, nil
+}
+
+func (n *Node) overridesOf(t *policy.Target) ([]*overrideindex.Entry, error) {
+	set, err := n.setWithOverrides(t.Policy)
+	if err != nil {
+		return nil, err
+	}
+	return n.index.Lookup(set, t)
 }
 
 // baseOverride returns the override of stored, or the configured one of t if stored is nil.
@@ -114,7 +133,7 @@ func (n *Node) baseOverride(t *policy.Target, stored *overrideindex.Entry) (poli
 
 // TargetOverride returns the run-time override of exactly t.
 func (n *Node) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, error) {
-	found, err := n.index.Lookup(n.Policies(), &t)
+	found, err := n.overridesOf(&t)
 	if err != nil || len(found) == 0 {
 		return policy.RuntimeOverride{}, false, err
 	}
@@ -123,7 +142,11 @@ func (n *Node) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, er
 
 // RemoveOverrides removes the run-time overrides of t, and reports whether there were any.
 func (n *Node) RemoveOverrides(t *policy.Target, onlyLayers bool) (bool, error) {
-	subjects, err := n.index.Records(n.Policies(), t, onlyLayers)
+	set, err := n.setWithOverrides(t.Policy)
+	if err != nil {
+		return false, err
+	}
+	subjects, err := n.index.Records(set, t, onlyLayers)
 	if err != nil {
 		return false, err
 	}

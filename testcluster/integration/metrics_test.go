@@ -221,6 +221,8 @@ func startObserved(t *testing.T, o murmurate.Options) (node *murmurate.Node, m *
 		Policies:  o.Policies.Names(),
 		Status:    func() murmurate.Status { return node.Status() },
 		Forgotten: func() map[string]uint64 { return node.Forgotten() },
+
+		InlineDecisions: func() map[string]map[string]uint64 { return node.InlineDecisions() },
 	})
 	o.Alone = true
 	o.Observer = m

@@ -21,6 +21,7 @@ type Options struct {
 	Members          func() map[string]int
 	Keys             func() int
 	Forgotten        func() map[string]uint64
+	InlineDecisions  func() map[string]map[string]uint64
 	Overrides        func() int
 	WithoutAddress   func() uint64
 	Unheeded         func() uint64
@@ -73,6 +74,9 @@ func New(o Options) *Metrics {
 	)
 	if o.Forgotten != nil {
 		m.registry.MustRegister(forgotten(o.Forgotten))
+	}
+	if o.InlineDecisions != nil {
+		m.registry.MustRegister(inlineDecisions(o.InlineDecisions))
 	}
 	if o.Members != nil {
 		m.registry.MustRegister(members(o.Members))

@@ -26,7 +26,7 @@ var errAdjustmentIDReused = &policy.InputError{
 
 // Adjust implements murmurate.Node.Adjust.
 func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decision, error) {
-	lookups, err := e.lookups(&a.Target)
+	lookups, err := e.lookups(e.policies(), &a.Target)
 	if err != nil {
 		return policy.Decision{}, err
 	}
@@ -36,7 +36,7 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 		return policy.Decision{}, err
 	}
 	if len(lookups) == 0 { // the request is exempt
-		return e.emptyCounters(&a.Target, false).Decision, nil
+		return emptyCounters(e.policies(), &a.Target, false).Decision, nil
 	}
 
 	target, err := e.findAdjusted(ctx, a, lookups)
@@ -47,7 +47,7 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 	// Nothing is added for an unlimited key. But it may have usage to subtract from the time when it was
 	// limited, or this may repeat an adjustment from that time.
 	if target.applied.Unlimited && !a.Subtracts() && !target.repeated {
-		return e.emptyCounters(&a.Target, false).Decision, nil
+		return emptyCounters(e.policies(), &a.Target, false).Decision, nil
 	}
 
 	change, err := e.changeOf(a, target)

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -31,6 +33,10 @@ type Options struct {
 	Name string
 	// Policies holds the policies in force, which the node may replace at any time.
 	Policies *atomic.Pointer[policy.Set]
+	// Inline lists the inline policies of this node's checks.
+	Inline *inlinelist.List
+	// SetWith returns the set in which to look up a policy, which may be an inline one.
+	SetWith func(ctx context.Context, policyName string) (*policy.Set, error)
 	// Overrides are those that were set at run time.
 	Overrides *overrideindex.Index
 	// Identity turns keys into subjects.

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -95,30 +96,45 @@ func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerpr
 // fingerprint instead of the key isolates lookups by fingerprint too. Unnamed
 // limits need none of this, because policies cannot be named policy.InlineName.
 func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.Subject) limiter.Subject {
-	isolated := r.Isolated && r.Limit != nil && a.Plan.Namespace() != policy.InlineName
-	if !isolated {
-		s.Hi ^= e.options.Overrides.Salt(a.Plan.Namespace())
+	name := a.Plan.Namespace()
+	isolated := (r.Isolated && r.Limit != nil) || isInline(r.Policy)
+	switch {
+	case name == policy.InlineName:
+	case isolated:
+		var b [16]byte
+		binary.LittleEndian.PutUint64(b[:8], s.Hi)
+		binary.LittleEndian.PutUint64(b[8:], s.Lo)
+		s = e.options.Identity.Subject("", string(b[:]))
+	default:
+		s.Hi ^= e.options.Overrides.Salt(name)
 		return s
 	}
-
-	var b [16]byte
-	binary.LittleEndian.PutUint64(b[:8], s.Hi)
-	binary.LittleEndian.PutUint64(b[8:], s.Lo)
-	return e.options.Identity.Subject("", string(b[:]))
+	s.Hi ^= e.options.Overrides.InlineSalt(name)
+	return s
 }
 
-// SubjectOf returns the fingerprint of key in the named policy. The key may already be a
-// fingerprint. The error is a policy.ErrInput.
-func (e *Engine) SubjectOf(policyName, key string) (limiter.Subject, error) {
+func isInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
+
+// SubjectOf returns the fingerprint of key in the named policy, and the subject of its counters. The key
+// may already be a fingerprint. The error is a policy.ErrInput.
+func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.Subject, err error) {
 	r := policy.Request{Policy: policyName, Key: key}
 	if err := e.resolveFingerprint(&r); err != nil {
-		return limiter.Subject{}, err
+		return fingerprint, stored, err
 	}
-	applied, err := e.policies().Apply(nil, &r, policy.MatchOptions{Lookup: true})
+	set := e.policies()
+	if isInline(policyName) { // its limits make no difference
+		set, err = (&policy.Inline{Name: policyName}).Set()
+		if err != nil {
+			return fingerprint, stored, err
+		}
+	}
+	applied, err := set.Apply(nil, &r, policy.MatchOptions{Lookup: true})
 	if err != nil {
-		return limiter.Subject{}, err
+		return fingerprint, stored, err
 	}
-	return e.fingerprint(&applied[0], true), nil
+	fingerprint = e.fingerprint(&applied[0], true)
+	return fingerprint, e.storedSubject(&r, &applied[0], fingerprint), nil
 }
 
 // ConfiguredOverride is policy.Set.ConfiguredOverride for a target whose key may be a fingerprint.

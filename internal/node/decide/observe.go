@@ -58,6 +58,9 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 	if r.Limit == nil && len(d.Limits) > 0 && !p.applied.CooldownOnly {
 		e.noteMistakes(c, r, p.applied)
 	}
+	if r.Limit != nil && r.Isolated {
+		e.options.Inline.Note(r, keySource(r.Key), string(outcomeOf(d)))
+	}
 	if r.Limit != nil && len(p.call.Charges) > 0 {
 		e.groupNames.note(p.call.Charges[0].Group, policy.InlineName, p.applied.Plan.Namespace())
 	}

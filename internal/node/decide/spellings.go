@@ -88,6 +88,19 @@ func valueOf(key string) (value string, withSource bool) {
 	}
 }
 
+// keySource returns SOURCE for a key of the form SOURCE=VALUE that is no address, and otherwise "".
+func keySource(key string) string {
+	const maxSourceBytes = 128
+	source, _, found := strings.Cut(key, "=")
+	if !found || source == string(policy.KeyIP) || len(source) > maxSourceBytes {
+		return ""
+	}
+	if _, withSource := valueOf(key); !withSource {
+		return ""
+	}
+	return source
+}
+
 // notePeek warns if r peeks at a key whose other spelling is the one in use. It is for the
 // peeks of callers: the lookup of a policy.Target reads both spellings on purpose.
 func (e *Engine) notePeek(r *policy.Request) {

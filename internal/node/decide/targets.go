@@ -16,13 +16,28 @@ import (
 type lookup struct {
 	request policy.Request
 	applied policy.Applied
+	// policy is as it is configured or declared, without tier or override.
+	policy *policy.Policy
 	// shown is false for the former key of a request, whose limits may be another tier's.
 	shown bool
 }
 
+// asCheck returns l's request in a form that a check accepts: an inline policy must bring its limits.
+func (l *lookup) asCheck() *policy.Request {
+	if !isInline(l.request.Policy) {
+		return &l.request
+	}
+	limits := slices.Clone(l.policy.Limits)
+	for i := range limits {
+		limits[i].Name = l.policy.Name
+		limits[i].Counter = ""
+	}
+	return &policy.Request{Key: l.applied.Key, Limit: &limits[0], MoreLimits: new(limits[1:]), Isolated: true}
+}
+
 // lookups returns each key that t stands for, with its policy. The error is a policy.ErrInput.
-func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
-	keys, err := e.policies().TargetKeys(t)
+func (e *Engine) lookups(set *policy.Set, t *policy.Target) ([]lookup, error) {
+	keys, err := set.TargetKeys(t)
 	if err != nil {
 		return nil, err
 	}
@@ -30,6 +45,8 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 		return nil, &policy.InputError{Field: "cidr", Detail: "only overrides apply to a network: give a key or attributes"}
 	}
 
+	options := *e.options.Overrides.MatchOptions(true)
+	options.Lookup = true
 	lookups := make([]lookup, len(keys))
 	for i, key := range keys {
 		l := &lookups[i]
@@ -44,18 +61,29 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 		if err := e.resolveFingerprint(&l.request); err != nil {
 			return nil, err
 		}
-		applied, err := e.Apply(&l.request, true)
+		applied, err := set.Apply(nil, &l.request, options)
 		if err != nil {
+			e.noteRefusal(&l.request, err)
 			return nil, err
 		}
 		l.applied = applied[0]
+		l.policy, _ = set.Policy(t.Policy) // Apply has found it
 	}
 	return lookups, nil
 }
 
 // PeekTarget implements murmurate.Node.PeekTarget.
 func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Counters, error) {
-	lookups, err := e.lookups(t)
+	set, err := e.options.SetWith(ctx, t.Policy)
+	if err != nil {
+		return policy.Counters{}, err
+	}
+	return e.PeekIn(ctx, set, t)
+}
+
+// PeekIn is PeekTarget for a caller that has the set of t's policy.
+func (e *Engine) PeekIn(ctx context.Context, set *policy.Set, t *policy.Target) (policy.Counters, error) {
+	lookups, err := e.lookups(set, t)
 	if err != nil {
 		return policy.Counters{}, err
 	}
@@ -68,18 +96,19 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 
 	var failure error
 	peek := func(applied []policy.Applied) (decisions []policy.Decision) {
-		decisions, failure = e.peekEach(ctx, applied)
+		decisions, failure = e.peekEach(ctx, t.Policy, applied)
 		return decisions
 	}
 
 	networks := e.options.Overrides.Limits(t.Policy, limiter.Subject{})
-	c, err := e.policies().Lookup(t, requests, *e.options.Overrides.MatchOptions(true), networks, peek)
+	c, err := set.Lookup(t, requests, *e.options.Overrides.MatchOptions(true), networks, peek)
 	if err != nil {
 		return policy.Counters{}, err
 	}
 
 	notFound := failure == nil && e.unused(ctx, lookups)
-	empty := e.emptyCounters(t, notFound)
+	c.Decision.Policy = t.Policy
+	empty := emptyCounters(set, t, notFound)
 	c.NotFound = empty.NotFound
 	c.Hint = cmp.Or(empty.Hint, c.Hint)
 	c.Needs = empty.Needs
@@ -87,18 +116,18 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 }
 
 // peekEach peeks at each of applied, all at once. The decisions are valid despite an error.
-func (e *Engine) peekEach(ctx context.Context, applied []policy.Applied) ([]policy.Decision, error) {
+func (e *Engine) peekEach(ctx context.Context, policyName string, applied []policy.Applied) ([]policy.Decision, error) {
 	deadline := e.useFormerKeys(ctx, applied)
 	decisions := make([]policy.Decision, len(applied))
 	errs := make([]error, len(applied))
 	InParallel(len(applied), func(i int) {
-		r := &policy.Request{Peek: true}
+		r := &policy.Request{Policy: policyName, Peek: true}
 		c := &check{action: action{op: limiter.Peek, byFingerprint: true}, deadline: deadline, applied: applied[i : i+1]}
 		e.findSubjects(c, r)
 		_ = e.prepare(c, r) // r asks for no receipt
 		e.route(ctx, c)
 		errs[i] = e.finish(c, r, &decisions[i])
-		e.addExcess(ctx, &lookup{applied: applied[i]}, &decisions[i])
+		e.addExcess(ctx, &lookup{request: *r, applied: applied[i]}, &decisions[i])
 	})
 	return decisions, cmp.Or(errs...)
 }
@@ -108,13 +137,17 @@ func (e *Engine) ResetTarget(ctx context.Context, t *policy.Target) (policy.Coun
 	if t.Tier != "" {
 		return policy.Counters{}, &policy.InputError{Field: "tier", Detail: "a reset clears the counters of every tier: leave it out"}
 	}
-	lookups, err := e.lookups(t)
+	set, err := e.options.SetWith(ctx, t.Policy)
+	if err != nil {
+		return policy.Counters{}, err
+	}
+	lookups, err := e.lookups(set, t)
 	if err != nil {
 		return policy.Counters{}, err
 	}
 
 	notFound := e.unused(ctx, lookups) // asked first, because every key is unused after its reset
-	c := e.emptyCounters(t, notFound)
+	c := emptyCounters(set, t, notFound)
 	if len(lookups) > 0 {
 		c.Decision, err = e.reset(ctx, lookups)
 	}
@@ -123,7 +156,11 @@ func (e *Engine) ResetTarget(ctx context.Context, t *policy.Target) (policy.Coun
 
 // Reset implements murmurate.Node.Reset.
 func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	lookups, err := e.lookups(&policy.Target{Policy: policyName, Key: key})
+	set, err := e.options.SetWith(ctx, policyName)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	lookups, err := e.lookups(set, &policy.Target{Policy: policyName, Key: key})
 	if err != nil {
 		return policy.Decision{}, err
 	}
@@ -132,7 +169,7 @@ func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Deci
 
 // emptyCounters returns a lookup result for t that is allowed and lists no limits. It includes
 // any hint on why t may not select the intended client.
-func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters {
+func emptyCounters(set *policy.Set, t *policy.Target, notFound bool) policy.Counters {
 	c := policy.Counters{
 		Decision: policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy},
 		NotFound: notFound,
@@ -141,7 +178,7 @@ func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters 
 	// Attributes that lack a part of the key are no mistake if they find counters, because requests
 	// without that part are counted under the same key.
 	if notFound || t.Attributes == nil {
-		c.Hint, c.Needs = e.policies().TargetHint(t)
+		c.Hint, c.Needs = set.TargetHint(t)
 	}
 	return c
 }
@@ -161,7 +198,7 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
 		var d policy.Decision
-		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request, &d); err != nil {
+		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, l.asCheck(), &d); err != nil {
 			return d, err
 		}
 		begun = true
@@ -174,6 +211,7 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 		}
 		if l.shown && (closest.Limits == nil || !policy.Closer(&closest.Result, &d.Result)) {
 			closest = d
+			closest.Policy = l.request.Policy
 		}
 	}
 	return closest, nil
@@ -216,10 +254,7 @@ func (e *Engine) partsFor(op limiter.Op, l *lookup, limits []limiter.Limit) (par
 // belongs to, so the limits of all configured overrides are included.
 func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 	inForce := l.applied.Plan.Policy()
-	p, err := e.policies().Policy(inForce.Name)
-	if err != nil { // a reload has just removed it
-		return nil
-	}
+	p := l.policy
 
 	seen := make(map[uint64]bool)
 	for i := range inForce.Limits {
@@ -248,6 +283,6 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 		add(p.Overrides[i].Limits)
 	}
 
-	add(e.options.Overrides.Limits(p.Name, e.fingerprint(&l.applied, true)))
+	add(e.options.Overrides.Limits(l.request.Policy, e.fingerprint(&l.applied, true)))
 	return others
 }

@@ -98,6 +98,11 @@ func (ix *Index) newEntry(record *overrides.Override) *Entry {
 
 func (r *Entry) compile(set *policy.Set) {
 	r.compiled = nil
+	if isInline(r.value.Policy) {
+		// Each check compiles the override again, for the limits that it brings.
+		inline, _ := (&policy.Inline{Name: r.value.Policy}).Set() // nil if the name is invalid
+		set = cmp.Or(inline, set)
+	}
 	if r.Override.Unlimited || r.Override.Blocked || len(r.Override.Limits) > 0 {
 		r.compiled, _ = set.CompileOverride(r.value.Policy, &r.Override) // nil if the policy is missing
 	}

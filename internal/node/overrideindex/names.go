@@ -37,7 +37,7 @@ func (ix *Index) Lookup(set *policy.Set, t *policy.Target) ([]*Entry, error) {
 	case t.Network.IsValid():
 		s = networkSubject(ix.identity, t.Policy, t.Network)
 	case !isFingerprint:
-		s = ix.identity.Subject(t.Policy, t.Key)
+		s = Fingerprint(ix.identity, t.Policy, t.Key)
 	}
 	if found := ix.find(t.Policy, []limiter.Subject{s}); len(found) > 0 {
 		return found, nil
@@ -69,7 +69,7 @@ func (ix *Index) Records(set *policy.Set, t *policy.Target, onlyLayers bool) (su
 	for _, name := range names {
 		addUnused(layerSubject(ix.identity, t.Policy, name))
 		if !onlyLayers {
-			addUnused(name)
+			addUnused(ix.recordSubject(t.Policy, name))
 		}
 	}
 	return subjects, nil
@@ -126,7 +126,7 @@ func (ix *Index) selectKey(set *policy.Set, t *policy.Target, keys []string) (se
 func (ix *Index) subjects(policyName string, keys []string) []limiter.Subject {
 	subjects := make([]limiter.Subject, len(keys))
 	for i, key := range keys {
-		subjects[i] = ix.identity.Subject(policyName, key)
+		subjects[i] = Fingerprint(ix.identity, policyName, key)
 	}
 	return subjects
 }
@@ -140,9 +140,10 @@ type Placement struct {
 	// Beneath is the override under a layer, or nil.
 	Beneath *Entry
 
-	policy  *policy.Policy
-	also    []limiter.Subject // the key's other names, including those of earlier overrides
-	network networkSize
+	policyName string
+	policy     *policy.Policy
+	also       []limiter.Subject // the key's other names, including those of earlier overrides
+	network    networkSize
 	// layer is the subject that a layer of the key has.
 	layer limiter.Subject
 }
@@ -168,11 +169,11 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 	if err != nil {
 		return nil, err
 	}
-	p := &Placement{Subject: selected.subjects[0], network: selected.network}
+	p := &Placement{Subject: selected.subjects[0], policyName: t.Policy, network: selected.network}
 	p.policy, _ = set.Policy(t.Policy) // selectTarget has found it
 	found := ix.find(t.Policy, selected.subjects)
 	if s, isFingerprint := limiter.ParseSubject(t.Key); isFingerprint {
-		switch other := ix.byRecordSubject(s); {
+		switch other := ix.byRecordSubject(ix.recordSubject(t.Policy, s)); {
 		case len(found) > 0:
 			r := cmp.Or(Base(found), found[0])
 			p.Subject = r.Subject()
@@ -200,9 +201,13 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 		}
 	}
 	p.layer = layerSubject(ix.identity, t.Policy, p.Subject)
+	record := ix.recordSubject(t.Policy, p.Subject)
 	if layer {
+		record = p.layer
+	}
+	if record != p.Subject {
 		p.also = []limiter.Subject{p.Subject}
-		p.Subject = p.layer
+		p.Subject = record
 	}
 	for _, s := range names {
 		if s != p.Subject && len(p.also) < maxNames-1 && !slices.Contains(p.also, s) {

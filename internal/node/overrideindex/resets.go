@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // maxEarlierResets bounds the resets that a record lists. They are needed until the owners have deleted
@@ -42,6 +43,14 @@ func (ix *Index) Salt(policyName string) uint64 {
 		return (*salts)[policyName].salt
 	}
 	return 0
+}
+
+// InlineSalt is Salt for the inline policy of a limit's name.
+func (ix *Index) InlineSalt(limitName string) uint64 {
+	if ix.salts.Load() == nil {
+		return 0
+	}
+	return ix.Salt(policy.InlinePrefix + limitName)
 }
 
 type saltedReset struct {

@@ -60,7 +60,7 @@ func (ix *Index) Occupant(s limiter.Subject, value []byte) (policyName string, o
 	}
 	var candidates []*Entry
 	for _, other := range v.Also {
-		if r := ix.byRecordSubject(other); r != nil {
+		if r := ix.byRecordSubject(ix.recordSubject(v.Policy, other)); r != nil {
 			candidates = append(candidates, r)
 		}
 	}

@@ -51,16 +51,21 @@ type Entry struct {
 func (r *Entry) Subject() limiter.Subject { return r.subjects()[0] }
 
 // subjects are the names of the override's key, its fingerprint first. The subject of a
-// layer's record is not among them.
+// layer's record, or of an inline policy's, is not among them.
 func (r *Entry) subjects() []limiter.Subject {
-	if r.Override.Layer && len(r.value.Also) > 0 {
+	if (r.Override.Layer || isInline(r.value.Policy)) && len(r.value.Also) > 0 {
 		return r.value.Also
 	}
 	return append([]limiter.Subject{r.Record.Subject}, r.value.Also...)
 }
 
 // Limits returns each form that the override's limits have in the policy and its tiers.
-func (r *Entry) Limits() []limiter.Limit { return r.compiled.Limits() }
+func (r *Entry) Limits() []limiter.Limit {
+	if isInline(r.value.Policy) {
+		return r.Override.Limits
+	}
+	return r.compiled.Limits()
+}
 
 // Created is when the override was set, or zero if that is not known.
 func (r *Entry) Created() time.Time { return r.value.created() }
@@ -142,7 +147,7 @@ func (t *snapshot) find(policyName, key string, allowFingerprint bool) slot {
 		s, fingerprint = limiter.ParseSubject(key)
 	}
 	if !fingerprint {
-		s = t.identity.Subject(policyName, key)
+		s = Fingerprint(t.identity, policyName, key)
 	}
 	return keys.shards[shardIndex(s)][s]
 }

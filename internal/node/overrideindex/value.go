@@ -124,7 +124,7 @@ type extensions struct {
 // lies beneath o if that is a layer, and may be zero.
 func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte, error) {
 	v := overrideValue{
-		Policy: p.policy.Name, Also: p.also, Network: p.network,
+		Policy: p.policyName, Also: p.also, Network: p.network,
 		effect: effectOf(o), Note: o.Note, Created: created.UnixMilli(),
 	}
 	if len(o.Limits) > 0 {

@@ -25,6 +25,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		Unheeded:         s.client.Unheeded,
 		Status:           s.nodeStatus,
 		Forgotten:        func() map[string]uint64 { return s.node.Forgotten() },
+		InlineDecisions:  func() map[string]map[string]uint64 { return s.node.InlineDecisions() },
 		PolicyKeys:       func() int { return (*node.Node)(s.node).PolicyKeys() },
 		HTTPCertificates: s.certificates.expiry,
 		GRPCClientCA:     s.certificates.grpcClientCAExpiry,

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -49,7 +49,7 @@ func (m *Limiter) newRequestState(r *http.Request) *requestState {
 
 // Serve decides r, and then calls next or writes a refusal. If inline is not nil, it applies
 // instead of the policies.
-func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handler, inline *limiter.Limit) {
+func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handler, inline *routelimit.Limit) {
 	if m.Skip != nil && m.Skip(r) {
 		next.ServeHTTP(w, r)
 		return
@@ -68,8 +68,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 	}
 	check.DefaultKey, check.FormerKey = m.Key.Spellings(&state.attributes)
 	if inline != nil {
-		check.Limit = inline
-		check.Isolated = true
+		inline.ApplyTo(&check)
 		check.Key = check.DefaultKey
 	}
 	if m.Cost != nil {

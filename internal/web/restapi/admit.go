@@ -86,12 +86,14 @@ func (a *API) prepareAdmit(c *admitCall) bool {
 var errRatesOff = problem.Invalid("rate", "needs inline limits, which are disabled: set http.inline_limits to true, or use a policy")
 
 // setRouteLimit makes the rate and name of c the limit of its check.
-func (a *API) setRouteLimit(c *admitCall) (err error) {
+func (a *API) setRouteLimit(c *admitCall) error {
 	if !a.inlineLimits.Load() {
 		return errRatesOff
 	}
-	c.Isolated = true
-	c.Limit, err = a.routeLimits.Get(c.rate, c.name)
+	limit, err := a.routeLimits.Get(c.rate, c.name)
+	if err == nil {
+		limit.ApplyTo(&c.Request)
+	}
 	return err
 }
 

@@ -50,7 +50,11 @@ func (a *API) targetLogAttrs(t *policy.Target) []any {
 	if !ok {
 		return attrs
 	}
-	keys, _ := a.node.Policies().TargetKeys(t) // none if a reload has just removed the policy
+	set, err := a.setWith(t.Policy)
+	if err != nil {
+		return attrs
+	}
+	keys, _ := set.TargetKeys(t) // none if a reload has just removed the policy
 	var prints []string
 	for _, key := range keys {
 		if fp, err := node.Fingerprint(t.Policy, key); err == nil && !slices.Contains(prints, fp) {

@@ -92,6 +92,9 @@ func decodeOverride(data []byte, names []string, set *policy.Set, policyName str
 		}
 		return err
 	})
+	if isInline(policyName) {
+		return o, joinInputErrors(errs) // the node checks the rest, once it has named the limits
+	}
 	readable := !slices.ContainsFunc(errs, func(f *policy.InputError) bool { return f.Field != "expires_in" && f.Field != "note" })
 	candidate := o.Override
 	candidate.Key = "any" // the target is validated separately

@@ -127,6 +127,9 @@ func overrideSpecs(o *policy.Override) policy.LimitSpecs {
 // inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
 // has one of them in the same currency.
 func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
+	if isInline(o.Policy) {
+		return true // any check may declare it
+	}
 	p, err := set.Policy(o.Policy)
 	if err != nil {
 		return false
@@ -150,7 +153,7 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 			response.Overrides = append(response.Overrides, newOverrideJSON(&all[i], set))
 		}
 	}
-	if name != "" && len(response.Overrides) == 0 { // a removed policy may still have overrides
+	if name != "" && !isInline(name) && len(response.Overrides) == 0 { // a removed policy may still have overrides
 		if _, err := set.Policy(name); err != nil {
 			problem.Write(w, problem.Of(err))
 			return
@@ -231,7 +234,11 @@ func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (ove
 	if supported {
 		base, _, _ = layers.BaseOverride(*t) // setting the override reports an invalid target
 	}
-	wanted, err := decodeOverride(body, names, a.node.Policies(), t.Policy, &base)
+	set, err := a.setWith(t.Policy)
+	if err != nil {
+		return overrideRequest{}, err
+	}
+	wanted, err := decodeOverride(body, names, set, t.Policy, &base)
 	if err == nil && wanted.Layer && !supported {
 		err = errNoLayers()
 	}

@@ -58,6 +58,9 @@ func (a *API) Routes() []Route {
 			Route{http.MethodPost, "/v1/peek", "the counters of a request, without charging: " + exampleTarget, false, a.peekTarget, nil},
 			Route{http.MethodPost, "/v1/reset", `reset them, or with {"policy":"login","all":true} all counters of a policy (administration)`, true, a.resetTarget, nil})
 	}
+	if _, ok := a.node.(inlineNode); ok {
+		routes = append(routes, Route{http.MethodGet, inlinePoliciesPath, "the one-line limits that checks have declared (administration)", true, a.inlinePolicies, nil})
+	}
 	if _, ok := a.node.(usageNode); ok {
 		routes = append(routes, Route{http.MethodGet, usagePath, "what each key has used; ?policy=&period=previous&format=csv (administration)", true, a.listUsage, nil})
 	}

@@ -1,12 +1,8 @@
 package routelimit
 
-import (
-	"sync"
+import "sync"
 
-	"github.com/murmurate/murmurate/limiter"
-)
-
-// These bound a Cache to about 6 MB, whatever its callers send.
+// These bound a Cache to about 12 MB, whatever its callers send.
 const (
 	maxCached          = 4096
 	maxCachedRateBytes = 64
@@ -16,13 +12,13 @@ const (
 // It is safe for concurrent use, and the zero value is empty.
 type Cache struct {
 	mu     sync.RWMutex
-	limits map[cacheKey]*limiter.Limit
+	limits map[cacheKey]*Limit
 }
 
 type cacheKey struct{ rate, name string }
 
 // Get is like [New]. The caller must not modify the limit.
-func (c *Cache) Get(rate, name string) (*limiter.Limit, error) {
+func (c *Cache) Get(rate, name string) (*Limit, error) {
 	key := cacheKey{rate, name}
 	c.mu.RLock()
 	cached := c.limits[key]
@@ -42,11 +38,11 @@ func (c *Cache) Get(rate, name string) (*limiter.Limit, error) {
 }
 
 // put adds a limit. A full cache starts again from empty, and the limits in use soon return.
-func (c *Cache) put(key cacheKey, limit *limiter.Limit) {
+func (c *Cache) put(key cacheKey, limit *Limit) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.limits == nil || len(c.limits) >= maxCached {
-		c.limits = make(map[cacheKey]*limiter.Limit)
+		c.limits = make(map[cacheKey]*Limit)
 	}
 	c.limits[key] = limit
 }

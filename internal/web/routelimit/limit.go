@@ -1,59 +1,110 @@
 package routelimit
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Rate is a valid rate, as returned by [ParseRate].
-type Rate struct{ rate policy.Rate }
+// Rate is one or more valid rates, as returned by [ParseRate].
+type Rate struct {
+	rates []policy.Rate // the shortest period first
+}
 
-// ParseRate parses a rate in the syntax of [policy.ParseRate], and checks that a sliding log can
-// enforce it. The error is a [*policy.InputError] for the field "rate".
+// bareMinute matches the end of "5/m". A policy refuses that because its quotas can last a month.
+var bareMinute = regexp.MustCompile(`(/|\s(?i:per)\s)\s*m$`)
+
+// ParseRate parses rates in the syntax of [policy.ParseRate] that are separated by semicolons, and checks
+// that sliding logs can enforce them. The error is a [*policy.InputError] for the field "rate".
 func ParseRate(text string) (Rate, error) {
+	if strings.Count(text, ";") >= policy.MaxInlineLimits {
+		return Rate{}, rateError("must be at most %d rates", policy.MaxInlineLimits)
+	}
+	var rates []policy.Rate
+	for part := range strings.SplitSeq(text, ";") {
+		rate, err := parseOne(part)
+		if err != nil {
+			return Rate{}, err
+		}
+		at, found := slices.BinarySearchFunc(rates, rate, func(a, b policy.Rate) int { return cmp.Compare(a.Length, b.Length) })
+		if found {
+			return Rate{}, rateError("two rates have the period %v: keep one of them", rate.Length)
+		}
+		rates = slices.Insert(rates, at, rate)
+	}
+	return Rate{rates}, nil
+}
+
+func parseOne(text string) (policy.Rate, error) {
+	if trimmed := strings.TrimSpace(text); bareMinute.MatchString(trimmed) {
+		text = trimmed + "in"
+	}
 	rate, err := policy.ParseRate(text)
 	switch {
 	case err != nil:
-		return Rate{}, rateError("%v", err)
+		return rate, rateError("%v", err)
 	case rate.Count == 0:
-		return Rate{}, rateError("the count must be at least 1, as in 5/min")
-	case rate.Count > limiter.MaxLogCount:
-		return Rate{}, rateError("the count must be at most %d, got %d: use a shorter period, or a policy", limiter.MaxLogCount, rate.Count)
+		return rate, rateError("the count must be at least 1, as in 5/min")
+	case rate.Count > limiter.MaxCount:
+		return rate, rateError("the count must be at most %d, got %d", int64(limiter.MaxCount), rate.Count)
 	case rate.Length < limiter.MinPeriod || rate.Length > limiter.MaxPeriod:
-		return Rate{}, rateError("the period must be %v to %.0f days, got %v", limiter.MinPeriod, limiter.MaxPeriod.Hours()/24, rate.Length)
+		return rate, rateError("the period must be %v to %.0f days, got %v", limiter.MinPeriod, limiter.MaxPeriod.Hours()/24, rate.Length)
 	}
-	return Rate{rate}, nil
+	return rate, nil
 }
 
 func rateError(format string, args ...any) error {
 	return &policy.InputError{Field: "rate", Detail: fmt.Sprintf(format, args...)}
 }
 
+// Period returns the shortest period, which is part of a derived name. So adding a longer one keeps the counters.
+func (r Rate) Period() time.Duration { return r.rates[0].Length }
+
+// Limit is what enforces a Rate. It is immutable.
+type Limit struct {
+	// Limit has the shortest period.
+	limiter.Limit
+	more []limiter.Limit
+}
+
+// ApplyTo makes l the limits of a check.
+func (l *Limit) ApplyTo(check *policy.Request) {
+	check.Limit = &l.Limit
+	check.Isolated = true
+	if len(l.more) > 0 {
+		check.MoreLimits = &l.more
+	}
+}
+
 // Limit returns the limit that enforces r under the given name, which may be any text.
 //
 // A name that [policy.ValidName] accepts becomes the limit's name. Any other is replaced by the
 // words of its first line and a hash, so later lines never appear in response headers.
-func (r Rate) Limit(name string) limiter.Limit {
-	return limiter.Limit{
-		Name:      limitName(name, r.rate.Length),
-		Algorithm: limiter.SlidingLog,
-		Count:     r.rate.Count,
-		Period:    r.rate.Length,
+func (r Rate) Limit(name string) Limit {
+	name = limitName(name, r.Period())
+	limits := make([]limiter.Limit, len(r.rates))
+	for i, rate := range r.rates {
+		limits[i] = limiter.Limit{Name: name, Algorithm: limiter.SlidingLog, Count: rate.Count, Period: rate.Length}
 	}
+	return Limit{Limit: limits[0], more: limits[1:]}
 }
 
 // New checks a user's rate and name, and returns their limit. The error is a
 // [*policy.InputError] for the field "rate" or "name".
-func New(rate, name string) (limiter.Limit, error) {
+func New(rate, name string) (Limit, error) {
 	parsed, err := ParseRate(rate)
 	if err != nil {
-		return limiter.Limit{}, err
+		return Limit{}, err
 	}
 	if name == "" || len(name) > maxNameBytes {
 		detail := fmt.Sprintf(`must be 1 to %d bytes that identify the counter, such as "POST /login", got %d`, maxNameBytes, len(name))
-		return limiter.Limit{}, &policy.InputError{Field: "name", Detail: detail}
+		return Limit{}, &policy.InputError{Field: "name", Detail: detail}
 	}
 	return parsed.Limit(name), nil
 }

@@ -39,9 +39,9 @@ func TestSharedRates(t *testing.T) {
 
 func TestSpellingsOfARateGiveOneLimit(t *testing.T) {
 	want := limiter.Limit{Name: "login", Algorithm: limiter.SlidingLog, Count: 5, Period: time.Minute}
-	for _, rate := range []string{"5/min", "5/60s", "5 per 1 minute"} {
+	for _, rate := range []string{"5/min", "5/m", "5/60s", "5 per 1 minute"} {
 		got, err := New(rate, "login")
-		if err != nil || got != want {
+		if err != nil || got.Limit != want {
 			t.Errorf("%q: got %+v, %v", rate, got, err)
 		}
 	}

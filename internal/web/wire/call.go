@@ -42,6 +42,9 @@ const withSettings Op = 0x40
 // withCalls is set, for the same reason, in the Op of a settlement that ends with Partial and Calls.
 const withCalls Op = 0x10
 
+// withMoreLimits is set, for the same reason, in the Op of a call that ends with further inline limits.
+const withMoreLimits Op = 0x80
+
 // laterSettings are the settings of a limit that release 0.2 lacks, and those that may have a
 // fraction in a money limit.
 var laterSettings = [...]string{"count", "burst", "soft", "notify_at", "starts_at"}
@@ -109,9 +112,12 @@ func (call *Call) code(c *coder) error {
 	if call.Partial || len(call.Calls) > 0 {
 		op |= withCalls
 	}
+	if r.MoreLimits != nil {
+		op |= withMoreLimits
+	}
 	number(c, &op)
 	if c.reading {
-		call.Op = op &^ (withID | withSettings | withCalls)
+		call.Op = op &^ (withID | withSettings | withCalls | withMoreLimits)
 	}
 	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
 	c.flags(&r.Peek, &r.Receipt)
@@ -150,6 +156,11 @@ func (call *Call) code(c *coder) error {
 		c.flags(&call.Partial)
 		for i := range list(c, &call.Calls, maxItems) {
 			c.texts(&call.Calls[i].Usage, &call.Calls[i].Model)
+		}
+	}
+	if op&withMoreLimits != 0 && optional(c, &r.MoreLimits) {
+		if err := c.moreLimits(r.MoreLimits); err != nil {
+			return err
 		}
 	}
 	if spec == nil || !c.reading {
@@ -199,6 +210,21 @@ func (c *coder) limit(l *limiter.Limit) *policy.LimitSpec {
 		}
 	}
 	return &s
+}
+
+func (c *coder) moreLimits(limits *[]limiter.Limit) error {
+	for i := range list(c, limits, policy.MaxInlineLimits) {
+		l := &(*limits)[i]
+		spec := c.limit(l)
+		c.settings(spec)
+		if !c.reading {
+			continue
+		}
+		if err := parseLimit(l, spec); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // settings codes the laterSettings of s.

@@ -1,0 +1,220 @@
+package inlinelist
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+const (
+	// maxKept names stay listed while they are in use, whatever other names arrive. Only they are labels of
+	// the metric, so that invented names cannot keep creating series.
+	maxKept = 500
+	// maxRecent further names take turns, so that a new route is listed even during such a flood.
+	maxRecent = 500
+	// idleTime is how long a name must be unused before it gives up its place among the kept ones.
+	idleTime = time.Hour
+	// minLife is how long an unused limit stays listed if there is room. It stays for its period if that is longer.
+	minLife = 24 * time.Hour
+
+	// OtherNames is the label of the names that are not kept. It is no valid name.
+	OtherNames = "(other)"
+)
+
+// results are the values of decide.Outcome that an inline policy can have.
+var results = [...]string{"allowed", "denied", "error"}
+
+type counts [len(results)]atomic.Uint64
+
+// List is the list of one node. It is safe for concurrent use, and the zero value is empty.
+type List struct {
+	byName sync.Map // of *entry
+	other  counts
+
+	mu     sync.Mutex
+	kept   []*entry
+	recent []*entry
+	// hand is the place in recent at which the search for an unused name goes on.
+	hand    int
+	sweptAt time.Time
+}
+
+type entry struct {
+	name string
+	kept atomic.Bool
+	// repeated is set if the name was used again since the hand passed it.
+	repeated  atomic.Bool
+	decisions counts
+	keySource atomic.Pointer[string]
+	// limits has each form that checks have declared, the newest last. It is replaced under List.mu.
+	limits atomic.Pointer[[]*declared]
+}
+
+// declared is one limit of an entry.
+type declared struct {
+	limit limiter.Limit
+	// used is set by checks, which would be slower if they read the clock. Sweep turns it into seen.
+	used atomic.Bool
+	seen time.Time
+}
+
+// raise writes only if it must, so that the cores can share the flag.
+func raise(flag *atomic.Bool) {
+	if !flag.Load() {
+		flag.Store(true)
+	}
+}
+
+// Note records a check with valid inline limits. keySource may be empty. It keeps no memory of its arguments.
+func (l *List) Note(r *policy.Request, keySource, result string) {
+	e := l.entry(cmp.Or(r.Limit.Name, policy.InlineName))
+	l.noteLimit(e, r.Limit)
+	if r.MoreLimits != nil {
+		for i := range *r.MoreLimits {
+			l.noteLimit(e, &(*r.MoreLimits)[i])
+		}
+	}
+	if keySource != "" && keySource != *e.keySource.Load() {
+		e.keySource.Store(new(strings.Clone(keySource)))
+	}
+
+	decisions := &l.other
+	if e.kept.Load() {
+		decisions = &e.decisions
+	}
+	if i := slices.Index(results[:], result); i >= 0 {
+		decisions[i].Add(1)
+	}
+}
+
+func (l *List) entry(name string) *entry {
+	if known, found := l.byName.Load(name); found {
+		e := known.(*entry)
+		raise(&e.repeated)
+		return e
+	}
+
+	e := &entry{name: strings.Clone(name)}
+	e.keySource.Store(new(""))
+	e.limits.Store(new([]*declared))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if known, found := l.byName.Load(name); found {
+		return known.(*entry)
+	}
+	l.placeLocked(e)
+	l.byName.Store(e.name, e)
+	return e
+}
+
+func (l *List) placeLocked(e *entry) {
+	e.kept.Store(len(l.kept) < maxKept)
+	switch {
+	case len(l.kept) < maxKept:
+		l.kept = append(l.kept, e)
+	case len(l.recent) < maxRecent:
+		l.recent = append(l.recent, e)
+	default:
+		for range maxRecent {
+			l.hand = (l.hand + 1) % maxRecent
+			if !l.recent[l.hand].repeated.Swap(false) {
+				break
+			}
+		}
+		l.byName.Delete(l.recent[l.hand].name)
+		l.recent[l.hand] = e
+	}
+}
+
+func (l *List) noteLimit(e *entry, limit *limiter.Limit) {
+	for _, d := range *e.limits.Load() {
+		own := &d.limit
+		if own.Period == limit.Period && own.Count == limit.Count && own.Algorithm == limit.Algorithm && own.Burst == limit.Burst {
+			raise(&d.used)
+			return
+		}
+	}
+
+	d := &declared{limit: *limit}
+	d.limit.Name = e.name
+	d.limit.UnitName = strings.Clone(limit.UnitName)
+	d.used.Store(true)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	limits := append(slices.Clone(*e.limits.Load()), d)
+	e.limits.Store(new(limits[max(len(limits)-policy.MaxInlineLimits, 0):]))
+}
+
+// Sweep dates the recent checks, and drops what has long been unused. It must be called regularly.
+func (l *List) Sweep(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now.Sub(l.sweptAt) < time.Second {
+		return
+	}
+	l.sweptAt = now
+
+	var active, idle []*entry
+	for _, e := range slices.Concat(l.kept, l.recent) {
+		switch seen, listed := e.sweepLocked(now); {
+		case !listed:
+			l.byName.Delete(e.name)
+		case now.Sub(seen) < idleTime:
+			active = append(active, e)
+		default:
+			idle = append(idle, e)
+		}
+	}
+	l.kept = nil
+	l.recent = nil
+	for _, e := range slices.Concat(active, idle) {
+		l.placeLocked(e)
+	}
+}
+
+// sweepLocked returns when e was last used, and whether it has a limit left.
+func (e *entry) sweepLocked(now time.Time) (seen time.Time, listed bool) {
+	all := *e.limits.Load()
+	if len(all) == 0 {
+		return now, true // its first check is about to add one
+	}
+	var live []*declared
+	for _, d := range all {
+		if d.used.Swap(false) {
+			d.seen = now
+		}
+		if now.Sub(d.seen) < max(d.limit.Period, minLife) {
+			live = append(live, d)
+		}
+		if d.seen.After(seen) {
+			seen = d.seen
+		}
+	}
+	e.limits.Store(&live)
+	return seen, len(live) > 0
+}
+
+// Decisions returns the node's counts by name and result.
+func (l *List) Decisions() map[string]map[string]uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	byName := map[string]map[string]uint64{OtherNames: l.other.byResult()}
+	for _, e := range l.kept {
+		byName[e.name] = e.decisions.byResult()
+	}
+	return byName
+}
+
+func (c *counts) byResult() map[string]uint64 {
+	byResult := make(map[string]uint64, len(results))
+	for i, result := range results {
+		byResult[result] = c[i].Load()
+	}
+	return byResult
+}

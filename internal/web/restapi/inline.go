@@ -1,0 +1,47 @@
+package restapi
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+const inlinePoliciesPath = policiesPath + "/inline"
+
+// inlineNode is a Node that lists inline policies, such as a *murmurate.Node.
+type inlineNode interface {
+	InlinePolicies(ctx context.Context) []policy.Inline
+}
+
+func isInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
+
+// inlinePolicies serves GET /v1/policies/inline. The node is an inlineNode.
+func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
+	response := struct {
+		Policies []policyJSON `json:"policies"`
+	}{[]policyJSON{}}
+	for _, p := range a.node.(inlineNode).InlinePolicies(r.Context()) {
+		if set, err := p.Set(); err == nil {
+			described := newPolicyJSON(&set.Policies()[0])
+			described.Name = p.Name
+			response.Policies = append(response.Policies, described)
+		}
+	}
+	writeJSON(w, response)
+}
+
+// setWith returns the set that has the named policy, if any has. An inline policy need not be listed.
+func (a *API) setWith(name string) (*policy.Set, error) {
+	node, listsInline := a.node.(inlineNode)
+	if !listsInline || !isInline(name) {
+		return a.node.Policies(), nil
+	}
+	listed := node.InlinePolicies(context.Background())
+	if i := slices.IndexFunc(listed, func(p policy.Inline) bool { return p.Name == name }); i >= 0 {
+		return listed[i].Set()
+	}
+	return (&policy.Inline{Name: name}).Set()
+}

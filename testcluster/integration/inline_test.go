@@ -1,0 +1,177 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// loginPolicy has the name, algorithm and period of the one-line limit in these tests.
+const loginPolicy = `[{name: login, limits: [{algorithm: sliding_log, rate: 3/min}]}]`
+
+// limitedLogin is a route behind a one-line limit. All its requests come from 192.0.2.1.
+type limitedLogin struct {
+	t *testing.T
+	http.Handler
+}
+
+func limitLogin(t *testing.T, n *testcluster.Node, rate string, opts ...httpapi.Option) limitedLogin {
+	limit := n.Limit(rate, append(opts, httpapi.WithName("login"))...)
+	return limitedLogin{t, limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))}
+}
+
+// admits sends 20 requests, and returns the last response. It first waits for overrides to spread.
+func (l limitedLogin) admits(want int) (last *httptest.ResponseRecorder) {
+	l.t.Helper()
+	time.Sleep(2 * time.Second)
+	admitted := 0
+	for range 20 {
+		last = httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodPost, "/login", nil)
+		r.Header.Set("X-User", "ana")
+		l.ServeHTTP(last, r)
+		if last.Code == http.StatusOK {
+			admitted++
+		}
+	}
+	if admitted != want {
+		l.t.Fatalf("%d requests are admitted, want %d; the last got %d %s", admitted, want, last.Code, last.Body)
+	}
+	return last
+}
+
+func logOverride(count int64, period time.Duration) policy.Override {
+	return policy.Override{Limits: []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: count, Period: period}}}
+}
+
+func TestToolsWorkOnAOneLineLimitAtAnotherNode(t *testing.T) {
+	for key, opts := range map[string][]httpapi.Option{"192.0.2.1": nil, "ana": {httpapi.WithKey(httpapi.ByHeader("X-User"))}} {
+		t.Run(key, func(t *testing.T) {
+			runPlans(t, 3, loginPolicy, func(t *testing.T, c *planCluster) {
+				route := limitLogin(t, c.Node("n1"), "5/m", opts...)
+				admin := c.Node("n3")
+				user := policy.Target{Policy: "inline:login", Key: key}
+				route.admits(5)
+				seen := testkit.Value(admin.PeekTarget(t.Context(), user))
+				if d := seen.Decision; d.Allowed || d.Limit != 5 || d.Policy != user.Policy || seen.NotFound {
+					t.Errorf("the peek shows %+v", seen)
+				}
+
+				testkit.Value(admin.ResetTarget(t.Context(), user))
+				route.admits(5)
+				testkit.Value(admin.SetTargetOverride(user, logOverride(8, time.Minute), 0))
+				route.admits(3)
+				testkit.Value(admin.SetTargetOverride(user, logOverride(7, time.Hour), 0))
+				route.admits(7)
+				testkit.Value(admin.ResetTarget(t.Context(), user))
+				route.admits(7)
+				testkit.Value(admin.SetTargetOverride(user, policy.Override{Unlimited: true}, 0))
+				route.admits(20)
+				testkit.Value(admin.SetTargetOverride(user, policy.Override{Blocked: true, Layer: true}, 3*time.Second))
+				route.admits(0)
+				route.admits(20)
+				testkit.Value(admin.RemoveTargetOverride(user))
+				route.admits(5)
+				testkit.Must(t, admin.ResetPolicy(user.Policy))
+				route.admits(5)
+				office := policy.Target{Policy: user.Policy, Network: netip.MustParsePrefix("192.0.2.0/24")}
+				testkit.Value(admin.SetTargetOverride(office, policy.Override{Unlimited: true}, 0))
+				route.admits(20)
+			})
+		})
+	}
+}
+
+func TestInlinePolicyIsApartFromTheConfiguredOne(t *testing.T) {
+	runPlans(t, 1, loginPolicy, func(t *testing.T, c *planCluster) {
+		const key = "ip=192.0.2.1/32"
+		n := c.first()
+		route := limitLogin(t, n, "5/min")
+		check := policy.Request{Policy: "login", Key: key}
+		testkit.Value(n.SetOverride("login", key, logOverride(9, time.Minute), 0))
+		testkit.Value(n.Check(t.Context(), check))
+		route.admits(5)
+
+		fingerprint := testkit.Value(n.Fingerprint("inline:login", key))
+		testkit.Value(n.Reset(t.Context(), "inline:login", fingerprint))
+		testkit.Value(n.SetOverride("inline:login", fingerprint, policy.Override{Blocked: true}, 0))
+		route.admits(0)
+		backup := backUp(t, n)
+		testkit.Value(n.RemoveOverride("inline:login", key))
+		route.admits(5)
+		testkit.Must(t, n.ResetPolicy("inline:login"))
+		restore(t, n, backup)
+		route.admits(0)
+		restore(t, n, backUp(t, n))
+
+		if d := testkit.Value(n.Check(t.Context(), check)); d.Remaining != 7 {
+			t.Errorf("the configured policy has %d left, want 7", d.Remaining)
+		}
+		if _, err := n.Check(t.Context(), policy.Request{Policy: "inline:login", Key: key}); !errors.Is(err, policy.ErrUnknownPolicy) {
+			t.Errorf("a check that names an inline policy: %v", err)
+		}
+	})
+}
+
+func TestSeveralRatesAreOneDecision(t *testing.T) {
+	runPlans(t, 3, loginPolicy, func(t *testing.T, c *planCluster) {
+		limitLogin(t, c.Node("n1"), "4/min").admits(4)
+		route := limitLogin(t, c.Node("n2"), "16/day; 10/min")
+		route.admits(6) // the minute keeps its count, and the 14 denials do not spend the day
+		time.Sleep(time.Minute)
+		if wait := route.admits(10).Header().Get("Retry-After"); wait != "86338" {
+			t.Errorf("Retry-After is %s, want the day's 86338", wait)
+		}
+
+		admin := c.Node("n3")
+		time.Sleep(time.Minute)
+		route.admits(0)
+		_, err := admin.SetOverride("inline:login", "192.0.2.1", logOverride(1, time.Hour), 0)
+		if err == nil || !strings.Contains(err.Error(), "minute or day") {
+			t.Errorf("an override that fits neither rate: %v", err)
+		}
+		testkit.Value(admin.SetOverride("inline:login", "192.0.2.1", logOverride(100, 24*time.Hour), 0))
+		route.admits(10)
+	})
+}
+
+func TestInventedNamesDisplaceNoRoute(t *testing.T) {
+	runPlans(t, 2, loginPolicy, func(t *testing.T, c *planCluster) {
+		n, admin := c.Node("n1"), c.Node("n2")
+		check := func(name string) bool {
+			limit := limiter.PerMinute(5).WithName(name)
+			return testkit.Value(n.Check(t.Context(), policy.Request{Limit: &limit, Key: "k", Isolated: true})).Allowed
+		}
+		set := testkit.Value(admin.SetOverride("inline:later", "k", policy.Override{Blocked: true}, 0))
+		limitLogin(t, n, "5/min").admits(5)
+		for i := range 3000 {
+			check(fmt.Sprint("invented", i))
+			if i > 1500 && i%100 == 0 && check("later") {
+				t.Fatal("the override of a name that was not listed does not apply")
+			}
+		}
+
+		listed := admin.InlinePolicies(t.Context())
+		for _, name := range []string{"inline:login", "inline:later"} {
+			if !slices.ContainsFunc(listed, func(p policy.Inline) bool { return p.Name == name }) {
+				t.Errorf("%s is not listed", name)
+			}
+		}
+		counts := n.InlineDecisions()
+		if len(listed) != 1000 || len(counts) != 501 || counts["login"]["denied"] != 15 || len(set.Warnings) != 1 {
+			t.Errorf("%d listed, %d labels, login has %v; warnings: %q", len(listed), len(counts), counts["login"], set.Warnings)
+		}
+	})
+}
