@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
