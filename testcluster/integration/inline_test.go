@@ -19,7 +19,7 @@ import (
 )
 
 // loginPolicy has the name, algorithm and period of the one-line limit in these tests.
-const loginPolicy = `[{name: login, limits: [{algorithm: sliding_log, rate: 3/min}]}]`
+const loginPolicy = "\n- {name: login, limits: [{algorithm: sliding_log, rate: 3/min}]}\n"
 
 // limitedLogin is a route behind a one-line limit. All its requests come from 192.0.2.1.
 type limitedLogin struct {
