@@ -147,6 +147,22 @@ func TestSeveralRatesAreOneDecision(t *testing.T) {
 	})
 }
 
+func TestReceiptSettlesEveryRateUnderAnOverride(t *testing.T) {
+	runPlans(t, 2, loginPolicy, func(t *testing.T, c *planCluster) {
+		n := c.first()
+		check := policy.Request{
+			Limit: new(limiter.PerMinute(10).WithName("login")), MoreLimits: &[]limiter.Limit{limiter.PerHour(50)},
+			Isolated: true, Key: "k", Cost: 8, Receipt: true,
+		}
+		testkit.Value(n.SetOverride("inline:login", "k", policy.Override{Limits: []limiter.Limit{limiter.PerHour(90)}}, 0))
+		settleAt(t, c.Node("n2"), testkit.Value(n.Check(t.Context(), check)), 3)
+		limits := testkit.Value(n.PeekTarget(t.Context(), policy.Target{Policy: "inline:login", Key: "k"})).Decision.Limits
+		if len(limits) != 2 || limits[0].Remaining != 7 || limits[1].Remaining != 87 {
+			t.Errorf("got %+v, want 7 and 87 left", limits)
+		}
+	})
+}
+
 func TestInventedNamesDisplaceNoRoute(t *testing.T) {
 	runPlans(t, 2, loginPolicy, func(t *testing.T, c *planCluster) {
 		n, admin := c.Node("n1"), c.Node("n2")
