@@ -80,21 +80,18 @@ func isCall(kind limiter.Algorithm) bool { return kind >= kindCallID && kind <= 
 // fields reads the numbers in a Value's Extra. Those that are missing are 0.
 type fields struct{ rest string }
 
-func (f *fields) next() uint64 {
-	if f.rest != "" && f.rest[0] < 0x80 { // most numbers take one byte
-		n := uint64(f.rest[0])
-		f.rest = f.rest[1:]
-		return n
+// next is binary.Uvarint for a string. A copy for that function would take longer than the decoding.
+func (f *fields) next() (n uint64) {
+	rest := f.rest
+	for i := range min(len(rest), binary.MaxVarintLen64) {
+		n |= uint64(rest[i]&0x7f) << (7 * i)
+		if rest[i] < 0x80 {
+			f.rest = rest[i+1:]
+			return n
+		}
 	}
-	var buf [binary.MaxVarintLen64]byte
-	length := copy(buf[:], f.rest)
-	n, size := binary.Uvarint(buf[:length])
-	if size <= 0 {
-		f.rest = ""
-		return 0
-	}
-	f.rest = f.rest[size:]
-	return n
+	f.rest = ""
+	return 0
 }
 
 // signed reads a number that binary.AppendVarint has written.

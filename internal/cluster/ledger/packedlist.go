@@ -42,6 +42,11 @@ func (l *packedList) at(offset uint32) (e Entry, record string) {
 // find returns the index in offsets that key has, or would have.
 func (l *packedList) find(key Key) (i int, found bool) {
 	return slices.BinarySearchFunc(l.offsets, key, func(offset uint32, key Key) int {
+		// Subject.Lo decides nearly every comparison, and needs no decoding.
+		lo := l.records.String()[offset+8 : offset+subjectBytes]
+		if order := cmp.Compare(binary.LittleEndian.Uint64([]byte(lo)), key.Subject.Lo); order != 0 {
+			return order
+		}
 		e, _ := l.at(offset)
 		return cmp.Or(compareAccounts(e, Entry{Key: key}), cmp.Compare(e.Key.Subject.Hi, key.Subject.Hi))
 	})

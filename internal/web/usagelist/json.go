@@ -83,10 +83,18 @@ func appendFingerprint(b []byte, s limiter.Subject) []byte {
 	return hex.AppendEncode(append(b, "fp:"...), raw[:])
 }
 
+// isPlain says which bytes need no escape.
+var isPlain = func() (plain [256]bool) {
+	for c := ' '; c <= '~'; c++ {
+		plain[c] = c != '"' && c != '\\' && c != '<'
+	}
+	return plain
+}()
+
 // appendString appends s as a JSON string that is safe to print on a terminal.
 func appendString(b []byte, s string) []byte {
 	for _, c := range []byte(s) {
-		if c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' {
+		if !isPlain[c] {
 			quoted, _ := json.Marshal(s) // a string cannot fail
 			return append(b, escape.JSON(string(quoted))...)
 		}

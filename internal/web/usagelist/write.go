@@ -9,7 +9,7 @@ import (
 )
 
 // partBytes is about how much one write has. Each gets its own deadline, so a slow client can read megabytes.
-const partBytes = 16 << 10
+const partBytes = 64 << 10
 
 // writeRows appends n rows to b, and writes it whenever it is full. It returns what is left to write.
 func writeRows(w io.Writer, b []byte, n int, appendRow func(b []byte, i int) []byte) (rest []byte, err error) {
