@@ -22,5 +22,5 @@ import (
 // other error, repeat the call with the same ID. Without an ID, that is safe only if the error does
 // not match [policy.ErrMaybeApplied].
 func (n *Node) Adjust(ctx context.Context, a policy.Adjustment) (policy.Decision, error) {
-	return n.impl().Engine().Adjust(ctx, &a)
+	return n.impl().Adjust(ctx, &a)
 }

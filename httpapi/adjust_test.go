@@ -56,6 +56,15 @@ func books(h http.Handler) string {
 	return serve(h, "GET", path+"plan", "", withToken...).Body.String() + serve(h, "GET", path+"llm", "", withToken...).Body.String()
 }
 
+func TestSubtractionSaysWhatWasApplied(t *testing.T) {
+	t.Parallel()
+	a, _ := billingAPI(t)
+	w := serve(a.Handler(), "POST", adjustPath, `{"policy":"plan","key":"acme","cost":-70}`, withToken...)
+	if !strings.Contains(w.Body.String(), `"cost":-40,`) {
+		t.Errorf("70 are subtracted from 40: %d %s", w.Code, w.Body)
+	}
+}
+
 func TestOnlyAdministratorsListEraseAndSubtract(t *testing.T) {
 	t.Parallel()
 	a, _ := billingAPI(t)

@@ -61,10 +61,7 @@ admin token, unless the node listens on loopback and has no tokens.`,
 				return err
 			}
 			if body.subtracts() && !done.Repeated && !slices.ContainsFunc(done.Limits, hasUsage) {
-				sh.note("this key has no usage in the current period now, so less may have been subtracted than you asked for; the rest is not carried over")
-				if body.Cost != nil {
-					sh.note(fmt.Sprintf("subtracted %d of %d", -done.Cost, -*body.Cost))
-				}
+				noteShortfall(sh, body.Cost, done.Cost)
 			}
 			return sh.print(done)
 		}),
@@ -76,6 +73,16 @@ admin token, unless the node listens on loopback and has no tokens.`,
 	cmd.Flags().StringVar(&body.Tier, "tier", "", "`NAME` of the key's tier, or - for none")
 	cmd.Flags().StringVar(&body.ID, "id", "", "an `ID` that makes this adjustment safe to repeat, such as a ticket number")
 	return cmd
+}
+
+// noteShortfall follows a subtraction that has left no usage. asked is nil unless it had a plain cost.
+func noteShortfall(sh *shell, asked *int64, applied int64) {
+	switch {
+	case asked == nil || applied == 0: // a node of release 0.4 does not say what it has applied
+		sh.note("usage stops at 0, so less may have been subtracted than you asked for; the rest is not carried over")
+	case applied != *asked:
+		sh.note(fmt.Sprintf("subtracted %d of %d, because usage stops at 0; the rest is not carried over", -applied, -*asked))
+	}
 }
 
 // subtracts reports whether any cost or amount of a is negative.

@@ -24,6 +24,15 @@ func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.Usage
 	return n.usage.List(ctx, q)
 }
 
+// Adjust changes a key's usage without a check.
+func (n *Node) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decision, error) {
+	if a.Subtracts() && n.isolated() && n.mayMissCluster() {
+		// The subtraction would stop at this node's own usage, and its ID would be spent.
+		return policy.Decision{}, errNotJoined
+	}
+	return n.engine.Adjust(ctx, a)
+}
+
 // Erase resets a key, and deletes its text and its closed periods.
 func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err error) {
 	if err := n.speaksForCluster(); err != nil {

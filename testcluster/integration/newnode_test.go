@@ -130,6 +130,9 @@ func TestNewNodeBillsAsOneClusterWould(t *testing.T) {
 				for _, each := range cases {
 					each.alone(&billedKey{c, n, "prepaid", each.name})
 				}
+				if _, err := n.Adjust(t.Context(), adjustmentOf("prepaid", cases[0].name, -10, "-10")); err == nil {
+					t.Error("a node that is alone accepts a subtraction")
+				}
 				c.Restart("n1")
 				awaitOneCluster(c.Cluster)
 				for _, each := range cases {

@@ -140,7 +140,12 @@ func (b *Book) openPeriodFor(o overflow, l *limiter.Limit, policy Policy, now in
 		anchored.Anchor = int(o.from.Anchor)
 		p = NewUsagePeriod(&anchored, periodEnd(&anchored, o.from.Start))
 	}
-	p.Anchor = guessedAnchor // only the key's next check can say how many credits it has
+
+	// Only the key's next check can say how many credits it has. Until then, they show no excess.
+	p.Anchor = guessedAnchor
+	if p.Count == 0 && !l.Soft {
+		p.Count = max(o.units, 0)
+	}
 	p.keep = o.from.keep
 
 	key := Key{Subject: o.account.Subject, Tag: l.Tag(), Algorithm: l.Algorithm}

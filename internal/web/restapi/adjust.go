@@ -70,7 +70,7 @@ func (a *API) writeAdjusted(w http.ResponseWriter, r *http.Request, d *policy.De
 		problem.Write(w, problem.Of(err))
 	default:
 		a.writeDecisionHead(w, d, http.StatusOK)
-		body := appendDecisionWith(nil, d, false, appendLimit)
+		body := appendDecision(nil, d)
 		_, _ = w.Write(append(body, '\n')) // fails only if the client has gone
 	}
 }
