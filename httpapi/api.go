@@ -115,7 +115,10 @@ func (o *Options) internal() restapi.Options {
 type API restapi.API
 
 // New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
-func New(o Options) *API { return (*API)(restapi.New(o.internal())) }
+func New(o Options) *API {
+	noteWideProxies(o.Node, o.Client.internal())
+	return (*API)(restapi.New(o.internal()))
+}
 
 func (a *API) internal() *restapi.API { return (*restapi.API)(a) }
 

@@ -93,6 +93,7 @@ const nilNodeMessage = "the node is nil; was the error of murmurate.Start looked
 
 // newMiddleware validates its arguments. It stores any error in the result's Misuse.
 func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
+	noteWideProxies(node, s.address, key.internal().ClientAddress())
 	return middleware.New(middleware.Config{
 		Node:          node,
 		Misuse:        middlewareMisuse(node, key, s),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/doctor"
 	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/base/waiter"
@@ -71,6 +72,8 @@ type Node struct {
 	calls   *peercall.Exchange
 	backups backup.Service
 	usage   *usage.Service
+	// serverFindings is nil unless SetServerFindings was called.
+	serverFindings atomic.Pointer[func() []doctor.Finding]
 
 	queue  *admission.Queue
 	engine *decide.Engine
@@ -165,6 +168,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		n.inline.Sweep(time.Now())
 	}))
 	n.watchForTwoOwners()
+	n.calls.Handle(doctorService, n.serveDoctor)
 	return nil
 }
 

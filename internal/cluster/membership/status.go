@@ -99,12 +99,30 @@ func (m *Membership) Status() Status {
 	owners := len(m.ring.Members())
 	s.Isolated = owners <= 1 && !m.progress.contacted && m.seeds.errorSummary() != ""
 	s.Majority = majority(owners-s.Unreachable, owners)
-	for id, b := range currentBoots(m.table.boots()) {
-		if id != m.self.ID && b.State < base.StateLeaving && b.config != 0 && m.config != 0 && b.config != m.config {
+	for _, digest := range m.configDigestsLocked() {
+		if digest != 0 && m.config != 0 && digest != m.config {
 			s.ConfigMismatches++
 		}
 	}
 	return s
+}
+
+// ConfigDigests returns the Options.ConfigDigest of this node and of each live member, by name.
+func (m *Membership) ConfigDigests() map[string]uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.configDigestsLocked()
+}
+
+func (m *Membership) configDigestsLocked() map[string]uint64 {
+	digests := make(map[string]uint64)
+	for id, b := range currentBoots(m.table.boots()) {
+		if b.State < base.StateLeaving {
+			digests[id] = b.config
+		}
+	}
+	digests[m.self.ID] = m.config
+	return digests
 }
 
 // SetConfigDigest replaces Options.ConfigDigest, and gossips it.

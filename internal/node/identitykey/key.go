@@ -54,3 +54,9 @@ func Resolve(identityKey, secret string) (k Key, err error) {
 func (k Key) Export() string {
 	return exportPrefix + base64.RawURLEncoding.EncodeToString(slices.Concat(k.Fingerprints, k.Tokens))
 }
+
+// IsPublic reports whether identityKey is Development, as text or exported.
+func IsPublic(identityKey string) bool {
+	public, err := Resolve(Development, "")
+	return identityKey == Development || (err == nil && strings.TrimSpace(identityKey) == public.Export())
+}

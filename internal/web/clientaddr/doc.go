@@ -6,5 +6,5 @@
 // then reduces the address to its network, which is the [Key].
 //
 // The result is only as reliable as the list of trusted proxies. [Finder.WhyIgnored] notices a
-// proxy that is missing from the list, but nothing notices a list that is too wide.
+// proxy that is missing from the list, and package doctor a network that is far too wide.
 package clientaddr

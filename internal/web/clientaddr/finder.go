@@ -97,6 +97,9 @@ func (p Prefixes) joinedKey(addr netip.Addr) Key {
 // Unknown returns how many requests have got UnknownKey.
 func (c *Finder) Unknown() uint64 { return c.unknown.Load() }
 
+// Trusted returns the networks of the trusted proxies. The caller must not modify them.
+func (c *Finder) Trusted() []netip.Prefix { return c.trusted }
+
 // Trusts reports whether addr is a trusted proxy.
 func (c *Finder) Trusts(addr netip.Addr) bool {
 	for _, p := range c.trusted {

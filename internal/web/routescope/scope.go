@@ -5,7 +5,10 @@ import (
 	"reflect"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"weak"
+
+	"github.com/murmurate/murmurate/internal/base/doctor"
 )
 
 // Scope holds what the limits of one node or client have in common. Whoever starts a node sets the
@@ -22,6 +25,8 @@ type Scope struct {
 	WhyAlone func(node any) string
 
 	Warnings Warnings
+	// WideProxies is set at any time by a middleware that trusts too wide a network. The last one wins.
+	WideProxies atomic.Pointer[[]doctor.Finding]
 
 	mu     sync.Mutex
 	mounts int                        // how many have been placed

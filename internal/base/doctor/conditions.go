@@ -1,0 +1,26 @@
+package doctor
+
+import "cmp"
+
+// conditionFixes says what to do about each readiness condition.
+var conditionFixes = map[string]string{
+	"joined":      "unless the node is starting or stopping, check cluster.join and cluster.secret, and open the gossip and peer ports between the nodes",
+	"settled":     "wait if a node has just started or stopped; otherwise see docs/runbook.md#murmuratenomajority",
+	"peers":       "start those nodes or repair the network; if one is gone for good, run `murmurate members evict NAME`",
+	"deadline":    "check the CPU limits of those nodes; see docs/runbook.md#murmurateslowdecisions",
+	"clock":       "synchronize the clock of every machine with NTP",
+	"table":       "give the node more memory, or add nodes; see docs/runbook.md#murmuratetablealmostfull",
+	"data_dir":    "free space or repair the disk; see docs/runbook.md#murmuratediskfailing",
+	"config":      "run `murmurate config validate` on the node, and correct the errors before it restarts",
+	"draining":    "wait until the node has stopped",
+	"envoy_rules": "check grpc.domains_dir, or the server in grpc.xds.address",
+}
+
+// Condition returns the finding for a readiness condition that has failed.
+func Condition(name, detail string) Finding {
+	return Finding{
+		Level: Warning, Check: name,
+		Problem: cmp.Or(detail, "the node is not "+name),
+		Fix:     cmp.Or(conditionFixes[name], "see docs/runbook.md"),
+	}
+}

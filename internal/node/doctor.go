@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
+	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/web/routescope"
+)
+
+const (
+	doctorService = "doctor"
+	// doctorTimeout is how long a report waits for a member.
+	doctorTimeout = 2 * time.Second
+)
+
+// Doctor has every member examine itself, and merges their findings.
+func (n *Node) Doctor(ctx context.Context) doctor.Report {
+	replies := n.calls.CallAll(ctx, doctorService, nil, doctorTimeout)
+	gossiped := make(map[string]membership.MemberStatus)
+	for _, m := range n.Members() {
+		gossiped[m.ID] = m
+	}
+	var digests map[string]uint64
+	if n.members != nil {
+		digests = n.members.ConfigDigests()
+	}
+
+	var members []doctor.Member
+	for _, r := range replies {
+		status := gossiped[r.Member]
+		m := doctor.Member{
+			Name: r.Member, Version: status.Version, Policies: digests[r.Member],
+			Owner: status.Role == base.RoleOwner && status.State == base.StateActive,
+		}
+		m.Examination, m.NotExamined = readExamination(r)
+		members = append(members, m)
+	}
+	return doctor.NewReport(members)
+}
+
+// readExamination decodes a member's reply, or says why there is none and what to do instead.
+func readExamination(r peercall.Reply) (e doctor.Examination, whyNot string) {
+	err := r.Err
+	if err == nil {
+		err = json.Unmarshal(r.Body, &e)
+	}
+	switch {
+	case errors.Is(err, peercall.ErrNoService):
+		return e, "it runs release 0.4 or is still starting; upgrade it, or check its file with this version's `murmurate config validate`"
+	case errors.Is(err, peercall.ErrUnreachable):
+		return e, "it did not answer; check that it is running, and that its peer port is open to the other nodes"
+	case err != nil:
+		return e, err.Error() + "; try again"
+	}
+	return e, ""
+}
+
+// SetServerFindings adds the results of find to each examination of this node. It is for the
+// server around the node, which knows the listeners and the configuration.
+func (n *Node) SetServerFindings(find func() []doctor.Finding) { n.serverFindings.Store(&find) }
+
+// serveDoctor examines this node for a member of the cluster.
+func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
+	o := &n.options
+	hasDisk := o.DataDir != ""
+	settings := doctor.Node{
+		Alone: o.Alone, Owner: o.Role == base.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
+		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
+	}
+	ceiling, limited := resources.Ceiling()
+	memory := doctor.Memory{MaxKeys: int64(n.tables.MaxKeys), KeysThatFit: ceiling.Keys(hasDisk), Limited: limited}
+
+	found := slices.Concat(n.failedConditions(), settings.Findings(), memory.Findings())
+	if inMiddleware := routescope.Of(n).WideProxies.Load(); inMiddleware != nil {
+		found = append(found, *inMiddleware...)
+	}
+	if find := n.serverFindings.Load(); find != nil {
+		found = append(found, (*find)()...)
+	}
+	return json.Marshal(doctor.Examination{Findings: found, HasDisk: hasDisk})
+}
+
+// failedConditions returns a finding for each readiness condition that fails.
+func (n *Node) failedConditions() (found []doctor.Finding) {
+	r := n.Readiness()
+	for _, c := range r.Conditions {
+		switch {
+		case !c.OK:
+			found = append(found, doctor.Condition(c.Name, c.Detail))
+		case c.Name == "joined" && r.Alone: // it passes so that the first node of a cluster can become ready
+			found = append(found, doctor.Condition(c.Name, "the node has found no other owner, and serves "+c.Detail))
+		}
+	}
+	return found
+}
