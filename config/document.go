@@ -20,6 +20,7 @@ type document struct {
 	faults     []Fault
 	warnings   []Fault
 	notes      []Fault // see Watch.Notes
+	unsafe     []Fault // see Watch.Unsafe
 	// unsound holds the paths that have an error, or that a misspelled name
 	// probably meant. Further errors about them would only confuse.
 	unsound map[string]bool

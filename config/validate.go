@@ -23,6 +23,7 @@ type validator struct {
 	files    *files
 	problems []problem
 	warnings []problem
+	exposed  []string // the paths of the listeners that are not on loopback
 }
 
 // validate returns the errors and the warnings about the values of c.
@@ -51,6 +52,7 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	}
 	if set != nil && len(v.problems) == 0 {
 		v.warnings = append(v.warnings, c.policyWarnings(set)...)
+		v.production(set)
 	}
 	return v.problems, v.warnings
 }

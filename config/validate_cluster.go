@@ -69,6 +69,7 @@ func (v *validator) listeners() {
 			continue
 		}
 		if !e.loopback() {
+			v.exposed = append(v.exposed, l.path)
 			l.exposed(l.path, e)
 		}
 		this := listener{l.path, e}

@@ -14,7 +14,8 @@ type Watch struct {
 	polled *files // as of the last poll or load
 
 	// notes are kept apart from the Config, so that spelling out a default gives an equal Config.
-	notes []Fault
+	notes  []Fault
+	unsafe []Fault
 }
 
 // NewWatch returns a Watch for s. Call [Watch.Load] before its other methods.
@@ -88,6 +89,7 @@ func (w *Watch) loadThrough(f *files, current *Config) (*Config, error) {
 		return nil, err
 	}
 	w.notes = d.notes
+	w.unsafe = d.unsafe
 	return next, nil
 }
 

@@ -44,7 +44,11 @@ MURMURATE_CONFIG. With neither, only the environment and --domains-dir are check
 
 Settings that are valid but probably mistakes, such as an expired certificate,
 cause warnings on standard error. With --strict they also cause exit code 4.
-A note only explains a setting, and never changes the exit code.`,
+A note only explains a setting, and never changes the exit code.
+
+Validate also warns of settings that are unsafe in production, such as an open port
+without tokens. These warnings never change the exit code, even with --strict.
+"murmurate doctor" applies the same rules, and more, to a running cluster.`,
 		Example: `  murmurate config validate murmurate.yaml
   murmurate config validate --strict murmurate.yaml
   murmurate config validate --domains-dir ratelimit/config
@@ -64,7 +68,7 @@ A note only explains a setting, and never changes the exit code.`,
 		}),
 	}
 	sourceFlags(cmd, &source)
-	cmd.Flags().BoolVar(&strict, "strict", false, "fail if there are warnings")
+	cmd.Flags().BoolVar(&strict, "strict", false, "fail if there are warnings about probable mistakes")
 	cmd.Flags().StringVar(&domainsDir, domainsDirFlag, "", "check the Envoy rule files in `DIR`, in place of grpc.domains_dir")
 	return cmd
 }
@@ -96,11 +100,13 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 	}
 	if sh.output != formatJSON {
 		sh.warn(warnings)
-		sh.printNotes(watch.Notes())
+		sh.printFaults("warning: unsafe in production:", watch.Unsafe())
+		sh.printFaults("note:", watch.Notes())
 	}
 	v.Valid = true
 	v.Policies = len(cfg.Policies)
 	v.BuiltIn = cfg.BuiltIn()
+	v.Unsafe = watch.Unsafe()
 	v.Notes = watch.Notes()
 	v.Warnings, v.OmittedWarnings = firstFaults(warnings)
 	if !strict || len(warnings) == 0 {
@@ -174,10 +180,10 @@ func (sh *shell) warn(warnings []config.Fault) {
 	}
 }
 
-// printNotes prints notes to standard error.
-func (sh *shell) printNotes(notes []config.Fault) {
-	for _, note := range notes {
-		_, _ = fmt.Fprintln(sh.stderr, "note:", escape.Text(note.String()))
+// printFaults prints each of faults to standard error, after a label.
+func (sh *shell) printFaults(label string, faults []config.Fault) {
+	for _, f := range faults {
+		_, _ = fmt.Fprintln(sh.stderr, label, escape.Text(f.String()))
 	}
 }
 
@@ -190,6 +196,7 @@ type validation struct {
 	Envoy    *ruleFiles     `json:"envoy,omitempty"`
 	Faults   []config.Fault `json:"faults"`
 	Warnings []config.Fault `json:"warnings,omitempty"`
+	Unsafe   []config.Fault `json:"unsafe,omitempty"`
 	Notes    []config.Fault `json:"notes,omitempty"`
 
 	OmittedFaults   int `json:"omitted_faults,omitempty"`
