@@ -16,13 +16,16 @@ const (
 	exitError       = 1
 	exitUsage       = 2
 	exitDenied      = 3 // check
-	exitConfig      = 4 // invalid configuration
+	exitConfig      = 4 // invalid configuration, or warnings of doctor
 	exitUnreachable = 5 // unreachable or not ready
 )
 
 // errDenied ends a check that was denied. The decision has been printed, so
 // nothing more is said.
 var errDenied = errors.New("denied")
+
+// errUnsafe ends a report of doctor that has warnings.
+var errUnsafe = errors.New("fix the warnings, and run `murmurate doctor` again")
 
 // usageError is a command line that cannot be carried out.
 type usageError struct{ text string }
@@ -57,7 +60,7 @@ func exitCode(err error) int {
 		return exitDenied
 	case errors.As(err, &usage):
 		return exitUsage
-	case errors.As(err, &faults):
+	case errors.As(err, &faults), errors.Is(err, errUnsafe):
 		return exitConfig
 	case errors.As(err, &unreachable):
 		return exitUnreachable

@@ -88,6 +88,7 @@ func (f *reloader) reload(cause string) error {
 	}
 	applyRules()
 	f.inForce = settingsOf(next)
+	f.showDoctor(f.inForce)
 	f.logged = ""
 	f.reloads.succeeded(time.Now())
 	f.reloads.applied.Add(1)
@@ -173,6 +174,7 @@ func (f *reloader) renewCertificatesOnly() {
 		return
 	}
 	f.inForce = renewed
+	f.showDoctor(f.inForce)
 	f.log.Info("certificates renewed; the rest of the configuration is unchanged")
 	logCertificates(f.log, renewed, time.Now())
 }

@@ -170,6 +170,7 @@ func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
 	s.serveTop()
 	s.startTracing(ctx)
 	s.startServices()
+	s.showDoctor(s.cfg)
 	s.serveAPI()
 	return nil
 }

@@ -63,19 +63,26 @@ func evictFrom(node *murmurate.Node) func(id string, force bool) error {
 // Readiness reports whether the node should be sent requests, as GET /readyz does.
 func (s *Server) Readiness() httpapi.Readiness {
 	node := s.node.Readiness()
-	draining := s.draining.Load()
-	r := httpapi.Readiness{Ready: node.Ready && !draining, Alone: node.Alone}
+	own, ready := s.ownConditions()
+	r := httpapi.Readiness{Ready: node.Ready && ready, Alone: node.Alone}
 	for _, c := range node.Conditions {
 		r.Conditions = append(r.Conditions, httpapi.Condition(c))
 	}
-	if draining {
-		r.Conditions = append(r.Conditions, httpapi.Condition{Name: "draining", Detail: "this node is shutting down"})
-	}
-	r.Conditions = append(r.Conditions, s.reloads.condition())
-	if s.rules != nil {
-		c, ready := s.rules.Readiness()
-		r.Conditions = append(r.Conditions, c)
-		r.Ready = r.Ready && ready
-	}
+	r.Conditions = append(r.Conditions, own...)
 	return r
+}
+
+// ownConditions returns the conditions that the server adds to the node's, and whether they let it be ready.
+func (s *Server) ownConditions() (conditions []httpapi.Condition, ready bool) {
+	ready = !s.draining.Load()
+	if !ready {
+		conditions = append(conditions, httpapi.Condition{Name: "draining", Detail: "this node is shutting down"})
+	}
+	conditions = append(conditions, s.reloads.condition())
+	if s.rules != nil {
+		c, rulesReady := s.rules.Readiness()
+		conditions = append(conditions, c)
+		ready = ready && rulesReady
+	}
+	return conditions, ready
 }

@@ -100,6 +100,9 @@ func (a *API) Routes() []Route {
 			Route{http.MethodPost, overridesPath + "/get", `show it: {"policy":"api","cidr":"10.0.0.0/8"} (administration)`, true, a.byBody(a.getOverride), nil},
 			Route{http.MethodPost, overridesPath + "/remove", `remove it, with the same body; "layer":true removes only its layer (administration)`, true, a.postRemoveOverride, nil})
 	}
+	if _, ok := a.node.(doctorNode); ok {
+		routes = append(routes, Route{http.MethodGet, "/v1/doctor", "what is unsafe or failing on any member, and how to fix it (administration)", true, a.doctor, nil})
+	}
 	if a.metrics != nil {
 		routes = append(routes, Route{http.MethodGet, "/metrics", "metrics for Prometheus", false, a.metrics.ServeHTTP, nil})
 	}
