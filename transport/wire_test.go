@@ -411,3 +411,25 @@ func TestGroupReachesOnlyPeersThatKnowIt(t *testing.T) {
 		t.Error("the charges that all updates share have changed")
 	}
 }
+
+func TestOldPeersGetLogCountsThatTheyAccept(t *testing.T) {
+	t.Parallel()
+	const count = 50_000
+	sent := callOf([]limiter.Limit{
+		{Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour},
+		{Algorithm: limiter.SlidingWindow, Count: count, Period: time.Hour},
+	})
+	var space callBuffer
+	for protocol, want := range map[uint8]int64{minProtocol: limiter.MaxLogCount, protocolV11: count} {
+		body, err := encodeCall(nil, sent, protocol)
+		if err != nil || !space.decode(body, new(zoneCache)) {
+			t.Fatalf("protocol %d cannot carry %+v: %v", protocol, sent, err)
+		}
+		if space.limits[0].Count != want || space.limits[1].Count != count {
+			t.Errorf("protocol %d carries %+v", protocol, space.limits[:2])
+		}
+	}
+	if sent.Charges[0].Limit.Count != count {
+		t.Error("the caller's limit has changed")
+	}
+}
