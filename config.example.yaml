@@ -213,7 +213,7 @@ policies:
     match: {host: [example.com, "*.example.com"], path: [/login, /oauth/token*], method: [POST]}
     key: [cookie:device | ip]
     limits:
-      - {algorithm: sliding_log, rate: 5/15m}   # remembers every call, so at most 10,000
+      - {algorithm: sliding_log, rate: 5/15m}   # never more than 5 in any 15 minutes
     cooldown:                         # keep denying a key for this long; or cooldown: 30m; default: not at all
       for: 30m
       extend: true                    # each attempt restarts the cooldown; default: false

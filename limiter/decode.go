@@ -62,7 +62,9 @@ func (r *reader) lo() uint64 {
 
 // age reads an elapsed duration and returns the Instant.Mono at which it began, but no earlier
 // than minClock.
-func (r *reader) age(limit int64) int64 { return r.now - min(r.number(limit), r.now-minClock) }
+func (r *reader) age(limit int64) int64 { return r.ago(r.number(limit)) }
+
+func (r *reader) ago(age int64) int64 { return r.now - min(age, r.now-minClock) }
 
 // deadline reads a remaining duration and returns the Instant.Mono at which it ends.
 func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
@@ -212,12 +214,17 @@ func (r *reader) state(a Algorithm) state {
 func (r *reader) log(logs *logSlab) (g callLog) {
 	latest := int64(minClock)
 	for {
-		units := r.number(math.MaxUint16)
+		units := r.number(maxNarrowUnits)
 		if units == 0 { // the end of the log, or an error
 			return g
 		}
 
-		at := r.age(math.MaxInt64)
+		age := r.number(math.MaxInt64)
+		if units == maxNarrowUnits {
+			units += r.furtherUnits(age)
+		}
+
+		at := r.ago(age)
 		if at < latest {
 			r.Fail()
 			return g
@@ -225,6 +232,22 @@ func (r *reader) log(logs *logSlab) (g callLog) {
 		latest = at
 		g = logs.push(g, at, units)
 	}
+}
+
+// furtherUnits reads the digits that follow a full log entry of the given age; see [writer.logEntry].
+func (r *reader) furtherUnits(age int64) (units int64) {
+	const n = maxNarrowUnits
+	for _, weight := range [...]int64{1, n, n * n, n * n * n} {
+		ahead := *r
+		digit := ahead.number(min(n, maxSpent/weight))
+		digitAge := ahead.number(math.MaxInt64)
+		if ahead.Bad || digit == 0 || digitAge != age {
+			break
+		}
+		*r = ahead
+		units += digit * weight
+	}
+	return units
 }
 
 // holds reads the open holds of one subject.

@@ -177,17 +177,29 @@ func (w *writer) state(a Algorithm, s state) {
 // log writes the entries of g, oldest first, followed by a 0.
 func (w *writer) log(g callLog, logs *logSlab) {
 	if g.lone() {
-		w.number(g.units)
-		w.age(g.loneAt)
+		w.logEntry(g.loneAt, g.units)
 	}
 	for h, i := g.oldest, g.first; h != 0; h, i = logs.block(h).next, 0 {
 		b := logs.block(h)
 		for ; i < g.endIn(h); i++ {
-			w.number(int64(b.units[i]))
-			w.age(b.at[i])
+			w.logEntry(b.at[i], b.unitsAt(i, g.wide))
 		}
 	}
 	w.number(0)
+}
+
+// logEntry writes the units and the age of an entry.
+//
+// Release 0.4 rejects a state with a number above maxNarrowUnits here, but ignores what follows a
+// full entry at the same age. So any further units follow in that way, as digits from 1 to
+// maxNarrowUnits, the lowest first.
+func (w *writer) logEntry(at, units int64) {
+	w.number(min(units, maxNarrowUnits))
+	w.age(at)
+	for rest := units - maxNarrowUnits; rest > 0; rest = (rest - 1) / maxNarrowUnits {
+		w.number((rest-1)%maxNarrowUnits + 1)
+		w.age(at)
+	}
 }
 
 // holds writes the record of one subject's open holds.

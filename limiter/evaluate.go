@@ -68,9 +68,6 @@ func (l *Limit) params() params {
 	case LeakyBucket:
 		longest = maxPeriod
 		capacity = min(max(l.Burst, 0), MaxCount) + 1 // the queue, and the unit that is being served
-	case SlidingLog:
-		count = min(count, MaxLogCount)
-		capacity = count
 	case Concurrency:
 		count = min(count, MaxHolders)
 		capacity = count

@@ -171,14 +171,11 @@ func (s *shard) relabel(e *slot, o Origin, l label) (moved bool) {
 }
 
 // blocksOf returns the number of log blocks that e has.
-func (s *shard) blocksOf(e *slot) (n int) {
+func (s *shard) blocksOf(e *slot) int {
 	if e.algorithm() != SlidingLog {
 		return 0
 	}
-	for h := loadLog(e.state).oldest; h != 0; h = s.logs.block(h).next {
-		n++
-	}
-	return n
+	return s.logs.blocksIn(loadLog(e.state))
 }
 
 // mayBeMislabeled reports whether a call might know more of the counter at e than its label says.

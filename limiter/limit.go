@@ -28,8 +28,9 @@ const (
 	// SlidingWindow estimates the usage in the last Period from the current fixed window
 	// and a weighted part of the previous one.
 	SlidingWindow
-	// SlidingLog records the time of every admitted call. It is exact over any interval of
-	// one Period, but its memory grows with Count.
+	// SlidingLog records the time of every admitted call. It never admits more than Count in any
+	// interval of one Period. Up to [MaxLogCount] it is exact, and its memory grows with Count.
+	// Above that it keeps about 1,000 times, and frees a unit up to a thousandth of Period late.
 	SlidingLog
 	// Concurrency limits the number of operations in progress. Each occupies a slot until
 	// its lease is released or expires. See [Acquire].
@@ -121,7 +122,7 @@ const (
 	MinPeriod   = time.Millisecond
 	MaxPeriod   = 366 * 24 * time.Hour
 	MaxCount    = 1_000_000_000_000_000
-	MaxLogCount = 10_000
+	MaxLogCount = 10_000         // largest Count at which a SlidingLog is exact
 	MaxHolders  = 10_000         // largest Count of a Concurrency limit
 	MaxTTL      = 24 * time.Hour // longest Period of a Concurrency limit
 )
@@ -199,7 +200,6 @@ type Limit struct {
 var (
 	errAlgorithm = errors.New("algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota")
 	errCount     = fmt.Errorf("count: must be 0 to %d", int64(MaxCount))
-	errLogCount  = fmt.Errorf("count: must be at most %d in a sliding_log, which keeps every call; sliding_window has no such bound", MaxLogCount)
 	errHolders   = fmt.Errorf("count: must be at most %d in a concurrency limit, which remembers every holder", MaxHolders)
 	errTTL       = fmt.Errorf("ttl: must be %v to %d hours", MinPeriod, MaxTTL/time.Hour)
 	errPeriod    = fmt.Errorf("period: must be %v to %d days", MinPeriod, MaxPeriod/(24*time.Hour))
@@ -234,7 +234,6 @@ func (l *Limit) Validate() error {
 
 	check(l.Algorithm.known(), errAlgorithm)
 	check(l.Count >= 0 && l.Count <= MaxCount, errCount)
-	check(l.Algorithm != SlidingLog || l.Count <= MaxLogCount, errLogCount)
 	if l.Algorithm == Concurrency {
 		check(l.Count <= MaxHolders, errHolders)
 		check(l.Period >= MinPeriod && l.Period <= MaxTTL, errTTL)

@@ -45,10 +45,11 @@ func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
 
 	// An earlier message may have been slower than this one.
 	// Its entries then have later times here, and the log must stay in time order.
-	if log := loadLog(to.state); log.units > 0 {
+	log := loadLog(to.state)
+	if log.units > 0 {
 		e.at = max(e.at, s.logs.newestAt(log))
 	}
-	addedBlocks := s.pushToLog(to, e.at, e.units)
+	addedBlocks := s.addToLog(to, &log, s.logs.chargeAt(&log, e.at, e.units, e.at))
 	s.budget.add(addedBlocks)
 	return true
 }
@@ -73,7 +74,7 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 	if at < 0 {
 		return false
 	}
-	s.refundLogEntry(s.slots.at(i), &s.receipts.open[id][at], e.units)
+	s.refundLogEntry(s.slots.at(i), &s.receipts.open[id][at], e.units, maxClock) // the owner has found the entry
 	return true
 }
 
@@ -176,9 +177,45 @@ func (chargesDrained) apply(s *shard, _ Instant, id counterKey) bool {
 	return true
 }
 
+// moveLogEntry applies two edits as one if they replace a log's newest entry with a larger one, and
+// reports whether they do. Applied one by one, they would search the whole log. And after a slower
+// message they would move the entry back in time, where its open charges do not look for it.
+func (s *shard) moveLogEntry(first, second counterEdit) bool {
+	removed, isRefund := first.listEdit.(logRefunded)
+	pushed, isPush := second.listEdit.(logPushed)
+	if !isRefund || !isPush || first.counter != second.counter || removed.receipt != (ReceiptID{}) {
+		return false
+	}
+	i := s.slots.find(first.counter.slotKey, SlidingLog)
+	if i < 0 || s.slots.at(i).unused() {
+		return false
+	}
+	to := s.slots.at(i)
+	log := loadLog(to.state)
+	if removed.units != s.logs.newestUnits(log) || pushed.units <= removed.units {
+		return false
+	}
+
+	to.expires = never // as in logPushed
+	newest := s.logs.newestAt(log)
+	c := s.logs.chargeAt(&log, max(pushed.at, newest), pushed.units-removed.units, newest)
+	addedBlocks := s.addToLog(to, &log, c)
+	s.budget.add(addedBlocks)
+	return true
+}
+
 // applyEdits applies the edits of an incremental snapshot, after its other contents.
 func (s *shard) applyEdits(now Instant, p *snapshot) {
-	for _, e := range p.edits {
+	for i := 0; i < len(p.edits); i++ {
+		e := p.edits[i]
+		if i+1 < len(p.edits) {
+			moved := s.moveLogEntry(e, p.edits[i+1])
+			if moved {
+				i++
+				continue
+			}
+		}
+
 		applied := e.apply(s, now, e.counter)
 		if !applied {
 			p.missed = true

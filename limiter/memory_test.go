@@ -81,19 +81,6 @@ func TestLoweredCountPostponesExpiry(t *testing.T) {
 	}
 }
 
-// A log entry's 16-bit unit count must not overflow, even with an unvalidated limit.
-func TestUncheckedLogCount(t *testing.T) {
-	t.Parallel()
-	table := NewTable(TableOptions{})
-	l := &Limit{Algorithm: SlidingLog, Count: MaxCount, Period: time.Minute}
-	if r := takeAt(t, table, 0, 1, l, 1<<16); r.Allowed {
-		t.Errorf("a cost of 65536: %+v", r)
-	}
-	if r := takeAt(t, table, 0, 1, l, MaxLogCount); !r.Allowed || r.Remaining != 0 {
-		t.Errorf("the largest log: %+v", r)
-	}
-}
-
 // The algorithms tolerate a clock that runs backward, although a table's clock does not.
 func TestAlgorithmsTolerateEarlierTime(t *testing.T) {
 	t.Parallel()

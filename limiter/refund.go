@@ -105,7 +105,7 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 		chargedIn := slidingStateOf(o.position).start
 		e.state = w.reduce(units, chargedIn, period).state()
 	case SlidingLog:
-		s.refundLogEntry(e, o, units)
+		s.refundLogCharge(now, e, c.Limit, o, units)
 	default:
 		windowEnd := e.state.b
 		sameWindow := o.position.b == windowEnd

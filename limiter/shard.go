@@ -395,8 +395,12 @@ func (s *shard) entriesNeededBy(call *Call, c *Charge) (counters, others int) {
 	} else if c.Limit.Algorithm == SlidingLog {
 		log = loadLog(s.slots.at(at).state)
 	}
-	if c.Limit.Algorithm == SlidingLog && s.logNeedsBlock(log) {
-		others++
+	if c.Limit.Algorithm == SlidingLog {
+		cost := c.Cost
+		if call.Op == Settle {
+			cost -= call.Charged
+		}
+		others = s.logBlocksNeeded(&log, c.Limit, cost)
 	}
 	return counters, others
 }
@@ -410,7 +414,7 @@ func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {
-		s.pushToLog(e, q.now.Mono, q.cost)
+		s.chargeLog(e, q)
 		s.logs.slidingLog(loadLog(e.state), q, r)
 
 		// The log already included this call, so its verdict was about one more call.

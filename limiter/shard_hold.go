@@ -254,7 +254,7 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 func (s *shard) forceChargeSlot(e *slot, q *request) {
 	switch {
 	case e.algorithm() == SlidingLog:
-		s.pushToLog(e, q.now.Mono, q.cost)
+		s.chargeLog(e, q)
 	case q.late && e.algorithm().isBucket():
 		// The limit may have changed since the check, so the bucket must not drain at q's rate.
 		s.chargeLate(e, q, q.limit.params())

@@ -6,29 +6,44 @@ func (s *shard) eagerLogs() bool { return s.budget.groups == nil }
 
 func (s *shard) newLogSlab() *logSlab { return &logSlab{eager: s.eagerLogs()} }
 
-// logNeedsBlock reports whether a charge at the shard's time adds a block to g.
-func (s *shard) logNeedsBlock(g callLog) bool {
-	if g.units == 0 {
-		return s.eagerLogs()
+// logBlocksNeeded returns the number of blocks that a charge at the shard's time adds to g.
+func (s *shard) logBlocksNeeded(g *callLog, l *Limit, cost int64) int {
+	switch {
+	case g.units > 0:
+		return s.logs.blocksNeeded(g, s.logs.chargeUnder(l, g, s.clock.Mono, cost))
+	case s.eagerLogs():
+		return 1
 	}
-	return s.logs.needsBlock(g, s.clock.Mono)
+	return 0
 }
 
-// pushToLog appends units to the log at e, and returns the number of blocks that this has added.
-func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
+// chargeLog adds q's cost to the log at e. The caller must have made room.
+func (s *shard) chargeLog(e *slot, q *request) {
+	log := loadLog(e.state)
+	s.addToLog(e, &log, s.logs.chargeUnder(q.limit, &log, q.now.Mono, q.cost))
+}
+
+// addToLog applies c to log, which is the log at e, and returns the number of blocks that this has added.
+func (s *shard) addToLog(e *slot, log *callLog, c logCharge) (added int) {
+	if c.units == 0 { // the log or its entry is saturated
+		return 0
+	}
 	if s.logs == nil {
 		s.logs = s.newLogSlab()
 	}
 
-	blocksBefore := s.logs.used()
-	before := loadLog(e.state)
-	after := s.logs.push(before, at, units)
-	e.state = after.state()
-
-	// An entry's units are capped, so the replicas are told what was really added.
-	if pushed := after.units - before.units; pushed > 0 {
-		recordEdit(s.changes, e.counter(), logPushed{at: at, units: pushed, origin: e.origin()})
+	pushed := logPushed{at: c.at, units: c.units, origin: e.origin()}
+	movesEntry := c.joined > 0 && s.logs.newestAt(*log) != c.at
+	if movesEntry {
+		// Release 0.4 would reject a new kind of edit, so the entry is removed and pushed again.
+		recordEdit(s.changes, e.counter(), logRefunded{units: c.joined})
+		pushed.units += c.joined
 	}
+	recordEdit(s.changes, e.counter(), pushed)
+
+	blocksBefore := s.logs.used()
+	s.logs.add(log, c)
+	e.state = log.state()
 
 	// The caller accounts for the blocks in MaxKeys. Only their origin and group are counted here.
 	added = s.logs.used() - blocksBefore
@@ -46,10 +61,29 @@ func (s *shard) trimLog(e *slot, q *request) callLog {
 	return log
 }
 
-// refundLogEntry removes up to units from the entry of an open charge, if the log at e still has it.
-func (s *shard) refundLogEntry(e *slot, o *openCharge, units int64) {
+// refundLogCharge removes up to units of an open charge from the log at e, if they still count.
+func (s *shard) refundLogCharge(now Instant, e *slot, l *Limit, o *openCharge, units int64) {
 	chargedAt := o.position.a
-	removed := s.reduceLog(e, chargedAt, units)
+	if !l.hasCoarseLog() {
+		s.refundLogEntry(e, o, units, chargedAt)
+		return
+	}
+
+	// The entry of so old a charge may be gone, and the next one has the units of other calls.
+	if chargedAt <= now.Mono-int64(l.params().period) {
+		return
+	}
+
+	// Later calls may have moved the entry by a step, and by another at a new owner, whose steps
+	// begin at other times.
+	s.refundLogEntry(e, o, units, chargedAt+2*l.logStep())
+}
+
+// refundLogEntry removes up to units from the entry of an open charge. That is the first entry from
+// the charge's time on, unless it is after latest.
+func (s *shard) refundLogEntry(e *slot, o *openCharge, units, latest int64) {
+	chargedAt := o.position.a
+	removed := s.reduceLog(e, units, chargedAt, latest)
 	if removed > 0 {
 		recordEdit(s.changes, e.counter(), logRefunded{receipt: o.id, units: removed})
 	}
@@ -60,14 +94,14 @@ func (s *shard) refundNewestOfLog(e *slot, units int64) {
 	recordEdit(s.changes, e.counter(), logRefunded{units: units})
 	for units > 0 && !e.unused() {
 		newest := s.logs.newestAt(loadLog(e.state))
-		units -= s.reduceLog(e, newest, units)
+		units -= s.reduceLog(e, units, newest, newest)
 	}
 }
 
-// reduceLog removes up to units from the entry with time at, and returns their number.
-func (s *shard) reduceLog(e *slot, at, units int64) (removed int64) {
+// reduceLog removes up to units from the first entry whose time is in [from, to], and returns their number.
+func (s *shard) reduceLog(e *slot, units, from, to int64) (removed int64) {
 	before := loadLog(e.state)
-	after, freed := s.logs.reduce(before, units, at)
+	after, freed := s.logs.reduce(before, units, from, to)
 	e.state = after.state()
 	s.freeBlocks(e, freed)
 	return before.units - after.units
@@ -78,7 +112,12 @@ func (s *shard) compactLogs() {
 	fresh := s.newLogSlab()
 	for i := range s.slots.len() {
 		if e := s.slots.at(i); s.slots.full(i) && e.algorithm() == SlidingLog {
-			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()
+			before := s.blocksOf(e)
+			log := s.logs.copyTo(loadLog(e.state), fresh)
+			e.state = log.state()
+
+			// The copy begins at the start of a block, and is wide only if it still has to be.
+			s.freeBlocks(e, before-fresh.blocksIn(log))
 		}
 	}
 	s.logs = fresh

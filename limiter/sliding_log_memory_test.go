@@ -48,7 +48,7 @@ func TestLoneLogsEqualLogsInBlocks(t *testing.T) {
 		units := 1 + random.Int64N(3)
 		earlier := now - random.Int64N(3)
 		if step%100 == 0 {
-			units = 70_000 // more than an entry holds
+			units = 70_000 // more than a narrow entry holds
 		}
 		for i, s := range slabs {
 			blocks := s.used()
@@ -57,11 +57,13 @@ func TestLoneLogsEqualLogsInBlocks(t *testing.T) {
 			case 0:
 				logs[i], freed = s.trim(g, earlier)
 			case 1:
-				logs[i], freed = s.reduce(g, units, earlier)
+				logs[i], freed = s.reduce(g, units, earlier, earlier)
 			case 2:
 				logs[i], freed = s.keepNewest(g, units)
 			default:
-				if (g.units == 0 && s.eager) || (g.units > 0 && s.needsBlock(g, now)) {
+				if g.units > 0 {
+					blocks += s.blocksNeeded(&g, s.chargeAt(&g, now, units, now))
+				} else if s.eager {
 					blocks++
 				}
 				logs[i] = s.push(g, now, units)

@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"math"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -13,8 +12,8 @@ const blockEntries = 6
 // logBlock holds consecutive entries of one log. It links to the log's next newer block, or
 // to the next free block.
 type logBlock struct {
-	at    [blockEntries]int64  // Instant.Mono of the charge
-	units [blockEntries]uint16 // MaxLogCount fits
+	at    [blockEntries]int64  // Instant.Mono of the entry's last charge
+	units [blockEntries]uint16 // unused in a wide log; see unitsAt
 	next  blockRef
 }
 
@@ -52,10 +51,14 @@ type callLog struct {
 	oldest     blockRef // block of the oldest entry
 	newest     blockRef // block of the newest entry
 	first, end uint8    // index of the oldest entry, and one past the newest, in their blocks
+	wide       bool     // the blocks have room for entries above maxNarrowUnits
 }
 
 // lone reports whether g has one entry and no blocks.
-func (g callLog) lone() bool { return g.newest == 0 && g.units > 0 }
+func (g *callLog) lone() bool { return g.newest == 0 && g.units > 0 }
+
+// wideLogBit is callLog.wide in the word c of a state.
+const wideLogBit = 1 << 16
 
 // loadLog unpacks a callLog from a slot's state.
 func loadLog(s state) (g callLog) {
@@ -68,6 +71,7 @@ func loadLog(s state) (g callLog) {
 	g.newest = blockRef(uint32(s.b))
 	g.first = uint8(s.c >> 8)
 	g.end = uint8(s.c)
+	g.wide = s.c&wideLogBit != 0
 	return g
 }
 
@@ -76,17 +80,72 @@ func (g callLog) state() state {
 	if g.newest == 0 {
 		return state{a: g.units, c: g.loneAt}
 	}
-	return state{
+	s := state{
 		a: g.units,
 		b: int64(uint64(g.oldest)<<32 | uint64(g.newest)),
 		c: int64(g.first)<<8 | int64(g.end),
 	}
+	if g.wide {
+		s.c |= wideLogBit
+	}
+	return s
 }
 
-// needsBlock reports whether pushing an entry onto g requires a new block. g must not be empty.
-func (s *logSlab) needsBlock(g callLog, at int64) bool {
-	full := g.lone() || g.end == blockEntries
-	return full && s.newestAt(g) != at
+// logCharge is an addition to a log.
+type logCharge struct {
+	at, units int64
+	// joined is the units of the log's newest entry if the charge joins that entry, which then takes
+	// the charge's time. It is 0 if the charge gets an entry of its own.
+	joined int64
+}
+
+// widens reports whether c's entry is too large for the blocks of g.
+func (c logCharge) widens(g *callLog) bool { return c.joined+c.units > maxNarrowUnits && !g.wide }
+
+// chargeAt returns a charge that joins g's newest entry unless that is older than since. The units
+// of a log saturate at maxSpent. at must not be before since, or before the newest entry.
+func (s *logSlab) chargeAt(g *callLog, at, units, since int64) logCharge {
+	c := logCharge{at: at, units: min(units, maxSpent-g.units)}
+	if g.units > 0 && s.newestAt(*g) >= since {
+		c.joined = s.newestUnits(*g)
+	}
+	return c
+}
+
+// blocksNeeded returns the number of blocks that c adds to g, which must not be empty.
+func (s *logSlab) blocksNeeded(g *callLog, c logCharge) int {
+	newEntries := 1
+	if c.joined > 0 {
+		newEntries = 0
+	}
+
+	switch {
+	case c.units == 0:
+		return 0
+	case g.lone():
+		return newEntries
+	case c.widens(g):
+		return s.blocksToWiden(*g, newEntries)
+	case g.end == g.perBlock():
+		return newEntries
+	}
+	return 0
+}
+
+// blocksIn returns the number of blocks that g has.
+func (s *logSlab) blocksIn(g callLog) (n int) {
+	for h := g.oldest; h != 0; h = s.block(h).next {
+		n++
+	}
+	return n
+}
+
+// newestUnits returns the units of g's newest entry, or 0 if g is empty.
+func (s *logSlab) newestUnits(g callLog) int64 {
+	if g.newest == 0 {
+		return g.units
+	}
+	return s.block(g.newest).unitsAt(g.end-1, g.wide)
 }
 
 // newestAt returns the time of g's newest entry. g must not be empty.
@@ -117,37 +176,48 @@ func (s *logSlab) freeBlock(h blockRef) {
 	s.unused++
 }
 
-// push appends units to g and returns the updated log. Charges at the same instant share an
-// entry, which saturates well above MaxLogCount. units must be positive, and at must not be
-// before the newest entry.
+// push appends units to g and returns the updated log. at must not be before the newest entry.
+// Charges at the same instant share an entry, because an open charge finds its entry by its time.
 func (s *logSlab) push(g callLog, at, units int64) callLog {
+	s.add(&g, s.chargeAt(&g, at, units, at))
+	return g
+}
+
+// add applies c to g.
+func (s *logSlab) add(g *callLog, c logCharge) {
+	if c.units == 0 { // the log or its entry is saturated
+		return
+	}
+
 	if g.newest == 0 {
-		if g.units == 0 || g.loneAt == at {
-			units = min(units, math.MaxUint16-g.units)
-			g = callLog{units: g.units + units, loneAt: at}
+		if g.units == 0 || c.joined > 0 {
+			g.units += c.units
+			g.loneAt = c.at
 			if s.eager {
-				return s.moveToBlock(g)
+				*g = s.moveToBlock(*g)
 			}
-			return g
+			return
 		}
-		g = s.moveToBlock(g)
+		*g = s.moveToBlock(*g)
+	}
+	if c.widens(g) {
+		*g = s.widen(*g)
 	}
 
-	// An open charge finds its entry by its time, so no two entries may have the same.
-	if s.newestAt(g) == at {
-		entry := &s.block(g.newest).units[g.end-1]
-		units = min(units, math.MaxUint16-int64(*entry))
-		*entry += uint16(units)
-		g.units += units
-		if invariants.Enabled {
-			g.checkInvariants(s)
-		}
-		return g
+	if c.joined > 0 { // the new entry replaces the newest
+		g.end--
+		g.units -= c.joined
 	}
+	s.appendEntry(g, c.at, c.joined+c.units)
 
-	units = min(units, math.MaxUint16)
-	g.units += units
-	if g.end == blockEntries {
+	if invariants.Enabled {
+		g.checkInvariants(s)
+	}
+}
+
+// appendEntry adds an entry to a log that has blocks. The units must fit.
+func (s *logSlab) appendEntry(g *callLog, at, units int64) {
+	if g.end == g.perBlock() {
 		h := s.allocBlock()
 		s.block(h).next = 0
 		s.block(g.newest).next = h
@@ -157,13 +227,9 @@ func (s *logSlab) push(g callLog, at, units int64) callLog {
 
 	b := s.block(g.newest)
 	b.at[g.end] = at
-	b.units[g.end] = uint16(units)
+	b.setUnits(g.end, g.wide, units)
 	g.end++
-
-	if invariants.Enabled {
-		g.checkInvariants(s)
-	}
-	return g
+	g.units += units
 }
 
 // moveToBlock gives a lone log its first block.
@@ -171,9 +237,10 @@ func (s *logSlab) moveToBlock(g callLog) callLog {
 	h := s.allocBlock()
 	b := s.block(h)
 	b.at[0] = g.loneAt
-	b.units[0] = uint16(g.units)
+	wide := g.units > maxNarrowUnits
+	b.setUnits(0, wide, g.units)
 	b.next = 0
-	return callLog{units: g.units, oldest: h, newest: h, end: 1}
+	return callLog{units: g.units, oldest: h, newest: h, end: 1, wide: wide}
 }
 
 // trim drops the entries at or before the given time, and returns how many
@@ -187,7 +254,7 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 		b := s.block(g.oldest)
 		last := g.endIn(g.oldest)
 		for g.first < last && b.at[g.first] <= upTo {
-			g.units -= int64(b.units[g.first])
+			g.units -= b.unitsAt(g.first, g.wide)
 			g.first++
 		}
 		if g.first < last {
@@ -225,7 +292,9 @@ func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
 	g, freed = s.trim(g, oldestKept-1)
 
 	// The rest of the surplus is a part of the entry that is now the oldest.
-	s.block(g.oldest).units[g.first] -= uint16(g.units - units)
+	b := s.block(g.oldest)
+	surplus := g.units - units
+	b.setUnits(g.first, g.wide, b.unitsAt(g.first, g.wide)-surplus)
 	g.units = units
 
 	if invariants.Enabled {
@@ -264,10 +333,10 @@ func (s *logSlab) seek(g callLog, at int64) logPlace {
 	return p
 }
 
-// reduce subtracts units from the entry with time at, if there is one, and removes the
-// entry if it becomes empty. It returns the updated log and the number of blocks freed.
-func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
-	if g.lone() && g.loneAt == at {
+// reduce subtracts units from the first entry whose time is in [from, to], if there is one, and removes
+// the entry if it becomes empty. It returns the updated log and the number of blocks freed.
+func (s *logSlab) reduce(g callLog, units, from, to int64) (left callLog, freed int) {
+	if g.lone() && from <= g.loneAt && g.loneAt <= to {
 		if units >= g.units {
 			return callLog{}, 0
 		}
@@ -275,16 +344,17 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 		return g, 0
 	}
 
-	p := s.seek(g, at)
-	if p.block == 0 || s.block(p.block).at[p.index] != at {
+	p := s.seek(g, from)
+	if p.block == 0 || s.block(p.block).at[p.index] > to {
 		return g, 0
 	}
 
-	entry := &s.block(p.block).units[p.index]
-	units = min(units, int64(*entry))
-	*entry -= uint16(units)
+	b := s.block(p.block)
+	inEntry := b.unitsAt(p.index, g.wide)
+	units = min(units, inEntry)
+	b.setUnits(p.index, g.wide, inEntry-units)
 	g.units -= units
-	if *entry == 0 {
+	if units == inEntry {
 		g, freed = s.closeGap(g, p)
 	}
 
@@ -307,7 +377,7 @@ func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
 		from := s.block(p.block)
 		to := s.block(gap.block)
 		to.at[gap.index] = from.at[p.index]
-		to.units[gap.index] = from.units[p.index]
+		to.setUnits(gap.index, g.wide, from.unitsAt(p.index, g.wide))
 		gap = p
 	}
 
@@ -320,7 +390,7 @@ func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
 	case g.end == 0: // it was the block's only entry
 		s.freeBlock(g.newest)
 		g.newest = gap.previous
-		g.end = blockEntries
+		g.end = g.perBlock()
 		s.block(g.newest).next = 0
 		return g, 1
 	}
@@ -328,11 +398,11 @@ func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
 }
 
 // endIn returns the index after g's last entry in block h.
-func (g callLog) endIn(h blockRef) uint8 {
+func (g *callLog) endIn(h blockRef) uint8 {
 	if h == g.newest {
 		return g.end
 	}
-	return blockEntries
+	return g.perBlock()
 }
 
 // drop frees all blocks of g and returns their number.
@@ -354,7 +424,7 @@ func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
 	for h, i := g.oldest, g.first; ; h, i = s.block(h).next, 0 {
 		b := s.block(h)
 		for ; i < g.endIn(h); i++ {
-			units -= int64(b.units[i])
+			units -= b.unitsAt(i, g.wide)
 			if units <= 0 {
 				return b.at[i]
 			}
@@ -383,7 +453,7 @@ func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
 	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
 		b := s.block(h)
 		for ; i < g.endIn(h); i++ {
-			moved = to.push(moved, b.at[i], int64(b.units[i]))
+			to.add(&moved, logCharge{at: b.at[i], units: b.unitsAt(i, g.wide)})
 		}
 	}
 	return moved

@@ -29,7 +29,7 @@ func (g callLog) checkInvariants(s *logSlab) {
 
 	invariants.Check(g.oldest != 0 && g.newest != 0 && g.loneAt == 0, "callLog: any other log has its entries in blocks")
 	invariants.Check(g.first < g.endIn(g.oldest), "callLog: the oldest block has an entry")
-	invariants.Check(g.end > 0 && g.end <= blockEntries, "callLog: the newest block has an entry")
+	invariants.Check(g.end > 0 && g.end <= g.perBlock(), "callLog: the newest block has an entry")
 	invariants.Check(s.block(g.newest).next == 0, "callLog: the chain ends with the newest block")
 
 	var sum int64
@@ -37,9 +37,9 @@ func (g callLog) checkInvariants(s *logSlab) {
 	place := logPlace{block: g.oldest, index: g.first}
 	for range maxCheckedElements {
 		b := s.block(place.block)
-		invariants.Check(b.units[place.index] > 0, "callLog: no entry is empty")
+		invariants.Check(b.unitsAt(place.index, g.wide) > 0, "callLog: no entry is empty")
 		invariants.Check(b.at[place.index] > previous, "callLog: the times of the entries increase")
-		sum += int64(b.units[place.index])
+		sum += b.unitsAt(place.index, g.wide)
 		previous = b.at[place.index]
 
 		place = s.next(g, place)

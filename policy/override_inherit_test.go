@@ -91,10 +91,10 @@ func TestOverrideChangesOnlyWhatItNames(t *testing.T) {
 		{"quota 1/month" + billing, "token_bucket 2/s", "5/day", "token_bucket 5/day"},
 		{"concurrency count=1", "concurrency count=2 ttl=5m", "count=5", "concurrency count=5 ttl=5m"},
 		{"quota 1/month soft=true", "quota 2/month", "5/month notify_at=50%,200%", "quota 5/month notify_at=50%"},
+		{"sliding_window 1/h", "sliding_log 2/h", "1M/h", "sliding_log 1M/h"},
 
 		// The tier's algorithm or alignment does not go with what the override names.
 		{"token_bucket 1/s", "quota 2/month soft=true", "5/s burst=9", "token_bucket 5/s burst=9"},
-		{"sliding_window 1/h", "sliding_log 2/h", "1M/h", "sliding_window 1M/h"},
 		{"quota 1/month", "quota 2/month align=first soft=true", "5/month anchor=7", "quota 5/month anchor=7 soft=true"},
 
 		// A higher rate never shrinks the burst, and a lower one is not defeated by it.

@@ -65,3 +65,36 @@ func TestSharesCountAfterAnEviction(t *testing.T) {
 		}
 	}, tokens(1000))
 }
+
+func TestLargeSlidingLogSurvivesFailover(t *testing.T) {
+	t.Parallel()
+	const count, cost = 10_000_000, 100_000
+	daily := policy.Policy{Name: "daily", Limits: []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: count, Period: 24 * time.Hour}}}
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1").Node
+		key := keyOf(t, n, "daily", "n3")
+		spend := func(calls int) (admitted int) {
+			for range calls {
+				d, err := n.AllowN(t.Context(), "daily", key, cost)
+				testkit.Must(t, err)
+				if d.Allowed {
+					admitted++
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
+			return admitted
+		}
+		estimate, err := n.Check(t.Context(), policy.Request{Policy: "daily", Key: key, Cost: 10 * cost, Receipt: true})
+		testkit.Must(t, err)
+		before := spend(60)
+		time.Sleep(time.Second)
+
+		c.PowerOff("n3")
+		time.Sleep(time.Second)
+		_, err = n.Settle(t.Context(), estimate.Receipt, cost)
+		testkit.Must(t, err)
+		if after := spend(60); before != 60 || after != 39 {
+			t.Errorf("%d calls were admitted before the failover and %d after it, want 60 and 39", before, after)
+		}
+	}, daily)
+}

@@ -30,8 +30,6 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 			used := math.Round(float64(r.ResetAfter) / float64(limit.Period) * float64(limit.Count))
 			r.Excess = max(int64(min(used, limiter.MaxCount))-r.Capacity, 0)
 			continue
-		case limiter.SlidingLog:
-			limit.Count = limiter.MaxLogCount
 		case limiter.Concurrency:
 			limit.Count = limiter.MaxHolders
 		default:
@@ -42,7 +40,7 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 		err := e.send(ctx, time.Time{}, p)
 		result := &p.results[0]
 		if err == nil && result.Source.Whole() && !result.Cooling {
-			used := limit.Count - result.Remaining
+			used := result.Limit - result.Remaining // an owner of release 0.4 gets a lower count for a log
 			r.Excess = max(used-r.Capacity, 0)
 		}
 	}

@@ -191,7 +191,7 @@ func (c *compiler) limit(l *RateLimit, window time.Duration) *limiter.Limit {
 		c.errorf(l.Line, "only a token bucket has a burst: set algorithm: token_bucket, or remove burst")
 	default:
 		if err := limit.Validate(); err != nil {
-			c.errorf(l.Line, "%s: change requests_per_unit, unit or algorithm", strings.Replace(err.Error(), "count:", "requests_per_unit", 1))
+			c.errorf(l.Line, "%v: change requests_per_unit, unit or algorithm", err)
 		}
 	}
 	return limit
