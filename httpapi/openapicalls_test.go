@@ -214,6 +214,8 @@ func apiCalls(t *testing.T) []apiCall {
 		remove(guarded, "/v1/counters/inline", 401),
 		remove(shut, "/v1/counters/inline", 403),
 		remove(unpurged, "/v1/counters/envoy", 503),
+		get(open, "/v1/policies/inline", 200),
+		get(open, "/v1/policies/inline?name=login", 400),
 		get(open, "/v1/doctor", 200),
 		get(unpurged, "/v1/doctor", 200),
 		get(open, "/v1/doctor?node=n1", 400),
