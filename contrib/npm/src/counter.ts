@@ -17,12 +17,20 @@ export interface Count {
   resetAt: number;
 }
 
+/** Whether an operator has exempted, blocked or limited the key, so that `remaining` does not give its hits. */
+function isOverridden({ allowed, source, limit, reset_after_ms }: Decision): boolean {
+  if (source === 'none') return true;
+  if (!WHOLE_SOURCES.includes(source)) return false;
+  const isBlocked = !allowed && reset_after_ms === 0; // a block has no window
+  return isBlocked || limit !== CAPACITY;
+}
+
 /**
  * Hit counters in the cluster that can count up and down.
  *
  * express-rate-limit compares the count with the limit itself, and the limit can differ by
- * request. So a counter is an inline fixed window that is too large to deny. Such a limit
- * cannot be reset, and a refund would need a receipt, which costs memory for an hour and is
+ * request. So a counter is an inline fixed window that is too large to deny. Only an admin
+ * can reset it, and a refund would need a receipt, which costs memory for an hour and is
  * known to one process only. Instead, the count is the usage modulo MODULUS, and subtracting
  * n charges MODULUS - n. Each change is one atomic check and needs no admin token.
  */
@@ -52,6 +60,11 @@ export class Counters {
       },
     });
     if (decision.error) throw decision.error;
+    if (isOverridden(decision)) {
+      // No limit denies a count of 0, and every limit denies MAX_HITS.
+      const waitMs = decision.retry_after_ms > 0 ? decision.retry_after_ms : this.#windowMs;
+      return { hits: decision.allowed ? 0 : MAX_HITS, resetAt: Date.now() + waitMs };
+    }
     if (!WHOLE_SOURCES.includes(decision.source)) return undefined;
     if (!decision.allowed)
       throw new MurmurateError(

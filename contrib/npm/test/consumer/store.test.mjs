@@ -245,3 +245,27 @@ test("the README's app works against a node with default settings", async (t) =>
   assert.equal(await response.text(), 'hello');
   assert.match(response.headers.get('ratelimit'), /r=99; ?t=\d+/);
 });
+
+test("an operator's override decides instead of the limiter's count", async (t) => {
+  const [node] = await startCluster(t, 1);
+  const client = connect(t, [node]);
+  const check = t.mock.method(client, 'check');
+  const limiter = rateLimit({ windowMs: HOUR, limit: 1, passOnStoreError: true, store: new MurmurateStore({ client }) });
+  const app = await listen(t, express().use(limiter, (req, res) => res.end()));
+  const visit = async () => (await fetch(`http://${app.address}`)).status;
+  assert.deepEqual([await visit(), await visit()], [200, 429]);
+
+  const [{ key }] = check.mock.calls[0].arguments;
+  const url = `http://${node.address}/v1/overrides/inline:express-rate-limit/${key}`;
+  for (const [override, expected] of [
+    [{ blocked: true }, [429, 429]],
+    [{ blocked: true, expires_in: '1h' }, [429, 429]],
+    [{ unlimited: true }, [200, 200]],
+    [{ limits: [{ rate: '3/1h' }] }, [200, 429]],
+  ]) {
+    const body = JSON.stringify(override);
+    const response = await fetch(url, { method: 'PUT', body });
+    assert.equal(response.status, 200, await response.text());
+    assert.deepEqual([await visit(), await visit()], expected, body);
+  }
+});
