@@ -82,7 +82,7 @@ func TestLimitPanicsOnMisuse(t *testing.T) {
 	t.Parallel()
 	for want, misuse := range map[string]func(){
 		`Limit("5/mni"): rate: `: func() { murmurate.Limit("5/mni") },
-		"use a shorter period":   func() { murmurate.Limit("20k/day") },
+		"keep one of them":       func() { murmurate.Limit("5/min;9/60s") },
 		"the node is nil":        func() { (*murmurate.Node)(nil).Limit("5/min") },
 		"this one is nil":        func() { murmurate.Limit("5/min")(nil) },
 		"name: must be":          func() { murmurate.Limit("5/min", httpapi.WithName("")) },

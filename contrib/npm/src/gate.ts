@@ -13,8 +13,6 @@ import { checkOptions, type MiddlewareOptions } from './options.js';
 import { unknownField } from './transport.js';
 import { NO_ROOM, refusal, TOO_LARGE, UNDECIDED, UNLIMITED, withByteHeaders, type Verdict } from './verdict.js';
 
-const OLD_NODE = 'the node is too old for the option limit: upgrade it, or use a policy';
-
 /** A request that has reached the middleware. */
 interface Arrival {
   /** The server's own request, by which nested middleware recognizes it. */
@@ -108,9 +106,15 @@ export class Gate<Args extends [object, ...unknown[]]> {
     if (error instanceof OverBudget) return NO_ROOM;
     if (!(error instanceof RefusedError)) throw error;
     if (error.status === 413) return TOO_LARGE;
-    const isOldNode = ['rate', 'name'].includes(unknownField(error) ?? '');
-    const reason = isOldNode ? OLD_NODE : error.message;
+    const { limit = '' } = this.#options;
+    const reason = isFromOldNode(error) ? `the node is too old for the limit '${limit}': upgrade it` : error.message;
     this.#log(`the middleware answers with 500: ${reason}`);
     return refusal(500, reason);
   }
+}
+
+/** The rate has passed `parseRate`, so a current node refuses it only if inline limits are disabled. */
+function isFromOldNode(error: RefusedError): boolean {
+  if (error.problem.field === 'rate') return !error.message.includes('http.inline_limits');
+  return unknownField(error) === 'name';
 }

@@ -7,7 +7,7 @@ type Callback<Args extends unknown[], T> = ((...args: Args) => T | undefined | P
 
 /** The options of every middleware. The functions get the framework's request, and may be async. */
 export interface MiddlewareOptions<Args extends unknown[]> {
-  /** A rate such as `'5/min'` or `'100/15min'`, which applies instead of the nodes' policies. The count is at most 10,000. */
+  /** A rate such as `'5/min'` or `'10/min;100/day'`, which applies instead of the nodes' policies. */
   limit?: string;
   /** Limits with the same name and period share a counter. Default: a counter for each route or mount. */
   name?: string | undefined;

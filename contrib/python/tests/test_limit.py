@@ -38,8 +38,8 @@ def test_mistakes_fail_without_a_node(make):
     for rate in RATES["invalid"]:
         with pytest.raises(ValueError, match="invalid rate"):
             make(rate)
-    with pytest.raises(ValueError, match="shorter period, or a policy"):
-        make("10001/day")
+    with pytest.raises(ValueError, match="keep one of them"):
+        make("5/min;9/60s")
     with pytest.raises(ValueError, match="name: expected 1 to"):
         make("5/min", name="")
     with pytest.raises(TypeError, match="key: expected a function"):
@@ -56,10 +56,11 @@ def test_a_limit_needs_a_rate(limit, rate):
 
 
 def test_a_node_accepts_every_rate_that_passes(node):
-    counts = ["5", "05", "1_0", "1.5k", "1.000k", "1 K", "1.0", "5 req", "5r", "1kr"]
+    counts = ["5", "05", "1_0", "1.5k", "1.000k", "1 K", "1.0", "5 req", "5r", "1kr", "1.5M", "1m", "2 g"]
     periods = ["m", "1M", "ms", "1ms", "0.5s", "01h", "1h 30m", "1 month", "01mo", "1mo1d", "366d", "2 daily", "HOUR"]
     rates = [f"{count}{period}" for count in counts for period in ("/s", " PER s", "rps", "r/m", " rpm")]
     rates += [f"5/{period}" for period in periods]
+    rates += RATES["valid"]
     accepted = 0
     for rate in rates:
         try:
@@ -81,6 +82,11 @@ def test_a_wsgi_application_has_one_counter(private):
 
     assert flask_caller("shop", limit="1/min", name="both").get("/a").status_code == 200
     assert flask_caller("blog", limit="1/min", name="both").get("/a").status_code == 429
+
+
+def test_adding_a_rate_with_a_longer_period_keeps_the_counter(private: object) -> None:
+    callers = [flask_caller(limit=rates) for rates in ("2/h", "9/day;2/h", "2/h;9/day")]
+    assert [caller.get("/a").status_code for caller in callers] == [200, 200, 429]
 
 
 def test_each_asgi_mount_has_one_counter(private):
@@ -117,9 +123,17 @@ def test_the_log_says_how_to_start_a_node(monkeypatch, caplog):
     assert caplog.text.count("murmurate serve") == 1
 
 
-def test_an_older_node_must_be_upgraded(proxy, monkeypatch, caplog):
-    problem = {"title": "Bad Request", "status": 400, "field": "rate", "detail": "rate: unknown field"}
+@pytest.mark.parametrize(
+    ("detail", "advice"),
+    [
+        ("rate: unknown field", "upgrade the node"),  # release 0.3
+        ("rate: the count must be at most 10000, got 50000", "'50k/day'; upgrade the node"),  # release 0.4
+        ("rate: needs inline limits, which are disabled: set http.inline_limits to true", "set http.inline_limits"),
+    ],
+)
+def test_the_log_explains_a_refused_rate(proxy, monkeypatch, caplog, detail: str, advice: str) -> None:
+    problem = {"title": "Bad Request", "status": 400, "field": "rate", "detail": detail}
     proxy.refuse = lambda _: SimpleNamespace(status=400, body=json.dumps(problem))
     monkeypatch.setenv("MURMURATE_SERVER", proxy.address)
-    assert flask_caller(limit="1/min").get("/a").status_code == 500
-    assert "upgrade the node" in caplog.text
+    assert flask_caller(limit="50k/day").get("/a").status_code == 500
+    assert advice in caplog.text

@@ -18,7 +18,7 @@ type Rate struct {
 }
 
 // bareMinute matches the end of "5/m". A policy refuses that because its quotas can last a month.
-var bareMinute = regexp.MustCompile(`(/|\s(?i:per)\s)\s*m$`)
+var bareMinute = regexp.MustCompile(`(/|\s(?i:per|every)\s)\s*m$`)
 
 // ParseRate parses rates in the syntax of [policy.ParseRate] that are separated by semicolons, and checks
 // that sliding logs can enforce them. The error is a [*policy.InputError] for the field "rate".

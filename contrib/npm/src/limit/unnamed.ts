@@ -15,7 +15,7 @@ const MAX_LABEL_LENGTH = 128;
 export class UnnamedLimit {
   /**
    * What tells apart the limits in one place, whatever their order. Those of one kind are numbered.
-   * The count is left out, so that changing it keeps the counter.
+   * The count and any longer periods are left out, so that changing them keeps the counter.
    */
   readonly kind: string;
   readonly #origin: Origin;

@@ -310,7 +310,7 @@ test('limitUpgrades has one counter for all paths, apart from that of requests',
 test('rates are checked when the middleware is created, as a node checks them', async () => {
   const { valid, invalid } = JSON.parse(readFileSync('rates.json', 'utf8'));
   for (const rate of invalid) assert.throws(() => expressMiddleware({ limit: rate }), /^TypeError: limit: /, rate);
-  for (const rate of [...valid, '10r/s', '2K requests every 1 quarter', '5/daily']) {
+  for (const rate of [...valid, '10r/s', '2K requests every 1 quarter', '5/daily', '5 every m']) {
     const handler = fetchHandler(() => new Response(), { limit: rate, key: () => rate });
     const response = await handler(new Request('http://app.test/'));
     assert.ok(response.headers.has('ratelimit'), `${rate}: ${await response.text()}`);
@@ -326,7 +326,7 @@ test('wrong options say what to change', async (t) => {
     [{ limit, keyGenerator: byUser }, /use key/],
     [{ limit: () => 5 }, /such as '5\/min'/],
     [{ limit: null }, /such as '5\/min'/],
-    [{ limit: '20k/day' }, /a shorter period, or a policy/],
+    [{ limit: '5/min;9/60s' }, /keep one of them/],
     [{ limit, policy: 'api' }, /a middleware for each/],
     [{ name: 'login' }, /needs a limit/],
     [{ limit, name: '' }, /1 to 1024 bytes/],
@@ -338,13 +338,31 @@ test('wrong options say what to change', async (t) => {
   }
 });
 
-test('a node of release 0.3 gives 500 and says to upgrade', async (t) => {
+test('a node that refuses the rate gives 500, and the log says what to change', async (t) => {
   const log = t.mock.method(console, 'error', () => undefined);
-  const problem = JSON.stringify({ status: 400, field: 'rate', detail: 'rate: unknown field' });
-  const old = await listen(t, (request, response) => response.writeHead(400).end(problem));
-  const app = await frameworks.express(t, [{ limit, client: connect(t, [old]) }], () => 'ok');
-  assert.equal((await send(app)).status, 500);
-  assert.match(log.mock.calls.at(-1).arguments[0], /too old for the option limit: upgrade it/);
+  const upgrade = /too old for the limit '50k\/day': upgrade it/;
+  for (const [detail, advice] of [
+    ['rate: unknown field', upgrade], // release 0.3
+    ['rate: the count must be at most 10000, got 50000', upgrade], // release 0.4
+    ['rate: needs inline limits, which are disabled: set http.inline_limits to true', /set http.inline_limits/],
+  ]) {
+    const problem = JSON.stringify({ status: 400, field: 'rate', detail });
+    const refuser = await listen(t, (request, response) => response.writeHead(400).end(problem));
+    const app = await frameworks.express(t, [{ limit: '50k/day', client: connect(t, [refuser]) }], () => 'ok');
+    assert.equal((await send(app)).status, 500);
+    assert.match(log.mock.calls.at(-1).arguments[0], advice);
+  }
+});
+
+test('adding a rate with a longer period keeps the counter', async (t) => {
+  await node.reset();
+  const statuses = [];
+  for (const rates of ['2/h', '9/day;2/h', '2/h;9/day']) {
+    const app = express5().get('/', expressMiddleware({ limit: rates }), (req, res) => res.end());
+    const response = await send(await listen(t, app));
+    statuses.push(response.status);
+  }
+  assert.deepEqual(statuses, [200, 200, 429]);
 });
 
 test('a limit from an unset variable fails at start', () => {

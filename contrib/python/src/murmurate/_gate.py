@@ -58,7 +58,7 @@ class LimitOptions(TypedDict, Generic[R], total=False):
 
 class MiddlewareOptions(LimitOptions[R], total=False):
     limit: str | None
-    """A rate such as "100/min", to apply instead of the nodes' policies."""
+    """A rate such as "100/min" or "10/min;100/day", to apply instead of the nodes' policies."""
     policy: str | None
     """The only policy to apply. Default: every policy that matches."""
     attributes: Callback[R, Attributes]
@@ -191,7 +191,7 @@ class Gate(Generic[R]):
         except RefusedError as error:  # admitting the request would silently disable the limits
             if error.status == 413:
                 return _problem(413, "the parts of the request that rate limits depend on are too large")
-            detail = _explain(error)
+            detail = _explain(error, self._options.get("limit"))
             if calls.log_due("misuse"):
                 log.error("the middleware answers with 500: %s", detail)
             return _problem(500, detail)
@@ -305,10 +305,12 @@ def _limit_of(options: JSON) -> Limit | None:
     return Limit(options["limit"], options.get("name"))
 
 
-def _explain(error: RefusedError) -> str:
-    is_old_node = error.field in ("rate", "name") and "unknown field" in str(error)
-    if is_old_node:
-        return "the Murmurate node is too old for a limit that is given as a rate; upgrade the node"
+def _explain(error: RefusedError, rate: str | None) -> str:
+    # The rate has been checked, so a current node refuses it only if inline limits are disabled.
+    rate_is_unknown = error.field == "rate" and "http.inline_limits" not in str(error)
+    name_is_unknown = error.field == "name" and "unknown field" in str(error)
+    if rate_is_unknown or name_is_unknown:
+        return f"the Murmurate node is too old for the limit {rate!r}; upgrade the node"
     return str(error)
 
 

@@ -5,7 +5,7 @@ from collections.abc import MutableMapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from ._rate import period_of
+from ._rate import shortest_period
 
 _MAX_NAME_BYTES = 1024
 _MAX_LABEL_LENGTH = 200
@@ -27,7 +27,7 @@ APPLICATION = Place("app")
 
 class Limit:
     def __init__(self, rate: str, name: str | None) -> None:
-        self._period = period_of(rate)
+        self._period = shortest_period(rate)
         if name is not None and not isinstance(name, str):
             raise TypeError(f'name: expected a string such as "login", got {name!r}')
         if name is not None and not 1 <= len(name.encode()) <= _MAX_NAME_BYTES:
