@@ -24,7 +24,7 @@ import (
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
-	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), plans: true})
+	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), plans: true, inline: true})
 	r.roll(program, r.restart)
 	r.audited.settleOpen(r.nodes)
 	r.roll(r.old, r.restart)
@@ -36,7 +36,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	long(t)
 	last := buildCommit(t, lastRelease)
 	t.Run("new_names_and_disks", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: last, plans: true})
+		r := newRollout(t, rolloutOptions{old: last, plans: true, inline: true})
 		r.roll(program, r.surge)
 		r.audited.settleOpen(r.nodes)
 	})
@@ -89,6 +89,7 @@ type rolloutOptions struct {
 	old    string   // the binary that the cluster starts with
 	oldEnv []string // for the nodes of that binary
 	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than secondRelease
+	inline bool     // also use a one-line limit, which needs more than thirdRelease
 }
 
 // rollout is a cluster of three whose nodes change their binary, and what its callers were told.
@@ -120,6 +121,9 @@ func newRollout(t *testing.T, o rolloutOptions) *rollout {
 	if o.plans {
 		policies += rolloutPlanPolicies + auditload.Policies
 		r.kinds = slices.Concat(rolloutKinds, rolloutPlanKinds)
+	}
+	if o.inline {
+		r.kinds = append(slices.Clone(r.kinds), "inline")
 	}
 	base := configured(t, policies)
 	dirs := map[string]string{}
@@ -254,6 +258,10 @@ func (r *rollout) charge(n *node, c *rolloutCounter) (failure error) {
 	case "script":
 		c.used++
 		return r.redis[n].Eval(r.t.Context(), "return redis.call('HINCRBY', KEYS[1], 'calls', 1)", []string{c.hashKey()}).Err()
+	case "inline":
+		c.used++
+		_, err := admitInline(n, c.key)
+		return err
 	case "money":
 		// The input costs 105.15 millionths, which are rounded up, and the output 6.
 		if c.token != "" {
@@ -300,6 +308,29 @@ func postToOwner(n *node, path, body string) (token string, err error) {
 	return reply.Receipt + reply.Lease, nil
 }
 
+// admitInline calls a one-line limit as the packages do, and returns what the key has used.
+// The node derives the counter's name from the route.
+func admitInline(n *node, key string) (used int64, err error) {
+	const call = `{"rate":"%d/day","name":"POST /login","key":%q,"request":{"method":"POST"}}`
+	body := fmt.Sprintf(call, rolloutLogLimit, key)
+	resp, err := client.Post("http://"+n.http+"/v1/admit", "application/json", strings.NewReader(body))
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	var reply struct {
+		Decision answer
+		Detail   string
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&reply); err != nil {
+		return 0, err
+	}
+	if !reply.Decision.Allowed || !reply.Decision.exact() {
+		return 0, fmt.Errorf("the one-line limit of %s at %s answers %+v", key, n.name, reply)
+	}
+	return rolloutLogLimit - reply.Decision.Remaining, nil
+}
+
 // count returns what a counter's owner has counted.
 func (r *rollout) count(n *node, c *rolloutCounter) (int64, error) {
 	if c.kind == "redis" {
@@ -307,6 +338,10 @@ func (r *rollout) count(n *node, c *rolloutCounter) (int64, error) {
 	}
 	if c.kind == "script" {
 		return r.redis[n].HGet(r.t.Context(), c.hashKey(), "calls").Int64()
+	}
+	if c.kind == "inline" {
+		c.used++ // the last release cannot peek at a one-line limit
+		return admitInline(n, c.key)
 	}
 	var a answer
 	if body := n.get("/v1/keys/" + c.kind + "/" + c.key); json.Unmarshal(body, &a) != nil || a.Source != "owner" {

@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+// An inlineApp starts an application and returns its URL. The application limits /by-address
+// and /by-user?user=KEY to rate, and names neither limit.
+type inlineApp func(t *testing.T, rate string) (url string)
+
+func goInlineApp(checker httpapi.Checker) inlineApp {
+	return func(t *testing.T, rate string) string {
+		byUser := httpapi.WithKey(httpapi.ByFunc(func(r *http.Request) string { return r.URL.Query().Get("user") }))
+		welcome := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		mux := http.NewServeMux()
+		mux.Handle("GET /by-address", httpapi.Limit(checker, rate)(welcome))
+		mux.Handle("GET /by-user", httpapi.Limit(checker, rate, byUser)(welcome))
+		server := httptest.NewServer(mux)
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+}
+
+// expressInlineApp calls n with the npm package of the source tree at root.
+func expressInlineApp(root string, n *node) inlineApp {
+	return func(t *testing.T, rate string) string {
+		nodeJS := find(t, "node")
+		modules := testkit.Value(filepath.Abs("../contrib/npm/node_modules"))
+		if _, err := os.Stat(modules); err != nil {
+			notInstalled(t, "contrib/npm/node_modules (npm ci --prefix contrib/npm)")
+		}
+
+		// Other tests check the types and the packaging, which take much longer.
+		dir := t.TempDir()
+		run(t, "", nodeJS, modules+"/typescript/bin/tsc", "--project", root+"/contrib/npm", "--noCheck", "--declaration", "false",
+			"--typeRoots", modules+"/@types", "--outDir", dir+"/node_modules/murmurate")
+		testkit.Must(t, os.Symlink(modules+"/express", dir+"/node_modules/express"))
+		putText(t, dir+"/app.mjs", fileText(t, "testdata/packages/inline_app.mjs"))
+		return serveInlineApp(t, exec.Command(nodeJS, dir+"/app.mjs"), n, rate)
+	}
+}
+
+// fastAPIInlineApp calls n with the Python package of the source tree at root.
+func fastAPIInlineApp(root string, n *node) inlineApp {
+	return func(t *testing.T, rate string) string {
+		cmd := exec.Command(find(t, "uvicorn"), "--app-dir", "testdata/packages", "--no-access-log", "inline_app:app")
+		cmd.Env = append(cmd.Environ(), "PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH="+root+"/contrib/python/src")
+		return serveInlineApp(t, cmd, n, rate)
+	}
+}
+
+func serveInlineApp(t *testing.T, cmd *exec.Cmd, n *node, rate string) (url string) {
+	t.Helper()
+	address := testkit.FreeAddr(t)
+	_, port, _ := net.SplitHostPort(address)
+	cmd.Env = append(cmd.Environ(), "MURMURATE_SERVER=http://"+n.http, "RATE="+rate, "PORT="+port, "UVICORN_PORT="+port)
+	runUntilCleanup(t, cmd)
+	url = "http://" + address
+	testkit.Eventually(t, url+" to answer", func() bool {
+		response, err := client.Get(url)
+		if err == nil {
+			response.Body.Close()
+		}
+		return err == nil
+	})
+	return url
+}
+
+// releasedPackages returns a source tree with the npm and Python packages of the last release.
+func releasedPackages(t *testing.T) (root string) {
+	t.Helper()
+	root = t.TempDir()
+	archive := filepath.Join(root, "source.tar")
+	run(t, "", "git", "-C", "..", "archive", "-o", archive, lastRelease, "contrib/npm", "contrib/python")
+	run(t, "", "tar", "-C", root, "-xf", archive)
+	return root
+}
