@@ -29,7 +29,7 @@ type Inline struct {
 func (p *Inline) Set() (*Set, error) {
 	name, _ := strings.CutPrefix(p.Name, InlinePrefix)
 	if name == p.Name || !ValidName(name) {
-		detail := fmt.Sprintf("the name after %q %s, got %q; use the name in the RateLimit headers", InlinePrefix, NameRule, clip(name))
+		detail := fmt.Sprintf("the name after %q %s, got %q; murmurate why KEY shows the names in use", InlinePrefix, NameRule, clip(name))
 		return nil, &InputError{Field: "policy", Detail: detail, Unknown: true}
 	}
 	limits := p.Limits

@@ -56,6 +56,10 @@ func notListed(name string) string {
 	return fmt.Sprintf("no running node has had a recent check of %q: murmurate why KEY shows the names under which a key is counted", name)
 }
 
+var errNoDelays = &policy.InputError{
+	Field: "override.limits", Detail: "cannot be a leaky_bucket, because the callers of this limit do not wait: leave out the algorithm",
+}
+
 // prepareOverride returns the set in which to store o. For an inline policy, it names each limit of o after the one
 // that it replaces, because separate checks may declare different limits under one name.
 func (n *Node) prepareOverride(name string, o *policy.Override) (set *policy.Set, warnings []string, err error) {
@@ -81,6 +85,9 @@ func (n *Node) prepareOverride(name string, o *policy.Override) (set *policy.Set
 		own, err := replacedName(declared, &l)
 		if err != nil {
 			return nil, nil, err
+		}
+		if l.Algorithm == limiter.LeakyBucket && !declared.Delays() {
+			return nil, nil, errNoDelays
 		}
 		o.Limits[i].Name = own
 		o.Explicit = withSettings(o.Explicit, own, given.Explicit[l.Name])

@@ -142,6 +142,11 @@ func TestSeveralRatesAreOneDecision(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "minute or day") {
 			t.Errorf("an override that fits neither rate: %v", err)
 		}
+		delaying := logOverride(1, time.Minute)
+		delaying.Limits[0].Algorithm = limiter.LeakyBucket
+		if _, err := admin.SetOverride("inline:login", "192.0.2.1", delaying, 0); !errors.Is(err, policy.ErrInput) {
+			t.Errorf("an override that would delay requests: %v", err)
+		}
 		testkit.Value(admin.SetOverride("inline:login", "192.0.2.1", logOverride(100, 24*time.Hour), 0))
 		route.admits(10)
 	})
