@@ -32,6 +32,8 @@ To see the keys too, set top.reveal_keys on the nodes. A range such as 950-962 m
 that the true count lies within it. Members that could not be counted are named on
 standard error.
 
+A one-line limit appears as inline:NAME, which those commands accept as --policy.
+
 Keys of the Redis and Envoy listeners appear under redis:counter, redis:script, redis:throttle and
 envoy:DOMAIN. They belong to no policy, so peek, reset and override do not apply.
 
@@ -61,7 +63,7 @@ and has no tokens.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().StringVar(&q.Policy, "policy", "", "list only the keys of the policy `NAME`, or of a label such as envoy:DOMAIN")
+	cmd.Flags().StringVar(&q.Policy, "policy", "", "list only the keys of the policy `NAME`, or of a label such as inline:NAME or envoy:DOMAIN")
 	cmd.Flags().IntVarP(&q.Limit, "limit", "n", topkeys.DefaultLimit, "list up to `N` keys in each table, at most 100")
 	cmd.Flags().DurationVar(&q.Window, "window", topkeys.DefaultWindow, "count this much recent `TIME`, from 1m to 1h")
 	return cmd
@@ -148,8 +150,8 @@ func (r topReport) section(w *strings.Builder, title string, l *topkeys.List, he
 }
 
 func topPolicy(k *topkeys.Key) string {
-	if k.InlineName != "" && k.InlineName != k.Policy {
-		return printable(k.Policy + " (" + k.InlineName + ")")
+	if k.InlineName != "" {
+		return printable(k.Policy + ":" + k.InlineName)
 	}
 	return printable(k.Policy)
 }

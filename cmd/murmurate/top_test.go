@@ -34,8 +34,8 @@ api     fp:1         20-23    day (shadow)  40m ago  1s ago  "\x1b[2J\t\n\u202e\
 api     fp:2         7        (blocked)     1s ago   0s ago  -
 
 Busiest:
-POLICY        FINGERPRINT  CHECKS  KEY
-inline (own)  fp:3         40      "é"...
+POLICY      FINGERPRINT  CHECKS  KEY
+inline:own  fp:3         40      "é"...
 A key that is not listed may have up to 50.
 `
 	var got strings.Builder

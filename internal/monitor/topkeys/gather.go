@@ -42,7 +42,8 @@ func (r *Recorder) Serve(body []byte, now time.Time) ([]byte, error) {
 // member, including this one.
 func (r *Recorder) Report(q Query, askAll func(request []byte) []Reply) Report {
 	report := Report{WindowMillis: q.Window.Milliseconds(), RevealKeys: r.reveal.Load(), Missing: []Missing{}}
-	body, _ := json.Marshal(request{Policy: q.Policy, Window: q.Window, RevealKeys: report.RevealKeys}) // plain values cannot fail
+	label, _ := q.selection()
+	body, _ := json.Marshal(request{Policy: label, Window: q.Window, RevealKeys: report.RevealKeys}) // plain values cannot fail
 	var checks, denials []*summary
 	for _, reply := range askAll(body) {
 		part, missing := reply.decode()

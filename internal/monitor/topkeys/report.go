@@ -1,6 +1,12 @@
 package topkeys
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+)
 
 // The bounds and defaults of a Query.
 const (
@@ -20,6 +26,14 @@ type Query struct {
 	Limit int
 	// Window is how far back to count, MinWindow to MaxWindow. Up to a minute more is included.
 	Window time.Duration
+}
+
+// selection returns the Check.Policy and the Check.InlineName of the keys to list. Empty means any.
+func (q *Query) selection() (label, inlineName string) {
+	if name, isInline := strings.CutPrefix(q.Policy, policy.InlinePrefix); isInline {
+		return policy.InlineName, name
+	}
+	return q.Policy, ""
 }
 
 // Report is the response of GET /v1/top.
@@ -81,7 +95,11 @@ type Key struct {
 
 // list merges the summaries of the nodes into the list that q asks for.
 func list(parts []*summary, q Query, denials bool) List {
-	sum := merge(parts, q.Policy)
+	label, inlineName := q.selection()
+	sum := merge(parts, label)
+	if inlineName != "" {
+		sum.Entries = slices.DeleteFunc(sum.Entries, func(e entry) bool { return e.InlineName != inlineName })
+	}
 	sum.trim(q.Limit, 0)
 	l := List{Total: sum.Total, MaxUnlisted: sum.Floor, Keys: make([]Key, len(sum.Entries))}
 	for _, floor := range sum.Floors {

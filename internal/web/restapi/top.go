@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
@@ -27,7 +28,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var unknown error
-	if q.Policy != "" && q.Policy != policy.InlineName && !listenerlabel.Is(q.Policy) {
+	if q.Policy != "" && q.Policy != policy.InlineName && !isInline(q.Policy) && !listenerlabel.Is(q.Policy) {
 		_, unknown = a.node.Policies().Policy(q.Policy)
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)
@@ -46,8 +47,8 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 			return q, problem.Invalid(name, "must be given at most once")
 		}
 	}
-	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
-		return q, problem.Invalid("policy", policy.NameRule+", or redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
+	if q.Policy != "" && !policy.ValidName(strings.TrimPrefix(q.Policy, policy.InlinePrefix)) && !listenerlabel.Is(q.Policy) {
+		return q, problem.Invalid("policy", policy.NameRule+", or inline:NAME, redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error
