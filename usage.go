@@ -15,8 +15,8 @@ func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.Usage
 	return n.impl().ListUsage(ctx, q)
 }
 
-// Erase resets t, and deletes its stored key and its usage of all periods. found is false if there was
-// nothing to delete. It keeps overrides. After an error other than policy.ErrInput, call it again.
+// Erase resets t, and deletes its stored key, its denials and its usage of all periods. found is false if there
+// was nothing to delete. It keeps overrides. After an error other than policy.ErrInput, call it again.
 // docs/reference/privacy.md says when the key leaves the nodes' files.
 func (n *Node) Erase(ctx context.Context, t policy.Target) (found bool, err error) {
 	return n.impl().Erase(ctx, &t)

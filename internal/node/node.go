@@ -25,6 +25,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/backup"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/intent"
@@ -72,6 +73,7 @@ type Node struct {
 	calls   *peercall.Exchange
 	backups backup.Service
 	usage   *usage.Service
+	history *denials.History
 	// serverFindings is nil unless SetServerFindings was called.
 	serverFindings atomic.Pointer[func() []doctor.Finding]
 
@@ -103,13 +105,14 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options: o, clock: base.NewClockFrom(o.WallClock), calls: peercall.New(),
+		options: o, clock: base.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
 	n.options.Policies = nil // or the first set would stay in memory after SetPolicies
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
 	n.calls.Handle(inlinelist.Service, n.inline.Serve)
+	n.calls.Handle(denials.Service, n.history.Serve)
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()
 	}
@@ -150,7 +153,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
-		Inline: &n.inline, SetWith: n.setWithCounters,
+		Inline: &n.inline, SetWith: n.setWithCounters, History: n.history,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -165,6 +168,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	floods := &floodLog{node: n}
 	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, func() {
 		floods.report()
+		n.history.Sweep(time.Now())
 		n.inline.Sweep(time.Now())
 	}))
 	n.watchForTwoOwners()

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -33,17 +35,38 @@ func (n *Node) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decisio
 	return n.engine.Adjust(ctx, a)
 }
 
-// Erase resets a key, and deletes its text and its closed periods.
+// Erase resets a key, and deletes its text, its closed periods and its denials.
 func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err error) {
 	if err := n.speaksForCluster(); err != nil {
 		return false, err
 	}
+	key, err := n.keyInNamedPolicy(ctx, *t)
+	if err != nil {
+		return false, err
+	}
+	if key.unlisted && n.eraseDenials(ctx, &key) {
+		return true, nil // the reset would reject the name
+	}
+
 	counters, err := n.engine.ResetTarget(ctx, t) // the ledger has neither ordinary limits nor cooldowns
 	if err != nil {
 		return false, err
 	}
-	found, err = n.usage.Erase(ctx, t)
-	return found || !counters.NotFound, err
+	if !isInline(t.Policy) { // an inline limit is never durable
+		found, err = n.usage.Erase(ctx, t)
+	}
+	wasDenied := n.eraseDenials(ctx, &key)
+	return found || wasDenied || !counters.NotFound, err
+}
+
+// eraseDenials reports whether the key had any. A member that does not answer is no error: if it is
+// down, its history is gone, and otherwise that expires in a day.
+func (n *Node) eraseDenials(ctx context.Context, key *policyKey) (found bool) {
+	erased := denials.Erase(ctx, n.calls, key.spellings)
+	for _, m := range erased.Missing {
+		n.options.Logger.Info("a member has not confirmed that it erased a key's denials", "member", m.Member, "reason", m.Reason)
+	}
+	return slices.ContainsFunc(key.spellings, erased.Has)
 }
 
 // speaksForCluster returns an error if this node could take its own counts for those of the whole cluster.

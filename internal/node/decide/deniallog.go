@@ -23,8 +23,8 @@ type denial struct {
 
 // add logs one denial, or counts it for the next line. It calls fingerprint only if it logs.
 // inline is the limit that the request has brought, or nil.
-func (d *denialLog) add(kind denial, inline *limiter.Limit, retryAfter time.Duration, fingerprint func() limiter.Subject) {
-	skipped, due := d.lines.Due(kind, time.Now())
+func (d *denialLog) add(kind denial, now time.Time, inline *limiter.Limit, retryAfter time.Duration, fingerprint func() limiter.Subject) {
+	skipped, due := d.lines.Due(kind, now)
 	if !due {
 		return
 	}

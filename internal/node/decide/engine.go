@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
@@ -27,7 +28,7 @@ import (
 // ErrClosed means that the node is closed.
 var ErrClosed = errors.New("murmurate: the node is closed")
 
-// Options configures an Engine. Every field but Deadline, MaxDebt, Runner and Observer is required.
+// Options configures an Engine. Every field but Deadline, MaxDebt, Runner, History and Observer is required.
 type Options struct {
 	// Name is the node's ID.
 	Name string
@@ -62,6 +63,8 @@ type Options struct {
 	Runner keyspace.Runner
 	// KeyLayout is for the Redis listener.
 	KeyLayout *keylayout.Tracker
+	// History remembers denials.
+	History *denials.History
 	// Closed is set once the node has shut down.
 	Closed *atomic.Bool
 

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/limiter"
@@ -65,12 +66,14 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 		e.groupNames.note(p.call.Charges[0].Group, policy.InlineName, p.applied.Plan.Namespace())
 	}
 	if d.Denied() {
-		e.observeDenial(r, p.applied, d)
+		now := time.Now()
+		e.observeDenial(r, p.applied, d, now)
+		e.rememberDenial(r, p, d, now)
 	}
 }
 
 // observeDenial reports each limit of d that denied to the observer and the log.
-func (e *Engine) observeDenial(r *policy.Request, a *policy.Applied, d *policy.Decision) {
+func (e *Engine) observeDenial(r *policy.Request, a *policy.Applied, d *policy.Decision, now time.Time) {
 	label := policyLabel(r, d)
 	for i := range d.Limits {
 		l := &d.Limits[i]
@@ -85,7 +88,7 @@ func (e *Engine) observeDenial(r *policy.Request, a *policy.Applied, d *policy.D
 		if r.Limit != nil {
 			kind.limit = policy.InlineName // callers can make up any number of names
 		}
-		e.denials.add(kind, r.Limit, l.RetryAfter, func() limiter.Subject { return e.fingerprint(a, false) })
+		e.denials.add(kind, now, r.Limit, l.RetryAfter, func() limiter.Subject { return e.fingerprint(a, false) })
 	}
 }
 

@@ -78,11 +78,16 @@ func (a *API) peek(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	if writeIfInputError(w, err) {
 		return
 	}
-	fields := append(a.foundFields(&c), a.tierFields(t.Policy, c.Tier)...)
-	if isAdmin {
-		fields = a.appendDependencies(fields, t.Policy, &c)
+	a.writeKey(w, &c.Decision, a.peekFields(t.Policy, &c))
+}
+
+// peekFields returns the JSON fields that a peek has besides its decision.
+func (a *API) peekFields(policyName string, c *policy.Counters) []byte {
+	fields := append(a.foundFields(c), a.tierFields(policyName, c.Tier)...)
+	if _, isAdmin := a.node.(CounterAdmin); isAdmin {
+		fields = a.appendDependencies(fields, policyName, c)
 	}
-	a.writeKey(w, &c.Decision, fields)
+	return fields
 }
 
 // appendDependencies appends the "depends_on" and "in_use" fields. For a policy with tiers it
@@ -257,10 +262,15 @@ func (a *API) writeKey(w http.ResponseWriter, d *policy.Decision, others []byte)
 	buf := getBuffers()
 	defer buf.release()
 	a.writeDecisionHead(w, d, status)
-	now := time.Now()
-	buf.response = appendDecisionWith(buf.response, d, true, func(b []byte, l *policy.LimitResult) []byte { return appendCounter(b, l, now) })
-	buf.response = append(append(buf.response[:len(buf.response)-1], others...), '}', '\n')
+	buf.response = append(appendKey(buf.response, d, others), '\n')
 	_, _ = w.Write(buf.response) // fails only if the client has gone
+}
+
+// appendKey appends the JSON object that writeKey responds with.
+func appendKey(b []byte, d *policy.Decision, others []byte) []byte {
+	now := time.Now()
+	b = appendDecisionWith(b, d, true, func(b []byte, l *policy.LimitResult) []byte { return appendCounter(b, l, now) })
+	return append(append(b[:len(b)-1], others...), '}')
 }
 
 // appendCounter is like appendLimit, and adds the algorithm, the units used and, for a window,

@@ -83,6 +83,7 @@ type overrideJSON struct {
 	Note        string            `json:"note,omitempty"`
 	Layer       bool              `json:"layer,omitempty"`
 	Beneath     *overrideJSON     `json:"beneath,omitempty"`
+	Configured  bool              `json:"configured,omitempty"` // only in the response of /v1/why
 	// The following fields appear only in the response that sets the override.
 	Replaced []overrideJSON `json:"replaced,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`

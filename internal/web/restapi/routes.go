@@ -61,6 +61,9 @@ func (a *API) Routes() []Route {
 	if _, ok := a.node.(inlineNode); ok {
 		routes = append(routes, Route{http.MethodGet, inlinePoliciesPath, "the one-line limits that checks have declared (administration)", true, a.inlinePolicies, nil})
 	}
+	if _, ok := a.node.(whyNode); ok {
+		routes = append(routes, Route{http.MethodPost, "/v1/why", `the counters, overrides and recent denials of a key in all policies: {"key":"user:42"} (administration)`, true, a.why, nil})
+	}
 	if _, ok := a.node.(usageNode); ok {
 		routes = append(routes, Route{http.MethodGet, usagePath, "what each key has used; ?policy=&period=previous&format=csv (administration)", true, a.listUsage, nil})
 	}

@@ -47,6 +47,11 @@ func (a *API) readTarget(w http.ResponseWriter, r *http.Request, names []string)
 
 // decodeTarget reads the fields of a target, and skips the other ones among names.
 func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
+	return a.decodeSelection(data, names, true)
+}
+
+// decodeSelection is decodeTarget for a body in which the policy may be optional.
+func (a *API) decodeSelection(data []byte, names []string, needsPolicy bool) (targetRequest, error) {
 	t := targetRequest{Target: a.keyTarget("", "")}
 	r, err := jsonreader.New(data, exampleTarget)
 	if err != nil {
@@ -84,7 +89,7 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	switch {
 	case err != nil:
 		return t, err
-	case t.Policy == "":
+	case t.Policy == "" && needsPolicy:
 		return t, problem.Invalid("policy", "is required: give the name of a policy")
 	case selectors != 1:
 		return t, problem.Invalid("", "must have exactly one of "+selectorsIn(names))

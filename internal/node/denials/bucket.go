@@ -1,0 +1,191 @@
+package denials
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/room"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// A new key takes the next of the recent places, so the latest denials are always complete. The key
+	// that was there competes for one of the kept places; see weakness.
+	keptPlaces, recentPlaces = 8, 8
+	places                   = keptPlaces + recentPlaces
+	// firmPlaces of the kept ones do not go to a key for having more denials. Otherwise a flood that
+	// repeats each of its keys would displace everyone who was denied before it.
+	firmPlaces = 4
+	// staleSeconds is how long after its last denial a key defends its place against its own policy.
+	staleSeconds = 3600
+)
+
+// bucket holds the keys whose fingerprints select it. marks[i] describes entries[i], and the kept places come first.
+type bucket struct {
+	mu   sync.Mutex
+	turn uint8 // counts new keys
+	// lostUntil is the Unix time in seconds before which denials were dropped. lostGroups has the
+	// groupBit of their policies.
+	lostUntil  uint32
+	lostGroups uint64
+	marks      [places]mark
+	entries    [places]entry
+}
+
+// mark is what searches need of an entry. It is small, so that they read little memory.
+type mark struct {
+	tag     uint16 // a part of the fingerprint
+	group   uint8  // a hash of the policy
+	denials uint8  // saturates; 0 if the place is free
+	last    uint32 // Unix time in seconds
+}
+
+// entry holds the denials of one key.
+type entry struct {
+	fingerprint limiter.Subject
+	policy      string
+	latest      series // apart from the others, so that a new key allocates nothing
+	earlier     []series
+}
+
+func tagOf(k *Key) uint16         { return uint16(k.Fingerprint.Hi) }
+func groupOf(k *Key) uint8        { return uint8(room.Group(k.Policy)) }
+func groupBit(group uint8) uint64 { return 1 << (group % 64) }
+
+// findLocked returns the place of k, or -1.
+func (b *bucket) findLocked(k *Key) int {
+	tag := tagOf(k)
+	for i := range b.marks {
+		if b.marks[i].tag == tag && b.entries[i].fingerprint == k.Fingerprint && b.entries[i].policy == k.Policy {
+			return i
+		}
+	}
+	return -1
+}
+
+func (b *bucket) add(k *Key, cause Cause, now time.Time) {
+	at := now.UnixNano()
+	second := uint32(now.Unix())
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := b.findLocked(k)
+	if i < 0 {
+		i = b.vacateLocked(second)
+		b.marks[i] = mark{tag: tagOf(k), group: groupOf(k), denials: 1, last: second}
+		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Cause: cause, First: at, Last: at, Count: 1}}
+		return
+	}
+
+	m, e := &b.marks[i], &b.entries[i]
+	m.last = max(m.last, second)
+	if m.denials < math.MaxUint8 {
+		m.denials++
+	}
+	if e.latest.isContinuedBy(cause, at) {
+		e.latest.Last = max(e.latest.Last, at)
+		e.latest.Count++
+		return
+	}
+
+	e.earlier = extend(e.earlier, &e.latest)
+	e.latest = series{Cause: cause, First: at, Last: at, Count: 1}
+	if len(e.earlier) == maxSeries {
+		var lost int64
+		e.earlier, lost = shorten(e.earlier)
+		if lost != 0 {
+			b.noteLossLocked(m.group, uint32(lost/int64(time.Second)))
+		}
+	}
+}
+
+// vacateLocked returns the place for a new key.
+func (b *bucket) vacateLocked(now uint32) int {
+	next := keptPlaces + int(b.turn%recentPlaces)
+	b.turn++
+	if b.marks[next].denials == 0 {
+		return next
+	}
+
+	var held [math.MaxUint8 + 1]uint8 // places by group
+	for i := range b.marks {
+		held[b.marks[i].group]++
+	}
+	loser := next
+	weakest := b.marks[next].weakness(held[b.marks[next].group], false, now)
+	for i := range keptPlaces {
+		m := &b.marks[i]
+		if w := m.weakness(held[m.group], i < firmPlaces, now); w > weakest {
+			loser, weakest = i, w
+		}
+	}
+
+	if m := &b.marks[loser]; m.denials > 0 {
+		b.noteLossLocked(m.group, m.last)
+	}
+	if loser != next {
+		b.marks[loser] = b.marks[next]
+		b.entries[loser] = b.entries[next]
+	}
+	return next
+}
+
+// weakness ranks the keys to drop. The policy that holds the most places loses one: its stalest key, or else
+// the one with the fewest denials.
+func (m *mark) weakness(heldByPolicy uint8, firm bool, now uint32) int64 {
+	ofPolicy := int64(heldByPolicy) << 32
+	switch age := int64(now) - int64(m.last); {
+	case m.denials == 0:
+		return math.MaxInt64
+	case age > staleSeconds:
+		return ofPolicy + age
+	case firm:
+		return ofPolicy
+	}
+	return ofPolicy + int64(math.MaxUint8-m.denials)
+}
+
+func (b *bucket) noteLossLocked(group uint8, second uint32) {
+	b.lostUntil = max(b.lostUntil, second+1)
+	b.lostGroups |= groupBit(group)
+}
+
+// read returns the denials of k, and the Unix time in nanoseconds before which some may have been dropped.
+func (b *bucket) read(k *Key) (found []series, since int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := b.findLocked(k); i >= 0 {
+		found = append(slices.Clone(b.entries[i].earlier), b.entries[i].latest)
+	}
+	if b.lostGroups&groupBit(groupOf(k)) != 0 {
+		since = int64(b.lostUntil) * int64(time.Second)
+	}
+	return found, since
+}
+
+func (b *bucket) erase(k *Key) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := b.findLocked(k); i >= 0 {
+		b.freeLocked(i)
+	}
+}
+
+// sweep deletes the series that ended before oldest.
+func (b *bucket) sweep(oldest int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.entries {
+		e := &b.entries[i]
+		e.earlier = dropBefore(e.earlier, oldest)
+		if e.latest.Last < oldest {
+			b.freeLocked(i)
+		}
+	}
+}
+
+func (b *bucket) freeLocked(i int) {
+	b.marks[i] = mark{}
+	b.entries[i] = entry{}
+}

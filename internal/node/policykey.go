@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/node/denials"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// policyKey is a target as one policy sees it.
+type policyKey struct {
+	target policy.Target
+	set    *policy.Set
+	// unlisted is set for an inline policy whose limits no member knows.
+	unlisted bool
+	// spellings has each form in which checks may have given the key. An exempt request has none.
+	spellings []denials.Key
+	// address is the client's, if the target shows it.
+	address netip.Addr
+	// shared is as in policy.KeyStatus.
+	shared bool
+}
+
+// keyInNamedPolicy resolves t in the policy that it names. The error is a policy.ErrInput.
+func (n *Node) keyInNamedPolicy(ctx context.Context, t policy.Target) (policyKey, error) {
+	if isInline(t.Policy) {
+		return n.keyInInline(n.findInline(ctx, t.Policy), t)
+	}
+	return n.keyIn(n.Policies(), t)
+}
+
+// keyInAllPolicies resolves t in each policy that can build a key from it.
+func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []policyKey) {
+	set := n.Policies()
+	for _, p := range set.Policies() {
+		t.Policy = p.Name
+		if k, err := n.keyIn(set, t); err == nil {
+			keys = append(keys, k)
+		}
+	}
+
+	inline := make(map[string]*policy.Inline)
+	for _, name := range n.index.InlinePolicies() { // an override applies whether or not its name is listed
+		inline[name] = &policy.Inline{Name: name}
+	}
+	for _, p := range n.InlinePolicies(ctx) {
+		inline[p.Name] = &p
+	}
+	for _, p := range inline {
+		if k, err := n.keyInInline(p, t); err == nil {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+func (n *Node) keyInInline(p *policy.Inline, t policy.Target) (policyKey, error) {
+	set, err := p.Set()
+	if err != nil {
+		return policyKey{}, err
+	}
+	t.Policy = p.Name
+	k, err := n.keyIn(set, t)
+	k.unlisted = len(p.Limits) == 0
+	return k, err
+}
+
+func (n *Node) keyIn(set *policy.Set, t policy.Target) (policyKey, error) {
+	texts, err := set.TargetKeys(&t)
+	if err != nil {
+		return policyKey{}, err
+	}
+	k := policyKey{target: t, set: set}
+	if t.Attributes != nil {
+		_, lacks := set.TargetHint(&t)
+		k.shared = len(lacks) > 0
+		k.address = t.Attributes.Addr()
+	}
+	p, _ := set.Policy(t.Policy) // TargetKeys has found it
+	if global := []string{string(policy.KeyGlobal)}; slices.Equal(p.Key, global) && len(texts) > 0 {
+		texts = global
+		k.shared = true
+	}
+
+	for _, text := range texts {
+		fingerprint, isFingerprint := limiter.ParseSubject(text)
+		if !isFingerprint {
+			fingerprint = n.identity.Subject(p.Name, text)
+		}
+		k.spellings = append(k.spellings, denials.Key{Policy: p.Name, Inline: isInline(t.Policy), Fingerprint: fingerprint})
+		if !k.address.IsValid() {
+			k.address = addressIn(text, t.Key)
+		}
+	}
+	return k, nil
+}
+
+// addressIn returns the address in a key of the form ip=NETWORK, or the zero Addr. If the key was derived
+// from the address given, it returns that, which is more exact.
+func addressIn(key, given string) netip.Addr {
+	value, isAddress := strings.CutPrefix(key, string(policy.KeyIP)+"=")
+	if !isAddress {
+		return netip.Addr{}
+	}
+	if address, err := netip.ParseAddr(given); err == nil {
+		return address
+	}
+	network, _ := policy.ParseAddressRange(value) // the key may have further parts
+	return network.Addr()
+}
+
+func (k *policyKey) fingerprints() (all []limiter.Subject) {
+	for _, s := range k.spellings {
+		all = append(all, s.Fingerprint)
+	}
+	return all
+}

@@ -1,0 +1,150 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/denials"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// whyPeekTimeout bounds all peeks of one report together, since each may wait for a hung owner.
+const whyPeekTimeout = 2 * time.Second
+
+// Why implements murmurate.Node.Why.
+func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, error) {
+	if err := n.speaksForCluster(); err != nil {
+		return policy.KeyReport{}, err
+	}
+	keys, err := n.keysToReport(ctx, t)
+	if err != nil {
+		return policy.KeyReport{}, err
+	}
+	var spellings []denials.Key
+	for i := range keys {
+		spellings = append(spellings, keys[i].spellings...)
+	}
+	history := denials.Gather(ctx, n.calls, spellings)
+	if fingerprint, is := limiter.ParseSubject(t.Key); is && t.Policy == "" {
+		keys = narrowToFingerprint(keys, fingerprint, history)
+	}
+
+	peeking, cancel := context.WithTimeout(ctx, whyPeekTimeout)
+	defer cancel()
+	statuses := make([]policy.KeyStatus, len(keys))
+	var unread atomic.Int64
+	decide.InParallel(len(keys), func(i int) {
+		var err error
+		statuses[i], err = n.statusOf(peeking, &keys[i], history)
+		if err != nil {
+			unread.Add(1)
+		}
+	})
+
+	if t.Policy == "" {
+		statuses = slices.DeleteFunc(statuses, func(s policy.KeyStatus) bool { return !hasFindings(&s) })
+	}
+	slices.SortFunc(statuses, func(a, b policy.KeyStatus) int {
+		return cmp.Or(cmp.Compare(urgency(&b), urgency(&a)), cmp.Compare(a.Policy, b.Policy))
+	})
+	return policy.KeyReport{Policies: statuses, HistorySince: history.Since, Missing: history.Missing, Unread: int(unread.Load())}, ctx.Err()
+}
+
+// keysToReport validates t, and resolves it in the policies to search.
+func (n *Node) keysToReport(ctx context.Context, t policy.Target) ([]policyKey, error) {
+	if t.Network.IsValid() || t.Tier != "" || t.Counts != nil {
+		return nil, &policy.InputError{Field: "target", Detail: "cannot have a network, a tier or counts: give a key or attributes"}
+	}
+	if t.Policy != "" {
+		k, err := n.keyInNamedPolicy(ctx, t)
+		return []policyKey{k}, err
+	}
+	// The search skips the policies that reject t. This one rejects only what all would.
+	if _, err := n.keyInInline(&policy.Inline{Name: policy.InlinePrefix + policy.InlineName}, t); err != nil {
+		return nil, err
+	}
+	return n.keyInAllPolicies(ctx, t), nil
+}
+
+// narrowToFingerprint leaves out the policies to which a fingerprint is known not to belong. A peek
+// cannot tell, because it finds the counter through any policy that has a limit of the same name and kind.
+func narrowToFingerprint(keys []policyKey, fingerprint limiter.Subject, history *denials.Report) []policyKey {
+	keys = slices.DeleteFunc(keys, func(k policyKey) bool { return k.spellings[0].Fingerprint != fingerprint })
+	denied := slices.IndexFunc(keys, func(k policyKey) bool { return history.Has(k.spellings[0]) })
+	if denied < 0 {
+		return keys
+	}
+	name := keys[denied].spellings[0].Policy
+	return slices.DeleteFunc(keys, func(k policyKey) bool { return k.spellings[0].Policy != name })
+}
+
+// statusOf returns a valid status despite an error, which says that no owner has reported the counters.
+func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Report) (s policy.KeyStatus, err error) {
+	s = policy.KeyStatus{Policy: k.target.Policy, Shared: k.shared, Denials: history.Of(k.spellings)}
+	for _, r := range n.index.Applicable(s.Policy, k.fingerprints(), k.address) {
+		s.Overrides = append(s.Overrides, runtimeOverride(r, nil))
+	}
+	if !isInline(s.Policy) {
+		if o, found := n.engine.ConfiguredOverride(k.target); found {
+			s.Configured = &o
+		}
+	}
+	if !k.unlisted {
+		var c policy.Counters
+		c, err = n.engine.PeekIn(ctx, k.set, &k.target)
+		if err == nil || c.Decision.Source == limiter.SourceShare {
+			s.Counters = &c
+		}
+	}
+	s.Fingerprint = n.fingerprintInUse(ctx, k, &s, history)
+	return s, err
+}
+
+// fingerprintInUse returns that of the spelling with denials, or else with counters, or else the usual one.
+func (n *Node) fingerprintInUse(ctx context.Context, k *policyKey, s *policy.KeyStatus, history *denials.Report) limiter.Subject {
+	if i := slices.IndexFunc(k.spellings, history.Has); i >= 0 {
+		return k.spellings[i].Fingerprint
+	}
+	all := k.fingerprints()
+	if len(all) > 1 && isCounted(s) {
+		for _, fingerprint := range all {
+			c, err := n.engine.PeekIn(ctx, k.set, &policy.Target{Policy: s.Policy, Key: fingerprint.String()})
+			if err == nil && !c.NotFound {
+				return fingerprint
+			}
+		}
+	}
+	if k.target.Attributes == nil {
+		slices.Reverse(all) // the normalized form of a key is the last
+	}
+	return cmp.Or(all...)
+}
+
+// isCounted reports whether the key has usage, a ban or a pause.
+func isCounted(s *policy.KeyStatus) bool {
+	c := s.Counters
+	if c == nil {
+		return false
+	}
+	if c.Decision.Source == limiter.SourceShare { // only an owner sets NotFound
+		return slices.ContainsFunc(c.Decision.Limits, func(l policy.LimitResult) bool { return l.ResetAfter > 0 })
+	}
+	return !c.NotFound
+}
+
+func hasFindings(s *policy.KeyStatus) bool {
+	return isCounted(s) || len(s.Overrides) > 0 || s.Configured != nil || len(s.Denials) > 0
+}
+
+// urgency is highest for a policy that denies the key now, and next for one that has denied it.
+func urgency(s *policy.KeyStatus) int {
+	if s.Counters != nil && !s.Counters.Decision.Allowed {
+		return 2
+	}
+	return min(len(s.Denials), 1)
+}

@@ -1,0 +1,127 @@
+package restapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/policy"
+)
+
+var whyNames = []string{"policy", "key", "attributes"}
+
+// whyNode is a Node that serves POST /v1/why, as murmurate.Node does.
+type whyNode interface {
+	Why(ctx context.Context, t policy.Target) (policy.KeyReport, error)
+}
+
+// keyReportJSON is the JSON form of a policy.KeyReport.
+type keyReportJSON struct {
+	Policies     []keyStatusJSON     `json:"policies"`
+	HistorySince time.Time           `json:"history_since"`
+	Missing      []missingMemberJSON `json:"missing"`
+	Unread       int                 `json:"unread,omitempty"`
+}
+
+type missingMemberJSON struct {
+	Member string `json:"member"`
+	Reason string `json:"reason"`
+}
+
+type keyStatusJSON struct {
+	Policy      string             `json:"policy"`
+	Fingerprint string             `json:"fingerprint"`
+	Shared      bool               `json:"shared,omitempty"`
+	Durable     bool               `json:"durable,omitempty"`
+	Counters    json.RawMessage    `json:"counters,omitempty"`
+	Overrides   []overrideJSON     `json:"overrides"`
+	Denials     []denialSeriesJSON `json:"denials"`
+}
+
+type denialSeriesJSON struct {
+	First  time.Time `json:"first"`
+	Last   time.Time `json:"last"`
+	Count  int64     `json:"count"`
+	Limit  string    `json:"limit"`
+	Reason string    `json:"reason"`
+	Source string    `json:"source"`
+	Shadow bool      `json:"shadow"`
+}
+
+// why serves POST /v1/why. The node is a whyNode.
+func (a *API) why(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	t, ok := decodeBody(buf, w, r, func(body []byte) (targetRequest, error) { return a.decodeSelection(body, whyNames, false) })
+	if !ok {
+		return
+	}
+	report, err := a.node.(whyNode).Why(r.Context(), t.Target)
+	if writeIfInputError(w, err) {
+		return
+	}
+	if err != nil {
+		problem.Write(w, problem.New(http.StatusServiceUnavailable, "the key cannot be looked up at this node: "+err.Error()))
+		return
+	}
+
+	response := keyReportJSON{
+		Policies: []keyStatusJSON{}, HistorySince: inMillis(report.HistorySince), Missing: []missingMemberJSON{}, Unread: report.Unread,
+	}
+	for i := range report.Policies {
+		response.Policies = append(response.Policies, a.newKeyStatusJSON(&report.Policies[i]))
+	}
+	for _, m := range report.Missing {
+		response.Missing = append(response.Missing, missingMemberJSON(m))
+	}
+	writeJSON(w, response)
+}
+
+func (a *API) newKeyStatusJSON(s *policy.KeyStatus) keyStatusJSON {
+	out := keyStatusJSON{
+		Policy: s.Policy, Fingerprint: s.Fingerprint.String(), Shared: s.Shared, Overrides: []overrideJSON{}, Denials: []denialSeriesJSON{},
+	}
+	if c := s.Counters; c != nil {
+		out.Counters = appendKey(nil, &c.Decision, a.peekFields(s.Policy, c))
+		out.Durable = slices.ContainsFunc(c.Decision.Limits, func(l policy.LimitResult) bool {
+			limit, _ := l.Definition()
+			return limit.Durable
+		})
+	}
+
+	set := a.node.Policies()
+	for i := range s.Overrides {
+		out.Overrides = append(out.Overrides, newOverrideJSON(&s.Overrides[i], set))
+	}
+	if s.Configured != nil {
+		o := newOverrideJSON(&policy.RuntimeOverride{Policy: s.Policy, Subject: s.Fingerprint, Override: *s.Configured}, set)
+		o.Network = networkSize(s.Configured.CIDR)
+		o.Configured = true
+		out.Overrides = append(out.Overrides, o)
+	}
+
+	for _, d := range s.Denials {
+		out.Denials = append(out.Denials, denialSeriesJSON{
+			First: inMillis(d.First), Last: inMillis(d.Last), Count: d.Count, Limit: d.Limit, Reason: d.Reason, Source: d.Source.String(), Shadow: d.Shadow,
+		})
+	}
+	return out
+}
+
+// networkSize returns a text such as "ipv4/8", or "" if cidr is empty.
+func networkSize(cidr string) string {
+	network, err := policy.ParseAddressRange(cidr)
+	switch {
+	case err != nil:
+		return ""
+	case network.Addr().Is4():
+		return "ipv4/" + strconv.Itoa(network.Bits())
+	}
+	return "ipv6/" + strconv.Itoa(network.Bits())
+}
+
+func inMillis(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }

@@ -1,0 +1,64 @@
+package policy
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// KeyReport says why a key is denied, or was recently.
+type KeyReport struct {
+	// Policies are those in which the key has a counter, an override, a ban or a denial. The
+	// ones that would deny it now come first.
+	Policies []KeyStatus
+	// HistorySince is the time before which denials may be missing.
+	HistorySince time.Time
+	// Missing lists the members whose denials are not included.
+	Missing []MissingMember
+	// Unread is the number of policies whose counters no owner has reported. They may be
+	// missing from Policies.
+	Unread int
+}
+
+// KeyStatus is the part of a [KeyReport] about one policy.
+type KeyStatus struct {
+	// Policy names a configured or an inline policy.
+	Policy string
+	// Fingerprint is that of the key in this policy.
+	Fingerprint limiter.Subject
+	// Shared is set if the counters and denials are other clients' too, because the policy's key
+	// is global or the request lacks a part of it.
+	Shared bool
+	// Counters is what a peek returns, or nil if they cannot be read.
+	Counters *Counters
+	// Overrides are the run-time overrides of the key, and then those of its networks.
+	Overrides []RuntimeOverride
+	// Configured is the key's override in the configuration, or nil. It is only for reading.
+	Configured *Override
+	// Denials are the key's recent denials, the latest first.
+	Denials []DenialSeries
+}
+
+// DenialSeries describes denials of one key that had the same cause.
+type DenialSeries struct {
+	// First and Last are the times of the first and the last one.
+	First, Last time.Time
+	// Count is how many there were.
+	Count int64
+	// Limit names the limit with the longest wait. It is empty if no limit was the cause.
+	Limit string
+	// Reason is "limit", "cooldown", "paused", "blocked" or "unavailable". More may be added.
+	Reason string
+	// Source says who decided. A cached denial counts as the owner's.
+	Source limiter.Source
+	// Shadow is set if the policy was in shadow mode, and so did not stop the requests.
+	Shadow bool
+}
+
+// MissingMember is a member that has not contributed to a [KeyReport].
+type MissingMember struct {
+	// Member is its name.
+	Member string
+	// Reason is a phrase for people, such as "it is unreachable".
+	Reason string
+}
