@@ -121,7 +121,7 @@ func newCounters(a answer) (c counters, err error) {
 // notes returns lines for the terminal: notFound if there was no counter, the node's
 // hint, and the flags that follow the hint.
 func (e *existence) notes(notFound string) (text string) {
-	if e.Found != nil && !*e.Found {
+	if e.notFound() {
 		text += notFound + "\n"
 	}
 	if e.Hint != "" {
@@ -133,9 +133,12 @@ func (e *existence) notes(notFound string) (text string) {
 	return text
 }
 
+// notFound reports that there are known to be no counters.
+func (e *existence) notFound() bool { return e.Found != nil && !*e.Found }
+
 // missed reports that there were no counters, and that the target cannot be the client's key.
 // The numbers of such a target would only mislead.
-func (e *existence) missed() bool { return e.Found != nil && !*e.Found && len(e.Needs) > 0 }
+func (e *existence) missed() bool { return e.notFound() && len(e.Needs) > 0 }
 
 // noCounter is the note of a peek that found none.
 const noCounter = "no counter exists for this key"

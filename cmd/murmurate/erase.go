@@ -17,12 +17,13 @@ func newErase(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "erase (KEY | request flags)",
 		Short: "Delete KEY with its usage history",
-		Long: `Erase resets the counters of KEY in one policy, and deletes its stored text and its
-past periods. That cannot be undone, so bill the usage first. Backups that you
-have already made still hold the key. The command says so if there was nothing
-to erase; the exit code is 0 then too.
+		Long: `Erase resets the counters of KEY in one policy, and deletes its stored text, its
+past periods and its denials. That cannot be undone, so bill the usage first.
+Backups that you have already made still hold the key. The command says so if there
+was nothing to erase; the exit code is 0 then too.
 
-Overrides of the key stay, and so do its counters in other policies.
+Overrides of the key stay, and so do its counters in other policies. For a one-line
+limit, give --policy inline:NAME.
 
 ` + targetHelp + `
 

@@ -22,7 +22,8 @@ func newOverride(sh *shell) *cobra.Command {
 		Long: `Override changes the limits of one key, exempts the key from them, or blocks it.
 An override applies on every node, takes precedence over overrides in the
 configuration, and lasts until it expires or is removed. KEY is the key or its
-fingerprint (fp:HEX). Request flags or --cidr can take its place.
+fingerprint (fp:HEX). Request flags or --cidr can take its place. For a one-line
+limit, give --policy inline:NAME.
 
 These commands need an admin token (--token-file), unless the node listens on
 loopback and has no tokens.`,
@@ -181,7 +182,7 @@ is inactive until that policy or limit is restored.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().StringVar(&policyName, "policy", "", "list only the overrides of the policy `NAME`")
+	cmd.Flags().StringVar(&policyName, "policy", "", "list only the overrides of the policy `NAME`, or of inline:NAME")
 	return cmd
 }
 
@@ -234,7 +235,7 @@ type keyOnNode struct {
 
 func (k *keyOnNode) flags(sh *shell, cmd *cobra.Command) {
 	k.node.flags(sh, cmd)
-	k.selector.add(cmd, "`NAME` of the policy (required)")
+	k.selector.add(cmd, "`NAME` of the policy, or inline:NAME (required)")
 	cmd.Flags().StringVar(&k.selector.cidr, "cidr", "", "every client address in a `NETWORK` such as 10.0.0.0/8")
 }
 

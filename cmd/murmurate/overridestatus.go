@@ -26,6 +26,7 @@ type overrideStatus struct {
 	CreatedAt   time.Time         `json:"created_at"` // zero: not known
 	Note        string            `json:"note"`
 	Layer       bool              `json:"layer"`
+	Configured  bool              `json:"configured"`
 	Beneath     *overrideStatus   `json:"beneath"`
 	Replaced    []overrideStatus  `json:"replaced"`
 	Warnings    []string          `json:"warnings"`

@@ -20,7 +20,9 @@ func newPeek(sh *shell) *cobra.Command {
 		Long: `Peek shows what is left of each limit for KEY in one policy, and says so if KEY has
 no counter. It selects the same counters as reset, including keys that the policy
 derives from requests, such as header:x-api-key=KEY. Without --policy it uses the
-policy named "default", or the node's only policy.
+policy named "default", or the node's only policy. If KEY has no counter there and
+you have admin access, it shows the one-line limit that counts KEY. To choose one,
+give --policy inline:NAME.
 
 ` + targetHelp + `
 
@@ -34,6 +36,17 @@ In scripts, give --tier and --counts.`,
   murmurate peek --policy login-guessing --attr user=ana --ip 203.0.113.9`,
 		RunE: action(func(cmd *cobra.Command, args []string) error {
 			c, err := flags.peek(cmd, args, &node)
+			meansAnyPolicy := flags.policyName == "" && flags.tier == "" && flags.counts == nil
+			if meansAnyPolicy && findsNothing(&c, err) {
+				t, _ := flags.target(cmd, args) // the peek has checked it
+				inline := node.inlineCounters(cmd.Context(), t)
+				if len(inline) > 0 {
+					c, err = inline[0], nil
+				}
+				if len(inline) > 1 {
+					sh.note("other one-line limits count this key too: give " + policyFlags(inline[1:]))
+				}
+			}
 			if err != nil {
 				return err
 			}

@@ -30,7 +30,8 @@ func newReset(sh *shell) *cobra.Command {
 holds them. This includes keys that the policy derives from requests, such as
 header:x-api-key=KEY, and the counters of tiers and overrides. It says so if there
 was no counter; the exit code is 0 then too. Without --policy it uses the policy
-named "default", or the node's only policy.
+named "default", or the node's only policy. For a one-line limit, give
+--policy inline:NAME.
 
 ` + targetHelp + `
 
@@ -49,6 +50,11 @@ Other nodes may keep denying for up to a second.`,
 				return err
 			}
 			done, err := node.reset(cmd.Context(), &t)
+			if after, _ := done.(resetKey); flags.policyName == "" && findsNothing(&after.counters, err) {
+				if inline := node.inlineCounters(cmd.Context(), t); len(inline) > 0 {
+					sh.note("nothing was reset, but a one-line limit counts this key: give " + policyFlags(inline))
+				}
+			}
 			if err != nil {
 				return err
 			}
@@ -97,6 +103,8 @@ func (t *target) implyPolicy(ctx context.Context, node *client) (err error) {
 	return err
 }
 
+var errPolicyNeeded = usagef("--policy NAME is needed")
+
 // impliedPolicy returns the policy to use when none is named. A reset cannot be
 // undone, so it does not guess among several.
 func impliedPolicy(ctx context.Context, node *client) (string, error) {
@@ -119,7 +127,7 @@ func impliedPolicy(ctx context.Context, node *client) (string, error) {
 		}
 		names = append(names, strconv.Quote(p.Name))
 	}
-	return "", usagef("--policy NAME is needed: choose one of %s", strings.Join(names, ", "))
+	return "", fmt.Errorf("%w: choose one of %s", errPolicyNeeded, strings.Join(names, ", "))
 }
 
 // resetKey is the decision that a check would meet after the reset.

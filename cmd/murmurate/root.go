@@ -55,7 +55,7 @@ or watch a whole cluster in one process:
 		}
 	}
 	add(groupRun, newServe(sh), newDemo(sh))
-	add(groupAsk, newCheck(sh), newSettle(sh), newPause(sh), newTop(sh), newPeek(sh), newQuota(sh), newUsage(sh), newAdjust(sh), newReset(sh), newErase(sh), newPurge(sh), newOverride(sh), newBackup(sh), newRestore(sh), newMembers(sh), newRing(sh), newHealthcheck(sh), newDoctor(sh), newBench(sh))
+	add(groupAsk, newCheck(sh), newSettle(sh), newPause(sh), newTop(sh), newWhy(sh), newPeek(sh), newQuota(sh), newUsage(sh), newAdjust(sh), newReset(sh), newErase(sh), newPurge(sh), newOverride(sh), newBackup(sh), newRestore(sh), newMembers(sh), newRing(sh), newHealthcheck(sh), newDoctor(sh), newBench(sh))
 	add(groupTool, newConfig(sh), newExplain(sh), newReplay(sh), newSuggest(sh), newVersion(sh))
 	addTools(root)
 	strictHelp(sh, root)

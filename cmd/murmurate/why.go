@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func newWhy(sh *shell) *cobra.Command {
+	var (
+		node  client
+		flags targetFlags
+	)
+	cmd := &cobra.Command{
+		Use:   "why (KEY | request flags)",
+		Short: "Show why KEY is denied, or was recently",
+		Long: `Why shows the counters, overrides, bans and recent denials of KEY in every policy
+and one-line limit, from the whole cluster. KEY is a key, an address or a
+fingerprint. If it is denied now, the last line is the command that lets it in.
+
+Nodes remember denials for up to a day, until they stop. The output says how far
+back it reaches, and names the members that did not answer.
+
+` + targetHelp + `
+
+It needs an admin token, unless the node listens on loopback and has no tokens.
+The exit code is 0 whether or not KEY is denied.`,
+		Example: `  murmurate why 203.0.113.9
+  murmurate why user:42 --policy inline:login
+  murmurate why --attr user=ana --ip 203.0.113.9 -o json`,
+		RunE: action(func(cmd *cobra.Command, args []string) error {
+			t, err := flags.target(cmd, args)
+			if err != nil {
+				return err
+			}
+			report, err := node.why(cmd.Context(), t)
+			if err != nil {
+				return err
+			}
+			report.remedy = remedy{key: t.key, nodeFlags: nodeFlags(cmd)}
+			return sh.print(report)
+		}),
+	}
+	node.flags(sh, cmd)
+	flags.add(cmd, "show only the policy `NAME`, or the one-line limit inline:NAME")
+	return cmd
+}
+
+// keyReport is the answer to POST /v1/why.
+type keyReport struct {
+	Policies     []keyStatus `json:"policies"`
+	HistorySince time.Time   `json:"history_since"`
+	Missing      []struct {
+		Member string `json:"member"`
+		Reason string `json:"reason"`
+	} `json:"missing"`
+	Unread int `json:"unread"`
+
+	now    time.Time
+	remedy remedy
+	raw    json.RawMessage // as the node sent it
+}
+
+// keyStatus is the part about one policy.
+type keyStatus struct {
+	Policy      string           `json:"policy"`
+	Fingerprint string           `json:"fingerprint"`
+	Shared      bool             `json:"shared"`
+	Durable     bool             `json:"durable"`
+	Counters    *nestedCounters  `json:"counters"` // nil: they cannot be read
+	Overrides   []overrideStatus `json:"overrides"`
+	Denials     []denialSeries   `json:"denials"`
+}
+
+// nestedCounters is the answer to a peek inside another answer.
+type nestedCounters struct{ counters }
+
+func (c *nestedCounters) UnmarshalJSON(data []byte) (err error) {
+	c.counters, err = newCounters(answer{body: slices.Clone(data)})
+	return err
+}
+
+type denialSeries struct {
+	First  time.Time `json:"first"`
+	Last   time.Time `json:"last"`
+	Count  int64     `json:"count"`
+	Limit  string    `json:"limit"`
+	Reason string    `json:"reason"`
+	Source string    `json:"source"`
+	Shadow bool      `json:"shadow"`
+}
+
+func (c *client) why(ctx context.Context, t target) (keyReport, error) {
+	a, err := c.do(ctx, http.MethodPost, "/v1/why", keyedTarget{target: t, Key: t.key})
+	if err != nil {
+		return keyReport{}, err
+	}
+	report := keyReport{now: time.Now(), raw: a.body}
+	if err := json.Unmarshal(a.body, &report); err != nil || report.Policies == nil {
+		return keyReport{}, errors.Join(errors.New("the answer is not a report on a key"), err)
+	}
+	return report, nil
+}
+
+// MarshalJSON passes on what the node sent, fields unknown here included.
+func (r keyReport) MarshalJSON() ([]byte, error) { return r.raw, nil } //nolint:unparam // as json.Marshaler has it
+
+func (r keyReport) text(w *strings.Builder) {
+	if len(r.Policies) == 0 {
+		w.WriteString("No counter, override or denial was found for this key.\n")
+		w.WriteString("If a policy's key has several parts, describe the request with --ip, -H and --attr.\n\n")
+	}
+	for i := range r.Policies {
+		s := &r.Policies[i]
+		s.stateText(w)
+		r.denialsText(w, s.Denials)
+		w.WriteString("\n")
+	}
+
+	fmt.Fprintf(w, "Denials before %s may be missing.\n", r.when(r.HistorySince))
+	for _, m := range r.Missing {
+		fmt.Fprintf(w, "Denials at %s are missing: %s.\n", printable(m.Member), printable(m.Reason))
+	}
+	if r.Unread > 0 {
+		fmt.Fprintf(w, "The key's owner did not answer for %d of the policies, so counters may be missing.\n", r.Unread)
+	}
+	r.remedy.text(w, r.Policies)
+}
+
+// stateText shows what a request would meet now.
+func (s *keyStatus) stateText(w *strings.Builder) {
+	fmt.Fprintf(w, "Policy %s, key %s\n", printable(s.Policy), printable(s.Fingerprint))
+	if s.Shared {
+		w.WriteString("other clients share these counters and denials\n")
+	}
+	if c := s.Counters; c == nil {
+		w.WriteString("the counters cannot be read: their owner is unreachable, or no node lists the limit\n")
+	} else {
+		peeked{counters: c.counters}.text(w)
+		if i := slices.IndexFunc(c.Limits, func(l limitOutcome) bool { return l.Cooling && !l.paused() }); i >= 0 {
+			fmt.Fprintf(w, "banned: this key is in a cooldown; retry %s\n", after(c.Limits[i].RetryAfterMS))
+		}
+	}
+	for i := range s.Overrides {
+		o := &s.Overrides[i]
+		if o.Configured {
+			w.WriteString("configured ")
+		}
+		fmt.Fprintf(w, "override: %s\n", o.summary())
+	}
+}
+
+func (r keyReport) denialsText(w *strings.Builder, denials []denialSeries) {
+	if len(denials) == 0 {
+		return
+	}
+	rows := [][]string{{"DENIALS", "FIRST", "LAST", "REASON", "LIMIT", "DECIDED BY"}}
+	for _, d := range denials {
+		if d.Shadow {
+			d.Reason += " (shadow)"
+		}
+		if d.Source == limiter.SourceShare.String() || d.Source == limiter.SourceFailClosed.String() {
+			d.Source = "fallback (" + d.Source + ")"
+		}
+		rows = append(rows, []string{strconv.FormatInt(d.Count, 10), d.First.Format(time.RFC3339), r.when(d.Last), d.Reason, cmp.Or(d.Limit, "-"), d.Source})
+	}
+	table(w, rows)
+}
+
+func (r keyReport) when(t time.Time) string {
+	return fmt.Sprintf("%s (%s ago)", t.Format(time.RFC3339), shortAge(max(r.now.Sub(t), 0)))
+}
