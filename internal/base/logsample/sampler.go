@@ -22,10 +22,13 @@ type Sampler[K comparable] struct {
 	Interval time.Duration
 
 	mu    sync.Mutex
-	known map[K]*sampled // entries older than logMemory are dropped when a key is added
+	known map[K]*sampled[K] // entries older than logMemory are dropped when a key is added
+	// latest is the entry that was used last. It spares a burst of one event the hashing.
+	latest *sampled[K]
 }
 
-type sampled struct {
+type sampled[K comparable] struct {
+	key     K
 	logged  time.Time
 	skipped int
 }
@@ -35,15 +38,10 @@ type sampled struct {
 func (s *Sampler[K]) Due(key K, now time.Time) (skipped int, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.known == nil {
-		s.known = make(map[K]*sampled)
+	if s.latest == nil || s.latest.key != key {
+		s.latest = s.entryLocked(key, now)
 	}
-	last := s.known[key]
-	if last == nil {
-		maps.DeleteFunc(s.known, func(_ K, old *sampled) bool { return now.Sub(old.logged) > logMemory })
-		last = &sampled{}
-		s.known[key] = last
-	}
+	last := s.latest
 	if !last.logged.IsZero() && now.Sub(last.logged) < cmp.Or(s.Interval, logInterval) {
 		last.skipped++
 		return 0, false
@@ -52,4 +50,17 @@ func (s *Sampler[K]) Due(key K, now time.Time) (skipped int, due bool) {
 	last.skipped = 0
 	last.logged = now
 	return skipped, true
+}
+
+func (s *Sampler[K]) entryLocked(key K, now time.Time) *sampled[K] {
+	if s.known == nil {
+		s.known = make(map[K]*sampled[K])
+	}
+	entry := s.known[key]
+	if entry == nil {
+		maps.DeleteFunc(s.known, func(_ K, old *sampled[K]) bool { return now.Sub(old.logged) > logMemory })
+		entry = &sampled[K]{key: key}
+		s.known[key] = entry
+	}
+	return entry
 }

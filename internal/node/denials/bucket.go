@@ -3,7 +3,6 @@ package denials
 import (
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/room"
@@ -24,7 +23,6 @@ const (
 
 // bucket holds the keys whose fingerprints select it. marks[i] describes entries[i], and the kept places come first.
 type bucket struct {
-	mu   sync.Mutex
 	turn uint8 // counts new keys
 	// lostUntil is the Unix time in seconds before which denials were dropped. lostGroups has the
 	// groupBit of their policies.
@@ -54,10 +52,11 @@ func tagOf(k *Key) uint16         { return uint16(k.Fingerprint.Hi) }
 func groupOf(k *Key) uint8        { return uint8(room.Group(k.Policy)) }
 func groupBit(group uint8) uint64 { return 1 << (group % 64) }
 
-// findLocked returns the place of k, or -1.
-func (b *bucket) findLocked(k *Key) int {
+// find returns the place of k, or -1.
+func (b *bucket) find(k *Key) int {
 	tag := tagOf(k)
-	for i := range b.marks {
+	for n := range places {
+		i := (keptPlaces + n) % places // the recent places fill first
 		if b.marks[i].tag == tag && b.entries[i].fingerprint == k.Fingerprint && b.entries[i].policy == k.Policy {
 			return i
 		}
@@ -65,14 +64,20 @@ func (b *bucket) findLocked(k *Key) int {
 	return -1
 }
 
-func (b *bucket) add(k *Key, cause Cause, now time.Time) {
-	at := now.UnixNano()
-	second := uint32(now.Unix())
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	i := b.findLocked(k)
+// fetch reads the memory that add will probably need: the marks, the newest entry and the next one.
+func (b *bucket) fetch() int64 {
+	newest, next := &b.entries[recentPlace(b.turn-1)], &b.entries[recentPlace(b.turn)]
+	return int64(b.marks[keptPlaces].tag+b.marks[places-1].tag) + int64(len(newest.policy)+len(next.policy)) + newest.latest.Count + next.latest.Count
+}
+
+func recentPlace(turn uint8) int { return keptPlaces + int(turn%recentPlaces) }
+
+func (b *bucket) add(d *denial) {
+	k, cause, at := &d.key, d.cause, d.at
+	second := uint32(at / int64(time.Second))
+	i := b.find(k)
 	if i < 0 {
-		i = b.vacateLocked(second)
+		i = b.vacate(second)
 		b.marks[i] = mark{tag: tagOf(k), group: groupOf(k), denials: 1, last: second}
 		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Cause: cause, First: at, Last: at, Count: 1}}
 		return
@@ -95,14 +100,14 @@ func (b *bucket) add(k *Key, cause Cause, now time.Time) {
 		var lost int64
 		e.earlier, lost = shorten(e.earlier)
 		if lost != 0 {
-			b.noteLossLocked(m.group, uint32(lost/int64(time.Second)))
+			b.noteLoss(m.group, uint32(lost/int64(time.Second)))
 		}
 	}
 }
 
-// vacateLocked returns the place for a new key.
-func (b *bucket) vacateLocked(now uint32) int {
-	next := keptPlaces + int(b.turn%recentPlaces)
+// vacate returns the place for a new key.
+func (b *bucket) vacate(now uint32) int {
+	next := recentPlace(b.turn)
 	b.turn++
 	if b.marks[next].denials == 0 {
 		return next
@@ -122,7 +127,7 @@ func (b *bucket) vacateLocked(now uint32) int {
 	}
 
 	if m := &b.marks[loser]; m.denials > 0 {
-		b.noteLossLocked(m.group, m.last)
+		b.noteLoss(m.group, m.last)
 	}
 	if loser != next {
 		b.marks[loser] = b.marks[next]
@@ -146,16 +151,14 @@ func (m *mark) weakness(heldByPolicy uint8, firm bool, now uint32) int64 {
 	return ofPolicy + int64(math.MaxUint8-m.denials)
 }
 
-func (b *bucket) noteLossLocked(group uint8, second uint32) {
+func (b *bucket) noteLoss(group uint8, second uint32) {
 	b.lostUntil = max(b.lostUntil, second+1)
 	b.lostGroups |= groupBit(group)
 }
 
 // read returns the denials of k, and the Unix time in nanoseconds before which some may have been dropped.
 func (b *bucket) read(k *Key) (found []series, since int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if i := b.findLocked(k); i >= 0 {
+	if i := b.find(k); i >= 0 {
 		found = append(slices.Clone(b.entries[i].earlier), b.entries[i].latest)
 	}
 	if b.lostGroups&groupBit(groupOf(k)) != 0 {
@@ -165,27 +168,23 @@ func (b *bucket) read(k *Key) (found []series, since int64) {
 }
 
 func (b *bucket) erase(k *Key) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if i := b.findLocked(k); i >= 0 {
-		b.freeLocked(i)
+	if i := b.find(k); i >= 0 {
+		b.free(i)
 	}
 }
 
 // sweep deletes the series that ended before oldest.
 func (b *bucket) sweep(oldest int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	for i := range b.entries {
 		e := &b.entries[i]
 		e.earlier = dropBefore(e.earlier, oldest)
 		if e.latest.Last < oldest {
-			b.freeLocked(i)
+			b.free(i)
 		}
 	}
 }
 
-func (b *bucket) freeLocked(i int) {
+func (b *bucket) free(i int) {
 	b.marks[i] = mark{}
 	b.entries[i] = entry{}
 }

@@ -1,0 +1,80 @@
+package denials
+
+import "sync"
+
+const (
+	shardsPerTable  = 8
+	bucketsPerShard = 128
+	batchSize       = 32
+)
+
+// denial is one denial, at a Unix time in nanoseconds.
+type denial struct {
+	key   Key
+	cause Cause
+	at    int64
+}
+
+// shard is a group of buckets under one lock. Each bucket is allocated by its first denial.
+//
+// Buckets are seldom in the processor's cache, and waiting for one would make a check a third slower. So denials
+// are added in batches, whose buckets are fetched together. Whoever reads a bucket must call flushLocked first.
+type shard struct {
+	mu      sync.Mutex
+	pending []denial
+	fetched int64 // keeps the compiler from dropping the reads that fetch buckets
+	buckets [bucketsPerShard]*bucket
+}
+
+func bucketIndex(k *Key) uint64 { return k.Fingerprint.Lo / shardsPerTable % bucketsPerShard }
+
+func (s *shard) add(k *Key, cause Cause, at int64) {
+	s.mu.Lock()
+	s.pending = append(s.pending, denial{})
+	d := &s.pending[len(s.pending)-1] // filled in place, because a copy measurably slows a check
+	d.key = *k
+	d.cause = cause
+	d.at = at
+	if len(s.pending) == batchSize {
+		s.flushLocked()
+	}
+	s.mu.Unlock()
+}
+
+func (s *shard) flushLocked() {
+	for i := range s.pending {
+		index := bucketIndex(&s.pending[i].key)
+		if s.buckets[index] == nil {
+			s.buckets[index] = new(bucket)
+		}
+		s.fetched += s.buckets[index].fetch()
+	}
+	for i := range s.pending {
+		d := &s.pending[i]
+		s.buckets[bucketIndex(&d.key)].add(d)
+	}
+	clear(s.pending) // or a fingerprint could outlast its erasure
+	s.pending = s.pending[:0]
+}
+
+// withBucket calls use with the bucket of k, if that exists.
+func (s *shard) withBucket(k *Key, use func(*bucket)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flushLocked()
+	if b := s.buckets[bucketIndex(k)]; b != nil {
+		use(b)
+	}
+}
+
+// sweep deletes the series that ended before oldest.
+func (s *shard) sweep(oldest int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flushLocked()
+	for _, b := range &s.buckets {
+		if b != nil {
+			b.sweep(oldest)
+		}
+	}
+}
