@@ -63,7 +63,7 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 		"Peek": peekNames, "Reset": resetNames, "OverrideTarget": overrideTargetNames, "NewTargetOverride": setOverrideNames,
 		"LimitFields": append([]string{"durable", "counter", "count_from", "max_count", "anchor_from", "cycle_from"}, limitNames...), // which are only shown
 		"Acquisition": acquireNames, "Renewal": renewNames, "Leased": releaseNames, "Settlement": settleNames, "ModelCall": modelCallNames,
-		"Admit": admitNames, "DescribedRequest": describedNames, "Pause": pauseNames, "Adjustment": adjustNames, "Erasure": eraseNames,
+		"Admit": admitNames, "DescribedRequest": describedNames, "Pause": pauseNames, "Adjustment": adjustNames, "Erasure": eraseNames, "Why": whyNames,
 	} {
 		if got, want := slices.Sorted(maps.Keys(schemas[name].Value.Properties)), slices.Sorted(slices.Values(want)); !slices.Equal(got, want) {
 			t.Errorf("%s: described %q, read %q", name, got, want)
