@@ -1,0 +1,80 @@
+package integration
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// expectDenials compares the policies of a key's report, and their denials, with want.
+func expectDenials(t *testing.T, n *testcluster.Node, key, want string) policy.KeyReport {
+	t.Helper()
+	report := testkit.Value(n.Why(t.Context(), policy.Target{Key: key}))
+	var got string
+	for _, s := range report.Policies {
+		got += s.Policy
+		for _, d := range s.Denials {
+			got += fmt.Sprintf(" [%d %s %s %v]", d.Count, d.Reason, d.Limit, d.Source)
+		}
+	}
+	if got != want {
+		t.Fatalf("the report has %q, want %q: %+v", got, want, report)
+	}
+	return report
+}
+
+func TestWhyMergesAndErasesTheDenialsOfAllMembers(t *testing.T) {
+	runPlans(t, 2, loginPolicy, func(t *testing.T, c *planCluster) {
+		client := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
+		c.Await(time.Minute, "sessions", c.Connected)
+		admin := c.Node("n2")
+		began := time.Now()
+		limitLogin(t, c.Node("n1"), "5/min;7/day").admits(5)
+		route := limitLogin(t, client, "5/min;7/day")
+		route.admits(0)
+		time.Sleep(12 * time.Minute)
+		route.admits(2)
+
+		const want = "inline:login [18 limit day owner] [35 limit minute owner]"
+		report := expectDenials(t, admin, "192.0.2.1", want)
+		if report.Policies[0].Counters.Decision.Allowed || report.HistorySince.After(began) || len(report.Missing) > 0 {
+			t.Errorf("the report is %+v", report)
+		}
+		expectDenials(t, client, report.Policies[0].Fingerprint.String(), want)
+		expectDenials(t, admin, "192.0.2.2", "")
+
+		testkit.Value(admin.Erase(t.Context(), policy.Target{Policy: "login", Key: "192.0.2.1"}))
+		expectDenials(t, admin, "192.0.2.1", want)
+		testkit.Value(admin.Erase(t.Context(), policy.Target{Policy: "inline:login", Key: "192.0.2.1"}))
+		expectDenials(t, admin, "192.0.2.1", "")
+	})
+}
+
+func TestWhyWithManyNamesAndAHungOwner(t *testing.T) {
+	runPlans(t, 3, "\n- {name: api, on_unreachable: deny, limits: [{algorithm: sliding_log, rate: 3/min}]}\n", func(t *testing.T, c *planCluster) {
+		owner, n := c.stranger("api", "ana")
+		for i := range 1000 {
+			limit := limiter.PerMinute(5).WithName(fmt.Sprint("invented", i))
+			testkit.Value(n.Check(t.Context(), policy.Request{Limit: &limit, Key: "other", Isolated: true}))
+		}
+		began := time.Now()
+		if report := expectDenials(t, n, "ana", ""); time.Since(began) > time.Second/2 || report.Unread > 0 {
+			t.Errorf("after %v: %+v", time.Since(began), report)
+		}
+
+		c.Pause(owner)
+		defer c.Resume(owner)
+		n.Check(t.Context(), policy.Request{Policy: "api", Key: "ana"})
+		began = time.Now()
+		report := expectDenials(t, n, "ana", "api [1 unavailable  fail_closed]")
+		if len(report.Missing) != 1 || report.Missing[0].Member != owner || time.Since(began) >= 5*time.Second {
+			t.Errorf("after %v: %+v", time.Since(began), report)
+		}
+	})
+}
