@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -39,9 +40,10 @@ func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, erro
 	statuses := make([]policy.KeyStatus, len(keys))
 	var unread atomic.Int64
 	decide.InParallel(len(keys), func(i int) {
-		var err error
-		statuses[i], err = n.statusOf(peeking, &keys[i], history)
-		if err != nil {
+		statuses[i] = n.statusOf(peeking, &keys[i], history)
+		c := statuses[i].Counters
+		fromOwner := c != nil && c.Decision.Source != limiter.SourceShare
+		if !fromOwner && !keys[i].unlisted {
 			unread.Add(1)
 		}
 	})
@@ -83,9 +85,8 @@ func narrowToFingerprint(keys []policyKey, fingerprint limiter.Subject, history 
 	return slices.DeleteFunc(keys, func(k policyKey) bool { return k.spellings[0].Policy != name })
 }
 
-// statusOf returns a valid status despite an error, which says that no owner has reported the counters.
-func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Report) (s policy.KeyStatus, err error) {
-	s = policy.KeyStatus{Policy: k.target.Policy, Shared: k.shared, Denials: history.Of(k.spellings)}
+func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Report) policy.KeyStatus {
+	s := policy.KeyStatus{Policy: k.target.Policy, Shared: k.shared, Denials: history.Of(k.spellings)}
 	for _, r := range n.index.Applicable(s.Policy, k.fingerprints(), k.address) {
 		s.Overrides = append(s.Overrides, runtimeOverride(r, nil))
 	}
@@ -95,14 +96,20 @@ func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Repo
 		}
 	}
 	if !k.unlisted {
-		var c policy.Counters
-		c, err = n.engine.PeekIn(ctx, k.set, &k.target)
-		if err == nil || c.Decision.Source == limiter.SourceShare {
-			s.Counters = &c
-		}
+		s.Counters = n.countersOf(ctx, k)
 	}
 	s.Fingerprint = n.fingerprintInUse(ctx, k, &s, history)
-	return s, err
+	return s
+}
+
+// countersOf returns nil unless an owner or a share has read the counters.
+func (n *Node) countersOf(ctx context.Context, k *policyKey) *policy.Counters {
+	c, err := n.engine.PeekIn(ctx, k.set, &k.target)
+	source := c.Decision.Source
+	if errors.Is(err, policy.ErrInput) || source == limiter.SourceFailOpen || source == limiter.SourceFailClosed {
+		return nil
+	}
+	return &c
 }
 
 // fingerprintInUse returns that of the spelling with denials, or else with counters, or else the usual one.

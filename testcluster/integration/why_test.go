@@ -56,9 +56,9 @@ func TestWhyMergesAndErasesTheDenialsOfAllMembers(t *testing.T) {
 	})
 }
 
-func TestWhyWithManyNamesAndAHungOwner(t *testing.T) {
+func TestWhyWithManyNamesAndHungOwners(t *testing.T) {
 	runPlans(t, 3, "\n- {name: api, on_unreachable: deny, limits: [{algorithm: sliding_log, rate: 3/min}]}\n", func(t *testing.T, c *planCluster) {
-		owner, n := c.stranger("api", "ana")
+		_, n := c.stranger("api", "ana")
 		for i := range 1000 {
 			limit := limiter.PerMinute(5).WithName(fmt.Sprint("invented", i))
 			testkit.Value(n.Check(t.Context(), policy.Request{Limit: &limit, Key: "other", Isolated: true}))
@@ -68,12 +68,16 @@ func TestWhyWithManyNamesAndAHungOwner(t *testing.T) {
 			t.Errorf("after %v: %+v", time.Since(began), report)
 		}
 
-		c.Pause(owner)
-		defer c.Resume(owner)
+		for _, other := range c.Nodes() {
+			if other != n { // with a majority, a standby would answer
+				c.Pause(other.Name())
+				defer c.Resume(other.Name())
+			}
+		}
 		n.Check(t.Context(), policy.Request{Policy: "api", Key: "ana"})
 		began = time.Now()
 		report := expectDenials(t, n, "ana", "api [1 unavailable  fail_closed]")
-		if len(report.Missing) != 1 || report.Missing[0].Member != owner || time.Since(began) >= 5*time.Second {
+		if len(report.Missing) != 2 || report.Unread == 0 || time.Since(began) >= 5*time.Second {
 			t.Errorf("after %v: %+v", time.Since(began), report)
 		}
 	})
