@@ -3,7 +3,7 @@
 import htm from '../lib/htm/htm.mjs';
 import { h, render } from '../lib/preact/preact.mjs';
 
-export { Component, createRef } from '../lib/preact/preact.mjs';
+export { cloneElement, Component, createRef } from '../lib/preact/preact.mjs';
 
 // Control, format (including bidi and zero-width) and other characters that show nothing.
 const invisible = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]/gu;

@@ -1,7 +1,7 @@
 // The one modal dialog, and the message that reports an action's result.
-/** @import { ComponentChildren as Children } from 'preact' */
+/** @import { ComponentChildren as Children, VNode } from 'preact' */
 /** @import { ApiError } from '../core/api.js' */
-import { Component, createRef, html, redraw, submitted } from '../core/dom.js';
+import { cloneElement, Component, createRef, html, redraw, submitted } from '../core/dom.js';
 import { sentence } from '../core/format.js';
 import { Notice } from './widgets.js';
 
@@ -28,8 +28,9 @@ export function announce(text, tone = 'ok') {
   redraw();
 }
 
+// Preact skips an element that it has drawn before, so only a copy shows data that has arrived since.
 export const Overlays = () => html`
-  ${dialog}
+  ${dialog && cloneElement(/** @type {VNode} */ (dialog))}
   <div class="toast" role="status">${toast && html`<${Notice} tone=${toast.tone}>${toast.text}<//>`}</div>`;
 
 /**
