@@ -16,6 +16,12 @@ export type TopList = Top['denied'];
 export type TopKey = TopList['keys'][number];
 export type UsagePage = Schemas['UsagePage'];
 export type UsageRow = UsagePage['rows'][number];
+export type Why = Schemas['KeyReport'];
+export type Denial = Why['policies'][number]['denials'][number];
+
+/** Finding is what a look-up found in one policy. Without admin access, it has only the counters. */
+export type Finding = { policy: string } & Partial<Why['policies'][number]>;
+export type Findings = { policies: Finding[] } & Partial<Omit<Why, 'policies'>>;
 
 /** UsageQuery has the parameters of GET /v1/usage. `name` is that of a limit. */
 export interface UsageQuery {
@@ -36,6 +42,10 @@ export interface Target {
   policy: string;
   key: string;
   label: string;
+}
+
+/** Assumptions are what a key does not show about its requests, so the user gives them. */
+export interface Assumptions {
   tier?: string;
   counts?: Record<string, number | string>;
 }

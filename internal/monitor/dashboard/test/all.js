@@ -5,18 +5,18 @@ import { launchChromium } from '../tools/programs.js';
 import { demoTests } from './demo.js';
 import { extremeTests } from './extremes.js';
 import { formatTests } from './format.js';
+import { inlineTests } from './inline.js';
 import { keyTests } from './keys.js';
 import { listenerTests } from './listeners.js';
 import { planTests } from './plans.js';
 import { usageTests } from './usage.js';
 
 // Each node adds listeners that clean up at the exit, and Node warns of more than ten.
-process.setMaxListeners(20);
+process.setMaxListeners(30);
 
 const browser = await launchChromium();
 
 describe('the dashboard', { concurrency: true }, () => {
-  after(() => browser.close());
   formatTests();
   demoTests(browser);
   keyTests(browser);
@@ -24,4 +24,10 @@ describe('the dashboard', { concurrency: true }, () => {
   listenerTests(browser);
   planTests(browser);
   usageTests(browser);
+});
+
+// This runs afterwards, because its exact counts need owners that have the CPU to answer in time.
+describe('the dashboard of a cluster', () => {
+  after(() => browser.close());
+  inlineTests(browser);
 });

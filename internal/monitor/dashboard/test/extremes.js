@@ -39,7 +39,9 @@ export const extremeTests = (browser) => describe('extremes', { concurrency: 1 }
   });
 
   it('pages and filters many policies', async () => {
+    tab.expectFailure(/status of 403 .*v1\/policies\/inline/);
     await tab.view('Policies');
+    await tab.sees('#policies', 'Administrators also see each one-line limit');
     await tab.button('Show 80 more of 100').click();
     await tab.button('Show 20 more').waitFor();
     await page.getByLabel('Filter policies').fill('/t119/');

@@ -21,14 +21,15 @@ export async function eventually(what, holds) {
 }
 
 /** startNode serves a configuration. Its `api` calls the node with the given token. */
-export async function startNode(config, token) {
+export async function startNode(config, token, name = 'n1') {
   const dir = mkdtempSync(join(tmpdir(), 'murmurate-'));
   const file = join(dir, 'config.json');
   process.once('exit', () => rmSync(dir, { recursive: true }));
   writeFileSync(file, JSON.stringify(config));
   const free = ['--http', '--peer', '--gossip'].flatMap((flag) => [flag, '127.0.0.1:0']);
-  const { output, stop } = await startMurmurate(['serve', '--name', 'n1', '--config', file, ...free], /^ready/);
+  const { output, stop } = await startMurmurate(['serve', '--name', name, '--config', file, ...free], /^ready/);
   const origin = `http://${/^http\s.*?(127\.0\.0\.1:\d+)/m.exec(output)[1]}`;
+  const gossip = /^gossip\s.*?(127\.0\.0\.1:\d+)/m.exec(output)[1];
   async function api(path, body) {
     const response = await fetch(origin + path, {
       method: body ? 'POST' : 'GET',
@@ -37,7 +38,7 @@ export async function startNode(config, token) {
     });
     return response.json();
   }
-  return { origin, api, stop };
+  return { origin, gossip, api, stop };
 }
 
 /**

@@ -75,6 +75,16 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
     assert.equal(tab.count('/v1/top'), asked);
   });
 
+  it("shows only a key's counters in one policy with a check token", async () => {
+    await tab.view('Keys');
+    await tab.sees('#overrides', 'This needs admin rights');
+    await page.getByLabel('Key or fingerprint').fill(script);
+    await tab.button('Look up').click();
+    await tab.sees('#lookup .bars', '0 left');
+    assert.equal(await page.locator('#lookup .result :is(button, .denials)').count(), 0);
+    await tab.view('Overview');
+  });
+
   it('takes an admin token, and keeps it for the tab only', async () => {
     await tab.button('Enter an admin token').click();
     await page.getByLabel('Admin token').fill(adminToken);
@@ -154,6 +164,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
     const check = () => node.api('/v1/check', request);
     const lookup = page.locator('#lookup');
     await check();
+    await lookup.locator('[name=policy]').selectOption('search');
     await page.getByLabel('Key or fingerprint').fill(key);
     await tab.button('Look up').click();
     await tab.sees('#lookup .bars', '1 left');
@@ -230,7 +241,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
     assert.deepEqual(await notes(), [['launch day', true], [image, undefined]]);
     await tab.audit('keys-on-top');
 
-    await page.getByRole('button', { name: 'Remove the top override of' }).click();
+    await page.locator('#overrides').getByRole('button', { name: 'Remove the top override of' }).click();
     await tab.confirm('Remove override');
     assert.deepEqual(await notes(), [[image, undefined]]);
 

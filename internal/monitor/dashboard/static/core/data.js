@@ -1,8 +1,9 @@
 // What the user has selected, and the feeds that depend on it.
-/** @import { Decision, DemoNode, Override, Policy, Report, Target, Top } from '../../types.js' */
+/** @import { Assumptions, DemoNode, Findings, Override, Policy, Report, Target, Top, Why } from '../../types.js' */
 import { call, token } from './api.js';
 import { redraw } from './dom.js';
 import { Feed } from './feed.js';
+import { isFingerprint } from './format.js';
 
 export const windows = { '5m': '5 minutes', '15m': '15 minutes', '1h': 'hour' };
 
@@ -11,8 +12,10 @@ export const selected = {
   window: '5m',
   /** The policy whose top keys the Keys view lists, or '' for all. */
   policy: '',
-  /** @type {Target | undefined} */
+  /** @type {Target | undefined} The key that is looked up. Its policy is '' for all. */
   target: undefined,
+  /** @type {Map<string, Assumptions>} For that key, by policy. */
+  assumptions: new Map(),
   /** What the Usage view shows. An empty policy or limit stands for the first. */
   usage: {
     policy: '',
@@ -25,7 +28,7 @@ export const selected = {
   },
 };
 
-/** @type {Map<string, string>} The keys overridden from this page, by fingerprint. Nodes do not keep them. */
+/** @type {Map<string, string>} The keys with overrides that this page has seen, by fingerprint. Nodes do not keep them. */
 export const overriddenKeys = new Map();
 
 export const period = () => `the last ${windows[selected.window]}`;
@@ -42,6 +45,9 @@ export const demo = new Feed(() => call('api/demo'), 1000);
 /** @type {Feed<{policies: Policy[]}>} */
 export const policies = new Feed(() => call('../v1/policies'), 5000);
 
+/** @type {Feed<{policies: Policy[]}>} The node asks every member for these. */
+export const inlinePolicies = new Feed(() => call('../v1/policies/inline'), 15_000);
+
 /** @type {Feed<Top>} */
 export const topFew = new Feed(() => loadTop({ limit: '5' }), 2000);
 
@@ -51,14 +57,42 @@ export const top = new Feed(() => loadTop(selected.policy ? { policy: selected.p
 /** @type {Feed<{overrides: Override[]}>} */
 export const overrides = new Feed(() => call('../v1/overrides'), 5000);
 
-/** @type {Feed<Decision>} */
-export const counters = new Feed(() => {
-  const { policy, key, tier, counts } = selected.target ?? {};
-  return call('../v1/peek', { policy, key, tier, counts });
-}, 2000);
+/** isAdmin is true until the node has refused to list the overrides. */
+export const isAdmin = () => !overrides.error?.refused;
+
+/** @returns {Promise<Findings>} */
+async function loadFindings() {
+  const { policy = '', key = '' } = selected.target ?? {};
+  /** @param {string} name */
+  const peek = (name) => call('../v1/peek', { policy: name, key, ...selected.assumptions.get(name) });
+  if (policy && !isAdmin()) return { policies: [{ policy, counters: await peek(policy) }] };
+
+  /** @type {Why} */
+  const why = await call('../v1/why', { key, policy: policy || undefined });
+  for (const finding of why.policies) {
+    // Only a peek takes a tier or counts.
+    if (selected.assumptions.has(finding.policy)) finding.counters = await peek(finding.policy);
+  }
+  const stillSelected = selected.target?.key === key; // not after signing out
+  if (stillSelected && !isFingerprint(key)) rememberOverrides(why, key);
+  return why;
+}
+
+/** @type {(why: Why, key: string) => void} */
+function rememberOverrides(why, key) {
+  const own = why.policies.filter((finding) => !finding.shared);
+  for (const { fingerprint, network } of own.flatMap((finding) => finding.overrides)) {
+    if (!network) overriddenKeys.set(fingerprint, key);
+  }
+}
+
+export const findings = new Feed(loadFindings, 5000);
+
+/** @param {string} name A policy's name. */
+export const isInline = (name) => name.startsWith('inline:');
 
 /** @param {string} name */
-export const policyNamed = (name) => policies.data?.policies.find((policy) => policy.name === name);
+export const policyNamed = (name) => (isInline(name) ? inlinePolicies : policies).data?.policies.find((policy) => policy.name === name);
 
 /**
  * describeLabel explains a name that appears among the policies but is none. The keys under such
@@ -66,7 +100,7 @@ export const policyNamed = (name) => policies.data?.policies.find((policy) => po
  * @param {string} name
  */
 export function describeLabel(name) {
-  if (name === 'inline') return 'Limits that callers send with their checks.';
+  if (name === 'inline') return 'The traffic of all one-line limits, and of other limits that callers send with their checks.';
   if (name === 'redis:counter') return 'Counters of Redis clients. After INCR, the client decides, so only INCREX shows denials.';
   if (name === 'redis:script') return 'Lua scripts of Redis clients. A script that ran counts as allowed, whatever it replied.';
   if (name === 'redis:throttle') return 'CL.THROTTLE commands of Redis clients.';
@@ -90,7 +124,14 @@ export function selectPolicy(policy) {
 /** @param {Target} target */
 export function selectTarget(target) {
   selected.target = target;
-  counters.restart();
+  selected.assumptions.clear();
+  findings.restart();
+}
+
+/** @type {(policy: string, change: Assumptions) => void} */
+export function assume(policy, change) {
+  selected.assumptions.set(policy, { ...selected.assumptions.get(policy), ...change });
+  findings.refresh();
 }
 
 /** @param {Partial<typeof selected.usage>} change */
@@ -110,7 +151,7 @@ export function useToken(value) {
     selected.usage.target = undefined;
     overriddenKeys.clear();
   }
-  for (const feed of [activity, demo, policies, topFew, top, overrides, counters]) {
+  for (const feed of [activity, demo, policies, inlinePolicies, topFew, top, overrides, findings]) {
     if (!value || feed.error) feed.restart();
     else feed.refresh();
   }

@@ -21,6 +21,13 @@ export const count = (n) => (n < 1e6 ? exact(n) : short(n));
 /** @type {(n: number, noun: string) => string} */
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+/** @param {string[]} items Lists the first five, and counts the rest. */
+export function someOf(items) {
+  const named = items.slice(0, 5);
+  if (items.length > named.length) named.push(`${items.length - named.length} more`);
+  return named.join(', ');
+}
+
 /** @param {number} n */
 export const bytes = (n) => (n < 1e6 ? `${exact(Math.ceil(n / 1e3))} kB` : `${(n / 1e6).toFixed(1)} MB`);
 

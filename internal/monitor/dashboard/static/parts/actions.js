@@ -1,7 +1,7 @@
 // The dialogs that change a key: reset it, override its limits, or remove its override.
 /** @import { Limit, Override, Target } from '../../types.js' */
 import { call } from '../core/api.js';
-import { counters, overriddenKeys, overrides, policyNamed } from '../core/data.js';
+import { findings, inlinePolicies, isInline, overriddenKeys, overrides, policyNamed } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
 import { currencyOf, duration, isMoney, limitText, rateOf } from '../core/format.js';
@@ -15,12 +15,15 @@ export function effectOf({ policy, blocked, unlimited, limits = [] }) {
   return limits.map((l) => (l.name && l.name !== policy ? `${l.name}: ${limitText(l)}` : limitText(l))).join('; ');
 }
 
+/** @param {Override} override */
+export const expiryOf = ({ expires_in_ms: left }) => (left ? `Expires in ${duration(left)}` : 'Never expires');
+
 /** @param {Target} target Returns its temporary layer and its override, if this page can tell which those are. */
-export const overridesOf = (target) => overrides.data?.overrides.filter(({ policy, fingerprint }) =>
+const overridesOf = (target) => overrides.data?.overrides.filter(({ policy, fingerprint }) =>
   policy === target.policy && [fingerprint, overriddenKeys.get(fingerprint)].includes(target.key)) ?? [];
 
 /** @param {{overrides: Override[]}} props Entries for a list of facts. */
-export const OverrideFacts = ({ overrides }) => overrides.map((override) => html`
+const OverrideFacts = ({ overrides }) => overrides.map((override) => html`
   <dt>${override.layer ? 'On top' : 'Override'}</dt>
   <dd>${effectOf(override)}${override.note && html` <small><bdi>${override.note}</bdi></small>`}</dd>`);
 
@@ -32,7 +35,7 @@ const Subject = ({ target, overrides = [] }) => html`
     <${OverrideFacts} overrides=${overrides} />
   </dl>`;
 
-const reload = () => Promise.all([counters.refresh(), overrides.refresh()]);
+const reload = () => Promise.all([findings.refresh(), overrides.refresh()]);
 
 /** @param {Target} target */
 function confirmReset(target) {
@@ -49,7 +52,7 @@ function confirmReset(target) {
 }
 
 /** @type {(override: Override, label: string) => void} */
-export function confirmRemoval(override, label) {
+function confirmRemoval(override, label) {
   const { policy, fingerprint: key, layer } = override;
   const target = { policy, key, label };
   const removed = layer ? [override] : overridesOf(target);
@@ -64,6 +67,11 @@ export function confirmRemoval(override, label) {
       <p>${removed.length > 1 && 'This also removes the temporary override on top. '}${layer ? 'What is beneath it will apply again.' : 'The configured limits will apply again.'}</p>
     <//>`);
 }
+
+/** @param {{override: Override, label: string}} props `label` is that of its key. */
+export const RemoveOverride = ({ override, label }) => html`
+  <button class="small" aria-label="Remove the ${override.layer ? 'top ' : ''}override of ${label} in ${override.policy}"
+    onClick=${() => confirmRemoval(override, label)}>Remove</button>`;
 
 const effects = { limits: 'Other limits', unlimited: 'Unlimited', blocked: 'Blocked' };
 
@@ -156,11 +164,13 @@ class OverrideDialog extends Component {
       <${FormDialog} heading="Override this key's limits" verb=${effect === 'blocked' ? 'Block key' : 'Set override'}
         danger=${effect === 'blocked'} onConfirm=${this.save}>
         <${Watch} feed=${overrides} />
+        ${isInline(target.policy) && html`<${Watch} feed=${inlinePolicies} />`}
         <${Subject} target=${target} overrides=${overridesOf(target)} />
         <${Choice} label="Effect" options=${effects} value=${effect}
           onPick=${(/** @type {keyof typeof effects} */ effect) => this.setState({ effect })} />
         <fieldset class="stack" hidden=${effect !== 'limits'} disabled=${effect !== 'limits'}>
           ${this.limits.map((limit) => html`<${LimitFields} key=${limit.name} limit=${limit} />`)}
+          ${this.limits.length === 0 && html`<p>This policy's limits are not known yet. You can still exempt or block the key.</p>`}
           <p class="note">A limit whose fields are all empty is as in ${this.layer ? 'the override beneath, or else ' : ''}the configuration. An empty burst is kept, unless the rate is lowered or exceeds it.</p>
         </fieldset>
         ${effect === 'unlimited' && html`<p>The policy will admit every request of this key without counting it.</p>`}

@@ -23,8 +23,8 @@ function thresholdsOf({ name }) {
   return policyNamed(policy)?.limits.find((limit) => !own || limit.name === own)?.notify_at;
 }
 
-/** @param {{limit: LimitResult, verdict: boolean}} props */
-function LimitState({ limit, verdict }) {
+/** @param {{limit: LimitResult, verdict: boolean, inline: boolean}} props */
+function LimitState({ limit, verdict, inline }) {
   const { name, allowed, remaining, used, excess = 0, unit, soft, count_from: source } = limit;
   const condition = [soft && 'soft', conditionOf(limit)].filter(Boolean).join(' · ');
   const title = html`<span class="name">${name}${condition && html`<span class="muted"> · ${condition}</span>`}</span>`;
@@ -39,7 +39,7 @@ function LimitState({ limit, verdict }) {
   const share = allowed && limit.reset_after_ms === 0 ? 0 : capacity > 0 ? 1 - remaining / capacity : 1;
   const spent = used === undefined ? 0 : used + excess;
   const overage = verdict && soft && excess > 0;
-  const thresholds = thresholdsOf(limit);
+  const thresholds = !inline && thresholdsOf(limit); // a configured policy may have an inline limit's name
   const notes = [
     spent > 0 && `${number(spent)} used`,
     verdict && !soft && excess > 0 && `${number(excess)} over the limit`,
@@ -55,6 +55,6 @@ function LimitState({ limit, verdict }) {
     </li>`;
 }
 
-/** @param {{limits: LimitResult[], verdict?: boolean}} props What a key has left under each limit. */
-export const LimitStates = ({ limits, verdict = true }) => html`
-  <ul class="bars">${limits.map((limit) => html`<${LimitState} limit=${limit} verdict=${verdict} />`)}</ul>`;
+/** @param {{limits: LimitResult[], verdict?: boolean, inline?: boolean}} props What a key has left under each limit. */
+export const LimitStates = ({ limits, verdict = true, inline = false }) => html`
+  <ul class="bars">${limits.map((limit) => html`<${LimitState} limit=${limit} verdict=${verdict} inline=${inline} />`)}</ul>`;

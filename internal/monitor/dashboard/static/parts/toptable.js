@@ -2,7 +2,7 @@
 /** @import { Target, Top, TopKey } from '../../types.js' */
 import { activity, describeLabel, period, selectTarget } from '../core/data.js';
 import { Component, createRef, html } from '../core/dom.js';
-import { ago, clock, count, exact } from '../core/format.js';
+import { ago, clock, count, exact, someOf } from '../core/format.js';
 import { KeyActions } from './actions.js';
 import { Badge, Empty, Key, Meter } from './widgets.js';
 
@@ -12,11 +12,14 @@ const historyMillis = 55 * 60_000;
 /** @param {TopKey} row */
 const idOf = (row) => JSON.stringify([row.policy, row.fingerprint, row.shadow]);
 
+/** @param {TopKey} row Returns the policy in which its key is looked up, reset or overridden. */
+export const policyOf = (row) => (row.inline_name ? `inline:${row.inline_name}` : row.policy);
+
 /** @type {(row: TopKey) => Target} */
-const targetOf = ({ policy, fingerprint, key, key_truncated }) => ({
-  policy,
-  key: fingerprint,
-  label: key ? key + (key_truncated ? '…' : '') : fingerprint,
+const targetOf = (row) => ({
+  policy: policyOf(row),
+  key: row.fingerprint,
+  label: row.key ? row.key + (row.key_truncated ? '…' : '') : row.fingerprint,
 });
 
 /** @param {Target} target Shows a key's counters in the Keys view. */
@@ -40,15 +43,14 @@ function Since({ row }) {
 /** @param {{row: TopKey, denied: boolean, most: number}} props */
 function Row({ row, denied, most }) {
   const target = targetOf(row);
-  const ofPolicy = !describeLabel(row.policy);
+  const ofPolicy = !describeLabel(target.policy);
   const key = html`<${Key} text=${target.label} />`;
-  const limit = row.policy === 'inline' ? row.inline_name : row.limit;
   return html`
     <tr>
       <th scope="row" class="lead">${ofPolicy ? html`<button class="link" onClick=${() => lookUp(target)}>${key}</button>` : key}</th>
       <td data-label=${denied ? 'Denied by' : 'Policy'}>
-        ${row.policy} ${row.shadow && html`<${Badge} tone="shadow">Shadow<//>`} ${row.blocked && html`<${Badge} tone="critical">Blocked<//>`}
-        ${limit && limit !== row.policy && html`<small>${limit}</small>`}
+        ${target.policy} ${row.shadow && html`<${Badge} tone="shadow">Shadow<//>`} ${row.blocked && html`<${Badge} tone="critical">Blocked<//>`}
+        ${row.limit && row.limit !== row.policy && html`<small>${row.limit}</small>`}
       </td>
       <td class="number" data-label=${denied ? 'Denials' : 'Checks'}>
         <span title=${row.error ? `Between ${exact(row.count)} and ${exact(row.count + row.error)}` : undefined}>
@@ -110,7 +112,6 @@ const reasons = { unreachable: 'unreachable', unsupported: 'older release', disa
 
 /** @param {Top} top */
 function missingText({ missing }) {
-  const named = missing.slice(0, 5).map(({ node, reason }) => `${node} (${reasons[reason] ?? reason})`);
-  if (missing.length > named.length) named.push(`${missing.length - named.length} more`);
-  return `Not counted: ${named.join(', ')}.`;
+  const named = missing.map(({ node, reason }) => `${node} (${reasons[reason] ?? reason})`);
+  return `Not counted: ${someOf(named)}.`;
 }

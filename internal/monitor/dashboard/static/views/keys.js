@@ -1,10 +1,10 @@
 /** @import { Override, Top } from '../../types.js' */
-import { activity, describeLabel, overriddenKeys, overrides, period, policies, selected, selectPolicy, top } from '../core/data.js';
+import { activity, describeLabel, isInline, overriddenKeys, overrides, period, policies, selected, selectPolicy, top } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { count, dateAndTime, duration } from '../core/format.js';
+import { count, dateAndTime } from '../core/format.js';
 import { Loaded } from '../parts/access.js';
-import { confirmRemoval, effectOf } from '../parts/actions.js';
+import { effectOf, expiryOf, RemoveOverride } from '../parts/actions.js';
 import { lookUp, TopTable } from '../parts/toptable.js';
 import { Badge, Card, Choice, Empty, Key, Paged } from '../parts/widgets.js';
 import { Lookup } from './lookup.js';
@@ -56,7 +56,7 @@ function labelOf({ fingerprint }) {
 
 /** @param {{override: Override}} props */
 function OverrideEntry({ override }) {
-  const { policy, fingerprint, network, expires_in_ms: left, layer, note, created_at: created } = override;
+  const { policy, fingerprint, network, layer, note, created_at: created } = override;
   const label = labelOf(override);
   const key = html`<${Key} text=${label} />`;
   return html`
@@ -65,15 +65,18 @@ function OverrideEntry({ override }) {
         ${network ? key : html`<button class="link" onClick=${() => lookUp({ policy, key: fingerprint, label })}>${key}</button>`}
         <p><b>${effectOf(override)}</b> in ${policy} ${layer && html`<${Badge} tone="info">On top<//>`} ${!override.in_force && html`<${Badge} tone="warning">Not in force<//>`}</p>
         ${note && html`<p class="reason"><bdi>${note}</bdi></p>`}
-        <p class="note">${network && `Network (${network}) · `}${left ? `Expires in ${duration(left)}` : 'Never expires'} · Set on ${override.set_on}${created && html`, <time datetime=${created}>${dateAndTime(Date.parse(created))}</time>`}</p>
+        <p class="note">${network && `Network (${network}) · `}${expiryOf(override)} · Set on ${override.set_on}${created && html`, <time datetime=${created}>${dateAndTime(Date.parse(created))}</time>`}</p>
       </div>
-      <button class="small" aria-label="Remove the ${layer ? 'top ' : ''}override of ${label} in ${policy}" onClick=${() => confirmRemoval(override, label)}>Remove</button>
+      <${RemoveOverride} override=${override} label=${label} />
     </li>`;
 }
 
+/** @param {string} policy */
+const isSelected = (policy) => (selected.policy === 'inline' ? isInline(policy) : policy === selected.policy);
+
 /** @param {{overrides: Override[]}} data */
 function overrideList(data) {
-  const listed = data.overrides.filter(({ policy }) => !selected.policy || policy === selected.policy);
+  const listed = data.overrides.filter(({ policy }) => !selected.policy || isSelected(policy));
   if (listed.length === 0) return html`<${Empty} heading="No overrides">Override a key to change its limits or block it.<//>`;
   /** @param {Override[]} shown */
   const show = (shown) => html`

@@ -1,6 +1,7 @@
 /** @import { Limit, Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
-import { describeLabel, period, policies, selectPolicy, selectUsage } from '../core/data.js';
+import { describeLabel, inlinePolicies, isInline, period, policies, selectPolicy, selectUsage } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
+import { Watch } from '../core/feed.js';
 import { count, currencyOf, inDays, isMoney, limitText, percent, plural, price, startText } from '../core/format.js';
 import { firstStep, peak, resample, totals } from '../core/series.js';
 import { durableLimits } from '../core/usage.js';
@@ -121,6 +122,7 @@ function Rules({ policy, use }) {
   const match = conditions(policy.match ?? {});
   /** @param {string} [name] */
   const denials = (name) => use?.limits.find((l) => l.name === name)?.denied;
+  const unconditional = isInline(policy.name) ? 'Where the application declares it' : 'Every request';
   const extras = [
     policy.cooldown && cooldownText(policy.cooldown),
     policy.exempt?.length && plural(policy.exempt.length, 'exemption'),
@@ -131,7 +133,7 @@ function Rules({ policy, use }) {
   return html`
     <dl class="facts">
       <dt>Matches</dt>
-      <dd>${match.length > 0 ? match.map((text) => html`<code>${text}</code> `) : 'Every request'}</dd>
+      <dd>${match.length > 0 ? match.map((text) => html`<code>${text}</code> `) : unconditional}</dd>
       <dt>Key</dt>
       <dd>${policy.key?.map((part) => html`<code>${part}</code> `) ?? 'Given by the caller'}</dd>
       <dt>${policy.limits.length === 1 ? 'Limit' : 'Limits'}</dt>
@@ -158,7 +160,9 @@ const PolicyEntry = ({ name, policy, use, first }) => html`
     ${policy
       ? html`<${Rules} policy=${policy} use=${use} />`
       : html`<p class="note">${describeLabel(name) || "Not in this node's configuration."}</p>`}
-    <${Use} use=${use} first=${first} />
+    ${isInline(name)
+      ? html`<p class="note use">Its checks are counted under inline.</p>`
+      : html`<${Use} use=${use} first=${first} />`}
   </li>`;
 
 /** @extends {Component<{report: Report}, {filter: string}>} */
@@ -171,6 +175,8 @@ export class Policies extends Component {
     /** @type {Map<string, Entry>} */
     const entries = new Map(configured.policies.map((policy) => [policy.name, { name: policy.name, policy }]));
     for (const use of report.policies) entries.set(use.name, { ...entries.get(use.name), name: use.name, use });
+    // Callers can make up these names, so they come last and push no other policy off the page.
+    for (const policy of inlinePolicies.data?.policies ?? []) entries.set(policy.name, { name: policy.name, policy });
     const filter = this.state.filter.trim().toLowerCase();
     const found = [...entries.values()].filter(({ name, policy }) =>
       [name, policy?.shadow ? 'shadow' : '', ...conditions(policy?.match ?? {})].join(' ').toLowerCase().includes(filter));
@@ -189,7 +195,10 @@ export class Policies extends Component {
     return html`
       <div class="columns ragged">
         <${Card} id="policies" heading="Use and denials" note="In ${period()}. Shadow policies count, but never deny." tools=${tools}>
+          <${Watch} feed=${inlinePolicies} />
           <${Loaded} feed=${policies} show=${this.list} />
+          ${inlinePolicies.error && html`
+            <p class="note foot">${inlinePolicies.error.refused ? 'Administrators also see each one-line limit.' : 'The list of one-line limits is not up to date.'}</p>`}
         <//>
         <${TryRequest} />
       </div>`;
