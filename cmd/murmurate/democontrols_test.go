@@ -93,7 +93,9 @@ func TestDemoTrafficMatchesItsPolicies(t *testing.T) {
 			if applied, err := set.Apply(nil, &r, policy.MatchOptions{}); err != nil || len(applied) != 1 {
 				t.Fatalf("%+v: %d policies apply: %v", r, len(applied), err)
 			}
-			used[r.Policy] = true
+			if r.Limit == nil {
+				used[r.Policy] = true
+			}
 		}
 	}
 	if len(used) != len(set.Names())-1 || used[policy.Default().Name] {

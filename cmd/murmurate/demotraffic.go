@@ -25,6 +25,12 @@ const (
 	demoLight  = 37 // keys, each asking for about 3 per second
 )
 
+// demoExport is what the one-line limit "100/min" declares.
+var demoExport = limiter.Limit{Name: "export", Algorithm: limiter.SlidingLog, Count: 100, Period: time.Minute}
+
+// demoExportRate is its checks per second, all from one client.
+const demoExportRate = 15
+
 // demoPolicies are the policies of the sample traffic and the built-in one.
 func demoPolicies(hasDataDir bool) (*policy.Set, error) {
 	limit := func(name string, count int64, period time.Duration, burst int64) limiter.Limit {
@@ -72,6 +78,9 @@ func sampleRequests(at time.Duration) []policy.Request {
 	}
 	if during(30*time.Second, 130*time.Second) { // somebody guesses passwords
 		send(60, "login", demoRequest{http.MethodPost, "/login", "", 250 + pick(2)})
+	}
+	if pick(demoRate) < demoExportRate {
+		rs = append(rs, policy.Request{Limit: &demoExport, Isolated: true, Key: "nightly-sync"})
 	}
 	if pick(demoRate) < demoPlanRate {
 		rs = append(rs, samplePurchase())

@@ -1,5 +1,5 @@
-// Takes docs/images/dashboard.png from the demo. It lets the demo run for five minutes, so
-// that the charts are full, or for the number of seconds in its argument.
+// Takes docs/images/dashboard.png from the demo. It lets the demo run for 105 seconds, so that
+// each kind of client has been denied, or for the number of seconds in its argument.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { launchChromium, startDemo } from './programs.js';
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 const path = join(root, 'docs/images/dashboard.png');
 const maxBytes = 250_000;
-const seconds = Number(process.argv[2] ?? 300);
+const seconds = Number(process.argv[2] ?? 105);
 
 if (!process.env.E2E_PROGRAM) {
   const dir = mkdtempSync(join(tmpdir(), 'murmurate-'));
@@ -23,10 +23,14 @@ if (!process.env.E2E_PROGRAM) {
 const demo = await startDemo();
 await sleep(seconds * 1000);
 const browser = await launchChromium();
-const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' });
-await page.goto(demo.url);
-await page.locator('#most-denied tbody tr').first().waitFor();
+const page = await browser.newPage({ viewport: { width: 1280, height: 600 }, reducedMotion: 'reduce' });
+await page.goto(`${demo.url}#/keys`);
+await page.locator('#top tbody tr').first().waitFor();
+await page.getByLabel('Key or fingerprint').fill('nightly-sync');
+await page.getByRole('button', { name: 'Look up' }).click();
+await page.locator('.denials').first().waitFor();
 await page.getByText('Healthy').waitFor();
+await page.locator('#overrides').evaluate((card) => card.remove()); // it is empty
 await page.screenshot({ path, fullPage: true });
 await browser.close();
 await demo.stop();
