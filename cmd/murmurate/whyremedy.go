@@ -1,11 +1,14 @@
 package main
 
 import (
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 // remedy writes the command that lets a denied key in.
@@ -65,7 +68,9 @@ func (s *keyStatus) blocked() bool {
 func (r remedy) commands(s *keyStatus) []string {
 	key := r.key
 	canBeTyped := key != "" && key == printable(key) && !strings.HasPrefix(key, "-")
-	if !canBeTyped || s.Shared {
+	address, _ := netip.ParseAddr(key)
+	isAmbiguous := address.IsValid() && !strings.HasPrefix(s.Policy, policy.InlinePrefix) // the policy may take it for a header's value
+	if !canBeTyped || isAmbiguous || s.Shared {
 		key = s.Fingerprint
 	}
 	reset := r.command("reset", key, "--policy", s.Policy)

@@ -38,8 +38,10 @@ func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []po
 	set := n.Policies()
 	for _, p := range set.Policies() {
 		t.Policy = p.Name
-		if k, err := n.keyIn(set, t); err == nil {
-			keys = append(keys, k)
+		for _, reading := range readingsOf(set, t) {
+			if k, err := n.keyIn(set, reading); err == nil {
+				keys = append(keys, k)
+			}
 		}
 	}
 
@@ -56,6 +58,18 @@ func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []po
 		}
 	}
 	return keys
+}
+
+// readingsOf returns t, and the key of its address if the policy takes a bare address for another value,
+// as "header:X-Api-Key | ip" does.
+func readingsOf(set *policy.Set, t policy.Target) []policy.Target {
+	_, needs := set.TargetHint(&t)
+	if t.Key == "" || !slices.Equal(needs, []string{string(policy.KeyIP)}) {
+		return []policy.Target{t}
+	}
+	asAddress := t
+	asAddress.Key = string(policy.KeyIP) + "=" + t.Key
+	return []policy.Target{t, asAddress}
 }
 
 func (n *Node) keyInInline(p *policy.Inline, t policy.Target) (policyKey, error) {

@@ -168,6 +168,19 @@ func TestReceiptSettlesEveryRateUnderAnOverride(t *testing.T) {
 	})
 }
 
+func TestWhyFindsAnAddressThatIsOnlyAFallbackKey(t *testing.T) {
+	const policies = "\n- {name: api, key: ['header:X-Api-Key | ip'], limits: [{algorithm: sliding_log, rate: 3/min}]}\n"
+	runPlans(t, 1, policies, func(t *testing.T, c *planCluster) {
+		for range 4 {
+			testkit.Value(c.first().Check(t.Context(), policy.Request{Policy: "api", Key: "ip=192.0.2.1/32"}))
+		}
+		found := testkit.Value(c.first().Why(t.Context(), policy.Target{Key: "192.0.2.1"})).Policies
+		if len(found) != 1 || len(found[0].Denials) != 1 {
+			t.Errorf("got %+v, want the policy with its denial", found)
+		}
+	})
+}
+
 func TestInventedNamesDisplaceNoRoute(t *testing.T) {
 	runPlans(t, 2, loginPolicy, func(t *testing.T, c *planCluster) {
 		n, admin := c.Node("n1"), c.Node("n2")

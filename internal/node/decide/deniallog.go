@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -24,6 +25,9 @@ type denial struct {
 // add logs one denial, or counts it for the next line. It calls fingerprint only if it logs.
 // inline is the limit that the request has brought, or nil.
 func (d *denialLog) add(kind denial, now time.Time, inline *limiter.Limit, retryAfter time.Duration, fingerprint func() limiter.Subject) {
+	if !d.log.Enabled(context.Background(), slog.LevelInfo) {
+		return // all denials would wait for the sampler's lock
+	}
 	skipped, due := d.lines.Due(kind, now)
 	if !due {
 		return

@@ -153,7 +153,7 @@ func (e *Engine) recordKey(r *policy.Request, p *part, d *policy.Decision) {
 	if r.Limit != nil {
 		c.InlineName = c.Policy
 		c.Policy = policy.InlineName
-		if c.Denied {
+		if c.Denied && !a.Blocked {
 			c.Limit = policy.InlineName // its own name may point into the caller's buffer
 		}
 	}

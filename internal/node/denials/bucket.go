@@ -114,11 +114,16 @@ func (b *bucket) vacate(now uint32) int {
 	}
 
 	var held [math.MaxUint8 + 1]uint8 // places by group
+	own := b.marks[next].group
+	held[own] = places
 	for i := range b.marks {
-		held[b.marks[i].group]++
+		if group := b.marks[i].group; group != own { // in a flood, few are
+			held[own]--
+			held[group]++
+		}
 	}
 	loser := next
-	weakest := b.marks[next].weakness(held[b.marks[next].group], false, now)
+	weakest := b.marks[next].weakness(held[own], false, now)
 	for i := range keptPlaces {
 		m := &b.marks[i]
 		if w := m.weakness(held[m.group], i < firmPlaces, now); w > weakest {

@@ -108,9 +108,11 @@ function OverrideFact({ override, label }) {
 }
 
 /** @param {{searched: Target, finding: Finding}} props */
-export function PolicyFinding({ searched, finding: { policy, shared, counters, overrides = [], denials } }) {
+export function PolicyFinding({ searched, finding: { policy, fingerprint, shared, counters, overrides = [], denials } }) {
   // A dialog must not name one client when its action affects all.
   const target = shared ? { policy, key: 'global', label: 'global' } : { ...searched, policy };
+  // A policy may take a bare address for the value of a header.
+  if (!searched.policy && fingerprint && /^(\d+(\.\d+){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f.:]*)$/i.test(target.key)) target.key = fingerprint;
   const tier = !selected.assumptions.get(policy)?.tier && counters?.tier;
   return html`
     <li class="stack finding">

@@ -29,7 +29,7 @@ function keyFor(policy, text) {
 /** @param {{target: Target, found: Findings}} props */
 function Result({ target, found: { policies: all, history_since: since, missing = [], unread = 0 } }) {
   /** @param {Finding} finding */
-  const entry = (finding) => html`<${PolicyFinding} key=${finding.policy} searched=${target} finding=${finding} />`;
+  const entry = (finding) => html`<${PolicyFinding} key=${`${finding.policy} ${finding.fingerprint}`} searched=${target} finding=${finding} />`;
   /** @param {Finding[]} shown */
   const show = (shown) => html`<ul class="stack">${shown.map(entry)}</ul>`;
   const absent = someOf(missing.map(({ member, reason }) => `${member} (${reason})`));
@@ -37,7 +37,7 @@ function Result({ target, found: { policies: all, history_since: since, missing 
     ${absent && html`<${Notice} tone="warning" heading="Denials may be missing.">Not included: ${absent}.<//>`}
     ${unread > 0 && html`<${Notice} tone="warning" heading="Counters may be missing.">No owner has reported those of ${unread} of the policies.<//>`}
     ${all.length === 0
-      ? html`<${Empty} heading="Nothing found">No counter, override or recent denial was found. For an address, also try <code>ip=ADDRESS</code>. To override the key, choose a policy.<//>`
+      ? html`<${Empty} heading="Nothing found">No counter, override or recent denial was found. To override the key, choose a policy.<//>`
       : html`<${Paged} items=${all} size=${5} show=${show} />`}
     ${since
       ? html`<p class="note">Denials before <${Moment} time=${since} /> may be missing.</p>`
