@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// A new key takes the next of the recent places, so the latest denials are always complete. The key
+	// A new key takes the next of the recent places, so the latest denials are complete. The key
 	// that was there competes for one of the kept places; see weakness.
 	keptPlaces, recentPlaces = 8, 8
 	places                   = keptPlaces + recentPlaces
@@ -65,20 +65,33 @@ func (b *bucket) find(k *Key) int {
 }
 
 // fetch reads the memory that add will probably need: the marks, the newest entry and the next one.
-func (b *bucket) fetch() int64 {
+func (b *bucket) fetch(now uint32) int64 {
+	if b.isFlooded(now) {
+		return int64(b.marks[0].tag + b.marks[places-1].tag)
+	}
 	newest, next := &b.entries[recentPlace(b.turn-1)], &b.entries[recentPlace(b.turn)]
 	return int64(b.marks[keptPlaces].tag+b.marks[places-1].tag) + int64(len(newest.policy)+len(next.policy)) + newest.latest.Count + next.latest.Count
+}
+
+// isFlooded reports whether new keys arrive so fast that the recent places do not last a second.
+func (b *bucket) isFlooded(now uint32) bool {
+	return b.lostUntil > now && b.marks[recentPlace(b.turn)].last == now
 }
 
 func recentPlace(turn uint8) int { return keptPlaces + int(turn%recentPlaces) }
 
 func (b *bucket) add(d *denial) {
 	k, cause, at := &d.key, d.cause, d.at
-	second := uint32(at / int64(time.Second))
+	second := d.second()
 	i := b.find(k)
 	if i < 0 {
+		group := groupOf(k)
+		if b.isFlooded(second) && b.marks[recentPlace(b.turn)].group == group {
+			b.noteLoss(group, second) // the key would be dropped within this second too
+			return
+		}
 		i = b.vacate(second)
-		b.marks[i] = mark{tag: tagOf(k), group: groupOf(k), denials: 1, last: second}
+		b.marks[i] = mark{tag: tagOf(k), group: group, denials: 1, last: second}
 		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Cause: cause, First: at, Last: at, Count: 1}}
 		return
 	}

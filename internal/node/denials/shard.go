@@ -1,6 +1,9 @@
 package denials
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 const (
 	shardsPerTable  = 8
@@ -14,6 +17,8 @@ type denial struct {
 	cause Cause
 	at    int64
 }
+
+func (d *denial) second() uint32 { return uint32(d.at / int64(time.Second)) }
 
 // shard is a group of buckets under one lock. Each bucket is allocated by its first denial.
 //
@@ -47,7 +52,7 @@ func (s *shard) flushLocked() {
 		if s.buckets[index] == nil {
 			s.buckets[index] = new(bucket)
 		}
-		s.fetched += s.buckets[index].fetch()
+		s.fetched += s.buckets[index].fetch(s.pending[i].second())
 	}
 	for i := range s.pending {
 		d := &s.pending[i]
