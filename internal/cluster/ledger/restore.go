@@ -206,9 +206,15 @@ func restoredTerms(own, saved Value, end int64) Value {
 // restoreClosed is restoreCounter for a counter whose period has ended.
 func (d *draft) restoreClosed(e Entry) (raised bool) {
 	before := len(d.changed)
+
+	// A later period has no counter if its usage was taken back. The backup's must not take its place, or
+	// an adjustment would use the backup's billing day.
+	t, hasTerms := termsOf(e.Value)
+	isNoEarlier := func(p UsagePeriod) bool { return p.End >= e.End && p.Used > 0 }
+	wasClosed := hasTerms && slices.ContainsFunc(usageOf(d.get(usageKey(e.Key, t.salt)), nil).periods, isNoEarlier)
 	switch own := d.h.counter(e.Key); {
 	case e.Units <= 0:
-	case own.End > e.End:
+	case own.End > e.End, wasClosed && own.End != e.End:
 		d.mergeUsage(e)
 	case own.End < e.End || own.Units < e.Units:
 		d.closePeriod(Entry{e.Key, own}, e.End)

@@ -71,6 +71,9 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 	case slices.ContainsFunc(chain, d.isMisplaced):
 		estimate := d.chargedTo(chain, charges)
 		d.giveBack(chain, charges, estimate)
+		if d.live(d.m.exportedKey(d.h.partition)).Exists() {
+			d.addVoided(chain, estimate) // a backup may have it in the wrong period
+		}
 		for _, i := range chain {
 			if d.isMisplaced(i) {
 				d.rows = append(d.rows, d.rows[i])

@@ -89,7 +89,7 @@ func (b *Book) indexed(now int64) *indexedBook {
 	return x
 }
 
-// periods returns those that have usage.
+// periods returns those that have usage or a timeline.
 func (b *indexedBook) periods() map[periodID]UsagePeriod {
 	all := make(map[periodID]UsagePeriod)
 	for key, value := range b.entries.all {
@@ -104,7 +104,8 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 		}
 		for _, p := range periods {
 			// After a restore or a merge, a period can be both in its counter and in the usage entry.
-			if id := (periodID{limitOf(key), p.End}); p.Used > all[id].Used {
+			id := periodID{limitOf(key), p.End}
+			if known, found := all[id]; p.Used > known.Used || (!found && p.stored.steps != "") {
 				all[id] = p
 			}
 		}
@@ -112,10 +113,13 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 	return all
 }
 
+// periodsByLimit returns the periods that have usage.
 func (b *indexedBook) periodsByLimit() map[keyLimit][]UsagePeriod {
 	byLimit := make(map[keyLimit][]UsagePeriod)
 	for id, p := range b.periods() {
-		byLimit[id.keyLimit] = append(byLimit[id.keyLimit], p)
+		if p.Used > 0 {
+			byLimit[id.keyLimit] = append(byLimit[id.keyLimit], p)
+		}
 	}
 	return byLimit
 }

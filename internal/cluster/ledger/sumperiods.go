@@ -15,6 +15,8 @@ type periodSum struct {
 	// plan has the highest count that one of them has applied. The added usage counts under it, so that an
 	// override or an upgrade which only one cluster has seen causes no excess.
 	plan plan
+	// subtractions has those of all, so that a later restore does not undo them.
+	subtractions timeline
 }
 
 type periodSums map[periodID]*periodSum
@@ -26,9 +28,13 @@ func (sums periodSums) of(id periodID) *periodSum {
 	return sums[id]
 }
 
-// include takes the plan and the spilled usage of one book's period. separate says that no other book has that usage.
+// include takes all but the usage of one book's period. separate says that no other book has what it has spilled.
 func (s *periodSum) include(p UsagePeriod, separate bool) {
 	t := p.readTimeline(nil)
+	s.subtractions.addSubtractionsOf(&t)
+	if p.Used == 0 {
+		return
+	}
 	if separate {
 		s.spilled += t.totals().spilled
 	} else {
@@ -46,6 +52,7 @@ func (s *periodSum) include(p UsagePeriod, separate bool) {
 // applyTo gives p the sum. It returns by how much the next limit must grow, which is 0 unless maySpill is set.
 func (s *periodSum) applyTo(p *UsagePeriod, maySpill bool) (spilled int64) {
 	t := p.readTimeline(nil)
+	t.addSubtractionsOf(&s.subtractions)
 	p.Count = max(p.Count, s.plan.count)
 	p.Used = min(max(s.used, 0), maxUnits)
 	if maySpill && s.plan.spills {

@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/murmurate/murmurate/limiter"
+import (
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
 
 // A backup can have calls that are still in doubt, and a restore must not bring back one that was undone.
 // So these calls are not rolled back, and the void of one leaves a tombstone for each entry that it has changed.
@@ -69,20 +72,22 @@ func (d *draft) leaveTombstones(earlier earlierCall, charges []charge) {
 		d.set(voidedKey(earlier.receipt.key), Value{End: earlier.receipt.end})
 	}
 	for chain := range d.chains {
-		// With the check, other calls may have spilled. So any limit of its chain can differ by the whole cost.
-		cost := d.chargedTo(chain, charges)
-		for _, i := range chain {
-			if r := &d.rows[i]; r.state != rowDiscarded {
-				d.addVoided(r, cost)
-			}
-		}
+		d.addVoided(chain, d.chargedTo(chain, charges))
 	}
 }
 
-func (d *draft) addVoided(r *row, cost int64) {
-	key := voidedPeriodKey(periodID{keyLimit{d.call.Subject.Lo, r.charge.tag}, r.End})
-	keptUntil := d.m.o.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
-	d.set(key, Value{End: min(keptUntil, d.now.Wall+maxResetMemory), Units: min(d.get(key).Units+cost, maxUnits)})
+// addVoided adds a check's cost to the tombstones of its periods. With the check, other calls may have
+// spilled. So any limit of its chain can differ by the whole cost.
+func (d *draft) addVoided(chain durable.Chain, cost int64) {
+	for _, i := range chain {
+		r := &d.rows[i]
+		if r.state == rowDiscarded {
+			continue
+		}
+		key := voidedPeriodKey(periodID{keyLimit{d.call.Subject.Lo, r.charge.tag}, r.End})
+		keptUntil := d.m.o.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
+		d.set(key, Value{End: min(keptUntil, d.now.Wall+maxResetMemory), Units: min(d.get(key).Units+cost, maxUnits)})
+	}
 }
 
 // wasVoided reports whether this book has voided the check of a backup's ID or receipt.
