@@ -34,7 +34,9 @@ func (n *Node) Explain(r policy.Request) []policy.Explanation {
 
 // InlinePolicies lists the one-line limits, and other isolated inline limits, that recent checks at any member have
 // declared. Their names work as policy names in PeekTarget, the resets and the overrides. It returns at most 1,000.
-func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline { return n.impl().InlinePolicies(ctx) }
+func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline {
+	return n.impl().InlinePolicies(ctx)
+}
 
 // InlineDecisions returns how many checks of such limits this node has answered, by the limit's name and
 // then by "allowed", "denied" or "error". Names beyond 500 are counted under "(other)".

@@ -140,7 +140,7 @@ func TestCoarseLogHasBoundedMemory(t *testing.T) {
 		pair := newReplicatedLog(true)
 		for at := time.Duration(0); at < 2*logPeriod; at += logStep / 3 {
 			r := take(t, pair.owner, l, at, cost)
-			pair.flush(t, epoch+int64(at), at%7*time.Millisecond)
+			pair.flush(t, epoch+int64(at), time.Duration(at.Nanoseconds()%7)*time.Millisecond)
 			if !r.Allowed || pair.owner.Len() > most || pair.standby.Len() > most {
 				t.Fatalf("cost %d at %v: %+v, with %d and %d entries", cost, at, r, pair.owner.Len(), pair.standby.Len())
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// InlinePrefix, followed by the name of an isolated inline limit, names that limit wherever a policy is peeked
+// InlinePrefix and the name of an isolated inline limit together name that limit wherever a policy is peeked
 // at, reset or overridden. A check cannot give such a name, and no configured policy can have one.
 const InlinePrefix = InlineName + ":"
 

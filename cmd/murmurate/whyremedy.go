@@ -28,15 +28,22 @@ func nodeFlags(cmd *cobra.Command) (words []string) {
 }
 
 func (r remedy) text(w *strings.Builder, policies []keyStatus) {
-	var own, shared []string
+	var own, shared, unexplained []string
 	for i := range policies {
 		switch s := &policies[i]; {
 		case !s.mayDeny():
+			if len(s.Overrides) == 0 && len(s.Denials) > 0 && s.Denials[0].Reason == "blocked" {
+				unexplained = append(unexplained, r.exempt(s))
+			}
 		case s.Shared:
 			shared = append(shared, r.commands(s)...)
 		default:
 			own = append(own, r.commands(s)...)
 		}
+	}
+	// A key does not show its address, so its network's block looks like one that was removed.
+	if len(unexplained) > 0 {
+		w.WriteString("\nIf this user is still blocked, an override for their network does that. To exempt them:\n  " + strings.Join(unexplained, " && ") + "\n")
 	}
 	// A shared counter may have nothing to do with this user's requests, so its command stands apart.
 	if len(shared) > 0 {
@@ -64,17 +71,26 @@ func (s *keyStatus) blocked() bool {
 	return s.Counters.blocked()
 }
 
-// commands returns those that let the key into one policy.
-func (r remedy) commands(s *keyStatus) []string {
+// keyIn returns how a command must give the key for one policy.
+func (r remedy) keyIn(s *keyStatus) string {
 	key := r.key
 	canBeTyped := key != "" && key == printable(key) && !strings.HasPrefix(key, "-")
 	address, _ := netip.ParseAddr(key)
 	isAmbiguous := address.IsValid() && !strings.HasPrefix(s.Policy, policy.InlinePrefix) // the policy may take it for a header's value
 	if !canBeTyped || isAmbiguous || s.Shared {
-		key = s.Fingerprint
+		return s.Fingerprint
 	}
-	reset := r.command("reset", key, "--policy", s.Policy)
-	exempt := r.command("override", "set", key, "--policy", s.Policy, "--unlimited", "--layer", "--expires", "1h")
+	return key
+}
+
+func (r remedy) exempt(s *keyStatus) string {
+	return r.command("override", "set", r.keyIn(s), "--policy", s.Policy, "--unlimited", "--layer", "--expires", "1h")
+}
+
+// commands returns those that let the key into one policy.
+func (r remedy) commands(s *keyStatus) []string {
+	reset := r.command("reset", r.keyIn(s), "--policy", s.Policy)
+	exempt := r.exempt(s)
 
 	if !s.blocked() {
 		// A reset would delete usage that may be billed, and does not help against a limit of 0.

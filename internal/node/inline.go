@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -62,13 +63,16 @@ var errNoDelays = &policy.InputError{
 
 // prepareOverride returns the set in which to store o. For an inline policy, it names each limit of o after the one
 // that it replaces, because separate checks may declare different limits under one name.
-func (n *Node) prepareOverride(name string, o *policy.Override) (set *policy.Set, warnings []string, err error) {
-	if !isInline(name) {
+func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *policy.Set, warnings []string, err error) {
+	if !isInline(t.Policy) {
 		return n.Policies(), nil, nil
 	}
-	p := n.findInline(context.Background(), name)
+	if _, err := netip.ParsePrefix(t.Key); err == nil {
+		warnings = append(warnings, "the key looks like a network, but matches only that text: give a network as cidr")
+	}
+	p := n.findInline(context.Background(), t.Policy)
 	if len(p.Limits) == 0 {
-		warnings = []string{notListed(name)}
+		warnings = append(warnings, notListed(t.Policy))
 		p.Limits = o.Limits // they will replace the limits with the same periods
 	}
 	set, err = p.Set()

@@ -29,7 +29,7 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 	if o.CIDR != "" {
 		return policy.RuntimeOverride{}, &policy.InputError{Field: "override.cidr", Detail: "is for the configuration: give the network as Target.Network"}
 	}
-	set, warnings, err := n.prepareOverride(t.Policy, &o)
+	set, warnings, err := n.prepareOverride(&t, &o)
 	if err != nil {
 		return policy.RuntimeOverride{}, err
 	}
