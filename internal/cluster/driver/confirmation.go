@@ -119,6 +119,7 @@ func (d *Driver) askLocked(replica ownership.ID, c *confirmation, request *reque
 // receiveRequestLocked answers a request.
 func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) {
 	it.From = from
+	d.noteCallLocked(from, it.Scope, it.Partition)
 	apply, reply := d.authorityLocked().Replicate(it.Write, d.spentEscrowLocked())
 	if apply && it.Lowered {
 		d.loweredIn[it.Partition].Store(it.Term)

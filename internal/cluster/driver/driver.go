@@ -91,6 +91,8 @@ type Driver struct {
 	reconcile uint64
 	// escrowHeld is when the last hold on the escrow lapses.
 	escrowHeld ownership.Time
+	// callsUntil has, by partition, the deadline of the latest call that this node was asked to confirm.
+	callsUntil [ring.Partitions]ownership.Time
 	// congested, maxTransfers and swamped are what the machine was last told.
 	congested    ownership.Congested
 	maxTransfers int

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // A change of members sends several ownership messages for each of thousands of partitions. A peer
@@ -109,8 +110,9 @@ func (d *Driver) expediteLocked(s *stream, scope ownership.Scope, partition int)
 	}
 }
 
-// sendAckLocked queues an Ack. That of a Drop cannot wait for a batch: this node confirms no more writes
-// of the partition, so its calls wait until the owner has the Ack.
+// sendAckLocked queues an Ack. After a Drop, this node confirms no more writes of the partition, so
+// its calls wait until the owner has the Ack. Without such a call the Ack waits for a batch, or those of
+// several replicas would pile up at a busy owner.
 func (d *Driver) sendAckLocked(ack *ownership.Message) {
 	s := d.streamToLocked(ack.To)
 	if s == nil {
@@ -119,8 +121,18 @@ func (d *Driver) sendAckLocked(ack *ownership.Message) {
 	s.deferred.push(ack)
 
 	p := ack.Body.(ownership.Ack).Partition
-	if d.tablesLocked(ack.Scope).partitions[p].copy.Role == ownership.None {
+	dropped := d.tablesLocked(ack.Scope).partitions[p].copy.Role == ownership.None
+	if dropped && d.now() <= d.callsUntil[p] {
 		d.expediteLocked(s, ack.Scope, p)
+	}
+}
+
+// noteCallLocked follows a record or a request of a partition's owner. Its call may be waiting for the
+// Ack of a Drop, which is either deferred or yet to be sent.
+func (d *Driver) noteCallLocked(owner ownership.Process, scope ownership.Scope, p int) {
+	d.callsUntil[p] = d.now() + timing.Deadline
+	if s := d.streams[owner.ID]; s != nil && d.authorityLocked().Role(scope, p) == ownership.None {
+		d.expediteLocked(s, scope, p)
 	}
 }
 

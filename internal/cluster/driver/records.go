@@ -55,6 +55,7 @@ func (d *Driver) receiveRecordsLocked(from ownership.Process, it *recordsItem) {
 	d.publishIfStaleLocked() // the ledger must know of a snapshot or a handoff just before the records
 	for i := range it.Records {
 		d.catchUpLocked(it.Records[i].Partition)
+		d.noteCallLocked(from, ownership.Primary, it.Records[i].Partition)
 	}
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Receive(now, from, (*ledger.Message)(it)) })
 }
