@@ -106,7 +106,8 @@ func TestInlinePolicyIsApartFromTheConfiguredOne(t *testing.T) {
 
 		fingerprint := testkit.Value(n.Fingerprint("inline:login", key))
 		testkit.Value(n.Reset(t.Context(), "inline:login", fingerprint))
-		testkit.Value(n.SetOverride("inline:login", fingerprint, policy.Override{Blocked: true}, 0))
+		_, err := n.SetOverride("inline:login", fingerprint, policy.Override{Blocked: true}, 0)
+		testkit.Must(t, err)
 		route.admits(0)
 		backup := backUp(t, n)
 		testkit.Value(n.RemoveOverride("inline:login", key))
