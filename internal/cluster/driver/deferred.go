@@ -1,17 +1,23 @@
 package driver
 
 import (
+	"cmp"
 	linked "container/list"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// deferredQueue holds the ownership messages that wait for a batch, oldest first. The zero value is empty.
+// deferredQueue holds the ownership messages that wait for a batch. The zero value is empty.
 //
-// It can have thousands of messages, and every call that waits for a replica looks for those of its
+// A new epoch repeats every unfinished step of a handoff, with a snapshot, and the load of a handoff often
+// causes one. So the messages that finish a step go before those that begin one. The machine sends none of
+// them before the steps that it depends on have been answered, which makes that order safe.
+//
+// The queue can have thousands of messages, and every call that waits for a replica looks for those of its
 // partition. So they are indexed: a search would slow the calls most when the peer is already behind.
 type deferredQueue struct {
-	messages linked.List
+	finishing, beginning linked.List // each oldest first
 	// awaited has the elements of the messages that a call can wait for, oldest first.
 	awaited map[scopedPartition][]*linked.Element
 }
@@ -30,10 +36,19 @@ func indexKey(m *ownership.Message) (scopedPartition, bool) {
 	return scopedPartition{m.Scope, p}, carries
 }
 
-func (q *deferredQueue) len() int { return q.messages.Len() }
+func (q *deferredQueue) len() int { return q.finishing.Len() + q.beginning.Len() }
+
+func (q *deferredQueue) listFor(m *ownership.Message) *linked.List {
+	switch m.Body.(type) {
+	case ownership.Ack, ownership.Drop, ownership.Discard:
+		return &q.finishing
+	default:
+		return &q.beginning
+	}
+}
 
 func (q *deferredQueue) push(m *ownership.Message) {
-	element := q.messages.PushBack(m)
+	element := q.listFor(m).PushBack(m)
 	key, isAwaited := indexKey(m)
 	if !isAwaited {
 		return
@@ -44,27 +59,30 @@ func (q *deferredQueue) push(m *ownership.Message) {
 	q.awaited[key] = append(q.awaited[key], element)
 }
 
-// pop removes and returns the oldest message. The queue must not be empty.
+// pop removes and returns the next message. The queue must not be empty.
 func (q *deferredQueue) pop() *ownership.Message {
-	m := q.messages.Remove(q.messages.Front()).(*ownership.Message)
-	if key, isAwaited := indexKey(m); isAwaited {
-		q.unindex(key, 1)
-	}
-	return m
+	return q.remove(cmp.Or(q.finishing.Front(), q.beginning.Front()))
 }
 
 // takeAwaited removes and returns the messages that the calls of a partition wait for, oldest first.
 func (q *deferredQueue) takeAwaited(key scopedPartition) (taken []*ownership.Message) {
-	for _, element := range q.awaited[key] {
-		taken = append(taken, q.messages.Remove(element).(*ownership.Message))
+	for len(q.awaited[key]) > 0 {
+		taken = append(taken, q.remove(q.awaited[key][0]))
 	}
-	q.unindex(key, len(taken))
 	return taken
 }
 
-// unindex removes the n oldest elements of a partition from the index.
-func (q *deferredQueue) unindex(key scopedPartition, n int) {
-	rest := q.awaited[key][n:]
+func (q *deferredQueue) remove(element *linked.Element) *ownership.Message {
+	m := element.Value.(*ownership.Message)
+	q.listFor(m).Remove(element)
+	if key, isAwaited := indexKey(m); isAwaited {
+		q.unindex(key, element)
+	}
+	return m
+}
+
+func (q *deferredQueue) unindex(key scopedPartition, element *linked.Element) {
+	rest := slices.DeleteFunc(q.awaited[key], func(e *linked.Element) bool { return e == element })
 	if len(rest) > 0 {
 		q.awaited[key] = rest
 		return

@@ -17,10 +17,11 @@ func TestDeferredQueueAgreesWithASlice(t *testing.T) {
 	var model []*ownership.Message
 	awaited := make(map[scopedPartition][]*ownership.Message)
 	pop := func() {
-		if got := q.pop(); got != model[0] {
-			t.Fatalf("popped %+v, want %+v", got, model[0])
+		next := max(slices.IndexFunc(model, finishesAStep), 0)
+		if got := q.pop(); got != model[next] {
+			t.Fatalf("popped %+v, want %+v", got, model[next])
 		}
-		model = model[1:]
+		model = slices.Delete(model, next, next+1)
 	}
 
 	for range 2000 {
@@ -59,6 +60,11 @@ func TestDeferredQueueAgreesWithASlice(t *testing.T) {
 	if q.len() != 0 || q.awaited != nil {
 		t.Errorf("%d messages and the index %v are left", q.len(), q.awaited)
 	}
+}
+
+func finishesAStep(m *ownership.Message) bool {
+	_, isSnapshot := m.Body.(ownership.Snapshot)
+	return !isSnapshot
 }
 
 func snapshotOf(partition int) (s ownership.Snapshot) {
