@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -47,7 +48,7 @@ const (
 // size. Between two turns, the runtime runs all goroutines whose sockets are ready, and those of clients
 // only join the queue. Turns end when few requests have waited for a while.
 //
-// Invariant: waiting is empty unless both backlogged and polling are set.
+// Invariant: singles and batches are empty unless both backlogged and polling are set.
 type turns struct {
 	size    int        // the work of one turn
 	poll    func()     // see Options.Poll
@@ -66,7 +67,8 @@ type turns struct {
 	crowdedAt time.Time // when a turn last found many requests waiting
 	overtaken int       // an estimate of the work that has started since probedAt
 	left      int       // the work that the latest turn may still start; negative if it has started too much
-	waiting   fairQueue
+
+	singles, batches fairQueue
 }
 
 // tryEnter reports whether work may start without a turn.
@@ -150,19 +152,42 @@ func (t *turns) startTurn() bool {
 	if !fewCallers && t.backlogged.Load() {
 		t.crowdedAt = now
 	}
-	for (t.left > 0 || fewCallers) && !t.waiting.empty() {
-		w := t.waiting.popOldest()
-		t.left -= w.demand.work()
-		w.wake()
+	if fewCallers {
+		t.left = math.MaxInt
 	}
 
-	if t.waiting.empty() {
+	// Single checks get half of every turn, even of one that makes up for a batch.
+	t.startLocked(&t.singles, t.size/2)
+	t.startLocked(&t.batches, t.left)
+	t.startLocked(&t.singles, t.left)
+
+	if t.singles.empty() && t.batches.empty() {
 		t.backlogged.Store(now.Sub(t.crowdedAt) < turnsLinger)
 		t.polling = false
 		t.left = 0
 	}
 	return t.polling
 }
+
+// startLocked wakes waiters of q until they amount to the given work.
+func (t *turns) startLocked(q *fairQueue, work int) {
+	for work > 0 && !q.empty() {
+		w := q.popOldest()
+		work -= w.demand.work()
+		t.left -= w.demand.work()
+		w.wake()
+	}
+}
+
+func (t *turns) queueFor(w *waiter) *fairQueue {
+	if w.demand.isBulk() {
+		return &t.batches
+	}
+	return &t.singles
+}
+
+// manyWaitLocked reports whether at least maxOpen requests wait for a turn.
+func (t *turns) manyWaitLocked() bool { return t.singles.requests+t.batches.requests >= maxOpen }
 
 // manyOpen reports whether at least maxOpen requests wait, in the queue or for their calls.
 func (t *turns) manyOpen() bool { return int(t.callers.Load())+t.started() >= maxOpen }
@@ -189,7 +214,7 @@ func (t *turns) flooded() bool {
 	defer t.mu.Unlock()
 	// The requests of a flood can move on to a window, and wait there for the owners that they have delayed.
 	recently := time.Since(t.floodedAt) < swampedFor && t.callers.Load() > 0
-	return recently || t.waiting.requests >= maxOpen
+	return recently || t.manyWaitLocked()
 }
 
 // join queues w, and reports whether that was necessary.
@@ -199,8 +224,8 @@ func (t *turns) join(w *waiter) bool {
 	if !t.backlogged.Load() {
 		return false
 	}
-	t.waiting.push(w)
-	if t.waiting.requests >= maxOpen {
+	t.queueFor(w).push(w)
+	if t.manyWaitLocked() {
 		t.floodedAt = time.Now()
 	}
 	if !t.polling {
@@ -213,5 +238,5 @@ func (t *turns) join(w *waiter) bool {
 func (t *turns) withdraw(w *waiter) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.waiting.remove(w)
+	return t.queueFor(w).remove(w)
 }

@@ -212,3 +212,28 @@ func TestTheWaitForATurnIsBounded(t *testing.T) {
 		wantOutcome(t.Context(), t, q, Demand{Checks: 1}, ErrOverloaded, MaxWait)
 	})
 }
+
+func TestASingleCheckDoesNotWaitWhileTurnsMakeUpForABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, poll := polledQueue(t)
+		startsAtOnce(q, 100)
+		time.Sleep(maxLag)
+		startsAtOnce(q, 2)
+
+		var batches, logins atomic.Int64
+		check := func(d Demand, served *atomic.Int64) {
+			if _, err := enter(t.Context(), q, d); err == nil {
+				served.Add(1)
+			}
+		}
+		for range 2 * workPerTurn {
+			go check(Demand{Checks: 4 * workPerTurn * checksPerRequest}, &batches)
+		}
+		poll()
+		go check(Demand{Checks: 1}, &logins)
+		poll()
+		if batches.Load() != 1 || logins.Load() != 1 {
+			t.Errorf("two turns have served %d batches and %d logins, want one of each", batches.Load(), logins.Load())
+		}
+	})
+}
