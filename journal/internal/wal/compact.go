@@ -21,9 +21,6 @@ const (
 	busyDirtyBytes = 16 << 20
 	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
 	syncBytes = 1 << 20
-	// A compaction sleeps for pause after every pauseEvery records, to yield the CPU.
-	pause      = 200 * time.Microsecond
-	pauseEvery = 512
 )
 
 // compaction is the state of a Log's compactions. Log.mu guards it.
@@ -67,15 +64,20 @@ func (l *Log) compactIfDueLocked() {
 		return
 	}
 
+	var spread time.Duration
+	if !l.requested {
+		spread = spreadAfter(time.Since(l.begunAt))
+	}
+
 	l.requested = false
 	l.running = true
 	l.begunAt = time.Now()
 	l.previousBase = base
-	l.compactors.Go(l.compactInBackground)
+	l.compactors.Go(func() { l.compactInBackground(spread) })
 }
 
-func (l *Log) compactInBackground() {
-	err := l.compact(nil)
+func (l *Log) compactInBackground(spread time.Duration) {
+	err := l.compact(spread, nil)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,11 +104,12 @@ func (l *Log) CompactSoon() {
 // run concurrently with Append, which compacts in the background.
 func (l *Log) Compact(drop func(Record) bool, extra ...Record) error {
 	l.compactors.Wait()
-	return l.compact(drop, extra...)
+	return l.compact(0, drop, extra...)
 }
 
-// compact begins a new segment, and replaces all earlier files with one base.
-func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
+// compact begins a new segment, and replaces all earlier files with one base. It slows down so as to take
+// up to spread.
+func (l *Log) compact(spread time.Duration, drop func(Record) bool, extra ...Record) error {
 	sealed, err := l.rotate()
 	if err != nil {
 		return err
@@ -118,7 +121,7 @@ func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 				return err
 			}
 		}
-		return l.merge(sealed, func(r Record) error {
+		return l.merge(sealed, spread, func(r Record) error {
 			if drop != nil && drop(r) {
 				return nil
 			}
@@ -206,18 +209,14 @@ type keyID [2]uint64
 
 // merge calls add with the live records of files. It uses about 40 bytes of memory per key in
 // the segments, and none for keys in the base.
-func (l *Log) merge(files []file, add func(Record) error) error {
+func (l *Log) merge(files []file, spread time.Duration, add func(Record) error) error {
 	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-	read := 0
+	pacer := newPacer(files, spread)
 	var name []byte // the bucket and key, which are not always stored alike
 	scan := func(f file, visit func(id keyID, e *entry) error) error {
 		_, err := f.scanIn(l.dir, func(e *entry) error {
-			read++
-			if read%pauseEvery == 0 {
-				if err := l.ctx.Err(); err != nil {
-					return err
-				}
-				time.Sleep(pause)
+			if err := pacer.pace(l.ctx, e); err != nil {
+				return err
 			}
 			if len(e.Bucket) == 0 || !e.intact() {
 				return nil // one of the log's own records, or a damaged one
