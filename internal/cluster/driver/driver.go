@@ -97,6 +97,8 @@ type Driver struct {
 	congested    ownership.Congested
 	maxTransfers int
 	swamped      bool
+	// backloggedUntil is when to tell the machine that an overload is over, or 0 without one.
+	backloggedUntil ownership.Time
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 

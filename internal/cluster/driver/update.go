@@ -19,7 +19,7 @@ func (d *Driver) update(change func()) bool {
 
 	// The ledger produces records without this lock. Queue them before anything that change sends.
 	d.sendRecordsLocked()
-	d.noteSwampedLocked()
+	d.noteOverloadLocked()
 	change()
 	if d.machine == nil {
 		return true
@@ -44,12 +44,28 @@ func (d *Driver) update(change func()) bool {
 	return true
 }
 
-// noteSwampedLocked tells the machine of an overload, before any other event makes it judge its peers.
-func (d *Driver) noteSwampedLocked() {
-	swamped := d.o.Queue != nil && d.o.Queue.Swamped()
-	if d.machine != nil && swamped != d.swamped {
+// backlogLinger is how long the node counts as backlogged after checks have last waited. A flood comes in waves.
+const backlogLinger = 2 * time.Second
+
+// noteOverloadLocked tells the machine of an overload, before any other event makes it judge its peers.
+func (d *Driver) noteOverloadLocked() {
+	if d.machine == nil || d.o.Queue == nil {
+		return
+	}
+	if swamped := d.o.Queue.Swamped(); swamped != d.swamped {
 		d.swamped = swamped
 		d.postLocked(ownership.Swamped(swamped))
+	}
+
+	switch {
+	case d.o.Queue.Backlogged():
+		if d.backloggedUntil == 0 {
+			d.postLocked(ownership.Backlogged(true))
+		}
+		d.backloggedUntil = d.now() + backlogLinger
+	case d.backloggedUntil != 0 && d.now() >= d.backloggedUntil:
+		d.backloggedUntil = 0
+		d.postLocked(ownership.Backlogged(false))
 	}
 }
 

@@ -55,6 +55,9 @@ type Congested []ID
 // Swamped says whether requests keep the node from reading its peers' messages in time.
 type Swamped bool
 
+// Backlogged says whether requests have lately had to wait for the processor.
+type Backlogged bool
+
 // MaxTransfers lowers the number of partitions that are transferred at a time, when they are large.
 type MaxTransfers int
 
@@ -87,6 +90,7 @@ func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
 func (Swamped) event()      {}
+func (Backlogged) event()   {}
 func (Congested) event()    {}
 func (MaxTransfers) event() {}
 func (Deadline) event()     {}

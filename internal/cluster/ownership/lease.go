@@ -183,6 +183,14 @@ func (g *group) neededLease() time.Duration {
 	shortest := g.timing.lease(voters, slowest)
 	longest := g.timing.lease(voters, 2*max(slowest, slowestMean))
 	needed := min(max(g.lease(), shortest), longest)
+	if g.backlogged {
+		// Round trips swing widely in an overload, and an epoch at their peak makes calls miss their
+		// deadline. So ask early for a lease that will last. A takeover alone is no reason for that.
+		needed = max(needed, g.lease())
+		if needed < lease(overloadLease) && (needed > g.lease() || !g.copying()) {
+			return overloadLease
+		}
+	}
 	if needed < g.lease() && g.copying() {
 		// Another lease takes a new epoch, which starts the copying again. Since copying
 		// lengthens round trips, a lease that followed them could keep it from ever ending.

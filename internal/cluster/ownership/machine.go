@@ -67,6 +67,7 @@ type Machine struct {
 	congested    Congested
 	maxTransfers int
 	swamped      bool
+	backlogged   bool
 
 	// leaving is set by Leave or Resign, and resigned by Resign. departed is State.Departed.
 	leaving, resigned, departed bool
@@ -158,6 +159,8 @@ func (m *Machine) handle(e Event) {
 		m.timing.Deadline = time.Duration(e)
 	case Swamped:
 		m.swamped = bool(e)
+	case Backlogged:
+		m.backlogged = bool(e)
 	case DiskState:
 		m.disk = e
 	case Leave:
