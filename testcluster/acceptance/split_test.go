@@ -138,3 +138,21 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 		})
 	}
 }
+
+// A node's share is part of its side's pool, so it is used up with the pool.
+func TestAUsedUpPoolLeavesNoShare(t *testing.T) {
+	run(t, 5, testcluster.Options{}, func(c *trial) {
+		keys := c.keysOf(daily, 11, "n1") // an odd number, so that both nodes check each key
+		c.Cut([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})
+		time.Sleep(2 * time.Second)
+		pooled := c.ask(c.named("n1", "n2"), daily, slices.Repeat(keys, limit/2), 1, time.Second)
+		c.require(pooled.admitted > 0 && pooled.denied > 0, "the pool: %+v, want it used up", pooled)
+
+		c.Cut([]string{"n1"}, []string{"n2"})
+		time.Sleep(2 * time.Second)
+		alone := c.ask(c.named("n2"), daily, keys, 1, 0)
+		c.requireShares(alone, alone.calls)
+		c.require(alone.admitted == 0, "without the pool, n2 admitted %d more calls, want 0", alone.admitted)
+		c.Heal()
+	})
+}

@@ -29,8 +29,33 @@ func (s *Share) Heard(call *limiter.Call, results []limiter.Result, asked, now i
 	case call.Op == limiter.Update:
 		s.hearCounter(call, asked, now)
 	case canDeny(call.Op) || call.Op == limiter.Pause || call.Op == limiter.Cancel:
-		s.denials.refute(call, results, asked, now)
+		s.denials.refute(call, results, fromOwner, asked, now)
 		s.denials.remember(call, results, asked, now)
+	}
+}
+
+// HeardPool records the results of a call that another node has decided from the pooled shares of its side,
+// at now (Instant.Mono). The pool includes this node's share. So once the pool is used up, a call that misses
+// it, as many do while a split heals, must not find that share unused.
+func (s *Share) HeardPool(call *limiter.Call, results []limiter.Result, now int64) {
+	if !canDeny(call.Op) {
+		return
+	}
+	for i := range results {
+		c := &call.Charges[i]
+		r := &results[i]
+		switch {
+		case r.Allowed:
+			s.denials.visit(call.Subject, func(k *deniedKey) { k.forgetPooled(c) })
+		case !r.Cooling && isLasting(call, c, r):
+			denial := newDeniedLimit(c, r, now)
+			denial.pooled = true
+			s.denials.store(call, now, now, func(k *deniedKey) {
+				if !k.ownerDenies(c, now) {
+					k.put(c, denial)
+				}
+			})
+		}
 	}
 }
 
@@ -94,8 +119,16 @@ func isLasting(call *limiter.Call, c *limiter.Charge, r *limiter.Result) bool {
 	return !spills && c.Cost <= c.Limit.Capacity()
 }
 
+// witness says whose results contradict a denial.
+type witness bool
+
+const (
+	fromOwner   witness = true
+	fromReplica witness = false // which does not know what a pool has admitted
+)
+
 // refute forgets the denials that results contradict. They show the counters at asOf or later.
-func (d *denials) refute(call *limiter.Call, results []limiter.Result, asOf, now int64) {
+func (d *denials) refute(call *limiter.Call, results []limiter.Result, from witness, asOf, now int64) {
 	d.visit(call.Subject, func(k *deniedKey) {
 		if asOf < k.heardAt {
 			return // the calls overlapped, so this one may have taken the last unit before the denial
@@ -104,14 +137,18 @@ func (d *denials) refute(call *limiter.Call, results []limiter.Result, asOf, now
 			c := &call.Charges[i]
 			r := &results[i]
 			hasRoom := r.Allowed && !r.Repeated // a repeat is admitted whatever the limits say
-			if at := k.indexOf(c); at >= 0 && hasRoom && !k.limits[at].outlasts(c, r, now) {
+			at := k.indexOf(c)
+			if at < 0 || (k.limits[at].pooled && from == fromReplica) {
+				continue
+			}
+			if hasRoom && !k.limits[at].outlasts(c, r, now) {
 				k.limits = slices.Delete(k.limits, at, at+1)
 			}
 		}
 	})
 }
 
-// each calls found for each charge of call that its owner would deny at now.
+// each calls found for each charge of call that its owner or pool would deny at now.
 func (d *denials) each(call *limiter.Call, now int64, found func(i int, denial limiter.Result)) {
 	if !canDeny(call.Op) || call.Conserve {
 		return
@@ -124,15 +161,17 @@ func (d *denials) each(call *limiter.Call, now int64, found func(i int, denial l
 			}
 			l := &k.limits[at]
 			if wait := l.wait(&call.Charges[i], now); wait > 0 {
-				found(i, limiter.Result{Cooling: l.cooling, Remaining: l.remaining, RetryAfter: wait})
+				found(i, l.result(wait))
 			}
 		}
 	})
 }
 
-// Denies reports whether a remembered denial applies to call at now (Instant.Mono).
+// Denies reports whether an owner's remembered denial applies to call at now (Instant.Mono).
 func (s *Share) Denies(call *limiter.Call, now int64) (denies bool) {
-	s.denials.each(call, now, func(int, limiter.Result) { denies = true })
+	s.denials.each(call, now, func(_ int, denial limiter.Result) {
+		denies = denies || denial.Source != limiter.SourceShare
+	})
 	return denies
 }
 
@@ -145,7 +184,7 @@ func (s *Share) Denials(call *limiter.Call, replica []limiter.Result) (known []l
 	}
 	now := s.clock.Now().Mono
 	if replica != nil {
-		s.denials.refute(call, replica, now-replicaLag, now)
+		s.denials.refute(call, replica, fromReplica, now-replicaLag, now)
 	}
 	s.denials.each(call, now, func(i int, denial limiter.Result) {
 		if known == nil {

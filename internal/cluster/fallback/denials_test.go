@@ -49,6 +49,9 @@ func TestWhatEndsADenial(t *testing.T) {
 	raise := func(_ *Share, c *limiter.Call) { c.Charges[0].Limit.Count = 30 }
 	purge := func(s *Share, c *limiter.Call) { s.PurgeDenials(c.Charges[0].Origin) }
 	localReset := func(s *Share, c *limiter.Call) { s.ForgetDenials(&limiter.Call{Op: limiter.Reset, Subject: c.Subject}) }
+	pool := func(r limiter.Result) step {
+		return func(s *Share, c *limiter.Call) { s.HeardPool(c, []limiter.Result{r}, s.clock.Now().Mono) }
+	}
 	denial := owner(spent, 0)
 	pause := owner(limiter.Result{Cooling: true, Remaining: 9, NextUnit: time.Hour, RetryAfter: time.Hour}, 0)
 
@@ -63,6 +66,10 @@ func TestWhatEndsADenial(t *testing.T) {
 		"smaller cost, too large":   {[]step{denial, cost(2)}, 0},
 		"smaller cost, next unit":   {[]step{denial, cost(2), sleep(time.Minute)}, 1},
 		"smaller cost in a pause":   {[]step{pause, cost(1)}, 0},
+		"a used-up pool":            {[]step{pool(spent), sleep(time.Minute), replica}, 0},
+		"room in the pool":          {[]step{pool(spent), pool(room)}, 1},
+		"room at the owner again":   {[]step{pool(spent), owner(room, 0)}, 1},
+		"a pool after the owner":    {[]step{denial, pool(spent), pool(room)}, 0},
 		"raised limit":              {[]step{denial, raise}, 1},
 		"reset":                     {[]step{denial, failed(limiter.Reset, 0)}, 1},
 		"reset as the new owner":    {[]step{denial, localReset}, 1},

@@ -26,6 +26,8 @@ type deniedLimit struct {
 	// A call of more than remaining units is denied until nextUnitAt.
 	remaining, nextUnitAt int64
 	cooling               bool
+	// pooled is set if the denial came from a pool instead; see [Share.HeardPool].
+	pooled bool
 }
 
 // limitID tells apart the charges of a key that get separate answers.
@@ -106,6 +108,15 @@ func (d *deniedLimit) wait(c *limiter.Charge, now int64) time.Duration {
 	return time.Duration(max(until-now, 0))
 }
 
+// result returns d as the answer to a call that must wait for so long.
+func (d *deniedLimit) result(wait time.Duration) limiter.Result {
+	r := limiter.Result{Cooling: d.cooling, Remaining: d.remaining, RetryAfter: wait}
+	if d.pooled {
+		r.Source = limiter.SourceShare
+	}
+	return r
+}
+
 // outlasts reports whether d still holds although r has admitted c. That is so if c is a smaller call
 // that has used what was left.
 func (d *deniedLimit) outlasts(c *limiter.Charge, r *limiter.Result, now int64) bool {
@@ -132,5 +143,18 @@ func (k *deniedKey) put(c *limiter.Charge, d deniedLimit) {
 	default:
 		slices.SortFunc(k.limits, func(a, b deniedLimit) int { return cmp.Compare(a.retryAt, b.retryAt) })
 		k.limits[0] = d
+	}
+}
+
+// ownerDenies reports whether an owner's denial applies to c at now.
+func (k *deniedKey) ownerDenies(c *limiter.Charge, now int64) bool {
+	i := k.indexOf(c)
+	return i >= 0 && !k.limits[i].pooled && k.limits[i].wait(c, now) > 0
+}
+
+// forgetPooled removes a pool's denial of c.
+func (k *deniedKey) forgetPooled(c *limiter.Charge) {
+	if i := k.indexOf(c); i >= 0 && k.limits[i].pooled {
+		k.limits = slices.Delete(k.limits, i, i+1)
 	}
 }

@@ -205,6 +205,7 @@ func (b *batch) send(m *memberCalls) {
 		q := &m.questions[i]
 		j.Err = r.observeForward(m.to, j.Err)
 		if j.Err == nil {
+			r.learnFromPool(j.Call, j.Results)
 			r.learn(q, now, j.Err)
 			continue
 		}

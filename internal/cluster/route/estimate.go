@@ -31,7 +31,9 @@ type Share interface {
 	// the owner's denials. results is nil after a failure, and the times are Instant.Mono. Like Undo, it
 	// can run with a session locked.
 	Heard(call *limiter.Call, results []limiter.Result, asked, now int64)
-	// Denies reports whether the share would repeat a denial for call at now (Instant.Mono).
+	// HeardPool is given the results of each call that another node has decided from pooled shares.
+	HeardPool(call *limiter.Call, results []limiter.Result, now int64)
+	// Denies reports whether the share would repeat an owner's denial for call at now (Instant.Mono).
 	Denies(call *limiter.Call, now int64) bool
 	// Undo refunds a charge that the caller was not told about. The call was made at asked.
 	// Undo can run with a session locked, so it must not block or use a session.
@@ -55,6 +57,13 @@ func (r *Router) learn(q *hotkey.Question, now int64, err error) {
 		r.share.Heard(q.Call, results, q.At, now)
 	}
 	r.updateCache(q, now, err)
+}
+
+// learnFromPool follows another node's answer to call.
+func (r *Router) learnFromPool(call *limiter.Call, results []limiter.Result) {
+	if len(results) > 0 && results[0].Source == limiter.SourceShare && r.sharable(call) {
+		r.share.HeardPool(call, results, r.clock.Now().Mono)
+	}
 }
 
 // avoidPool sets call.Unpooled if this node remembers a denial for it, which the node that counts for

@@ -25,6 +25,8 @@ func (s *shareLog) DoFrom(_ *limiter.Call, _, left []limiter.Result) error {
 
 func (s *shareLog) Learn(_ *limiter.Call, left []limiter.Result) { s.learned = append(s.learned, left) }
 
+func (*shareLog) HeardPool(*limiter.Call, []limiter.Result, int64) {}
+
 func (*shareLog) Heard(*limiter.Call, []limiter.Result, int64, int64) {}
 
 func (*shareLog) Denies(*limiter.Call, int64) bool { return false }

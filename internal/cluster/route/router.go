@@ -305,6 +305,9 @@ func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, c
 		return r.unreachable(to, base.ErrNoSession)
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
+	if err == nil {
+		r.learnFromPool(call, results)
+	}
 	return r.observeForward(to, err)
 }
 
