@@ -327,3 +327,32 @@ func TestABackloggedNodeAsksForALeaseThatLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowMemberGetsNoKeysBackDuringASpike(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		backlogged bool
+		quickFor   time.Duration
+		slow       bool
+	}{
+		"an idle cluster":    {false, 15 * time.Second, false},
+		"a spike":            {true, 15 * time.Second, true},
+		"a lasting overload": {true, 2 * time.Minute, false},
+	} {
+		d := newDriver(t, options())
+		d.do(t, Backlogged(c.backlogged))
+		g := d.primary
+		g.install(configOf(Active, Active, Leaving))
+		for _, id := range []ID{2, 3} {
+			p := g.addPeer(id)
+			p.heard = g.now
+			p.reachable = true
+			p.beat.Health = new(Health)
+			p.pace = pace{delay: time.Millisecond, fastest: time.Millisecond, lagChanged: g.now - c.quickFor, slow: id == 3}
+		}
+		g.judgePace()
+		if got := g.peer(3).slow; got != c.slow {
+			t.Errorf("%s: n3 counts as slow: got %v, want %v", name, got, c.slow)
+		}
+	}
+}

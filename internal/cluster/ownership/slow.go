@@ -18,6 +18,9 @@ const (
 	// It becomes slow after lagging for slowAfter, and recovers after recoveredAfter without lag.
 	slowAfter      = 3 * time.Second
 	recoveredAfter = 10 * time.Second
+	// Giving its keys back costs CPU that the checks of a spike need. So a backlogged node waits for
+	// recoveredInOverload instead. A longer overload needs the peer's capacity.
+	recoveredInOverload = time.Minute
 	// The mean covers about meanOver. A round trip counts as at most maxSample, so that a single
 	// stall is forgotten before slowAfter.
 	meanOver  = time.Second
@@ -78,6 +81,11 @@ func (g *group) judgePace() {
 		return
 	}
 
+	recovery := recoveredAfter
+	if g.backlogged {
+		recovery = recoveredInOverload
+	}
+
 	threshold := max(minLag, lagFactor*median.delay)
 	// A handoff costs CPU at both ends. If the others are short of it too, checks would miss their deadline.
 	othersAreBusy := median.queueing() > minLag
@@ -96,17 +104,17 @@ func (g *group) judgePace() {
 		}
 
 		tolerated := othersAreBusy && !p.slow && p.delay < severeLag
-		p.judge(g.now, delay > threshold && !tolerated)
+		p.judge(g.now, delay > threshold && !tolerated, recovery)
 	}
 }
 
 // judge records whether the peer lags now, and changes slow once that has lasted long enough.
-func (p *pace) judge(now Time, lagging bool) {
+func (p *pace) judge(now Time, lagging bool, recovery time.Duration) {
 	if lagging != p.lagging {
 		p.lagging = lagging
 		p.lagChanged = now
 	}
-	wait := recoveredAfter
+	wait := recovery
 	if lagging {
 		wait = slowAfter
 	}
