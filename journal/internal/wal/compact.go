@@ -64,8 +64,9 @@ func (l *Log) compactIfDueLocked() {
 		return
 	}
 
+	// The directory holds two bases and further writes until the compaction ends, so a large one must hurry.
 	var spread time.Duration
-	if !l.requested {
+	if smallBase && !beingFilled && !l.requested {
 		spread = spreadAfter(time.Since(l.begunAt))
 	}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestACompactionIsSpreadUntilTheNextIsDue(t *testing.T) {
+func TestOnlyTheCompactionOfASmallBaseIsSpread(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "log")
@@ -20,7 +20,7 @@ func TestACompactionIsSpreadUntilTheNextIsDue(t *testing.T) {
 		for i := range 50_000 {
 			records = append(records, Record{Bucket: []byte("b"), Key: fmt.Append(nil, i), Value: make([]byte, 50)})
 		}
-		testkit.Must(t, Create(dir, slices.Values(records)))
+		testkit.Must(t, Create(dir, slices.Values(records[:1])))
 		l, _, err := Open(dir, slog.New(slog.DiscardHandler))
 		testkit.Must(t, err)
 		defer l.Close()
@@ -30,16 +30,14 @@ func TestACompactionIsSpreadUntilTheNextIsDue(t *testing.T) {
 			return time.Since(began)
 		}
 
-		testkit.Must(t, l.Append(slices.Values(records[:1])))
-		l.CompactSoon()
-		if took := untilCompacted(); took > 50*time.Millisecond {
-			t.Errorf("a requested compaction took %v, want no delay", took)
+		testkit.Must(t, l.Append(slices.Values(records)))
+		if took := untilCompacted(); took < time.Second || took > maxSpread {
+			t.Errorf("a small base was compacted in %v, want 1s to %v", took, maxSpread)
 		}
 
-		time.Sleep(time.Second)
 		testkit.Must(t, l.Append(slices.Values(records)))
-		if took := untilCompacted(); took < time.Second/2 || took > time.Second {
-			t.Errorf("a second of writes was compacted in %v, want most of a second", took)
+		if took := untilCompacted(); took == 0 || took > 100*time.Millisecond {
+			t.Errorf("a large base was compacted in %v, want only short pauses", took)
 		}
 	})
 }
