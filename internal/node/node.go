@@ -151,7 +151,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
-		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
+		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 		Inline: &n.inline, SetWith: n.setWithCounters, History: n.history,
 	})

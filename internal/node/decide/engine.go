@@ -28,7 +28,7 @@ import (
 // ErrClosed means that the node is closed.
 var ErrClosed = errors.New("murmurate: the node is closed")
 
-// Options configures an Engine. Every field but Deadline, MaxDebt, Runner, History and Observer is required.
+// Options configures an Engine. Every field but MaxDebt, Runner, History and Observer is required.
 type Options struct {
 	// Name is the node's ID.
 	Name string
@@ -55,8 +55,6 @@ type Options struct {
 	Share  *fallback.Share
 	// DurableShare is the Share of durable limits.
 	DurableShare *durableshare.Share
-	// Deadline must equal the Router's route.Options.Deadline. Zero means the same default.
-	Deadline time.Duration
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
 	// Runner runs the programs of the Redis listener. It may be nil.

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
-	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -175,7 +173,7 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 		return
 	}
 	// With default settings the router's own deadline is the right one, which saves reading the clock.
-	if wait := cmp.Or(e.options.Deadline, timing.Deadline); wait < MinCountWait || !deadline.IsZero() {
+	if wait := e.options.Router.TimeForCall(ctx); wait < MinCountWait || !deadline.IsZero() {
 		latest := e.started.Add(time.Since(e.started) + max(wait, MinCountWait)) // time.Now would read the wall clock too
 		if deadline.IsZero() || latest.Before(deadline) {
 			deadline = latest
