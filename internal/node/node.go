@@ -267,7 +267,7 @@ func (n *Node) startAlone() error {
 // startCalls lets the node call services on other members. connect opens sessions to clients.
 func (n *Node) startCalls(connect base.Connect) {
 	n.calls.Start(peercall.Cluster{
-		Self: n.options.Name, Members: n.Members, Connect: connect,
+		Self: n.options.Name, Members: n.Members, Client: n.clientMember, Connect: connect,
 		Sessions: func() map[string]base.Peer { return n.view().Sessions },
 	})
 	n.onClose("peer calls", n.calls.Close)

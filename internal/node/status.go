@@ -90,6 +90,14 @@ func (n *Node) Members() []membership.MemberStatus {
 	return n.members.Members()
 }
 
+// clientMember finds a member in the client role by its name.
+func (n *Node) clientMember(name string) (base.Member, bool) {
+	if n.members == nil {
+		return base.Member{}, false
+	}
+	return n.members.Client(name)
+}
+
 // Readiness returns the membership's readiness, with the node's own conditions added.
 func (n *Node) Readiness() membership.Readiness {
 	r := membership.Readiness{Ready: true}

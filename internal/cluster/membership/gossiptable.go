@@ -128,6 +128,17 @@ func (t *gossipTable) ownerBoots() []boot {
 	return sortedBoots(found)
 }
 
+// client returns the live member with that ID, if it has the client role.
+func (t *gossipTable) client(id string) (base.Member, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	boots := t.live.byID[id]
+	if !representsClient(boots) {
+		return base.Member{}, false
+	}
+	return representative(boots).Member, true
+}
+
 // clientsExcept returns the number of live members in the client role, other than id.
 func (t *gossipTable) clientsExcept(id string) int {
 	t.mu.Lock()

@@ -54,3 +54,7 @@ func (m *Membership) Members() []MemberStatus {
 	slices.SortFunc(statuses, func(a, b MemberStatus) int { return cmp.Compare(a.ID, b.ID) })
 	return statuses
 }
+
+// Client returns the live member with that ID, if it has the client role. Unlike Members, its cost does not
+// grow with the cluster.
+func (m *Membership) Client(id string) (base.Member, bool) { return m.table.client(id) }

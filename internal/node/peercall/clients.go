@@ -2,11 +2,9 @@ package peercall
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
 const (
@@ -26,12 +24,11 @@ type clientSession struct {
 
 // client returns a session to the named member if it has the client role, or else nil.
 func (x *Exchange) client(ctx context.Context, name string) base.Peer {
-	members := x.cluster.Members()
-	i := slices.IndexFunc(members, func(m membership.MemberStatus) bool { return m.ID == name && m.Role == base.RoleClient })
-	if i < 0 {
+	member, found := x.cluster.Client(name)
+	if !found {
 		return nil
 	}
-	s := x.open(members[i].Member)
+	s := x.open(member)
 	if s == nil {
 		return nil
 	}

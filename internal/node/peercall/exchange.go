@@ -28,6 +28,8 @@ type Handler func(ctx context.Context, from string, request []byte) ([]byte, err
 type Cluster struct {
 	Self    string
 	Members func() []membership.MemberStatus
+	// Client finds a member in the client role by its name.
+	Client func(name string) (base.Member, bool)
 	// Sessions returns the node's sessions to the other owners, by name.
 	Sessions func() map[string]base.Peer
 	// Connect opens a session to a member in the client role.
