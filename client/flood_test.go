@@ -1,9 +1,13 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 // refusedFlood returns a flood in which the flow "api" has used up its own room, and a round of checks was refused.
@@ -113,4 +117,24 @@ func TestFloodLastsWithoutAnswersWhileTheProcessIsStarved(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnansweredChecksProlongTheFloodOfAStarvedClient(t *testing.T) {
+	c, err := New(Options{Addresses: []string{"http://127.0.0.1:1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = c.Close(t.Context()) // only this test may change the flood
+
+	synctest.Test(t, func(t *testing.T) {
+		c.flood.timeout = time.Nanosecond // so short that the process always counts as starved
+		refuseRound(&c.flood)
+		for range 2 * floodTimeouts {
+			d, err := c.result(t.Context(), &exchange{err: &unavailableError{cause: context.DeadlineExceeded}})
+			if d.Allowed || !errors.Is(err, policy.ErrOverloaded) {
+				t.Fatalf("got %+v, %v; want a refusal for overload", d, err)
+			}
+			time.Sleep(c.flood.timeout)
+		}
+	})
 }
