@@ -57,7 +57,7 @@ func (t *Table) Flush(now Instant, f replication.Flush) {
 		}
 
 		// Take the word's bits, and visit them from the lowest: word&(word-1) clears that one.
-		shards := make([]*shard, 0, 64)
+		shards := buffers.shards[:0]
 		for word := t.changed[i].Swap(0); word != 0; word &= word - 1 {
 			at := i*64 + bits.TrailingZeros64(word)
 			t.prefetchShard(at)
@@ -129,6 +129,8 @@ type changeBuffers struct {
 	used       int // how many of partitions belong to the current shard
 	// states is spare capacity for encoding. Bytes already returned are never overwritten.
 	states []byte
+	// shards has room for those of one word of Table.changed.
+	shards [64]*shard
 }
 
 // changeBufferPool saves allocations for the calls that wait for a replica, each of which causes a flush.
@@ -139,6 +141,7 @@ func (r *changeBuffers) recycle() {
 		p.values = nil // the pool must not keep their contents alive
 		p.reset()
 	}
+	clear(r.shards[:])
 	changeBufferPool.Put(r)
 }
 

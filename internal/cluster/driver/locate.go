@@ -132,6 +132,9 @@ func (o *Owner) Standby(subject limiter.Subject) string {
 	case v == nil:
 		return ""
 	case r == nil || r.Standby(p) == 0:
+		if len(v.Ring.Members()) < 2 {
+			return ""
+		}
 		// The machine knows no standby, so derive the likely one from the ring.
 		home := v.OwnerID(subject)
 		others := slices.Clone(v.Ring.Members())

@@ -28,6 +28,8 @@ type denials [denialShards]denialShard
 //
 // Invariant: each key is in the list of one group, and is counted in its cell. No group is empty.
 type denialShard struct {
+	// size is len(keys). While it is 0, checks skip the filter, which is seldom in the processor's cache.
+	size atomic.Int32
 	// filter counts the keys by hash, so that a check of another key seldom needs the lock.
 	filter [filterCells]atomic.Int32
 
@@ -78,7 +80,8 @@ func (sh *denialShard) loweringLocked(subject limiter.Subject) *lowering {
 
 // mayHave is false for most keys that have no denial. It takes no lock.
 func (d *denials) mayHave(subject limiter.Subject) bool {
-	return d.shardOf(subject).cell(subject).Load() != 0
+	sh := d.shardOf(subject)
+	return sh.size.Load() != 0 && sh.cell(subject).Load() != 0
 }
 
 // visit calls do with the entry of subject, if there is one. It removes an entry that do leaves empty.
@@ -157,12 +160,14 @@ func (sh *denialShard) addLocked(subject limiter.Subject, c *limiter.Charge) *de
 	k.place = k.group.keys.PushBack(k)
 	sh.keys[subject] = k
 	sh.cell(subject).Add(1)
+	sh.size.Add(1)
 	return k
 }
 
 func (sh *denialShard) removeLocked(k *deniedKey) {
 	delete(sh.keys, k.subject)
 	sh.cell(k.subject).Add(-1)
+	sh.size.Add(-1)
 	k.group.keys.Remove(k.place)
 	if k.group.keys.Len() == 0 {
 		sh.groups = slices.DeleteFunc(sh.groups, func(g *denialGroup) bool { return g == k.group })

@@ -234,7 +234,7 @@ var errTooLate = fmt.Errorf("%w: the deadline has passed", base.ErrNotKept)
 // tooLateToStore reports whether a durable call is a check whose time is up. It would only be written
 // and rolled back. The transport drops forwarded calls in the same way.
 func tooLateToStore(call *limiter.Call, deadline time.Time) bool {
-	return ops.Of(call.Op).Asks && !time.Now().Before(deadline)
+	return ops.Of(call.Op).Asks && time.Until(deadline) <= 0 // time.Now would read the wall clock too
 }
 
 // decideLocally decides call on this node and waits until the decision is stored.
