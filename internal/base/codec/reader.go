@@ -66,6 +66,12 @@ func (r *Reader) BigUint64() uint64 {
 
 // Uvarint reads an unsigned varint.
 func (r *Reader) Uvarint() uint64 {
+	if len(r.Rest) > 0 && r.Rest[0] < 0x80 { // most take one byte
+		v := r.Rest[0]
+		r.Rest = r.Rest[1:]
+		return uint64(v)
+	}
+
 	v, n := binary.Uvarint(r.Rest)
 	if n <= 0 {
 		r.Fail()

@@ -139,7 +139,7 @@ func TestThrottleFollowsRedisCell(t *testing.T) {
 }
 
 func TestMultiply(t *testing.T) {
-	edges := []int64{0, 1, -1, 2, -2, 1 << 32, -1 << 31, 1<<63 - 1, -1 << 63}
+	edges := []int64{0, 1, -1, 2, -2, 1<<31 - 1, 1 << 32, -1 << 31, 1<<63 - 1, -1 << 63}
 	for _, a := range edges {
 		for _, b := range edges {
 			want := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))

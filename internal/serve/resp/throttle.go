@@ -74,6 +74,8 @@ func cellSeconds(ns int64) int64 { return (ns/int64(time.Millisecond) + 999) / 1
 func multiply(a, b int64) (product int64, exact bool) {
 	product = a * b
 	switch {
+	case 0 <= min(a, b) && max(a, b) <= math.MaxInt32: // the usual case needs no division
+		return product, true
 	case b == 0 || (product/b == a && (a != math.MinInt64 || b != -1)):
 		return product, true
 	case (a < 0) != (b < 0):
