@@ -2,7 +2,6 @@ package wal
 
 import (
 	"errors"
-	"hash/maphash"
 	"os"
 	"slices"
 	"time"
@@ -21,6 +20,8 @@ const (
 	busyDirtyBytes = 16 << 20
 	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
 	syncBytes = 1 << 20
+	// writeBytes is the size of each write of a base.
+	writeBytes = 64 << 10
 )
 
 // compaction is the state of a Log's compactions. Log.mu guards it.
@@ -205,69 +206,6 @@ func (l *Log) switchSegment(next file, f *os.File) (sealed []file, previous *os.
 	return sealed, previous, nil
 }
 
-// keyID is a 128-bit hash of a record's bucket and key.
-type keyID [2]uint64
-
-// merge calls add with the live records of files. It uses about 40 bytes of memory per key in
-// the segments, and none for keys in the base.
-func (l *Log) merge(files []file, spread time.Duration, add func(Record) error) error {
-	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-	pacer := newPacer(files, spread)
-	var name []byte // the bucket and key, which are not always stored alike
-	scan := func(f file, visit func(id keyID, e *entry) error) error {
-		_, err := f.scanIn(l.dir, func(e *entry) error {
-			if err := pacer.pace(l.ctx, e); err != nil {
-				return err
-			}
-			if len(e.Bucket) == 0 || !e.intact() {
-				return nil // one of the log's own records, or a damaged one
-			}
-
-			name = le.AppendUint32(name[:0], uint32(len(e.Bucket)))
-			name = append(name, e.Bucket...)
-			name = append(name, e.Key...)
-			id := keyID{maphash.Bytes(seeds[0], name), maphash.Bytes(seeds[1], name)}
-			return visit(id, e)
-		})
-		return err
-	}
-
-	// The first pass counts the records of each key in the segments.
-	changes := make(map[keyID]uint32)
-	count := func(id keyID, _ *entry) error {
-		changes[id]++
-		return nil
-	}
-	for _, f := range files {
-		if f.ext == extBase {
-			continue
-		}
-		if err := scan(f, count); err != nil {
-			return err
-		}
-	}
-
-	// The second pass counts them down again. A record is live if no later one of its key is left,
-	// and it is not a deletion.
-	for _, f := range files {
-		addIfLive := func(id keyID, e *entry) error {
-			later := changes[id]
-			if f.ext == extSegment && later > 0 {
-				later--
-				changes[id] = later
-			}
-			if later > 0 || e.Value == nil {
-				return nil
-			}
-			return add(e.Record)
-		}
-		if err := scan(f, addIfLive); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // writeBase writes the records that fill adds as a base. Its name appears only once it is complete.
 func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) error) (base file, err error) {
 	base = file{number: number, ext: extBase}
@@ -287,15 +225,19 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 		e.start.offset = base.size
 		return nil
 	}
+	var synced int64
 	add := func(r Record) error {
 		// The flush comes first, so that the last record is still in the buffer when finish marks it.
-		if len(e.buf) >= syncBytes {
+		if len(e.buf) >= writeBytes {
 			if err := flush(); err != nil {
 				return err
 			}
+		}
+		if base.size-synced >= syncBytes {
 			if err := syncData(f.File); err != nil {
 				return err
 			}
+			synced = base.size
 		}
 		e.add(r)
 		return nil

@@ -89,8 +89,8 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		e.size = le.Uint32(header[sizeAt:])
 		e.sum = le.Uint32(header[bodySumAt:])
 		_, _ = in.Discard(headerBytes)
-		e.body = slices.Grow(e.body[:0], int(length))[:length]
-		if _, err := io.ReadFull(in, e.body); err != nil {
+		e.body, err = readNext(in, int(length))
+		if err != nil {
 			return unreadable, err
 		}
 
@@ -101,6 +101,18 @@ func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, e
 		offset = e.end()
 	}
 	return unreadable, nil
+}
+
+// readNext returns the next n bytes of in. They are valid until it is read again.
+func readNext(in *bufio.Reader, n int) ([]byte, error) {
+	if n > in.Size() {
+		b := make([]byte, n)
+		_, err := io.ReadFull(in, b)
+		return b, err
+	}
+	b, err := in.Peek(n)
+	_, _ = in.Discard(len(b)) // they are buffered
+	return slices.Clip(b), err
 }
 
 // zerosToSkip returns how far a scan can advance in b, which begins with a zero and not with a
