@@ -85,6 +85,10 @@ type zoneSpan struct{ offset, start, end int64 }
 
 // zoneSpanAt returns a span that contains wall. Adjacent spans may have the same offset.
 func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
+	if zone == time.UTC {
+		return zoneSpan{start: math.MinInt64, end: math.MaxInt64}
+	}
+
 	t := time.Unix(0, wall).In(zone)
 	_, seconds := t.Zone()
 	s := zoneSpan{offset: int64(seconds) * int64(time.Second), start: math.MinInt64, end: math.MaxInt64}

@@ -106,12 +106,12 @@ type storedBook struct {
 	listed bool
 }
 
-// set changes an entry of b.
-func (m *Machine) set(b *storedBook, key Key, value Value) {
+// set changes an entry of b, and returns its previous value.
+func (m *Machine) set(b *storedBook, key Key, value Value) Value {
 	old := m.setInMemory(b, key, value)
 	switch {
 	case old == value:
-		return
+		return old
 	case key.Algorithm.Windowed() && old.End != value.End:
 		m.periodChanged(b, key, old, value)
 	case isPeriod(key.Algorithm) && !value.Exists():
@@ -119,16 +119,16 @@ func (m *Machine) set(b *storedBook, key Key, value Value) {
 	}
 	key.Algorithm |= b.kindBits
 	m.disk.next.put(key, value.external())
+	return old
 }
 
-// setInMemory is set without the write. It returns the previous value.
+// setInMemory is set without the write.
 func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
-	old := b.entries.get(key)
+	before := b.entries.len()
+	old := b.entries.put(key, value)
 	if old == value {
 		return old
 	}
-	before := b.entries.len()
-	b.put(key, value)
 	added := b.entries.len() - before
 	if key.Algorithm.Windowed() {
 		m.counters += added

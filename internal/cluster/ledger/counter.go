@@ -50,7 +50,7 @@ func (d *draft) setCounter(of *limiter.Charge, change durable.Change, r *row) {
 	if bothUnused || unchanged {
 		return
 	}
-	if !d.get(key).Exists() {
+	if old.Exists() && !d.get(key).Exists() {
 		d.set(key.Untagged(), Value{})
 	}
 	if c.End == 0 {

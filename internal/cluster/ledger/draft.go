@@ -85,13 +85,12 @@ func (d *draft) live(key Key) Value {
 }
 
 func (d *draft) set(key Key, value Value) {
-	old := d.get(key)
+	old := d.m.set(&d.h.storedBook, key, value)
 	if old == value {
 		return
 	}
 	d.changed = append(d.changed, Entry{key, value})
 	d.replaced = append(d.replaced, Entry{key, old})
-	d.m.set(&d.h.storedBook, key, value)
 
 	mayAddPeriod := key.Algorithm == kindUsage || (key.Algorithm.Windowed() && value.End > old.End)
 	if mayAddPeriod {

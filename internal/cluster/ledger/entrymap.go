@@ -75,21 +75,30 @@ func (m *entryMap) all(yield func(Key, Value) bool) {
 	m.usage.all(yield)
 }
 
-// put sets an entry, or deletes it if value is zero.
-func (m *entryMap) put(key Key, value Value) {
+// put sets an entry, or deletes it if value is zero. It returns the previous value.
+func (m *entryMap) put(key Key, value Value) (old Value) {
 	if key.Algorithm == kindUsage {
-		m.usage.put(key, value)
-		return
+		old = m.usage.get(key)
+		if old != value {
+			m.usage.put(key, value)
+		}
+		return old
+	}
+
+	s := m.slots[slotKeyOf(key)]
+	old = m.valueOf(s)
+	if old == value {
+		return old
 	}
 	if !value.Exists() {
 		delete(m.slots, slotKeyOf(key))
-		return
+		return old
 	}
+
 	if m.slots == nil {
 		m.slots = make(map[slotKey]slot)
 	}
-	s := m.slots[slotKeyOf(key)]
-	if m.valueOf(s).Extra != value.Extra {
+	if old.Extra != value.Extra {
 		if m.extras == nil || m.extras.Len()+len(value.Extra) > m.extras.Cap() {
 			m.compact(len(value.Extra))
 		}
@@ -100,6 +109,7 @@ func (m *entryMap) put(key Key, value Value) {
 	s.single = value.single
 	s.lengthAndKind = uint32(len(value.Extra))<<8 | uint32(key.Algorithm)
 	m.slots[slotKeyOf(key)] = s
+	return old
 }
 
 func storeExtra(extras *strings.Builder, extra string) (from uint32) {

@@ -109,8 +109,9 @@ func (m *Machine) waitingPartitions() []int {
 
 // stopWaiting removes the calls of a partition for which remove returns true.
 func (m *Machine) stopWaiting(p int, remove func(*Pending) bool) {
-	m.waiting[p] = slices.DeleteFunc(m.waiting[p], remove)
-	if len(m.waiting[p]) == 0 {
+	if rest := slices.DeleteFunc(m.waiting[p], remove); len(rest) > 0 {
+		m.waiting[p] = rest
+	} else {
 		delete(m.waiting, p)
 	}
 }

@@ -94,6 +94,10 @@ func (d *draft) recordUsage(c *limiter.Charge, old, value Value, r *row) Value {
 // openPeriod moves the previous value of c's counter, which may be absent, to its usage entry.
 func (d *draft) openPeriod(c *limiter.Charge, previous Value) {
 	u := d.usage(c)
+	isFirstPeriod := !previous.Exists() && len(u.periods) == 0
+	if isFirstPeriod {
+		return // there is no usage entry, and nothing to put in one
+	}
 	if t, _ := termsOf(previous); previous.Units > 0 || t.stored.steps != "" {
 		u.add(d.termsFor(c, previous).UsagePeriod)
 	}

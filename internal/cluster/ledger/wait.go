@@ -23,7 +23,7 @@ func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kep
 	default:
 		return nil, err
 	}
-	return func(within time.Duration) error { return r.complete(c, call, results, time.Now().Add(within)) }, nil
+	return func(within time.Duration) error { return r.complete(c, call, results, within) }, nil
 }
 
 func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending, error) {
@@ -35,17 +35,18 @@ func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending,
 }
 
 // complete waits for c, and decides the call again if it must. c is nil after ErrDiskSuspect.
-func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, deadline time.Time) error {
-	for {
+func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, within time.Duration) error {
+	deadline := time.Now().Add(within)
+	for ; ; within = time.Until(deadline) {
 		if c != nil {
-			err := r.await(c, time.Until(deadline))
+			err := r.await(c, within)
 			if err == nil {
 				r.recycle(c) // a call that has failed may still be rolled back
 			}
 			if !errors.Is(err, ErrAgain) {
 				return err
 			}
-		} else if err := r.Sync()(time.Until(deadline)); err != nil {
+		} else if err := r.Sync()(within); err != nil {
 			return err
 		}
 		var err error
