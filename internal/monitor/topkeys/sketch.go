@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
@@ -33,19 +35,34 @@ type bucket struct {
 	tags   [ways]byte   // a byte of each fingerprint
 	counts [ways]uint32 // upper bounds; 0 marks a free slot
 	slots  [ways]slot
+	texts  [ways]slotText
 }
 
+// slot is what every check of a key writes. It is kept small, because it is seldom in the CPU cache.
 type slot struct {
-	id identity
+	fingerprint limiter.Subject
+	policy      string
+	shadow      bool
+	// hasText is set unless the slotText with the same index is empty.
+	hasText bool
 	// inherited is the part of the count that the key took over from the one it evicted.
 	inherited uint32
+	// first and last are Unix times.
+	first, last uint32
+}
+
+func (s *slot) id() identity {
+	return identity{Fingerprint: s.fingerprint, Policy: s.policy, Shadow: s.shadow}
+}
+
+// slotText is the rest of a slot, which only denials, inline limits and revealed keys need.
+type slotText struct {
 	// text is the inline name, of nameBytes, and then the key if it is revealed. Its memory is
 	// reused, so a flood of new keys allocates nothing.
-	nameBytes   uint8
-	truncated   bool
-	text        []byte
-	limit       string
-	first, last int64
+	nameBytes uint8
+	truncated bool
+	text      []byte
+	limit     string
 }
 
 // add counts c under id, at the Unix time now. reveal is read under the lock, so that no key
@@ -59,15 +76,20 @@ func (s *sketch) add(id *identity, c *Check, now int64, reveal *atomic.Bool) {
 		i = b.victim()
 		b.floor = b.counts[i]
 		b.tags[i] = tag
-		b.slots[i].reset(id, b.floor, c.InlineName, now)
+		b.resetSlot(i, id, c.InlineName, now)
 	}
 	b.counts[i]++
 	b.lowest &^= 1 << i
 	slot := &b.slots[i]
-	slot.limit = c.Limit
-	slot.last = now
-	if reveal.Load() && len(slot.text) == int(slot.nameBytes) {
-		slot.setKey(c.Key)
+	slot.last = uint32(now)
+
+	if revealed := reveal.Load(); revealed || slot.hasText || c.Limit != "" {
+		slot.hasText = true
+		t := &b.texts[i]
+		t.limit = c.Limit
+		if revealed && len(t.text) == int(t.nameBytes) {
+			t.setKey(c.Key)
+		}
 	}
 	b.mu.Unlock()
 }
@@ -79,7 +101,7 @@ func (b *bucket) find(tag byte, id *identity) int {
 	for first := 0; first < ways; first += 8 {
 		diff := binary.LittleEndian.Uint64(b.tags[first:]) ^ ones*uint64(tag)
 		for matches := (diff - ones) &^ diff & tops; matches != 0; matches &= matches - 1 {
-			if i := first + bits.TrailingZeros64(matches)/8; b.slots[i].id == *id {
+			if i := first + bits.TrailingZeros64(matches)/8; b.slots[i].id() == *id {
 				return i
 			}
 		}
@@ -100,20 +122,26 @@ func (b *bucket) victim() int {
 	return bits.TrailingZeros16(b.lowest)
 }
 
-func (s *slot) reset(id *identity, inherited uint32, inlineName string, now int64) {
-	s.id = *id
-	s.inherited = inherited
-	s.first = now
-	s.truncated = false
-	s.text = s.text[:0]
-	s.nameBytes = uint8(len(inlineName)) // a valid name has at most 64 bytes
-	if inlineName != "" {
-		s.text = append(s.text, inlineName...)
+// resetSlot gives slot i to a new key.
+func (b *bucket) resetSlot(i int, id *identity, inlineName string, now int64) {
+	s := &b.slots[i]
+	if s.hasText || inlineName != "" {
+		t := &b.texts[i]
+		t.text = append(t.text[:0], inlineName...)
+		t.nameBytes = uint8(len(inlineName)) // a valid name has at most 64 bytes
+		t.truncated = false
+		t.limit = ""
 	}
+	s.fingerprint = id.Fingerprint
+	s.policy = id.Policy
+	s.shadow = id.Shadow
+	s.hasText = inlineName != ""
+	s.inherited = b.floor
+	s.first = uint32(now)
 }
 
 // setKey copies key, cut at the start of a character if it is too long.
-func (s *slot) setKey(key string) {
+func (s *slotText) setKey(key string) {
 	s.truncated = len(key) > MaxKeyBytes
 	if s.truncated {
 		end := MaxKeyBytes
@@ -137,6 +165,7 @@ func (s *sketch) summarize(reset bool) *summary {
 			b.lowest = 0
 			b.counts = [ways]uint32{}
 			b.slots = [ways]slot{}
+			b.texts = [ways]slotText{}
 		}
 		b.mu.Unlock()
 	}
@@ -163,11 +192,12 @@ func (b *bucket) appendTo(sum *summary) {
 			continue
 		}
 		s := &b.slots[i]
+		t := &b.texts[i]
 		sum.Total += uint64(count) // each check adds 1 to exactly one count
 		sum.Entries = append(sum.Entries, entry{
-			identity: s.id, Count: uint64(count - s.inherited), Error: uint64(s.inherited),
-			InlineName: string(s.text[:s.nameBytes]), Key: string(s.text[s.nameBytes:]), Truncated: s.truncated,
-			Limit: s.limit, First: s.first, Last: s.last,
+			identity: s.id(), Count: uint64(count - s.inherited), Error: uint64(s.inherited),
+			InlineName: string(t.text[:t.nameBytes]), Key: string(t.text[t.nameBytes:]), Truncated: t.truncated,
+			Limit: t.limit, First: int64(s.first), Last: int64(s.last),
 		})
 	}
 }
@@ -177,8 +207,8 @@ func (s *sketch) forgetKeys() {
 	for i := range s {
 		b := &s[i]
 		b.mu.Lock()
-		for j := range b.slots {
-			slot := &b.slots[j]
+		for j := range b.texts {
+			slot := &b.texts[j]
 			clear(slot.text[slot.nameBytes:cap(slot.text)])
 			slot.text = slot.text[:slot.nameBytes]
 			slot.truncated = false
