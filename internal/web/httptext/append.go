@@ -17,13 +17,30 @@ func AppendInt(b []byte, label string, v int64) []byte {
 	return AppendDecimal(append(b, label...), v)
 }
 
-// AppendDecimal appends v. Many numbers of a decision are 0 or 1.
+// AppendDecimal appends v. It is faster than strconv.AppendInt, which copies the digits from a buffer.
+// A decision has a dozen numbers, and many of them are 0 or 1.
 func AppendDecimal(b []byte, v int64) []byte {
-	if 0 <= v && v <= 9 {
+	switch {
+	case v < 0:
+		return strconv.AppendInt(b, v, 10)
+	case v < 10:
 		return append(b, '0'+byte(v))
+	case v < 100:
+		return append(b, threeDigits[v][1], threeDigits[v][2])
+	case v >= 1000:
+		b = AppendDecimal(b, v/1000)
 	}
-	return strconv.AppendInt(b, v, 10)
+	last := &threeDigits[v%1000]
+	return append(b, last[0], last[1], last[2])
 }
+
+// threeDigits has the numbers below 1,000, with leading zeros.
+var threeDigits = func() (digits [1000][3]byte) {
+	for n := range digits {
+		digits[n] = [3]byte{'0' + byte(n/100), '0' + byte(n/10%10), '0' + byte(n%10)}
+	}
+	return digits
+}()
 
 // Ceil returns d in whole units, rounded up.
 func Ceil(d, unit time.Duration) int64 {

@@ -233,14 +233,14 @@ func (r *Reader) Value() []byte {
 // Next skips white space and returns the byte that follows, 0 at the end.
 func (r *Reader) Next() byte {
 	for ; r.pos < len(r.data); r.pos++ {
-		switch c := r.data[r.pos]; c {
-		case ' ', '\t', '\r', '\n':
-		default:
+		if c := r.data[r.pos]; !isSpace[c] {
 			return c
 		}
 	}
 	return 0
 }
+
+var isSpace = [256]bool{' ': true, '\t': true, '\r': true, '\n': true}
 
 // more reports whether another element follows in an object or array that is closed by end. It
 // consumes the comma or end.
