@@ -57,7 +57,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 // awaitsMerge reports whether a call must wait until the owner has the book that this node has brought
 // from another cluster. The call may repeat, void or settle one that only this book has.
 func (d *Driver) awaitsMerge(r *routing, p int, call *limiter.Call) bool {
-	return r.BringsCounts(p) && base.Durable(call) && d.hasEntries(p)
+	return base.Durable(call) && r.BringsCounts(p) && d.hasEntries(p)
 }
 
 // classOf returns the class by which the ownership core decides who may count call.

@@ -39,8 +39,7 @@ func mayLower(call *limiter.Call) bool {
 // noteLowering records that a counter of the subject's partition may be lowered in this term. A former
 // owner that returns then cannot bring the higher count back; see [ownership.Merge]. The replicas are
 // told once in each term, because one of them may be the owner by then.
-func (d *Driver) noteLowering(subject limiter.Subject) {
-	r := d.published.Load()
+func (d *Driver) noteLowering(r *routing, subject limiter.Subject) {
 	if r == nil {
 		return
 	}

@@ -109,9 +109,15 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	//
 	// An estimate charges nothing and may read a stale copy, so it needs no authority. Nor does
 	// a node without a driver, which owns every partition.
-	if o.driver != nil && mayLower(call) {
-		o.driver.noteLowering(call.Subject)
-		defer o.driver.noteLowering(call.Subject) // the node may become the owner meanwhile
+	if d := o.driver; d != nil && mayLower(call) {
+		before := d.published.Load()
+		d.noteLowering(before, call.Subject)
+		defer func() {
+			// The node may have become the owner meanwhile.
+			if after := d.published.Load(); after != before {
+				d.noteLowering(after, call.Subject)
+			}
+		}()
 		if o.share != nil {
 			o.share.ForgetDenials(call) // those of an earlier owner
 		}
