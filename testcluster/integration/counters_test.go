@@ -33,7 +33,7 @@ func counterOf(n *testcluster.Node, owner string) limiter.Subject {
 }
 
 func counterKey(n *testcluster.Node, i int) limiter.Subject {
-	return (*node.Node)(n.Node).Engine().Key("test", fmt.Sprint(i))
+	return (*node.Node)(n.Node).Engine().Key(decide.NamespaceOf("test"), fmt.Sprint(i))
 }
 
 func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op counter.Op) decide.Command {

@@ -209,7 +209,7 @@ func TestKeyFloodOfListeners(t *testing.T) {
 		increment := func(o limiter.Origin, group uint32, keys int, want int64) (matching int) {
 			commands := make([]decide.Command, keys)
 			for i := range commands {
-				commands[i] = decide.Command{Key: engine.Key(o.String(), fmt.Sprint(group, i)), Group: group, Op: counter.Op{Kind: counter.Add, Value: 1}}
+				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf(o.String()), fmt.Sprint(group, i)), Group: group, Op: counter.Op{Kind: counter.Add, Value: 1}}
 			}
 			engine.Count(t.Context(), o, new(decide.Pass), commands)
 			for _, command := range commands {

@@ -297,7 +297,7 @@ func TestALateRedisCommandIsNotCountedLocallyInASpike(t *testing.T) {
 		onEachKey := func(timeout time.Duration, op counter.Op) []decide.Command {
 			commands := make([]decide.Command, 30)
 			for i := range commands {
-				commands[i] = decide.Command{Key: engine.Key("redis", fmt.Sprint(i)), Op: op}
+				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf("redis"), fmt.Sprint(i)), Op: op}
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()

@@ -30,7 +30,7 @@ func addCounters(t *testing.T, n *murmurate.Node, o limiter.Origin, count int) {
 		key := fmt.Sprint(o, i)
 		if o != limiter.OriginInline {
 			set := counter.Op{Kind: counter.Set, Value: 1, Expiry: counter.Expiry{When: counter.After, Millis: yearlyInline.Period.Milliseconds()}}
-			engine.Count(t.Context(), o, new(decide.Pass), []decide.Command{{Key: engine.Key("test", key), Op: set}})
+			engine.Count(t.Context(), o, new(decide.Pass), []decide.Command{{Key: engine.Key(decide.NamespaceOf("test"), key), Op: set}})
 			continue
 		}
 		// Every other counter is made by a settlement.

@@ -135,7 +135,7 @@ func unanswered(err error) bool {
 
 // demand describes the checks of b, except for their flow.
 func (b *batch) demand(e *Engine) admission.Demand {
-	demand := admission.Demand{Checks: b.size}
+	demand := admission.Demand{Checks: len(b.requests)}
 	for _, i := range b.valid {
 		e.addCalls(&demand, &b.checks[i], &b.requests[i])
 	}

@@ -88,10 +88,9 @@ func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, r
 //   - A check in multiple has several calls. So no check is in both lists, and the two lists can be
 //     decided concurrently.
 type batch struct {
-	requests [chunkSize]policy.Request // copies, because resolve may change them
+	requests []policy.Request
 	checks   [chunkSize]check
-	// size is the number of requests, and valid holds the indexes of those whose policies were found.
-	size  int
+	// valid holds the indexes of the requests whose policies were found.
 	valid []int
 	// deadline is set if the checks have already used some of their time.
 	deadline time.Time
@@ -107,21 +106,26 @@ var batchPool = sync.Pool{New: func() any { return new(batch) }}
 // newBatch finds the policies and keys of the requests whose outcomes have no error yet.
 func (e *Engine) newBatch(rs []policy.Request, outcomes []policy.Outcome) *batch {
 	b := batchPool.Get().(*batch)
-	b.size = copy(b.requests[:], rs)
+	b.requests = rs
 	b.valid = b.valid[:0]
 	b.deadline = time.Time{}
+	cloned := false
 	for i := range outcomes {
-		r := &b.requests[i]
 		c := &b.checks[i]
 		o := &outcomes[i]
 		if o.Err != nil {
 			continue
 		}
 
-		c.action = actionOf(r)
+		c.action = actionOf(&rs[i])
+		if c.byFingerprint && !cloned {
+			// resolve may replace a fingerprint with its key, which the caller must not see.
+			b.requests = slices.Clone(rs)
+			cloned = true
+		}
 		c.deadline = time.Time{}
 		c.refusal = nil
-		o.Err = e.resolve(c, r)
+		o.Err = e.resolve(c, &b.requests[i])
 		if o.Err == nil {
 			b.valid = append(b.valid, i)
 		}
@@ -131,10 +135,10 @@ func (e *Engine) newBatch(rs []policy.Request, outcomes []policy.Outcome) *batch
 
 // release drops the keys that b holds, and returns it to the pool.
 func (b *batch) release() {
-	for i := range b.size {
+	for i := range b.requests {
 		clear(b.checks[i].applied)
 	}
-	clear(b.requests[:b.size])
+	b.requests = nil
 	batchPool.Put(b)
 }
 

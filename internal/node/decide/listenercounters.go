@@ -42,10 +42,15 @@ type Command struct {
 	Err error
 }
 
-// Key returns the fingerprint of a listener's key. Each listener has its own namespace, which
-// no policy can have.
-func (e *Engine) Key(listener, key string) limiter.Subject {
-	return e.options.Identity.Subject("\x00"+listener, key)
+// Namespace keeps the keys of a listener apart from all others.
+type Namespace struct{ name string }
+
+// NamespaceOf returns the namespace of a listener. No policy can have its name.
+func NamespaceOf(listener string) Namespace { return Namespace{"\x00" + listener} }
+
+// Key returns the fingerprint of a listener's key.
+func (e *Engine) Key(namespace Namespace, key string) limiter.Subject {
+	return e.options.Identity.Subject(namespace.name, key)
 }
 
 // KeyLayout returns what the cluster has agreed about the subjects of Redis keys.

@@ -15,7 +15,7 @@ func TestReportDoesNotAllocate(t *testing.T) {
 		t.Skip("the race detector allocates")
 	}
 	engine := (*node.Node)(startWith(t, testOptions(t, "top: {reveal_keys: true}")).Node()).Engine()
-	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key("envoy", "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
+	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key(decide.NamespaceOf("envoy"), "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
 	if n := testing.AllocsPerRun(1000, func() {
 		engine.ReportDuration(engine.Stopwatch(), 1)
 		engine.ReportOutcome(decide.Denied, d, d)

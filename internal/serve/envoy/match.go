@@ -10,14 +10,15 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 )
 
 // The key namespaces of plain counters and of limits. All nodes of a cluster must agree on them,
 // also across versions.
-const (
-	counterNamespace = "envoy"
-	limiterNamespace = "envoy-limit"
+var (
+	counterNamespace = decide.NamespaceOf("envoy")
+	limiterNamespace = decide.NamespaceOf("envoy-limit")
 )
 
 // These stand in for a configured rule. They have no name, modes or metadata.

@@ -42,7 +42,7 @@ func TestFlushNeedsATokenAndSparesOtherCounters(t *testing.T) {
 	const token = "a-check-token-that-is-long-enough"
 	bubble(t, Options{CheckTokens: []string{token}}, func(t *testing.T, s *Server, l *pipes, p *peer) {
 		countForEnvoy := func() int64 {
-			add := []decide.Command{{Key: s.options.Engine.Key("envoy", "k"), Op: counter.Op{Kind: counter.Add, Value: 1}}}
+			add := []decide.Command{{Key: s.options.Engine.Key(decide.NamespaceOf("envoy"), "k"), Op: counter.Op{Kind: counter.Add, Value: 1}}}
 			s.options.Engine.Count(t.Context(), limiter.OriginEnvoy, new(decide.Pass), add)
 			return add[0].Result.Value
 		}

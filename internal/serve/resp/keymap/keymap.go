@@ -28,14 +28,14 @@ type Map struct {
 	layout     *keylayout.Tracker
 	maxLife    func() int64
 	oneOwner   uint16 // a bit for each database
-	namespaces [Databases]string
+	namespaces [Databases]decide.Namespace
 }
 
 // New returns a Map.
 func New(o Options) *Map {
 	m := &Map{engine: o.Engine, layout: o.Engine.KeyLayout(), maxLife: o.MaxLife}
 	for i := range m.namespaces {
-		m.namespaces[i] = "redis/" + strconv.Itoa(i)
+		m.namespaces[i] = decide.NamespaceOf("redis/" + strconv.Itoa(i))
 	}
 	for _, database := range o.OneOwner {
 		m.oneOwner |= 1 << database

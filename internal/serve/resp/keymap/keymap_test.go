@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
@@ -32,7 +33,7 @@ func TestSubjects(t *testing.T) {
 			"": "", "a": "a", "{a}": "a", "x{a}y": "a", "{a}{b}": "a", "{{a}}": "{a", "}{a}": "a", "{\xff\x00}": "\xff\x00",
 			"{}": "{}", "{}{a}": "{}{a}", "{a": "{a", "a}": "a}", "}a{": "}a{",
 		} {
-			want := limiter.Subject{Hi: m.engine.Key("redis/3", key).Hi, Lo: m.engine.Key("redis/3", tag).Lo}
+			want := limiter.Subject{Hi: m.engine.Key(decide.NamespaceOf("redis/3"), key).Hi, Lo: m.engine.Key(decide.NamespaceOf("redis/3"), tag).Lo}
 			if got := m.Subject(t.Context(), 3, key); got != want {
 				t.Errorf("%q is not placed by %q", key, tag)
 			}
@@ -99,7 +100,7 @@ func TestParallelMovesAreExact(t *testing.T) {
 		first := newMap(c.Node("n1").Node)
 		steps := map[string]int64{"{a}up": 1, "{b}up": 3, "{c}down": -1, "{d}down": -3}
 		for key := range steps {
-			testkit.Value(first.count(ctx, first.engine.Key("redis/0", key), counter.Op{Kind: counter.Set, Value: 1000}))
+			testkit.Value(first.count(ctx, first.engine.Key(decide.NamespaceOf("redis/0"), key), counter.Op{Kind: counter.Set, Value: 1000}))
 		}
 		startMoving(first)
 		var maps []*Map
