@@ -47,8 +47,11 @@ var gossipExplanations = []struct{ fragment, explanation string }{
 }
 
 // routineFragments identify the lines that need no warning: a refusal that is already logged,
-// a stream for a dead node or a probe of one, and a send during shutdown.
-var routineFragments = []string{refusalPrefix, errOtherRecipient.Error(), "Failed fallback TCP ping", "use of closed network connection"}
+// an empty stream, a stream for a dead node or a probe of one, and a send during shutdown.
+var routineFragments = []string{
+	refusalPrefix, errEmptyStream.Error(), errOtherRecipient.Error(),
+	"Failed fallback TCP ping", "use of closed network connection",
+}
 
 const unreadable = "refused gossip that could not be read"
 

@@ -1,11 +1,15 @@
 package membership
 
 import (
+	"io"
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -26,6 +30,29 @@ func TestGossipLog(t *testing.T) {
 		newGossipLogger(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))).Print(tc.line)
 		if !strings.Contains(out.String(), tc.want) {
 			t.Errorf("%s\nis logged as %s\nwant %q", tc.line, &out, tc.want)
+		}
+	}
+}
+
+func TestAnEmptyStreamIsNotReportedAsAnotherCluster(t *testing.T) {
+	t.Parallel()
+	self := encodeRecipient(bootName("n1", nil))
+	for _, sent := range []string{"", string(self)} {
+		near, far := net.Pipe()
+		go func() {
+			_, _ = io.WriteString(far, sent)
+			_ = far.Close()
+		}()
+		stream := &inboundStream{Conn: near, transport: &recipientTransport{self: self}}
+		_, label, err := memberlist.RemoveLabelHeaderFromStream(stream)
+		if err == nil {
+			t.Fatalf("after %q, memberlist has read the label %q", sent, label)
+		}
+
+		var out testkit.Log
+		newGossipLogger(slog.New(slog.NewTextHandler(&out, nil))).Print("[ERR] memberlist: ", err)
+		if out.String() != "" {
+			t.Errorf("after %q, the log has %s", sent, &out)
 		}
 	}
 }

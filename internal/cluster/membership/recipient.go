@@ -32,7 +32,10 @@ const (
 	recipientBytes = memberBytes + 8
 )
 
-var errOtherRecipient = errors.New("the stream is for a node that had this address before")
+var (
+	errOtherRecipient = errors.New("the stream is for a node that had this address before")
+	errEmptyStream    = errors.New("the sender has closed the stream without a message")
+)
 
 // encodeRecipient returns the header for the named boot, or nil if it gets none.
 func encodeRecipient(name string) []byte {
@@ -168,6 +171,16 @@ func (s *inboundStream) Read(p []byte) (int, error) {
 		return s.Conn.Read(p)
 	}
 	s.checked = true
+	n, err := s.readFirst(p)
+	if n == 0 && errors.Is(err, io.EOF) {
+		// A health check does this, and so does a node that has timed out. memberlist would report
+		// a stream with the wrong label.
+		return 0, errEmptyStream
+	}
+	return n, err
+}
+
+func (s *inboundStream) readFirst(p []byte) (int, error) {
 	n, err := io.ReadFull(s.Conn, p[:1])
 	if err != nil || p[0] != recipientTag {
 		return n, err
