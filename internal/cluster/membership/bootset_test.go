@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
@@ -47,21 +48,49 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 	}
 }
 
+// addClients puts clients into the gossip table of m, and returns their addresses.
+func addClients(m *Membership, count int) (seeds []target) {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	for i := range count {
+		b := boot{name: fmt.Sprint(i), gossip: fmt.Sprintf("10.9.0.%d:7381", i)}
+		b.Member = base.Member{ID: b.name, Role: base.RoleClient, State: base.StateActive}
+		m.table.live.put(b)
+		seeds = append(seeds, target{addr: b.gossip})
+	}
+	return seeds
+}
+
 func TestSeedsThatAreKnownClientsAreThinned(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n := c.start("n1", 1, nil)
 		unknown := target{addr: "10.9.1.1:7381"}
-		seeds := []target{unknown}
-		n.table.mu.Lock()
-		for i := range 40 {
-			b := boot{name: fmt.Sprint(i), gossip: fmt.Sprintf("10.9.0.%d:7381", i)}
-			b.Member = base.Member{ID: b.name, Role: base.RoleClient, State: base.StateActive}
-			n.table.live.put(b)
-			seeds = append(seeds, target{addr: b.gossip})
-		}
-		n.table.mu.Unlock()
-		if got := n.thinSeeds(seeds); len(got) > 1+maxConnectedSeeds || !slices.Contains(got, unknown) {
+		seeds := append(addClients(n.Membership, 40), unknown)
+		if got := n.roundTargets(seeds); len(got) > 1+maxConnectedSeeds || !slices.Contains(got, unknown) {
 			t.Errorf("got %v, want the unknown address and at most %d clients", got, maxConnectedSeeds)
+		}
+	})
+}
+
+func TestManyClientsTakeTurnsToContactAMissingSeed(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		n := c.start("n1", 1, []string{"10.9.1.1:7381"}, func(o *Options) { o.Role = base.RoleClient })
+		const rounds = 1000
+		contacts := func() (count int) {
+			for range rounds {
+				time.Sleep(time.Microsecond) // the time seeds the choice
+				count += len(n.roundTargets([]target{{addr: "10.9.1.1:7381"}}))
+			}
+			return count
+		}
+
+		addClients(n.Membership, 15)
+		if got := contacts(); got != rounds {
+			t.Errorf("with 15 peers, got %d contacts in %d rounds, want one in each", got, rounds)
+		}
+		addClients(n.Membership, 80)
+		if got := contacts(); got < rounds/20 || got > rounds/5 {
+			t.Errorf("with 80 peers, got %d contacts in %d rounds, want about a tenth", got, rounds)
 		}
 	})
 }

@@ -55,7 +55,7 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 	nextMix := time.Now().Add(mixInterval + m.jitter(mixJitter))
 	for ctx.Err() == nil {
 		began := time.Now()
-		targets := append(m.thinSeeds(m.seeds.addresses(ctx)), m.lostTargets()...)
+		targets := m.roundTargets(m.seeds.addresses(ctx))
 		if began.After(nextMix) {
 			nextMix = began.Add(mixInterval + m.jitter(mixJitter))
 			targets = append(targets, m.sample(m.liveTargets(), 1)...)
@@ -66,9 +66,26 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 	}
 }
 
-// thinSeeds omits most of the seeds that are known members. A seed's name often resolves to every
-// member, and each exchange carries the whole member list.
-func (m *Membership) thinSeeds(seeds []target) []target {
+// roundTargets returns the seeds and lost members to contact in one round. A seed's name often resolves
+// to every member, and each exchange carries the whole member list. So the nodes of a large cluster take turns.
+func (m *Membership) roundTargets(seeds []target) []target {
+	connected, missing := m.splitSeeds(seeds)
+	missing = append(missing, m.lostTargets()...)
+	hasTurn := m.random().IntN(m.slowdown()) == 0
+	switch {
+	case hasTurn:
+		return append(missing, m.sample(connected, maxConnectedSeeds)...)
+	case m.o.Role == base.RoleClient:
+		// A missing owner may only be overloaded, and hundreds of clients would keep it so.
+		// Gossip spreads what the others find.
+		return nil
+	default:
+		return missing
+	}
+}
+
+// splitSeeds separates the seeds that are reachable members from the others.
+func (m *Membership) splitSeeds(seeds []target) (connected, others []target) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reached := make(map[string]bool)
@@ -78,7 +95,6 @@ func (m *Membership) thinSeeds(seeds []target) []target {
 			reached[b.gossip] = true
 		}
 	}
-	var connected, others []target
 	for _, t := range seeds {
 		if reached[t.addr] {
 			m.seeds.noteAnswer(t.seed)
@@ -87,12 +103,7 @@ func (m *Membership) thinSeeds(seeds []target) []target {
 			others = append(others, t)
 		}
 	}
-	// A hundred clients that kept asking the same three owners could overload them.
-	skipsRound := m.random().IntN(m.slowdown()) != 0
-	if skipsRound {
-		return others
-	}
-	return append(others, m.sample(connected, maxConnectedSeeds)...)
+	return connected, others
 }
 
 // exchangeUntilContact exchanges state with maxTargets random targets. While this node knows no
