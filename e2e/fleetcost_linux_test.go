@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -94,18 +95,31 @@ func rowClientsTogether(f *podFleet) {
 	f.require(units.all(100), "100", "they admit %v of 100", units)
 }
 
+// awaitSpareCPU waits until the pods leave a third of the machine unused.
+func (f *podFleet) awaitSpareCPU() {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+		meter := f.meterCores(f.pods)
+		time.Sleep(3 * time.Second)
+		if meter() < float64(runtime.NumCPU())*2/3 {
+			return
+		}
+	}
+	f.t.Fatalf("%d nodes have kept the machine busy for a minute after the last join", len(f.pods))
+}
+
 // rowClientJoins measures what the running nodes spend on a client's join, beyond their idle use. It fails
 // only if the fleet is not exact afterwards.
 func rowClientJoins(f *podFleet) {
-	const (
-		joins   = 5
-		spacing = 2 * time.Second
-	)
+	const joins = 5
 	client := podSpec{role: "client"}
 	f.start(3, podSpec{})
 	for _, size := range []int{25, 100, 250} {
+		// Every node works on each join, and all share this machine. Its CPU must not be saturated,
+		// or the row would measure the failed probes that follow.
+		spacing := time.Duration(max(size/50, 2)) * time.Second
 		for len(f.pods) < size-joins {
-			f.awaitReady(f.launch(min(size-joins-len(f.pods), 25), client))
+			f.awaitReady(f.launch(min(size-joins-len(f.pods), 10), client))
+			f.awaitSpareCPU()
 		}
 		pods := f.serving()
 		time.Sleep(10 * time.Second) // for gossip to spread those joins
