@@ -1,6 +1,9 @@
 package node
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/room"
@@ -55,10 +58,14 @@ func (n *Node) policyOf(id uint32) string {
 	return unknownPolicy
 }
 
-// floodLogInterval is the least time between two lines about forgotten counters.
-const floodLogInterval = 10 * time.Second
+const (
+	// floodLogInterval is the least time between two reports of forgotten counters.
+	floodLogInterval = 10 * time.Second
+	// maxFloodLines bounds a report, because callers can invent inline limits.
+	maxFloodLines = 5
+)
 
-// floodLog logs which group a full node forgets counters of. Only the sweeper uses it.
+// floodLog logs which groups a full node forgets counters of. Only the sweeper uses it.
 type floodLog struct {
 	node *Node
 	// seen is what the node had forgotten at seenAt.
@@ -66,32 +73,30 @@ type floodLog struct {
 	seenAt time.Time
 }
 
-// report logs the group that has lost the most counters since the last line, if a line is due.
+// report logs the groups that have lost the most counters since the last report, if one is due.
 func (l *floodLog) report() {
 	if time.Since(l.seenAt) < floodLogInterval {
 		return
 	}
 	counts := l.node.tables.forgotten()
-	var flooded group
-	var most uint64
+	lost := make(map[group]uint64)
 	for g, count := range counts {
 		if count >= l.seen[g] { // otherwise the table has dropped the group, and counts from zero
 			count -= l.seen[g]
 		}
-		if count > most {
-			flooded = g
-			most = count
+		if count > 0 {
+			lost[g] = count
 		}
 	}
 	l.seen = counts
 	l.seenAt = time.Now()
-	if most == 0 {
-		return
-	}
 
 	const message = "the table is full, so the node forgets the least used counters of the policy that has the most; " +
 		"stop the flood of keys, or raise limiter.max_keys"
-	l.node.options.Logger.With(l.namesOf(flooded)...).Warn(message, "forgotten", most, "max_keys", l.node.tables.MaxKeys)
+	groups := slices.SortedFunc(maps.Keys(lost), func(a, b group) int { return cmp.Compare(lost[b], lost[a]) })
+	for _, g := range groups[:min(len(groups), maxFloodLines)] {
+		l.node.options.Logger.With(l.namesOf(g)...).Warn(message, "forgotten", lost[g], "max_keys", l.node.tables.MaxKeys)
+	}
 }
 
 // namesOf returns the log attributes that name g.

@@ -111,6 +111,27 @@ func TestKeyFloodWithAFailover(t *testing.T) {
 	})
 }
 
+func TestTheLogNamesEachFloodedPolicy(t *testing.T) {
+	t.Parallel()
+	var log testkit.Log
+	soft := hourly(100)
+	soft.Soft = true // so its counters are never forgotten
+	o := floodOptions(policy.Policy{Name: "plan", Limits: []limiter.Limit{soft}})
+	o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	testcluster.RunWith(t, 1, o, func(t *testing.T, c *testcluster.Cluster) {
+		for _, name := range []string{"api", "login", "plan"} {
+			checkKeys(t, c.Node("n1").Node, name, "invented", 2*floodedKeys)
+		}
+		time.Sleep(30 * time.Second)
+		synctest.Wait() // the report is due at this very moment
+		for _, want := range []string{"policy=api forgotten=", "policy=login forgotten="} {
+			wantValue(t, want, len(log.Lines(want)), 1)
+		}
+		refusals := strings.Join(log.Lines("owner is full"), "\n")
+		wantValue(t, "a refusal names its policy", strings.Contains(refusals, "policy=plan"), true)
+	})
+}
+
 func TestKeyFloodOfAShare(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()

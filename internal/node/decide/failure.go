@@ -103,6 +103,14 @@ func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
 	return v.Reaches(failure.Member) || (hadWholeDeadline && v.Awaits(failure.Member))
 }
 
+// label returns the name of p's policy. A call of Envoy's API has none, and is named by its origin.
+func (p *part) label() string {
+	if p.applied == nil {
+		return p.call.Charges[0].Origin.String()
+	}
+	return p.applied.Plan.Policy().Name
+}
+
 // applyFailureMode logs p.err, and fills p.results as p.mode says.
 func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	mode := p.mode
@@ -114,7 +122,7 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 		// Nobody will use an admission, so the share is not charged. Nor is the owner at fault.
 		mode = policy.Deny
 	default:
-		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.err)
+		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.label(), p.err)
 	}
 
 	if mode != policy.Allow && mode != policy.Deny {

@@ -198,7 +198,7 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 	if errors.Is(j.Err, ErrClosed) {
 		return ErrClosed
 	}
-	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Err)
+	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), j.Err)
 	if errors.Is(j.Err, limiter.ErrFull) {
 		return limiter.ErrFull
 	}

@@ -21,8 +21,8 @@ type warnings struct {
 
 type warning struct{ owner, message string }
 
-// ownerFailed logs that owner did not decide a call, because of err.
-func (w *warnings) ownerFailed(owner string, err error) {
+// ownerFailed logs that owner did not decide a call, because of err. label is the call's policy or listener.
+func (w *warnings) ownerFailed(owner, label string, err error) {
 	message := "owner out of reach: the policies' failure mode decides"
 	switch {
 	case errors.Is(err, limiter.ErrFull):
@@ -31,7 +31,7 @@ func (w *warnings) ownerFailed(owner string, err error) {
 		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
 	}
 	if skipped, due := w.lines.Due(warning{owner: owner, message: message}, time.Now()); due {
-		w.log.Warn(message, "owner", owner, "error", err, "more_since_last_line", skipped)
+		w.log.Warn(message, "owner", owner, "error", err, "policy", label, "more_since_last_line", skipped)
 	}
 }
 
