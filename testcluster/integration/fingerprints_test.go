@@ -100,6 +100,23 @@ func TestWaitTreatsAFingerprintAsAKey(t *testing.T) {
 
 // A key of the configuration's overrides is found by its fingerprint with what
 // it was given, under the policies in force.
+func TestABatchLeavesAFingerprintInItsRequest(t *testing.T) {
+	t.Parallel()
+	p := policy.Policy{Name: "p", Limits: []limiter.Limit{hourly(5)}, Overrides: []policy.Override{{Key: "secret", Blocked: true}}}
+	node := start(t, murmurate.Options{Alone: true, Policies: policies(t, p)})
+	fingerprint, err := node.Fingerprint("p", "secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	requests := []policy.Request{{Policy: "p", Key: "other"}, {Policy: "p", Key: fingerprint, Peek: true}}
+	outcomes := node.CheckAll(t.Context(), requests)
+	if !outcomes[0].Decision.Allowed || outcomes[1].Decision.Allowed || outcomes[1].Err != nil {
+		t.Errorf("got %+v, want only the second key blocked", outcomes)
+	}
+	wantValue(t, "the caller's key", requests[1].Key, fingerprint)
+}
+
 func TestFingerprintsOfOverrides(t *testing.T) {
 	t.Parallel()
 	rules := func(overrides ...policy.Override) policy.Policy {
