@@ -8,14 +8,26 @@ import (
 )
 
 // bootSet holds boots by name and by member ID. Every node of a fleet handles every join, so a
-// change must not sort or index the whole set again.
+// change must not sort, index or scan the whole set again.
 type bootSet struct {
 	sorted []*boot // by name
 	byID   map[string][]*boot
 	// clients counts the IDs that a client represents.
 	clients int
+	// ownerIDs holds the IDs that have a boot in the owner role.
+	ownerIDs map[string]bool
+	// notes holds the note of each ID, unless it is blank.
+	notes map[string]string
 	// snapshot is the result of all, or nil after a change.
 	snapshot []boot
+}
+
+func newBootSet() bootSet {
+	return bootSet{
+		byID:     make(map[string][]*boot),
+		ownerIDs: make(map[string]bool),
+		notes:    make(map[string]string),
+	}
 }
 
 func (s *bootSet) search(name string) (int, bool) {
@@ -48,14 +60,24 @@ func (s *bootSet) setBoots(id string, boots []*boot) {
 	if representsClient(s.byID[id]) {
 		s.clients--
 	}
+	delete(s.byID, id)
+	delete(s.ownerIDs, id)
+	delete(s.notes, id)
+	s.snapshot = nil
+	if len(boots) == 0 {
+		return
+	}
+
+	s.byID[id] = boots
 	if representsClient(boots) {
 		s.clients++
 	}
-	s.byID[id] = boots
-	if len(boots) == 0 {
-		delete(s.byID, id)
+	if slices.ContainsFunc(boots, func(b *boot) bool { return b.Role == base.RoleOwner }) {
+		s.ownerIDs[id] = true
 	}
-	s.snapshot = nil
+	if note := representative(boots).note; !isBlank(note) {
+		s.notes[id] = note
+	}
 }
 
 // all returns the boots, sorted by name. Later changes of the set do not change the slice.

@@ -2,8 +2,10 @@ package membership
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,6 +21,7 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 		b := boot{name: fmt.Sprint(id, "/", random.IntN(3)), Member: base.Member{ID: id, Incarnation: step}}
 		b.Role = []base.Role{base.RoleOwner, base.RoleClient}[random.IntN(2)]
 		b.State = []base.State{base.StateJoining, base.StateActive}[random.IntN(2)]
+		b.note = []string{"", "\x00\x00", "\x00a", "b\x00"}[random.IntN(4)]
 		if random.IntN(2) == 0 {
 			table.live.put(b)
 			model[b.name] = b
@@ -32,10 +35,14 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 			t.Fatalf("step %d: got %v, want %v", step, got, want)
 		}
 		clients := 0
+		notes := make(map[string]string)
 		owners := currentBoots(table.ownerBoots())
 		for id, current := range currentBoots(want) {
 			if current.Role == base.RoleClient && id != "n0" {
 				clients++
+			}
+			if strings.ContainsAny(current.note, "ab") && id != "n0" {
+				notes[id] = current.note
 			}
 			got, listed := owners[id]
 			if (listed || current.Role == base.RoleOwner) && got != current {
@@ -45,6 +52,33 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 		if got := table.clientsExcept("n0"); got != clients {
 			t.Fatalf("step %d: got %d clients, want %d", step, got, clients)
 		}
+		if got := table.notesExcept("n0"); !maps.Equal(got, notes) {
+			t.Fatalf("step %d: got the notes %q, want %q", step, got, notes)
+		}
+	}
+}
+
+// BenchmarkClientJoin measures what a node does with its table when a client joins, which should
+// hardly depend on the size of the fleet.
+func BenchmarkClientJoin(b *testing.B) {
+	for _, size := range []int{25, 1000} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			table := newGossipTable("self")
+			add := func(id string, role base.Role) {
+				table.live.put(boot{name: id, note: "\x00", Member: base.Member{ID: id, Role: role}})
+			}
+			for i := range 5 {
+				add(fmt.Sprint("owner", i), base.RoleOwner)
+			}
+			for i := range size {
+				add(fmt.Sprint("client", i), base.RoleClient)
+			}
+			for b.Loop() {
+				add("client5", base.RoleClient)
+				table.notesExcept("self")
+				table.ownerBoots()
+			}
+		})
 	}
 }
 

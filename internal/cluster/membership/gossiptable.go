@@ -52,7 +52,7 @@ func newGossipTable(self string) *gossipTable {
 		self:    self,
 		changed: make(chan struct{}, 1),
 		losses:  make(chan struct{}, 1),
-		live:    bootSet{byID: make(map[string][]*boot)},
+		live:    newBootSet(),
 		lost:    make(map[string]boot),
 	}
 }
@@ -111,19 +111,18 @@ func (t *gossipTable) ownerBoots() []boot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	found := make(map[string]boot)
-	addNamesakes := func(b *boot) {
-		if b.Role != base.RoleOwner {
-			return
-		}
-		for _, namesake := range t.live.byID[b.ID] {
+	addNamesakes := func(id string) {
+		for _, namesake := range t.live.byID[id] {
 			found[namesake.name] = *namesake
 		}
 	}
-	for _, b := range t.live.sorted {
-		addNamesakes(b)
+	for id := range t.live.ownerIDs {
+		addNamesakes(id)
 	}
 	for _, b := range t.lost {
-		addNamesakes(&b)
+		if b.Role == base.RoleOwner {
+			addNamesakes(b.ID)
+		}
 	}
 	return sortedBoots(found)
 }
@@ -149,16 +148,12 @@ func (t *gossipTable) clientsExcept(id string) int {
 	return t.live.clients
 }
 
-// notesExcept returns the note of each live member other than id.
+// notesExcept returns the note of each live member other than id, unless it is blank.
 func (t *gossipTable) notesExcept(id string) map[string]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	notes := make(map[string]string, len(t.live.byID))
-	for member, boots := range t.live.byID {
-		if member != id {
-			notes[member] = representative(boots).note
-		}
-	}
+	notes := maps.Clone(t.live.notes)
+	delete(notes, id)
 	return notes
 }
 

@@ -1,6 +1,13 @@
 package membership
 
-import "github.com/murmurate/murmurate/internal/cluster/base"
+import (
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
+
+// isBlank reports whether a note has only zero bytes, as nearly all have.
+func isBlank(note string) bool { return strings.TrimLeft(note, "\x00") == "" }
 
 // exchangeNotes calls Options.Notes, and gossips this node's note if it has changed.
 func (m *Membership) exchangeNotes() {

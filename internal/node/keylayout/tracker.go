@@ -60,7 +60,8 @@ func (t *Tracker) SetSingleOwner(databases uint16) {
 	t.own.singleOwner = databases
 }
 
-// Exchange takes the notes of the other live members by name, and returns this node's.
+// Exchange takes the notes of the other live members by name, and returns this node's. A note that is
+// all zeros may be left out.
 func (t *Tracker) Exchange(others map[string]string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
