@@ -118,7 +118,9 @@ func rowClientJoins(f *podFleet) {
 		// or the row would measure the failed probes that follow.
 		spacing := time.Duration(max(size/50, 2)) * time.Second
 		for len(f.pods) < size-joins {
-			f.awaitReady(f.launch(min(size-joins-len(f.pods), 10), client))
+			// No group of joins makes more work than ten joins among 60 nodes.
+			group := min(10, 10*60/len(f.pods), size-joins-len(f.pods))
+			f.awaitReady(f.launch(group, client))
 			f.awaitSpareCPU()
 		}
 		pods := f.serving()
