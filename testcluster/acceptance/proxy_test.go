@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -120,6 +121,11 @@ func TestAStoppedProxyIsNoExit(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				if p.refused.Load() == 0 {
 					t.Fatal("the stopped proxy has refused no connection")
+				}
+
+				advice := fmt.Sprint(all[2].Readiness())
+				if !strings.Contains(advice, "this node's peer port") || strings.Contains(advice, "evict") {
+					t.Errorf("the node behind the proxy reports %s, want advice about its peer port and no eviction", advice)
 				}
 
 				// The node behind the proxy spends its escrow, which the others must have kept in reserve.

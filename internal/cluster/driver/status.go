@@ -75,10 +75,7 @@ func (d *Driver) Trouble() string {
 		if r.HasLease(ownership.Provisional, now) {
 			effect = "this side admits `on_cut: available` limits in full, reduces `on_cut: conserve` limits, and refuses quotas"
 		}
-		advice := fmt.Sprintf("if they are gone for good, run `murmurate members evict %s --force`", p.Unreachable[0])
-		if len(p.Unreachable) > 1 {
-			advice += ", and then evict the others too"
-		}
+		advice := d.cutOffAdviceLocked(p.Unreachable)
 		return fmt.Sprintf("cut off from most members (%s): %s; %s", strings.Join(p.Unreachable, ", "), effect, advice)
 	case d.diskState == ownership.DiskBroken && !r.Config(ownership.Primary).Lone():
 		return "this node cannot write to its data directory, and keeps its keys until a majority of the members can take them; " +
@@ -114,4 +111,19 @@ func names(c *ownership.Config, s ownership.Status) (list []string) {
 	}
 	slices.Sort(list)
 	return list
+}
+
+// cutOffAdviceLocked says what to do about the missing members that keep this node from a majority.
+func (d *Driver) cutOffAdviceLocked(missing []string) string {
+	for _, name := range missing {
+		// The network may fail in one direction only. Evicting a member that runs would split the cluster.
+		if l := d.links[name]; l != nil && l.peer.Reachable() {
+			return name + " still answers this node, so check that it can connect to this node's peer port (cluster.peer)"
+		}
+	}
+	advice := fmt.Sprintf("if they are gone for good, run `murmurate members evict %s --force`", missing[0])
+	if len(missing) > 1 {
+		advice += ", and then evict the others too"
+	}
+	return advice
 }
