@@ -28,8 +28,9 @@ func distantMembers(members []Member) []Finding {
 	}
 	return []Finding{{
 		Level: Warning, Check: "distance", Nodes: distant, Setting: "cluster.join",
-		Problem: fmt.Sprintf("these members are far from %s, which delays checks: the shortest round trip to the farthest took %v",
-			self, farthest.Round(time.Millisecond)),
-		Fix: "run one cluster in each region, and list only that region's nodes in cluster.join (Options.Join in Go); see docs/guides/regions.md",
+		Problem: fmt.Sprintf("checks are delayed: a round trip from %s should take at most %v, but takes up to %v",
+			self, NearRoundTrip, farthest.Round(time.Millisecond)),
+		Fix: "remove any proxy between the nodes; if they are in several regions, run one cluster in each, " +
+			"and list only that region's nodes in cluster.join (Options.Join in Go); see docs/guides/regions.md",
 	}}
 }
