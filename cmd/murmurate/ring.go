@@ -20,9 +20,9 @@ func newRing(sh *shell) *cobra.Command {
 		Short: "Show which node counts which share of the keys",
 		Long: `Ring shows how the keys are spread over the nodes, and the digest of that
 assignment: nodes that print the same digest agree on the owner of every key.
-With --key it names the node that counts one key. A policy with a key of its own
-counts requests under the key that it makes of them, which is another one: both
-are named then.`,
+With --key it names the node that counts one key. If the policy builds its keys
+from requests, as in header:x-api-key=user:42, ring also names the node that
+counts the key built from that value.`,
 		Example: `  murmurate ring
   murmurate ring --key user:42 --policy api`,
 		Args: arguments(),
