@@ -146,7 +146,8 @@ func (q *Queue) Flooded() bool { return q.turns.flooded() }
 
 // WindowFull reports whether checks wait because too many calls are in flight.
 func (q *Queue) WindowFull() bool {
-	return q.single.hasWaiters() || q.singleStored.hasWaiters() || q.bulk.hasWaiters() || q.bulkStored.hasWaiters()
+	return q.single.hasWaiters.Load() || q.singleStored.hasWaiters.Load() ||
+		q.bulk.hasWaiters.Load() || q.bulkStored.hasWaiters.Load()
 }
 
 // Waiting returns the number of checks that wait.

@@ -3,6 +3,7 @@ package admission
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,7 @@ const lanesPerWindow = 251
 //
 //   - inFlight is the sum of that of the lanes.
 //   - blocked holds exactly the lanes that have waiters, and none of them has room.
+//   - hasWaiters is set unless blocked is empty.
 type window struct {
 	size int
 	// initialLimit is the limit of a lane that was idle.
@@ -30,6 +32,8 @@ type window struct {
 	permits  int                   // the requests that the calls in flight belong to
 	lanes    [lanesPerWindow]*lane // nil until used
 	blocked  []*lane               // the next to be served first
+
+	hasWaiters atomic.Bool // changes only under mu; every forwarded call reads it
 }
 
 func (n *window) laneLocked(d *Demand) *lane {
@@ -45,13 +49,6 @@ func (n *window) started() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.permits
-}
-
-// hasWaiters reports whether any checks wait for room.
-func (n *window) hasWaiters() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return len(n.blocked) > 0
 }
 
 // tryEnter fills p and reports true if there is room for d.
@@ -80,6 +77,7 @@ func (n *window) join(w *waiter) bool {
 	if l.waiting.empty() {
 		l.quietSince = w.joined
 		n.blocked = append(n.blocked, l)
+		n.hasWaiters.Store(true)
 	}
 	l.waiting.push(w)
 	return true
@@ -96,6 +94,7 @@ func (n *window) withdraw(w *waiter) bool {
 	if l.waiting.empty() {
 		i := slices.Index(n.blocked, l)
 		n.blocked = slices.Delete(n.blocked, i, i+1)
+		n.hasWaiters.Store(len(n.blocked) > 0)
 	}
 	l.resetIfIdle()
 	return true
@@ -152,5 +151,6 @@ func (n *window) startWaitersLocked(now time.Time) {
 		if !l.waiting.empty() {
 			n.blocked = append(n.blocked, l)
 		}
+		n.hasWaiters.Store(len(n.blocked) > 0)
 	}
 }

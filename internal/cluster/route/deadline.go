@@ -25,9 +25,13 @@ func (noLoad) Backlogged() bool { return false }
 func (noLoad) Swamped() bool    { return false }
 func (noLoad) WindowFull() bool { return false }
 
+// overloaded reports whether checks have to wait in the queue. A flood of batches fills a window up to
+// seconds before this node finds its own processor short.
+func (r *Router) overloaded() bool { return r.load.InTurns() || r.load.WindowFull() }
+
 // TimeForCall returns how long a call that starts now may take, apart from the deadline of ctx.
 func (r *Router) TimeForCall(ctx context.Context) time.Duration {
-	if r.fixedDeadline || !r.load.InTurns() {
+	if r.fixedDeadline || !r.overloaded() {
 		return r.deadline
 	}
 
@@ -57,8 +61,7 @@ func (r *Router) callDeadline(ctx context.Context, deadline time.Time, now int64
 // In an overload, many calls use up their deadline together before any is hedged. They get a little more
 // time, because a share that knew nothing would admit each spent key among them.
 func (r *Router) replicaDeadline(ctx context.Context, deadline time.Time) time.Time {
-	overloaded := r.load.InTurns() || r.load.WindowFull()
-	if r.fixedDeadline || !overloaded || r.load.Swamped() { // a swamped node refuses the check anyway
+	if r.fixedDeadline || !r.overloaded() || r.load.Swamped() { // a swamped node refuses the check anyway
 		return deadline
 	}
 

@@ -12,22 +12,24 @@ import (
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
-type fixedLoad struct{ backlogged, swamped bool }
+type fixedLoad struct{ backlogged, swamped, windowFull bool }
 
 func (l fixedLoad) InTurns() bool    { return l.backlogged }
 func (l fixedLoad) Backlogged() bool { return l.backlogged }
-func (l fixedLoad) WindowFull() bool { return false }
+func (l fixedLoad) WindowFull() bool { return l.windowFull }
 func (l fixedLoad) Swamped() bool    { return l.swamped }
 
 func TestWaitOnAnOverloadedNode(t *testing.T) {
 	t.Parallel()
 	const ms, late, never = time.Millisecond, 1500 * time.Millisecond, time.Minute
 	for name, row := range map[string]struct {
-		swamped, fixed                bool
-		alive, answers, callerTimeout time.Duration
-		took                          time.Duration
+		swamped, fixed, onlyWindowFull bool
+		alive, answers, callerTimeout  time.Duration
+		took                           time.Duration
 	}{
 		"a late answer counts":        {alive: never, answers: late, took: late},
+		"only a window is full":       {alive: never, answers: late, onlyWindowFull: true, took: late},
+		"silence has filled a window": {alive: 200 * ms, answers: late, onlyWindowFull: true, took: 205 * ms}, // noticed at the next poll
 		"the wait is bounded":         {alive: never, answers: never, took: timing.OverloadDeadline},
 		"the user has set a deadline": {alive: never, answers: late, fixed: true, took: timing.Deadline},
 		"the caller has little time":  {alive: never, answers: late, callerTimeout: time.Second, took: timing.Deadline},
@@ -40,7 +42,7 @@ func TestWaitOnAnOverloadedNode(t *testing.T) {
 				f := newFixture(t, map[string]base.Peer{"b": newSilentPeer(row.alive, row.answers)}, "a", "b")
 				f.router.deadline = timing.Deadline
 				f.router.fixedDeadline = row.fixed
-				f.router.load = fixedLoad{backlogged: true, swamped: row.swamped}
+				f.router.load = fixedLoad{backlogged: !row.onlyWindowFull, windowFull: row.onlyWindowFull, swamped: row.swamped}
 				ctx := t.Context()
 				if row.callerTimeout != 0 {
 					ctx = context.WithValue(ctx, admission.CallerTimeout{}, row.callerTimeout)
