@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// isBlank reports whether a note has only zero bytes, as nearly all have.
+// isBlank reports whether a note is all zeros, as nearly all are.
 func isBlank(note string) bool { return strings.TrimLeft(note, "\x00") == "" }
 
 // exchangeNotes calls Options.Notes, and gossips this node's note if it has changed.

@@ -58,7 +58,7 @@ type Options struct {
 	// Status counts mismatches. 0 disables the comparison.
 	ConfigDigest uint64
 	// Notes, if not nil, returns a note of at most 24 bytes for this node to gossip. It is given
-	// those of the other live members by ID, except the notes that have only zero bytes. It is
+	// those of the other live members by ID, except the notes that are all zeros. It is
 	// called at the start, before each change from gossip is applied, and about once a second.
 	Notes func(others map[string]string) string
 	// Connect opens the session to a member. It must not call the Membership

@@ -25,8 +25,8 @@ func (noLoad) Backlogged() bool { return false }
 func (noLoad) Swamped() bool    { return false }
 func (noLoad) WindowFull() bool { return false }
 
-// overloaded reports whether checks have to wait in the queue. A flood of batches fills a window up to
-// seconds before this node finds its own processor short.
+// overloaded reports whether checks have to wait in the queue. A flood of batches fills a window a second
+// or two before this node finds its own processor short.
 func (r *Router) overloaded() bool { return r.load.InTurns() || r.load.WindowFull() }
 
 // TimeForCall returns how long a call that starts now may take, apart from the deadline of ctx.

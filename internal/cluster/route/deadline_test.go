@@ -22,6 +22,8 @@ func (l fixedLoad) Swamped() bool    { return l.swamped }
 func TestWaitOnAnOverloadedNode(t *testing.T) {
 	t.Parallel()
 	const ms, late, never = time.Millisecond, 1500 * time.Millisecond, time.Minute
+	// Without a backlog, the pauses between polls double until they reach maxPause.
+	const pollAfter200ms = (1+2+4+8)*ms + 19*maxPause
 	for name, row := range map[string]struct {
 		swamped, fixed, onlyWindowFull bool
 		alive, answers, callerTimeout  time.Duration
@@ -29,7 +31,7 @@ func TestWaitOnAnOverloadedNode(t *testing.T) {
 	}{
 		"a late answer counts":        {alive: never, answers: late, took: late},
 		"only a window is full":       {alive: never, answers: late, onlyWindowFull: true, took: late},
-		"silence has filled a window": {alive: 200 * ms, answers: late, onlyWindowFull: true, took: 205 * ms}, // noticed at the next poll
+		"silence has filled a window": {alive: 200 * ms, answers: late, onlyWindowFull: true, took: pollAfter200ms},
 		"the wait is bounded":         {alive: never, answers: never, took: timing.OverloadDeadline},
 		"the user has set a deadline": {alive: never, answers: late, fixed: true, took: timing.Deadline},
 		"the caller has little time":  {alive: never, answers: late, callerTimeout: time.Second, took: timing.Deadline},
