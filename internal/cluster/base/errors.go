@@ -71,6 +71,23 @@ func IsElsewhere(err error) bool {
 	return is
 }
 
+// AbandonedError is the UnreachableError.Err of a call that the router has stopped waiting for, because
+// its member had been silent for too long.
+type AbandonedError struct{ Err error }
+
+// Error returns the message of the unanswered attempt.
+func (e *AbandonedError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the error of the unanswered attempt.
+func (e *AbandonedError) Unwrap() error { return e.Err }
+
+// WasDown reports whether a call has failed with err because its member seemed to be down.
+// The member may have answered since then.
+func WasDown(err error) bool {
+	_, abandoned := errors.AsType[*AbandonedError](err)
+	return abandoned || errors.Is(err, ErrNoSession)
+}
+
 // ErrNotKept means that a charge could not be stored, or not in time, where it must be to
 // outlive its owner: on disk for a durable limit, or on the standby for a conserved one. A call
 // with a durable limit was not applied, unless the error is also ErrInDoubt. Any other may have been.

@@ -97,7 +97,11 @@ func (rt *retrier) explainDoubt(err error) error {
 		// An owner's answer, such as limiter.ErrFull, matters to the failure mode and is kept.
 	case len(rt.late) > 0:
 		oldest := rt.late[0]
-		err = rt.router.unreachable(oldest.member, oldest.Error)
+		var cause error = oldest.Error
+		if oldest.member == rt.abandoned {
+			cause = &base.AbandonedError{Err: cause}
+		}
+		err = rt.router.unreachable(oldest.member, cause)
 	default:
 		err = rt.doubt
 	}

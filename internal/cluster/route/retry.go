@@ -50,6 +50,8 @@ type retrier struct {
 	// counts such attempts.
 	doubt  error
 	doubts int
+	// abandoned is the member whose silence has ended the call, if any.
+	abandoned string
 	// outage is set if the latest attempt of a program has found that its keys have no owner.
 	outage bool
 }
@@ -184,6 +186,9 @@ func (rt *retrier) nextMember(err error) (next string, again bool) {
 	if !mayAnswer {
 		// A swamped node may have yet to read the member's answers, and would refuse the check.
 		mayAnswer = rt.job.Call.Purpose == limiter.ForCheck && rt.router.load.Swamped()
+	}
+	if !mayAnswer && !v.Reaches(rt.to) {
+		rt.abandoned = rt.to
 	}
 	return rt.decider, mayAnswer && rt.decider != ""
 }

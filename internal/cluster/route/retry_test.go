@@ -91,6 +91,35 @@ func TestWaitForASilentOwner(t *testing.T) {
 	}
 }
 
+// stalledPeer is a silentPeer that is no longer reachable once it is no longer alive, like a real session.
+type stalledPeer struct{ *silentPeer }
+
+func (p stalledPeer) Reachable() bool { return p.Alive() }
+
+func TestAFailureSaysWhetherTheOwnerWasDown(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		alive time.Duration
+		down  bool
+	}{
+		"silent before the call": {alive: 0, down: true},
+		"silent during the call": {alive: timing.Deadline / 2, down: true},
+		"only slow":              {alive: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := stalledPeer{newSilentPeer(row.alive, time.Minute)}
+			f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+			f.router.deadline = timing.Deadline
+
+			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
+			err := f.router.Do(t.Context(), call, results)
+			if !errors.Is(err, base.ErrUnreachable) || base.WasDown(err) != row.down {
+				t.Errorf("%s: got %v with WasDown=%t; want a failure with %t", name, err, base.WasDown(err), row.down)
+			}
+		})
+	}
+}
+
 // Reconciliation can start as soon as the session has read a late reply, so the refund must
 // be pending by then. The reply can also arrive before the router has registered the refund.
 func TestLateChargeIsRefundedSynchronously(t *testing.T) {

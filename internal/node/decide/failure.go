@@ -85,6 +85,10 @@ func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
 	if e.options.Queue.Swamped() {
 		return true // this node cannot tell who answers
 	}
+	if base.WasDown(err) {
+		// The view below is too new to tell: the owner can come back while the router reads the replica.
+		return false
+	}
 	failure, named := errors.AsType[*cluster.UnreachableError](err)
 	if !named {
 		return false

@@ -91,6 +91,8 @@ func TestATakeoverIsNotMistakenForAnOverload(t *testing.T) {
 		"a takeover on a busy host":      {awaitTurn: 20, cause: noOwnerYet},
 		"a late answer on a busy host":   {awaitTurn: 20, cause: transport.ErrDeadline},
 		"a takeover that fills a window": {awaitRoom: 500, cause: noOwnerYet},
+		"the owner has just reconnected": {awaitTurn: 500, cause: cluster.ErrNoSession},
+		"the owner has just resumed":     {awaitRoom: 500, cause: &base.AbandonedError{Err: transport.ErrDeadline}},
 		"too many calls for the owner":   {awaitRoom: 500, cause: transport.ErrDeadline, overload: true},
 		"a flood that delays a lease":    {awaitTurn: 500, cause: noOwnerYet, overload: true},
 		"a flood that delays an answer":  {awaitTurn: 500, cause: transport.ErrDeadline, overload: true},
