@@ -34,6 +34,8 @@ type MemberStatus struct {
 	Owned float64 `json:"owned"`
 	// Keys is the number of counters it holds, or nil if the answering node does not know.
 	Keys *int `json:"keys"`
+	// Role is owner or client.
+	Role string `json:"role,omitempty"`
 }
 
 // Errors of Options.Evict.

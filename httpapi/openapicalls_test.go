@@ -381,7 +381,7 @@ func servedBy(t *testing.T, openAdmin bool, tokens ...string) http.Handler {
 				return ClusterStatus{}, &policy.InputError{Field: "policy", Detail: "there is none", Unknown: true}
 			}
 			return ClusterStatus{Self: "n1", Digest: "d", Members: []MemberStatus{
-				{ID: "n1", Address: "127.0.0.1:7382", State: "active", Reachable: true, Version: "1", Owned: 0.5, Keys: &keys},
+				{ID: "n1", Address: "127.0.0.1:7382", State: "active", Reachable: true, Version: "1", Owned: 0.5, Keys: &keys, Role: "owner"},
 				{ID: "n2", Address: "127.0.0.1:7392", State: "joining", Owned: 0.5},
 			}, Owner: key}, nil
 		},

@@ -53,6 +53,7 @@ type memberStatus struct {
 	Version   string  `json:"version"`
 	Owned     float64 `json:"owned"` // share of all keys, 0 to 1
 	Keys      *int    `json:"keys"`  // nil: only the member itself knows
+	Role      string  `json:"role"`  // empty if the asked node runs release 0.4
 }
 
 // cluster asks how the node sees its cluster.
@@ -98,12 +99,19 @@ func (l memberList) text(w *strings.Builder) {
 	table(w, rows)
 }
 
-// reach says nothing of a client: nobody calls those.
+// reach says nothing of a client, because no node stays connected to one.
 func (m *memberStatus) reach() string {
-	if !m.Reachable && m.State == "active" && m.Owned == 0 {
+	if !m.Reachable && m.isClient() {
 		return "-"
 	}
 	return yesNo(m.Reachable)
+}
+
+func (m *memberStatus) isClient() bool {
+	if m.Role == "" {
+		return m.State == "active" && m.Owned == 0 // in release 0.4, every active owner has keys
+	}
+	return m.Role == "client"
 }
 
 func (m *memberStatus) keys() string {

@@ -14,3 +14,13 @@ func TestOnlyOwnersAreOutOfReach(t *testing.T) {
 		}
 	}
 }
+
+func TestALostOwnerWithoutKeysIsNotShownAsAClient(t *testing.T) {
+	t.Parallel()
+	for role, want := range map[string]string{"owner": "no", "client": "-"} {
+		m := memberStatus{State: "active", Role: role}
+		if got := m.reach(); got != want {
+			t.Errorf("%s: %q, want %q", role, got, want)
+		}
+	}
+}

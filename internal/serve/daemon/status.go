@@ -38,6 +38,7 @@ func memberOf(node *murmurate.Node, m cluster.MemberStatus) httpapi.MemberStatus
 		Reachable: m.Reachable,
 		Version:   m.Version,
 		Owned:     m.Owned,
+		Role:      string(m.Role),
 	}
 	if m.ID == node.Name() { // the others' counters are not gossiped
 		keys := node.Keys()

@@ -25,6 +25,7 @@ type MemberStatus struct {
 	Version   string  `json:"version"`
 	Owned     float64 `json:"owned"`
 	Keys      *int    `json:"keys"`
+	Role      string  `json:"role,omitempty"`
 }
 
 // clusterStatus serves GET /v1/cluster.
