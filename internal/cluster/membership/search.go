@@ -75,7 +75,14 @@ func (m *Membership) search(ctx context.Context, addr string, pause time.Duratio
 		case <-ctx.Done():
 			return
 		}
-		answered = m.wasOnlySlow(addr) || m.pushPull(m.searchTarget(addr)) == nil
+		switch {
+		case m.wasOnlySlow(addr):
+			answered = true
+		case m.mustSpare(addr):
+			answered = false
+		default:
+			answered = m.pushPull(m.searchTarget(addr)) == nil
+		}
 	}
 }
 
@@ -87,6 +94,20 @@ func (m *Membership) wasOnlySlow(addr string) bool {
 	defer m.mu.Unlock()
 	s := m.searches[addr]
 	return !s.refused && m.sessions.reaches(s.gone) && m.table.alive(s.gone.ID, s.gone.Incarnation)
+}
+
+// mustSpare reports whether this node is one of many clients, and the owner at addr has only fallen
+// silent. That owner may be short of CPU. Each exchange carries the whole member list, so the searches of
+// a large fleet would keep it from recovering. rejoinLoop still contacts it, at a far lower rate.
+func (m *Membership) mustSpare(addr string) bool {
+	if m.o.Role != base.RoleClient || m.slowdown() == 1 {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.searches[addr]
+	hasStopped := s.gone.State >= base.StateLeaving || s.refused || base.Refuses(m.View().Sessions[s.gone.ID])
+	return !hasStopped
 }
 
 // searchTarget returns whom the search at addr accepts: the member that was there, or any node if

@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -181,34 +182,99 @@ func TestSearchRateIsSharedAmongNodes(t *testing.T) {
 	})
 }
 
+// clientFleet is many clients whose seed is on host 1.
+type clientFleet struct {
+	nodes    []*testNode
+	counters [32]dialCounter
+}
+
+// startClients starts a clientFleet on the hosts from 2 on, and waits until its joins have spread.
+func (c *testCluster) startClients() *clientFleet {
+	f := new(clientFleet)
+	for i := range f.counters {
+		counter := &f.counters[i]
+		f.nodes = append(f.nodes, c.start(fmt.Sprint("client", i), 2+i, seedsOn(1), func(o *Options) {
+			counter.addr = gossipAt(host(1)).String()
+			counter.Transport = o.Transport
+			o.Transport = counter
+			o.Role = base.RoleClient
+		}))
+	}
+	time.Sleep(15 * time.Second)
+	return f
+}
+
+// dials returns how often the clients have dialed their seed.
+func (f *clientFleet) dials() (total int64) {
+	for i := range f.counters {
+		total += f.counters[i].dials.Load()
+	}
+	return total
+}
+
+// allReach reports whether every client has a working session to n1.
+func (f *clientFleet) allReach() bool {
+	return !slices.ContainsFunc(f.nodes, func(n *testNode) bool { return !n.View().Reaches("n1") })
+}
+
 func TestManyClientsDoNotFloodTheirSeed(t *testing.T) {
 	testkit.FullOnly(t)
 	inBubble(t, func(c *testCluster) {
-		const clients = 32
 		c.start("n1", 1, nil)
-		counters := make([]dialCounter, clients)
-		for i := range counters {
-			c.start(fmt.Sprint("client", i), 2+i, seedsOn(1), func(o *Options) {
-				counters[i].addr = gossipAt(host(1)).String()
-				counters[i].Transport = o.Transport
-				o.Transport = &counters[i]
-				o.Role = base.RoleClient
-			})
-		}
-		dials := func() (total int64) {
-			for i := range counters {
-				total += counters[i].dials.Load()
-			}
-			return total
-		}
-		time.Sleep(15 * time.Second)
-		before := dials()
+		clients := c.startClients()
+		before := clients.dials()
 		time.Sleep(time.Minute)
 		// About 120 are expected. With an exchange in each round there would be 360.
-		if n := dials() - before; n > 200 {
+		if n := clients.dials() - before; n > 200 {
 			t.Errorf("the seed was dialed %d times in a minute, want at most 200", n)
 		}
 	})
+}
+
+func TestManyClientsSpareASilentOwner(t *testing.T) {
+	testkit.FullOnly(t)
+	inBubble(t, func(c *testCluster) {
+		c.start("n1", 1, nil)
+		clients := c.startClients()
+		before := clients.dials()
+		for _, n := range clients.nodes {
+			c.network.Cut(n.host, host(1))
+		}
+		time.Sleep(searchLife)
+		if slices.ContainsFunc(clients.nodes, func(n *testNode) bool { return n.View().Reaches("n1") }) {
+			t.Fatal("a client still reaches the owner")
+		}
+		// In each of about six rounds, eight clients have their turn, and dial the owner as a seed and as a lost
+		// member. That is about 100 dials. The searches would add 250.
+		if n := clients.dials() - before; n > 175 {
+			t.Errorf("the silent owner was dialed %d times, want at most 175", n)
+		}
+
+		c.network.Heal()
+		c.await(10*time.Second, "the clients reach the owner again", clients.allReach)
+	})
+}
+
+func TestManyClientsFindAnOwnerThatRestartsWithoutSeeds(t *testing.T) {
+	testkit.FullOnly(t)
+	for name, stop := range map[string]func(*testNode){"left": (*testNode).leave, "crashed": (*testNode).Close} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(c *testCluster) {
+				n1 := c.start("n1", 1, nil)
+				clients := c.startClients()
+				stop(n1)
+				before := clients.dials()
+				time.Sleep(5 * time.Second)
+				// The searches dial it about 20 times a second, and the clients' turns about twice.
+				if n := clients.dials() - before; n < 45 {
+					t.Errorf("the stopped owner was dialed %d times, want at least 45", n)
+				}
+
+				n1 = c.start("n1", 1, nil)
+				c.await(time.Second, "a client has found the owner", func() bool { return n1.table.size() > 0 })
+			})
+		})
+	}
 }
 
 func TestNoSearchForAMemberThatWasOnlySlow(t *testing.T) {
