@@ -40,7 +40,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 		class == ownership.Escrowed,                // the usage stays pending and is sent again
 		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
 		err = d.elsewhere(r, p, call, decision)
-	case d.shouldRetry(call):
+	case d.shouldRetry(r, call):
 		// The lease may have lapsed only for a moment. Wait before spending escrow or refusing.
 		err = d.tryAgain()
 	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:

@@ -105,7 +105,7 @@ func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision owner
 		// or to settle, name no member instead, so that the router tries again.
 		if e.Holder == v.Self {
 			forming := r == nil || !r.inCluster()
-			if forming || decision.Mode == ownership.Redirect || d.shouldRetry(call) {
+			if forming || decision.Mode == ownership.Redirect || d.shouldRetry(r, call) {
 				e.Holder = ""
 			}
 		}

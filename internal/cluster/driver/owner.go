@@ -191,7 +191,7 @@ func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept b
 		return nil, err
 	}
 	if decision.Pooled {
-		return nil, o.spendPool(p, &decision, call, results)
+		return nil, o.spendPool(r, p, &decision, call, results)
 	}
 
 	d.ensureOpen(r.owned[decision.Scope], p)
@@ -224,7 +224,7 @@ func (o *Owner) decide(r *routing, decision *ownership.Decision, now limiter.Ins
 		return o.driver.cannotDecide()
 	case decision.UsesShare && (o.share == nil || call.Tentative):
 		return o.driver.cannotDecide()
-	case decision.UsesShare && o.driver.shouldRetry(call):
+	case decision.UsesShare && o.driver.shouldRetry(r, call):
 		return o.driver.tryAgain()
 	case decision.UsesShare && call.Op == limiter.Execute:
 		return o.driver.cannotDecide() // the calling node uses its own copy

@@ -48,9 +48,9 @@ func poolable(call *limiter.Call) bool {
 }
 
 // spendPool decides a call from the shares of this side, but admits no more than a copy has left.
-func (o *Owner) spendPool(p int, decision *ownership.Decision, call *limiter.Call, results []limiter.Result) error {
+func (o *Owner) spendPool(r *routing, p int, decision *ownership.Decision, call *limiter.Call, results []limiter.Result) error {
 	d := o.driver
-	if d.shouldRetry(call) {
+	if d.shouldRetry(r, call) {
 		return d.tryAgain()
 	}
 

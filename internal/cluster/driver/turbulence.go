@@ -45,14 +45,20 @@ func (d *Driver) recentlyChanged() bool {
 	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()
 }
 
-// shouldRetry reports whether a call that no owner can decide at present should try again.
-func (d *Driver) shouldRetry(call *limiter.Call) bool {
+// shouldRetry reports whether a call that no owner can decide according to r should try again.
+func (d *Driver) shouldRetry(r *routing, call *limiter.Call) bool {
 	if call.Purpose != limiter.ForCheck {
 		return false
 	}
 	// A swamped node has yet to read the heartbeats that would renew its ownership lease.
 	swamped := d.o.Queue != nil && d.o.Queue.Swamped()
-	return swamped || d.recentlyChanged()
+	if swamped || d.recentlyChanged() {
+		return true
+	}
+
+	// The call read r, the lease in r ended, and the driver has published a renewal. No publication was
+	// without a lease, so nothing counts as changed. This comes last, because the renewal can happen at any time.
+	return r != d.published.Load()
 }
 
 // tryAgain returns a redirect that names no member, which tells the router to retry.
