@@ -46,12 +46,12 @@ func TestDataDirectories(t *testing.T) {
 	}
 	files := recordings(t, "data.zip")
 	// The quick run takes a directory that has to be migrated.
-	for _, file := range testkit.Pick([]string{"testdata/069f779/data.zip"}, files) {
+	for _, file := range testkit.Pick(t, []string{"testdata/069f779/data.zip"}, files) {
 		dir := unzip(t, file)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)
 			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
-			for range testkit.Pick(1, 2) { // the second start reads what the first may have migrated
+			for range testkit.Pick(t, 1, 2) { // the second start reads what the first may have migrated
 				startNodes(c, dir, nodeNames[:1])
 				checkPlacement(t, c.Node("n1"))
 				startNodes(c, dir, nodeNames[1:])

@@ -126,7 +126,7 @@ func TestErrorsDoNotShowExpandedValues(t *testing.T) {
 	t.Parallel()
 	secrets := []string{"Xyzzy!7", "Xyzzy/Xyzzy+0123456789=", "a:Xyzzy", "\"Xyzzy\n" + strings.Repeat("Xyzzy ", 60)}
 	for _, text := range filesWith(root, "'${S}'") {
-		for _, secret := range testkit.Pick(secrets[:1], secrets) {
+		for _, secret := range testkit.Pick(t, secrets[:1], secrets) {
 			c, err := load(readDocument("FILE", []byte(text)), Source{Env: []string{"S=" + secret}, ExpandEnv: true}, newFiles())
 			shown := fmt.Sprint(err)
 			if err == nil {

@@ -63,7 +63,7 @@ func unitsAfter(calls []loggedCall, start int64) (units int64) {
 // A coarse log counts every unit of the last period, and none that is a step older.
 func TestCoarseLogAgainstExactModel(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testkit.Pick(8, 40)) {
+	for seed := range uint64(testkit.Pick(t, 8, 40)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { walkCoarseLog(t, seed) })
 	}
 }

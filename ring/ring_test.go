@@ -127,7 +127,7 @@ func TestRingWithoutMembers(t *testing.T) {
 // which rounding leaves the least room.
 func TestLoadIsBounded(t *testing.T) {
 	t.Parallel()
-	sizes := testkit.Pick([]int{1, 2, 3, 7, 16}, []int{1, 2, 3, 4, 5, 7, 10, 16, 33, 50, 99, 100, 101, 128, 250})
+	sizes := testkit.Pick(t, []int{1, 2, 3, 7, 16}, []int{1, 2, 3, 4, 5, 7, 10, 16, 33, 50, 99, 100, 101, 128, 250})
 	if os.Getenv("E2E_LONG") != "" { // these take half a minute
 		sizes = append(sizes, 409, 512, 819, 1000)
 	}

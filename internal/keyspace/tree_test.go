@@ -156,7 +156,7 @@ func (m model) mustFindNamesOf(t *testing.T, r *rand.Rand, other model) {
 }
 
 func TestCollectionsAndDeltasFollowAModel(t *testing.T) {
-	for seed := range testkit.Pick(4, 8) {
+	for seed := range testkit.Pick(t, 4, 8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			m := model{kind: collectionKinds[seed%4]}

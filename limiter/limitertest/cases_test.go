@@ -27,7 +27,7 @@ func TestRecordedCases(t *testing.T) {
 		if err != nil || len(wrong) > 0 {
 			t.Errorf("%s: %v, wrong: %v", c.Name, err, wrong)
 		}
-		if i%testkit.Pick(10, 1) == 0 {
+		if i%testkit.Pick(t, 10, 1) == 0 {
 			checkOracle(t, c, file.Tolerance)
 		}
 	}

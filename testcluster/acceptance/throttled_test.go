@@ -46,8 +46,8 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 }
 
 // throttledPolicies returns a rate limit, and in a full run also a conserved limit and a quota.
-func throttledPolicies() []policy.Policy {
-	return testkit.Pick([]policy.Policy{perMinute}, []policy.Policy{perMinute, conserved, plan})
+func throttledPolicies(t testing.TB) []policy.Policy {
+	return testkit.Pick(t, []policy.Policy{perMinute}, []policy.Policy{perMinute, conserved, plan})
 }
 
 // keyOfEach returns an unused key of each node.
@@ -125,7 +125,7 @@ func TestThrottledWorkers(t *testing.T) {
 // A key that asks for three times its limit gets exactly the limit, and no error.
 func TestThrottledLimitsAreExact(t *testing.T) {
 	t.Parallel()
-	for _, p := range throttledPolicies() {
+	for _, p := range throttledPolicies(t) {
 		t.Run(p.Name, func(t *testing.T) {
 			throttled(t, 0, func(c *trial) {
 				admitted := make(map[string]int)
@@ -144,7 +144,7 @@ func TestThrottledLimitsAreExact(t *testing.T) {
 // right. The keys stay below their limit, so that a double charge would show.
 func TestThrottledPastTheDeadline(t *testing.T) {
 	t.Parallel()
-	for _, p := range throttledPolicies() {
+	for _, p := range throttledPolicies(t) {
 		t.Run(p.Name, func(t *testing.T) {
 			throttled(t, 50*time.Millisecond, func(c *trial) {
 				admitted := make(map[string]int)

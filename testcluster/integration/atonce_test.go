@@ -119,7 +119,7 @@ func TestCrowdGetsExactlyItsLimits(t *testing.T) {
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, 2*time.Millisecond)
 		random := rand.New(rand.NewPCG(1, 0))
-		for round := range testkit.Pick(4, 16) {
+		for round := range testkit.Pick(t, 4, 16) {
 			visits := make([]visit, 4+round%4)
 			for user := range visits {
 				visits[user] = wideVisit(c, 10*round+user, round)

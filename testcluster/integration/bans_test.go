@@ -43,7 +43,7 @@ func (c *planCluster) offend(user string) time.Duration {
 // Bans and pauses are not durable, so they do not outlast a crash of all nodes or go into a backup.
 func TestBansAndPausesSurvive(t *testing.T) {
 	t.Parallel()
-	for _, name := range testkit.Pick([]string{"failover"}, []string{"handoff", "failover", "restart"}) {
+	for _, name := range testkit.Pick(t, []string{"failover"}, []string{"handoff", "failover", "restart"}) {
 		t.Run(name, func(t *testing.T) {
 			runPlans(t, 3, banPolicies, func(t *testing.T, c *planCluster) {
 				ends := time.Now().Add(time.Minute)

@@ -37,7 +37,7 @@ func TestCountersUnderFaults(t *testing.T) {
 		},
 		func(c *testcluster.Cluster) { c.Stall("n3", 120*time.Millisecond) },
 	}
-	for seed := range testkit.Pick(1, *counterSeeds) {
+	for seed := range testkit.Pick(t, 1, *counterSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			testcluster.RunWith(t, 3, testcluster.Options{Seed: seed}, func(t *testing.T, c *testcluster.Cluster) {
 				random := rand.New(rand.NewPCG(seed, 1))

@@ -240,7 +240,7 @@ func TestLayersAgainstAModel(t *testing.T) {
 		{Policy: "api", Network: netip.MustParsePrefix("10.1.2.0/24")},
 		{Policy: "api", Network: netip.MustParsePrefix("10.1.0.0/16")},
 	}
-	for seed := range uint64(testkit.Pick(3, 30)) {
+	for seed := range uint64(testkit.Pick(t, 3, 30)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		effect := func() policy.Override {
 			burst := burstOf(100 + random.Int64N(900))

@@ -104,7 +104,7 @@ func TestProgramsUnderFaults(t *testing.T) {
 		{"split", logLimit, cut("n1", "n2", "n3")},
 		{"broken link", logLimit, cut("n1", "n3")},
 	}
-	for _, fault := range faults[:testkit.Pick(2, len(faults))] {
+	for _, fault := range faults[:testkit.Pick(t, 2, len(faults))] {
 		t.Run(fault.name, func(t *testing.T) {
 			testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 				callers := []*testcluster.Node{c.Node("n1"), c.Node("n2")}

@@ -78,7 +78,7 @@ func TestEachThresholdGivesOneEventUnderLoad(t *testing.T) {
 - {name: hard, key: ["attr:user"], limits: [{algorithm: quota, rate: 400/month, notify_at: [10%, 25%, 50%, 80%, 100%]}]}
 - {name: soft, key: ["attr:user"], limits: [{algorithm: fixed_window, rate: 100/d, soft: true, notify_at: [50%, 100%, 200%]}]}
 `
-	for seed := range testkit.Pick[uint64](1, 8) {
+	for seed := range testkit.Pick[uint64](t, 1, 8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runPlans(t, 3, text, func(t *testing.T, c *planCluster) {
 				c.Delay(time.Millisecond, 2*time.Millisecond)

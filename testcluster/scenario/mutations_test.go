@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -91,10 +93,11 @@ func (m *mutation) edit(file, old, replacement string) error {
 }
 
 // command runs a test binary with m active, in its package's directory, where the tests find their files.
+// It asks for the full run, because the quick run may lack the seed or case that catches m.
 func (m *mutation) command(ctx context.Context, binary string, arguments ...string) *exec.Cmd {
 	tests := exec.CommandContext(ctx, binary, arguments...)
 	tests.Dir = filepath.Join(root, m.dir)
-	tests.Env = append(tests.Environ(), mutantVariable+"="+m.name)
+	tests.Env = append(tests.Environ(), mutantVariable+"="+m.name, testkit.FullVariable+"=1")
 	return tests
 }
 

@@ -31,7 +31,7 @@ func TestParallelParsingChangesNothing(t *testing.T) {
 		"#Fields: date time c-ip cs-uri-stem\n2024-05-17 10:05:03 192.0.2.7 /%d\n",
 		"\x00\x00\x00" + combined,
 	}
-	for seed := range testkit.Pick[uint64](3, 20) {
+	for seed := range testkit.Pick[uint64](t, 3, 20) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var log strings.Builder
 		for i := range 4000 {

@@ -99,7 +99,7 @@ func TestDamagedLogFormats(t *testing.T) {
 		}
 		o := mapped(t, strings.Fields(c.fields)...)
 		format := c.format
-		for range testkit.Pick(2, 20) {
+		for range testkit.Pick(t, 2, 20) {
 			var err error
 			o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields)
 			if err == nil {

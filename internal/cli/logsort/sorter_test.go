@@ -56,7 +56,7 @@ func TestOrderIsStableInEveryPass(t *testing.T) {
 	records[7].Target = strings.Repeat("x", 300<<10) // more than any buffer
 	want := slices.Clone(records)
 	slices.SortStableFunc(want, func(a, b accesslog.Record) int { return a.Time.Compare(b.Time) })
-	for _, size := range testkit.Pick([]int{320 << 10, bufferSize}, []int{500, 5000, 320 << 10, bufferSize}) {
+	for _, size := range testkit.Pick(t, []int{320 << 10, bufferSize}, []int{500, 5000, 320 << 10, bufferSize}) {
 		s := filled(t, everything, size, records)
 		for pass := range 2 {
 			n := 0

@@ -98,7 +98,7 @@ func TestSampleLog(t *testing.T) {
 
 func TestRandomLogs(t *testing.T) {
 	t.Parallel()
-	seeds := testkit.Pick[uint64](1, 6)
+	seeds := testkit.Pick[uint64](t, 1, 6)
 	if os.Getenv("E2E_LONG") != "" {
 		seeds = 300
 	}

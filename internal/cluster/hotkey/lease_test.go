@@ -156,7 +156,7 @@ func (w *world) injectFault() {
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
 	leased := 0
-	for seed := testkit.Pick[int64](52, 0); seed < 60; seed++ { // the last ones lease the most
+	for seed := testkit.Pick[int64](t, 52, 0); seed < 60; seed++ { // the last ones lease the most
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
 		w.loss = float64(seed%3) / 20
 		w.delay = []int64{0, ms, 10 * ms, 70 * ms}[seed%4]

@@ -191,7 +191,7 @@ func (m *spillModel) compare(after string) {
 }
 
 func TestSpillingFollowsItsModel(t *testing.T) {
-	for seed := range uint64(testkit.Pick(30, 200)) {
+	for seed := range uint64(testkit.Pick(t, 30, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &spillModel{desk: newDesk(t), random: rand.New(rand.NewPCG(seed, 0)), usedIn: make(map[int64]int64)}
 			m.spilledIn = make(map[int64]int64)

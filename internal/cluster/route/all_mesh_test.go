@@ -114,7 +114,7 @@ func TestHoldsUnderFaults(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				for range testkit.Pick(5, 50) {
+				for range testkit.Pick(t, 5, 50) {
 					m := newMesh(t, "a", "b", "c") // all of b and c is remote to a
 					m.loses = test.loses
 					m.trip = test.trip

@@ -7,7 +7,7 @@
 // every step, whatever faults and membership changes are under way.
 //
 //	go test ./internal/cluster/sim -run TestRandom -seeds 100000
-//	go test ./internal/cluster/sim -run TestRandom -seed 42 -seeds 1 -trace
+//	go test ./internal/cluster/sim -run TestRandom -seed 42 -seeds 1 -args -trace
 //	go test ./internal/cluster/sim -run TestExplore -depth 2 -timeout 0
 //
 // The driver is a model. Its table and journal writes are atomic, and a call takes

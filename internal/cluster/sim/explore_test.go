@@ -16,7 +16,7 @@ func TestExplore(t *testing.T) {
 		for _, change := range []Change{Join, Leave, Crash, Isolate} {
 			for host := range size {
 				for _, disks := range []bool{false, true} {
-					inSample := size == 3 && host == 0 && disks && !testing.Short() && testkit.Pick(change == Crash, true)
+					inSample := size == 3 && host == 0 && disks && !testing.Short() && testkit.Pick(t, change == Crash, true)
 					if (change == Join && host > 0) || (*depth == 0 && !inSample) {
 						continue
 					}

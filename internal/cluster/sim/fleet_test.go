@@ -12,10 +12,10 @@ import (
 
 func TestRandomFleets(t *testing.T) {
 	t.Parallel()
-	count := testkit.Pick(3, max(*seeds/40, 1))
+	count := testkit.Pick(t, 3, max(*seeds/40, 1))
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if err := Fleet(seed, tracer()).Err(); err != nil {
-			t.Errorf("replay with -seed %d -seeds 1 -trace: %v", seed, err)
+			t.Errorf("replay with -seed %d -seeds 1 -args -trace: %v", seed, err)
 		}
 	}
 }

@@ -26,13 +26,13 @@ func tracer() io.Writer {
 
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	count := testkit.Pick(20, *seeds)
+	count := testkit.Pick(t, 20, *seeds)
 	if testing.Short() {
 		count = min(count, 20)
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if err := Random(seed, tracer()).Err(); err != nil {
-			t.Fatalf("replay with -seed %d -seeds 1 -trace: %v", seed, err)
+			t.Fatalf("replay with -seed %d -seeds 1 -args -trace: %v", seed, err)
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestRandom(t *testing.T) {
 func TestASeedIsOneRun(t *testing.T) {
 	t.Parallel()
 	digests := make(map[uint64]bool)
-	count := testkit.Pick(2, 12)
+	count := testkit.Pick(t, 2, 12)
 	for seed := range uint64(count) {
 		var first, second strings.Builder
 		a := Random(seed, &first)

@@ -12,7 +12,7 @@ import (
 // used up when it happens. The same split comes twice.
 func TestTwoWaySplits(t *testing.T) {
 	t.Parallel()
-	for size := 3; size <= testkit.Pick(3, 6) && (size == 3 || !testing.Short()); size++ {
+	for size := 3; size <= testkit.Pick(t, 3, 6) && (size == 3 || !testing.Short()); size++ {
 		for mask := 1; mask < 1<<(size-1); mask++ {
 			t.Run(fmt.Sprintf("%0*b", size, mask), func(t *testing.T) {
 				w, hosts := form(t, size, nil)
@@ -74,7 +74,7 @@ func TestManyWaySplit(t *testing.T) {
 func TestShiftingSplits(t *testing.T) {
 	t.Parallel()
 	var highest int64
-	for seed := *firstSeed; seed < *firstSeed+testkit.Pick(3, *seeds/10) && (seed < 4 || !testing.Short()); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+testkit.Pick(t, 3, *seeds/10) && (seed < 4 || !testing.Short()); seed++ {
 		w, hosts := form(t, 3+int(seed%5), func(o *Options) {
 			o.Seed = seed
 			o.Partitions = 8

@@ -18,7 +18,7 @@ func keyOf(policyName string, n int) *Key {
 
 func TestFloodLeavesTheHistoryOfOthers(t *testing.T) {
 	const users = 500
-	invented := testkit.Pick(100_000, 1_000_000)
+	invented := testkit.Pick(t, 100_000, 1_000_000)
 	h := New()
 	before := time.Now()
 	during := before.Add(30 * time.Minute)

@@ -321,7 +321,7 @@ func TestSameAnswersToMutatedRequests(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(22, 1))
 	seeds := shortConversations()
-	rounds := testkit.Pick(200, 1500)
+	rounds := testkit.Pick(t, 200, 1500)
 	fast := 0
 	for range rounds {
 		sent := seeds[random.IntN(len(seeds))] + seeds[random.IntN(len(seeds))]

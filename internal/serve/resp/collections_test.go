@@ -41,7 +41,7 @@ func logCall(key string, i, limit int) string {
 // Each node is stopped and killed in turn, so the log loses both its owner and its standby.
 func TestLargeLogSurvivesHandoffsAndCrashes(t *testing.T) {
 	t.Parallel()
-	limit := testkit.Pick(30_000, 250_000)
+	limit := testkit.Pick(t, 30_000, 250_000)
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		connect := func(name string) *peer {
 			l := newPipes()

@@ -103,7 +103,7 @@ func TestTruncatedFiles(t *testing.T) {
 			t.Errorf("cut to %d, %d in use: reported %s", n, inUse, log)
 		}
 		if n == 2*step { // past the first header
-			step = testkit.Pick(10_007, 1531)
+			step = testkit.Pick(t, 10_007, 1531)
 		}
 	}
 }
@@ -125,11 +125,11 @@ func TestFlippedBits(t *testing.T) {
 			t.Errorf("bit %d: %d of %d records are lost", bit, len(records)-kept, len(records))
 		}
 	}
-	for range testkit.Pick(10, 100) {
+	for range testkit.Pick(t, 10, 100) {
 		flip(random.IntN(8 * len(file)))
 	}
 	for start := 0; start < len(file); start += pageBytes { // where it hurts most
-		for range testkit.Pick(1, 8) {
+		for range testkit.Pick(t, 1, 8) {
 			flip(8*start + random.IntN(8*(headerBytes+3*elementBytes)))
 		}
 	}

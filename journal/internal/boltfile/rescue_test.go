@@ -15,7 +15,7 @@ import (
 // pages or is inline. Of several values of a counter, the highest is recovered.
 func TestCountersOfADamagedFile(t *testing.T) {
 	t.Parallel()
-	for _, keys := range testkit.Pick([]uint64{8}, []uint64{8, 200}) {
+	for _, keys := range testkit.Pick(t, []uint64{8}, []uint64{8, 200}) {
 		path := filepath.Join(t.TempDir(), "file")
 		key := func(n uint64) string { return fmt.Sprintf("%025d", n) }
 		value := func(used uint64) []byte {

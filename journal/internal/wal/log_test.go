@@ -134,7 +134,7 @@ func TestAFlippedBitCostsOneRecordAndIsReported(t *testing.T) {
 	t.Parallel()
 	files, want := sample(t)
 	for name, content := range files {
-		for at := 0; at < len(content); at += testkit.Pick(7, 1) {
+		for at := 0; at < len(content); at += testkit.Pick(t, 7, 1) {
 			damaged := bytes.Clone(content)
 			damaged[at] ^= 1 << (at % 8)
 			l, damage := openWith(t, files, name, damaged)
@@ -156,7 +156,7 @@ func TestATornCommitIsDroppedWhole(t *testing.T) {
 	t.Parallel()
 	files, _ := sample(t)
 	content := files["00000002.log"]
-	for length := 0; length < len(content); length += testkit.Pick(7, 1) {
+	for length := 0; length < len(content); length += testkit.Pick(t, 7, 1) {
 		torn := bytes.Clone(content)
 		clear(torn[length:])
 		l, damage := openWith(t, files, "00000002.log", torn)
@@ -180,7 +180,7 @@ func TestATruncatedSegmentIsDamage(t *testing.T) {
 	t.Parallel()
 	files, _ := sample(t)
 	content := files["00000002.log"]
-	for length := 0; length < len(content); length += testkit.Pick(7, 1) {
+	for length := 0; length < len(content); length += testkit.Pick(t, 7, 1) {
 		l, damage := openWith(t, files, "00000002.log", content[:length])
 		testkit.Must(t, l.Close())
 		if _, again := open(t, l.dir.Name()); damage == nil || again == nil {

@@ -15,5 +15,5 @@
 //
 //	go test ./internal/cluster/ledger/sim -run TestInvoices -seeds 50000 -v
 //	go test ./internal/cluster/ledger/sim -run TestRandom -seeds 100000 -v
-//	go test ./internal/cluster/ledger/sim -run TestRandom -seed 42 -seeds 1 -trace
+//	go test ./internal/cluster/ledger/sim -run TestRandom -seed 42 -seeds 1 -args -trace
 package sim

@@ -53,7 +53,7 @@ func (s *search) add(t *testing.T, seed uint64, r Report) {
 	defer s.mu.Unlock()
 	if r.Err != nil {
 		s.failures++
-		t.Errorf("replay with -seed %d -seeds 1 -trace: %v", seed, r.Err)
+		t.Errorf("replay with -seed %d -seeds 1 -args -trace: %v", seed, r.Err)
 	}
 	for what, n := range r.Counts {
 		s.counts[what] += n
@@ -95,7 +95,7 @@ func (s *search) wantCoverage(t *testing.T, events ...string) {
 
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	s, enough := play(t, Random, testkit.Pick(20, 500))
+	s, enough := play(t, Random, testkit.Pick(t, 20, 500))
 	if !enough {
 		return
 	}
@@ -115,8 +115,8 @@ func TestRandom(t *testing.T) {
 
 func TestASeedIsOneRun(t *testing.T) {
 	t.Parallel()
-	wantOneRun(t, Random, testkit.Pick(2, 30))
-	wantOneRun(t, Invoices, testkit.Pick(1, 5))
+	wantOneRun(t, Random, testkit.Pick(t, 2, 30))
+	wantOneRun(t, Invoices, testkit.Pick(t, 1, 5))
 }
 
 func wantOneRun(t *testing.T, run func(uint64, io.Writer) Report, seeds int) {

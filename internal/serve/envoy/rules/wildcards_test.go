@@ -71,7 +71,7 @@ func manyWildcards(t testing.TB, shape string, n int) *Domain {
 }
 
 func TestManyWildcardsInOneList(t *testing.T) {
-	n := testkit.Pick(3000, 30_000)
+	n := testkit.Pick(t, 3000, 30_000)
 	for _, shape := range routeShapes {
 		d := manyWildcards(t, shape, n)
 		for i := range n + 1 {

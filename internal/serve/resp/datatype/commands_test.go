@@ -177,7 +177,7 @@ func TestDamagedData(t *testing.T) {
 	g := newGenerator(1)
 	for _, kind := range kinds[1:] {
 		intact := key{t: t}
-		for range testkit.Pick(3000, 100_000) {
+		for range testkit.Pick(t, 3000, 100_000) {
 			intact.do(g.command(forms[kind]...)...)
 			data := []byte(intact.Data)
 			for range min(g.IntN(6), len(data)) {

@@ -150,7 +150,7 @@ func (k *twin) clear() {
 
 func eachSeed(t *testing.T, test func(*twin)) {
 	address := redistest.Start(t)
-	for seed := range testkit.Pick(2, *seeds) {
+	for seed := range testkit.Pick(t, 2, *seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			k := &twin{key{t: t, resp3: seed%2 == 1}, newGenerator(seed), redistest.Dial(t, address)}
 			k.redis.Do("hello", strconv.Itoa(2+seed%2))

@@ -1,0 +1,5 @@
+//go:build extra
+
+package failing
+
+func init() { tagged = true }
