@@ -54,7 +54,7 @@ linters:
     rules:
       - path-except: ^(limiter|ring|policy|internal/cluster/hotkey)/
         linters: [forbidigo]
-      - path: _test\.go$
+      - path: _test\.go$|^e2e/internal/harness/
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]
       - path: /deprecated\w*\.go$ # deprecated code and its tests use other deprecated code
         linters: [staticcheck]

@@ -1,10 +1,7 @@
-// Package e2e tests the built program: real processes on loopback, joined by
-// real gossip, asked over HTTP, killed with signals.
+// Package e2e holds the tests of the built program: real processes on loopback, joined by
+// real gossip, called over the network and killed with signals.
 //
-// The tests need nothing but Go. A few run by default, the others with FULL_TESTS=1,
-// and -short leaves them out.
-// Those of servers that are not installed (nginx, Caddy, HAProxy) are
-// skipped, unless the environment has CI=true; so are those that cut networks, which
-// need root, iproute2 and nftables, and TestUpgrade, which builds an earlier release
-// from the git history. Those in the folder long take minutes and run on their own.
+// The folders core, clients, deploy, upgrade and faults each belong to the lane of .ci/run with
+// that name, and share internal/harness. The scripts in long run the tests that take too long
+// for a lane. CONTRIBUTING.md has the commands.
 package e2e

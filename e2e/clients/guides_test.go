@@ -1,0 +1,125 @@
+package clients
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+// guideExamples has the directory in examples/ of each guide.
+var guideExamples = map[string]string{
+	"api-plans": "plans", "llm-budgets": "llmsdk", "llm-proxy": "llm", "login-protection": "login",
+	"priority": "priority", "providers": "provider", "regions": "regions",
+}
+
+var fencedBlock = regexp.MustCompile("(?ms)^```([a-z]+)\n(.*?)^```$")
+
+// guideBlocks returns the matches of fencedBlock in a guide.
+func guideBlocks(t *testing.T, name string) [][]string {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/guides/" + name + ".md")
+	testkit.Must(t, err)
+	return fencedBlock.FindAllStringSubmatch(string(page), -1)
+}
+
+// Each block of code or configuration in a guide is part of its example.
+func TestGuidesQuoteTheirExamples(t *testing.T) {
+	t.Parallel()
+	for name, dir := range guideExamples {
+		files, err := filepath.Glob("../../examples/" + dir + "/*.*")
+		testkit.Must(t, err)
+		var source []byte
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			testkit.Must(t, err)
+			source = append(source, text...)
+		}
+		for _, block := range guideBlocks(t, name) {
+			if !slices.Contains([]string{"console", "sh", "text"}, block[1]) && !strings.Contains(squeeze(string(source)), squeeze(block[2])) {
+				t.Errorf("%s.md has code that examples/%s lacks:\n%s", name, dir, block[2])
+			}
+		}
+	}
+}
+
+// TestGuides follows each guide as a reader would. A console block has commands and what they
+// print, with "..." for any text. A text block is output of a background program or an sh block.
+// The sh blocks run the example in different languages, and the guide is followed once with each.
+func TestGuides(t *testing.T) {
+	testkit.FullOnly(t)
+	t.Parallel()
+	for name := range guideExamples {
+		blocks := guideBlocks(t, name)
+		services := map[string]string{"go": ""}
+		for _, block := range blocks {
+			if block[1] == "sh" {
+				services[strings.Fields(block[2])[0]] = block[2]
+			}
+		}
+		for runner, service := range services {
+			t.Run(name+"/"+runner, func(t *testing.T) { followGuide(t, blocks, service) })
+		}
+	}
+}
+
+func followGuide(t *testing.T, blocks [][]string, service string) {
+	harness.Find(t, "curl")
+	sh := newGuideShell(t)
+	compared := 0
+	for _, block := range blocks {
+		switch kind, text := block[1], block[2]; {
+		case kind == "sh" && text == service:
+			fmt.Fprint(&sh.output, sh.run(strings.TrimSpace(text)))
+		case kind == "text":
+			awaitOutput(t, "..."+text+"...", sh.output.String)
+		case kind == "console":
+			for _, step := range strings.Split("\n"+text, "\n$ ")[1:] {
+				command, want, _ := strings.Cut(step, "\n")
+				got := sh.run(command)
+				if want == "" {
+					continue
+				}
+				compared++
+				if strings.HasPrefix(command, "murmurate quota") || strings.HasPrefix(command, "murmurate peek") {
+					awaitOutput(t, want, func() string { return sh.run(command) }) // a settlement follows its response
+				} else if !outputMatches(got, want) {
+					t.Errorf("$ %s\n%s\nThe guide says:\n%s", command, got, want)
+				}
+			}
+		}
+	}
+	if compared == 0 {
+		t.Error("the guide shows no command with its output")
+	}
+}
+
+func awaitOutput(t *testing.T, want string, output func() string) {
+	t.Helper()
+	var got string
+	defer func() {
+		if !outputMatches(got, want) {
+			t.Logf("the output is:\n%s", got)
+		}
+	}()
+	testkit.Eventually(t, fmt.Sprintf("the output %q", want), func() bool {
+		got = output()
+		return outputMatches(got, want)
+	})
+}
+
+var ellipsis = regexp.MustCompile(` ?(\\\.){3} ?`)
+
+func outputMatches(got, want string) bool {
+	pattern := ellipsis.ReplaceAllString(regexp.QuoteMeta(squeeze(want)), ".*")
+	return regexp.MustCompile("^" + pattern + "$").MatchString(squeeze(got))
+}
+
+// squeeze reduces each run of white space to one space.
+func squeeze(s string) string { return strings.Join(strings.Fields(s), " ") }

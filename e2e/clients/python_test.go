@@ -1,0 +1,34 @@
+package clients
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/murmurate/murmurate/e2e/internal/harness"
+)
+
+// The Python package passes its tests when it is built as a wheel and installed.
+func TestDeployPythonPackage(t *testing.T) {
+	harness.Deployment(t)
+	harness.Find(t, "openssl")
+	python := filepath.Join(filepath.Dir(harness.Find(t, "pytest")), "python3")
+	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, django, fastapi, flask, flit_core, gevent, gunicorn, httpx, openai, pip, python_multipart, rest_framework, uvicorn, wsproto").Run() != nil {
+		harness.NotInstalled(t, "one of the Python packages in .ci/install")
+	}
+	wheels := t.TempDir()
+	site := t.TempDir()
+	for _, args := range [][]string{
+		{"-m", "pip", "wheel", "--no-index", "--no-deps", "--no-build-isolation", "--wheel-dir", wheels, "."},
+		{"-m", "pip", "install", "--no-index", "--no-deps", "--find-links", wheels, "--target", site, "murmurate"},
+		{"-B", "-m", "pytest", "-p", "no:cacheprovider", "--basetemp", t.TempDir()},
+	} {
+		cmd := exec.CommandContext(t.Context(), python, args...)
+		cmd.Dir = "../../contrib/python"
+		cmd.Env = append(os.Environ(), "E2E_PROGRAM="+harness.Program(t), "PYTHONPATH="+site)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package core tests the features of the built program that need no other software.
+package core
