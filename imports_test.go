@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -241,6 +243,7 @@ func goFiles(t *testing.T, root string) []string {
 // hashes and the header encoder. This test fails when that grows.
 func TestEmbeddingLinksFewModules(t *testing.T) {
 	t.Parallel()
+	testkit.DependOnRepository(t)
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".", "./httpapi").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -268,6 +271,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 // Only programs that import server/redis or server/envoy link those listeners.
 func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
+	testkit.DependOnRepository(t)
 	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/serve/resp|redis|lua`
 	for packages, forbidden := range map[string]string{
 		". ./httpapi ./client ./server": envoy + "|" + redis,

@@ -94,6 +94,7 @@ func used(t *testing.T, node *murmurate.Node, policyName, key string) int64 {
 
 func TestLinksOnlyWhatItNeeds(t *testing.T) {
 	t.Parallel()
+	testkit.DependOnRepository(t)
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".").Output()
 	if err != nil || len(out) == 0 {
 		t.Fatalf("go list: %v", err)

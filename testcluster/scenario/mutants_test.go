@@ -127,6 +127,7 @@ func build(t *testing.T, dir, pkg string, files sources) (binary string) {
 
 	binary = filepath.Join(dir, "mutated.test")
 	// Without the tag "invariants", because a test must notice the mutation by its effect.
+	testkit.DependOnRepository(t)
 	compile := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags=full", "-vet=off", "-ldflags=-s",
 		"-overlay", overlay, "-o", binary, filepath.Join(root, pkg))
 	if out, err := compile.CombinedOutput(); err != nil {
