@@ -6,7 +6,11 @@ on:
 permissions:
   contents: read
 jobs:
-  all:
+  lane:
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: [clients, deploy, upgrade, faults, core, full, race]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -16,7 +20,7 @@ jobs:
         with: {go-version-file: go.mod}
       - uses: mamba-org/setup-micromamba@v3 # for the test programs that Ubuntu lacks
       # Root installs packages and creates network namespaces.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.lane }}
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 15

@@ -64,7 +64,7 @@ func TestDeployHelmSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if !bytes.Equal(current, want) {
-		t.Error("values.schema.json is out of date; run: E2E_DEPLOY=1 go test ./e2e -run TestDeployHelmSchema -update")
+		t.Error("values.schema.json is out of date; run: E2E_DEPLOY=1 go test ./e2e/deploy -run TestDeployHelmSchema -update")
 	}
 }
 

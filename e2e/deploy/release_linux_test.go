@@ -77,8 +77,11 @@ func TestDeployReleaseFilesLint(t *testing.T) {
 	workflows, _ := filepath.Glob("../../.github/workflows/*.yml")
 	harness.Run(t, "", "actionlint", workflows...)
 	harness.Run(t, "", "goreleaser", "check", "../../.goreleaser.yaml")
-	harness.Run(t, "", "shellcheck", "../../deploy/licenses", "../../deploy/image/build", "../../deploy/image/manifest", "../../deploy/packages/build", "../../contrib/pin",
-		"../../deploy/deb/postinst", "../../deploy/deb/prerm", "../../deploy/deb/postrm", "../long/release")
+	harness.Find(t, "shellcheck")
+	const scripts = "deploy/licenses deploy/image/build deploy/image/manifest deploy/packages/build " +
+		"deploy/deb/postinst deploy/deb/prerm deploy/deb/postrm contrib/check contrib/pin " +
+		".ci/install .ci/nightly .ci/path .ci/run .ci/scheduled .ci/lanes/* e2e/long/*"
+	harness.Run(t, "", "sh", "-c", "cd ../.. && shellcheck "+scripts)
 }
 
 func TestDeployArchives(t *testing.T) {

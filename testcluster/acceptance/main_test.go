@@ -1,6 +1,6 @@
 // Package acceptance_test checks what a cluster must do in ordinary trouble:
 // crashes, new names, stalls, splits, slow networks and lost disks. It runs on
-// virtual time with default settings; e2e/acceptance_*_test.go repeats on real
+// virtual time with default settings; e2e/faults/acceptance_*_test.go repeats on real
 // processes what involves signals, disks or CPU.
 //
 // The tests observe only what callers and operators see, so they hold for any

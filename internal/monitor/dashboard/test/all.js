@@ -1,5 +1,5 @@
 // The suites share one browser and run side by side, since they mostly wait for polls. The
-// tests of a suite build on each other. TestDeployDashboard in e2e/ starts them.
+// tests of a suite build on each other. TestDeployDashboard in e2e/deploy starts them.
 import { after, describe } from 'node:test';
 import { launchChromium } from '../tools/programs.js';
 import { demoTests } from './demo.js';
