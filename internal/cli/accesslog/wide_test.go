@@ -2,7 +2,6 @@ package accesslog_test
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -54,31 +53,57 @@ func TestWideLinesKeepEachHeaderOnce(t *testing.T) {
 	}
 }
 
-// Headers cost about the same in one line as spread over many. A search of the earlier headers
-// for each one makes the single line over ten times slower.
-func TestWideLinesTakeLinearTime(t *testing.T) {
-	const headers, narrowLine, tolerated = 8000, 20, 5
-	cost := func(log string) time.Duration {
-		start := time.Now()
-		if _, err := accesslog.Read(strings.NewReader(log), accesslog.Options{}, func(*accesslog.Record) error { return nil }); err != nil {
-			t.Fatal(err)
+// If the search for a duplicate read the earlier headers, a line would take quadratic time. The test
+// renames those headers behind the parser's back, so a search that reads them gives the wrong answer.
+func TestWideLinesDoNotRereadEarlierHeaders(t *testing.T) {
+	t.Parallel()
+	const headers = 200
+	for name, write := range wideFormats {
+		record, addHeader := accesslog.ParseOpen(write(count(0, headers)))
+		if len(record.Headers) != headers {
+			t.Fatalf("%s: %d headers, want %d", name, len(record.Headers), headers)
 		}
-		return time.Since(start)
+
+		// The last header is left alone, because no search has seen it yet.
+		for i := range headers - 1 {
+			record.Headers[i].Name = "Renamed"
+		}
+		addHeader("X-00100")
+		addHeader("Renamed")
+
+		added := record.Headers[headers:]
+		if len(added) != 1 || added[0].Name != "Renamed" {
+			t.Errorf("%s: the parser read earlier headers again: it added %v, want only Renamed", name, added)
+		}
 	}
+}
+
+// BenchmarkWideLines compares one line of many headers with the same headers in short lines.
+func BenchmarkWideLines(b *testing.B) {
+	const headers, narrowLine = 8000, 20
 	for name, write := range wideFormats {
 		wide := write(count(0, headers))
 		var narrow strings.Builder
 		for from := 0; from < headers; from += narrowLine {
 			narrow.WriteString(write(count(from, from+narrowLine)))
 		}
-		// The least of several runs is the one that other work disturbed least.
-		wideCost := time.Duration(math.MaxInt64)
-		narrowCost := min(cost(narrow.String()), cost(narrow.String()))
-		for i := 0; i < 5 && wideCost > tolerated*narrowCost; i++ {
-			wideCost = min(wideCost, cost(wide))
-		}
-		if wideCost > tolerated*narrowCost {
-			t.Errorf("%s: one line took %v, and the same headers in short lines %v", name, wideCost, narrowCost)
-		}
+		b.Run(name, func(b *testing.B) {
+			var wideTime, narrowTime time.Duration
+			for b.Loop() {
+				wideTime += timeToRead(b, wide)
+				narrowTime += timeToRead(b, narrow.String())
+			}
+			b.ReportMetric(float64(wideTime)/float64(narrowTime), "wide/narrow")
+		})
 	}
+}
+
+func timeToRead(b *testing.B, log string) time.Duration {
+	b.Helper()
+	began := time.Now()
+	_, err := accesslog.Read(strings.NewReader(log), accesslog.Options{}, func(*accesslog.Record) error { return nil })
+	if err != nil {
+		b.Fatal(err)
+	}
+	return time.Since(began)
 }
