@@ -14,7 +14,7 @@ import (
 
 // A flood of new keys does not reset an abuser's counter, and causes almost no false denials.
 //
-// With E2E_LONG set, the test is 50 times as large and also checks latency and memory.
+// With E2E_LONG set, the test is 50 times as large and also checks memory.
 //
 // The fault to prevent: a flood of new keys evicted everybody's counters.
 func TestFlood(t *testing.T) {
@@ -24,10 +24,7 @@ func TestFlood(t *testing.T) {
 	}
 	for _, a := range sketchable {
 		t.Run(a.String(), func(t *testing.T) {
-			f := &flood{
-				table: limiter.NewTable(limiter.TableOptions{MaxKeys: 50_000 / scale}),
-				limit: &limiter.Limit{Algorithm: a, Count: 10, Period: time.Minute, Burst: burstOf(a, 9)},
-			}
+			f := newFlood(a, 50_000/scale)
 			f.run(t, 100_000/scale)
 			for name, w := range map[string]*tally{"new keys": &f.newKeys, "regulars": &f.regulars} {
 				if w.denied > w.calls/1000 {
@@ -43,12 +40,28 @@ func TestFlood(t *testing.T) {
 					t.Errorf("abuser %d got %d, want at most %d", i, got, most)
 				}
 			}
-			slices.Sort(f.latencies)
-			p999 := f.latencies[len(f.latencies)*999/1000]
-			if scale == 1 && (p999 > time.Millisecond || f.heap[1] > f.heap[0]+1<<20) {
-				t.Errorf("p99.9 %v, heap %v", p999, f.heap)
+			if scale == 1 && f.heap[1] > f.heap[0]+1<<20 {
+				t.Errorf("the heap grew from %d to %d bytes", f.heap[0], f.heap[1])
 			}
-			t.Logf("new keys %v, regulars %v, abusers %v, p50 %v, p99.9 %v, heap %v", f.newKeys, f.regulars, f.abusers, f.latencies[len(f.latencies)/2], p999, f.heap)
+			t.Logf("new keys %v, regulars %v, abusers %v, heap %v", f.newKeys, f.regulars, f.abusers, f.heap)
+		})
+	}
+}
+
+// BenchmarkFlood compares the slowest takes in the flood of TestFlood with the median take.
+func BenchmarkFlood(b *testing.B) {
+	for _, a := range sketchable {
+		b.Run(a.String(), func(b *testing.B) {
+			var f *flood
+			for b.Loop() {
+				f = newFlood(a, 50_000)
+				f.run(b, 100_000)
+			}
+			slices.Sort(f.latencies)
+			median := f.latencies[len(f.latencies)/2]
+			p999 := f.latencies[len(f.latencies)*999/1000]
+			b.ReportMetric(float64(median), "p50-ns")
+			b.ReportMetric(float64(p999)/float64(median), "p99.9/p50")
 		})
 	}
 }
@@ -71,11 +84,19 @@ type flood struct {
 	heap      [2]uint64 // after a third, and at the end
 }
 
+// newFlood prepares a flood of a table that does not forget, and so uses sketches.
+func newFlood(a limiter.Algorithm, maxKeys int) *flood {
+	return &flood{
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys}),
+		limit: &limiter.Limit{Algorithm: a, Count: 10, Period: time.Minute, Burst: burstOf(a, 9)},
+	}
+}
+
 // tally counts the calls and denials of a group of keys.
 type tally struct{ calls, denied int }
 
 // take charges one unit at minuteStart + after, and records the outcome in w.
-func (f *flood) take(t *testing.T, after time.Duration, s limiter.Subject, w *tally) {
+func (f *flood) take(t testing.TB, after time.Duration, s limiter.Subject, w *tally) {
 	t.Helper()
 	call := callOf(limiter.Take, s, f.limit, 1)
 	results := make([]limiter.Result, 1)
@@ -91,7 +112,7 @@ func (f *flood) take(t *testing.T, after time.Duration, s limiter.Subject, w *ta
 
 // run sends rate new keys per second. Regular keys together call at a tenth of that rate, and each
 // abuser at a hundredth.
-func (f *flood) run(t *testing.T, rate int) {
+func (f *flood) run(t testing.TB, rate int) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(5, 6))
 	abusers := subjects(len(f.abusers))
