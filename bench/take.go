@@ -7,7 +7,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // The figures of the counter table.
@@ -21,7 +24,7 @@ const (
 // takesPerRun takes some tens of milliseconds.
 const takesPerRun = 1 << 17
 
-// take times a table of a million token buckets in this process.
+// take times a single node's table of a million token buckets in this process.
 func (l *lab) take() error {
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // no secret
 	keys := make([]limiter.Subject, manyKeys)
@@ -30,9 +33,9 @@ func (l *lab) take() error {
 	}
 	// No bucket refills, and so none expires, in the time that the takes simulate.
 	limit := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: 1000, Period: 24 * time.Hour}
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 	now := time.Now().UnixNano()
-	call := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1}}}
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1, Group: room.Group(limit.Name)}}}
 	results := make([]limiter.Result, 1)
 	var failed error
 	takeEach := func(order []limiter.Subject) {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -55,7 +56,7 @@ func TestCountersOnADirectoryOfALedger(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	partition := func(key ledger.Key) int { return ring.Partition(key.Subject.Point()) }
-	m := ledger.New(ledger.Options{Table: limiter.NewTable(limiter.TableOptions{}), Partitions: ring.Partitions, Alone: true})
+	m := ledger.New(ledger.Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: ring.Partitions, Alone: true})
 	for n := range uint64(3) {
 		e := ledger.Entry{Key: idOf(n), Value: ledger.Value{End: far, Units: int64(n), Extra: "\x01\x02\x03"}}
 		_, err := m.Edit(limiter.At(1), partition(e.Key), []ledger.Entry{e})

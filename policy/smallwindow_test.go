@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // steadyDenials sends 60 evenly spaced requests for each unit of l, and counts those that it denies.
 func steadyDenials(t *testing.T, l limiter.Limit, gap time.Duration) (denied int) {
 	t.Helper()
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := nodetable.New(limiter.TableOptions{})
 	results := make([]limiter.Result, 1)
 	call := &limiter.Call{Charges: []limiter.Charge{{Limit: &l, Tag: l.Tag(), Cost: 1}}}
 	for i := range 60 * l.Count {

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -114,7 +115,7 @@ func TestRedundantLimitNeverDenies(t *testing.T) {
 			return
 		}
 		claims++
-		table := limiter.NewTable(limiter.TableOptions{})
+		table := nodetable.New(limiter.TableOptions{})
 		call := &limiter.Call{Charges: []limiter.Charge{
 			{Limit: &loose, Tag: loose.Tag(), Cost: 1}, {Limit: &strict, Tag: strict.Tag(), Cost: 1},
 		}}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -57,7 +59,7 @@ type simulation struct {
 }
 
 func simulate(of setting) (outcome, error) {
-	table := func() *limiter.Table { return limiter.NewTable(limiter.TableOptions{}) }
+	table := func() *limiter.Table { return nodetable.New(limiter.TableOptions{}) }
 	s := &simulation{setting: of, now: int64(time.Hour), owners: table(), central: table(), meter: table()}
 	var ids []string
 	for i := range of.nodes {
@@ -70,7 +72,7 @@ func simulate(of setting) (outcome, error) {
 	}
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // to be repeated, not to be secret
 	keys := rand.NewZipf(random, 1.1, 1, uint64(of.keys-1))
-	charges := []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1}}
+	charges := []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1, Group: room.Group(limit.Name)}}
 	for _, lasts := range []time.Duration{warmUp, of.lasts} {
 		s.outcome = outcome{received: make([]int, of.nodes), excess: s.excess}
 		for end := s.now + int64(lasts); s.now < end; {

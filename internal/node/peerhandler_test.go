@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/counter"
@@ -18,7 +19,7 @@ import (
 func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+		table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
 		h := peerHandler{Owner: owner, Table: table, Backlogged: func() bool { return false }}
 		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
@@ -34,7 +35,7 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 
 func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 	clock := base.NewClock()
 	export := func(e *base.ElsewhereError) error { return &cluster.ElsewhereError{Holder: e.Holder} }
 	withoutLease := driver.New(driver.Options{Table: table, Clock: clock, Export: export})
@@ -60,7 +61,7 @@ func (poolingOwner) UsesPool(*limiter.Call) bool { return true }
 
 func TestCallThatMayBeStaleStaysOutOfThePool(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
 	h := peerHandler{Owner: poolingOwner{owner}, Table: table}
 	ops := []counter.Op{{Kind: counter.Add, Value: 3}}

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -48,13 +49,13 @@ func newTables(o tableOptions) *tables {
 	memory := o.memory()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
-	t.Owned = limiter.NewTable(limiter.TableOptions{
-		MaxKeys: maxKeys, MaxDebt: o.MaxDebt, Forget: true,
+	t.Owned = nodetable.New(limiter.TableOptions{
+		MaxKeys: maxKeys, MaxDebt: o.MaxDebt,
 		Partitions: ring.Partitions, Closed: o.Clustered, Track: o.Replicated,
 	})
-	t.Shares = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt, Forget: true})
+	t.Shares = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt})
 	if o.Replicated {
-		t.Replicas = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true, Forget: true})
+		t.Replicas = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
 	}
 	return t
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/logrequest"
 	"github.com/murmurate/murmurate/limiter"
@@ -115,7 +116,7 @@ func replay(t *testing.T, rs records, cfg *config.Config, policies []policy.Poli
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1 << 16})
+	table := nodetable.New(limiter.TableOptions{MaxKeys: 1 << 16})
 	var results [1]limiter.Result
 	allowed := func(at time.Time, a *policy.Applied, op limiter.Op) bool {
 		call := limiter.Call{Op: op, Subject: new(cluster.Identity).Subject(a.Plan.Namespace(), a.Key), Charges: a.Charges(nil)}

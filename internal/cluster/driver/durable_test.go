@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -20,7 +21,7 @@ func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 	quota := &limiter.Limit{Name: "q", Algorithm: limiter.Quota, Count: 10, Period: time.Hour, Durable: true}
 	rate := &limiter.Limit{Name: "r", Algorithm: limiter.TokenBucket, Count: 100, Period: time.Hour}
 	call := &limiter.Call{Op: op, Subject: limiter.Subject{Lo: 1}, Charges: []limiter.Charge{
-		{Limit: rate, Tag: rate.Tag(), Cost: cost}, {Limit: quota, Tag: quota.Tag(), Cost: cost},
+		{Limit: rate, Tag: rate.Tag(), Cost: cost, Group: 1}, {Limit: quota, Tag: quota.Tag(), Cost: cost, Group: 1},
 	}}
 	call.Hold = limiter.HoldID{Lo: 1}
 	call.Lapse = time.Second
@@ -43,7 +44,7 @@ func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	t.Helper()
 	clock := base.NewClock()
 	view := clustertest.View(t, nil, "a")
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table}, disk, clock)
 	t.Cleanup(books.Close)
 	d := New(Options{Table: table, Clock: clock, Ledger: books})

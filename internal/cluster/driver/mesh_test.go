@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
@@ -74,8 +75,8 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
 	disk := &memoryDisk{state: map[string][]byte{mainPart: unpaged(&stored)}}
 	clock := base.NewClock()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
-	replicas := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
+	replicas := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
 	d := New(Options{Table: table, Replicas: replicas, Clock: clock, Ledger: books})
 	m.t.Cleanup(func() {
@@ -83,7 +84,7 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 		d.Close()
 		books.Close()
 	})
-	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, d.view.Load)
+	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, d.view.Load)
 	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
 	m.nodes[name] = &meshNode{Driver: d, disk: disk}
 	return m.nodes[name]

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
@@ -20,8 +21,8 @@ func TestNoCallOvertakesADebt(t *testing.T) {
 	t.Parallel()
 	clock := base.NewClock()
 	alone := clustertest.View(t, nil, "a")
-	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, func() *base.View { return alone })
-	owner := NewOwner(OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
+	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, func() *base.View { return alone })
+	owner := NewOwner(OwnerOptions{Table: nodetable.New(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
 	once := &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}
 	var admitted atomic.Int64
 	for key := range uint64(20_000) {

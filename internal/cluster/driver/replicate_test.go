@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -43,7 +44,7 @@ func listCall(op limiter.Op, subject limiter.Subject, number uint64, cost int64)
 	default:
 	}
 	for i := range limits {
-		call.Charges = append(call.Charges, limiter.Charge{Limit: &limits[i], Tag: limits[i].Tag(), Cost: cost})
+		call.Charges = append(call.Charges, limiter.Charge{Limit: &limits[i], Tag: limits[i].Tag(), Cost: cost, Group: 1})
 	}
 	return call, make([]limiter.Result, len(limits))
 }
@@ -54,7 +55,7 @@ func (n *meshNode) unwind(t *testing.T, subject limiter.Subject, calls uint64) (
 	t.Helper()
 	now := n.o.Clock.Now()
 	p := ring.Partition(subject.Point())
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, MaxKeys: 10_000})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, MaxKeys: 10_000})
 	var state []byte
 	n.update(func() { state = n.scopes[ownership.Primary].copyTable(p).State(now, p) })
 	testkit.Must(t, table.Deposit(now, p, state))

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -70,7 +71,7 @@ func (t *tables) spare(table **limiter.Table) *limiter.Table {
 }
 
 func newClosedTable(maxKeys int) *limiter.Table {
-	return limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true, Forget: true})
+	return nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
 }
 
 // copyTable returns the table that has the copy of a partition. Without a copy, the

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -12,7 +13,7 @@ import (
 func TestOnlyOneTickWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	const ticks = 5
-	d := New(Options{Clock: base.NewClock(), Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1})})
+	d := New(Options{Clock: base.NewClock(), Table: nodetable.New(limiter.TableOptions{MaxKeys: 1})})
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
@@ -112,7 +113,7 @@ func TestRememberedDenialsMatchTheOwner(t *testing.T) {
 	t.Parallel()
 	algorithms := []limiter.Algorithm{limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog}
 	s := newShareFixture(t, "a", "b", "c").share
-	owner := limiter.NewTable(limiter.TableOptions{})
+	owner := nodetable.New(limiter.TableOptions{})
 	now := int64(time.Hour)
 	repeated := 0
 	for seed := range uint64(200) {

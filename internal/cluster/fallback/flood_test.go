@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/limiter"
@@ -39,7 +40,7 @@ func TestShareUnderFloods(t *testing.T) {
 func (shape shareFlood) play(t *testing.T, a limiter.Algorithm, random *rand.Rand) {
 	const api, login = 1, 2
 	maxKeys := 500 + random.IntN(500)
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Forget: true})
+	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys})
 	view := clustertest.View(t, nil, "a", "b", "c")
 	share := NewShare(table, base.NewClock(), func() *base.View { return view })
 

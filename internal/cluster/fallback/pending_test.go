@@ -5,12 +5,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 func (f *shareFixture) newOwners() *owners {
-	return &owners{clock: f.share.clock, table: limiter.NewTable(limiter.TableOptions{})}
+	return &owners{clock: f.share.clock, table: nodetable.New(limiter.TableOptions{})}
 }
 
 // do has the owners decide a copy of call with another op.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
@@ -52,7 +53,7 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 // reconcile runs the reconciler for d against new owners, and returns them.
 func (f *shareFixture) reconcile(t *testing.T, d time.Duration, fault func(*limiter.Call) (bool, error)) *owners {
 	t.Helper()
-	o := &owners{clock: f.share.clock, table: limiter.NewTable(limiter.TableOptions{}), fault: fault}
+	o := &owners{clock: f.share.clock, table: nodetable.New(limiter.TableOptions{}), fault: fault}
 	f.reconcileWith(t, o, d)
 	return o
 }

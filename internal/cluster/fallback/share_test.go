@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/limiter"
@@ -20,7 +21,7 @@ type shareFixture struct {
 func newShareFixture(t *testing.T, ids ...string) *shareFixture {
 	t.Helper()
 	f := &shareFixture{view: clustertest.View(t, nil, ids...)}
-	f.share = NewShare(limiter.NewTable(limiter.TableOptions{}), base.NewClock(), func() *base.View { return f.view })
+	f.share = NewShare(nodetable.New(limiter.TableOptions{}), base.NewClock(), func() *base.View { return f.view })
 	return f
 }
 

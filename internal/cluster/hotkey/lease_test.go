@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -40,7 +41,7 @@ func newWorld(t *testing.T, seed uint64, l limiter.Limit) *world {
 	small := limiter.TableOptions{MaxKeys: 1024, Partitions: 1}
 	w := &world{
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), now: start, due: make(map[int64][]func()),
-		limit: l, owner: limiter.NewTable(small), ideal: limiter.NewTable(small),
+		limit: l, owner: nodetable.New(small), ideal: nodetable.New(small),
 	}
 	w.nodes = []*node{w.boot(), w.boot(), w.boot()}
 	return w
@@ -144,7 +145,7 @@ func (w *world) injectFault() {
 		w.limit.Burst += 5
 	case 5: // the owner crashes, and its standby goes on
 		state := w.owner.Copy(limiter.At(w.now), 0)
-		w.owner = limiter.NewTable(limiter.TableOptions{MaxKeys: 1024, Partitions: 1})
+		w.owner = nodetable.New(limiter.TableOptions{MaxKeys: 1024, Partitions: 1})
 		if err := w.owner.Deposit(limiter.At(w.now), 0, state); err != nil {
 			w.t.Fatal(err)
 		}

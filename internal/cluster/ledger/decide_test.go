@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -32,7 +33,7 @@ func newDesk(t *testing.T) *desk {
 }
 
 func (d *desk) restart() {
-	d.Machine = New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100})
+	d.Machine = New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100})
 	for key, value := range d.stored {
 		d.Load(Entry{key, value})
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -84,7 +85,7 @@ func TestFullNodeKeepsRecentIDs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDesk(t)
-			table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions})
+			table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 			d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: minMaxCalls})
 			isRepeat := func(call *limiter.Call, slot uint64) bool {
 				call.Stamp.Ticket.Slot = slot
@@ -170,7 +171,7 @@ func settleForAnHour(b *testing.B, keys uint64, withID bool) {
 	const chartMemory = 230 << 20
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(chartMemory))
 	maxKeys := 2 * resources.Memory(chartMemory).DefaultMaxKeys(true)
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
+	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
 	d := newDesk(nil)
 	d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: maxKeys / 2})
 	ordinary := floodQuota

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/limiter"
@@ -45,7 +46,7 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 	for _, self := range ids {
 		m.nodes[self] = &meshNode{
 			fixture: &fixture{t: t, observed: map[Forwarded]int{}},
-			table:   limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions}),
+			table:   nodetable.New(limiter.TableOptions{Partitions: ring.Partitions}),
 		}
 	}
 	for self, n := range m.nodes {

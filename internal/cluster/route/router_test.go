@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
@@ -31,8 +32,8 @@ func newFixture(t *testing.T, peers map[string]base.Peer, ids ...string) *fixtur
 	var counting sync.Mutex
 	view := func() *base.View { return f.view }
 	f.view = clustertest.View(t, peers, ids...)
-	f.owner = &ringOwner{view: view, table: limiter.NewTable(limiter.TableOptions{}), clock: clock}
-	f.share = fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, view)
+	f.owner = &ringOwner{view: view, table: nodetable.New(limiter.TableOptions{}), clock: clock}
+	f.share = fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, view)
 	f.router = New(Options{
 		View: view, Local: f.owner, Locator: f.owner, Share: f.share, Clock: clock, Deadline: 50 * time.Millisecond,
 		Observe: func(o Forwarded) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
@@ -182,7 +183,7 @@ func sizeIfOver(room int, at limiter.Instant, partition int, state []byte) int {
 	if len(state) <= room { // no state takes more places than it has bytes
 		return 0
 	}
-	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true, Forget: true})
+	scratch := nodetable.New(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
 	if scratch.Deposit(at, partition, state) != nil || scratch.Len() <= room {
 		return 0 // the real deposit reports an error
 	}

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -58,7 +59,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	if o.MaxKeys == 0 {
 		o.MaxKeys = 10_000
 	}
-	table := limiter.NewTable(o)
+	table := nodetable.New(o)
 	_, err = r.StartLedger(ledger.Options{Table: table, Alone: true}, r.clock)
 	testkit.Must(t, err)
 	r.partitions = r.LoadSnapshot(table, o.MaxKeys, testIdentity)
@@ -75,7 +76,7 @@ func (r *run) crash() { r.table = nil; r.stop() }
 func subject(key uint64) limiter.Subject { return limiter.Subject{Hi: ^key, Lo: key} }
 
 func callOf(op limiter.Op, key uint64, l limiter.Limit, cost int64) *limiter.Call {
-	return &limiter.Call{Op: op, Subject: subject(key), Charges: []limiter.Charge{{Limit: &l, Tag: l.Tag(), Cost: cost}}}
+	return &limiter.Call{Op: op, Subject: subject(key), Charges: []limiter.Charge{{Limit: &l, Tag: l.Tag(), Cost: cost, Group: 1}}}
 }
 
 func (r *run) do(call *limiter.Call) limiter.Result {
@@ -352,12 +353,14 @@ func TestSmallerMaxKeys(t *testing.T) {
 		r.stop()
 		r = begin(t, dir, limiter.TableOptions{MaxKeys: 110})
 		defer r.stop()
+
+		// It loads 165 buckets, as many as a flooded table can have, and then forgets down to MaxKeys.
 		r.wantLogged("counters=835 max_keys=110")
 		kept := map[int64]int{}
 		for key := range uint64(1000) {
 			kept[r.left(key, bucket)]++
 		}
-		if r.table.Len() != 175 || kept[20] != 165 || kept[60] != 835 { // as many as a flooded table can have
+		if r.table.Len() != 110 || kept[20] != 100 || kept[60] != 900 {
 			t.Errorf("%d counters; keys by what they have left: %v", r.table.Len(), kept)
 		}
 		for key := range uint64(10) {
@@ -452,7 +455,7 @@ func BenchmarkSnapshot(b *testing.B) {
 			runtime.GC()
 			runtime.ReadMemStats(&before)
 			b.StartTimer()
-			r.LoadSnapshot(limiter.NewTable(o), o.MaxKeys, testIdentity)
+			r.LoadSnapshot(nodetable.New(o), o.MaxKeys, testIdentity)
 		}
 		runtime.GC()
 		runtime.ReadMemStats(&after)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -52,7 +53,7 @@ func TestASwampedNodeUsesNoShare(t *testing.T) {
 		view := func() *base.View { return alone }
 		polled := make(chan struct{})
 		queue := admission.New(admission.Options{Processors: 1, Poll: func() { <-polled }})
-		share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{MaxKeys: 10}), base.NewClockFrom(time.Now), view)
+		share := fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 10}), base.NewClockFrom(time.Now), view)
 		e := New(Options{Queue: queue, Share: share, View: view, Logger: log.Logger()})
 		wantSource := func(mode policy.Unreachable, want limiter.Source) {
 			t.Helper()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
@@ -45,7 +46,7 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
 	o := Options{Store: store, Clock: base.NewClockFrom(time.Now), View: func() *base.View { return alone }}
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := nodetable.New(limiter.TableOptions{})
 	books, err := ledger.Start(ledger.Options{Table: table, Alone: true}, nil, o.Clock)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +54,7 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 	t.Cleanup(books.Close)
 	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: table, Clock: o.Clock, Ledger: books})
 	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
-	o.Rest = fallback.NewShare(limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
+	o.Rest = fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
 	return o, store
 }
 

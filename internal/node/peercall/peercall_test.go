@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
@@ -40,7 +41,7 @@ func callerOf(handler transport.ParcelHandler) *Exchange {
 
 // An older node gives every message to its ownership protocol.
 func TestOlderNodeIsRecognized(t *testing.T) {
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	custody := driver.New(driver.Options{Table: table, Clock: base.NewClock()})
 	defer custody.Close()
 	view, _ := base.AloneView("n2")

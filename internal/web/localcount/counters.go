@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -36,7 +37,7 @@ type Counters struct {
 // New returns counters that forget the least used keys when they exceed maxKeys, as a node does.
 func New(maxKeys int) *Counters {
 	return &Counters{
-		table:   limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: partitions, Forget: true}),
+		table:   nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: partitions}),
 		started: time.Now(),
 		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 		prefix:  "local." + rand.Text() + ".",

@@ -74,7 +74,7 @@ func (w *world) addKey() {
 			Name: period.String(), Algorithm: limiter.FixedWindow, Period: period, Durable: true,
 			Count: maxCost * pick(w, []int64{3, 30, 40, 40, 400}),
 		}
-		k.charges = append(k.charges, limiter.Charge{Limit: limit, Tag: limit.Tag()})
+		k.charges = append(k.charges, limiter.Charge{Limit: limit, Tag: limit.Tag(), Group: policyGroup})
 		policy := "p" + strconv.Itoa(partitionOf(k.subject))
 		k.accounts = append(k.accounts, audit.Account{Policy: policy, Limit: limit.Name, Key: k.name(), Period: period})
 	}

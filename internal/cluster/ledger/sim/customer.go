@@ -38,7 +38,7 @@ func (b *business) addCustomer() {
 		Align: limiter.AlignCalendar, Calendar: limiter.Week, Period: week, Anchor: int(billingDay),
 	}
 	k := &key{subject: limiter.Subject{Hi: uint64(len(b.customers)), Lo: b.rand.Uint64()}, shares: !b.oneIn(3)}
-	k.charges = []limiter.Charge{{Limit: allowance, Tag: allowance.Tag()}}
+	k.charges = []limiter.Charge{{Limit: allowance, Tag: allowance.Tag(), Group: policyGroup}}
 	if b.oneIn(2) {
 		allowance.Soft = !b.oneIn(6)
 	} else {
@@ -48,7 +48,7 @@ func (b *business) addCustomer() {
 		}
 		allowance.SpillTo = credits.Name
 		b.spillsTo = map[uint64]*limiter.Limit{allowance.Tag(): credits}
-		k.charges = append(k.charges, limiter.Charge{Limit: credits, Tag: credits.Tag()})
+		k.charges = append(k.charges, limiter.Charge{Limit: credits, Tag: credits.Tag(), Group: policyGroup})
 	}
 	contract := audit.Contract{Since: b.wall(), BillingDay: billingDay, Spills: k.spills(), Skew: b.skew}
 	c := &customer{books: audit.NewCustomer(contract), hasty: b.oneIn(10), key: k, changes: make(map[*key]string)}

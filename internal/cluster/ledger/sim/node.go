@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -64,7 +65,7 @@ func newNode(h *host) *node {
 	n := &node{
 		host: h, self: h.Process, timer: ownership.Never,
 		streams: make(map[*node]*stream), waiters: make(map[*ledger.Pending][]func(error)),
-		table:  limiter.NewTable(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true}),
+		table:  nodetable.New(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true}),
 		offset: w.upTo(time.Hour), wallAhead: w.upTo(w.skew), rate: pick(w, []float64{0.97, 1, 1.03}),
 	}
 	n.ledger = ledger.New(ledger.Options{Table: n.table, Partitions: partitions, Nonce: w.rand.Uint64(), MaxCalls: 1 << 15})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -33,7 +34,7 @@ type trial struct {
 
 func newTrial(t *testing.T) *trial {
 	s := &trial{t: t, now: limiter.At(time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC).UnixNano()), records: make(map[string][]byte)}
-	s.owner = ledger.New(ledger.Options{Table: limiter.NewTable(limiter.TableOptions{}), Partitions: 2, Alone: true, MaxCalls: 1 << 20})
+	s.owner = ledger.New(ledger.Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: 2, Alone: true, MaxCalls: 1 << 20})
 	s.restart()
 	return s
 }
