@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
+	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -18,12 +20,32 @@ type Mismatch struct {
 
 // Run replays the case against a new table and returns the mismatches in order. It stops at the
 // first call that returns an error.
+//
+// A case that passes with the default options is replayed again with those of a node; see
+// [limiter.TableOptions.Forget].
 func (c *Case) Run(tolerance time.Duration) ([]Mismatch, error) {
+	mismatches, err := c.replay(limiter.NewTable(limiter.TableOptions{}), tolerance)
+	if err != nil || len(mismatches) > 0 {
+		return mismatches, err
+	}
+
+	const where = "in a node's table: "
+	mismatches, err = c.replay(nodetable.New(limiter.TableOptions{}), tolerance)
+	for i := range mismatches {
+		mismatches[i].Detail = where + mismatches[i].Detail
+	}
+	if err != nil {
+		return mismatches, fmt.Errorf("%s%w", where, err)
+	}
+	return mismatches, nil
+}
+
+// replay runs the case against one table.
+func (c *Case) replay(table *limiter.Table, tolerance time.Duration) ([]Mismatch, error) {
 	var mismatches []Mismatch
-	table := limiter.NewTable(limiter.TableOptions{})
 	call := limiter.Call{
 		Subject: limiter.Subject{Hi: 1, Lo: 2},
-		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag()}},
+		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag(), Group: room.Group(c.Name)}},
 	}
 	results := make([]limiter.Result, 1)
 	for i := range c.Steps {
