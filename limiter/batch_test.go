@@ -31,7 +31,7 @@ func wantReconciled(t *testing.T, table *limiter.Table, after time.Duration, cal
 
 func TestReconciledCallIsChargedOnce(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 1})
 	for _, row := range []struct {
 		sequence, batch, index uint64
 		used                   int64
@@ -99,7 +99,7 @@ func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 			from.Changed(now, func(p int, state []byte) { testkit.Must(t, to.Update(now, p, state)) })
 		},
 		"merge with an older state": func(t *testing.T, from, to *limiter.Table) {
-			older := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+			older := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions})
 			do(t, older, epoch, reconcileCall(1, 1, 0))
 			do(t, older, epoch, reconcileCall(2, 1, 0))
 			testkit.Must(t, to.Deposit(now, p, from.State(now, p)))
@@ -108,8 +108,8 @@ func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
-			to := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+			from := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+			to := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 			calls := []*limiter.Call{reconcileCall(1, 1, 0), reconcileCall(1, 2, 1), reconcileCall(2, 1, 0), reconcileCall(2, 1, 1)}
 			for _, call := range calls {
 				do(t, from, epoch, call)
@@ -159,8 +159,8 @@ func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
 		for _, intoFormer := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/", intoFormer), func(t *testing.T) {
 				options := limiter.TableOptions{Partitions: 1}
-				former := limiter.NewTable(options)
-				owner := limiter.NewTable(options)
+				former := limiter.NewTestTable(options)
+				owner := limiter.NewTestTable(options)
 				shared := conserved(1, 1, 0)
 				wantReconciled(t, former, 0, shared, 1)
 				wantReconciled(t, owner, 0, shared, 1)

@@ -62,7 +62,7 @@ func benchTakes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []li
 	b.RunParallel(func(pb *testing.PB) {
 		at := int(starts.Add(1)) * len(order) / 7 % len(order)
 		now := ticks.Load()
-		call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}
+		call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1, Group: testGroup}}}
 		results := make([]limiter.Result, 1)
 		for pb.Next() {
 			call.Subject = order[at]
@@ -81,14 +81,14 @@ func benchTakes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []li
 func BenchmarkTakeHot(b *testing.B) {
 	for _, a := range rateAlgorithms {
 		b.Run(a.String(), func(b *testing.B) {
-			benchTakes(b, limiter.NewTable(limiter.TableOptions{}), benchLimit(a), subjects(1))
+			benchTakes(b, limiter.NewTestTable(limiter.TableOptions{}), benchLimit(a), subjects(1))
 		})
 	}
 }
 
 // BenchmarkTakeFew uses a set of keys that fits in the CPU caches.
 func BenchmarkTakeFew(b *testing.B) {
-	benchTakes(b, limiter.NewTable(limiter.TableOptions{}), benchLimit(limiter.TokenBucket), subjects(1000))
+	benchTakes(b, limiter.NewTestTable(limiter.TableOptions{}), benchLimit(limiter.TokenBucket), subjects(1000))
 }
 
 func BenchmarkTakeMillion(b *testing.B) {
@@ -96,7 +96,7 @@ func BenchmarkTakeMillion(b *testing.B) {
 	for name, next := range map[string]func(*rand.Rand) uint64{"uniform": uniform, "zipf": zipf(), "hot": hot} {
 		order := accessOrder(next, keys)
 		b.Run(name, func(b *testing.B) {
-			table := limiter.NewTable(limiter.TableOptions{})
+			table := limiter.NewTestTable(limiter.TableOptions{})
 			fill(b, table, benchLimit(limiter.TokenBucket), keys)
 			benchTakes(b, table, benchLimit(limiter.TokenBucket), order)
 		})
@@ -108,7 +108,7 @@ func BenchmarkTakeAhead(b *testing.B) {
 	l := benchLimit(limiter.TokenBucket)
 	for _, n := range []uint64{100_000, manyKeys, 10_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			table := limiter.NewTable(limiter.TableOptions{})
+			table := limiter.NewTestTable(limiter.TableOptions{})
 			keys := subjects(int(n))
 			fill(b, table, l, keys)
 			order := accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(n) }, keys)
@@ -126,7 +126,7 @@ func BenchmarkTakeAhead(b *testing.B) {
 	}
 }
 
-// BenchmarkTakeFull measures a take of an untracked key in a full table.
+// BenchmarkTakeFull measures a take of an untracked key in a full table that does not forget.
 func BenchmarkTakeFull(b *testing.B) {
 	order := accessOrder(uniform, subjects(manyKeys))
 	for _, a := range sketchable {
@@ -163,7 +163,7 @@ func BenchmarkGrow(b *testing.B) {
 	for b.Loop() {
 		before := liveHeap()
 		start := time.Now()
-		table := limiter.NewTable(limiter.TableOptions{})
+		table := limiter.NewTestTable(limiter.TableOptions{})
 		fill(b, table, l, keys)
 		b.ReportMetric(float64(time.Since(start).Nanoseconds())/manyKeys, "ns/key")
 		b.ReportMetric(float64(liveHeap()-before)/manyKeys, "bytes/key")
@@ -173,7 +173,7 @@ func BenchmarkGrow(b *testing.B) {
 
 func fill(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []limiter.Subject) {
 	b.Helper()
-	call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1, Group: testGroup}}}
 	results := make([]limiter.Result, 1)
 	for _, key := range keys {
 		call.Subject = key
@@ -185,7 +185,7 @@ func fill(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []limiter.S
 
 // BenchmarkSweep scans a million live counters.
 func BenchmarkSweep(b *testing.B) {
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := limiter.NewTestTable(limiter.TableOptions{})
 	fill(b, table, benchLimit(limiter.TokenBucket), subjects(manyKeys))
 	for b.Loop() {
 		table.Sweep(limiter.At(1_700_000_000_000_000_000), 1<<30)

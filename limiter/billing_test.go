@@ -116,7 +116,7 @@ func TestMoney(t *testing.T) {
 	if usd.UnitLabel() != "micro-usd" || images.UnitLabel() != "images" {
 		t.Errorf("the labels are %s and %s", usd.UnitLabel(), images.UnitLabel())
 	}
-	full := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	full := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 1})
 	call := callOf(limiter.Take, testSubject, usd, 1)
 	take(t, full, eur, 0, 1)
 	if err := full.Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) || call.Lendable() {

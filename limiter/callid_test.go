@@ -21,7 +21,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 	options := limiter.TableOptions{MaxKeys: 10, Partitions: 1}
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		table := limiter.NewTable(options)
+		table := limiter.NewTestTable(options)
 		admitted := make(map[uint64]admission)
 		used := int64(0)
 		now := epoch
@@ -30,7 +30,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 			switch rng.IntN(10) {
 			case 0:
 				state := table.Withdraw(limiter.At(now), 0)
-				table = limiter.NewTable(options)
+				table = limiter.NewTestTable(options)
 				testkit.Must(t, table.Deposit(limiter.At(now), 0, state))
 			case 1:
 				table.Sweep(limiter.At(now), 1<<20)
@@ -65,7 +65,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 func TestFloodOfIDsDeniesNobody(t *testing.T) {
 	const flood = 40_000
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1 << 30, Period: time.Hour}
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 1})
 	for id := range uint64(flood) {
 		if r := do(t, table, epoch, withID(callOf(limiter.Take, testSubject, l, 1), id+1)); !r.Allowed || r.Repeated {
 			t.Fatalf("call %d: %+v", id, r)

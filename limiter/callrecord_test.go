@@ -16,8 +16,8 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1000, Period: 24 * time.Hour, Durable: true}
 	rapid.Check(t, func(t *rapid.T) {
-		table := NewTable(TableOptions{MaxKeys: 100})
-		model := NewTable(TableOptions{MaxKeys: 100})
+		table := NewTestTable(TableOptions{MaxKeys: 100})
+		model := NewTestTable(TableOptions{MaxKeys: 100})
 		stored := make(map[CounterID]Window)
 		at := int64(time.Hour)
 		subject := Subject{Hi: 1, Lo: 2}
@@ -42,7 +42,7 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 			}
 			if rapid.Bool().Draw(t, "crash") {
 				w := table.Window(counter)
-				table = NewTable(TableOptions{MaxKeys: 100})
+				table = NewTestTable(TableOptions{MaxKeys: 100})
 				if err := table.Restore(At(at), counter, w); err != nil {
 					t.Fatal(err)
 				}
@@ -66,7 +66,7 @@ func TestCallRecordsReplaceWhatACrashLoses(t *testing.T) {
 func TestCallRecordsKeepTheirFormat(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1000, Period: 24 * time.Hour, Durable: true}
-	table := NewTable(TableOptions{MaxKeys: 100})
+	table := NewTestTable(TableOptions{MaxKeys: 100})
 	got := ""
 	take := Call{Subject: Subject{1, 2}, ID: CallID{3, 4}, Receipt: ReceiptID{5, 6}, Charges: []Charge{{Limit: quota, Tag: 7, Cost: 8}}}
 	settle := take
@@ -93,7 +93,7 @@ ad56c1bc7f08c77a 2 7 41: 0 0
 func TestAFloodOfIDsGetsBoundedCallRecords(t *testing.T) {
 	t.Parallel()
 	quota := &Limit{Name: "q", Algorithm: Quota, Count: 1_000_000, Period: time.Hour, Durable: true}
-	table := NewTable(TableOptions{MaxKeys: 100})
+	table := NewTestTable(TableOptions{MaxKeys: 100})
 	records := 0
 	for i := range uint64(3 * minIDs) {
 		call := Call{ID: CallID{Hi: i + 1}, Charges: []Charge{{Limit: quota, Tag: quota.Tag(), Cost: 1}}}

@@ -25,7 +25,7 @@ func TestSettleCapsBucketDebt(t *testing.T) {
 		"configured":          {hourly, 2 * time.Hour, []int64{huge}, 2 * time.Hour},
 		"less than one unit":  {hourly, time.Second, []int64{huge}, 20 * time.Minute},
 	} {
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 100, MaxDebt: c.maxDebt})
+		table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 100, MaxDebt: c.maxDebt})
 		for i, cost := range c.costs {
 			do(t, table, 0, settlementOf(withReceipt(&c.limit, i+1, 0), cost))
 		}
@@ -40,7 +40,7 @@ func TestSettleCapsBucketDebt(t *testing.T) {
 
 func TestSettleChargesQuotasInFull(t *testing.T) {
 	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 3, Period: time.Hour}
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 100})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 100})
 	do(t, table, 0, settlementOf(withReceipt(&quota, 1, 0), 1_000_000_000))
 	if w := table.Window(limiter.CounterID{Subject: testSubject, Tag: quota.Tag(), Algorithm: limiter.Quota}); w.Used != 1_000_000_000 {
 		t.Errorf("used %d, want the full cost", w.Used)

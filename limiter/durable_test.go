@@ -17,7 +17,7 @@ func TestRestoreIntoAnotherTable(t *testing.T) {
 		call := &limiter.Call{Subject: limiter.Subject{Hi: 1, Lo: 2}, Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 3}}}
 		id := call.Charges[0].ID(call.Subject)
 		now := limiter.At(int64(90 * time.Minute))
-		first := limiter.NewTable(limiter.TableOptions{})
+		first := limiter.NewTestTable(limiter.TableOptions{})
 		if w := first.Window(id); w != (limiter.Window{}) {
 			t.Errorf("%v: an unused counter is %+v", a, w)
 		}
@@ -28,7 +28,7 @@ func TestRestoreIntoAnotherTable(t *testing.T) {
 			t.Errorf("%v: read %+v, want %+v", a, w, want)
 		}
 
-		second := limiter.NewTable(limiter.TableOptions{})
+		second := limiter.NewTestTable(limiter.TableOptions{})
 		for _, known := range []limiter.Window{w, {Used: 1, End: w.End}, {Used: 5, End: w.End - 1}, {Used: 5, End: int64(time.Hour)}} {
 			if err := second.Restore(now, id, known); err != nil { // only the first changes the counter
 				t.Fatal(err)
@@ -60,7 +60,7 @@ func TestRestoreIntoAnotherTable(t *testing.T) {
 
 func TestRestoreRespectsMaxKeys(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 2})
 	for n := range uint64(3) {
 		id := limiter.CounterID{Subject: limiter.Subject{Lo: n}, Algorithm: limiter.Quota}
 		err := table.Restore(limiter.At(0), id, limiter.Window{Used: 1, End: 1})

@@ -11,7 +11,7 @@ import (
 func TestEditCounters(t *testing.T) {
 	t.Parallel()
 	for _, a := range rateAlgorithms {
-		table := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+		table := limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
 		call := callOf(limiter.Take, testSubject, limitOf10(a), 3)
 		do(t, table, epoch, call)
 		now := limiter.At(epoch + int64(time.Second))
@@ -20,7 +20,7 @@ func TestEditCounters(t *testing.T) {
 			return id == call.Charges[0].ID(testSubject).Untagged()
 		}
 		kept, err := limiter.EditCounters(nil, state, keep)
-		restored := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+		restored := limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
 		if err := errors.Join(err, restored.Deposit(now, 0, kept)); err != nil {
 			t.Fatal(err)
 		}
@@ -31,9 +31,25 @@ func TestEditCounters(t *testing.T) {
 		if got, err := limiter.EditCounters([]byte("dst"), state, drop); err != nil || string(got) != "dst" {
 			t.Errorf("%v: dropping the counter gives %q, %v; want nothing appended", a, got, err)
 		}
-		for size := 2; size < len(state); size++ {
+		counterEnd := len(state)
+		if table.Options().Forget {
+			const markerBytes = 18
+			counterEnd -= markerBytes
+		}
+		for size := 2; size < counterEnd; size++ {
 			if _, err := limiter.EditCounters(nil, state[:size], keep); !errors.Is(err, limiter.ErrState) {
 				t.Errorf("%v: the first %d bytes give %v, want ErrState", a, size, err)
+			}
+		}
+
+		// The start of a marker can look like another record, which only Deposit reads.
+		for size := counterEnd + 1; size < len(state); size++ {
+			edited, err := limiter.EditCounters(nil, state[:size], keep)
+			if err == nil {
+				err = restored.Deposit(now, 0, edited)
+			}
+			if !errors.Is(err, limiter.ErrState) {
+				t.Errorf("%v: a marker cut at byte %d gives %v, want ErrState", a, size, err)
 			}
 		}
 	}

@@ -2,6 +2,12 @@ package limiter
 
 import "fmt"
 
+// NewTestTable creates the table of a test that holds in both modes. By default it is a node's table.
+// Only a test of what a table does without Forget calls NewTable.
+//
+// It is set in modes_test.go, because this package cannot import nodetable.
+var NewTestTable func(TableOptions) *Table
+
 // Reserve makes room for n more slots in every shard.
 func (t *Table) Reserve(n int) {
 	for i := range t.shards {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -30,7 +31,7 @@ type crowd struct {
 
 func newCrowd(t testing.TB, maxKeys int, seed uint64) *crowd {
 	c := &crowd{t: t, random: rand.New(rand.NewPCG(seed, 62)), now: limiter.At(epoch)}
-	c.table = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: min(maxKeys/8, 1024), Forget: true, Track: true})
+	c.table = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: min(maxKeys/8, 1024), Track: true})
 	c.replica = c.closedTable()
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -67,12 +68,18 @@ func FuzzSlidingLog(f *testing.F)    { fuzzAgainstOracle(f, limiter.SlidingLog) 
 // FuzzAnyNumbers uses unvalidated limits and times. Nothing may panic, no result may be negative,
 // and other counters must not lose units.
 func FuzzAnyNumbers(f *testing.F) {
-	f.Add(uint8(1), int64(-1), int64(-1), int64(-1), int64(-1<<63), int64(1<<63-1), uint8(0))
-	f.Add(uint8(4), int64(1<<63-1), int64(0), int64(1<<63-1), int64(1<<63-1), int64(1), uint8(9))
-	f.Add(uint8(5), int64(1<<63-1), int64(1), int64(1<<63-1), int64(1<<63-1), int64(65536), uint8(77))
-	f.Add(uint8(3), int64(5), int64(1<<63-1), int64(0), int64(-1<<63), int64(5), uint8(129))
-	f.Fuzz(func(t *testing.T, algorithm uint8, count, period, burst, at, cost int64, align uint8) {
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2 + 8*int(align%2)}) // with 2, one log fills the table
+	for _, forget := range []bool{true, false} {
+		f.Add(uint8(1), int64(-1), int64(-1), int64(-1), int64(-1<<63), int64(1<<63-1), uint8(0), forget)
+		f.Add(uint8(4), int64(1<<63-1), int64(0), int64(1<<63-1), int64(1<<63-1), int64(1), uint8(9), forget)
+		f.Add(uint8(5), int64(1<<63-1), int64(1), int64(1<<63-1), int64(1<<63-1), int64(65536), uint8(77), forget)
+		f.Add(uint8(3), int64(5), int64(1<<63-1), int64(0), int64(-1<<63), int64(5), uint8(129), forget)
+	}
+	f.Fuzz(func(t *testing.T, algorithm uint8, count, period, burst, at, cost int64, align uint8, forget bool) {
+		options := limiter.TableOptions{MaxKeys: 2 + 8*int(align%2)} // with 2, one log fills the table
+		table := limiter.NewTable(options)
+		if forget {
+			table = nodetable.New(options)
+		}
 		good := &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 5, Period: limiter.MaxPeriod}
 		start := do(t, table, min(at, 0), callOf(limiter.Take, testSubject, good, 3))
 

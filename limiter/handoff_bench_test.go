@@ -11,7 +11,7 @@ import (
 func BenchmarkHandover(b *testing.B) {
 	const partitions = 4093
 	options := limiter.TableOptions{Partitions: partitions}
-	table := limiter.NewTable(options)
+	table := limiter.NewTestTable(options)
 	fill(b, table, benchLimit(limiter.TokenBucket), subjects(manyKeys))
 	now := limiter.At(1_700_000_000_000_000_000)
 	b.ReportAllocs()
@@ -31,7 +31,7 @@ func BenchmarkChanged(b *testing.B) {
 	limit := benchLimit(limiter.TokenBucket)
 	for _, takes := range []int{0, 1000} {
 		b.Run(strconv.Itoa(takes), func(b *testing.B) {
-			table := limiter.NewTable(limiter.TableOptions{Track: true})
+			table := limiter.NewTestTable(limiter.TableOptions{Track: true})
 			fill(b, table, limit, keys)
 			now := limiter.At(1_700_000_000_000_000_000)
 			size := 0
@@ -51,5 +51,5 @@ func BenchmarkChanged(b *testing.B) {
 
 // BenchmarkTakeTracked measures a take of a hot key with change tracking on.
 func BenchmarkTakeTracked(b *testing.B) {
-	benchTakes(b, limiter.NewTable(limiter.TableOptions{Track: true}), benchLimit(limiter.TokenBucket), subjects(1))
+	benchTakes(b, limiter.NewTestTable(limiter.TableOptions{Track: true}), benchLimit(limiter.TokenBucket), subjects(1))
 }

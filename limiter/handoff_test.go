@@ -13,7 +13,7 @@ import (
 
 func TestClosedPartitions(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	call := callOf(limiter.Take, testSubject, perHour(5), 1)
 	results := make([]limiter.Result, 1)
 	p := partitionOf(testSubject)
@@ -44,7 +44,7 @@ func TestDepositMergesWithRestoredCounter(t *testing.T) {
 	end := epoch - epoch%int64(time.Hour) + int64(time.Hour)
 	for _, spent := range []int64{5, 50} {
 		from := newTable()
-		to := limiter.NewTable(limiter.TableOptions{Closed: true})
+		to := limiter.NewTestTable(limiter.TableOptions{Closed: true})
 		call := callOf(limiter.Take, testSubject, quota, 20)
 		do(t, from, epoch, call)
 		testkit.Must(t, to.Restore(limiter.At(epoch), call.Charges[0].ID(testSubject), limiter.Window{Used: spent, End: end}))
@@ -89,8 +89,8 @@ func TestDepositIntoAFullTable(t *testing.T) {
 func TestHandoffDuringCalls(t *testing.T) {
 	t.Parallel()
 	tables := [2]*limiter.Table{
-		limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}),
-		limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true}),
+		limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions}),
+		limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true}),
 	}
 	const keys, count, takers = 20, 50, 4
 	now := limiter.At(epoch)

@@ -14,9 +14,12 @@ const epoch = int64(1_588_159_072_000_000_000)
 
 var testSubject = limiter.Subject{Hi: 1, Lo: 2}
 
+// testGroup stands for the group that a node gives each charge.
+const testGroup = 1
+
 // callOf returns a call with one charge.
 func callOf(op limiter.Op, subject limiter.Subject, l *limiter.Limit, cost int64) *limiter.Call {
-	return &limiter.Call{Op: op, Subject: subject, Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: cost}}}
+	return &limiter.Call{Op: op, Subject: subject, Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: cost, Group: testGroup}}}
 }
 
 // do decides a call at the given Unix ns and returns its first result.
@@ -35,7 +38,7 @@ func take(t testing.TB, table *limiter.Table, l *limiter.Limit, after time.Durat
 	return do(t, table, epoch+int64(after), callOf(limiter.Take, testSubject, l, cost))
 }
 
-func newTable() *limiter.Table { return limiter.NewTable(limiter.TableOptions{}) }
+func newTable() *limiter.Table { return limiter.NewTestTable(limiter.TableOptions{}) }
 
 // rateAlgorithms lists the algorithms that a take charges: all but Concurrency.
 var rateAlgorithms = slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool { return a == limiter.Concurrency })

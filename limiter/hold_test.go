@@ -258,17 +258,18 @@ func TestHoldsAreBounded(t *testing.T) {
 	big := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: limiter.MaxCount, Period: time.Hour}
 	for _, row := range []struct {
 		name     string
+		newTable func(limiter.TableOptions) *limiter.Table
 		keys     int
 		subjects int
 		want     int
 	}{
-		{"keys", 50, 1000, 50},
-		{"subject", 0, 1, 1 << 10},
-		{"all", 0, 1000, 1 << 16},
+		{"keys", limiter.NewTable, 50, 1000, 50}, // in a node, holds may exceed MaxKeys
+		{"subject", limiter.NewTestTable, 0, 1, 1 << 10},
+		{"all", limiter.NewTestTable, 0, 1000, 1 << 16},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			table := limiter.NewTable(limiter.TableOptions{MaxKeys: row.keys})
+			table := row.newTable(limiter.TableOptions{MaxKeys: row.keys})
 			results := make([]limiter.Result, 1)
 			hold := func(i int) error {
 				call := callOf(limiter.Hold, subject(i%row.subjects), big, 1)

@@ -3,8 +3,11 @@ package limiter_test
 import (
 	"errors"
 	"testing"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -150,6 +153,35 @@ func TestRedisKeepsItsRoomInAFlood(t *testing.T) {
 	for i := range 500 {
 		if n, err := c.add(limiter.OriginRedis, 0, subject(i), 1); n != 2 {
 			t.Fatalf("Redis key %d is %d, want 2 (%v)", i, n, err)
+		}
+	}
+}
+
+// If one of several conserved limits finds no room in a node's table, none is charged.
+func TestRefusedConservedCallChargesNothing(t *testing.T) {
+	t.Parallel()
+	const count = 100
+	table := nodetable.New(limiter.TableOptions{MaxKeys: 4})
+	bucket := perHour(count)
+	log := &limiter.Limit{Name: "log", Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour}
+	both := callOf(limiter.Take, testSubject, bucket, 1)
+	both.Charges = append(both.Charges, limiter.Charge{Limit: log, Tag: log.Tag(), Cost: 1, Group: testGroup})
+	both.Conserve = true
+
+	var admitted int64
+	for ; admitted < count; admitted++ {
+		err := table.Do(limiter.At(epoch+admitted), both, make([]limiter.Result, 2))
+		if errors.Is(err, limiter.ErrFull) {
+			break
+		}
+		testkit.Must(t, err)
+	}
+	if admitted == 0 || admitted == count {
+		t.Fatalf("%d calls were admitted, want the log to outgrow the table", admitted)
+	}
+	for _, l := range []*limiter.Limit{bucket, log} {
+		if r := take(t, table, l, 0, 0); r.Remaining != count-admitted {
+			t.Errorf("%s has %d left after %d calls", l.Name, r.Remaining, admitted)
 		}
 	}
 }

@@ -182,7 +182,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 			{Name: "narrow", Algorithm: limiter.Concurrency, Count: c.choose(3), Period: 300 * ms},
 			{Name: "log", Algorithm: limiter.SlidingLog, Count: 1 + c.choose(6), Period: 2 * sec},
 		}}
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
+		table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 64})
 		now := epoch
 		var history strings.Builder
 		holds := uint64(0)

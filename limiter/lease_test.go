@@ -291,7 +291,7 @@ func TestAcquireAndReleaseDoNotLeak(t *testing.T) {
 func TestExpiredLeasesAreSwept(t *testing.T) {
 	t.Parallel()
 	const most = 3000
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: most})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: most})
 	l := concurrencyLimit(10)
 	call := leaseCall(limiter.Acquire, 1, l)
 	results := make([]limiter.Result, 1)

@@ -42,7 +42,7 @@ func TestWithMethodsDoNotModifyTheLimit(t *testing.T) {
 func TestPerMinuteAdmitsNineInItsFirstMinute(t *testing.T) {
 	t.Parallel()
 	for want, limit := range map[int]Limit{9: PerMinute(5), 5: PerMinute(5).WithAlgorithm(SlidingLog)} {
-		table := NewTable(TableOptions{})
+		table := NewTestTable(TableOptions{})
 		results := make([]Result, 1)
 		admitted := 0
 		for elapsed := time.Duration(0); elapsed <= 59*time.Second; elapsed += 100 * time.Millisecond {

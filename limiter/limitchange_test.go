@@ -19,7 +19,7 @@ type changingTable struct {
 }
 
 func newChangingTable(moves bool) *changingTable {
-	return &changingTable{limiter.NewTable(limiter.TableOptions{MaxKeys: 10_000, Partitions: 1}), moves}
+	return &changingTable{limiter.NewTestTable(limiter.TableOptions{MaxKeys: 10_000, Partitions: 1}), moves}
 }
 
 func (m *changingTable) do(t testing.TB, at time.Duration, call *limiter.Call) limiter.Result {
@@ -124,7 +124,7 @@ func TestBucketsOfAnEarlierRelease(t *testing.T) {
 		"lowered and checked": {low, 1000 * day, 50_000, day / 100},
 		"in debt":             {low, 0, 300, 2*day + day/100},
 	} {
-		old := limiter.NewTable(limiter.TableOptions{MaxKeys: 10, Partitions: 1, MaxDebt: c.maxDebt})
+		old := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 10, Partitions: 1, MaxDebt: c.maxDebt})
 		do(t, old, epoch, settlementOf(withReceipt(c.settled, 1, 0), c.cost))
 		old.ForgetPaces()
 		m := newChangingTable(false)

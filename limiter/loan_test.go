@@ -54,12 +54,12 @@ func TestLoans(t *testing.T) {
 func playLoans(t *testing.T, steps []loanStep, moves bool) {
 	t.Helper()
 	l := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1000, Period: time.Second, Burst: 100}
-	table := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
 	for i, s := range steps {
 		now := limiter.At(s.ms * int64(time.Millisecond))
 		if moves {
 			state := table.Withdraw(now, 0)
-			table = limiter.NewTable(limiter.TableOptions{Partitions: 1})
+			table = limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
 			testkit.Must(t, table.Deposit(now, 0, state))
 		}
 		l.Count = cmp.Or(s.count, 1000)

@@ -29,7 +29,7 @@ func (t *Table) size() (slots, blocks int) {
 // A sweep after a flood frees the memory of slots and log blocks.
 func TestMemoryAfterAFlood(t *testing.T) {
 	t.Parallel()
-	table := NewTable(TableOptions{MaxKeys: 300_000})
+	table := NewTestTable(TableOptions{MaxKeys: 300_000})
 	long := &Limit{Name: "long", Algorithm: SlidingLog, Count: 100, Period: time.Hour}
 	short := &Limit{Name: "short", Algorithm: SlidingLog, Count: 100, Period: time.Second}
 	const n, kept = 120_000, 1000
@@ -61,7 +61,7 @@ func TestMemoryAfterAFlood(t *testing.T) {
 // expiry.
 func TestLoweredCountPostponesExpiry(t *testing.T) {
 	t.Parallel()
-	table := NewTable(TableOptions{})
+	table := NewTestTable(TableOptions{})
 	fast := &Limit{Algorithm: TokenBucket, Count: 1000, Period: time.Minute}
 	slow := &Limit{Algorithm: TokenBucket, Count: 1, Period: time.Minute, Burst: 1000}
 	takeAt(t, table, 0, 1, fast, 1000)

@@ -21,8 +21,8 @@ func TestOldBucketDoesNotReplaceANewerOne(t *testing.T) {
 	move := func(from, to *limiter.Table, ms int64) {
 		testkit.Must(t, to.Deposit(at(ms+1), 0, from.Withdraw(at(ms), 0)))
 	}
-	old := limiter.NewTable(limiter.TableOptions{Partitions: 1})
-	newer := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+	old := limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
+	newer := limiter.NewTestTable(limiter.TableOptions{Partitions: 1})
 	if !admits(old, 0) || !admits(newer, 2000) {
 		t.Fatal("an unused bucket denies")
 	}
@@ -53,7 +53,7 @@ func TestMergeOfTwoWindows(t *testing.T) {
 	} {
 		for into := range 2 {
 			one := limiter.TableOptions{Partitions: 1}
-			tables := [...]*limiter.Table{limiter.NewTable(one), limiter.NewTable(one)}
+			tables := [...]*limiter.Table{limiter.NewTestTable(one), limiter.NewTestTable(one)}
 			now := epoch + int64(c.at)
 			take(t, tables[0], l, 0, c.early)
 			take(t, tables[1], l, 10*time.Minute, c.late)

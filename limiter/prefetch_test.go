@@ -12,7 +12,7 @@ func TestPrefetchCoversMostSlots(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	limit := PerMinute(1)
-	table := NewTable(TableOptions{Partitions: 4})
+	table := NewTestTable(TableOptions{Partitions: 4})
 	subjects := make([]Subject, 20_000)
 	call := Call{Charges: []Charge{{Limit: &limit, Tag: 7, Cost: 1}}}
 	for i := range subjects {

@@ -15,7 +15,7 @@ func TestRefund(t *testing.T) {
 			if a == LeakyBucket {
 				limit.Burst = 19
 			}
-			table := NewTable(TableOptions{})
+			table := NewTestTable(TableOptions{})
 			now := int64(0)
 			do := func(call Call, cost int64) int64 {
 				t.Helper()
@@ -44,7 +44,7 @@ func TestRefund(t *testing.T) {
 func TestRefundFreesTheSlotsOfItsLease(t *testing.T) {
 	t.Parallel()
 	limit := Limit{Name: "l", Algorithm: Concurrency, Count: 3, Period: time.Minute}
-	table := NewTable(TableOptions{})
+	table := NewTestTable(TableOptions{})
 	results := make([]Result, 1)
 	for _, step := range []struct {
 		op    Op

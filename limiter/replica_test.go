@@ -14,9 +14,9 @@ import (
 // Update is for replicas. It must not change a partition that the table has taken over.
 func TestUpdateOfAnOpenPartition(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions})
 	p := partitionOf(testSubject)
-	empty := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}).Copy(limiter.At(epoch), p)
+	empty := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions}).Copy(limiter.At(epoch), p)
 	do(t, table, epoch, callOf(limiter.Take, testSubject, perHour(5), 1))
 	if err := table.Update(limiter.At(epoch), p, empty); !errors.Is(err, limiter.ErrOpen) || table.Len() != 1 {
 		t.Errorf("%v, %d counters", err, table.Len())
@@ -28,7 +28,7 @@ func TestUpdateOfAnOpenPartition(t *testing.T) {
 
 func TestChangedReportsEachChangeOnce(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 	p := partitionOf(testSubject)
 	changed := func(at time.Duration) (reported int) {
 		table.Changed(limiter.At(epoch+int64(at)), func(partition int, state []byte) {
@@ -67,8 +67,8 @@ func TestCopyDuringCalls(t *testing.T) {
 	t.Parallel()
 	const keys, count, takers = 200, 30, 3
 	now := limiter.At(epoch)
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
-	copied := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+	copied := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	update := func(p int, state []byte) {
 		if err := copied.Update(now, p, state); err != nil {
 			t.Error(err)
@@ -109,9 +109,9 @@ func TestStateKeepsChanges(t *testing.T) {
 	now := limiter.At(epoch)
 	p := partitionOf(testSubject)
 	l := perHour(5)
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 	take(t, table, l, 0, 3)
-	other := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+	other := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	testkit.Must(t, other.Deposit(now, p, table.State(now, p)))
 	if got := take(t, other, l, 0, 1); got.Remaining != 1 {
 		t.Errorf("%d remain in the other table, want 1", got.Remaining)
@@ -131,8 +131,8 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 	p := partitionOf(testSubject)
 	l := perHour(count)
 	for range 50 {
-		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
-		replica := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+		table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+		replica := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 		take(t, table, l, 0, 1)
 		admitted := int64(1)
 		started := make(chan struct{})
@@ -160,7 +160,7 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 
 func TestCloseChangedWithoutTracking(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions})
 	p := partitionOf(testSubject)
 	take(t, table, perHour(5), 0, 1)
 	for _, partition := range []int{-1, testPartitions, p} {
@@ -177,7 +177,7 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 	now := limiter.At(epoch)
 	p := partitionOf(testSubject)
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
-	owner := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	owner := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions})
 	var ids []limiter.CounterID
 	var known []limiter.WindowCount
 	for i := range 6 {
@@ -189,7 +189,7 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 	}
 	state := owner.StateWithout(now, p, ids[:4])
 	for given, want := range map[int]int{0: 2, 4: 6} {
-		replica := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true, MaxKeys: 1})
+		replica := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true, MaxKeys: 1})
 		if err := replica.UpdateWith(now, p, state, known[:given]); err != nil || replica.Len() != want {
 			t.Fatalf("with %d counters: %v, %d counters, want %d", given, err, replica.Len(), want)
 		}
@@ -202,8 +202,8 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 }
 
 func TestUpdatingAKnownCounterDoesNotAllocate(t *testing.T) {
-	owner := limiter.NewTable(limiter.TableOptions{Track: true})
-	replica := limiter.NewTable(limiter.TableOptions{Closed: true})
+	owner := limiter.NewTestTable(limiter.TableOptions{Track: true})
+	replica := limiter.NewTestTable(limiter.TableOptions{Closed: true})
 	now := limiter.At(epoch)
 	limit := limiter.PerMinute(10)
 	testkit.Must(t, owner.Do(now, &limiter.Call{Op: limiter.Take, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}, make([]limiter.Result, 1)))

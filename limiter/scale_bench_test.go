@@ -20,7 +20,7 @@ func BenchmarkTakeAmong(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			if table == nil {
 				keys := subjects(n)
-				table = limiter.NewTable(limiter.TableOptions{})
+				table = limiter.NewTestTable(limiter.TableOptions{})
 				order = accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(uint64(n)) }, keys)
 				pause = longestInsert(b, table, l, keys)
 			}
@@ -32,7 +32,7 @@ func BenchmarkTakeAmong(b *testing.B) {
 
 func longestInsert(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []limiter.Subject) (longest time.Duration) {
 	b.Helper()
-	call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1, Group: testGroup}}}
 	results := make([]limiter.Result, 1)
 	began := time.Now()
 	last := time.Duration(0)

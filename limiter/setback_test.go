@@ -11,7 +11,7 @@ import (
 func TestSetBack(t *testing.T) {
 	t.Parallel()
 	const hour = int64(time.Hour)
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := limiter.NewTestTable(limiter.TableOptions{})
 	limit := limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}
 	windowEnd := func(key uint64, now limiter.Instant) int64 {
 		call := limiter.Call{Op: limiter.Take, Subject: limiter.Subject{Hi: key, Lo: key}, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}
@@ -35,7 +35,7 @@ func TestSetBack(t *testing.T) {
 func TestRestoreAfterSetBackLastsUntilTheWindowEnds(t *testing.T) {
 	t.Parallel()
 	const hour = int64(time.Hour)
-	table := limiter.NewTable(limiter.TableOptions{})
+	table := limiter.NewTestTable(limiter.TableOptions{})
 	id := limiter.CounterID{Algorithm: limiter.Quota}
 	w := limiter.Window{Used: 1, End: 5 * hour}
 	for _, now := range []limiter.Instant{{Wall: 4 * hour}, {Mono: 1}} {

@@ -208,7 +208,7 @@ func TestConcurrentSettlementsChargeOnce(t *testing.T) {
 func TestSubjectsOfOneReceipt(t *testing.T) {
 	t.Parallel()
 	l := limitOf10(limiter.FixedWindow)
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 64})
 	for i := range uint64(5) {
 		call := withReceipt(l, 1, 4)
 		call.Subject.Lo += i
@@ -222,7 +222,7 @@ func TestSubjectsOfOneReceipt(t *testing.T) {
 // A receipt uses one entry per limit while it is open, and none after it is settled.
 func TestReceiptsAreForgotten(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
+	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 64})
 	day := &limiter.Limit{Name: "day", Algorithm: limiter.FixedWindow, Count: 1000, Period: 24 * time.Hour, Align: limiter.AlignFirst}
 	bucket := limiter.PerMinute(60)
 	length := func(when string, after time.Duration, want int) {
@@ -311,7 +311,7 @@ func TestConfirmedChargesAreSettled(t *testing.T) {
 	t.Parallel()
 	for _, a := range rateAlgorithms {
 		l := limitOf10(a)
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 3})
+		table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 3})
 		call := holdCall(limiter.Hold, 1, l)
 		call.Receipt.Lo = 1
 		do(t, table, epoch, call)

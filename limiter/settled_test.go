@@ -22,7 +22,7 @@ func TestFloodOfSettlementsCostsOnlyItsKey(t *testing.T) {
 	t.Parallel()
 	const flood, quiet, total, step = 1, 2, 400_000, 500
 	options := limiter.TableOptions{MaxKeys: 10, Partitions: 1}
-	table := limiter.NewTable(options)
+	table := limiter.NewTestTable(options)
 	for n := range total {
 		if settleNumber(t, table, flood, n) || (n%step == 0 && settleNumber(t, table, quiet, n)) {
 			t.Fatalf("the first settlement of receipt %d is a repeat", n)
@@ -39,7 +39,7 @@ func TestFloodOfSettlementsCostsOnlyItsKey(t *testing.T) {
 	if len(state) > 5<<20 {
 		t.Errorf("the handoff takes %d bytes", len(state))
 	}
-	next := limiter.NewTable(options)
+	next := limiter.NewTestTable(options)
 	testkit.Must(t, next.Deposit(limiter.At(epoch), 0, state))
 	for n := 0; n < total; n += step {
 		if !settleNumber(t, next, quiet, n) {
@@ -55,11 +55,11 @@ func TestManySettledReceiptsFollowTheirPartitions(t *testing.T) {
 	t.Parallel()
 	const keys, total = 50, 50_000
 	options := limiter.TableOptions{MaxKeys: keys, Partitions: 7}
-	table := limiter.NewTable(options)
+	table := limiter.NewTestTable(options)
 	for n := range total {
 		settleNumber(t, table, n%keys, n)
 	}
-	next := limiter.NewTable(options)
+	next := limiter.NewTestTable(options)
 	for p := range options.Partitions {
 		testkit.Must(t, next.Deposit(limiter.At(epoch), p, table.Withdraw(limiter.At(epoch), p)))
 	}

@@ -228,7 +228,11 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		do(t, table, epoch, callOf(limiter.Take, subject(i), short, 3))
 	}
-	if want := n/10 + 2*n; table.Len() != want {
+	entriesPerLog := 2
+	if table.Options().Forget {
+		entriesPerLog = 1 // a log of one call has no block
+	}
+	if want := n/10 + entriesPerLog*n; table.Len() != want {
 		t.Errorf("%d live, want %d", table.Len(), want)
 	}
 	later := epoch + int64(5*time.Minute)

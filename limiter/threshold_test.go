@@ -23,7 +23,7 @@ type movingTable struct {
 }
 
 func onePartition(closed bool) *limiter.Table {
-	return limiter.NewTable(limiter.TableOptions{MaxKeys: 64, Partitions: 1, Closed: closed, Track: true})
+	return limiter.NewTestTable(limiter.TableOptions{MaxKeys: 64, Partitions: 1, Closed: closed, Track: true})
 }
 
 func (m *movingTable) now() limiter.Instant { return limiter.At(epoch + int64(m.after)) }

@@ -18,7 +18,7 @@ var (
 )
 
 func counterTable(ops ...counter.Op) *limiter.Table {
-	table := limiter.NewTable(limiter.TableOptions{Partitions: 1, MaxKeys: 1})
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: 1, MaxKeys: 1})
 	call := countercall.New(limiter.OriginRedis, counterKey, ops)
 	if len(ops) > 0 && table.Do(counterNow, &call, make([]limiter.Result, len(ops))) != nil {
 		return nil

@@ -30,7 +30,7 @@ type valueTable struct {
 
 func newValueTable(t *testing.T, o limiter.TableOptions) *valueTable {
 	o.Partitions = 1
-	return &valueTable{limiter.NewTable(o), t, counterNow}
+	return &valueTable{limiter.NewTestTable(o), t, counterNow}
 }
 
 func (v *valueTable) wait(d time.Duration) *valueTable {

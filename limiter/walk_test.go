@@ -26,10 +26,10 @@ func pick[T any](c chooser, from ...T) T { return from[c.choose(int64(len(from))
 // maxWalkSlots is more than the counters and cooldowns of a walk.
 const maxWalkSlots = 48
 
-// walk applies the same random history to a table and the oracle.
+// walk applies the same random history to a table of each mode and to the oracle.
 type walk struct {
 	chooser
-	table     *limiter.Table
+	tables    []*limiter.Table
 	oracle    *limitertest.Oracle
 	now       limiter.Instant
 	limits    []*limiter.Limit
@@ -49,7 +49,7 @@ type walk struct {
 func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
 	w := &walk{
 		chooser: c,
-		table:   limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), // one shard: one exact clock
+		tables:  tablesOfBothModes(limiter.TableOptions{MaxKeys: 64}), // one shard: one exact clock
 		oracle:  limitertest.NewOracle(),
 		buckets: make(map[string]limiter.Limit),
 		steady:  c.choose(2) == 0,
@@ -59,7 +59,9 @@ func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
 	start := pick(c, int64(0), -1, -5_000_000_000, 1_588_159_072_000_000_000, 1_709_164_799_999_999_999)
 	w.now = limiter.Instant{Mono: start + pick(c, int64(0), 12345), Wall: start}
 	// Prevent rebuilds. They drop expired counters, which can affect results when limits change.
-	w.table.Reserve(maxWalkSlots)
+	for _, table := range w.tables {
+		table.Reserve(maxWalkSlots)
+	}
 	for i, a := range algorithms {
 		l := randomLimit(c, a)
 		l.Name = fmt.Sprintf("l%d", i)
@@ -134,7 +136,9 @@ func (w *walk) step() string {
 			return failure
 		}
 	} else if i == 1 && w.steady {
-		w.table.Sweep(w.now, 1000)
+		for _, table := range w.tables {
+			table.Sweep(w.now, 1000)
+		}
 	}
 
 	if w.choose(8) == 0 {
@@ -165,7 +169,7 @@ func (w *walk) step() string {
 			continue
 		}
 		cool := &w.cooldowns[i]
-		call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: w.cost(l), Cooldown: cool.Cooldown, Extend: cool.Extend})
+		call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: w.cost(l), Group: testGroup, Cooldown: cool.Cooldown, Extend: cool.Extend})
 	}
 	call.Patient = w.choose(8) == 0
 	if call.Op == limiter.Take {
@@ -242,7 +246,7 @@ func (w *walk) moveClock() {
 	}
 }
 
-// compare sends call to the table and the oracle. It describes a mismatch, or returns "".
+// compare sends call to the tables and the oracle. It describes a mismatch, or returns "".
 func (w *walk) compare(call *limiter.Call) string {
 	got := make([]limiter.Result, len(call.Charges))
 	want := make([]limiter.Result, len(call.Charges))
@@ -252,12 +256,16 @@ func (w *walk) compare(call *limiter.Call) string {
 	}
 	w.log.WriteString("\n")
 	w.oracle.Do(w.now, call, want)
-	if err := w.table.Do(w.now, call, got); err != nil {
-		return err.Error()
-	}
-	for i := range got {
-		if got[i] != want[i] {
-			return fmt.Sprintf("%s: got %+v, want %+v", call.Charges[i].Limit.Name, got[i], want[i])
+	for _, table := range w.tables {
+		forget := table.Options().Forget
+		clear(got)
+		if err := table.Do(w.now, call, got); err != nil {
+			return fmt.Sprintf("Forget %t: %v", forget, err)
+		}
+		for i := range got {
+			if got[i] != want[i] {
+				return fmt.Sprintf("Forget %t: %s: got %+v, want %+v", forget, call.Charges[i].Limit.Name, got[i], want[i])
+			}
 		}
 	}
 	w.last = got[0]

@@ -8,7 +8,7 @@ import (
 
 func TestRaiseAndListQuotas(t *testing.T) {
 	t.Parallel()
-	table := NewTable(TableOptions{MaxKeys: 1, Partitions: 1})
+	table := NewTestTable(TableOptions{MaxKeys: 1, Partitions: 1})
 	id := CounterID{Subject: Subject{Hi: 1, Lo: 2}, Tag: 6, Algorithm: Quota}
 	for _, step := range []struct {
 		wall    int64
