@@ -47,12 +47,15 @@ func TestBilling(t *testing.T) {
 	f := facts{}
 	url := serve(t, "testdata/billing.yaml", t.TempDir()).url
 	f.addAnswers(t, url, billingRequests, billingCommands)
+	f.addColumns(t, url+"/v1/usage?policy=llm&format=csv")
+	f.compare(t, "billing.txt")
+}
 
-	// Spreadsheets and scripts can depend on the order of the columns.
-	_, csv := request(t, "GET", url+"/v1/usage?policy=llm&format=csv", "")
+// addColumns adds the columns of a CSV list. Spreadsheets and scripts can depend on their order.
+func (f facts) addColumns(t *testing.T, url string) {
+	_, csv := request(t, "GET", url, "")
 	header, _, _ := strings.Cut(csv, "\n")
 	for i, column := range strings.Split(strings.TrimSpace(header), ",") {
 		f.addf("csv: column %d is %s", i+1, column)
 	}
-	f.compare(t, "billing.txt")
 }

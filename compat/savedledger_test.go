@@ -143,21 +143,11 @@ func TestSavedShares(t *testing.T) {
 	t.Parallel()
 	keys := []string{"a", "b", "c", "d", "e", "f"}
 	if *recordDir != "" {
-		synctest.Test(t, func(t *testing.T) {
-			dir := t.TempDir()
-			c := startConfigured(t, "testdata/billing.yaml", dir)
-			c.Kill("n2")
-			c.Kill("n3")
-			time.Sleep(5 * time.Second)
-			for _, key := range keys {
-				d, err := c.Node("n1").Check(t.Context(), policy.Request{Policy: "quarterly", Key: key, Cost: 3})
-				if !d.Allowed || d.Source != limiter.SourceShare {
-					t.Fatalf("%s was not admitted from a share: %+v, %v", key, d, err)
-				}
-			}
-			synctest.Wait()
-			recordDirectory(t, dir, "shares.zip")
-		})
+		var calls []policy.Request
+		for _, key := range keys {
+			calls = append(calls, policy.Request{Policy: "quarterly", Key: key, Cost: 3})
+		}
+		synctest.Test(t, func(t *testing.T) { recordShares(t, "testdata/billing.yaml", "shares.zip", calls) })
 		return
 	}
 	eachRecording(t, "shares.zip", func(t *testing.T, file string) {
@@ -167,4 +157,21 @@ func TestSavedShares(t *testing.T) {
 			wantRemaining(t, n, "quarterly", key, 900-3)
 		}
 	})
+}
+
+// recordShares records three directories, of which one has calls that its node has admitted from its share.
+func recordShares(t *testing.T, policies, name string, calls []policy.Request) {
+	dir := t.TempDir()
+	c := startConfigured(t, policies, dir)
+	c.Kill("n2")
+	c.Kill("n3")
+	time.Sleep(5 * time.Second)
+	for _, call := range calls {
+		d, err := c.Node("n1").Check(t.Context(), call)
+		if !d.Allowed || d.Source != limiter.SourceShare {
+			t.Fatalf("%s was not admitted from a share: %+v, %v", call.Key, d, err)
+		}
+	}
+	synctest.Wait()
+	recordDirectory(t, dir, name)
 }
