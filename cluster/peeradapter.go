@@ -25,6 +25,9 @@ func (a *peerAdapter) Refused() bool {
 	return canTell && p.Refused()
 }
 
+// Incompatible is always false, because a Peer does not say why it is unreachable.
+func (*peerAdapter) Incompatible() bool { return false }
+
 // TakesTentative is true for a Peer that has the methods of a transport.Client. Any other may encode
 // calls in its own way, and lose the fields that it does not know.
 func (a *peerAdapter) TakesTentative() bool {

@@ -24,7 +24,7 @@ func TestBillingFeaturesOnTheWire(t *testing.T) {
 		change(want)
 
 		var space callBuffer
-		body, err := encodeCall(nil, want, maxProtocol)
+		body, err := encodeCall(nil, want)
 		if err != nil || !space.decode(body, new(zoneCache)) || !reflect.DeepEqual(&space.call, want) {
 			t.Errorf("%s became %+v (%v)", name, space.call, err)
 		}

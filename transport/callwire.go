@@ -3,7 +3,6 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
@@ -44,12 +43,8 @@ const (
 // call's last field. The purpose byte has no bit left to announce it, so the call's length does.
 const groupBytes = 4
 
-// encodeCall appends call to buf in the given protocol version. It omits the optional fields
-// that the version lacks.
-func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
-	if protocol < protocolV11 {
-		call = withExactLogs(call)
-	}
+// encodeCall appends call to buf.
+func encodeCall(buf []byte, call *limiter.Call) ([]byte, error) {
 	b, err := appendCall(buf[len(buf):], call) // a slice of its own, because flags are set in b[0]
 	if err != nil {
 		return buf, err
@@ -77,7 +72,7 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 		}
 	}
 	group := call.Charges[0].Group
-	hasGroup := protocol >= protocolV11 && group != 0
+	hasGroup := group != 0
 	if call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
@@ -104,29 +99,6 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 		b = binary.LittleEndian.AppendUint32(b, group)
 	}
 	return append(buf, b...), nil // b is already in place if buf had room
-}
-
-// withExactLogs returns call, or a copy in which no sliding log has a count above limiter.MaxLogCount.
-// Release 0.4 rejects a call with a higher one. The lower count uses the same counter.
-func withExactLogs(call *limiter.Call) *limiter.Call {
-	if !slices.ContainsFunc(call.Charges, isCoarseLog) {
-		return call
-	}
-
-	lowered := *call
-	lowered.Charges = slices.Clone(call.Charges)
-	for i, c := range call.Charges {
-		if isCoarseLog(c) {
-			limit := *c.Limit
-			limit.Count = limiter.MaxLogCount
-			lowered.Charges[i].Limit = &limit
-		}
-	}
-	return &lowered
-}
-
-func isCoarseLog(c limiter.Charge) bool {
-	return c.Limit != nil && c.Limit.Algorithm == limiter.SlidingLog && c.Limit.Count > limiter.MaxLogCount
 }
 
 // hasReceipt reports whether the encoded call has a receipt ID. A Settle always has one, even if

@@ -133,7 +133,7 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 	g := c.pool.Get().(*callGroup)
 	g.deadline = deadline.Sub(c.clock.start)
 	for _, j := range jobs {
-		g.add(j.Call, j.Results, s.protocol)
+		g.add(j.Call, j.Results)
 	}
 	if accepted, left := s.enqueue(g); accepted > 0 {
 		c.stats.calls.Add(uint64(accepted))

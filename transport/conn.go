@@ -25,7 +25,6 @@ type conn struct {
 	// a reply waits for at most one part of a message's answer.
 	writeLock chan struct{}
 	peer      string // the peer's ID
-	protocol  uint8
 
 	deferred    deferredReplies
 	answers     answerQueue
@@ -77,7 +76,6 @@ func (c *conn) serve() {
 	c.out = &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
 	c.peer = peer.ID
-	c.protocol = min(peer.max, maxProtocol)
 	c.feeder = feeder{feed: s.options.Feed}
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
@@ -172,7 +170,6 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 				return err
 			}
 		}
-		c.fitResults(results)
 		packCounterResults(verdict, ops, results)
 		c.replies = appendOutcome(appendReply(c.replies, e.slot, verdict, results), verdict, program)
 	}

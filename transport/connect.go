@@ -93,11 +93,9 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 	}
 	c.log.write(slog.LevelInfo, "connected to peer", peer.ID, nil,
 		slog.String("address", c.options.Address), slog.String("version", peer.Version))
-	protocol := min(peer.max, maxProtocol)
 	s := &session{
 		client:       c,
 		conn:         raw,
-		protocol:     protocol,
 		feeder:       feeder{feed: c.options.Feed},
 		in:           in,
 		out:          frameWriter{conn: conn, clock: c.clock},

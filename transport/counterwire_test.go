@@ -24,7 +24,7 @@ func sampleUpdate() *limiter.Call {
 func TestUpdateOnTheWire(t *testing.T) {
 	t.Parallel()
 	want := sampleUpdate()
-	body, err := encodeCall(nil, want, maxProtocol)
+	body, err := encodeCall(nil, want)
 	var space callBuffer
 	if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
 		t.Fatalf("%+v became %+v: %v", want, space.call, err)
@@ -38,7 +38,7 @@ func TestUpdateOnTheWire(t *testing.T) {
 		t.Errorf("the next call is %+v", space.call)
 	}
 	want.Counter[1].Kind = counter.Merge + 1
-	body, _ = encodeCall(nil, want, maxProtocol)
+	body, _ = encodeCall(nil, want)
 	if space.decode(body, new(zoneCache)) {
 		t.Error("accepted an unknown operation")
 	}

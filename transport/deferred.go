@@ -37,7 +37,6 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	l.unresolved++
 	l.waiting.Go(func() {
 		verdict := later(left)
-		c.fitResults(results)
 		packCounterResults(verdict, ops, results)
 		reply := appendOutcome(appendReply(nil, slot, verdict, results), verdict, program)
 		l.mu.Lock()

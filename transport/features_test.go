@@ -46,7 +46,7 @@ func TestFeaturesSurviveTheWire(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
 	for name, want := range sampleFeatures() {
-		body, err := encodeCall(nil, want, maxProtocol)
+		body, err := encodeCall(nil, want)
 		if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(&space.call, want) {
 			t.Errorf("%s became %+v (%v)", name, space.call, err)
 		}
@@ -89,10 +89,8 @@ func TestPriorityOnTheWire(t *testing.T) {
 	c := callOf(sampleLimits(t))
 	c.ID = limiter.CallID{Lo: 1}
 	c.Charges[1].LowPriority = true
-	for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
-		body, err := encodeCall(nil, c, protocol)
-		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || !space.charges[1].LowPriority {
-			t.Errorf("protocol %d: %+v (%v)", protocol, space.call.Charges, err)
-		}
+	body, err := encodeCall(nil, c)
+	if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || !space.charges[1].LowPriority {
+		t.Errorf("%+v (%v)", space.call.Charges, err)
 	}
 }

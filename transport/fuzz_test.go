@@ -37,7 +37,7 @@ func FuzzCall(f *testing.F) {
 		f.Add(appendCooldowns(body, c))
 	}
 	for _, c := range slices.AppendSeq(append(sampleConserving(f), sampleUpdate()), maps.Values(sampleFeatures())) {
-		body, err := encodeCall(nil, c, maxProtocol)
+		body, err := encodeCall(nil, c)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func FuzzCall(f *testing.F) {
 		if !first.decode(body, &z) {
 			return
 		}
-		again, err := encodeCall(nil, &first.call, maxProtocol)
+		again, err := encodeCall(nil, &first.call)
 		if err != nil {
 			t.Fatalf("accepted, but cannot be sent on: %v", err)
 		}

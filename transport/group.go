@@ -31,16 +31,16 @@ func newCallGroup() *callGroup {
 
 var errResults = errors.New("transport: one result for each charge is needed")
 
-// add encodes a call in the given protocol version and adds it to the group. A call that cannot
-// be encoded is done at once, with an error.
-func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol uint8) {
+// add encodes a call and adds it to the group. A call that cannot be encoded is done
+// at once, with an error.
+func (g *callGroup) add(call *limiter.Call, results []limiter.Result) {
 	g.calls = append(g.calls, pending{})
 	p := &g.calls[len(g.calls)-1]
 	p.group = g
 	p.results = results
 	p.ops = call.Counter
 	p.program = call.Program
-	encoded, err := encodeCall(g.encoded, call, protocol)
+	encoded, err := encodeCall(g.encoded, call)
 	switch {
 	case len(results) != len(call.Charges):
 		p.progress = done

@@ -13,14 +13,10 @@ import (
 
 // The protocol versions that this package speaks. Both ends use the highest that they share.
 const (
-	// minProtocol is the version of release 0.4, the oldest release from which a rolling upgrade
+	// minProtocol is the version of release 0.5, the oldest release from which a rolling upgrade
 	// is supported. A peer that speaks only earlier versions is refused.
-	minProtocol = 10
-	// protocolV11 added frameOneWay, the Group of a call's charges, Result.Irregular, and sliding logs
-	// with a count above limiter.MaxLogCount.
-	protocolV11 = 11
-
-	maxProtocol = protocolV11
+	minProtocol = 11
+	maxProtocol = 11
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

@@ -1,6 +1,9 @@
 package transport
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Identity describes a node to its peer when a connection opens.
 type Identity struct {
@@ -36,11 +39,26 @@ type refusal struct {
 	remote bool // the other node declined
 }
 
+// upgradeAdvice is for the operator of a node that speaks only protocols before minProtocol.
+const upgradeAdvice = "upgrade all older nodes to 0.5 first, or stop them all and then upgrade them; see docs/upgrading-older.md"
+
 func (r *refusal) Error() string {
-	if r.remote {
-		return "the peer refused the connection: " + r.detail
+	if !r.remote {
+		return r.detail
 	}
-	return r.detail
+	text := "the peer refused the connection: " + r.detail
+	if r.reason == reasonVersion {
+		// An old peer refuses before it sends its own hello, and cannot know how to upgrade.
+		text += "; if it runs release 0.4 or earlier, " + upgradeAdvice
+	}
+	return text
+}
+
+// Incompatible is for use within this module. It reports whether there is no session because the two
+// nodes share no protocol version.
+func (c *Client) Incompatible() bool {
+	r, refused := errors.AsType[*refusal](c.LastError())
+	return refused && r.reason == reasonVersion
 }
 
 // checkHello returns a refusal if the node that sent h may not talk to self, or else nil. wanted
@@ -48,7 +66,7 @@ func (r *refusal) Error() string {
 func checkHello(self Identity, h *hello, wanted string) *refusal {
 	switch {
 	case h.max < minProtocol:
-		return versionRefusal(self, h, "these versions cannot run together, so upgrade all older nodes to 0.4 first, or stop them all and then upgrade them; see docs/upgrading-older.md")
+		return versionRefusal(self, h, "these versions cannot run together, so "+upgradeAdvice)
 	case h.min > maxProtocol:
 		return versionRefusal(self, h, "run versions of the product that are closer together")
 	case h.Cluster != self.Cluster:

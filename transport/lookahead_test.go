@@ -17,7 +17,7 @@ func TestLookaheadPrefetchesTakes(t *testing.T) {
 	held.Op = limiter.Hold
 	frame := appendEntry(nil, 0, time.Second, []byte{0})
 	for _, c := range []*limiter.Call{call(1, 1), conserved, held, call(4, 1), call(5, 1)} {
-		encoded, err := encodeCall(nil, c, maxProtocol)
+		encoded, err := encodeCall(nil, c)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 
 // Whichever end dials, a peer below minProtocol is refused with advice for the operator.
 func TestTooOldPeerIsRefused(t *testing.T) {
-	const advice = "upgrade all older nodes to 0.4 first, or stop them all"
+	const advice = "upgrade all older nodes to 0.5 first, or stop them all"
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol < minProtocol; protocol++ {
 			old := newHello(node("old"), "")
@@ -68,8 +68,26 @@ func TestTooOldPeerIsRefused(t *testing.T) {
 			oldServer.send(encodeHello(old))
 			synctest.Wait()
 			err := c.LastError()
-			if c.Reachable() || err == nil || !strings.Contains(err.Error(), advice) {
+			if c.Reachable() || !c.Incompatible() || !strings.Contains(err.Error(), advice) {
 				t.Errorf("a server of protocol %d: reachable %v, %v", protocol, c.Reachable(), err)
+			}
+		}
+	})
+}
+
+// An old server refuses this node first, in words that do not say how to upgrade.
+func TestRefusalByAnOldPeerGetsAdvice(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for why, want := range map[reason]bool{reasonVersion: true, reasonCluster: false} {
+			m := newMemory()
+			c := startClient(t, ClientOptions{DialContext: m.dial})
+			oldServer := newScript(t, testkit.Value(m.Accept()))
+			oldServer.expect(frameHello)
+			oldServer.send(encodeRefusal(&refusal{reason: why, detail: "no"}))
+			synctest.Wait()
+			advises := strings.Contains(c.LastError().Error(), upgradeAdvice)
+			if advises != want || c.Incompatible() != want {
+				t.Errorf("reason %d: incompatible %v, %v", why, c.Incompatible(), c.LastError())
 			}
 		}
 	})

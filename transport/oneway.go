@@ -9,11 +9,11 @@ import (
 // answer is dropped. The message may be lost, or overtake those of [Client.Post]. Send keeps message,
 // and does not wait.
 //
-// It reports false if it has not queued the message: the peer has not been heard lately or is of
-// release 0.4, the message is too long, or the previous one is still queued.
+// It reports false if it has not queued the message: the peer has not been heard lately, the message
+// is too long, or the previous one is still queued.
 func (c *Client) Send(message []byte, within time.Duration) bool {
 	s := c.session.Load()
-	if s == nil || s.protocol < protocolV11 || len(message) > partBytes {
+	if s == nil || len(message) > partBytes {
 		return false
 	}
 

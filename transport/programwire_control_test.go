@@ -25,7 +25,7 @@ func TestControlOnTheWire(t *testing.T) {
 		{keyspace.Control{Versions: []uint64{7, 8}}, false},
 	} {
 		call := countercall.Execute(1, &keyspace.Program{Control: c.control, Keys: []uint64{2}})
-		valid := space.decode(testkit.Value(encodeCall(nil, &call, minProtocol)), new(zoneCache))
+		valid := space.decode(testkit.Value(encodeCall(nil, &call)), new(zoneCache))
 		if valid != c.valid || (valid && !reflect.DeepEqual(space.program.Control, c.control)) {
 			t.Errorf("%+v became %+v, valid: %v", c.control, space.program.Control, valid)
 		}

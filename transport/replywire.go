@@ -79,18 +79,8 @@ const (
 // come before the source.
 const flagUsage = 0x80
 
-// flagIrregular is added to it for Result.Irregular, from protocolV11.
+// flagIrregular is added to it for Result.Irregular.
 const flagIrregular = 0x40
-
-// fitResults removes from results what the peer's protocol version lacks.
-func (c *conn) fitResults(results []limiter.Result) {
-	if c.protocol >= protocolV11 {
-		return
-	}
-	for i := range results {
-		results[i].Irregular = false
-	}
-}
 
 func appendResult(b []byte, r *limiter.Result) []byte {
 	var flags byte

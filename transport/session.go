@@ -17,16 +17,15 @@ var (
 // session is the client's end of one connection, after the handshake. One goroutine writes and
 // one reads.
 type session struct {
-	client   *Client
-	conn     net.Conn // the connection under any TLS, so closing it never blocks
-	in       *frameReader
-	out      frameWriter
-	protocol uint8         // negotiated protocol version
-	feeder   feeder        // only the writer uses feeder.sent
-	wake     chan struct{} // holds a token when the writer has work
-	ending   chan struct{} // closed by end
-	once     sync.Once
-	cause    error // set before ending is closed
+	client *Client
+	conn   net.Conn // the connection under any TLS, so closing it never blocks
+	in     *frameReader
+	out    frameWriter
+	feeder feeder        // only the writer uses feeder.sent
+	wake   chan struct{} // holds a token when the writer has work
+	ending chan struct{} // closed by end
+	once   sync.Once
+	cause  error // set before ending is closed
 	// oneWayQueued is like wake, but the writer does not wait for further work.
 	oneWayQueued chan struct{}
 

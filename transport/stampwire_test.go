@@ -33,7 +33,7 @@ func TestStampOnTheWire(t *testing.T) {
 	empty.Stamp = new(durable.Stamp)
 	recheck.Recheck = true
 	for _, want := range []*limiter.Call{full, empty, recheck, full, call(1, 1)} {
-		body, err := encodeCall(nil, want, minProtocol)
+		body, err := encodeCall(nil, want)
 		if err != nil || !got.decode(body, &zones) {
 			t.Fatalf("%+v does not arrive: %v", want, err)
 		}
@@ -43,7 +43,7 @@ func TestStampOnTheWire(t *testing.T) {
 	}
 
 	plain, _ := appendCall(nil, full)
-	body, _ := encodeCall(nil, full, minProtocol)
+	body, _ := encodeCall(nil, full)
 	for n := len(plain) + 1; n < len(body); n++ {
 		if got.decode(body[:n], &zones) {
 			t.Errorf("%d of %d bytes are accepted", n, len(body))
@@ -63,7 +63,7 @@ func TestInvalidStampDoesNotArrive(t *testing.T) {
 	} {
 		c := call(1, 1)
 		c.Stamp = &stamp
-		body, err := encodeCall(nil, c, minProtocol)
+		body, err := encodeCall(nil, c)
 		if err == nil && new(callBuffer).decode(body, new(zoneCache)) {
 			t.Errorf("%s is accepted", name)
 		}

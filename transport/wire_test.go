@@ -151,7 +151,7 @@ func TestConserveSurvivesTheWire(t *testing.T) {
 	var space callBuffer
 	var z zoneCache
 	for _, want := range append(sampleConserving(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
-		body, err := encodeCall(nil, want, maxProtocol)
+		body, err := encodeCall(nil, want)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -388,22 +388,20 @@ func TestNumbersOnTheWire(t *testing.T) {
 	}
 }
 
-func TestGroupReachesOnlyPeersThatKnowIt(t *testing.T) {
+func TestGroupOnTheWire(t *testing.T) {
 	t.Parallel()
 	const group = 0xfeed0001
 	update := countercall.New(limiter.OriginEnvoy, limiter.Subject{Lo: 1}, []counter.Op{{Kind: counter.Get}})
 	var space callBuffer
 	for _, sent := range append(sampleConserving(t), &update) {
 		countercall.SetGroup(sent, group, nil)
-		for protocol, want := range map[uint8]uint32{minProtocol: 0, protocolV11: group} {
-			body, err := encodeCall(nil, sent, protocol)
-			if err != nil || !space.decode(body, new(zoneCache)) {
-				t.Fatalf("protocol %d cannot carry %+v: %v", protocol, sent, err)
-			}
-			for _, c := range space.call.Charges {
-				if c.Group != want {
-					t.Errorf("protocol %d, op %v: group %#x, want %#x", protocol, sent.Op, c.Group, want)
-				}
+		body, err := encodeCall(nil, sent)
+		if err != nil || !space.decode(body, new(zoneCache)) {
+			t.Fatalf("cannot carry %+v: %v", sent, err)
+		}
+		for _, c := range space.call.Charges {
+			if c.Group != group {
+				t.Errorf("op %v: group %#x, want %#x", sent.Op, c.Group, group)
 			}
 		}
 	}
@@ -412,24 +410,16 @@ func TestGroupReachesOnlyPeersThatKnowIt(t *testing.T) {
 	}
 }
 
-func TestOldPeersGetLogCountsThatTheyAccept(t *testing.T) {
+func TestLargeLogCountOnTheWire(t *testing.T) {
 	t.Parallel()
-	const count = 50_000
-	sent := callOf([]limiter.Limit{
-		{Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour},
-		{Algorithm: limiter.SlidingWindow, Count: count, Period: time.Hour},
-	})
+	const count = 5 * limiter.MaxLogCount
+	sent := callOf([]limiter.Limit{{Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour}})
 	var space callBuffer
-	for protocol, want := range map[uint8]int64{minProtocol: limiter.MaxLogCount, protocolV11: count} {
-		body, err := encodeCall(nil, sent, protocol)
-		if err != nil || !space.decode(body, new(zoneCache)) {
-			t.Fatalf("protocol %d cannot carry %+v: %v", protocol, sent, err)
-		}
-		if space.limits[0].Count != want || space.limits[1].Count != count {
-			t.Errorf("protocol %d carries %+v", protocol, space.limits[:2])
-		}
+	body, err := encodeCall(nil, sent)
+	if err != nil || !space.decode(body, new(zoneCache)) {
+		t.Fatalf("cannot carry %+v: %v", sent, err)
 	}
-	if sent.Charges[0].Limit.Count != count {
-		t.Error("the caller's limit has changed")
+	if space.limits[0].Count != count {
+		t.Errorf("the limit arrives as %+v", space.limits[0])
 	}
 }

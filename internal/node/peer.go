@@ -105,6 +105,9 @@ func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin
 // Alive implements base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 
+// Incompatible implements base.Peer.
+func (s session) Incompatible() bool { return s.client.Incompatible() }
+
 // TakesTentative implements base.Peer.
 func (session) TakesTentative() bool { return true }
 

@@ -35,6 +35,8 @@ type Peer interface {
 	NoteEcho(age time.Duration)
 	// TakesTentative reports whether the session can carry [limiter.Call.Tentative].
 	TakesTentative() bool
+	// Incompatible reports whether the session is down because the peer shares no protocol version with this node.
+	Incompatible() bool
 	// Idle opens another session to the same member, which sends nothing. The caller closes it. Idle
 	// returns nil if such a session could not tell whether the peer has exited.
 	Idle() Peer

@@ -93,6 +93,9 @@ func (p *Peer) NoteEcho(time.Duration) {}
 // Exited is always false.
 func (p *Peer) Exited() bool { return false }
 
+// Incompatible is always false.
+func (p *Peer) Incompatible() bool { return false }
+
 // TakesTentative is always false.
 func (p *Peer) TakesTentative() bool { return false }
 

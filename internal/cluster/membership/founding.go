@@ -53,6 +53,9 @@ func (m *Membership) blockedPort(now time.Time, live []boot) string {
 	if len(awaited) == 0 {
 		return ""
 	}
+	if conflict := m.sessions.versionConflict(); conflict != "" {
+		return conflict // the port is open, but refuses this node
+	}
 	const advice = "allow TCP connections to the peer port (cluster.peer) between all nodes"
 	if slices.ContainsFunc(awaited, m.sessions.reaches) {
 		return fmt.Sprintf("no member of the cluster has reached this node's peer port, %s; %s", m.self.Address, advice)

@@ -108,6 +108,10 @@ func (m *Membership) peersCondition() Condition {
 	if trouble := m.seeds.errorSummary(); !c.OK && trouble != "" && !m.progress.contacted {
 		c.Detail += "; no seed has accepted this node: " + trouble
 	}
+	if conflict := m.sessions.versionConflict(); conflict != "" {
+		c.OK = false
+		c.Detail = strings.TrimPrefix(c.Detail+"; "+conflict, "; ")
+	}
 	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {
 		c.OK = false
 		c.Detail = strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")

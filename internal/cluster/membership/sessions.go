@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -65,6 +66,21 @@ func (s *sessions) update(self string, chosen map[string]boot) (opened, ended []
 func (s *sessions) reaches(b boot) bool {
 	session, ok := s.byID[b.ID]
 	return ok && session.boot.name == b.name && b.State < base.StateLeaving && session.peer.Reachable()
+}
+
+// versionConflict names an owner that shares no peer protocol with this node, and says what to do.
+// It returns "" if there is none.
+func (s *sessions) versionConflict() string {
+	var ids []string
+	for id, session := range s.byID {
+		if session.peer.Incompatible() {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) == 0 {
+		return ""
+	}
+	return slices.Min(ids) + " runs a release too far from this node's: if that is 0.4, upgrade all nodes to 0.5 first, " + orStopAll
 }
 
 // newlyDown returns the boots that have become unreachable since the last call, except those
