@@ -190,9 +190,8 @@ func (w *writer) log(g callLog, logs *logSlab) {
 
 // logEntry writes the units and the age of an entry.
 //
-// Release 0.4 rejects a state with a number above maxNarrowUnits here, but ignores what follows a
-// full entry at the same age. So any further units follow in that way, as digits from 1 to
-// maxNarrowUnits, the lowest first.
+// The format allows no number above maxNarrowUnits here. So any further units follow as entries of
+// the same age, which are digits from 1 to maxNarrowUnits, the lowest first.
 func (w *writer) logEntry(at, units int64) {
 	w.number(min(units, maxNarrowUnits))
 	w.age(at)

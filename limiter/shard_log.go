@@ -35,7 +35,7 @@ func (s *shard) addToLog(e *slot, log *callLog, c logCharge) (added int) {
 	pushed := logPushed{at: c.at, units: c.units, origin: e.origin()}
 	movesEntry := c.joined > 0 && s.logs.newestAt(*log) != c.at
 	if movesEntry {
-		// Release 0.4 would reject a new kind of edit, so the entry is removed and pushed again.
+		// No kind of edit moves an entry, so the entry is removed and pushed again.
 		recordEdit(s.changes, e.counter(), logRefunded{units: c.joined})
 		pushed.units += c.joined
 	}

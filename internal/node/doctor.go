@@ -62,7 +62,7 @@ func readExamination(r peercall.Reply) (e doctor.Examination, whyNot string) {
 	}
 	switch {
 	case errors.Is(err, peercall.ErrNoService):
-		return e, "it runs release 0.4 or is still starting; upgrade it, or check its file with this version's `murmurate config validate`"
+		return e, "it is still starting; try again"
 	case errors.Is(err, peercall.ErrUnreachable):
 		return e, "it did not answer; check that it is running, and that its peer port is open to the other nodes"
 	case err != nil:

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// unknownPolicy stands for a policy that this node does not have, or that an older peer has not named.
+// unknownPolicy stands for a policy that this node does not have, or that an earlier release has not recorded.
 const unknownPolicy = "unknown"
 
 // group identifies a policy, an inline limit or an Envoy rule in a table.

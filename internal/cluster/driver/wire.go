@@ -15,8 +15,8 @@ import (
 // skip kinds that they do not know, and unknown fields at the end of a record. A new feature that a peer
 // must understand gets a capability bit, and is used only on links where both ends have that bit.
 
-// capabilities are the bits of release 0.4, which every supported peer has: for pieceItems, recordsItems
-// and edits. That release takes a peer without them for an older one. The next free bit is 5.
+// capabilities are the bits that every supported peer has: for pieceItems, recordsItems and edits.
+// The next free bit is 5.
 const capabilities uint64 = 1<<0 | 1<<3 | 1<<4
 
 // usualHeaderBytes is enough for most headers and answers.
@@ -74,9 +74,6 @@ func (a *answer) code(c *coder) {
 	upTo(c, &a.Refusal, len(evictionErrors)-1)
 	c.record(a.Time.code)
 	c.retired()
-	if c.reading && len(c.in.Rest) == 0 {
-		return // the answer of release 0.4 ends here
-	}
 	list(c, &a.Owners, (*coder).text)
 }
 
@@ -158,7 +155,7 @@ func (m *ownershipItem) code(c *coder) {
 	optional(c, &m.Attached, func(c *coder, p *payload) {
 		codePartition(c, &p.Partition)
 		codeCounters(c, &p.State)
-		skipMarks(c)
+		c.retired()
 		c.retired()
 		codeValues(c, &p.State)
 		c.bytes(&p.Book)
@@ -242,17 +239,6 @@ func (r *recordsItem) code(c *coder) {
 	} else {
 		c.out = m.Append(c.out)
 	}
-}
-
-// skipMarks writes an empty list, and discards the list that it reads. Release 0.4 repeats a book's
-// counts there, in an older form, until it has learned the receiver's capabilities.
-func skipMarks(c *coder) {
-	type mark [6]uint64
-	list(c, new([]mark), func(c *coder, m *mark) {
-		for i := range m {
-			number(c, &m[i])
-		}
-	})
 }
 
 // changesItem brings replicas up to date.

@@ -190,15 +190,6 @@ func TestHeaderAnswerAndStateRoundTrip(t *testing.T) {
 	roundTrip(t, new(storedState), (*storedState).code)
 }
 
-func TestAnAnswerOfRelease04HasNoOwners(t *testing.T) {
-	t.Parallel()
-	b := encode(nil, (&answer{Accepted: true}).code)
-	var got answer
-	if !decode(b[:len(b)-1], got.code) || !got.Accepted || got.Owners != nil {
-		t.Errorf("got %+v", got)
-	}
-}
-
 func TestStateOfAnotherFormatIsRejected(t *testing.T) {
 	t.Parallel()
 	b := encode(nil, filled[storedState]().code)

@@ -160,7 +160,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	}
 
 	number(c, &b.Watch)
-	c.flag(new(true)) // without it, release 0.4 assumes that this node has no short leases
+	c.flag(new(true)) // no longer used, but release 0.5 sends true, which retired would reject
 	list(c, &h.Suspects, number)
 	list(c, &h.Fenced, number)
 	list(c, &h.Slow, number)
@@ -201,12 +201,10 @@ func codeCopies(c *coder, copies *[]ownership.Copy) {
 	})
 }
 
-// codeReportedCopy has the format of codeCopies. Release 0.4 sends spans, but does not use them.
 func codeReportedCopy(c *coder, cp *ownership.ReportedCopy) {
 	codePartition(c, &cp.Partition)
 	upTo(c, &cp.Role, ownership.Owner)
-	var ignored *ownership.Span
-	optional(c, &ignored, codeSpan)
+	c.retired()
 	number(c, &cp.Term)
 	upTo(c, &cp.Gap, ownership.AllLost)
 	number(c, &cp.GapEpoch)

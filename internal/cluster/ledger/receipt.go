@@ -42,7 +42,7 @@ type receipt struct {
 	// saved is the span of the book that had the receipt, if it is from a backup.
 	saved span
 	// markHi is the Subject.Hi of the receipt's marks, which the key does not reveal. It is 0 if unknown.
-	// Only release 0.4 reads it, after a rollback.
+	// Only release 0.4 reads it, after a rollback through 0.5.
 	markHi uint64
 }
 

@@ -122,7 +122,7 @@ func (c *coordinator) read(ctx context.Context, partitions []int) (entries []bac
 	for _, p := range partitions {
 		name := c.owners[p]
 		if requests[name] == nil {
-			requests[name] = &request{Op: opReadCounts, Ledger: true}
+			requests[name] = &request{Op: opReadCounts}
 		}
 		requests[name].Partitions = append(requests[name].Partitions, p)
 	}

@@ -103,8 +103,6 @@ const (
 type request struct {
 	Op         string `json:"op"`
 	Partitions []int  `json:"partitions,omitempty"`
-	// Ledger is set with opReadCounts, or release 0.4 would send only counts.
-	Ledger bool `json:"ledger,omitempty"`
 	// Data is encoded entries or overrides.
 	Data []byte `json:"data,omitempty"`
 	// Store has counts written to disk.
@@ -121,11 +119,9 @@ type response struct {
 	// Trouble says why Partitions may lack some of the node's own.
 	Trouble string `json:"trouble,omitempty"`
 	// Partitions are those that the node owns, or that opReadCounts had no room for.
-	Partitions []int `json:"partitions,omitempty"`
-	// Ledger is always set, or release 0.4 would expect only counts.
-	Ledger bool   `json:"ledger,omitempty"`
-	Data   []byte `json:"data,omitempty"`
-	Raised []bool `json:"raised,omitempty"`
+	Partitions []int  `json:"partitions,omitempty"`
+	Data       []byte `json:"data,omitempty"`
+	Raised     []bool `json:"raised,omitempty"`
 	// Data has the changes of the overrides up to UpTo. Head is the newest.
 	UpTo uint64 `json:"up_to,omitempty"`
 	Head uint64 `json:"head,omitempty"`
@@ -137,7 +133,7 @@ var errMalformed = errors.New("malformed backup message")
 func (s *Service) serve(q *request) *response {
 	var err error
 	n := &s.node
-	r := &response{Ledger: true}
+	r := new(response)
 	switch q.Op {
 	case opPartitions:
 		var trouble error

@@ -40,7 +40,7 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 		err := e.send(ctx, time.Time{}, p)
 		result := &p.results[0]
 		if err == nil && result.Source.Whole() && !result.Cooling {
-			used := result.Limit - result.Remaining // an owner of release 0.4 gets a lower count for a log
+			used := result.Limit - result.Remaining
 			r.Excess = max(used-r.Capacity, 0)
 		}
 	}

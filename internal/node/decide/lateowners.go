@@ -162,7 +162,7 @@ func (e *Engine) noteTimely(p *part) {
 
 // countTimely credits the owner with a timely answer, if p's results came from it.
 func (e *Engine) countTimely(p *part) {
-	if source := p.results[0].Source; source == limiter.SourceOwner || source == limiter.SourceSketch {
+	if p.results[0].Source == limiter.SourceOwner {
 		e.late.timely(e.options.View().OwnerID(p.call.Subject), time.Now())
 	}
 }

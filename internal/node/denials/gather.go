@@ -98,7 +98,7 @@ func ask(ctx context.Context, calls *peercall.Exchange, r request) *Report {
 func explain(err error) string {
 	switch {
 	case errors.Is(err, peercall.ErrNoService):
-		return "it runs an older release, which keeps no denials"
+		return "it is still starting"
 	case errors.Is(err, peercall.ErrUnreachable):
 		return peercall.ErrUnreachable.Error()
 	}

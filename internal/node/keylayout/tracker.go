@@ -81,12 +81,10 @@ func (t *Tracker) followUpgrade(others map[string]string) {
 		until = t.options.LastExpiry() + margin.Milliseconds()
 	}
 
-	anyUnknown := false
 	for _, text := range others {
 		n := decodeNote(text)
 		if n.until == Unknown {
-			// A member of release 0.4 says so until it has noticed that the last node of 0.2 is gone.
-			anyUnknown = true
+			// Only release 0.4 says so. It cannot join, but its gossip arrives, and the phase would never end.
 			continue
 		}
 		until = max(until, n.until)
@@ -95,10 +93,6 @@ func (t *Tracker) followUpgrade(others map[string]string) {
 		until = 0
 	}
 	t.setUntil(until)
-
-	if anyUnknown {
-		until = Unknown // which is not saved or passed on, or the phase would never end
-	}
 	t.movingUntil.Store(until)
 }
 

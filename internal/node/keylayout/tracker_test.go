@@ -86,11 +86,9 @@ func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
 	})
 }
 
-func TestUnknownTimeEndsWithItsMember(t *testing.T) {
+func TestUnknownTimeOfAMemberIsIgnored(t *testing.T) {
 	a := start(0, 0)
 	a.sees(&member{note: note{until: Unknown}.encode()})
-	a.wantMoving(t, true)
-	a.sees()
 	a.wantMoving(t, false)
 }
 

@@ -91,9 +91,6 @@ func (s *selection) publicRows(ctx context.Context, rows []row, prefix string, h
 	var pacer background.Pacer
 	for _, r := range rows {
 		pacer.Pace()
-		if !s.selectsEnd(r.end) {
-			continue // an owner of release 0.4 ignores EndedSince
-		}
 		id := r.id(s.Scope.Policy)
 		ids.Write(id[:])
 		public := r.public(horizon)

@@ -28,7 +28,7 @@ type readRequest struct {
 	// Only the first Most rows of a partition after After are needed.
 	After place
 	Most  int
-	// ReadsExcess is unset if the node that asks is of release 0.4, which takes all usage beyond the count for excess.
+	// ReadsExcess is always set. Without it, an owner of release 0.5 would raise a row's count to match its excess.
 	ReadsExcess bool
 }
 
@@ -94,7 +94,7 @@ func (r *reader) begin(body []byte) error {
 	r.zones = zoneDates{period: r.Period, byName: make(map[string]zoneDate)}
 	r.book.Scope = r.Scope
 	r.book.Salt = r.Salt
-	r.book.Resets = slices.Concat(r.Resets, ledger.Resets{r.Scope.Generation}) // release 0.4 sends only the latter
+	r.book.Resets = r.Resets
 	r.book.Limits = make(map[uint64]*limiter.Limit)
 	for _, l := range r.Limits {
 		encoded := &codec.Reader{Rest: l.Encoded}
@@ -151,10 +151,6 @@ func (r *reader) addRow(a *ledger.Account, p *ledger.UsagePeriod, l *ledger.Limi
 		tag: a.Tag, name: l.Name, unit: l.Unit, currency: a.Currency,
 		start: p.Start, end: p.End, count: p.Count, unsettled: r.book.IsUnsettled(a, p),
 	}
-	excess := p.Excess()
-	if !r.ReadsExcess {
-		t.count = max(t.count, p.Used-excess) // so that it arrives at the same excess
-	}
 	shared := r.terms[t]
 	if shared == nil {
 		shared = new(t)
@@ -163,5 +159,5 @@ func (r *reader) addRow(a *ledger.Account, p *ledger.UsagePeriod, l *ledger.Limi
 		}
 		r.terms[t] = shared
 	}
-	r.rows = append(r.rows, row{terms: shared, fingerprint: a.Fingerprint, key: a.Key, used: p.Used, excess: excess})
+	r.rows = append(r.rows, row{terms: shared, fingerprint: a.Fingerprint, key: a.Key, used: p.Used, excess: p.Excess()})
 }

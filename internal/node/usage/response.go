@@ -14,7 +14,7 @@ import (
 //   - flags, followed by the fingerprint and the key if they differ from those of the row before;
 //   - the usage, followed by the excess unless that is all usage beyond the count.
 
-// The flags of a row. Release 0.4 knows only the first; see readRequest.ReadsExcess.
+// The flags of a row.
 const (
 	flagNewKey = 1 << iota
 	flagExcess
