@@ -13,13 +13,13 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// TestDeployRedisUpgrade starts on the data of secondRelease, which knows no hash tags.
+// TestDeployRedisUpgrade starts on the data of release 0.2, which knows no hash tags.
 func TestDeployRedisUpgrade(t *testing.T) {
 	harness.Deployment(t)
 	testTaggedCountersInSnapshot(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), true))
 }
 
-// TestLongRedisUpgrade goes from secondRelease through lastRelease, one node at a time.
+// TestLongRedisUpgrade goes from release 0.2 through 0.4 and 0.5, one node at a time.
 func TestLongRedisUpgrade(t *testing.T) {
 	harness.Long(t)
 	testTaggedCountersRoll(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), false))
@@ -75,7 +75,7 @@ func (u *redisUpgrade) leaveIdle() (check func()) {
 	}
 }
 
-// Busy counters are used through old and new nodes. Idle ones are first used after a second round
+// Busy counters are used through old and new nodes. Idle ones are first used after two further rounds
 // of restarts, when no node that has met the old release is left.
 func testTaggedCountersRoll(u *redisUpgrade) {
 	ctx := u.T.Context()
@@ -85,8 +85,9 @@ func testTaggedCountersRoll(u *redisUpgrade) {
 		count int
 	}
 	key := func(i int) string { return fmt.Sprintf("busy:{%d}", i%len(busy)) }
+	fourth := harness.BuildCommit(u.T, harness.FourthRelease)
 	last := harness.BuildCommit(u.T, harness.LastRelease)
-	for _, binary := range []string{last, last, last, harness.Program(u.T), harness.Program(u.T), harness.Program(u.T)} {
+	for _, binary := range []string{fourth, fourth, fourth, last, last, last, harness.Program(u.T), harness.Program(u.T), harness.Program(u.T)} {
 		u.binary = binary
 		leaving := u.Nodes[0]
 		staying := u.RedisClients()[1:]

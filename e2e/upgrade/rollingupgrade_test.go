@@ -35,23 +35,36 @@ func TestDeployRollingUpgrade(t *testing.T) {
 // TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.
 func TestLongRollingUpgrade(t *testing.T) {
 	harness.Long(t)
+	fourth := harness.BuildCommit(t, harness.FourthRelease)
 	last := harness.BuildCommit(t, harness.LastRelease)
 	t.Run("new_names_and_disks", func(t *testing.T) {
 		r := newRollout(t, rolloutOptions{old: last, plans: true, inline: true})
 		r.roll(harness.Program(t), r.surge)
 		r.audited.settleOpen(r.Nodes)
 	})
-	t.Run("0.3_through_0.4_and_back", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.ThirdRelease), plans: true})
+	t.Run("0.4_through_0.5_and_back", func(t *testing.T) {
+		r := newRollout(t, rolloutOptions{old: fourth, plans: true, inline: true})
 		r.roll(last, r.restart)
 		r.roll(harness.Program(t), r.restart)
 		r.audited.settleOpen(r.Nodes)
 		r.roll(last, r.restart)
+		r.roll(fourth, r.restart)
+		r.audited.settleOpen(r.Nodes)
+	})
+	t.Run("0.3_through_each_release_and_back", func(t *testing.T) {
+		r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.ThirdRelease), plans: true})
+		r.roll(fourth, r.restart)
+		r.roll(last, r.restart)
+		r.roll(harness.Program(t), r.restart)
+		r.audited.settleOpen(r.Nodes)
+		r.roll(last, r.restart)
+		r.roll(fourth, r.restart)
 		r.roll(r.old, r.goBack)
 		r.audited.settleOpen(r.Nodes)
 	})
-	t.Run("0.2_through_0.4", func(t *testing.T) {
+	t.Run("0.2_through_0.4_and_0.5", func(t *testing.T) {
 		r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.SecondRelease), oldEnv: []string{oldDeadline}})
+		r.roll(fourth, r.restart)
 		r.roll(last, r.restart)
 		r.roll(harness.Program(t), r.restart)
 	})
@@ -89,8 +102,8 @@ var rolloutPlanKinds = []string{"layered", "money", "script"}
 type rolloutOptions struct {
 	old    string   // the binary that the cluster starts with
 	oldEnv []string // for the nodes of that binary
-	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than secondRelease
-	inline bool     // also use a one-line limit, which needs more than thirdRelease
+	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than release 0.2
+	inline bool     // also use a one-line limit, which needs more than release 0.3
 }
 
 // rollout is a cluster of three whose nodes change their binary, and what its callers were told.
@@ -334,7 +347,7 @@ func (r *rollout) count(n *harness.Node, c *rolloutCounter) (int64, error) {
 		return r.redis[n].HGet(r.T.Context(), c.hashKey(), "calls").Int64()
 	}
 	if c.kind == "inline" {
-		c.used++ // the last release cannot peek at a one-line limit
+		c.used++ // release 0.4 cannot peek at a one-line limit
 		return admitInline(n, c.key)
 	}
 	var a harness.Answer

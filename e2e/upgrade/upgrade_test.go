@@ -26,6 +26,8 @@ func TestUpgrade(t *testing.T) {
 	first := harness.BuildCommit(t, harness.FirstRelease)
 	second := harness.BuildCommit(t, harness.SecondRelease)
 	third := harness.BuildCommit(t, harness.ThirdRelease)
+	fourth := harness.BuildCommit(t, harness.FourthRelease)
+	last := harness.BuildCommit(t, harness.LastRelease)
 
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
 	// All at once would starve the old nodes of CPU.
@@ -55,8 +57,12 @@ func TestUpgrade(t *testing.T) {
 	run("0.3_refused", third, true, testNewNodeRefusesOldCluster)
 	run("0.3_rolling", third, true, testRollingByMistake)
 	run("0.3_downgrade", third, true, testDowngrade)
+	run("0.4_refused", fourth, true, testNewNodeRefusesOldCluster)
+	run("0.4_joins", fourth, true, testOldNodeIsToldHowToUpgrade)
+	run("0.4_rolling", fourth, true, testRollingByMistake)
+	run("0.4_one_node_too_far", fourth, true, func(u *upgrade) { testOneNodeTooFar(u, last) })
 	all := os.Getenv("E2E_LONG") != "" // see long/upgrade
-	for release, old := range map[string]string{"0.1": first, "0.2": second, "0.3": third} {
+	for release, old := range map[string]string{"0.1": first, "0.2": second, "0.3": third, "0.4": fourth} {
 		run(release+"_stop_together_start_together", old, true, fullStop((*upgrade).stopTogether, (*upgrade).startTogether))
 		if all || old == first {
 			run(release+"_stop_in_turn_start_in_turn", old, true, fullStop((*upgrade).stopInTurn, (*upgrade).startInTurn))
@@ -95,6 +101,31 @@ func testRollingByMistake(u *upgrade) {
 	u.start(harness.Program(u.T), "n1")
 	u.settle()
 	u.checkData("after the rolling upgrade")
+}
+
+// A node of 0.4 is left behind. Its own log says how to upgrade, and the new cluster goes on counting exactly.
+func testOldNodeIsToldHowToUpgrade(u *upgrade) {
+	u.stopTogether()
+	u.startTogether(harness.Program(u.T))
+	n1 := u.Node("n1")
+	old := harness.Spawn(u.T, harness.Setup{Name: "old", Program: u.old, Args: []string{"--join", n1.Gossip}})
+	old.AwaitLog(handshakeRefusesOld)
+	n1.AwaitLog(handshakeRefusesOld)
+	awaitReadiness(n1, newRefusesOld)
+	u.charge(1)
+	u.checkData("beside the refused node")
+}
+
+// An operator replaces one node of 0.4, reads the refusal, and starts the last release on its directory.
+func testOneNodeTooFar(u *upgrade, last string) {
+	u.stop("n3")
+	u.start(harness.Program(u.T), "n3")
+	awaitReadiness(u.Node("n3"), newRefusesOld)
+	u.charge(1)
+	u.stop("n3")
+	u.start(last, "n3")
+	u.settle()
+	u.checkData("with one node of the last release")
 }
 
 // The old release stored no member IDs, so the cluster waits for the old names.
@@ -233,6 +264,8 @@ func requireRefusedDirectory(t *testing.T, s harness.Setup) {
 const (
 	newRefusesOld = "stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
 	oldRefusesNew = "the versions are too far apart"
+
+	handshakeRefusesOld = "upgrade all older nodes to 0.5 first"
 )
 
 func awaitReadiness(n *harness.Node, text string) {

@@ -14,6 +14,7 @@ import (
 
 // listedRow has the fields of a row that the last release has too.
 type listedRow struct {
+	ID                      string
 	Fingerprint, Name, Unit string
 	Limit, Used, Excess     int64
 	Start                   string `json:"period_start"`
@@ -69,7 +70,8 @@ func TestDeployUsageUpgrade(t *testing.T) {
 	restartAs(old)
 }
 
-// TestDeployCreditsUpgrade sells credits as the last release's manual says, and settles its receipts after the upgrade.
+// TestDeployCreditsUpgrade sells credits as the manual of 0.4 says, while the nodes go from that release
+// through the last one. It settles the receipts of all three versions after the upgrade.
 func TestDeployCreditsUpgrade(t *testing.T) {
 	harness.Deployment(t)
 	const config = `policies:
@@ -78,7 +80,8 @@ func TestDeployCreditsUpgrade(t *testing.T) {
       - {name: yearly, algorithm: quota, rate: 20/year, spill_to: credits}
       - {name: credits, algorithm: quota, rate: 0/lifetime}
 `
-	binary := harness.BuildCommit(t, harness.LastRelease)
+	last := harness.BuildCommit(t, harness.LastRelease)
+	binary := harness.BuildCommit(t, harness.FourthRelease)
 	f := harness.StartCluster(t, harness.ClusterOptions{Size: 3, Config: config, Disks: true, Each: func(s *harness.Setup) { s.Program = binary }})
 	receipts := make(map[string]string)
 	sell := func(round int) {
@@ -89,22 +92,30 @@ func TestDeployCreditsUpgrade(t *testing.T) {
 		}
 	}
 
-	binary = harness.Program(t)
-	backup := filepath.Join(t.TempDir(), "mixed.backup")
-	for round := range len(f.Nodes) {
-		sell(round)
-		leaving := f.Nodes[0]
-		harness.Administer(leaving, new(any), "backup", backup)
-		f.Stop(leaving)
-		f.Start(leaving.Name)
-		f.Agree()
+	var backups []string
+	round := 0
+	for _, next := range []string{last, harness.Program(t)} {
+		binary = next
+		backup := filepath.Join(t.TempDir(), "mixed.backup")
+		backups = append(backups, backup)
+		for range len(f.Nodes) {
+			round++
+			sell(round)
+			leaving := f.Nodes[0]
+			harness.Administer(leaving, new(any), "backup", backup)
+			f.Stop(leaving)
+			f.Start(leaving.Name)
+			f.Agree()
+		}
 	}
 
 	n := f.Nodes[0]
 	for _, receipt := range receipts {
 		n.PostJSON("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":30}`, receipt), new(any))
 	}
-	harness.Administer(n, new(any), "restore", backup) // owners of both releases have made it
+	for _, backup := range backups {
+		harness.Administer(n, new(any), "restore", backup) // owners of two versions have made each
+	}
 	for key := range receipts {
 		if left := n.Check(fmt.Sprintf(`{"policy":"plan","key":%q,"peek":true}`, key)).Remaining; left != 490 {
 			t.Errorf("%s has %d credits left, want 490", key, left)
