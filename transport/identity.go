@@ -1,9 +1,6 @@
 package transport
 
-import (
-	"errors"
-	"fmt"
-)
+import "fmt"
 
 // Identity describes a node to its peer when a connection opens.
 type Identity struct {
@@ -54,12 +51,9 @@ func (r *refusal) Error() string {
 	return text
 }
 
-// Incompatible is for use within this module. It reports whether there is no session because the two
-// nodes share no protocol version.
-func (c *Client) Incompatible() bool {
-	r, refused := errors.AsType[*refusal](c.LastError())
-	return refused && r.reason == reasonVersion
-}
+// Incompatible reports whether the two nodes share no protocol version. A node looks for this
+// method on the result of [Client.LastError].
+func (r *refusal) Incompatible() bool { return r.reason == reasonVersion }
 
 // checkHello returns a refusal if the node that sent h may not talk to self, or else nil. wanted
 // is the ID that self expects to reach, or empty for any.

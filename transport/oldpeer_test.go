@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -68,7 +69,7 @@ func TestTooOldPeerIsRefused(t *testing.T) {
 			oldServer.send(encodeHello(old))
 			synctest.Wait()
 			err := c.LastError()
-			if c.Reachable() || !c.Incompatible() || !strings.Contains(err.Error(), advice) {
+			if c.Reachable() || !incompatible(c) || !strings.Contains(err.Error(), advice) {
 				t.Errorf("a server of protocol %d: reachable %v, %v", protocol, c.Reachable(), err)
 			}
 		}
@@ -86,8 +87,8 @@ func TestRefusalByAnOldPeerGetsAdvice(t *testing.T) {
 			oldServer.send(encodeRefusal(&refusal{reason: why, detail: "no"}))
 			synctest.Wait()
 			advises := strings.Contains(c.LastError().Error(), upgradeAdvice)
-			if advises != want || c.Incompatible() != want {
-				t.Errorf("reason %d: incompatible %v, %v", why, c.Incompatible(), c.LastError())
+			if advises != want || incompatible(c) != want {
+				t.Errorf("reason %d: incompatible %v, %v", why, incompatible(c), c.LastError())
 			}
 		}
 	})
@@ -218,4 +219,9 @@ func TestHolderInEveryProtocol(t *testing.T) {
 			}
 		}
 	})
+}
+
+func incompatible(c *Client) bool {
+	r, refused := errors.AsType[*refusal](c.LastError())
+	return refused && r.Incompatible()
 }

@@ -106,7 +106,10 @@ func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin
 func (s session) Alive() bool { return s.client.Alive() }
 
 // Incompatible implements base.Peer.
-func (s session) Incompatible() bool { return s.client.Incompatible() }
+func (s session) Incompatible() bool {
+	var refusal interface{ Incompatible() bool }
+	return errors.As(s.client.LastError(), &refusal) && refusal.Incompatible()
+}
 
 // TakesTentative implements base.Peer.
 func (session) TakesTentative() bool { return true }
