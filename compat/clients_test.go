@@ -92,7 +92,7 @@ func TestNPMClients(t *testing.T) {
 			if hasMiddleware {
 				line = append(line, "table.test.mjs")
 			}
-			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary}, line...))
+			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary(t)}, line...))
 		})
 	}
 }
@@ -127,7 +127,7 @@ func TestPythonClients(t *testing.T) {
 
 	for _, file := range recordings(t, "plans.txt") { // plans and the package were first released together
 		dir := filepath.Join(releasedSource(t, file), "contrib/python")
-		env := []string{"E2E_PROGRAM=" + binary, "PYTHONPATH=" + filepath.Join(dir, "src")}
+		env := []string{"E2E_PROGRAM=" + binary(t), "PYTHONPATH=" + filepath.Join(dir, "src")}
 		// The package runs from its source, so there is no wheel to test.
 		t.Log(execute(t, dir, env, python, "-m", "pytest", "--basetemp", t.TempDir(), "-k", "not test_wheel",
 			"tests/test_client.py", "tests/test_table.py"))

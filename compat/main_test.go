@@ -21,7 +21,15 @@ import (
 
 var recordDir = flag.String("record", "", "write recordings to this directory instead of checking them")
 
-var binary string
+// built is the path of the program under test. Tests get it from binary.
+var built string
+
+// binary returns the program under test, and makes the test cache depend on its source.
+func binary(t *testing.T) string {
+	t.Helper()
+	testkit.DependOnRepository(t)
+	return built
+}
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "murmurate-compat-")
@@ -29,8 +37,8 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "murmurate")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "../cmd/murmurate").CombinedOutput(); err != nil {
+	built = filepath.Join(dir, "murmurate")
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", built, "../cmd/murmurate").CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("go build: %v\n%s", err, out))
 	}
 	m.Run()
@@ -39,7 +47,7 @@ func TestMain(m *testing.M) {
 // run runs the binary with only the given environment.
 func run(t *testing.T, env []string, args ...string) (stdout string, exitCode int) {
 	t.Helper()
-	cmd := exec.Command(binary, args...)
+	cmd := exec.Command(binary(t), args...)
 	cmd.Env = append([]string{}, env...)
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -63,7 +71,7 @@ func serve(t *testing.T, config, dataDir string, env ...string) daemon {
 	for _, listener := range []string{"--http", "--gossip", "--peer", "--redis", "--grpc"} {
 		args = append(args, listener, "127.0.0.1:0")
 	}
-	d := daemon{cmd: exec.CommandContext(t.Context(), binary, args...)}
+	d := daemon{cmd: exec.CommandContext(t.Context(), binary(t), args...)}
 	d.cmd.Env = append([]string{}, env...)
 	d.cmd.Stderr = t.Output()
 	stdout, err := d.cmd.StdoutPipe()
