@@ -9,7 +9,10 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(closingProcessNode{m})) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // clusters take seconds to form
+	os.Exit(testkit.RunChecked(closingProcessNode{m}))
+}
 
 // closingProcessNode runs the tests, and then closes the node of murmurate.Limit.
 type closingProcessNode struct{ tests *testing.M }

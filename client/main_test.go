@@ -20,7 +20,10 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // several tests wait for timeouts
+	testkit.Main(m)
+}
 
 const (
 	checkToken = "check-token"

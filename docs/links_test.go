@@ -75,10 +75,20 @@ func follow(files fs.FS, from, link string) error {
 		return err
 	}
 	page, err := fs.ReadFile(files, target)
-	if err == nil && !slices.Contains(anchors(string(page)), anchor) {
+	if err == nil && !slices.Contains(cachedAnchors(string(page)), anchor) {
 		return fmt.Errorf("%s has no heading #%s", target, anchor)
 	}
 	return err
+}
+
+// anchorsByText keeps a page from being parsed again for every link to it.
+var anchorsByText = make(map[string][]string)
+
+func cachedAnchors(page string) []string {
+	if _, parsed := anchorsByText[page]; !parsed {
+		anchorsByText[page] = anchors(page)
+	}
+	return anchorsByText[page]
 }
 
 func TestFollow(t *testing.T) {

@@ -17,7 +17,10 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // several tests wait for a connection to close
+	testkit.Main(m)
+}
 
 // newServer serves h on loopback with the bounds of NewServer.
 func newServer(t *testing.T, h http.Handler) *httptest.Server {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -164,36 +165,38 @@ func TestDamagedLog(t *testing.T) {
 
 func TestDirectoriesThatCannotBeUsed(t *testing.T) {
 	t.Parallel()
-	inUse := t.TempDir()
-	opened(t, inUse)
-	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	readOnly := t.TempDir()
-	if err := os.Chmod(readOnly, 0o500); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		dir, want string
-		skip      bool
-	}{
-		{dir: inUse, want: "a data directory of its own"},
-		{dir: file, want: "not a directory"},
-		{dir: readOnly, want: "permission denied", skip: os.Geteuid() == 0}, // root may write anywhere
-	} {
-		if c.skip {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		inUse := t.TempDir()
+		opened(t, inUse)
+		file := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(file, nil, 0o600); err != nil {
+			t.Fatal(err)
 		}
-		j, err := Open(c.dir, nil)
-		if err == nil {
-			closed(t, j)
+		readOnly := t.TempDir()
+		if err := os.Chmod(readOnly, 0o500); err != nil {
+			t.Fatal(err)
 		}
-		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), c.dir) {
-			t.Errorf("%s: %v, want %s", c.dir, err, c.want)
+		for _, c := range []struct {
+			dir, want string
+			skip      bool
+		}{
+			{dir: inUse, want: "a data directory of its own"},
+			{dir: file, want: "not a directory"},
+			{dir: readOnly, want: "permission denied", skip: os.Geteuid() == 0}, // root may write anywhere
+		} {
+			if c.skip {
+				continue
+			}
+			j, err := Open(c.dir, nil)
+			if err == nil {
+				closed(t, j)
+			}
+			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), c.dir) {
+				t.Errorf("%s: %v, want %s", c.dir, err, c.want)
+			}
+			if errors.Is(err, ErrLocked) != (c.dir == inUse) {
+				t.Errorf("%s: %v", c.dir, err)
+			}
 		}
-		if errors.Is(err, ErrLocked) != (c.dir == inUse) {
-			t.Errorf("%s: %v", c.dir, err)
-		}
-	}
+	})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // minParallel is the lowest default for -parallel after RaiseParallelism.
-const minParallel = 8
+const minParallel = 16
 
 // RaiseParallelism lets more tests run at once than a small machine has cores. Call it from
 // TestMain in a package whose tests mostly wait on real time. An explicit -parallel still applies.

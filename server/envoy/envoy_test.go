@@ -27,7 +27,10 @@ import (
 	_ "github.com/murmurate/murmurate/server/envoy"
 )
 
-func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // closing a server waits for late connections
+	os.Exit(testkit.RunChecked(m))
+}
 
 const listen = "grpc: {listen: '127.0.0.1:0', domains_dir: rules}\n"
 

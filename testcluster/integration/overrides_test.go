@@ -312,61 +312,63 @@ func TestOverridesFollowPolicies(t *testing.T) {
 // Every field of a limit comes through the disk, and no key goes there.
 func TestOverridesOnDisk(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	zone, err := time.LoadLocation("America/Sao_Paulo")
-	if err != nil {
-		t.Fatal(err)
-	}
-	set := policies(t, policy.Policy{Name: "api", Key: []string{"header:X-User | ip"}, Limits: []limiter.Limit{
-		{Name: "burst", Algorithm: limiter.TokenBucket, Count: 1, Period: time.Second},
-		{Name: "month", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour, Durable: true},
-	}})
-	began := func() *murmurate.Node {
-		return start(t, murmurate.Options{Alone: true, Name: "n1", Policies: set, DataDir: dir})
-	}
-	n := began()
-	o := policy.Override{Limits: []limiter.Limit{
-		{Name: "burst", Algorithm: limiter.LeakyBucket, Count: 7, Period: 3 * time.Second, Burst: 9},
-		{Name: "month", Algorithm: limiter.FixedWindow, Count: 1_000_000, Period: 30 * 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Month,
-			Zone: zone, Anchor: 31, Unit: limiter.Tokens, Durable: true},
-	}}
-	want := override(t, n, "top-secret-key", o, time.Hour)
-	override(t, n, "another-secret-key", blocked, 0)
-	if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, DataDir: dir}); !errors.Is(err, journal.ErrLocked) || !strings.Contains(err.Error(), dir) {
-		t.Errorf("a second node in one directory: %v", err)
-	}
-	if err := n.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	n = began()
-	got, ok, err := n.Override("api", "top-secret-key")
-	if err != nil || !ok || got.Expires <= 0 || got.Expires > time.Hour {
-		t.Fatalf("%+v, %v, %v", got, ok, err)
-	}
-	got.Expires = want.Expires
-	if fmt.Sprintf("%+v", got) != fmt.Sprintf("%+v", want) || got.Node != "n1" {
-		t.Errorf("%+v became %+v", want, got)
-	}
-	if err := n.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(dir, "murmurate.wal", "00000001.log")
-	content, err := os.ReadFile(file)
-	if err != nil || strings.Contains(string(content), "secret-key") {
-		t.Errorf("the file holds keys, or cannot be read: %v", err)
-	}
-	content[20] ^= 1
-	if err := os.WriteFile(file, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var log testkit.Log
-	n = start(t, murmurate.Options{Alone: true, DataDir: dir, Logger: logTo(&log)})
-	if !strings.Contains(log.String(), "the stored data is damaged") {
-		t.Errorf("the log says %s", log.String())
-	}
-	if _, err := n.SetOverride("default", "k", blocked, 0); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		zone, err := time.LoadLocation("America/Sao_Paulo")
+		if err != nil {
+			t.Fatal(err)
+		}
+		set := policies(t, policy.Policy{Name: "api", Key: []string{"header:X-User | ip"}, Limits: []limiter.Limit{
+			{Name: "burst", Algorithm: limiter.TokenBucket, Count: 1, Period: time.Second},
+			{Name: "month", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour, Durable: true},
+		}})
+		began := func() *murmurate.Node {
+			return start(t, murmurate.Options{Alone: true, Name: "n1", Policies: set, DataDir: dir})
+		}
+		n := began()
+		o := policy.Override{Limits: []limiter.Limit{
+			{Name: "burst", Algorithm: limiter.LeakyBucket, Count: 7, Period: 3 * time.Second, Burst: 9},
+			{Name: "month", Algorithm: limiter.FixedWindow, Count: 1_000_000, Period: 30 * 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Month,
+				Zone: zone, Anchor: 31, Unit: limiter.Tokens, Durable: true},
+		}}
+		want := override(t, n, "top-secret-key", o, time.Hour)
+		override(t, n, "another-secret-key", blocked, 0)
+		if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, DataDir: dir}); !errors.Is(err, journal.ErrLocked) || !strings.Contains(err.Error(), dir) {
+			t.Errorf("a second node in one directory: %v", err)
+		}
+		if err := n.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		n = began()
+		got, ok, err := n.Override("api", "top-secret-key")
+		if err != nil || !ok || got.Expires <= 0 || got.Expires > time.Hour {
+			t.Fatalf("%+v, %v, %v", got, ok, err)
+		}
+		got.Expires = want.Expires
+		if fmt.Sprintf("%+v", got) != fmt.Sprintf("%+v", want) || got.Node != "n1" {
+			t.Errorf("%+v became %+v", want, got)
+		}
+		if err := n.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(dir, "murmurate.wal", "00000001.log")
+		content, err := os.ReadFile(file)
+		if err != nil || strings.Contains(string(content), "secret-key") {
+			t.Errorf("the file holds keys, or cannot be read: %v", err)
+		}
+		content[20] ^= 1
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log testkit.Log
+		n = start(t, murmurate.Options{Alone: true, DataDir: dir, Logger: logTo(&log)})
+		if !strings.Contains(log.String(), "the stored data is damaged") {
+			t.Errorf("the log says %s", log.String())
+		}
+		if _, err := n.SetOverride("default", "k", blocked, 0); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // What a later version may say is kept and told, and has no effect here.

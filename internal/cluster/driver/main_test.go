@@ -6,4 +6,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.TuneForClusters()
+	testkit.Main(m)
+}

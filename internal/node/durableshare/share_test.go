@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -182,24 +183,26 @@ func (s slowStore) Put(records map[string][]byte) error {
 }
 
 func TestLateWriteStillCountsASoftCheck(t *testing.T) {
-	for soft, want := range map[bool]int{true: 1, false: 0} {
-		o, _ := ownerless(t)
-		store := slowStore{o.Store, make(chan struct{})}
-		o.Store = store
-		s, err := Open(o)
-		testkit.Must(t, err)
-		limit := hourlyQuota
-		limit.Soft = soft
-		call, results := clustertest.Take(limiter.Subject{Lo: 1}, limit)
-		if err := s.Do(t.Context(), nil, call, results); (err == nil) != soft {
-			t.Errorf("soft is %v, and the error %v", soft, err)
+	synctest.Test(t, func(t *testing.T) {
+		for soft, want := range map[bool]int{true: 1, false: 0} {
+			o, _ := ownerless(t)
+			store := slowStore{o.Store, make(chan struct{})}
+			o.Store = store
+			s, err := Open(o)
+			testkit.Must(t, err)
+			limit := hourlyQuota
+			limit.Soft = soft
+			call, results := clustertest.Take(limiter.Subject{Lo: 1}, limit)
+			if err := s.Do(t.Context(), nil, call, results); (err == nil) != soft {
+				t.Errorf("soft is %v, and the error %v", soft, err)
+			}
+			close(store.release)
+			testkit.Must(t, s.Sync(t.Context()))
+			restarted, err := Open(o)
+			testkit.Must(t, err)
+			if got := restarted.Pending(); got != want {
+				t.Errorf("soft is %v, and %d checks are stored", soft, got)
+			}
 		}
-		close(store.release)
-		testkit.Must(t, s.Sync(t.Context()))
-		restarted, err := Open(o)
-		testkit.Must(t, err)
-		if got := restarted.Pending(); got != want {
-			t.Errorf("soft is %v, and %d checks are stored", soft, got)
-		}
-	}
+	})
 }

@@ -19,7 +19,10 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // clusters on real time take seconds to form
+	testkit.Main(m)
+}
 
 // patience is how long a test waits for what should happen at once.
 const patience = time.Minute
