@@ -80,7 +80,7 @@ func TestMemberRecords(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("no recording has member records")
 	}
-	for _, file := range files {
+	for _, file := range testkit.Pick(t, files[:1], files) {
 		dir := unzip(t, file)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)

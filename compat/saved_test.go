@@ -51,7 +51,7 @@ func TestOrderlyStop(t *testing.T) {
 		synctest.Test(t, recordOrderlyStop)
 		return
 	}
-	for _, file := range recordings(t, "stopped.zip") {
+	for _, file := range sampledRecordings(t, "stopped.zip") {
 		dir := unzip(t, file)
 		read := func(name string) string {
 			content, err := os.ReadFile(filepath.Join(dir, name))
@@ -139,7 +139,7 @@ func TestBackup(t *testing.T) {
 		})
 		return
 	}
-	for _, file := range recordings(t, "quotas.backup") {
+	for _, file := range sampledRecordings(t, "quotas.backup") {
 		backup, err := os.ReadFile(file)
 		testkit.Must(t, err)
 		synctest.Test(t, func(t *testing.T) {

@@ -67,9 +67,16 @@ func TestSavedPlans(t *testing.T) {
 	})
 }
 
-// eachRecording runs check for the named recording of every release, on virtual time after the downtime.
+// sampledRecordings returns the named recording of every release in the full run, and of one in the quick run.
+func sampledRecordings(t *testing.T, name string) []string {
+	t.Helper()
+	files := recordings(t, name)
+	return testkit.Pick(t, files[:1], files)
+}
+
+// eachRecording runs check for each of the sampled recordings, on virtual time after the downtime.
 func eachRecording(t *testing.T, name string, check func(t *testing.T, file string)) {
-	for _, file := range recordings(t, name) {
+	for _, file := range sampledRecordings(t, name) {
 		t.Run(file, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(downtime)
