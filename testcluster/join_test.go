@@ -24,6 +24,9 @@ func TestReusedAddressMergesNoClusters(t *testing.T) {
 		"after a silence": {"n3", []int{9}, 15 * time.Second, "n3 s1"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "the same name" {
+				testkit.FullOnly(t)
+			}
 			withPods(t, func(t *testing.T, ps *pods) {
 				production := ps.startCluster(3)
 				if _, err := production[0].SetOverride("api", "k", policy.Override{Blocked: true}, time.Hour); err != nil {
@@ -66,6 +69,9 @@ func behindEachFirewall(t *testing.T, test func(t *testing.T, ps *pods, members 
 	} {
 		for action, rejects := range map[string]bool{"dropped": false, "rejected": true} {
 			t.Run(direction+" "+action, func(t *testing.T) {
+				if direction != "inbound" || rejects {
+					testkit.FullOnly(t)
+				}
 				withPods(t, func(t *testing.T, ps *pods) {
 					members := ps.startCluster(2)
 					ps.firewall.Store(&firewall{tc.blocks, rejects})
@@ -141,7 +147,7 @@ func TestSlowStartFoundsOneCluster(t *testing.T) {
 func TestJoinWaitsForNoDeadMember(t *testing.T) {
 	withPods(t, func(_ *testing.T, ps *pods) {
 		all := ps.startCluster(5)
-		for i := 6; i <= 8; i++ {
+		for i := 6; i <= testkit.Pick(t, 6, 8); i++ {
 			all[i-5].kill()
 			began := time.Now()
 			p := ps.start(fmt.Sprint("n", i), i, 1, 2, 3, 4)

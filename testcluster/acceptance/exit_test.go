@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -29,6 +30,7 @@ func TestExitsLeaveConserveWhole(t *testing.T) {
 }
 
 func TestBurstAfterAKill(t *testing.T) {
+	testkit.FullOnly(t)
 	run(t, 11, testcluster.Options{}, func(c *trial) {
 		key := c.keysOf(daily, 1, "n2")
 		c.Kill("n2")
@@ -38,6 +40,7 @@ func TestBurstAfterAKill(t *testing.T) {
 }
 
 func TestBurstAtASilentOwnerOfALargeCluster(t *testing.T) {
+	testkit.FullOnly(t)
 	run(t, 11, testcluster.Options{}, func(c *trial) {
 		time.Sleep(3 * time.Second) // until its watchers can fence it
 		key := c.keysOf(daily, 1, "n2")

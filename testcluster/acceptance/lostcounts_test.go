@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -12,6 +13,7 @@ import (
 // A conserved limit whose counts may be on a down node is used up for one period. That period
 // must neither end early nor begin again when the keys move to other nodes.
 func TestLostCountsDenyForOnePeriod(t *testing.T) {
+	testkit.FullOnly(t)
 	const period = time.Minute
 	p := conserved
 	p.Limits = []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: limit, Period: period}}

@@ -112,6 +112,9 @@ func TestAStoppedProxyIsNoExit(t *testing.T) {
 	}
 	for name, gossipToo := range map[string]bool{"peer port": false, "all TCP ports": true} {
 		t.Run(name, func(t *testing.T) {
+			if !gossipToo {
+				testkit.FullOnly(t)
+			}
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				stopped, stop := context.WithCancel(t.Context())

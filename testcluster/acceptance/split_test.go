@@ -61,6 +61,7 @@ func TestNewNodesJoinMinority(t *testing.T) {
 // A firewall that rejects makes each side look dead to the other. Each side
 // may then admit an available limit in full, but not a conserved one.
 func TestRejectingFirewall(t *testing.T) {
+	testkit.FullOnly(t)
 	run(t, 3, bothModes, func(c *trial) {
 		c.Reject([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(2 * healsWithin)
@@ -78,7 +79,7 @@ func TestRejectingFirewall(t *testing.T) {
 
 // What the minority admitted during a split is charged to the owners within
 // 5 s of the nodes reconnecting, at a round trip of 10 ms.
-func TestReconcile(t *testing.T) { reconcile(t, 2000) }
+func TestReconcile(t *testing.T) { reconcile(t, testkit.Pick(t, 300, 2000)) }
 
 func TestReconcile100000Keys(t *testing.T) {
 	expensive(t)
@@ -141,6 +142,7 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 
 // A node's share is part of its side's pool, so it is used up with the pool.
 func TestAUsedUpPoolLeavesNoShare(t *testing.T) {
+	testkit.FullOnly(t)
 	run(t, 5, testcluster.Options{}, func(c *trial) {
 		keys := c.keysOf(daily, 11, "n1") // an odd number, so that both nodes check each key
 		c.Cut([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})

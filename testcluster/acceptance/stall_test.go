@@ -72,6 +72,7 @@ func TestSlowOwnerFirstLogins(t *testing.T) {
 }
 
 func TestThrottledOwnerSpentKeys(t *testing.T) {
+	testkit.FullOnly(t)
 	run(t, 3, impatient, func(c *trial) {
 		spent := c.spendOn(daily, c.keysOf(daily, 301, "n2"), limit)
 		got := c.ask(c.throttle(), daily, slices.Repeat(spent, 7), 1, beforeHandoff)

@@ -91,6 +91,7 @@ func (c *trial) requireCharged(p policy.Policy, admitted map[string]int) {
 }
 
 func TestThrottledLogins(t *testing.T) {
+	testkit.FullOnly(t)
 	throttled(t, 0, func(c *trial) {
 		got := c.ask(c.Nodes(), login, slices.Repeat(c.keys(101), 3), 1, 2*time.Second)
 		c.require(got.denied+got.errors == 0, "3 logins each where 5 are allowed: %+v, want no denial and no error", got)

@@ -228,7 +228,7 @@ func TestAdjustCountsOnceThroughAFailover(t *testing.T) {
 	for name, fault := range faults {
 		for policyName, policies := range map[string]string{"plan": adjustedPolicies, "bucket": bucketPolicy} {
 			t.Run(name+"/"+policyName, func(t *testing.T) {
-				if name == "stall" {
+				if name == "stall" || policyName == "bucket" {
 					testkit.FullOnly(t)
 				}
 				runPlans(t, 3, policies, func(t *testing.T, c *planCluster) {

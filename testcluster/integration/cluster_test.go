@@ -68,7 +68,7 @@ func withoutStandby(o *murmurate.Options) { o.NoStandby = true }
 func TestParallelChecksOverThreeNodesAreExact(t *testing.T) {
 	t.Parallel()
 	nodes := loopbackNodes(t, 3, nil)
-	for round := range 10 {
+	for round := range testkit.Pick(t, 2, 10) {
 		var admitted atomic.Int64
 		var calls sync.WaitGroup
 		for i := range 500 {

@@ -68,6 +68,7 @@ func TestCycleHoldsThroughForwardingAndACrash(t *testing.T) {
 }
 
 func TestCycleHoldsThroughAShare(t *testing.T) {
+	testkit.FullOnly(t)
 	runPlans(t, 3, cyclePolicies, func(t *testing.T, c *planCluster) {
 		c.Cut([]string{"n1"}, []string{"n2", "n3"})
 		time.Sleep(3 * time.Second)

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -100,6 +101,9 @@ func TestDoctorReportsDistantMembers(t *testing.T) {
 		{"down", func(c *testcluster.Cluster) { c.PowerOff("n3") }, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if tc.name != "distant owner" && tc.name != "busy" {
+				testkit.FullOnly(t)
+			}
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t, testcluster.Options{})

@@ -92,6 +92,7 @@ func floodAPI(t *testing.T, n *murmurate.Node, prefix string) {
 }
 
 func TestKeyFloodWithAFailover(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, floodOptions(), func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1").Node

@@ -24,6 +24,9 @@ func TestOverrideOfATierSurvives(t *testing.T) {
 `
 	for _, name := range []string{"crash", "backup"} {
 		t.Run(name, func(t *testing.T) {
+			if name != "crash" {
+				testkit.FullOnly(t)
+			}
 			runPlans(t, 2, policies, func(t *testing.T, c *planCluster) {
 				var o policy.Override
 				spec := policy.LimitSpec{Rate: "50/week"}

@@ -59,6 +59,9 @@ func logOverride(count int64, period time.Duration) policy.Override {
 func TestToolsWorkOnAOneLineLimitAtAnotherNode(t *testing.T) {
 	for key, opts := range map[string][]httpapi.Option{"192.0.2.1": nil, "ana": {httpapi.WithKey(httpapi.ByHeader("X-User"))}} {
 		t.Run(key, func(t *testing.T) {
+			if opts != nil {
+				testkit.FullOnly(t)
+			}
 			runPlans(t, 3, loginPolicy, func(t *testing.T, c *planCluster) {
 				route := limitLogin(t, c.Node("n1"), "5/m", opts...)
 				admin := c.Node("n3")

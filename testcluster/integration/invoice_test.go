@@ -250,6 +250,7 @@ func TestRestoreUndoesNoSubtractionOrErasure(t *testing.T) {
 }
 
 func TestUsageOfASharePrecedesWhatCameLater(t *testing.T) {
+	testkit.FullOnly(t)
 	runPlans(t, 3, billedPolicies, func(t *testing.T, c *planCluster) {
 		key := func(name string) *billedKey { return &billedKey{c, c.Node("n3"), "soft", name} }
 		upgraded := key("upgraded")

@@ -151,6 +151,9 @@ func TestEventsSurviveCrashes(t *testing.T) {
 		"a lone node":        {1, []string{"n1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "an owner" && name != "a lone node" {
+				testkit.FullOnly(t)
+			}
 			runInbox(t, row.size, func(t *testing.T, c *planCluster, in *eventInbox) {
 				in.setDown(true)
 				c.Delay(40*time.Millisecond, 0)
@@ -171,6 +174,7 @@ func TestEventsSurviveCrashes(t *testing.T) {
 }
 
 func TestEventsOfCallsInFlightSurviveTheirOwner(t *testing.T) {
+	testkit.FullOnly(t)
 	runInbox(t, 3, func(t *testing.T, c *planCluster, in *eventInbox) {
 		const keys = 90
 		n := c.first()
@@ -196,6 +200,7 @@ func TestEventsOfCallsInFlightSurviveTheirOwner(t *testing.T) {
 }
 
 func TestEventsWaitForAReceiverWithoutAFlood(t *testing.T) {
+	testkit.FullOnly(t)
 	runInbox(t, 3, func(t *testing.T, c *planCluster, in *eventInbox) {
 		in.setDown(true)
 		crossThresholds(t, c.first())

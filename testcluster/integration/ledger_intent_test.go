@@ -78,9 +78,10 @@ func purchaseAmid(t *testing.T, c *testcluster.Cluster, fault func()) []purchase
 
 func TestRequestCountsWholeWhenItsNodeIsLost(t *testing.T) {
 	t.Parallel()
-	for _, modes := range [][]policy.Unreachable{
+	combinations := [][]policy.Unreachable{
 		{policy.Local, policy.Local}, {policy.Share, policy.Allow}, {policy.Local, policy.Share, policy.Local},
-	} {
+	}
+	for _, modes := range testkit.Pick(t, combinations[2:], combinations) {
 		runBudgets(t, modes, func(t *testing.T, c *testcluster.Cluster) {
 			outcomes := purchaseAmid(t, c, func() { c.PowerOff("n1") })
 			time.Sleep(intentsDone)
@@ -101,6 +102,7 @@ func TestRequestCountsWholeWhenItsNodeIsLost(t *testing.T) {
 
 // The owners complete the requests while their node, which is cut off, decides them by the failure modes.
 func TestIntentAgreesWithTheFailureModes(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, modes := range [][]policy.Unreachable{
 		{policy.Share, policy.Local}, {policy.Local, policy.Share}, {policy.Share, policy.Share, policy.Share}, {policy.Allow, policy.Local},

@@ -36,6 +36,7 @@ func settleOnPlan(t *testing.T, n *testcluster.Node, receipt string, cost int64)
 func outlastSettledReceipts() { time.Sleep(65 * time.Second) }
 
 func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source := startSettled(t, 1, plans(true)).Node("n1")
@@ -175,6 +176,7 @@ func TestReceiptSettledBetweenTwoBackupsStaysSettled(t *testing.T) {
 }
 
 func TestResetOfAPolicyFreesItsLifetimeCounters(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := plans(true)

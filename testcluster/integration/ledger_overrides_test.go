@@ -101,6 +101,7 @@ func TestOverrideThatTimedOutAtAStalledNodeIsNotApplied(t *testing.T) {
 }
 
 func TestOverrideThatSpreadsLateYieldsToALaterChange(t *testing.T) {
+	testkit.FullOnly(t)
 	runPlans(t, 3, billingPolicies, func(t *testing.T, c *planCluster) {
 		c.Cut([]string{"n3"}, []string{"n1", "n2"})
 		for key, conflict := range overrideConflicts {

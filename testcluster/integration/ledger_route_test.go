@@ -70,6 +70,9 @@ func TestOwnerDiesAmidDurableCalls(t *testing.T) {
 		"stalled":     func(c *testcluster.Cluster, name string) { c.Stall(name, 2*time.Second) },
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "powered off" {
+				testkit.FullOnly(t)
+			}
 			runTwoBudgets(t, func(t *testing.T, c *testcluster.Cluster) {
 				defer recovery.Require(t, c)
 				c.Delay(time.Millisecond, 0)

@@ -39,6 +39,7 @@ func (c shareTrial) settleAll(node string, receipts []string, cost int64) {
 }
 
 func TestShareChargesARepeatOnce(t *testing.T) {
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		c.isolateN3()
 		first := c.receipts("n3", "order", 5)
@@ -80,6 +81,7 @@ func TestSharesChargeOneIDOnce(t *testing.T) {
 }
 
 func TestShareIsSettledAtAnyNode(t *testing.T) {
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		ofOwner := c.receipts("n1", "", 10)
 		c.isolateN3()
@@ -103,7 +105,7 @@ func TestShareRenewsAfterEachOutage(t *testing.T) {
 	runShared(t, 3, func(c shareTrial) {
 		c.admits("n1", 5, 5)
 		left := 55
-		for _, want := range []int{20, 20, 15, 0} {
+		for _, want := range testkit.Pick(t, []int{20, 20}, []int{20, 20, 15, 0}) {
 			c.isolateN3()
 			c.admits("n3", 22, want)
 			c.Heal()
@@ -125,6 +127,7 @@ func TestShareKnowsThatAKeyIsSpent(t *testing.T) {
 }
 
 func TestShareRespectsAReset(t *testing.T) {
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		c.isolateN3()
 		c.admits("n3", 5, 5)

@@ -163,6 +163,7 @@ func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 
 // If a caller leaves between two policies, the first one's hold in a share must not deny others.
 func TestCancelledCheckEndsItsHoldInAShare(t *testing.T) {
+	testkit.FullOnly(t)
 	narrow := apiOf(1) // one forgotten hold uses up narrow
 	broad := apiOf(1000)
 	narrow.Name = "narrow"

@@ -68,6 +68,9 @@ func TestNewNodeAddsWhatItAdmittedAlone(t *testing.T) {
 		}, "a:1630?"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "it crashes before it joins" {
+				testkit.FullOnly(t)
+			}
 			t.Parallel()
 			withListedPlan(t, 1, roomyPlan(tc.soft), func(t *testing.T, c *testcluster.Cluster) {
 				chargeCustomer(t, c.Node("n1"), "a", 1000, false)
@@ -98,6 +101,7 @@ func TestUpgradeAtANewNodeCausesNoExcess(t *testing.T) {
 }
 
 func TestNewNodeBillsAsOneClusterWould(t *testing.T) {
+	testkit.FullOnly(t)
 	use := func(cost int64, tier string) func(*billedKey) {
 		return func(k *billedKey) { k.use(cost, tier) }
 	}
@@ -201,6 +205,7 @@ func TestReceiptsCountOnceWhenANewNodeJoins(t *testing.T) {
 }
 
 func TestChecksCountOnceWhileNewNodesJoin(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	withListedPlan(t, 1, roomyPlan(true), func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(2*time.Millisecond, time.Millisecond)

@@ -235,6 +235,7 @@ func TestChecksThatQueueForASilentOwnerGetTheirFailureMode(t *testing.T) {
 
 // The client has never seen these keys, so only the standby can tell it that they are spent.
 func TestSpentKeysStaySpentWhenTheirOwnerFallsSilentInASpike(t *testing.T) {
+	testkit.FullOnly(t)
 	runSpike(t, func(t *testing.T, c *planCluster) {
 		client := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 		var spent []policy.Request
@@ -267,6 +268,7 @@ func TestSpentKeysStaySpentWhenTheirOwnerFallsSilentInASpike(t *testing.T) {
 }
 
 func TestALateCheckInASpikeGetsAShareOnlyOfASoftQuota(t *testing.T) {
+	testkit.FullOnly(t)
 	// A quota check takes two round trips, so it misses this deadline. A timeout in the caller's context
 	// would not do, because the share would then have no time to store the check either.
 	shortDeadline := func(o *testcluster.Options) { o.Deadline = spikeRoundTrip * 3 / 2 }
@@ -292,6 +294,7 @@ func TestALateCheckInASpikeGetsAShareOnlyOfASoftQuota(t *testing.T) {
 }
 
 func TestALateRedisCommandIsNotCountedLocallyInASpike(t *testing.T) {
+	testkit.FullOnly(t)
 	runSpike(t, func(t *testing.T, c *planCluster) {
 		engine := (*node.Node)(c.Node("n1").Node).Engine()
 		onEachKey := func(timeout time.Duration, op counter.Op) []decide.Command {

@@ -49,6 +49,9 @@ func TestFreeModelPassesASpentBudget(t *testing.T) {
 	for _, algorithm := range []string{"quota", "fixed_window", "sliding_window", "token_bucket", "leaky_bucket"} {
 		limits := "{name: budget, rate: 1/day, unit: usd, algorithm: " + algorithm + "}"
 		t.Run(algorithm, func(t *testing.T) {
+			if algorithm != "quota" {
+				testkit.FullOnly(t)
+			}
 			runPlans(t, 2, fmt.Sprintf(pricedModels, limits), func(t *testing.T, c *planCluster) {
 				for i := range 8 { // so that both nodes own some
 					key := fmt.Sprint("team", i)

@@ -104,7 +104,7 @@ func TestProgramsUnderFaults(t *testing.T) {
 		{"split", logLimit, cut("n1", "n2", "n3")},
 		{"broken link", logLimit, cut("n1", "n3")},
 	}
-	for _, fault := range faults[:testkit.Pick(t, 2, len(faults))] {
+	for _, fault := range faults[:testkit.Pick(t, 1, len(faults))] {
 		t.Run(fault.name, func(t *testing.T) {
 			testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 				callers := []*testcluster.Node{c.Node("n1"), c.Node("n2")}
@@ -149,6 +149,7 @@ func TestProgramsUnderFaults(t *testing.T) {
 
 // An outage that has ended must not keep programs from waiting for a later failover.
 func TestProgramsWaitForAFailoverAfterAStall(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")

@@ -145,6 +145,7 @@ func TestUsageWaitsForTheShareOfAnAbsentNode(t *testing.T) {
 }
 
 func TestUsagePagesHaveEachRowOnceWhileNodesAreReplaced(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	const period, customers = 20 * time.Second, 90
 	withListedPlan(t, 3, listedPlan(period), func(t *testing.T, c *testcluster.Cluster) {

@@ -57,6 +57,7 @@ func TestWhyMergesAndErasesTheDenialsOfAllMembers(t *testing.T) {
 }
 
 func TestWhyWithManyNamesAndHungOwners(t *testing.T) {
+	testkit.FullOnly(t)
 	runPlans(t, 3, "\n- {name: api, on_unreachable: deny, limits: [{algorithm: sliding_log, rate: 3/min}]}\n", func(t *testing.T, c *planCluster) {
 		_, n := c.stranger("api", "ana")
 		for i := range 1000 {

@@ -39,7 +39,7 @@ func virtual(t *testing.T) {
 var quickFiles = []string{
 	"all_or_none.txt", "clock_steps.txt", "conserve_patient.txt", "cut_heals.txt", "denied_key.txt",
 	"exact_parallel.txt", "owner_dies.txt", "rolling_restart.txt", "says_source.txt", "sent_once.txt",
-	"throttled_late.txt", "throttled_policies.txt",
+	"throttled_late.txt",
 }
 
 // TestFiles plays the scenarios in testdata.
