@@ -227,7 +227,7 @@ func (m *changeModel) step(id int) {
 
 func TestLimitChangesAgainstModel(t *testing.T) {
 	t.Parallel()
-	for seed := range testkit.Pick(t, uint64(300), 3000) {
+	for seed := range testkit.Pick(t, uint64(100), 3000) {
 		m := newChangeModel(t, seed)
 		for i := range 40 {
 			m.step(i + 1)

@@ -130,7 +130,7 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 	now := limiter.At(epoch)
 	p := partitionOf(testSubject)
 	l := perHour(count)
-	for range 50 {
+	for range testkit.Pick(t, 5, 50) {
 		table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 		replica := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 		take(t, table, l, 0, 1)

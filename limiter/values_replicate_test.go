@@ -159,7 +159,7 @@ func mustHoldWholeLists(t *testing.T, state []byte) {
 
 func TestReplicaFollowsLargeValues(t *testing.T) {
 	t.Parallel()
-	for seed := range testkit.Pick(t, 5, 30) {
+	for seed := range testkit.Pick(t, 2, 30) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			options := limiter.TableOptions{Track: true}
 			p := valuePair{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), t: t, owner: newValueTable(t, options), replica: newValueTable(t, options)}

@@ -249,7 +249,7 @@ func TestAnIdlePeerMayStay(t *testing.T) {
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m})
 		peer := introduced(t, m)
-		time.Sleep(24 * time.Hour)
+		time.Sleep(testkit.Pick(t, time.Hour, 24*time.Hour))
 		peer.send(appendPing(nil, framePing, 0, 1))
 		peer.expect(framePong)
 	})

@@ -214,7 +214,7 @@ func heapBytes() int {
 
 func TestLogStaysWithinItsMemoryAndSendsOnlyItsChanges(t *testing.T) {
 	for _, kind := range collectionKinds {
-		for _, n := range []int{5000, 12_000} { // the index has its smallest buckets at the first
+		for _, n := range testkit.Pick(t, []int{5000}, []int{5000, 12_000}) { // the index has its smallest buckets at the first
 			before := heapBytes()
 			v := slide(t, Value{}, kind, 0, 2*n, n)
 			if used := heapBytes() - before; used > v.Memory() || used < v.Memory()*2/3 {

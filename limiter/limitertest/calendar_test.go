@@ -13,10 +13,11 @@ import (
 // edge days of leap years.
 func TestCalendarAgainstSearch(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{
+	zones := []string{
 		"UTC", "Europe/Berlin", "America/Sao_Paulo", "America/St_Johns", "Australia/Lord_Howe",
 		"Pacific/Apia", "Africa/Monrovia", "Asia/Gaza", "Pacific/Kwajalein", "Africa/Casablanca",
-	} {
+	}
+	for _, name := range testkit.Pick(t, zones[:3], zones) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			zone, err := time.LoadLocation(name)

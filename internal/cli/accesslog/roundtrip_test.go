@@ -15,6 +15,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/accesslog/accesslogtest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // traffic returns records that every format can hold.
@@ -55,7 +56,7 @@ func checkCore(t *testing.T, got, want []accesslog.Record) {
 }
 
 func TestEveryFormatInEveryWrapper(t *testing.T) {
-	want := traffic(30)
+	want := traffic(testkit.Pick(t, 10, 30))
 	for _, f := range accesslogtest.Formats {
 		for _, w := range accesslogtest.Wrappers {
 			t.Run(f.Name+"/"+w.Name, func(t *testing.T) {

@@ -114,7 +114,7 @@ func (n *meshNode) loseChanges() {
 
 func TestReplicaEqualsOwner(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testkit.Pick(t, 2, 8)) {
+	for seed := range uint64(testkit.Pick(t, 1, 8)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inMesh(t, []string{"a", "b"}, func(m *mesh) { playListChanges(m, seed) })
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,6 +32,9 @@ func TestShareUnderFloods(t *testing.T) {
 		}
 		for i, shape := range shapes {
 			t.Run(fmt.Sprint(a, "/", shape.name), func(t *testing.T) {
+				if a != limiter.TokenBucket && a != limiter.SlidingLog {
+					testkit.FullOnly(t)
+				}
 				synctest.Test(t, func(t *testing.T) { shape.play(t, a, rand.New(rand.NewPCG(uint64(a), uint64(i)))) })
 			})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -175,6 +176,9 @@ func TestFailedPayment(t *testing.T) {
 	} {
 		for _, conserve := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, conserve=%t", name, conserve), func(t *testing.T) {
+				if name != "not sent" && name != "answer lost" {
+					testkit.FullOnly(t)
+				}
 				synctest.Test(t, func(t *testing.T) {
 					f := newShareFixture(t, "a", "b", "c")
 					subjects := f.spend(t, "b", 3*reconcile.SequenceCalls, conserve)

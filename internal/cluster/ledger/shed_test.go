@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -84,6 +85,9 @@ func TestFullNodeKeepsRecentIDs(t *testing.T) {
 		"of the busiest key":               {time.Second, true, 2000, minMaxCalls / busyDivisor},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "beside IDs of invented keys" {
+				testkit.FullOnly(t)
+			}
 			d := newDesk(t)
 			table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 			d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: minMaxCalls})

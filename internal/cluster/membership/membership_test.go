@@ -193,7 +193,8 @@ func TestLastOwnerAnswersToTheEnd(t *testing.T) {
 func TestLongPartitionHeals(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		for _, seconds := range []int{5, 20, 35, 36, 37, 38, 39, 40, 41, 42, 43, 60, 600} {
+		lengths := []int{5, 20, 35, 36, 37, 38, 39, 40, 41, 42, 43, 60, 600}
+		for _, seconds := range testkit.Pick(t, []int{5, 39, 60}, lengths) {
 			cut := time.Duration(seconds) * time.Second
 			c.network.Cut(n1.host, n2.host)
 			c.network.Cut(n1.host, n3.host)

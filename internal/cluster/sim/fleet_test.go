@@ -196,7 +196,7 @@ func TestASideCountsTogether(t *testing.T) {
 func TestWatchersFenceAMember(t *testing.T) {
 	t.Parallel()
 	for _, sinceEpoch := range []time.Duration{100 * time.Millisecond, 3 * time.Second} {
-		for _, reached := range []int{0, 1, 2} {
+		for _, reached := range testkit.Pick(t, []int{1}, []int{0, 1, 2}) {
 			w, hosts := form(t, 12, func(o *Options) { o.Partitions = 100 })
 			w.breakStream(hosts[0].node, hosts[1].node) // starts an epoch
 			w.Run(sinceEpoch)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -97,7 +98,7 @@ func TestCrashLoopUnderNewNames(t *testing.T) {
 	t.Parallel()
 	w, hosts := form(t, 3, nil)
 	spend(w, available, 0, hosts[0])
-	for range 50 {
+	for range testkit.Pick(t, 10, 50) {
 		pod := w.Start("", "")
 		w.Run(time.Second)
 		pod.Kill(false)

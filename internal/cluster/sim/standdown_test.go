@@ -99,7 +99,7 @@ func TestStandDownAndLeave(t *testing.T) {
 
 func TestStandDownAmongRandomFaults(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testkit.Pick(t, 20, 150)) {
+	for seed := range uint64(testkit.Pick(t, 8, 150)) {
 		w := NewWorld(Options{
 			Seed: seed, Partitions: 4, Timing: quickTiming, Disks: true, Drift: 0.03,
 			Latency: time.Millisecond, Jitter: time.Millisecond, DiskLatency: 5 * time.Millisecond,

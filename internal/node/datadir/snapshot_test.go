@@ -274,7 +274,7 @@ func TestUnusableSnapshotIsSkipped(t *testing.T) {
 			wantNoSnapshot(t, dir)
 			r.stop()
 		}
-		for i := range good {
+		for i := 0; i < len(good); i += testkit.Pick(t, 7, 1) {
 			try(good[:i], "damaged or truncated")
 			flipped := slices.Clone(good)
 			flipped[i] ^= 1 << (i % 8)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -15,7 +16,7 @@ func (l *List) declare(name string, count int64) {
 
 func TestAMillionNamesStayBoundedAndLeave(t *testing.T) {
 	var l List
-	for i := range 1_000_000 {
+	for i := range testkit.Pick(t, 20_000, 1_000_000) {
 		l.declare("n"+strconv.Itoa(i), 1)
 		l.declare("n0", int64(i%100))
 	}

@@ -41,7 +41,7 @@ func logCall(key string, i, limit int) string {
 // Each node is stopped and killed in turn, so the log loses both its owner and its standby.
 func TestLargeLogSurvivesHandoffsAndCrashes(t *testing.T) {
 	t.Parallel()
-	limit := testkit.Pick(t, 30_000, 250_000)
+	limit := testkit.Pick(t, 10_000, 250_000)
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		connect := func(name string) *peer {
 			l := newPipes()
@@ -83,6 +83,7 @@ func TestLargeLogSurvivesHandoffsAndCrashes(t *testing.T) {
 }
 
 func TestBurstOnALargeLogIsNotBusy(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	const limit, clients, calls = 10_000, 30, 40
 	addresses := startCluster(t)

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
@@ -315,11 +316,12 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 }
 
 func TestKeysWithoutAnExpiryAreKept(t *testing.T) {
+	t.Parallel()
 	bubble(t, Options{MaxLife: time.Hour}, func(_ *testing.T, s *Server, _ *pipes, p *peer) {
 		p.do("set a 1; set b text")
 		s.SetMaxLife(0)
 		p.do("mget a b; set c 1; set d text")
-		time.Sleep(26 * time.Hour)
+		time.Sleep(testkit.Pick(t, 2*time.Hour, 26*time.Hour))
 		p.expect("mget a b c d; ttl c; ttl d", "*4 $1 $text $1 $text; :-1; :-1")
 
 		s.SetMaxLife(time.Minute)

@@ -16,12 +16,16 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
+// quickCount is how many spellings the quick run sends.
+const quickCount = 150
+
 var (
-	count = flag.Int("spellings", 600, "how many spellings of a request to send")
+	count = flag.Int("spellings", 600, "how many spellings of a request the full run sends")
 	seed  = flag.Uint64("spelling-seed", 1, "the seed of the spellings")
 )
 
@@ -66,7 +70,8 @@ func sendAll(t *testing.T, node *murmurate.Node, app Application, check func(see
 
 	g := generator{rand.New(rand.NewPCG(*seed, 0))} //nolint:gosec // a failure must be repeatable
 	reached := 0
-	for i := range *count {
+	total := testkit.Pick(t, quickCount, *count)
+	for i := range total {
 		request := g.request(fmt.Sprint("user", i))
 		header := send(t, server.Listener.Addr().String(), request)
 		var seen *Seen
@@ -78,8 +83,8 @@ func sendAll(t *testing.T, node *murmurate.Node, app Application, check func(see
 			t.Fatalf("seed %d, request %d: the handler saw %+v, but %v\n%.800q", *seed, i, seen, err, request)
 		}
 	}
-	t.Logf("%d of %d requests reached the handler", reached, *count)
-	if reached < *count/5 {
+	t.Logf("%d of %d requests reached the handler", reached, total)
+	if reached < total/5 {
 		t.Error("too few requests reached the handler")
 	}
 }

@@ -55,7 +55,7 @@ func TestLogAgreesWithAMap(t *testing.T) {
 	dir := create(t)
 	want := make(map[string]string)
 	l, _ := open(t, dir)
-	for step := range 300 {
+	for step := range testkit.Pick(t, 150, 300) {
 		var records []Record
 		for range 1 + random.IntN(100) {
 			key := fmt.Sprint(random.IntN(2000))
@@ -237,6 +237,7 @@ func diskBytes(t *testing.T, dir string) (total int64) {
 func TestSizeStaysWithinThreeFreshCopies(t *testing.T) {
 	t.Parallel()
 	const keys, perCommit = 100_000, 2000
+	rounds := testkit.Pick(t, 2, 5)
 	counters := func(from, n int) func(func(Record) bool) {
 		return func(yield func(Record) bool) {
 			r := Record{[]byte("counters"), make([]byte, 25), make([]byte, 17)}
@@ -250,7 +251,7 @@ func TestSizeStaysWithinThreeFreshCopies(t *testing.T) {
 	testkit.Must(t, Create(dir, counters(0, keys)))
 	fresh := diskBytes(t, dir)
 	l, _ := open(t, dir)
-	for done := 0; done < 5*keys; done += perCommit {
+	for done := 0; done < rounds*keys; done += perCommit {
 		testkit.Must(t, l.Append(counters(done, perCommit)))
 		if done%keys == 0 {
 			l.compactors.Wait() // these commits come faster than any checks
