@@ -13,6 +13,7 @@ func TestLoggedCommandRepeatsTheTest(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
 	}
+	DependOnRepository(t)
 	const goTest = "go test ./internal/testkit/testdata/failing"
 	cases := []struct{ name, command, want string }{
 		{"quick run", goTest, "small"},
