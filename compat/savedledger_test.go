@@ -28,6 +28,7 @@ var (
 // One cluster ran across the end of a month. It left its directories as a crash does, a backup, and
 // its directories after an orderly stop.
 func TestSavedLedger(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	if *recordDir != "" {
 		synctest.Test(t, recordLedger)

@@ -39,6 +39,7 @@ func join(c *testcluster.Cluster) {
 // Two nodes each began a cluster, and charged the same keys. The recording has their directories from
 // before they met, and from afterwards.
 func TestSavedOrigins(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	if *recordDir != "" {
 		synctest.Test(t, recordOrigins)

@@ -42,6 +42,7 @@ func attribute(name, value string) policy.Values {
 
 // One cluster left its directories as a crash does, a backup, and its directories after an orderly stop.
 func TestSavedPlans(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	if *recordDir != "" {
 		synctest.Test(t, recordPlans)

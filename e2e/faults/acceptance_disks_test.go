@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // trialUsed is what keys have used before the fault.
@@ -116,6 +117,7 @@ func TestAcceptanceOldDisksUnderNewNames(t *testing.T) {
 }
 
 func TestAcceptanceLoneNodeKeepsCounters(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	runTrial(t, harness.ClusterOptions{Size: 1, Disks: true}, func(c *trial) {
 		keys := c.spend("daily", 300, trialUsed)

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A scheduled backup must not replace a good file with that of a node that has failed to join.
 func TestIsolatedNodeRefusesBackupAndRestore(t *testing.T) {
+	testkit.FullOnly(t)
 	t.Parallel()
 	var file bytes.Buffer
 	only := start(t, murmurate.Options{Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
