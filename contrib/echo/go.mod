@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/labstack/echo/v5 v5.4.7
-	github.com/murmurate/murmurate v0.0.0-20261231184448-bb7829a20ada
+	github.com/murmurate/murmurate v0.0.0-20270103032101-356b41e6e646
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/gin-gonic/gin v1.12.0
-	github.com/murmurate/murmurate v0.0.0-20261231184448-bb7829a20ada
+	github.com/murmurate/murmurate v0.0.0-20270103032101-356b41e6e646
 )
 
 require (
