@@ -58,11 +58,11 @@ func BuildCommit(t *testing.T, commit string) string {
 	})
 }
 
-// BuildService builds today's source of a program in e2e/internal against the library of a
+// BuildService builds today's source of a program in e2e against the library of a
 // commit, or of the working tree if commit is empty.
 func BuildService(t *testing.T, name, commit string) string {
 	t.Helper()
-	dir := "e2e/internal/" + name
+	dir := "e2e/" + name
 	if commit == "" {
 		return Build(t, dir)
 	}
