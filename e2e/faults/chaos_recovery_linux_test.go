@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// awaitRecovery ends the run unless attempt succeeds within patience. More faults would take the
+// awaitRecovery ends the run unless attempt succeeds within harness.Patience. More faults would take the
 // run outside the documented bounds.
 func (c *chaos) awaitRecovery(attempt func() error) {
 	if err := retryPatiently(attempt); err != nil {
@@ -17,7 +17,7 @@ func (c *chaos) awaitRecovery(attempt func() error) {
 	}
 }
 
-// retryPatiently calls attempt until it succeeds. After patience, it returns the last error.
+// retryPatiently calls attempt until it succeeds. After harness.Patience, it returns the last error.
 func retryPatiently(attempt func() error) error {
 	deadline := time.Now().Add(harness.Patience)
 	for {

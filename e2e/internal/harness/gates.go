@@ -55,7 +55,7 @@ func Busy(t *testing.T) {
 	}
 }
 
-// Unable skips a test that the machine cannot run, unless all must run.
+// Unable skips a test that the machine cannot run. With CI=true, it fails the test instead.
 func Unable(t *testing.T, why string) {
 	t.Helper()
 	if os.Getenv("CI") == "true" {

@@ -46,14 +46,17 @@ func (l Load) Start(t *testing.T, call func(i int)) *Generator {
 
 // Run makes exactly l.Calls calls, and waits until they have returned.
 func (l Load) Run(call func(i int)) {
-	if l.Calls > 0 {
-		l.begin(call).running.Wait()
+	if l.Calls <= 0 {
+		panic("set Load.Calls, or use Start for a load that goes on until it is stopped")
 	}
+	l.begin(call).running.Wait()
 }
 
-// InParallel makes so many calls as fast as the callers can.
+// InParallel makes the given number of calls, with at most callers of them in flight.
 func InParallel(calls, callers int, call func(i int)) {
-	Load{Calls: calls, Callers: callers}.Run(call)
+	if calls > 0 {
+		Load{Calls: calls, Callers: callers}.Run(call)
+	}
 }
 
 func (l Load) begin(call func(i int)) *Generator {

@@ -15,6 +15,8 @@ import (
 
 const evidencePage = "docs/internals/evidence.md"
 
+var citedTest = regexp.MustCompile(`\b(Test|Fuzz)[A-Z0-9]\w*`)
+
 // matrix returns the values of one dimension of the jobs in a GitHub workflow.
 func matrix(t *testing.T, workflow, dimension string) (values []string) {
 	t.Helper()
@@ -96,7 +98,7 @@ func TestEveryTestRunsInCIOrIsManual(t *testing.T) {
 
 func TestEvidenceCitesWhatExists(t *testing.T) {
 	evidence := read(evidencePage)
-	cited := regexp.MustCompile(`\b(Test|Fuzz)[A-Z0-9]\w*`).FindAllString(evidence, -1)
+	cited := citedTest.FindAllString(evidence, -1)
 	if len(cited) == 0 {
 		t.Fatalf("%s cites no test", evidencePage)
 	}
@@ -125,6 +127,12 @@ func TestEveryCommandSelectsATest(t *testing.T) {
 		if len(c.packages) > 0 && !slices.ContainsFunc(allTests(), c.selects) {
 			t.Errorf("this command selects no test: %s", c.line)
 		}
+		// A pattern can also list several names, of which only one is gone.
+		for _, name := range citedTest.FindAllString(c.line, -1) {
+			if !slices.ContainsFunc(allTests(), func(test test) bool { return strings.HasPrefix(test.name, name) }) {
+				t.Errorf("no test begins with %s: %s", name, c.line)
+			}
+		}
 	}
 }
 
@@ -152,9 +160,11 @@ func TestACommandRunsOnlyWhatItEnables(t *testing.T) {
 		"a/a_test.go": `package a
 			func TestPlain(t *testing.T) {}
 			func TestFlag(t *testing.T) { if !*long { t.Skip() } }
-			func TestLong(t *testing.T) { c := start(t) }
+			func TestLong(t *testing.T) { t.Run("", func(t *testing.T) { c := start(t) }) }
+			func TestOff(t *testing.T) { t.Skip() }
 			func start(t *testing.T) { harness.Long(t) }`,
-		"a/b/b_test.go": "//go:build full\n\npackage b\nfunc TestTagged(t *testing.T) {}",
+		"a/other_test.go": "//go:build other\n\npackage a\nfunc TestOther(t *testing.T) {}",
+		"a/b/b_test.go":   "//go:build full\n\npackage b\nfunc TestTagged(t *testing.T) {}",
 	})
 	for line, want := range map[string]string{
 		`go test ./...`:                                "TestPlain",

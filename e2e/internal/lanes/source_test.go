@@ -2,6 +2,7 @@ package lanes
 
 import (
 	"go/ast"
+	"go/build/constraint"
 	"go/parser"
 	"go/token"
 	"go/types"
@@ -62,19 +63,13 @@ func inRootModule(dir string) bool {
 
 var allTests = sync.OnceValue(func() []test { return findTests(testSources()) })
 
-var (
-	testName   = regexp.MustCompile(`^(Test|Fuzz)[^a-z]`)
-	hasFullTag = regexp.MustCompile(`(?m)^//go:build (.* )?full\b`)
-)
+var testName = regexp.MustCompile(`^(Test|Fuzz)[^a-z]`)
 
 func findTests(sources map[string]string) (tests []test) {
 	all := functions{}
 	for name, text := range sources {
 		dir := path.Dir(name)
-		needs := []string{testkit.FullVariable}
-		if hasFullTag.MatchString(text) {
-			needs = append(needs, fullTag)
-		}
+		needs := append(buildNeeds(text), testkit.FullVariable)
 		file := testkit.Value(parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution))
 		for _, declaration := range file.Decls {
 			f, ok := declaration.(*ast.FuncDecl)
@@ -93,11 +88,32 @@ func findTests(sources map[string]string) (tests []test) {
 	return tests
 }
 
+// buildNeeds returns what a command needs to compile a file on the machines of CI.
+func buildNeeds(text string) []string {
+	firstLine, _, _ := strings.Cut(text, "\n")
+	if !constraint.IsGoBuild(firstLine) {
+		return nil
+	}
+	condition := testkit.Value(constraint.Parse(firstLine))
+	holdsWith := func(tags ...string) bool {
+		tags = append(tags, "linux", "unix", "amd64")
+		return condition.Eval(func(tag string) bool { return slices.Contains(tags, tag) })
+	}
+	switch {
+	case holdsWith():
+		return nil
+	case holdsWith("full", "invariants"):
+		return []string{fullTag}
+	default:
+		return []string{firstLine} // which no command has
+	}
+}
+
 // functions holds the functions by their directory and name.
 type functions map[string]*ast.FuncDecl
 
-// gates returns the variables and flags without which a function always skips its test. It follows
-// the calls that the function makes unconditionally, within its package and to the harness.
+// gates returns the variables and flags without which a function skips its test or a subtest. It
+// follows the calls that are not behind a condition, within its package and to the harness.
 func (all functions) gates(dir, name string, callers []string) (needs []string) {
 	if inHarness, ok := strings.CutPrefix(name, "harness."); ok {
 		dir = harnessDir
@@ -107,23 +123,33 @@ func (all functions) gates(dir, name string, callers []string) (needs []string) 
 	if f == nil || slices.Contains(callers, name) {
 		return nil
 	}
-	for _, statement := range f.Body.List {
-		if branch, ok := statement.(*ast.IfStmt); ok {
-			needs = append(needs, gateOf(branch)...)
+	ast.Inspect(f.Body, func(node ast.Node) bool {
+		switch node := node.(type) {
+		case *ast.IfStmt:
+			needs = append(needs, gateOf(node)...)
+			return false
+		case *ast.CaseClause:
+			return false
+		case *ast.CallExpr:
+			called := types.ExprString(node.Fun)
+			if skipCall.MatchString(called) && len(callers) == 0 {
+				needs = append(needs, "its call of "+called) // which no command has
+			}
+			needs = append(needs, all.gates(dir, called, append(callers, name))...)
 		}
-		needs = append(needs, all.gates(dir, callee(statement), append(callers, name))...)
-	}
+		return true
+	})
 	return needs
 }
 
 var (
-	variableIsUnset = regexp.MustCompile(`^os\.Getenv\("(\w+)"\) == ""$`)
+	variableIsUnset = regexp.MustCompile(`^os\.Getenv\("(\w+)"\) (== ""|!= ".+")$`)
+	skipCall        = regexp.MustCompile(`^[tf]\.Skip`)
 	flagIsUnset     = regexp.MustCompile(`^!\*(\w+)$`)
 )
 
 // gateOf returns the variable or flag whose absence makes an if statement skip the test.
 func gateOf(branch *ast.IfStmt) []string {
-	skips := func(s ast.Stmt) bool { return strings.Contains(callee(s), ".Skip") }
 	if !slices.ContainsFunc(branch.Body.List, skips) {
 		return nil
 	}
@@ -137,17 +163,7 @@ func gateOf(branch *ast.IfStmt) []string {
 	return nil
 }
 
-// callee returns the function that a statement calls, or "" if it is neither a call nor assigns one.
-func callee(statement ast.Stmt) string {
-	var value ast.Expr
-	switch s := statement.(type) {
-	case *ast.ExprStmt:
-		value = s.X
-	case *ast.AssignStmt:
-		value = s.Rhs[0]
-	}
-	if call, ok := value.(*ast.CallExpr); ok {
-		return types.ExprString(call.Fun)
-	}
-	return ""
+func skips(statement ast.Stmt) bool {
+	call, ok := statement.(*ast.ExprStmt)
+	return ok && skipCall.MatchString(types.ExprString(call.X))
 }

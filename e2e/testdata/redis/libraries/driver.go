@@ -1,4 +1,4 @@
-// Libraries runs the Go libraries for TestRedisLibraries. e2e/redislibdrivers_test.go has the protocol.
+// Libraries runs the Go libraries for TestRedisLibraries. e2e/clients/redislibdrivers_test.go has the protocol.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Runs the Node.js libraries for TestRedisLibraries. e2e/redislibdrivers_test.go has the protocol.
+// Runs the Node.js libraries for TestRedisLibraries. e2e/clients/redislibdrivers_test.go has the protocol.
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 

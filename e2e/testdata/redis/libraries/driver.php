@@ -1,6 +1,6 @@
 <?php
 
-// Runs the PHP libraries for TestRedisLibraries. e2e/redislibdrivers_test.go has the protocol.
+// Runs the PHP libraries for TestRedisLibraries. e2e/clients/redislibdrivers_test.go has the protocol.
 
 use Illuminate\Cache;
 use Illuminate\Redis\RedisManager;

@@ -1,6 +1,6 @@
 """Runs the Python libraries for TestRedisLibraries.
 
-e2e/redislibdrivers_test.go has the protocol.
+e2e/clients/redislibdrivers_test.go has the protocol.
 """
 
 import json

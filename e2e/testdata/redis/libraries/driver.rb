@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Runs Rack::Attack for TestRedisLibraries. e2e/redislibdrivers_test.go has the protocol.
+# Runs Rack::Attack for TestRedisLibraries. e2e/clients/redislibdrivers_test.go has the protocol.
 
 require 'json'
 require 'rack'
