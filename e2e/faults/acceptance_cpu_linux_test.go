@@ -14,20 +14,26 @@ import (
 // cpuTime returns the user and system time that the running nodes have used.
 func (c *trial) cpuTime() (total time.Duration) {
 	c.T.Helper()
-	const tick = 10 * time.Millisecond // USER_HZ is 100
 	for _, n := range c.Nodes {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.Cmd.Process.Pid))
+		total += cpuTimeOf(n)
+	}
+	return total
+}
+
+func cpuTimeOf(n *harness.Node) (total time.Duration) {
+	n.T.Helper()
+	const tick = 10 * time.Millisecond // USER_HZ is 100
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.Cmd.Process.Pid))
+	if err != nil {
+		n.T.Fatal(err)
+	}
+	_, afterName, _ := strings.Cut(string(stat), ") ")
+	for _, field := range strings.Fields(afterName)[11:13] { // utime and stime
+		ticks, err := strconv.Atoi(field)
 		if err != nil {
-			c.T.Fatal(err)
+			n.T.Fatal(err)
 		}
-		_, afterName, _ := strings.Cut(string(stat), ") ")
-		for _, field := range strings.Fields(afterName)[11:13] { // utime and stime
-			ticks, err := strconv.Atoi(field)
-			if err != nil {
-				c.T.Fatal(err)
-			}
-			total += time.Duration(ticks) * tick
-		}
+		total += time.Duration(ticks) * tick
 	}
 	return total
 }
