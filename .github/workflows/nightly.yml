@@ -19,6 +19,7 @@ jobs:
           - e2e/long/alerts
           - e2e/long/backup
           - e2e/long/busy
+          - e2e/long/busy-application
           - e2e/long/chaos
           - e2e/long/churn
           - e2e/long/clients

@@ -43,9 +43,11 @@ func logIn(n *harness.Node, user string) appCall { return callApp(n, "/login", u
 
 func (c appCall) admitted() bool { return c.status == http.StatusOK }
 
+func (c appCall) withoutOwner() bool { return c.source == "share" || c.source == "fail_open" }
+
 func (c appCall) String() string {
 	return fmt.Sprintf("%s %s at %s: %d after %v %s",
-		c.began.Format("15:04:05.000"), c.user, c.instance.Name, c.status, c.took.Round(time.Millisecond), c.source)
+		stamp(c.began), c.user, c.instance.Name, c.status, c.took.Round(time.Millisecond), c.source)
 }
 
 // callRecorder collects concurrent calls. They may be read once the callers have ended.

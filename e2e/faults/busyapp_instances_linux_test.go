@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +28,7 @@ type busyApp struct {
 	onBusyCore []string      // the command that runs a busy instance
 	next       harness.Setup // the program, arguments and wrapper of the next process
 	hashing    callRecorder
+	failed     atomic.Pointer[harness.Node] // the instance that the test has killed or stopped
 }
 
 // newBusyApp starts no process. Build the programs first, because it confines the test to one core.
@@ -86,4 +90,53 @@ func startEmbeddedApp(t *testing.T, busy int, args ...string) *busyApp {
 	a.startInstances(service, busy, args...)
 	a.Agree()
 	return a
+}
+
+// startAppWithIdleOwners starts three idle owners, and three busy instances in the client role.
+func startAppWithIdleOwners(t *testing.T) *busyApp {
+	service := busyService(t)
+	a := newBusyApp(t)
+	a.startOwners(service)
+	a.startInstances(service, appSize, "--role", "client")
+	return a
+}
+
+// startAppWithDaemons starts three idle daemons, and three busy instances that use the Go client.
+func startAppWithDaemons(t *testing.T) *busyApp {
+	service := busyService(t)
+	daemon := floodProgram(t, false)
+	a := newBusyApp(t)
+	addresses := a.startOwners(daemon)
+	a.startInstances(service, appSize, "--daemons", strings.Join(addresses, ","))
+	return a
+}
+
+// startOwners starts three nodes that no user calls, and returns their HTTP addresses.
+func (a *busyApp) startOwners(program string) (addresses []string) {
+	a.next = harness.Setup{Program: program}
+	for i := range 3 {
+		owner := a.Start(fmt.Sprint("owner", i+1))
+		addresses = append(addresses, owner.HTTP)
+	}
+	a.Agree()
+	return addresses
+}
+
+// startRedisApp starts an idle Redis, and instances that use redis_rate.
+func startRedisApp(t *testing.T, busy int) *busyApp {
+	redis := harness.Find(t, "redis-server")
+	service := harness.Build(t, "e2e/testdata/redis/libraries/busyservice")
+	a := newBusyApp(t)
+	address := testkit.FreeAddr(t)
+	host, port, _ := strings.Cut(address, ":")
+	command := exec.Command(redis, "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+	harness.StartPackaged(t, "redis", command).AwaitLog("Ready to accept connections")
+	a.startInstances(service, busy, "--redis", address)
+	return a
+}
+
+// balance returns the instance whose turn it is. Like a load balancer, it skips one that has failed.
+func (a *busyApp) balance(turn int) *harness.Node {
+	serving := harness.Without(a.instances, a.failed.Load())
+	return serving[turn%len(serving)]
 }

@@ -29,10 +29,10 @@ func (a *busyApp) observe(load func()) appOutcome {
 		a.keepTrying(spentUsers, &spent),
 		a.keepTrying(namedUsers("abuser", 10), &abusers),
 		harness.Load{Interval: harness.PerSecond(usersRate)}.Start(a.T, func(i int) {
-			light.add(logIn(a.instances[i%appSize], fmt.Sprint("light-", i)))
+			light.add(logIn(a.balance(i), fmt.Sprint("light-", i)))
 		}),
 	}
-	a.T.Logf("the load begins at %s", time.Now().Format("15:04:05.000"))
+	a.T.Logf("the load begins at %s", stamp(time.Now()))
 	load()
 	for _, group := range groups {
 		group.Cancel()
@@ -85,7 +85,7 @@ func (a *busyApp) keepTrying(users []string, seen *callRecorder) *harness.Genera
 		user := i % len(users)
 		round := i / len(users)
 		if time.Since(began) >= time.Duration(user)*apart {
-			seen.add(logIn(a.instances[(user+round)%appSize], users[user]))
+			seen.add(logIn(a.balance(user+round), users[user]))
 		}
 	})
 }
@@ -105,6 +105,14 @@ func (a *busyApp) requireLimitsHeld(seen appOutcome, mayLose int) {
 	most := seen.abusers.mostPerUser()
 	allowed := serviceLogins + mayLose
 	a.require(most > 0 && most <= allowed, "abusers: %v; one got %d logins, want 1 to %d", seen.abusers.counts(), most, allowed)
+}
+
+// requireUnaffected requires the answers that idle instances would have given.
+func (a *busyApp) requireUnaffected(seen appOutcome) {
+	a.T.Helper()
+	a.requireLimitsHeld(seen, 0)
+	a.requireAllPassed("light users", seen.light)
+	a.requireAllPassed("users who hash", seen.hashing)
 }
 
 func (a *busyApp) requireAllPassed(who string, calls appCalls) {

@@ -40,6 +40,7 @@ func TestLongFleet(t *testing.T) {
 		{"filtered", 4, rowFiltered("tcp dport 7382 drop", "tcp sport 7382 drop")},
 		{"filtered-inbound", 4, rowFiltered("tcp dport 7382 drop")},
 		{"owners-killed", 27, rowOwnersKilled},
+		{"owners-stall", 63, rowOwnersStall},
 		{"start-together", smallFleet + *fleetSize + 2, rowStartTogether},
 		{"clients-together", 100, rowClientsTogether},
 		{"client-joins", 250, rowClientJoins},

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
@@ -35,15 +34,23 @@ func main() {
 		options.Join = strings.Split(list, ",")
 		return nil
 	})
+	daemons := flag.String("daemons", "", "use the Go client with these HTTP addresses, separated by commas")
+	heapMiB := flag.Int("heap-mib", 0, "keep a heap of this size, and make garbage in each login that hashes")
 	_ = flag.CommandLine.Parse(os.Args[2:]) // exits on an error
 
+	fillHeap(*heapMiB)
 	ctx := context.Background()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", *listen)
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Printf("http %s\ngossip %s\npeer %s\n", *listen, options.Gossip, options.Peer)
-	if err := serveWithNode(ctx, listener, options); err != nil {
+	if *daemons != "" {
+		err = serveWithClient(ctx, listener, strings.Split(*daemons, ","))
+	} else {
+		err = serveWithNode(ctx, listener, options)
+	}
+	if err != nil {
 		log.Fatal(err)
 	}
 }
@@ -54,25 +61,4 @@ func newServer(limits httpapi.Checker) *http.Server {
 	http.Handle("POST /login", limited(http.HandlerFunc(work)))
 	http.HandleFunc("POST /free", work)
 	return &http.Server{ReadHeaderTimeout: 5 * time.Minute}
-}
-
-func serveWithNode(ctx context.Context, listener net.Listener, options murmurate.Options) error {
-	node, err := murmurate.Start(ctx, options)
-	if err != nil {
-		return err
-	}
-	http.HandleFunc("GET /v1/cluster", func(w http.ResponseWriter, _ *http.Request) {
-		var members []map[string]any
-		for _, m := range node.Members() {
-			members = append(members, map[string]any{"id": m.ID, "state": m.State.String(), "reachable": m.Reachable})
-		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"members": members}) // fails only if the caller has gone
-	})
-	go func() {
-		for !node.Readiness().Ready {
-			time.Sleep(20 * time.Millisecond)
-		}
-		fmt.Println("ready")
-	}()
-	return node.Serve(ctx, newServer(node), murmurate.ServeOptions{Listener: listener})
 }

@@ -14,6 +14,10 @@ func work(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Decided-By", decision.Source.String())
 	}
 	rounds, _ := strconv.Atoi(r.URL.Query().Get("rounds")) // none by default
+	// The tests calibrate the hash on /free, so that route does nothing else.
+	if rounds > 0 && r.URL.Path == "/login" {
+		makeGarbage()
+	}
 	var digest [sha512.Size]byte
 	for range rounds {
 		digest = sha512.Sum512(digest[:])
