@@ -73,7 +73,7 @@ func playBursts(t *testing.T) {
 	a.requireUnaffected(seen)
 }
 
-// playGarbage has few callers, so that most of the delay comes from the garbage collector.
+// playGarbage makes each login allocate, so that the garbage collector keeps marking a large heap.
 func playGarbage(t *testing.T) {
 	a := startEmbeddedApp(t, appSize, "--heap-mib", "256")
 	collections := func() (count int) {
@@ -87,7 +87,7 @@ func playGarbage(t *testing.T) {
 		return count
 	}
 	before := collections()
-	playLogins(a, 5)
+	playLogins(a, 10)
 	ran := collections() - before
 	a.require(ran >= appSize, "the instances collected garbage %d times, want at least %d", ran, appSize)
 }

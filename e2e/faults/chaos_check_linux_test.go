@@ -120,6 +120,7 @@ type chaosFault struct {
 	sides                int  // of a split, in its last shape; 0 for other faults
 	slow                 bool // all nodes stayed alive and connected
 	flood                bool // of keys or requests
+	hashing              bool // applications used up the CPU of their nodes
 }
 
 func (f *chaosFault) String() string { return f.kind + " at " + stamp(f.began) }
@@ -127,6 +128,12 @@ func (f *chaosFault) String() string { return f.kind + " at " + stamp(f.began) }
 // during reports whether the fault affects any time between from and to.
 func (f *chaosFault) during(from, to time.Time) bool {
 	return !to.Before(f.began) && (f.healed.IsZero() || from.Before(f.healed.Add(noticedWithin)))
+}
+
+// forbidsShares reports whether shares excuse no excess during the fault, because they are for an owner
+// that does not answer. In a busy application, on_unreachable: share still prefers a share to a long wait.
+func (f *chaosFault) forbidsShares(policy string) bool {
+	return f.flood || (f.hashing && policy != "shared")
 }
 
 // provisionalBy reports whether the fault is a split whose sides may have formed
@@ -160,7 +167,7 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 // check adds the violations of these rules to r, and returns a summary:
 //
 //   - A live node answers every check of an ordinary limit, and admits a key's first.
-//   - No quota check fails because nodes are throttled or flooded.
+//   - No quota check fails because nodes are throttled, flooded or in a busy application.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
 //   - A shared quota is exceeded only by what shares admit, and within availableBounds.
@@ -200,7 +207,7 @@ func (r *chaosRecord) summarizeFaults(b *strings.Builder) {
 }
 
 // checkEffects requires that callers noticed the faults that took nodes out of contact for a while.
-// Throttling and floods check their own effect. When all nodes have exited, the load has none to call.
+// Throttling, hashing and floods check their own effect. When all nodes have exited, the load has none to call.
 func (r *chaosRecord) checkEffects() {
 	for _, f := range r.faults {
 		mustShow := len(f.onsets) > 0 && !f.killedAll && f.ended.Sub(f.began) >= noticedWithin
@@ -368,11 +375,11 @@ func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter
 	sharers := make(map[string]bool)
 	for _, c := range admitted {
 		inFault := false
-		inFlood := false
+		mustWait := false
 		atOnset := false
 		for _, f := range faults {
 			inFault = inFault || (f.factor > exactFactor && f.during(c.sent, c.done))
-			inFlood = inFlood || (f.flood && f.during(c.sent, c.done))
+			mustWait = mustWait || (f.forbidsShares(c.policy) && f.during(c.sent, c.done))
 			for _, onset := range f.onsets {
 				atOnset = atOnset || c.overlaps(onset.Add(-replicationLag), onset.Add(noticedWithin))
 			}
@@ -380,8 +387,7 @@ func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter
 		if atOnset {
 			unnoticed++
 		}
-		// Shares are for an owner that does not answer, so a flood alone excuses no excess.
-		if c.fromShare() && (inFault || !inFlood) {
+		if c.fromShare() && (inFault || !mustWait) {
 			sharers[c.process] = true // each may admit a first call beyond its share
 			if !inFault {
 				factor = max(factor, sharesFactor) // the owner was late
@@ -411,6 +417,8 @@ func TestChaosCheck(t *testing.T) {
 	killTwo := fault(sharesFactor, 2)
 	flood := fault(exactFactor, 0)
 	flood[0].flood = true
+	hashing := fault(exactFactor, 0)
+	hashing[0].hashing = true
 	split[0].sides = 2
 	longSplit := fault(twoWayFactor, 0)
 	longSplit[0].sides = 2
@@ -430,6 +438,8 @@ func TestChaosCheck(t *testing.T) {
 		"excess before the fault": {spent("available", admit("available", "owner", 2, 1), admit("available", "share", 15, 1)), killTwo, "available limit exceeded"},
 		"share of a late owner":   {spent("available", admit("available", "share", 5, 1)), flood, ""},
 		"share in a flood":        {spent("available", admit("available", "share", 15, 1)), flood, "available limit exceeded"},
+		"share while hashing":     {spent("available", admit("available", "share", 15, 1)), hashing, "available limit exceeded"},
+		"quota while hashing":     {spent("shared", admit("shared", "share", 15, 1)), hashing, ""},
 		"split within the bound":  {spent("available", admit("available", "share", 15, 11)), split, ""},
 		"split beyond the bound":  {spent("available", admit("available", "share", 15, 12)), split, "available limit exceeded"},
 		"split not yet noticed":   {spent("available", admit("available", "share", 10, 3), admit("available", "share", 15, 11)), split, ""},

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,6 +21,8 @@ var chaosFaults = map[string]func(*chaos){
 	"stall":          func(c *chaos) { c.stall(c.between(time.Second, 8*time.Second)) },
 	"throttle-one":   func(c *chaos) { c.throttle(1) },
 	"throttle-all":   func(c *chaos) { c.throttle(len(c.running)) },
+	"hash-one":       func(c *chaos) { c.hash(1) },
+	"hash-all":       func(c *chaos) { c.hash(len(c.running)) },
 	"flood-keys":     (*chaos).floodKeys,
 	"flood-requests": (*chaos).floodRequests,
 	"stop-many":      (*chaos).stopMany,
@@ -133,8 +136,17 @@ func (c *chaos) scale() {
 		c.launch("", "")
 	}
 	for len(c.running) > size {
-		c.terminate(syscall.SIGTERM, c.running[c.rng.IntN(len(c.running))])
+		c.scaleDown()
 	}
+}
+
+// scaleDown stops a random process, but never the last application.
+func (c *chaos) scaleDown() {
+	candidates := slices.Clone(c.running)
+	if len(c.embedded()) == 1 {
+		candidates = slices.DeleteFunc(candidates, func(p *chaosProcess) bool { return p.embeds })
+	}
+	c.terminate(syscall.SIGTERM, candidates[c.rng.IntN(len(candidates))])
 }
 
 // split silently divides the nodes into each number of sides in turn, and then

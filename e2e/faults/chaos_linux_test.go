@@ -37,10 +37,11 @@ const (
 	chaosMaxSplit = 20 * time.Second
 )
 
-// chaosProcess is one run of the program.
+// chaosProcess is one run of the daemon, or of an application that embeds a server.
 type chaosProcess struct {
 	*harness.Node
 	id, host, disk string
+	embeds         bool
 
 	// These are guarded by chaos.mu.
 	stalled, ending bool
@@ -99,6 +100,7 @@ func TestLongChaos(t *testing.T) {
 	if err := retryPatiently(c.healthy); err != nil {
 		t.Fatal("before any fault:", err)
 	}
+	calibrateHash(c.application(c.embedded()[0]))
 
 	stopLoad := c.startLoad(rand.New(rand.NewPCG(seed, 1)))
 	defer func() { // also after a t.Fatal
@@ -163,7 +165,7 @@ func (c *chaos) prepare() {
 // launch starts a process on a free host. An empty name or disk is a new one.
 func (c *chaos) launch(name, disk string) *chaosProcess {
 	c.started++
-	p := &chaosProcess{id: fmt.Sprint("p", c.started)}
+	p := &chaosProcess{id: fmt.Sprint("p", c.started), embeds: c.nextEmbeds()}
 	for p.host == "" || slices.ContainsFunc(c.running, func(other *chaosProcess) bool { return other.host == p.host }) {
 		p.host = fmt.Sprint("n", 1+c.rng.IntN(chaosHosts))
 	}
@@ -177,7 +179,12 @@ func (c *chaos) launch(name, disk string) *chaosProcess {
 	s.Name = cmp.Or(name, p.id)
 	s.Log = log
 	s.Args = append(s.Args, "--data-dir", p.disk)
-	c.note("start %s as %s at %s on %s", p.id, s.Name, harness.HostAddress(p.host), filepath.Base(p.disk))
+	if p.embeds {
+		s.Program = busyService(c.t)
+		s.Args = append(s.Args, "--app-port", chaosAppPort)
+		s.Env = append(s.Env, "GOMAXPROCS=2") // so that hashes queue on a large machine too
+	}
+	c.note("start %s as %s at %s on %s, embedded: %t", p.id, s.Name, harness.HostAddress(p.host), filepath.Base(p.disk), p.embeds)
 	p.Node = harness.Start(c.t, s)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -73,9 +73,9 @@ func TestLongSoak(t *testing.T) {
 		defer settling.Go(finish)
 		s.judgeLoad(name, during)
 	}
-	stretch("before the deploy", func() { s.watchMemory(lasts / 2) })
+	stretch("before the deploy", func() { s.runSteadily(lasts / 2) })
 	stretch("during the deploy", s.deploy)
-	stretch("after the deploy", func() { s.watchMemory(lasts / 2) })
+	stretch("after the deploy", func() { s.runSteadily(lasts / 2) })
 	stopLoad()
 
 	took := timeToRecover(s.Nodes, func(n *harness.Node) bool {
@@ -93,7 +93,7 @@ func TestLongSoak(t *testing.T) {
 func isService(name string) bool { return strings.HasPrefix(name, "service") }
 
 func newSoak(t *testing.T) *soak {
-	service := floodProgram(t, true)
+	service := busyService(t)
 	rules := t.TempDir()
 	testkit.Must(t, os.WriteFile(filepath.Join(rules, "edge.yaml"), []byte(soakRules), 0o600))
 
@@ -129,6 +129,7 @@ func newSoak(t *testing.T) *soak {
 	for _, n := range s.Nodes {
 		s.attach(n)
 	}
+	calibrateHash(s.Node("service1"))
 	return s
 }
 
@@ -284,6 +285,23 @@ func (s *soak) judgeLoad(stretch string, during func()) {
 	s.require(offered >= soakFactor*0.9, "%.1f times the peak was offered, want about %d; less means that the test lacks CPU", offered, soakFactor)
 	all := (s.admittedRounds() - roundsBefore) / peakRounds
 	s.require(all < soakFactor*0.8, "%.2f of the peak was admitted in all, want well under %d, or it was no overload", all, soakFactor)
+}
+
+// runSteadily watches the memory while the services hash in bursts. Each third of the time begins with a
+// burst, so that the thirds compare. Constant hashing would take the CPU that overloads the daemons.
+func (s *soak) runSteadily(lasts time.Duration) {
+	const callers = 20
+	third := lasts / 3
+	var bursts sync.WaitGroup
+	defer bursts.Wait()
+	bursts.Go(func() {
+		harness.Load{Interval: third, Callers: 1, Calls: 3}.Run(func(int) {
+			stop := startHashing(s.T, *s.services.Load(), "/free", callers)
+			time.Sleep(third / 4)
+			s.T.Logf("a burst of hashes: %v", stop())
+		})
+	})
+	s.watchMemory(lasts)
 }
 
 // watchMemory compares each process's memory in the last two thirds of the given time. In the first,

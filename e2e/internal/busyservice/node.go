@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net"
 	"net/http"
-	"time"
 
 	"github.com/murmurate/murmurate"
 )
@@ -24,11 +22,6 @@ func serveWithNode(ctx context.Context, listener net.Listener, options murmurate
 		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"members": members}) // fails only if the caller has gone
 	})
-	go func() {
-		for !node.Readiness().Ready {
-			time.Sleep(20 * time.Millisecond)
-		}
-		fmt.Println("ready")
-	}()
+	go announceReady(func() bool { return node.Readiness().Ready })
 	return node.Serve(ctx, newServer(node), murmurate.ServeOptions{Listener: listener})
 }
