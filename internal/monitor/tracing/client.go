@@ -56,6 +56,13 @@ func (c *client) Stop(context.Context) error {
 // UploadTraces logs the first failure of a series and returns nil. The SDK would print
 // every error to standard error, outside the node's log.
 func (c *client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
+	select {
+	case <-c.running.Done():
+		// The SDK goes on emptying its queue after Tracer.Close, and AfterFunc would cancel too late.
+		return nil
+	default:
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, c.to.timeout)
 	defer cancel()
 	defer context.AfterFunc(c.running, cancel)()

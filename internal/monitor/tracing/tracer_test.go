@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
@@ -192,6 +193,23 @@ func TestStalledCollectorBlocksNothing(t *testing.T) {
 	<-left
 	if n := stalled.Load(); n != 1 {
 		t.Errorf("%d exports began", n)
+	}
+}
+
+func TestNoExportBeginsAfterClose(t *testing.T) {
+	_, endpoint := tracingtest.Start(t)
+	tracer := start(t, Options{Endpoint: endpoint, SampleRatio: 1})
+	tracer.Close(t.Context())
+
+	began := 0
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GetConn: func(string) { began++ }})
+	for range 100 {
+		if err := tracer.client.UploadTraces(ctx, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if began > 0 {
+		t.Errorf("%d exports began", began)
 	}
 }
 
