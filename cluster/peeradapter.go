@@ -35,6 +35,9 @@ func (a *peerAdapter) TakesTentative() bool {
 	return canTell && !p.IgnoresStamps()
 }
 
+// Answered is always false, so a [Router] never waits beyond its deadline.
+func (*peerAdapter) Answered(time.Duration) bool { return false }
+
 func (*peerAdapter) Exited() bool { return false }
 
 func (*peerAdapter) Idle() base.Peer { return nil }

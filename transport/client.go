@@ -53,6 +53,7 @@ type ClientOptions struct {
 	// Patience is for use within this module. If it is set, calls are sent until the peer has
 	// been silent for that long, even if the session is down. [Client.Do] still returns as soon as
 	// the session is down, and its error then gives access to the reply if one arrives later.
+	// [Client.Answered] then counts from the arrival of an answer, even if the session is down.
 	Patience time.Duration
 	// Handshakes is a semaphore that the clients of a node share. Its capacity bounds how many make
 	// a TLS handshake with a new or slow peer at once. It may be nil.

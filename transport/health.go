@@ -26,6 +26,8 @@ type health struct {
 	proof time.Duration
 	// strictProof is like proof, but starts with the time before the hello was sent.
 	strictProof time.Duration
+	// heard is when the latest answer arrived, however long it had taken.
+	heard time.Duration
 	// waiting is set from the sending of a request until an answer leaves no call or message open.
 	// since is when that began.
 	waiting bool
@@ -71,6 +73,7 @@ func (h *health) shouldRedial(now time.Duration) bool {
 // connected starts a session. A client's first session is up at once, without probation.
 func (h *health) connected(now time.Duration, first bool) {
 	h.proof = now
+	h.heard = now
 	h.upFrom = now
 	h.lastSent = now
 	if !first {
@@ -98,6 +101,7 @@ func (h *health) answered(now, sentAt time.Duration, more bool) {
 	}
 	h.proof = max(h.proof, sentAt)
 	h.strictProof = max(h.strictProof, sentAt)
+	h.heard = now
 	h.waiting = more
 }
 
@@ -121,12 +125,13 @@ func (h *health) wasStalled(now time.Duration) bool {
 	return h.patience > 0 && now-h.lastSent >= max(min(timeout, downAfter), timeout/2)
 }
 
-// silentFor is like age, but excludes the time up to the end of this process's last stall.
+// silentFor returns how long this process has waited without getting any answer. Unlike age, it stays
+// short while a slow peer answers late, and excludes the time up to the end of this process's last stall.
 func (h *health) silentFor(now time.Duration) time.Duration {
 	if h.wasStalled(now) {
 		return 0
 	}
-	return min(h.age(now), now-h.resumed)
+	return min(h.age(now), now-h.heard, now-h.resumed)
 }
 
 // awaited reports whether calls should wait for the peer.

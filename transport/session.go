@@ -50,13 +50,19 @@ func (s *session) up() bool {
 	return !s.ended && !s.leaving && s.health.up(s.client.clock.now())
 }
 
-// answered reports whether the session is up and the peer has answered something
-// that was sent less than within ago.
+// answered implements [Client.Answered].
 func (s *session) answered(within time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	return !s.ended && !s.leaving && s.health.up(now) && now-s.health.strictProof < within
+	switch {
+	case s.ended || s.leaving:
+		return false
+	case s.health.patience > 0:
+		return s.health.silentFor(now) < within
+	default:
+		return s.health.up(now) && now-s.health.strictProof < within
+	}
 }
 
 // awaited reports whether the peer has been silent for less than ClientOptions.Patience.

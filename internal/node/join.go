@@ -142,7 +142,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, pl
 	peers, err := transport.Listen(transport.ServerOptions{
 		Listener:  listener,
 		Self:      self,
-		Handler:   peerHandler{Backlogged: n.queue.Backlogged, Owner: n.owner, Table: n.tables.Owned, Runner: n.runner},
+		Handler:   peerHandler{Meter: n.queue.Meter(), Owner: n.owner, Table: n.tables.Owned, Runner: n.runner},
 		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.calls.Intercept(n.driver),
 		Placement: placement,

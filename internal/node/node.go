@@ -205,7 +205,7 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	if !o.Alone {
 		n.driver = driver.New(driver.Options{
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
-			Queue:  n.queue,
+			Meter:  n.queue.Meter(),
 			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
 		})
 		n.driver.Remains(restored)
@@ -230,7 +230,7 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 func (n *Node) newRouter(observer Observer) *route.Router {
 	o := route.Options{
 		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
-		NewIntent: intent.New, Load: n.queue,
+		NewIntent: intent.New, Meter: n.queue.Meter(),
 		// The durable share needs a router, and so does not exist yet.
 		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.

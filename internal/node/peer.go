@@ -102,6 +102,9 @@ func (s session) Idle() base.Peer { return s.idle() }
 // BrokeWithin implements base.Peer.
 func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
 
+// Answered implements base.Peer.
+func (s session) Answered(d time.Duration) bool { return s.client.Answered(d) }
+
 // Alive implements base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/timing"
@@ -34,8 +35,8 @@ type peerHandler struct {
 	Owner decider
 	// Table holds the Owner's counters.
 	Table *limiter.Table
-	// Backlogged reports whether the node is short of processor time.
-	Backlogged func() bool
+	// Meter says how busy the node is.
+	Meter *load.Meter
 	// Runner runs programs. It may be nil.
 	Runner keyspace.Runner
 }
@@ -43,7 +44,7 @@ type peerHandler struct {
 // Handle implements transport.Handler.
 func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
 	verdict := h.decide(call, results)
-	if h.awaitsLease(call, verdict) && !h.Backlogged() { // polling would delay the ownership lease further
+	if h.awaitsLease(call, verdict) && !h.Meter.Load().ShortOfCPU() { // polling would delay the ownership lease further
 		verdict.Later = h.holdLater(call, results)
 	}
 	return verdict

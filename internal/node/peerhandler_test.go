@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
@@ -21,7 +22,7 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
 		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
-		h := peerHandler{Owner: owner, Table: table, Backlogged: func() bool { return false }}
+		h := peerHandler{Owner: owner, Table: table, Meter: new(load.Meter)}
 		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
 		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
 
@@ -41,7 +42,7 @@ func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 	withoutLease := driver.New(driver.Options{Table: table, Clock: clock, Export: export})
 	defer withoutLease.Close()
 	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clock, Driver: withoutLease})
-	h := peerHandler{Owner: owner, Table: table, Backlogged: func() bool { return false }}
+	h := peerHandler{Owner: owner, Table: table, Meter: new(load.Meter)}
 	call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []counter.Op{{Kind: counter.Add, Value: 3}})
 	table.Open(ring.Partition(call.Subject.Point()))
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"runtime"
+	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/resources"
@@ -19,7 +20,8 @@ const (
 	maxWaitingChecks      = 1 << 18
 )
 
-// startQueue returns the queue in which the node's checks wait before they start.
+// startQueue returns the queue in which the node's checks wait before they start. In a cluster, it also
+// starts to measure the load.
 func (n *Node) startQueue() *admission.Queue {
 	fitInMemory := resources.NodeMemory() / memoryPerWaitingCheck
 	o := admission.Options{
@@ -28,13 +30,22 @@ func (n *Node) startQueue() *admission.Queue {
 		MaxWaiting: int(min(max(fitInMemory, minWaitingChecks), maxWaitingChecks)),
 	}
 
-	if !n.options.Alone {
-		poller := sched.NewPoller()
-		o.Poll = poller.Wait
-		n.onClose("queue", func(context.Context) error {
-			poller.Close()
-			return nil
-		})
+	if n.options.Alone {
+		return admission.New(o)
 	}
-	return admission.New(o)
+
+	poller := sched.NewPoller()
+	o.Poll = poller.Wait
+	queue := admission.New(o)
+
+	stop := make(chan struct{})
+	var measuring sync.WaitGroup
+	measuring.Go(func() { queue.Meter().Run(stop) })
+	n.onClose("queue", func(context.Context) error {
+		poller.Close()
+		close(stop)
+		measuring.Wait()
+		return nil
+	})
+	return queue
 }

@@ -4,12 +4,16 @@ import "time"
 
 // A call in progress.
 const (
-	// Deadline is how long a call waits for a live owner, standby or disk if no deadline is set. It
-	// leaves a throttled node time to answer before its clients give up after a second.
+	// Deadline is how long a call waits for an owner, standby or disk that may have failed, if no deadline
+	// is set. It leaves a throttled node time to answer before its clients give up after a second.
 	Deadline = 800 * time.Millisecond
-	// OverloadDeadline replaces Deadline on an overloaded node, which would have to refuse a late check
-	// and undo its work.
-	OverloadDeadline = 2 * time.Second
+	// BusyDeadline replaces Deadline while this node or an owner is busy.
+	BusyDeadline = 2 * time.Second
+	// Overtime is how much longer a check waits for an owner that is only slow. It is enough for busy
+	// nodes to agree on a longer ownership lease.
+	Overtime = 6 * time.Second
+	// DurableOvertime replaces Overtime for a check with a durable limit.
+	DurableOvertime = 2 * time.Second
 	// LeaseWait is how long a check waits at its owner for the ownership lease. After that the
 	// sender gets it back, because it may have learned of another owner.
 	LeaseWait = Deadline / 8
@@ -63,7 +67,8 @@ const (
 	// An owner whose clock is ahead must not complete a request that its node is still deciding.
 	_ = uint64(IntentGrace - MaxSkew)
 	// A period must not be listed as final while an owner may still complete a request in it.
-	_ = uint64(InFlight - (OverloadDeadline + IntentGrace + MaxSkew))
+	_ = uint64(InFlight - (BusyDeadline + IntentGrace + MaxSkew))
+	_ = uint64(InFlight - (BusyDeadline + DurableOvertime + MaxSkew))
 	// Two members can be off in opposite directions.
 	_ = uint64(ClockMargin - 2*MaxSkew)
 	// An owner that forgot a call while it can still arrive would apply it twice.

@@ -11,7 +11,6 @@ const quantum = 8
 type fairQueue struct {
 	lines    map[flow]*line
 	rotation list.List // of *line, the next to be served first
-	requests int       // the sum of Demand.requests
 }
 
 // flow selects a line. A policy's single checks do not wait behind its batches.
@@ -44,7 +43,6 @@ func (q *fairQueue) push(w *waiter) {
 		q.lines[f] = l
 	}
 	w.place = l.waiters.PushBack(w)
-	q.requests += w.demand.requests()
 }
 
 // popOldest removes the oldest waiter of the next flow. The queue must not be empty.
@@ -91,7 +89,6 @@ func (q *fairQueue) remove(w *waiter) bool {
 	l := q.lines[f]
 	l.waiters.Remove(w.place)
 	w.place = nil
-	q.requests -= w.demand.requests()
 	if l.waiters.Len() == 0 {
 		q.rotation.Remove(l.place)
 		delete(q.lines, f)

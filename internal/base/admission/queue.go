@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -31,6 +32,7 @@ type Options struct {
 // Queue is where a node's checks wait before they start. It is safe for concurrent use.
 type Queue struct {
 	options Options
+	meter   *load.Meter
 	turns   turns
 
 	single, singleStored *window
@@ -47,8 +49,9 @@ type Queue struct {
 func New(o Options) *Queue {
 	// A longer deadline is for a slower network, which needs more calls in flight for the same rate.
 	scale := o.Processors * max(int(o.Deadline/timing.Deadline), 1)
+	meter := new(load.Meter)
 	newWindow := func(size int, slowAfter time.Duration) *window {
-		return &window{size: size * scale, initialLimit: size * scale, deadline: o.Deadline, slowAfter: slowAfter}
+		return &window{size: size * scale, initialLimit: size * scale, deadline: o.Deadline, slowAfter: slowAfter, meter: meter}
 	}
 
 	// Batches back off sooner, because single checks wait behind them at the owner.
@@ -64,7 +67,8 @@ func New(o Options) *Queue {
 
 	q := &Queue{
 		options:      o,
-		turns:        turns{size: workPerTurn * o.Processors, poll: o.Poll},
+		meter:        meter,
+		turns:        turns{size: workPerTurn * o.Processors, poll: o.Poll, meter: meter},
 		single:       newWindow(windowSize, singleSlowAfter),
 		singleStored: newWindow(windowSize, singleSlowAfter),
 		bulk:         bulk,
@@ -129,26 +133,8 @@ func (q *Queue) unreserve(d *Demand) {
 	}
 }
 
-// Backlogged reports whether checks wait, and the processor is short.
-func (q *Queue) Backlogged() bool { return q.turns.backlogged.Load() && q.turns.callers.Load() > 0 }
-
-// InTurns reports whether the processor is so short that checks start in turns. Unlike Backlogged, it stays
-// true between the waves of a flood. It is up to date only for a check that has just passed the queue.
-func (q *Queue) InTurns() bool { return q.turns.backlogged.Load() }
-
-// Swamped reports whether clients keep the process from reading its peers' messages in time, or have just
-// done so. An owner that seems silent then is probably not.
-func (q *Queue) Swamped() bool { return q.turns.swamped() }
-
-// Flooded reports whether many requests wait for the processor, or have just done so. A few do that on any
-// busy host, for example during a takeover.
-func (q *Queue) Flooded() bool { return q.turns.flooded() }
-
-// WindowFull reports whether checks wait because too many calls are in flight.
-func (q *Queue) WindowFull() bool {
-	return q.single.hasWaiters.Load() || q.singleStored.hasWaiters.Load() ||
-		q.bulk.hasWaiters.Load() || q.bulkStored.hasWaiters.Load()
-}
+// Meter returns the meter to which q reports why checks wait.
+func (q *Queue) Meter() *load.Meter { return q.meter }
 
 // Waiting returns the number of checks that wait.
 func (q *Queue) Waiting() int {

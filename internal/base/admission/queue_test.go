@@ -283,7 +283,7 @@ func TestRandomCallersStayWithinTheWindowAndLeaveNothingBehind(t *testing.T) {
 			all.Wait()
 
 			room := len(fill(q, storedAt(0, 1, 1)))
-			if q.Refused() == 0 || q.Waiting() != 0 || len(q.byFlow) != 0 || len(q.singleStored.blocked) != 0 || q.WindowFull() || room != windowSize/2 {
+			if q.Refused() == 0 || q.Waiting() != 0 || len(q.byFlow) != 0 || len(q.singleStored.blocked) != 0 || !q.meter.Load().Idle() || room != windowSize/2 {
 				t.Errorf("seed %d: %d refused, %d still waiting, room for %d", seed, q.Refused(), q.Waiting(), room)
 			}
 		})

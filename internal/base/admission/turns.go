@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 const (
@@ -28,11 +28,6 @@ const (
 	maxLag       = 30 * time.Millisecond
 	maxOvertaken = 5 * workPerSample
 	maxOpen      = 96
-	// A backlogged process is swamped if sockets still wait for swampedLag, because reading the requests alone
-	// takes that long. That happens when thousands of clients arrive at once. It counts as swamped for
-	// swampedFor more, in which the calls that it has delayed end and its sessions recover.
-	swampedLag = 150 * time.Millisecond
-	swampedFor = 2 * timing.Deadline
 	// turnsLinger is how long turns go on after many requests have waited. A flood comes in waves, and
 	// a probe notices a wave only when much of it has started.
 	turnsLinger = time.Second
@@ -53,6 +48,7 @@ type turns struct {
 	size    int        // the work of one turn
 	poll    func()     // see Options.Poll
 	started func() int // counts the requests that have calls in flight
+	meter   *load.Meter
 
 	backlogged atomic.Bool // changes only under mu
 	_          [64]byte    // every check reads backlogged, so keep the fields that change off its cache line
@@ -62,8 +58,6 @@ type turns struct {
 	mu        sync.Mutex
 	polling   bool      // run is active
 	probedAt  time.Time // when the latest poll began
-	swampedAt time.Time
-	floodedAt time.Time // when maxOpen requests last waited for a turn
 	crowdedAt time.Time // when a turn last found many requests waiting
 	overtaken int       // an estimate of the work that has started since probedAt
 	left      int       // the work that the latest turn may still start; negative if it has started too much
@@ -96,6 +90,7 @@ func (t *turns) sample(work int) {
 		t.overtaken += work
 		if age >= maxLag && t.overtaken >= maxOvertaken {
 			t.backlogged.Store(true)
+			t.meter.NoteTurn()
 		}
 	case age >= probeInterval:
 		t.startPollingLocked()
@@ -111,9 +106,9 @@ func (t *turns) startPollingLocked() {
 
 // run makes one probe, and then starts turns for as long as checks wait.
 func (t *turns) run() {
-	t.poll()
+	t.meter.TimePoll(t.poll)
 	for t.startTurn() {
-		t.poll() // the checks of the turn run
+		t.meter.TimePoll(t.poll) // the checks of the turn run
 		t.yieldToStartedWork()
 	}
 }
@@ -123,7 +118,7 @@ func (t *turns) run() {
 func (t *turns) yieldToStartedWork() {
 	for end := time.Now().Add(maxYield); ; {
 		began := time.Now()
-		t.poll()
+		t.meter.TimePoll(t.poll)
 		now := time.Now()
 		if now.Sub(began) < idlePoll || now.After(end) {
 			return
@@ -142,7 +137,9 @@ func (t *turns) startTurn() bool {
 		t.backlogged.Store(true)
 		t.crowdedAt = now
 	}
-	t.noteLagLocked(now)
+	if t.backlogged.Load() {
+		t.meter.NoteTurn()
+	}
 	t.probedAt = now
 
 	// A batch can be larger than a turn, and the following turns make up for that.
@@ -186,36 +183,8 @@ func (t *turns) queueFor(w *waiter) *fairQueue {
 	return &t.singles
 }
 
-// manyWaitLocked reports whether at least maxOpen requests wait for a turn.
-func (t *turns) manyWaitLocked() bool { return t.singles.requests+t.batches.requests >= maxOpen }
-
 // manyOpen reports whether at least maxOpen requests wait, in the queue or for their calls.
 func (t *turns) manyOpen() bool { return int(t.callers.Load())+t.started() >= maxOpen }
-
-// noteLagLocked records whether the current poll shows the process to be swamped.
-func (t *turns) noteLagLocked(now time.Time) {
-	if t.polling && t.backlogged.Load() && now.Sub(t.probedAt) >= swampedLag {
-		t.swampedAt = now
-	}
-}
-
-// swamped implements [Queue.Swamped].
-func (t *turns) swamped() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := time.Now()
-	t.noteLagLocked(now)
-	return now.Sub(t.swampedAt) < swampedFor
-}
-
-// flooded implements [Queue.Flooded].
-func (t *turns) flooded() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	// The requests of a flood can move on to a window, and wait there for the owners that they have delayed.
-	recently := time.Since(t.floodedAt) < swampedFor && t.callers.Load() > 0
-	return recently || t.manyWaitLocked()
-}
 
 // join queues w, and reports whether that was necessary.
 func (t *turns) join(w *waiter) bool {
@@ -225,9 +194,6 @@ func (t *turns) join(w *waiter) bool {
 		return false
 	}
 	t.queueFor(w).push(w)
-	if t.manyWaitLocked() {
-		t.floodedAt = time.Now()
-	}
 	if !t.polling {
 		t.startPollingLocked()
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 // sampled is local work that is large enough to be sampled every time.
@@ -19,7 +21,7 @@ func polledQueue(t *testing.T) (q *Queue, poll func()) {
 		synctest.Wait()
 		polls <- struct{}{}
 		synctest.Wait()
-		if q.Backlogged() {
+		if q.turns.backlogged.Load() && q.turns.callers.Load() > 0 {
 			polls <- struct{}{} // the checks of the turn have run, and the next poll decides whether the process is idle
 			synctest.Wait()
 		}
@@ -41,7 +43,7 @@ func TestAStallWithLittleTrafficStartsNoTurns(t *testing.T) {
 		q, _ := polledQueue(t)
 		startsAtOnce(q, 1)
 		time.Sleep(time.Second)
-		if !startsAtOnce(q, 4) || q.Swamped() {
+		if !startsAtOnce(q, 4) || q.meter.Refresh().Queue != load.Empty {
 			t.Error("checks have to wait")
 		}
 	})
@@ -123,8 +125,12 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 			t.Error("the next wave of the flood would start all at once")
 		}
 
-		time.Sleep(turnsLinger)
-		if q.Backlogged() || q.Swamped() {
+		if q.meter.Load().Queue != load.ForCPU {
+			t.Error("the meter does not know of the flood")
+		}
+
+		time.Sleep(2 * turnsLinger)
+		if !q.meter.Refresh().Idle() {
 			t.Error("an idle node counts as overloaded")
 		}
 		go check(1, &logins)
@@ -135,21 +141,13 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 	})
 }
 
-func TestAProcessIsSwampedOnlyUntilTurnsTakeEffect(t *testing.T) {
+func TestALongPollCountsAsADelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, poll := polledQueue(t)
+		q, _ := polledQueue(t)
 		startsAtOnce(q, 100)
-		time.Sleep(swampedLag)
-		startsAtOnce(q, 1)
-		crowd(t, q, Demand{Checks: 1}, 3*workPerTurn, answerAfter(time.Millisecond))
-
-		began := time.Now()
-		for q.Swamped() && time.Since(began) < time.Minute {
-			poll()
-			time.Sleep(2 * maxYield)
-		}
-		if took := time.Since(began); took != swampedFor || q.Waiting() == 0 {
-			t.Errorf("swamped for %v, and then %d checks wait", took, q.Waiting())
+		time.Sleep(2 * load.MinDelay)
+		if got := q.meter.Refresh().Delay; got != 2*load.MinDelay {
+			t.Errorf("got %v, want %v", got, 2*load.MinDelay)
 		}
 	})
 }
@@ -197,7 +195,7 @@ func TestAFewLargeBatchesEndTheTurns(t *testing.T) {
 			go enter(t.Context(), q, sampled)
 		}
 		poll()
-		if q.Waiting() != 0 || q.Backlogged() {
+		if q.Waiting() != 0 {
 			t.Errorf("%d checks still wait", q.Waiting())
 		}
 	})

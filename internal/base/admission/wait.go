@@ -190,7 +190,7 @@ func (w *waiter) awaitRoom(ctx context.Context, q *Queue) error {
 	for !w.sleep(ctx, until) {
 		err := ErrOverloaded
 		until = w.busyUntil
-		if n.isSilent(w) && !q.Swamped() {
+		if n.isSilent(w) {
 			err = ErrSilent
 			until = w.silentUntil
 		}

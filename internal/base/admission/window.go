@@ -3,8 +3,9 @@ package admission
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 // lanesPerWindow is a prime, so that every node counts in the choice of a lane. With more than seven
@@ -18,7 +19,7 @@ const lanesPerWindow = 251
 //
 //   - inFlight is the sum of that of the lanes.
 //   - blocked holds exactly the lanes that have waiters, and none of them has room.
-//   - hasWaiters is set unless blocked is empty.
+//   - The meter counts the window as full unless blocked is empty.
 type window struct {
 	size int
 	// initialLimit is the limit of a lane that was idle.
@@ -26,14 +27,29 @@ type window struct {
 	deadline     time.Duration
 	// slowAfter is the duration of a call from which its lane gets a lower limit.
 	slowAfter time.Duration
+	meter     *load.Meter
 
 	mu       sync.Mutex
 	inFlight int
 	permits  int                   // the requests that the calls in flight belong to
 	lanes    [lanesPerWindow]*lane // nil until used
 	blocked  []*lane               // the next to be served first
+}
 
-	hasWaiters atomic.Bool // changes only under mu; every forwarded call reads it
+// blockLocked adds a lane to the end of blocked.
+func (n *window) blockLocked(l *lane) {
+	if len(n.blocked) == 0 {
+		n.meter.AddFullWindows(1)
+	}
+	n.blocked = append(n.blocked, l)
+}
+
+// unblockLocked removes blocked[i].
+func (n *window) unblockLocked(i int) {
+	n.blocked = slices.Delete(n.blocked, i, i+1)
+	if len(n.blocked) == 0 {
+		n.meter.AddFullWindows(-1)
+	}
 }
 
 func (n *window) laneLocked(d *Demand) *lane {
@@ -76,8 +92,7 @@ func (n *window) join(w *waiter) bool {
 	w.joined = time.Now()
 	if l.waiting.empty() {
 		l.quietSince = w.joined
-		n.blocked = append(n.blocked, l)
-		n.hasWaiters.Store(true)
+		n.blockLocked(l)
 	}
 	l.waiting.push(w)
 	return true
@@ -92,9 +107,7 @@ func (n *window) withdraw(w *waiter) bool {
 		return false
 	}
 	if l.waiting.empty() {
-		i := slices.Index(n.blocked, l)
-		n.blocked = slices.Delete(n.blocked, i, i+1)
-		n.hasWaiters.Store(len(n.blocked) > 0)
+		n.unblockLocked(slices.Index(n.blocked, l))
 	}
 	l.resetIfIdle()
 	return true
@@ -109,7 +122,7 @@ func (n *window) isSilent(w *waiter) bool {
 		return false
 	}
 	// A caller with a very short deadline can fall between two answers of a busy owner.
-	return time.Since(l.quietSince) >= n.deadline/4
+	return time.Since(l.quietSince) >= n.deadline/4+n.meter.Refresh().Slack()
 }
 
 // leave ends the calls of p, and starts those that then fit.
@@ -147,10 +160,9 @@ func (n *window) startWaitersLocked(now time.Time) {
 
 		l := n.blocked[i]
 		l.startNext(now)
-		n.blocked = slices.Delete(n.blocked, i, i+1)
 		if !l.waiting.empty() {
-			n.blocked = append(n.blocked, l)
+			n.blockLocked(l)
 		}
-		n.hasWaiters.Store(len(n.blocked) > 0)
+		n.unblockLocked(i)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/durable"
 )
 
@@ -71,21 +72,27 @@ func IsElsewhere(err error) bool {
 	return is
 }
 
-// AbandonedError is the UnreachableError.Err of a call that the router has stopped waiting for, because
-// its member had been silent for too long.
-type AbandonedError struct{ Err error }
+// LateError wraps the error of a call that has run out of time although its owner is live.
+type LateError struct {
+	Err error
+}
 
-// Error returns the message of the unanswered attempt.
-func (e *AbandonedError) Error() string { return e.Err.Error() }
+// Error replaces the message of Err, which would say that the owner is out of reach.
+func (e *LateError) Error() string { return "the key's owner is running, but has not answered in time" }
 
-// Unwrap returns the error of the unanswered attempt.
-func (e *AbandonedError) Unwrap() error { return e.Err }
+// Unwrap returns Err.
+func (e *LateError) Unwrap() error { return e.Err }
 
-// WasDown reports whether a call has failed with err because its member seemed to be down.
-// The member may have answered since then.
-func WasDown(err error) bool {
-	_, abandoned := errors.AsType[*AbandonedError](err)
-	return abandoned || errors.Is(err, ErrNoSession)
+// OwnerAfter returns what the error of a call says about its owner. The current view cannot tell that,
+// because the owner may have come back since.
+func OwnerAfter(err error) load.Owner {
+	if errors.Is(err, ErrNotKept) {
+		return load.Declined
+	}
+	if _, late := errors.AsType[*LateError](err); late {
+		return load.Live
+	}
+	return load.Gone
 }
 
 // ErrNotKept means that a charge could not be stored, or not in time, where it must be to

@@ -51,6 +51,8 @@ type Health interface {
 	Reachable() bool
 	// Lasts returns how long the session has been up without a break, or 0 if it is down.
 	Lasts() time.Duration
+	// Answered reports whether the session is open, and the peer has been silent for less than d.
+	Answered(d time.Duration) bool
 	// Alive reports whether a peer that has not answered a call is worth waiting for.
 	Alive() bool
 	// BrokeWithin reports whether the connection has broken less than d ago, as it does when the

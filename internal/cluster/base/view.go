@@ -83,6 +83,18 @@ func (v *View) Awaits(id string) bool {
 	return peer != nil && peer.Alive()
 }
 
+// Answered is [Health.Answered] for a member, or false if it has no session.
+func (v *View) Answered(id string, d time.Duration) bool {
+	peer := v.Sessions[id]
+	return peer != nil && peer.Answered(d)
+}
+
+// AllAnswered reports whether [View.Answered] holds for every other member of the ring.
+func (v *View) AllAnswered(d time.Duration) bool {
+	isSilent := func(id string) bool { return id != v.Self && !v.Answered(id, d) }
+	return !slices.ContainsFunc(v.Ring.Members(), isSilent)
+}
+
 // LostWithin is [Health.BrokeWithin] for a member, or false if it has no session.
 func (v *View) LostWithin(id string, d time.Duration) bool {
 	peer := v.Sessions[id]

@@ -75,6 +75,9 @@ func PerHour(count int64) limiter.Limit {
 // Reachable reports whether the peer is up.
 func (p *Peer) Reachable() bool { return !p.Down }
 
+// Answered is always false.
+func (p *Peer) Answered(time.Duration) bool { return false }
+
 // Alive is always false.
 func (p *Peer) Alive() bool { return false }
 

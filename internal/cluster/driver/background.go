@@ -77,7 +77,7 @@ func (d *Driver) background() {
 
 // restAfter returns the pause after a batch of the backlog that has taken so long.
 func (d *Driver) restAfter(took time.Duration) time.Duration {
-	if d.o.Queue != nil && d.o.Queue.Backlogged() {
+	if d.o.Meter.Load().ShortOfCPU() {
 		// Checks would use any time that they get, and a node that is stopping could not finish its handoff.
 		return min(took, time.Millisecond)
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
@@ -31,8 +31,8 @@ type Options struct {
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.
 	Logger *slog.Logger
-	// Queue says whether the node is overloaded. It may be nil.
-	Queue *admission.Queue
+	// Meter says how busy the node is, and is told how busy the other owners are. It may be nil.
+	Meter *load.Meter
 	// Export converts a redirect to the error that callers see, which must wrap it.
 	// Nil: they see the redirect itself.
 	Export func(*base.ElsewhereError) error
@@ -95,12 +95,10 @@ type Driver struct {
 	escrowHeld ownership.Time
 	// callsUntil has, by partition, the deadline of the latest call that this node was asked to confirm.
 	callsUntil [ring.Partitions]ownership.Time
-	// congested, maxTransfers and swamped are what the machine was last told.
+	// congested, maxTransfers and load are what the machine was last told.
 	congested    ownership.Congested
 	maxTransfers int
-	swamped      bool
-	// backloggedUntil is when to tell the machine that an overload is over, or 0 without one.
-	backloggedUntil ownership.Time
+	load         load.Load
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
@@ -128,6 +126,9 @@ type input struct {
 func New(o Options) *Driver {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Meter == nil {
+		o.Meter = new(load.Meter)
 	}
 	if o.Export == nil {
 		o.Export = func(e *base.ElsewhereError) error { return e }
@@ -170,7 +171,10 @@ func (d *Driver) Remains(partitions []int) {
 // Timeout returns how long a session may be silent before it counts as down. Calls then look for a
 // member that replaces its peer. The timeout grows with the ownership lease, because a longer lease
 // means fewer heartbeats, but only up to the time that calls would wait for a silent peer anyway.
-func (d *Driver) Timeout() time.Duration { return time.Duration(d.timeout.Load()) }
+// Busy nodes get their slack on top of that.
+func (d *Driver) Timeout() time.Duration {
+	return time.Duration(d.timeout.Load()) + d.o.Meter.Load().Slack()
+}
 
 // Follow applies a new membership view. A node with no known peers and no stored state owns all
 // partitions when Follow returns.

@@ -73,7 +73,9 @@ func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
 		return
 	}
 
-	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
+	// Waiting for a processor lengthens each round trip as distance does, whatever the size of the batch.
+	roundTrip := l.roundTrip + max(d.load.Delay, d.load.PeerDelay)
+	room := batchMessages * int(1+roundTrip/batchRoundTrip)
 	for room > 0 && s.deferred.len() > 0 && s.bytes < batchBytes {
 		m := s.deferred.pop()
 		if d.enqueueDeferredLocked(s, m) {

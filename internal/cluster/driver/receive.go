@@ -86,7 +86,7 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		switch it := it.(type) {
 		case *ownershipItem:
 			it.From = from
-			d.noteEchoLocked(&it.Message)
+			d.noteHeartbeatLocked(&it.Message)
 			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
 			d.runLocked()
 		case *recordsItem:
@@ -103,11 +103,16 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 	}
 }
 
-// noteEchoLocked tells the session to a heartbeat's sender which of this node's heartbeats has arrived
-// there. The session gets no answer to most of them.
-func (d *Driver) noteEchoLocked(m *ownership.Message) {
+// noteHeartbeatLocked tells the meter how busy a heartbeat's sender is. It also tells the session which of
+// this node's heartbeats has arrived there, because the session gets no answer to most of them.
+func (d *Driver) noteHeartbeatLocked(m *ownership.Message) {
 	beat, isHeartbeat := m.Body.(ownership.Heartbeat)
-	if !isHeartbeat || beat.Echo == 0 || m.To != d.self {
+	if !isHeartbeat {
+		return
+	}
+	d.o.Meter.NotePeerDelay(beat.Health.Delay)
+
+	if beat.Echo == 0 || m.To != d.self {
 		return
 	}
 	if l := d.byID[m.From.ID]; l != nil && l.process == m.From {

@@ -37,12 +37,14 @@ func (t *turbulence) note(now ownership.Time, previous, next *routing) {
 }
 
 // recentlyChanged reports whether the ownership lease, the reachable peers or the configuration
-// changed within turbulence.wait, or the lease has expired since the last publication.
+// changed within turbulence.wait plus the load's slack,
+// or the lease has expired since the last publication.
 func (d *Driver) recentlyChanged() bool {
 	t := &d.turbulence
 	now := d.now()
 	unnoticed := t.leased.Load() && !d.published.Load().HasLease(ownership.Primary, now)
-	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()
+	slack := d.o.Meter.Load().Slack()
+	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()+int64(slack)
 }
 
 // shouldRetry reports whether a call that no owner can decide according to r should try again.
@@ -50,9 +52,11 @@ func (d *Driver) shouldRetry(r *routing, call *limiter.Call) bool {
 	if call.Purpose != limiter.ForCheck {
 		return false
 	}
-	// A swamped node has yet to read the heartbeats that would renew its ownership lease.
-	swamped := d.o.Queue != nil && d.o.Queue.Swamped()
-	if swamped || d.recentlyChanged() {
+
+	// Busy nodes can lack a lease for as long as their load lasts, although a quorum of them is alive.
+	slack := d.o.Meter.Refresh().Slack()
+	onlySlow := slack > 0 && r.AwaitsLease(d.now())
+	if onlySlow || d.recentlyChanged() {
 		return true
 	}
 

@@ -19,7 +19,7 @@ func (d *Driver) update(change func()) bool {
 
 	// The ledger produces records without this lock. Queue them before anything that change sends.
 	d.sendRecordsLocked()
-	d.noteOverloadLocked()
+	d.noteLoadLocked()
 	change()
 	if d.machine == nil {
 		return true
@@ -44,28 +44,14 @@ func (d *Driver) update(change func()) bool {
 	return true
 }
 
-// backlogLinger is how long the node counts as backlogged after checks have last waited. A flood comes in waves.
-const backlogLinger = 2 * time.Second
-
-// noteOverloadLocked tells the machine of an overload, before any other event makes it judge its peers.
-func (d *Driver) noteOverloadLocked() {
-	if d.machine == nil || d.o.Queue == nil {
+// noteLoadLocked tells the machine how busy the node is, before any other event makes it judge its peers.
+func (d *Driver) noteLoadLocked() {
+	if d.machine == nil {
 		return
 	}
-	if swamped := d.o.Queue.Swamped(); swamped != d.swamped {
-		d.swamped = swamped
-		d.postLocked(ownership.Swamped(swamped))
-	}
-
-	switch {
-	case d.o.Queue.Backlogged():
-		if d.backloggedUntil == 0 {
-			d.postLocked(ownership.Backlogged(true))
-		}
-		d.backloggedUntil = d.now() + backlogLinger
-	case d.backloggedUntil != 0 && d.now() >= d.backloggedUntil:
-		d.backloggedUntil = 0
-		d.postLocked(ownership.Backlogged(false))
+	if current := d.o.Meter.Refresh(); current != d.load {
+		d.load = current
+		d.postLocked(ownership.Load(current))
 	}
 }
 

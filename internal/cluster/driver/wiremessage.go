@@ -168,6 +168,9 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	upTo(c, &h.Disk, ownership.DiskBroken)
 	number(c, &h.GapEpoch)
 	c.flag(&b.Unsaved)
+	if c.hasMore() { // release 0.5 ends here
+		number(c, &h.Delay)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

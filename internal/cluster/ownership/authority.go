@@ -70,6 +70,13 @@ func (a *Authority) HasLease(s Scope, now Time) bool {
 	return v != nil && now < v.leaseEnd
 }
 
+// AwaitsLease reports whether the node reaches a quorum, but has no lease. It refers to the same group
+// as [Authority.CutOffAt].
+func (a *Authority) AwaitsLease(now Time) bool {
+	v := cmp.Or(a.provisional, &a.primary)
+	return v.cutOffAt == Never && now >= v.leaseEnd
+}
+
 // Reachable returns the peers with which heartbeats pass both ways, in order. The caller must
 // not change the slice.
 func (a *Authority) Reachable() []ID { return a.primary.reachable }

@@ -94,14 +94,14 @@ func (g *group) roundCost() time.Duration {
 	return min(time.Duration(extraPeers*slowdown)*costPerPeer, g.lease().heartbeat()*3/4)
 }
 
-// hears reports whether p's latest heartbeat arrived less than a lease ago, and p has not exited.
+// hears reports whether p's latest heartbeat arrived less than a lease and the grace ago, and p has not exited.
 func (g *group) hears(p *peer) bool {
-	return p.heard > 0 && !g.passed(p.heard+g.lease().granted()) && !g.exited(p.ID)
+	return p.heard > 0 && !g.passed(p.heard+g.lease().granted()+g.grace(p)) && !g.exited(p.ID)
 }
 
 // heardLately is like hears, but also holds for a peer that is too slow for the current lease.
 func (g *group) heardLately(p *peer) bool {
-	return p.heard > 0 && g.now-p.heard < largeClusterLease && !g.exited(p.ID)
+	return p.heard > 0 && g.now-p.heard < largeClusterLease+g.slack(p) && !g.exited(p.ID)
 }
 
 func (g *group) sendHeartbeats() {
@@ -311,7 +311,7 @@ func (g *group) withdraws() bool {
 	default:
 		return false
 	}
-	return g.passed(since + g.lease().brokenLink(place))
+	return g.passed(since + g.lease().brokenLink(place) + g.load.Slack())
 }
 
 // heardByOthers reports whether another voter still gets lease requests from a member.
@@ -327,12 +327,12 @@ func (g *group) anyVoter(match func(*Member, *Health) bool) bool {
 	}) > 0
 }
 
-// turn is how long this node lets others go first: one heartbeat for each
-// reachable peer that matches and has a smaller ID.
+// turn is how long this node lets others go first: one heartbeat, or the time that a busy peer's
+// message may take, for each reachable peer that matches and has a smaller ID.
 func (g *group) turn(match func(*peer) bool) (wait time.Duration) {
 	for _, p := range g.peers {
 		if p.ID < g.self.ID && p.reachable && match(p) {
-			wait += g.lease().heartbeat()
+			wait += max(g.lease().heartbeat(), g.slack(p)/2)
 		}
 	}
 	return wait

@@ -1,6 +1,10 @@
 package ownership
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
+)
 
 // Event is an input of [Machine.Step]: a *[Message], a [DiskState] or one of the types below.
 type Event interface{ event() }
@@ -52,11 +56,8 @@ type StreamBroken struct{ Peer ID }
 // Congested lists the peers that have yet to handle a [Transfer]. They are sent no further ones.
 type Congested []ID
 
-// Swamped says whether requests keep the node from reading its peers' messages in time.
-type Swamped bool
-
-// Backlogged says whether requests have lately had to wait for the processor.
-type Backlogged bool
+// Load says how busy the node is.
+type Load load.Load
 
 // MaxTransfers lowers the number of partitions that are transferred at a time, when they are large.
 type MaxTransfers int
@@ -89,8 +90,7 @@ func (Placed) event()       {}
 func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
-func (Swamped) event()      {}
-func (Backlogged) event()   {}
+func (Load) event()         {}
 func (Congested) event()    {}
 func (MaxTransfers) event() {}
 func (Deadline) event()     {}

@@ -260,6 +260,7 @@ func (g *group) updateHealth() {
 		Silent:     g.silentVoters(),
 		Candidates: g.candidates(),
 		Lease:      g.neededLease(),
+		Delay:      g.load.Delay,
 		Slow:       g.slowPeers(),
 		GapEpoch:   g.latestGap(),
 	}

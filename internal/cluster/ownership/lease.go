@@ -141,10 +141,8 @@ func (g *group) silentVoters() (ids []ID) {
 		switch {
 		case g.exited(m.ID):
 			ids = append(ids, m.ID)
-		case p != nil && !g.passed(p.requested):
-			// Its latest request is less than a lease old.
-		case p != nil && g.swamped && !g.knownDead(m.ID) && !g.passed(p.requested+swampedGrace):
-			// A spike begins before the lease has grown. Removing a live owner would lose its latest counts.
+		case p != nil && !g.passed(p.requested+g.grace(p)):
+			// It has asked lately.
 		case g.passed(g.holdoffEnd):
 			ids = append(ids, m.ID)
 		default:
@@ -160,7 +158,8 @@ func (g *group) silentVoters() (ids []ID) {
 
 // neededLease returns the lease duration that suits this node's round trips.
 func (g *group) neededLease() time.Duration {
-	var slowest, slowestMean time.Duration
+	slowest := g.busyRoundTrip()
+	var slowestMean time.Duration
 	for _, p := range g.peers {
 		if p.reachable && g.config.Member(p.ID).votes() {
 			slowest = max(slowest, p.roundTrip)
@@ -183,7 +182,7 @@ func (g *group) neededLease() time.Duration {
 	shortest := g.timing.lease(voters, slowest)
 	longest := g.timing.lease(voters, 2*max(slowest, slowestMean))
 	needed := min(max(g.lease(), shortest), longest)
-	if g.backlogged {
+	if g.load.ShortOfCPU() {
 		// Round trips swing widely in an overload. A lease that followed them down would soon have to
 		// grow again, and an epoch at their peak makes calls miss their deadline.
 		needed = max(needed, g.lease())

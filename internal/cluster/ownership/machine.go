@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
@@ -66,8 +67,7 @@ type Machine struct {
 	members      Peers
 	congested    Congested
 	maxTransfers int
-	swamped      bool
-	backlogged   bool
+	load         load.Load
 
 	// leaving is set by Leave or Resign, and resigned by Resign. departed is State.Departed.
 	leaving, resigned, departed bool
@@ -157,10 +157,8 @@ func (m *Machine) handle(e Event) {
 		m.primary.reconciled(e.Serial)
 	case Deadline:
 		m.timing.Deadline = time.Duration(e)
-	case Swamped:
-		m.swamped = bool(e)
-	case Backlogged:
-		m.backlogged = bool(e)
+	case Load:
+		m.load = load.Load(e)
 	case DiskState:
 		m.disk = e
 	case Leave:

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -245,7 +246,7 @@ func TestAFormerOwnerBehindABrokenStreamGetsASnapshot(t *testing.T) {
 	}
 }
 
-func TestASwampedNodeWaitsLongerForALiveVoter(t *testing.T) {
+func TestBusyNodesWaitLongerForALiveVoter(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		events []Event
@@ -253,10 +254,10 @@ func TestASwampedNodeWaitsLongerForALiveVoter(t *testing.T) {
 		silent bool
 	}{
 		"an idle node":        {nil, time.Second, true},
-		"a swamped node":      {[]Event{Swamped(true)}, time.Second, false},
-		"a long silence":      {[]Event{Swamped(true)}, 3 * time.Second, true},
-		"the spike is over":   {[]Event{Swamped(true), Swamped(false)}, time.Second, true},
-		"gossip says it died": {[]Event{Swamped(true), Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
+		"a busy node":         {[]Event{Load{Delay: 2 * load.MinDelay}}, time.Second, false},
+		"a long silence":      {[]Event{Load{Delay: 2 * load.MinDelay}}, 3 * time.Second, true},
+		"the spike is over":   {[]Event{Load{Delay: 2 * load.MinDelay}, Load{}}, time.Second, true},
+		"gossip says it died": {[]Event{Load{Delay: 2 * load.MinDelay}, Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
 	} {
 		d := newDriver(t, options())
 		config := configOf(make([]Status, 3)...)
@@ -307,10 +308,10 @@ func TestALeavingReplicaIsDroppedBeforeATransfer(t *testing.T) {
 	}
 }
 
-func TestABackloggedNodeKeepsItsLease(t *testing.T) {
+func TestABusyNodeKeepsItsLease(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		backlogged           bool
+		flooded              bool
 		current, asked, want time.Duration
 	}{
 		"a quiet moment during the vote":     {true, minLease, 2 * minLease, 2 * minLease},
@@ -319,7 +320,9 @@ func TestABackloggedNodeKeepsItsLease(t *testing.T) {
 		"it is over":                         {false, 4 * minLease, 4 * minLease, minLease},
 	} {
 		d := newDriver(t, options())
-		d.do(t, Backlogged(c.backlogged))
+		if c.flooded {
+			d.do(t, Load{Queue: load.ForCPU})
+		}
 		config := configOf(Active, Active, Active)
 		config.Lease = c.current
 		d.primary.install(config)
@@ -334,16 +337,18 @@ func TestABackloggedNodeKeepsItsLease(t *testing.T) {
 func TestASlowMemberGetsNoKeysBackDuringASpike(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		backlogged bool
-		quickFor   time.Duration
-		slow       bool
+		flooded  bool
+		quickFor time.Duration
+		slow     bool
 	}{
 		"an idle cluster":    {false, 15 * time.Second, false},
 		"a spike":            {true, 15 * time.Second, true},
 		"a lasting overload": {true, 2 * time.Minute, false},
 	} {
 		d := newDriver(t, options())
-		d.do(t, Backlogged(c.backlogged))
+		if c.flooded {
+			d.do(t, Load{Queue: load.ForCPU})
+		}
 		g := d.primary
 		g.install(configOf(Active, Active, Leaving))
 		for _, id := range []ID{2, 3} {

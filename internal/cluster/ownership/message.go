@@ -76,6 +76,8 @@ type Health struct {
 	Escrow Fraction
 	// Lease is the lease duration that it needs. It is 0 once the node has resigned.
 	Lease time.Duration
+	// Delay is how long its process waits for a processor.
+	Delay time.Duration
 
 	// Suspects are the neighbors whose short lease, as granted by this node, is about to end.
 	// For those in Fenced it has ended, and this node grants them no more in this epoch.
@@ -119,6 +121,7 @@ func (h *Health) equal(o *Health) bool {
 	return h.Flags == o.Flags &&
 		h.Escrow == o.Escrow &&
 		h.Lease == o.Lease &&
+		h.Delay == o.Delay &&
 		h.Disk == o.Disk &&
 		h.GapEpoch == o.GapEpoch &&
 		slices.Equal(h.Silent, o.Silent) &&

@@ -219,7 +219,11 @@ func (g *group) transfer(i int) {
 // partition while its Transfer waits in the target's queue, so that queue must stay short.
 func (g *group) transferBatch() int {
 	const minBatches = 64 // to transfer all partitions
-	size := min(len(g.partitions)/minBatches, g.maxTransfers)
+	size := len(g.partitions) / minBatches
+	if g.load.Delay > 0 {
+		size = len(g.partitions) // each batch would wait for the processor again
+	}
+	size = min(size, g.maxTransfers)
 	return max(size, 1)
 }
 

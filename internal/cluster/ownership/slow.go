@@ -18,7 +18,7 @@ const (
 	// It becomes slow after lagging for slowAfter, and recovers after recoveredAfter without lag.
 	slowAfter      = 3 * time.Second
 	recoveredAfter = 10 * time.Second
-	// Giving its keys back costs CPU that the checks of a spike need. So a backlogged node waits for
+	// Giving its keys back costs CPU that the checks of a spike need. So a busy node waits for
 	// recoveredInOverload instead. A longer overload needs the peer's capacity.
 	recoveredInOverload = time.Minute
 	// The mean covers about meanOver. A round trip counts as at most maxSample, so that a single
@@ -82,7 +82,7 @@ func (g *group) judgePace() {
 	}
 
 	recovery := recoveredAfter
-	if g.backlogged {
+	if g.load.ShortOfCPU() {
 		recovery = recoveredInOverload
 	}
 

@@ -22,8 +22,6 @@ const (
 	// largeClusterLease, which slows its heartbeats. It has watchers instead.
 	smallCluster      = 10
 	largeClusterLease = 8 * minLease
-	// swampedGrace is how much longer than a lease a swamped node waits before it calls a voter silent.
-	swampedGrace = 2 * time.Second
 	// quickRounds and costPerPeer bound the heartbeats that carry news; see beatSoon.
 	quickRounds = 3
 	costPerPeer = 15 * time.Millisecond

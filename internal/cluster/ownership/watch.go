@@ -109,7 +109,7 @@ func (g *group) noteWatch(p *peer) {
 	}
 
 	if !w.revoked {
-		w.grant = g.timing.shortLease(g.lease(), p.delay)
+		w.grant = g.timing.shortLease(g.lease(), p.delay) + g.slack(p)
 		w.given = max(w.given, g.now+w.grant)
 	}
 }
@@ -162,7 +162,8 @@ func (g *group) watchReport() (suspects, fenced []ID) {
 		end := max(w.given, w.graceEnd)
 
 		// Suspicion begins a heartbeat early, so that the voters can agree while the grant runs out.
-		if g.passed(end - g.lease().watchBeat()) {
+		// This node may have become busy since the grant, and have yet to read the next request.
+		if g.passed(end - g.lease().watchBeat() + g.slack(nil)) {
 			suspects = append(suspects, w.neighbor.ID)
 		}
 		if w.revoked && g.passed(end) {

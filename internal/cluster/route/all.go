@@ -15,8 +15,8 @@ import (
 const confirmDivisor = 4
 
 // DoAll routes the asks to the owners of their subjects. Takes and Acquires are charged all or
-// none; other calls are independent. All asks must have the same Op. DoAll returns by the
-// deadline, with a result for every ask.
+// none; other calls are independent. All asks must have the same Op. DoAll waits as long as
+// [Router.Do], and returns a result for every ask.
 //
 // Far from the limits, DoAll charges the owners at once (atonce.go).
 //
@@ -42,6 +42,11 @@ const confirmDivisor = 4
 //
 // Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
+	r.DoAllBy(ctx, time.Time{}, asks, instead)
+}
+
+// DoAllBy is like DoAll, but a nonzero deadline replaces the router's.
+func (r *Router) DoAllBy(ctx context.Context, deadline time.Time, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
 		return
 	}
@@ -55,7 +60,7 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 		instead: instead,
 	}
 
-	t.deadline = r.callDeadline(ctx, time.Time{}, t.began.Mono)
+	t.deadline = r.callDeadline(ctx, deadline, t.began.Mono)
 	defer t.returnTickets()
 	for i := range asks {
 		a := &asks[i]

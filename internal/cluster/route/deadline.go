@@ -6,42 +6,28 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/limiter"
 )
 
-// Load is the part of an [admission.Queue] that tells of an overload. During one, the router waits
-// longer for calls, and retries them less often.
-type Load interface {
-	InTurns() bool
-	Backlogged() bool
-	Swamped() bool
-	WindowFull() bool
-}
-
-type noLoad struct{}
-
-func (noLoad) InTurns() bool    { return false }
-func (noLoad) Backlogged() bool { return false }
-func (noLoad) Swamped() bool    { return false }
-func (noLoad) WindowFull() bool { return false }
-
-// overloaded reports whether checks have to wait in the queue. A flood of batches fills a window a second
-// or two before this node finds its own processor short.
-func (r *Router) overloaded() bool { return r.load.InTurns() || r.load.WindowFull() }
-
-// TimeForCall returns how long a call that starts now may take, apart from the deadline of ctx.
+// TimeForCall returns the time until the deadline of a call that starts now, apart from that of ctx.
 func (r *Router) TimeForCall(ctx context.Context) time.Duration {
-	if r.fixedDeadline || !r.overloaded() {
+	if r.fixedDeadline || r.meter.Load().Idle() {
 		return r.deadline
 	}
 
-	// The queue keeps most calls quick. But a few meet several stalls in a row, and refusing those
-	// would punish innocent callers. A silent owner still ends the wait at the usual time.
-	extended := timing.OverloadDeadline
+	// Overtime alone would not do, because holds expire and writes are rolled back at the deadline.
+	return max(withinCallersTimeout(ctx, timing.BusyDeadline), r.deadline)
+}
+
+// withinCallersTimeout shortens a call's time so that a remote caller gets the answer before it gives up.
+func withinCallersTimeout(ctx context.Context, d time.Duration) time.Duration {
 	if timeout, stated := ctx.Value(admission.CallerTimeout{}).(time.Duration); stated {
-		extended = min(extended, timeout/3) // the queue may have taken half, and the answer needs time too
+		return min(d, timeout/3) // the queue may have taken half, and the answer needs time too
 	}
-	return max(extended, r.deadline)
+	return d
 }
 
 // callDeadline returns the deadline of a call made at now (Instant.Mono): the given deadline,
@@ -50,26 +36,55 @@ func (r *Router) callDeadline(ctx context.Context, deadline time.Time, now int64
 	if deadline.IsZero() {
 		deadline = r.clock.TimeAt(now).Add(r.TimeForCall(ctx))
 	}
-	if end, limited := ctx.Deadline(); limited && end.Before(deadline) {
-		return end
-	}
-	return deadline
+	return withinContext(ctx, deadline)
 }
 
-// replicaDeadline returns until when the standby may be asked about a call that has failed.
-//
-// In an overload, many calls use up their deadline together before any is hedged. They get a little more
-// time, because a share that knew nothing would admit each spent key among them.
-func (r *Router) replicaDeadline(ctx context.Context, deadline time.Time) time.Time {
-	if r.fixedDeadline || !r.overloaded() || r.load.Swamped() { // a swamped node refuses the check anyway
-		return deadline
+// withinContext returns t, or the deadline of ctx if that is earlier.
+func withinContext(ctx context.Context, t time.Time) time.Time {
+	if end, limited := ctx.Deadline(); limited && end.Before(t) {
+		return end
 	}
+	return t
+}
 
-	extended := deadline.Add(timing.ReplicaWait)
-	if end, limited := ctx.Deadline(); limited && end.Before(extended) {
+// Priority returns what matters most to a caller, if its call is late.
+func (r *Router) Priority(ctx context.Context) load.Priority {
+	priority := load.PriorityOf(ctx)
+	if r.fixedDeadline {
+		return max(priority, load.Prompt)
+	}
+	return priority
+}
+
+// overtimeEnd returns until when call may wait for an owner that is only slow. It counts from the
+// deadline, so the steps of one request share their overtime too.
+func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, call *limiter.Call) time.Time {
+	if r.Priority(ctx) != load.Exact {
 		return deadline
 	}
-	return extended
+	usual := r.TimeForCall(ctx)
+	total := withinCallersTimeout(ctx, usual+overtimeOf(call))
+	end := withinContext(ctx, deadline.Add(total-usual))
+	if end.Before(deadline) {
+		return deadline
+	}
+	return end
+}
+
+// overtimeOf returns the longest overtime that is of use to call, and safe for it.
+func overtimeOf(call *limiter.Call) time.Duration {
+	switch {
+	case call.Purpose != limiter.ForCheck:
+		return 0 // no client waits for it, and it is repeated later
+	case !base.Durable(call):
+		return timing.Overtime
+	case !call.Unpooled:
+		return 0 // its policy prefers the durable share, or it is no check
+	case isJoined(call):
+		return 0 // soon after the deadline, the owners complete the request themselves
+	default:
+		return timing.DurableOvertime
+	}
 }
 
 // localDeadline is like callDeadline for a call that waits for this node's disk or standby. A
@@ -85,4 +100,13 @@ func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Tim
 		return end
 	}
 	return deadline
+}
+
+// storeBy returns until when call may wait for this node's disk or standby.
+func (r *Router) storeBy(ctx context.Context, deadline time.Time, call *limiter.Call) time.Time {
+	if time.Until(deadline) > 0 && r.meter.Load().Slack() == 0 {
+		return deadline
+	}
+	// The nodes are slow, or an earlier step of the request has needed overtime.
+	return r.overtimeEnd(ctx, deadline, call)
 }

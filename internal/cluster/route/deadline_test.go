@@ -1,53 +1,63 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/limiter"
 )
 
-type fixedLoad struct{ backlogged, swamped, windowFull bool }
+type fixedLoad load.Load
 
-func (l fixedLoad) InTurns() bool    { return l.backlogged }
-func (l fixedLoad) Backlogged() bool { return l.backlogged }
-func (l fixedLoad) WindowFull() bool { return l.windowFull }
-func (l fixedLoad) Swamped() bool    { return l.swamped }
+func (l fixedLoad) Load() load.Load           { return load.Load(l) }
+func (l fixedLoad) Refresh() load.Load        { return load.Load(l) }
+func (fixedLoad) NotePeerDelay(time.Duration) {}
 
-func TestWaitOnAnOverloadedNode(t *testing.T) {
+func TestWaitForASlowOwner(t *testing.T) {
 	t.Parallel()
-	const ms, late, never = time.Millisecond, 1500 * time.Millisecond, time.Minute
-	// Without a backlog, the pauses between polls double until they reach maxPause.
+	const ms, late, never = time.Millisecond, 3 * time.Second, time.Minute
+	// On a node with CPU to spare, the pauses between polls double until they reach maxPause.
 	const pollAfter200ms = (1+2+4+8)*ms + 19*maxPause
+	busy := fixedLoad{Delay: load.MinDelay}
 	for name, row := range map[string]struct {
-		swamped, fixed, onlyWindowFull bool
-		alive, answers, callerTimeout  time.Duration
-		took                           time.Duration
+		load                                  fixedLoad
+		fixed                                 bool
+		priority                              load.Priority
+		alive, answers, timeout, contextLasts time.Duration
+		took                                  time.Duration
 	}{
 		"a late answer counts":        {alive: never, answers: late, took: late},
-		"only a window is full":       {alive: never, answers: late, onlyWindowFull: true, took: late},
-		"silence has filled a window": {alive: 200 * ms, answers: late, onlyWindowFull: true, took: pollAfter200ms},
-		"the wait is bounded":         {alive: never, answers: never, took: timing.OverloadDeadline},
-		"the user has set a deadline": {alive: never, answers: late, fixed: true, took: timing.Deadline},
-		"the caller has little time":  {alive: never, answers: late, callerTimeout: time.Second, took: timing.Deadline},
-		"the caller has more time":    {alive: never, answers: late, callerTimeout: 3 * time.Second, took: time.Second},
-		"the owner is silent":         {alive: 200 * ms, answers: late, took: 200 * ms},
-		"the owner only seems silent": {alive: 200 * ms, answers: late, swamped: true, took: late},
+		"also on a busy node":         {load: busy, alive: never, answers: late, took: late},
+		"the wait is bounded":         {alive: never, answers: never, took: timing.Deadline + timing.Overtime},
+		"and longer on a busy node":   {load: busy, alive: never, answers: never, took: timing.BusyDeadline + timing.Overtime},
+		"the user has set a deadline": {load: busy, alive: never, answers: late, fixed: true, took: timing.Deadline},
+		"the caller prefers a share":  {alive: never, answers: late, priority: load.Prompt, took: timing.Deadline},
+		"the caller has little time":  {load: busy, alive: never, answers: late, timeout: time.Second, took: timing.Deadline},
+		"the caller has more time":    {alive: never, answers: late, timeout: 3 * time.Second, took: time.Second},
+		"the context ends":            {alive: never, answers: late, contextLasts: time.Second, took: time.Second},
+		"the owner is silent":         {load: busy, alive: 200 * ms, answers: late, took: 200 * ms},
+		"it falls silent in overtime": {load: busy, alive: 2500 * ms, answers: late, took: 2500 * ms},
+		"silence has filled a window": {load: fixedLoad{Queue: load.ForOwners}, alive: 200 * ms, answers: late, took: pollAfter200ms},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, map[string]base.Peer{"b": newSilentPeer(row.alive, row.answers)}, "a", "b")
+				f := newFixture(t, map[string]base.Peer{"b": stalledPeer{newSilentPeer(row.alive, row.answers)}}, "a", "b")
 				f.router.deadline = timing.Deadline
 				f.router.fixedDeadline = row.fixed
-				f.router.load = fixedLoad{backlogged: !row.onlyWindowFull, windowFull: row.onlyWindowFull, swamped: row.swamped}
-				ctx := t.Context()
-				if row.callerTimeout != 0 {
-					ctx = context.WithValue(ctx, admission.CallerTimeout{}, row.callerTimeout)
+				f.router.meter = row.load
+				ctx, cancel := context.WithTimeout(load.WithPriority(t.Context(), row.priority), cmp.Or(row.contextLasts, never))
+				defer cancel()
+				if row.timeout != 0 {
+					ctx = context.WithValue(ctx, admission.CallerTimeout{}, row.timeout)
 				}
 
 				began := time.Now()
@@ -57,31 +67,56 @@ func TestWaitOnAnOverloadedNode(t *testing.T) {
 				if answered := row.took == row.answers; (err == nil) != answered || took != row.took {
 					t.Errorf("%v after %v; want success=%t after %v", err, took, answered, row.took)
 				}
+				if live := row.alive == never; err != nil && (base.OwnerAfter(err) == load.Live) != live {
+					t.Errorf("got %v, but the owner is live: %t", err, live)
+				}
 			})
 		})
 	}
 }
 
+func TestOvertimeOfEachKindOfCall(t *testing.T) {
+	t.Parallel()
+	quota := []limiter.Charge{{Limit: &limiter.Limit{Durable: true}}}
+	joined := &durable.Stamp{Intent: durable.Intent{Calls: "others"}}
+	for name, row := range map[string]struct {
+		call limiter.Call
+		want time.Duration
+	}{
+		"a check":                   {limiter.Call{}, timing.Overtime},
+		"usage of a share":          {limiter.Call{Purpose: limiter.ForReconcile}, 0},
+		"a quota":                   {limiter.Call{Charges: quota, Unpooled: true}, timing.DurableOvertime},
+		"a quota that uses a share": {limiter.Call{Charges: quota}, 0},
+		"one of several quotas":     {limiter.Call{Charges: quota, Unpooled: true, Stamp: joined}, 0},
+	} {
+		if got := overtimeOf(&row.call); got != row.want {
+			t.Errorf("%s: got %v, want %v", name, got, row.want)
+		}
+	}
+}
+
 func TestExtraTimeForTheStandby(t *testing.T) {
 	t.Parallel()
-	busy := fixedLoad{backlogged: true}
+	flooded := load.Load{Queue: load.ForCPU}
 	for name, row := range map[string]struct {
-		load             fixedLoad
+		load             load.Load
 		fixed            bool
 		callerHas, extra time.Duration
 	}{
-		"overloaded":                  {load: busy, callerHas: time.Second, extra: timing.ReplicaWait},
-		"idle":                        {callerHas: time.Second},
-		"swamped":                     {load: fixedLoad{backlogged: true, swamped: true}, callerHas: time.Second},
-		"the user has set a deadline": {load: busy, fixed: true, callerHas: time.Second},
-		"the caller has little time":  {load: busy, callerHas: timing.ReplicaWait / 2},
+		"flooded":                     {load: flooded, callerHas: time.Minute, extra: timing.ReplicaWait},
+		"idle":                        {callerHas: time.Minute},
+		"the standby may be busy":     {load: load.Load{PeerDelay: load.MinDelay}, callerHas: time.Minute, extra: timing.Overtime},
+		"the user has set a deadline": {load: flooded, fixed: true, callerHas: time.Minute},
+		"the caller has little time":  {load: flooded, callerHas: time.Millisecond, extra: time.Millisecond},
 	} {
-		r := &Router{load: row.load, fixedDeadline: row.fixed}
-		deadline := time.Now()
-		ctx, cancel := context.WithDeadline(t.Context(), deadline.Add(row.callerHas))
-		if extra := r.replicaDeadline(ctx, deadline).Sub(deadline); extra != row.extra {
-			t.Errorf("%s: got %v, want %v", name, extra, row.extra)
-		}
-		cancel()
+		synctest.Test(t, func(t *testing.T) {
+			now := time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), row.callerHas)
+			defer cancel()
+			rt := retrier{router: &Router{fixedDeadline: row.fixed}, ctx: ctx, load: row.load, deadline: now, overtimeEnd: now.Add(timing.Overtime)}
+			if extra := rt.replicaDeadline().Sub(now); extra != row.extra {
+				t.Errorf("%s: got %v, want %v", name, extra, row.extra)
+			}
+		})
 	}
 }

@@ -9,7 +9,8 @@
 //  2. Otherwise the hot-key cache may answer from a token loan or a recent denial (hotkeys.go).
 //  3. Otherwise Do forwards the call to the member that the [Locator] names (router.go).
 //  4. If that attempt fails, a retrier follows redirects, waits for late replies, and waits for
-//     the standby of a dead owner to take over, until the deadline (retry.go, takeover.go).
+//     the standby of a dead owner to take over, until the deadline (retry.go, takeover.go). If the
+//     owner is only slow, it goes on into overtime (late.go).
 //  5. If no attempt succeeds, Do arranges to take back any charge that the caller is not told
 //     about (doubt.go). It asks the standby how much of the limit is left, so that this node's
 //     [Share] starts from that (estimate.go), and returns an error.

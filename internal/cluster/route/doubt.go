@@ -97,14 +97,11 @@ func (rt *retrier) explainDoubt(err error) error {
 		// An owner's answer, such as limiter.ErrFull, matters to the failure mode and is kept.
 	case len(rt.late) > 0:
 		oldest := rt.late[0]
-		var cause error = oldest.Error
-		if oldest.member == rt.abandoned {
-			cause = &base.AbandonedError{Err: cause}
-		}
-		err = rt.router.unreachable(oldest.member, cause)
+		err = rt.router.unreachable(oldest.member, oldest.Error)
 	default:
 		err = rt.doubt
 	}
+	err = rt.explainLateness(err)
 
 	call := rt.job.Call
 	if call.Stamp != nil && ops.Of(call.Op).Writes {

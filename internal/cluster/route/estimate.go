@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
@@ -142,21 +143,24 @@ func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *l
 	r.consult(ctx, deadline, r.locator.Standby(call.Subject), call)
 }
 
-// prepareFallback prepares the share for a call that has failed with err, if its owner was
-// unreachable. If the call missed its deadline, later calls are hedged.
-func (r *Router) prepareFallback(ctx context.Context, deadline time.Time, call *limiter.Call, err error) {
-	if !errors.Is(err, base.ErrUnreachable) {
+// prepareFallback prepares the share for a call that has failed with err, if the share is likely to
+// decide it. If the call missed its deadline, later calls are hedged.
+func (rt *retrier) prepareFallback(err error) {
+	if !errors.Is(err, base.ErrUnreachable) || rt.judge(load.OutOfTime) == load.Refuse {
 		return
 	}
-	if !time.Now().Before(deadline) {
+	r := rt.router
+	if !time.Now().Before(rt.deadline) {
 		r.hedgeUntil.Store(r.clock.Now().Mono + int64(hedgeFor))
 	}
-	r.consultStandby(ctx, r.replicaDeadline(ctx, deadline), call)
+	r.consultStandby(rt.ctx, rt.replicaDeadline(), rt.job.Call)
 }
 
 // hedging reports whether a member has missed a deadline within hedgeFor of now
-// (Instant.Mono). A backlogged node does not hedge, because that doubles its late calls.
-func (r *Router) hedging(now int64) bool { return now < r.hedgeUntil.Load() && !r.load.Backlogged() }
+// (Instant.Mono). A flooded node does not hedge, because that doubles its late calls.
+func (r *Router) hedging(now int64) bool {
+	return now < r.hedgeUntil.Load() && r.meter.Load().Queue != load.ForCPU
+}
 
 // hedge consults the standbys of calls when half of their time has passed, because
 // none is left once an owner has missed the deadline. The caller must call stop.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -20,9 +21,9 @@ const (
 	// or maxPause, whichever is less.
 	pausesPerDeadline = 6
 	maxPause          = 10 * time.Millisecond
-	// A backlogged node always pauses for the deadline divided by backloggedPauses. Otherwise the calls that
+	// A node that is short of CPU always pauses for the deadline divided by busyPauses. Otherwise the calls that
 	// wait for an owner would take the processor from the heartbeats and handoffs that they are waiting for.
-	backloggedPauses = 8
+	busyPauses = 8
 	// maxDoublings keeps the doubled pause from overflowing.
 	maxDoublings = 12
 )
@@ -40,6 +41,11 @@ type retrier struct {
 	deadline time.Time
 	job      *limiter.Job
 	began    limiter.Instant
+	// overtimeEnd is until when the call may wait for an owner that is only slow. It is not before deadline.
+	overtimeEnd time.Time
+	// load and owner are what was known after the latest attempt.
+	load  load.Load
+	owner load.Owner
 	// to is the member that was tried last.
 	to string
 	// decider is the member that the Locator named last. After a redirect it can differ from to.
@@ -50,8 +56,6 @@ type retrier struct {
 	// counts such attempts.
 	doubt  error
 	doubts int
-	// abandoned is the member whose silence has ended the call, if any.
-	abandoned string
 	// outage is set if the latest attempt of a program has found that its keys have no owner.
 	outage bool
 }
@@ -70,19 +74,22 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 		return nil
 	}
 	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
+	rt.overtimeEnd = r.overtimeEnd(ctx, deadline, j.Call)
 	err := rt.run(j.Err)
 	if j.Call.Op == limiter.Execute {
 		rt.finishProgram(err)
-		return err
+		return rt.explainLateness(err)
 	}
 
 	if rt.inDoubt() {
 		rt.undoAttempts(err)
 		err = rt.explainDoubt(err)
+	} else {
+		err = rt.explainLateness(err)
 	}
 	if err != nil {
 		rt.observeFailure(err)
-		r.prepareFallback(ctx, deadline, j.Call, err)
+		rt.prepareFallback(err)
 	}
 	return err
 }
@@ -101,7 +108,7 @@ func (rt *retrier) observeFailure(err error) {
 	}
 }
 
-// run makes attempts until one succeeds, the error is final or the deadline passes. err is the
+// run makes attempts until one succeeds, the error is final or the time is up. err is the
 // error of the first attempt.
 func (rt *retrier) run(err error) error {
 	r := rt.router
@@ -112,21 +119,26 @@ func (rt *retrier) run(err error) error {
 			rt.checkInvariants()
 		}
 
+		rt.load = r.meter.Refresh()
 		advice := redirectOf(rt.to, err)
 		var next string
-		var again bool
+		var expected bool
 		switch {
 		case call.Op == limiter.Execute:
-			next, again = rt.nextForProgram(err, asked)
+			next, expected = rt.nextForProgram(err, asked)
 		case advice.kind == cannotDecide:
-			return r.decideFromShare(rt.ctx, rt.deadline, rt.to, rt.job, err)
+			rt.owner = load.Gone
+			return r.decideFromShare(rt.ctx, rt.replicaDeadline(), rt.to, rt.job, err)
 		default:
-			next, again = rt.nextMember(err)
+			next, expected = rt.nextMember(err)
 		}
-		if again {
-			again = rt.backOff(next, asked)
+
+		waits := rt.mayWait(err, expected)
+		if waits {
+			rt.backOff(next, asked)
+			waits = rt.mayWait(err, expected) // the pause may have used up the time
 		}
-		if !again {
+		if !waits {
 			if advice.kind != noRedirect {
 				err = r.unreachable(rt.to, err) // callers do not follow redirects
 			}
@@ -157,7 +169,7 @@ func (rt *retrier) try(member string) error {
 	}
 
 	rt.to = member
-	return rt.router.tryMember(rt.ctx, rt.deadline, member, call, rt.job.Results)
+	return rt.router.tryMember(rt.ctx, rt.stageEnd(), member, call, rt.job.Results)
 }
 
 // nextMember returns the member to try after err, and whether to try again.
@@ -183,27 +195,16 @@ func (rt *retrier) nextMember(err error) (next string, again bool) {
 	// Go on if the call may be resent, the key has a new owner, the member is only slow, or its standby is
 	// about to take over. Otherwise waiting would only delay the failure mode.
 	mayAnswer := ended || rt.decider != previous || v.Awaits(rt.to) || rt.awaitsTakeover(v)
-	if !mayAnswer {
-		// A swamped node may have yet to read the member's answers, and would refuse the check.
-		mayAnswer = rt.job.Call.Purpose == limiter.ForCheck && rt.router.load.Swamped()
-	}
-	if !mayAnswer && !v.Reaches(rt.to) {
-		rt.abandoned = rt.to
-	}
 	return rt.decider, mayAnswer && rt.decider != ""
 }
 
-// backOff waits before next is tried, and reports whether there is time left. The first
-// redirects are followed at once, because the counters travel the same way as the call or have
-// already arrived.
-func (rt *retrier) backOff(next string, asked int) bool {
+// backOff waits before next is tried. The first redirects are followed at once, because the counters
+// travel the same way as the call or have already arrived.
+func (rt *retrier) backOff(next string, asked int) {
 	r := rt.router
-	if rt.ctx.Err() != nil {
-		return false
-	}
 	if next != rt.to && next == r.view().Self {
 		// The call has come back to this node, and the counters may still be on their way here.
-		r.locator.AwaitHandoff(rt.ctx, rt.deadline, rt.job.Call.Subject)
+		r.locator.AwaitHandoff(rt.ctx, rt.stageEnd(), rt.job.Call.Subject)
 	}
 
 	if next == rt.to || asked > eagerRedirects {
@@ -211,7 +212,7 @@ func (rt *retrier) backOff(next string, asked int) bool {
 		if len(rt.late) > 0 {
 			replied = rt.late[0].Done
 		}
-		pause := time.NewTimer(min(r.pauseAfter(asked), time.Until(rt.deadline)))
+		pause := time.NewTimer(min(r.pauseAfter(asked), time.Until(rt.stageEnd())))
 		defer pause.Stop()
 		select {
 		case <-pause.C:
@@ -219,13 +220,12 @@ func (rt *retrier) backOff(next string, asked int) bool {
 		case <-rt.ctx.Done():
 		}
 	}
-	return rt.ctx.Err() == nil && time.Now().Before(rt.deadline)
 }
 
 // pauseAfter returns the pause after that many attempts.
 func (r *Router) pauseAfter(attempts int) time.Duration {
-	if r.load.Backlogged() {
-		return r.deadline / backloggedPauses
+	if r.meter.Load().ShortOfCPU() {
+		return r.deadline / busyPauses
 	}
 	doubled := time.Millisecond << min(attempts-1, maxDoublings)
 	return min(doubled, r.deadline/pausesPerDeadline, maxPause)
@@ -251,6 +251,7 @@ func (rt *retrier) lateOutcome(i int) error {
 				p.Status = late.Program.Status
 				p.Reply = late.Program.Reply
 			}
+			rt.noteLateReply()
 			rt.router.observe(ForwardOK)
 			return nil
 		case late.Refused:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/timing"
@@ -96,6 +97,8 @@ type stalledPeer struct{ *silentPeer }
 
 func (p stalledPeer) Reachable() bool { return p.Alive() }
 
+func (p stalledPeer) Answered(time.Duration) bool { return p.Alive() }
+
 func TestAFailureSaysWhetherTheOwnerWasDown(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
@@ -113,8 +116,9 @@ func TestAFailureSaysWhetherTheOwnerWasDown(t *testing.T) {
 
 			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
 			err := f.router.Do(t.Context(), call, results)
-			if !errors.Is(err, base.ErrUnreachable) || base.WasDown(err) != row.down {
-				t.Errorf("%s: got %v with WasDown=%t; want a failure with %t", name, err, base.WasDown(err), row.down)
+			down := base.OwnerAfter(err) == load.Gone
+			if !errors.Is(err, base.ErrUnreachable) || down != row.down {
+				t.Errorf("%s: got %v with down=%t; want a failure with %t", name, err, down, row.down)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
@@ -75,10 +76,10 @@ type Options struct {
 	// Hot is the hot-key cache, shared with Local. It may be nil.
 	Hot *hotkey.Cache
 	// Deadline bounds a call that leaves the node or waits for a disk. The default is
-	// timing.Deadline, or up to timing.OverloadDeadline while the node is overloaded.
+	// timing.Deadline, or up to timing.BusyDeadline while nodes are busy. Only the default has overtime.
 	Deadline time.Duration
-	// Load, if not nil, says whether the node is overloaded.
-	Load Load
+	// Meter, if not nil, says how busy the node is.
+	Meter Meter
 	// Observe, if not nil, is called with the outcome of every forward. Calls can be
 	// concurrent.
 	Observe func(Forwarded)
@@ -104,10 +105,10 @@ type Router struct {
 	clock     *base.Clock
 	hot       *hotkey.Cache // nil if the cache is disabled
 	deadline  time.Duration
-	load      Load
+	meter     Meter
 	observe   func(Forwarded)
 	export    func(*base.UnreachableError) error
-	// fixedDeadline says that the user has set the deadline, so an overload does not extend it.
+	// fixedDeadline says that the user has set the deadline, so nothing extends it.
 	fixedDeadline bool
 	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
 	hedgeUntil atomic.Int64
@@ -120,8 +121,8 @@ func New(o Options) *Router {
 	if o.Observe == nil {
 		o.Observe = func(Forwarded) {}
 	}
-	if o.Load == nil {
-		o.Load = noLoad{}
+	if o.Meter == nil {
+		o.Meter = new(load.Meter)
 	}
 	if o.Void == nil {
 		o.Void = func(*limiter.Call) {}
@@ -140,7 +141,7 @@ func New(o Options) *Router {
 		clock:     o.Clock,
 		hot:       o.Hot,
 		deadline:  cmp.Or(o.Deadline, timing.Deadline),
-		load:      o.Load,
+		meter:     o.Meter,
 		observe:   o.Observe,
 		export:    o.Export,
 		forecast:  new(forecast),
@@ -150,7 +151,8 @@ func New(o Options) *Router {
 }
 
 // Do routes call to its owner and fills results, which has one element for each charge. It
-// returns by the router's deadline or that of ctx, whichever is earlier.
+// returns by the router's deadline, or by the end of the overtime if the owner is only slow, and in any
+// case by the deadline of ctx.
 //
 // It returns limiter.ErrFull if the owner has no room, in which case nothing was charged.
 // Other failures are a [base.UnreachableError]. If a late reply shows that a failed call was
@@ -177,7 +179,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	// as theirs do. Otherwise they would take every token while the others back off.
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
-		if call.Stamp != nil && tooLateToStore(call, r.localDeadline(ctx, deadline)) {
+		if call.Stamp != nil && tooLateToStore(call, r.storeBy(ctx, r.localDeadline(ctx, deadline), call)) {
 			return r.unreachable(r.view().Self, errTooLate)
 		}
 		kept, err := r.local.Do(call, results)
@@ -185,10 +187,12 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 			return nil
 		}
 
+		var storeBy time.Time
 		if kept != nil {
 			deadline = r.localDeadline(ctx, deadline)
+			storeBy = r.storeBy(ctx, deadline, call)
 		}
-		err = r.awaitKept(deadline, kept, err)
+		err = r.awaitKept(storeBy, kept, err)
 		if hasTicket(call) && leavesDoubt(err) {
 			// The write may or may not be stored. The retrier repeats it under its ticket, or voids it.
 			job := limiter.Job{Call: call, Results: results, Err: err}

@@ -20,7 +20,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund {
 		return false // only the calls that a client has asked for are worth the wait
 	}
-	if time.Until(rt.deadline) <= timing.ReplicaWait {
+	if time.Until(rt.stageEnd()) <= timing.ReplicaWait {
 		return false // prepareFallback needs the remaining time to read the replica
 	}
 
@@ -30,7 +30,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 		// The caller repeats a settlement, and the owner may be back by then.
 		return false
 	}
-	return v.LostWithin(rt.to, timing.Deadline) && rt.router.locator.Standby(call.Subject) != ""
+	return v.LostWithin(rt.to, timing.Deadline+rt.load.Slack()) && rt.router.locator.Standby(call.Subject) != ""
 }
 
 // mayResend reports whether a call may be sent again after its latest attempt has ended with err.

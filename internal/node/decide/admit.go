@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -83,7 +85,7 @@ func (c *check) flow() flow {
 func (e *Engine) giveUp(c *check, r *policy.Request, err error) {
 	if errors.Is(err, admission.ErrSilent) {
 		// With no time left the router sends nothing, and the usual failure modes decide.
-		c.deadline = time.Now()
+		c.deadline = noTimeLeft()
 		c.applied = withoutCovering(c.applied)
 	} else {
 		c.refusal = err
@@ -91,6 +93,9 @@ func (e *Engine) giveUp(c *check, r *policy.Request, err error) {
 	}
 	e.findSubjects(c, r)
 }
+
+// noTimeLeft returns a deadline whose overtime has ended too.
+func noTimeLeft() time.Time { return time.Now().Add(-timing.Overtime) }
 
 // refuseCovered makes the policies that only cover r refuse it, so that a flood lifts no ban.
 func (c *check) refuseCovered(r *policy.Request) {
@@ -114,6 +119,9 @@ func (c *check) refuse() {
 	for _, p := range c.counted {
 		p.err = c.refusal
 		p.cancelled = errors.Is(c.refusal, context.Canceled)
+		if !p.cancelled {
+			p.cause = load.Overloaded
+		}
 		if p.mode == policy.Allow && !p.cancelled {
 			p.setResults(failedOpen)
 			continue

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -251,6 +252,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		p := &c.parts[i]
 		a := p.applied
 		p.err = nil
+		p.cause = 0
 		p.cancelled = false
 
 		// A reset also clears what a key had used before it became blocked, exempt or unlimited.
@@ -308,6 +310,9 @@ func (e *Engine) route(ctx context.Context, c *check) {
 		c.refuse()
 		return
 	}
+	if c.prefersShare() {
+		ctx = load.WithPriority(ctx, load.Prompt)
+	}
 	if len(c.counted) != 1 {
 		e.routeTogether(ctx, c, c.buildAsks())
 		return
@@ -358,8 +363,7 @@ func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) 
 	}
 }
 
-// DoAll is like [route.Router.DoAll], but also ends at deadline unless that is zero. Once the
-// node has closed, every ask fails with ErrClosed.
+// DoAll is like [route.Router.DoAllBy]. Once the node has closed, every ask fails with ErrClosed.
 func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask, fallBack func(i int)) {
 	if e.closed() {
 		for i := range asks {
@@ -368,12 +372,7 @@ func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask
 		}
 		return
 	}
-	if !deadline.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline)
-		defer cancel()
-	}
-	e.options.Router.DoAll(ctx, asks, fallBack)
+	e.options.Router.DoAllBy(ctx, deadline, asks, fallBack)
 }
 
 // finish builds the decision in d, signs its receipt, and reports it and its events. It returns the

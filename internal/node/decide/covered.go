@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -34,7 +35,7 @@ func (cc *coveredChecks) add(e *Engine, c *check, r *policy.Request) {
 }
 
 // findBans runs the queued peeks. It records each ban in its check, and removes the other covering
-// policies, including those whose owners do not answer. It takes and returns the deadline of the
+// policies, including those whose owners are unreachable. It takes and returns the deadline of the
 // checks, which is zero if they have not used any time yet.
 func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.Time) time.Time {
 	if len(cc.peeks) == 0 {
@@ -70,6 +71,14 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		peek := &peeks[0]
 		peeks = peeks[1:]
 		if peek.Err != nil {
+			p := newPart(limiter.Peek, &a, limiter.Subject{})
+			if action, _ := e.judge(ctx, peek.Err, p.priority()); action == load.Refuse {
+				// The owner is only slow, and that must not lift a ban.
+				p.setResults(failedClosed)
+				c.applied = append(c.applied, a)
+				c.bans = append(c.bans, p.results)
+				continue
+			}
 			e.warnings.banUnknown(ctx, a.Plan.Namespace(), peek.Err)
 			continue
 		}

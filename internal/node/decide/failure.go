@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -55,56 +56,61 @@ func conserves(a *policy.Applied, r *policy.Request) bool {
 	return a.Plan.Policy().OnCut == policy.Conserve
 }
 
-// fallBack applies the failure mode to a policy's call that has failed with p.err, and counts
-// the failure against the owner if its answer was late.
+// fallBack decides a policy's call that has failed with p.err. It refuses the call or applies the
+// failure mode, and counts the failure against the owner if its answer was late.
 func (e *Engine) fallBack(ctx context.Context, p *part) {
-	switch {
-	case endsHold(p.call.Op):
-		// It still has the error of the hold itself, which was counted then.
-	case p.shareCouldExceed() && e.lateFromOverload(ctx, p.err):
-		// The owner is still counting. With a share, each new spike would renew every limit.
-		p.mode = policy.Deny
-	default:
-		e.noteLate(ctx, p.err)
+	// The end of a hold still has the error of the hold itself, which was judged then.
+	if !endsHold(p.call.Op) {
+		var action load.Action
+		action, p.cause = e.judge(ctx, p.err, p.priority())
+		if action == load.Refuse {
+			p.mode = policy.Deny
+		}
+		if p.cause != load.Overloaded {
+			e.noteLate(ctx, p.err)
+		}
 	}
 	e.applyFailureMode(ctx, p)
 }
 
-// shareCouldExceed reports whether p's failure mode is a share that could admit more than the owner would.
-// The share of a soft quota only records usage.
-func (p *part) shareCouldExceed() bool {
-	return p.usesMemoryShare() || (p.usesDurableShare() && !p.allSoft())
+// judge returns what becomes of a call that has failed with err, and why it has failed.
+func (e *Engine) judge(ctx context.Context, err error, priority load.Priority) (load.Action, load.Cause) {
+	switch {
+	case errors.Is(err, limiter.ErrFull):
+		return load.FallBack, load.OwnerFull
+	case errors.Is(err, ErrClosed), cancelled(ctx):
+		return load.FallBack, 0
+	}
+	return load.Judge(e.options.Queue.Meter().Load(), load.Check{
+		Owner:    base.OwnerAfter(err),
+		Stage:    load.OutOfTime,
+		Priority: max(priority, e.options.Router.Priority(ctx)),
+	})
 }
 
-// lateFromOverload reports whether a call has failed with err because of too many checks, and not because
-// its owner has stopped answering.
-func (e *Engine) lateFromOverload(ctx context.Context, err error) bool {
-	if !unanswered(err) {
-		return false
+// priority returns what p's failure mode asks for if the call is late.
+func (p *part) priority() load.Priority {
+	switch {
+	case p.mode == policy.Allow:
+		return load.Available
+	case p.usesDurableShare() && p.allSoft():
+		return load.Available // the share of a soft quota only records usage
+	case p.mode == policy.Share:
+		return load.Prompt
+	default:
+		return load.Exact
 	}
-	if e.options.Queue.Swamped() {
-		return true // this node cannot tell who answers
-	}
-	if base.WasDown(err) {
-		// The view below is too new to tell: the owner can come back while the router reads the replica.
-		return false
-	}
-	failure, named := errors.AsType[*cluster.UnreachableError](err)
-	if !named {
-		return false
-	}
+}
 
-	// After a crash, members answer promptly that nobody has the key yet. The calls that wait for the
-	// takeover then fill a window at ordinary rates.
-	tooManyCalls := e.options.Queue.WindowFull() && !base.IsElsewhere(err)
-	if !tooManyCalls && !e.options.Queue.Flooded() {
-		return false
+// prefersShare reports whether all policies of c have on_unreachable: share, and no durable limit. The
+// router can tell such a policy from the default only by a durable call.
+func (c *check) prefersShare() bool {
+	for _, p := range c.counted {
+		if p.mode != policy.Share || p.call.Stamp != nil {
+			return false
+		}
 	}
-
-	// A member that is still awaited after a whole deadline has answered other calls in that time.
-	v := e.options.View()
-	hadWholeDeadline := !callerGaveUp(ctx)
-	return v.Reaches(failure.Member) || (hadWholeDeadline && v.Awaits(failure.Member))
+	return len(c.counted) > 0
 }
 
 // label returns the name of p's policy. A call of Envoy's API has none, and is named by its origin.
@@ -126,7 +132,7 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 		// Nobody will use an admission, so the share is not charged. Nor is the owner at fault.
 		mode = policy.Deny
 	default:
-		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.label(), p.err)
+		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.label(), p.cause, p.err)
 	}
 
 	if mode != policy.Allow && mode != policy.Deny {

@@ -3,14 +3,14 @@ package decide
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -34,7 +34,7 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 		{down, policy.Deny, limiter.SourceFailClosed},
 		{ErrClosed, policy.Share, limiter.SourceFailClosed},
 	} {
-		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
+		p := &part{err: row.err, cause: load.OwnerUnreachable, mode: row.mode, results: make([]limiter.Result, 1)}
 		p.call.Charges = []limiter.Charge{{Limit: &limiter.Limit{Soft: true, Durable: true}, Cost: 1}}
 		e.applyFailureMode(t.Context(), p)
 		if p.results[0].Source != row.want {
@@ -46,83 +46,46 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	}
 }
 
-func TestASwampedNodeUsesNoShare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+func TestWhatDecidesAFailedCall(t *testing.T) {
+	t.Parallel()
+	silent := &base.UnreachableError{Member: "n2", Err: transport.ErrDeadline}
+	late := &base.LateError{Err: silent}
+	for name, row := range map[string]struct {
+		err      error
+		mode     policy.Unreachable
+		flooded  bool
+		deadline time.Duration
+		want     limiter.Source
+		logged   string
+	}{
+		"a silent owner":            {err: silent, want: limiter.SourceShare, logged: "owner_unreachable"},
+		"a silent owner in a flood": {err: silent, flooded: true, want: limiter.SourceShare, logged: "owner_unreachable"},
+		"a live owner":              {err: late, want: limiter.SourceFailClosed, logged: "owner_slow"},
+		"a live owner in a flood":   {err: late, flooded: true, want: limiter.SourceFailClosed, logged: "overloaded"},
+		"allow":                     {err: late, mode: policy.Allow, flooded: true, want: limiter.SourceFailOpen, logged: "overloaded"},
+		"share":                     {err: late, mode: policy.Share, want: limiter.SourceShare, logged: "owner_slow"},
+		"share in a flood":          {err: late, mode: policy.Share, flooded: true, want: limiter.SourceFailClosed, logged: "overloaded"},
+		"a configured deadline":     {err: late, deadline: time.Second, want: limiter.SourceShare, logged: "owner_slow"},
+		"a full owner":              {err: limiter.ErrFull, want: limiter.SourceFailClosed, logged: "owner_full"},
+	} {
 		var log testkit.Log
 		alone := testkit.Value(base.AloneView("n1"))
 		view := func() *base.View { return alone }
-		polled := make(chan struct{})
-		queue := admission.New(admission.Options{Processors: 1, Poll: func() { <-polled }})
+		queue := admission.New(admission.Options{Processors: 1})
+		if row.flooded {
+			queue.Meter().NoteTurn()
+		}
 		share := fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 10}), base.NewClockFrom(time.Now), view)
-		e := New(Options{Queue: queue, Share: share, View: view, Logger: log.Logger()})
-		wantSource := func(mode policy.Unreachable, want limiter.Source) {
-			t.Helper()
-			p := &part{err: &base.UnreachableError{Err: transport.ErrDeadline}, mode: mode, results: make([]limiter.Result, 1)}
-			p.call.Charges = []limiter.Charge{{Limit: new(limiter.PerMinute(5)), Cost: 1}}
-			e.fallBack(t.Context(), p)
-			if got := p.results[0].Source; got != want {
-				t.Errorf("mode %v: got %v, want %v", mode, got, want)
-			}
+		e := New(Options{Queue: queue, Router: route.New(route.Options{Deadline: row.deadline}), Share: share, View: view, Logger: log.Logger()})
+
+		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
+		p.call.Charges = []limiter.Charge{{Limit: new(limiter.PerMinute(5)), Cost: 1}}
+		e.fallBack(t.Context(), p)
+		if got := p.results[0].Source; got != row.want {
+			t.Errorf("%s: got %v, want %v", name, got, row.want)
 		}
-
-		for !queue.Swamped() {
-			queue.TryEnter(&admission.Demand{Checks: 1000}, new(admission.Permit))
-			time.Sleep(10 * time.Millisecond)
+		if !log.Contains(row.logged) || log.Contains("out of reach") != (row.logged == "owner_unreachable") {
+			t.Errorf("%s: the log is %s", name, &log)
 		}
-		wantSource(policy.Local, limiter.SourceFailClosed)
-		wantSource(policy.Allow, limiter.SourceFailOpen)
-
-		close(polled)
-		time.Sleep(2 * time.Second)
-		wantSource(policy.Local, limiter.SourceShare)
-	})
-}
-
-type reachablePeer struct{ base.Peer }
-
-func (reachablePeer) Reachable() bool { return true }
-
-func TestATakeoverIsNotMistakenForAnOverload(t *testing.T) {
-	noOwnerYet := &cluster.ElsewhereError{}
-	for name, row := range map[string]struct {
-		awaitTurn, awaitRoom int
-		cause                error
-		overload             bool
-	}{
-		"a takeover on a busy host":      {awaitTurn: 20, cause: noOwnerYet},
-		"a late answer on a busy host":   {awaitTurn: 20, cause: transport.ErrDeadline},
-		"a takeover that fills a window": {awaitRoom: 500, cause: noOwnerYet},
-		"the owner has just reconnected": {awaitTurn: 500, cause: cluster.ErrNoSession},
-		"the owner has just resumed":     {awaitRoom: 500, cause: &base.AbandonedError{Err: transport.ErrDeadline}},
-		"too many calls for the owner":   {awaitRoom: 500, cause: transport.ErrDeadline, overload: true},
-		"a flood that delays a lease":    {awaitTurn: 500, cause: noOwnerYet, overload: true},
-		"a flood that delays an answer":  {awaitTurn: 500, cause: transport.ErrDeadline, overload: true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			ctx := t.Context()
-			queue := admission.New(admission.Options{Processors: 1, Deadline: time.Second, MaxWaiting: 1 << 20, Poll: func() { <-ctx.Done() }})
-			view := &base.View{Sessions: map[string]base.Peer{"n2": reachablePeer{}}}
-			e := New(Options{Queue: queue, View: func() *base.View { return view }, Logger: new(testkit.Log).Logger()})
-
-			demand := admission.Demand{Checks: 1}
-			if row.awaitRoom > 0 {
-				demand.AddCall(2)
-			}
-			for queue.TryEnter(&demand, new(admission.Permit)) {
-				time.Sleep(10 * time.Microsecond)
-			}
-			for range row.awaitTurn + row.awaitRoom {
-				go func() { _, _ = queue.Wait(ctx, demand, new(admission.Patience)) }()
-			}
-			synctest.Wait()
-			if queue.Waiting() != row.awaitTurn+row.awaitRoom || queue.Swamped() {
-				t.Fatalf("%s: %d checks wait, swamped: %t", name, queue.Waiting(), queue.Swamped())
-			}
-
-			err := &cluster.UnreachableError{Member: "n2", Err: row.cause}
-			if got := e.lateFromOverload(ctx, err); got != row.overload {
-				t.Errorf("%s: overload is %t", name, got)
-			}
-		})
 	}
 }

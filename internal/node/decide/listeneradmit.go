@@ -41,7 +41,7 @@ func (e *Engine) Admit(ctx context.Context, o limiter.Origin, p *Pass) (err erro
 	f := flow{id: uint64(o), label: o.String()}
 	p.permit, err = e.wait(ctx, p.demand, f, &admission.Patience{Deadline: p.Deadline})
 	if errors.Is(err, admission.ErrSilent) {
-		p.Deadline = time.Now() // the router then sends nothing, and this node counts by itself
+		p.Deadline = noTimeLeft() // the router then sends nothing, and this node counts by itself
 		return nil
 	}
 	return err

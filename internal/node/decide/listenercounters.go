@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
@@ -198,13 +199,17 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 	if errors.Is(j.Err, ErrClosed) {
 		return ErrClosed
 	}
-	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), j.Err)
-	if errors.Is(j.Err, limiter.ErrFull) {
-		return limiter.ErrFull
+
+	priority := load.Exact
+	if !slices.ContainsFunc(j.Call.Counter, needsValue) {
+		priority = load.Available
 	}
-	// A copy may start from 0, so each spike would renew the limits that Redis clients keep. Envoy's calls
-	// have a deadline, which they often miss by a little, and the share knows which of their keys are spent.
-	if p.Deadline.IsZero() && slices.ContainsFunc(j.Call.Counter, needsValue) && e.lateFromOverload(ctx, j.Err) {
+	action, cause := e.judge(ctx, j.Err, priority)
+	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), cause, j.Err)
+	switch {
+	case cause == load.OwnerFull:
+		return limiter.ErrFull
+	case action == load.Refuse:
 		return ErrLate
 	}
 	return e.options.Share.Do(j.Call, j.Results, !NotCharged(j.Err))

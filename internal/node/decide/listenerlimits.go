@@ -16,9 +16,12 @@ import (
 //
 // An error means that an ask could not be decided at all. Its results are then a denial.
 func (e *Engine) Limit(ctx context.Context, p *Pass, deadline time.Time, asks []route.Ask) error {
+	if usual := time.Now().Add(e.options.Router.TimeForCall(ctx)); deadline.After(usual) {
+		deadline = usual
+	}
 	e.DoAll(ctx, deadline, asks, func(i int) {
 		a := &asks[i]
-		e.applyFailureMode(ctx, &part{call: *a.Call, results: a.Results, err: a.Err, mode: policy.Local})
+		e.fallBack(ctx, &part{call: *a.Call, results: a.Results, err: a.Err, mode: policy.Local})
 	})
 	if slices.ContainsFunc(asks, func(a route.Ask) bool { return unanswered(a.Err) }) {
 		p.missedLimit = true

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -25,6 +26,8 @@ type part struct {
 	fingerprint, subject limiter.Subject
 	// err is why the owner did not decide the call. The results are then the failure mode's.
 	err error
+	// cause classifies err for users. It is zero if the caller has gone away, or the node has closed.
+	cause load.Cause
 	// cancelled is set if the caller had gone away when the call failed.
 	cancelled bool
 	// taken is set if a durable call was charged as one of several, even if that was then undone.

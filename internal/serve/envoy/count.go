@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
@@ -26,6 +27,8 @@ var errFull = status.Error(codes.Unknown, "cannot count: there is no room for a 
 func (c *call) count(ctx context.Context) error {
 	if deadline, limited := ctx.Deadline(); limited {
 		c.pass.Deadline = deadline.Add(-time.Until(deadline) / replyShare)
+		// Envoy's deadline is often missed by a little, and by default it admits a request after an error.
+		ctx = load.WithPriority(ctx, load.Available)
 	}
 	defer c.pass.Release()
 	if err := c.awaitTurn(ctx); err != nil {

@@ -6,7 +6,9 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
@@ -55,6 +57,10 @@ func (a *API) gateway(w http.ResponseWriter, r *http.Request) {
 	respondBeforeBody(w, r, a.decideForGateway)
 }
 
+// shortGatewayWait is the wait up to which a share decides a late check, even if its owner is live. Such
+// a wait is often missed by a little.
+const shortGatewayWait = time.Second
+
 // decideForGateway decides the request that a gateway asks about, and responds.
 func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	if !a.authorizeGateway(w, r) {
@@ -77,6 +83,9 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	original.KeyWait = min(u.wait/3, requestattr.MaxKeyWait)
 	ctx := withLazyTimeout(r.Context(), u.wait)
 	defer ctx.stop()
+	if u.wait <= shortGatewayWait {
+		ctx.priority = load.Prompt
+	}
 	if u.wait == defaultGatewayWait {
 		ctx.ownExtra = defaultGatewayOwnerWait - defaultGatewayWait
 	}

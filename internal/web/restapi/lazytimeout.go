@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
@@ -15,6 +16,7 @@ type lazyTimeout struct {
 	deadline time.Time
 	// ownExtra is how much longer the node may wait for its own disk or standby.
 	ownExtra time.Duration
+	priority load.Priority
 
 	mu      sync.Mutex
 	started context.Context // nil until it is used
@@ -39,6 +41,9 @@ func (c *lazyTimeout) Err() error            { return c.start().Err() }
 func (c *lazyTimeout) Value(key any) any {
 	if key == (latecall.OwnDeadline{}) && c.ownExtra > 0 {
 		return c.deadline.Add(c.ownExtra)
+	}
+	if key == (load.PriorityKey{}) {
+		return c.priority
 	}
 	return c.start().Value(key)
 }

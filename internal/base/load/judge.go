@@ -1,0 +1,118 @@
+package load
+
+import "time"
+
+// liveWithin is how recently an idle owner must have answered to be [Live].
+const liveWithin = 500 * time.Millisecond
+
+// LiveWithin returns how recently an owner must have answered this node to be [Live].
+func (l Load) LiveWithin() time.Duration { return liveWithin + l.Slack() }
+
+// Check describes a check that its key's owner has not decided.
+type Check struct {
+	Owner    Owner
+	Stage    Stage
+	Priority Priority
+}
+
+// Owner is what a node knows about the owner of a key.
+type Owner uint8
+
+const (
+	// Gone means that the owner has failed or is cut off, and that no other is expected soon.
+	Gone Owner = iota
+	// Expected means that the owner has only just fallen silent, or that another is taking over.
+	Expected
+	// Live means that the owner answers this node, although it has not decided this check.
+	Live
+	// Declined means that the owner has answered that it could not store the count, or not in time.
+	Declined
+)
+
+// Stage is how much of its time a check has used.
+type Stage uint8
+
+const (
+	// BeforeDeadline lasts for as long as a check waits for an owner that may have failed.
+	BeforeDeadline Stage = iota
+	// InOvertime is the further time for which a check may wait for an owner that is only slow.
+	InOvertime
+	// OutOfTime means that the check must be answered now.
+	OutOfTime
+)
+
+// Priority is what matters most to the caller of a late check.
+type Priority uint8
+
+const (
+	// Exact is the default: the limit must hold for as long as its owner lives.
+	Exact Priority = iota
+	// Prompt accepts a share at the deadline, unless a flood has made the check late. It is for gateways,
+	// cluster.deadline and on_unreachable: share.
+	Prompt
+	// Available always accepts the failure mode. It is for Envoy, soft quotas and on_unreachable: allow.
+	Available
+)
+
+// Action is what becomes of a late check.
+type Action uint8
+
+const (
+	// Wait means that the check goes on waiting for an owner.
+	Wait Action = iota
+	// FallBack means that the failure mode decides the check, which by default uses this node's share.
+	FallBack
+	// Refuse means that the check gets 503 and is not charged.
+	Refuse
+)
+
+// Judge decides what becomes of a late check on a node with load l, and says why the check is late.
+func Judge(l Load, c Check) (Action, Cause) {
+	cause := causeOf(l, c.Owner)
+	switch {
+	case waits(l, c):
+		return Wait, cause
+	case refuses(l, c):
+		return Refuse, cause
+	default:
+		return FallBack, cause
+	}
+}
+
+func waits(l Load, c Check) bool {
+	switch {
+	case c.Owner == Gone, c.Owner == Declined, c.Stage == OutOfTime:
+		return false
+	case c.Stage == BeforeDeadline:
+		return true
+	default:
+		// Idle nodes would have completed a takeover by the deadline, but busy ones need longer.
+		return c.Priority == Exact && (c.Owner == Live || l.Slack() > 0)
+	}
+}
+
+func refuses(l Load, c Check) bool {
+	// An owner that is only slow is still counting, so a share would be a second limit.
+	onlySlow := c.Owner == Live || (c.Owner == Declined && !l.Idle())
+	switch c.Priority {
+	case Exact:
+		return onlySlow
+	case Prompt:
+		return onlySlow && l.Queue != Empty // or a caller could raise its limit by sending more checks
+	default:
+		return false
+	}
+}
+
+func causeOf(l Load, owner Owner) Cause {
+	switch {
+	case owner == Declined:
+		return NotStored
+	case owner != Live:
+		return OwnerUnreachable
+	case l.ShortOfCPU():
+		return Overloaded
+	default:
+		return OwnerSlow
+	}
+}

@@ -1,0 +1,45 @@
+package load
+
+import "time"
+
+const (
+	// MinDelay is the shortest scheduling delay that counts. The usual timeouts allow for shorter ones.
+	MinDelay = 75 * time.Millisecond
+	// MaxDelay caps a scheduling delay, and so the time in which a busy node notices a failure.
+	MaxDelay = 64 * MinDelay
+	// waitsPerExchange is how many delays a message and its answer may take. Each can wait for a
+	// processor at both ends, and each wait can be twice as long as the rounded delay.
+	waitsPerExchange = 8
+)
+
+// Load is how busy a node has been in the last few seconds. The zero value means idle.
+type Load struct {
+	// Delay is how long the goroutines of this process wait for a processor. It is rounded down to 0 or to
+	// MinDelay times a power of two, so that it seldom changes.
+	Delay time.Duration
+	// PeerDelay is the longest Delay of another owner.
+	PeerDelay time.Duration
+	// Queue is what checks wait for before they start.
+	Queue Queue
+}
+
+// Queue is the reason why checks wait in a node's queue.
+type Queue uint8
+
+const (
+	// Empty means that checks start at once.
+	Empty Queue = iota
+	// ForOwners means that too many calls are in flight.
+	ForOwners
+	// ForCPU means that so many checks arrive that they start in turns.
+	ForCPU
+)
+
+// Slack returns how much longer than usual a peer may be silent before it counts as failed.
+func (l Load) Slack() time.Duration { return waitsPerExchange * max(l.Delay, l.PeerDelay) }
+
+// ShortOfCPU reports whether this node should avoid the work that it can do without.
+func (l Load) ShortOfCPU() bool { return l.Delay > 0 || l.Queue == ForCPU }
+
+// Idle reports whether neither this node nor another owner is busy.
+func (l Load) Idle() bool { return l == Load{} }

@@ -1,0 +1,44 @@
+package ownership
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
+)
+
+// A node that waits for its own processor reads and sends its messages late. It says so in its
+// heartbeats, and both ends then allow more time before they take silence for a failure.
+//
+// The load only delays suspicions and ballots, and asks for a longer lease in the next epoch. It does
+// not change when a lease ends, so a wrong value cannot give a partition two owners.
+
+// reportedDelay returns the scheduling delay in p's latest heartbeat. p may be nil.
+func (p *peer) reportedDelay() time.Duration {
+	if p == nil || p.beat.Health == nil {
+		return 0
+	}
+	return min(max(p.beat.Health.Delay, 0), load.MaxDelay)
+}
+
+// slack returns how much longer than usual an exchange with p may take. p may be nil.
+func (g *group) slack(p *peer) time.Duration {
+	return load.Load{Delay: g.load.Delay, PeerDelay: p.reportedDelay()}.Slack()
+}
+
+// grace returns how much longer than a lease p may be silent. A load begins before the lease has grown,
+// and removing a live owner would lose its latest counts.
+func (g *group) grace(p *peer) time.Duration {
+	if g.knownDead(p.ID) {
+		return 0
+	}
+	return max(minLease+g.slack(p)-g.lease().granted(), 0)
+}
+
+// busyRoundTrip returns the round trip that this node's lease must allow for because of its load.
+// Measured round trips rise too slowly for a load that begins at once.
+func (g *group) busyRoundTrip() time.Duration {
+	if g.hasLease() {
+		return 0 // a short delay is not worth an epoch, nor slower failovers
+	}
+	return 2 * g.load.Delay
+}

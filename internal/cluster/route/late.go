@@ -1,0 +1,107 @@
+package route
+
+import (
+	"errors"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing"
+)
+
+// The retrier collects the facts about a late call, and [load.Judge] decides whether it goes on.
+
+// Meter is the part of a [load.Meter] that a Router uses.
+type Meter interface {
+	Load() load.Load
+	Refresh() load.Load
+	NotePeerDelay(time.Duration)
+}
+
+// mayWait updates rt.owner, and reports whether the call goes on. Its arguments are those of classifyOwner.
+func (rt *retrier) mayWait(err error, expected bool) bool {
+	rt.owner = rt.classifyOwner(err, expected)
+	return rt.judge(rt.stage()) == load.Wait
+}
+
+// classifyOwner returns what is known about the owner after the latest attempt has failed with err.
+// expected says whether another attempt may succeed.
+func (rt *retrier) classifyOwner(err error, expected bool) load.Owner {
+	v := rt.router.view()
+	within := rt.load.LiveWithin()
+	switch {
+	case !expected:
+		return base.OwnerAfter(err)
+	case errors.Is(err, base.ErrNotKept), rt.outage:
+		// The member answers, but not because it is about to decide the call.
+	case base.IsElsewhere(err):
+		// No member decides the key at the moment. If none has failed, they are only slow to agree.
+		if v.AllAnswered(within) {
+			return load.Live
+		}
+	case v.Answered(rt.to, within):
+		return load.Live
+	}
+	return load.Expected
+}
+
+// judge returns what becomes of the call if it is at that stage.
+func (rt *retrier) judge(stage load.Stage) load.Action {
+	action, _ := load.Judge(rt.load, load.Check{Owner: rt.owner, Stage: stage, Priority: rt.router.Priority(rt.ctx)})
+	return action
+}
+
+// stage returns how much of its time the call has used.
+func (rt *retrier) stage() load.Stage {
+	now := time.Now()
+	switch {
+	case rt.ctx.Err() != nil:
+		return load.OutOfTime
+	case now.Before(rt.deadline):
+		return load.BeforeDeadline
+	case now.Before(rt.overtimeEnd):
+		return load.InOvertime
+	default:
+		return load.OutOfTime
+	}
+}
+
+// stageEnd returns until when the call waits, unless the facts change.
+func (rt *retrier) stageEnd() time.Time {
+	if time.Now().Before(rt.deadline) && rt.load.Slack() == 0 {
+		return rt.deadline
+	}
+	return rt.overtimeEnd
+}
+
+// noteLateReply follows a reply from a member that had seemed silent. A node in the client role gets no
+// heartbeats, so only such replies tell it that the owners are busy.
+func (rt *retrier) noteLateReply() {
+	const assumedDelay = 2 * load.MinDelay // a call and its reply wait twice, and silence takes 300 ms to show
+	if r := rt.router; r.view().Role == base.RoleClient {
+		r.meter.NotePeerDelay(assumedDelay)
+	}
+}
+
+// replicaDeadline returns until when a replica may be asked about a call that falls back to the share.
+func (rt *retrier) replicaDeadline() time.Time {
+	if rt.load.Idle() || rt.router.fixedDeadline {
+		return rt.deadline
+	}
+
+	// The call may have used up its time, and a share that knew nothing would admit a spent key.
+	wait := timing.ReplicaWait
+	if rt.load.Slack() > 0 {
+		wait = max(wait, time.Until(rt.overtimeEnd))
+	}
+	wait = max(wait, time.Until(rt.deadline))
+	return withinContext(rt.ctx, time.Now().Add(wait))
+}
+
+// explainLateness marks the final error of a call whose owner is live.
+func (rt *retrier) explainLateness(err error) error {
+	if rt.owner == load.Live && errors.Is(err, base.ErrUnreachable) {
+		return &base.LateError{Err: err}
+	}
+	return err
+}
