@@ -26,6 +26,20 @@ const (
 	InFlight = 5 * time.Second
 )
 
+// A busy process.
+const (
+	// MaxDelay caps the scheduling delay that timeouts allow for, and so the time to notice a failure.
+	MaxDelay = 4800 * time.Millisecond
+	// waitsPerExchange is how many delays a message and its answer may take. Each can wait for a
+	// processor at both ends, and each wait can be twice as long as the delay, which is rounded down.
+	waitsPerExchange = 8
+)
+
+// Slack returns how much longer than usual a peer may be silent, given the scheduling delays at both ends.
+func Slack(own, peer time.Duration) time.Duration {
+	return waitsPerExchange * min(max(own, peer), MaxDelay)
+}
+
 // Clocks.
 const (
 	// MaxSkew is the difference between clocks, beyond the error of measuring it, that is neither

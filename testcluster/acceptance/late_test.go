@@ -64,7 +64,7 @@ func TestShareAfterOneTimeout(t *testing.T) {
 	})
 }
 
-// A caller gives up while the owner is slow. Only what it saw admitted stays charged.
+// A caller gives up while the owner is slow. It is refused, and not charged.
 func TestCallerGivesUp(t *testing.T) {
 	t.Parallel()
 	const patience = 20 * time.Millisecond
@@ -91,13 +91,8 @@ func TestCallerGivesUp(t *testing.T) {
 					cancel()
 					took := time.Since(began)
 					c.require(err != nil && took == patience, "%s: the call returned %v after %v, want an error after %v", p.Name, err, took, patience)
-					want := 10
-					if d.Allowed {
-						want += 7
-					}
-					shared := name == "expires" && p.Name == daily.Name
-					c.require(d.Allowed == shared || p.Name == conserved.Name, "%s: allowed is %t, want %t", p.Name, d.Allowed, shared)
-					c.requireCharged(p, map[string]int{key: want})
+					c.require(!d.Allowed, "%s: allowed is %t, want a refusal, because the owner is still counting", p.Name, d.Allowed)
+					c.requireCharged(p, map[string]int{key: 10})
 				}
 			})
 		})

@@ -1,9 +1,14 @@
 package load
 
-import "time"
+import (
+	"time"
 
-// liveWithin is how recently an idle owner must have answered to be [Live].
-const liveWithin = 500 * time.Millisecond
+	"github.com/murmurate/murmurate/internal/timing"
+)
+
+// liveWithin is how recently an idle owner must have answered to be [Live]. It is well below the
+// deadline, so that a call that was sent just as its owner failed ends in a share and not in a refusal.
+const liveWithin = timing.Deadline / 2
 
 // LiveWithin returns how recently an owner must have answered this node to be [Live].
 func (l Load) LiveWithin() time.Duration { return liveWithin + l.Slack() }

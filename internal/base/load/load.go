@@ -1,15 +1,16 @@
 package load
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/timing"
+)
 
 const (
 	// MinDelay is the shortest scheduling delay that counts. The usual timeouts allow for shorter ones.
 	MinDelay = 75 * time.Millisecond
-	// MaxDelay caps a scheduling delay, and so the time in which a busy node notices a failure.
-	MaxDelay = 64 * MinDelay
-	// waitsPerExchange is how many delays a message and its answer may take. Each can wait for a
-	// processor at both ends, and each wait can be twice as long as the rounded delay.
-	waitsPerExchange = 8
+	// MaxDelay is the longest.
+	MaxDelay = timing.MaxDelay
 )
 
 // Load is how busy a node has been in the last few seconds. The zero value means idle.
@@ -36,7 +37,7 @@ const (
 )
 
 // Slack returns how much longer than usual a peer may be silent before it counts as failed.
-func (l Load) Slack() time.Duration { return waitsPerExchange * max(l.Delay, l.PeerDelay) }
+func (l Load) Slack() time.Duration { return timing.Slack(l.Delay, l.PeerDelay) }
 
 // ShortOfCPU reports whether this node should avoid the work that it can do without.
 func (l Load) ShortOfCPU() bool { return l.Delay > 0 || l.Queue == ForCPU }

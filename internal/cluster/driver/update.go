@@ -51,7 +51,7 @@ func (d *Driver) noteLoadLocked() {
 	}
 	if current := d.o.Meter.Refresh(); current != d.load {
 		d.load = current
-		d.postLocked(ownership.Load(current))
+		d.postLocked(ownership.Load{Delay: current.Delay, PeerDelay: current.PeerDelay, ShortOfCPU: current.ShortOfCPU()})
 	}
 }
 

@@ -3,7 +3,7 @@ package ownership
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // A node that waits for its own processor reads and sends its messages late. It says so in its
@@ -12,17 +12,16 @@ import (
 // The load only delays suspicions and ballots, and asks for a longer lease in the next epoch. It does
 // not change when a lease ends, so a wrong value cannot give a partition two owners.
 
-// reportedDelay returns the scheduling delay in p's latest heartbeat. p may be nil.
-func (p *peer) reportedDelay() time.Duration {
-	if p == nil || p.beat.Health == nil {
-		return 0
-	}
-	return min(max(p.beat.Health.Delay, 0), load.MaxDelay)
-}
+// slack returns how much longer than usual an exchange with the busiest peer may take.
+func (l Load) slack() time.Duration { return timing.Slack(l.Delay, l.PeerDelay) }
 
-// slack returns how much longer than usual an exchange with p may take. p may be nil.
+// slack returns how much longer than usual an exchange with p may take.
 func (g *group) slack(p *peer) time.Duration {
-	return load.Load{Delay: g.load.Delay, PeerDelay: p.reportedDelay()}.Slack()
+	var reported time.Duration
+	if h := p.beat.Health; h != nil {
+		reported = h.Delay
+	}
+	return timing.Slack(g.load.Delay, reported)
 }
 
 // grace returns how much longer than a lease p may be silent. A load begins before the lease has grown,

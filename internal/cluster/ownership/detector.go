@@ -311,7 +311,7 @@ func (g *group) withdraws() bool {
 	default:
 		return false
 	}
-	return g.passed(since + g.lease().brokenLink(place) + g.load.Slack())
+	return g.passed(since + g.lease().brokenLink(place) + g.load.slack())
 }
 
 // heardByOthers reports whether another voter still gets lease requests from a member.

@@ -1,10 +1,6 @@
 package ownership
 
-import (
-	"time"
-
-	"github.com/murmurate/murmurate/internal/base/load"
-)
+import "time"
 
 // Event is an input of [Machine.Step]: a *[Message], a [DiskState] or one of the types below.
 type Event interface{ event() }
@@ -57,7 +53,12 @@ type StreamBroken struct{ Peer ID }
 type Congested []ID
 
 // Load says how busy the node is.
-type Load load.Load
+type Load struct {
+	// Delay is how long the process waits for a processor, and PeerDelay the longest such time of a peer.
+	Delay, PeerDelay time.Duration
+	// ShortOfCPU is set with a Delay, and also in a flood of checks that is kept from causing one.
+	ShortOfCPU bool
+}
 
 // MaxTransfers lowers the number of partitions that are transferred at a time, when they are large.
 type MaxTransfers int

@@ -182,7 +182,7 @@ func (g *group) neededLease() time.Duration {
 	shortest := g.timing.lease(voters, slowest)
 	longest := g.timing.lease(voters, 2*max(slowest, slowestMean))
 	needed := min(max(g.lease(), shortest), longest)
-	if g.load.ShortOfCPU() {
+	if g.load.ShortOfCPU {
 		// Round trips swing widely in an overload. A lease that followed them down would soon have to
 		// grow again, and an epoch at their peak makes calls miss their deadline.
 		needed = max(needed, g.lease())

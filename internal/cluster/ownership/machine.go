@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
@@ -67,7 +66,7 @@ type Machine struct {
 	members      Peers
 	congested    Congested
 	maxTransfers int
-	load         load.Load
+	load         Load
 
 	// leaving is set by Leave or Resign, and resigned by Resign. departed is State.Departed.
 	leaving, resigned, departed bool
@@ -158,7 +157,7 @@ func (m *Machine) handle(e Event) {
 	case Deadline:
 		m.timing.Deadline = time.Duration(e)
 	case Load:
-		m.load = load.Load(e)
+		m.load = e
 	case DiskState:
 		m.disk = e
 	case Leave:

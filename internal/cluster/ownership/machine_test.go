@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -254,10 +253,10 @@ func TestBusyNodesWaitLongerForALiveVoter(t *testing.T) {
 		silent bool
 	}{
 		"an idle node":        {nil, time.Second, true},
-		"a busy node":         {[]Event{Load{Delay: 2 * load.MinDelay}}, time.Second, false},
-		"a long silence":      {[]Event{Load{Delay: 2 * load.MinDelay}}, 3 * time.Second, true},
-		"the spike is over":   {[]Event{Load{Delay: 2 * load.MinDelay}, Load{}}, time.Second, true},
-		"gossip says it died": {[]Event{Load{Delay: 2 * load.MinDelay}, Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
+		"a busy node":         {[]Event{Load{Delay: 150 * time.Millisecond}}, time.Second, false},
+		"a long silence":      {[]Event{Load{Delay: 150 * time.Millisecond}}, 3 * time.Second, true},
+		"the spike is over":   {[]Event{Load{Delay: 150 * time.Millisecond}, Load{}}, time.Second, true},
+		"gossip says it died": {[]Event{Load{Delay: 150 * time.Millisecond}, Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
 	} {
 		d := newDriver(t, options())
 		config := configOf(make([]Status, 3)...)
@@ -321,7 +320,7 @@ func TestABusyNodeKeepsItsLease(t *testing.T) {
 	} {
 		d := newDriver(t, options())
 		if c.flooded {
-			d.do(t, Load{Queue: load.ForCPU})
+			d.do(t, Load{ShortOfCPU: true})
 		}
 		config := configOf(Active, Active, Active)
 		config.Lease = c.current
@@ -347,7 +346,7 @@ func TestASlowMemberGetsNoKeysBackDuringASpike(t *testing.T) {
 	} {
 		d := newDriver(t, options())
 		if c.flooded {
-			d.do(t, Load{Queue: load.ForCPU})
+			d.do(t, Load{ShortOfCPU: true})
 		}
 		g := d.primary
 		g.install(configOf(Active, Active, Leaving))

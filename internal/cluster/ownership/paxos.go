@@ -108,7 +108,7 @@ func (g *group) promise(from Process, b Ballot) bool {
 }
 
 // yield gives the current ballot time to finish.
-func (g *group) yield() { g.proposeAt = g.now + g.lease().ballot(g.round) + g.load.Slack() }
+func (g *group) yield() { g.proposeAt = g.now + g.lease().ballot(g.round) + g.load.slack() }
 
 // proposerTurn is how long this node lets other voters propose first, so that ballots rarely compete.
 func (g *group) proposerTurn() Time {

@@ -65,5 +65,5 @@ func (g *group) giveUpAt() Time {
 	if g.timing.AwaitMajority && minority && silent > 0 {
 		wait = g.timing.EvictAfter
 	}
-	return g.quorumChanged + wait + g.load.Slack() + g.primary.turn(anyPeer)
+	return g.quorumChanged + wait + g.load.slack() + g.primary.turn(anyPeer)
 }

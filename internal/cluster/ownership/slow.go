@@ -82,7 +82,7 @@ func (g *group) judgePace() {
 	}
 
 	recovery := recoveredAfter
-	if g.load.ShortOfCPU() {
+	if g.load.ShortOfCPU {
 		recovery = recoveredInOverload
 	}
 

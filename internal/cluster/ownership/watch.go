@@ -3,6 +3,8 @@ package ownership
 import (
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 // A large cluster has a long lease, because heartbeats between all pairs must be rare. So that a
@@ -163,7 +165,7 @@ func (g *group) watchReport() (suspects, fenced []ID) {
 
 		// Suspicion begins a heartbeat early, so that the voters can agree while the grant runs out.
 		// This node may have become busy since the grant, and have yet to read the next request.
-		if g.passed(end - g.lease().watchBeat() + g.slack(nil)) {
+		if g.passed(end - g.lease().watchBeat() + timing.Slack(g.load.Delay, 0)) {
 			suspects = append(suspects, w.neighbor.ID)
 		}
 		if w.revoked && g.passed(end) {
