@@ -7,7 +7,7 @@ import { keepAlive } from './lease.js';
 import { settleLocally, type LocalCharge } from './local/limit.js';
 import { throttledLog } from './log.js';
 import { Reports } from './reports.js';
-import { settlesWithin } from './transport.js';
+import { settlesWithin } from './timeout.js';
 import type { Decision, ModelCall, Report } from './types.js';
 import type { Verdict } from './verdict.js';
 

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Batcher } from './batcher.js';
 import { ADMIT, admitBatcher, checkBatcher, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES, type AdmitBatcher } from './batches.js';
-import { Endpoint } from './endpoint.js';
 import { RefusedError, UnavailableError } from './errors.js';
+import { Host } from './host.js';
 import { InFlight } from './inflight.js';
 import { keepAlive } from './lease.js';
 import { throttledLog } from './log.js';
@@ -38,7 +38,7 @@ export interface ClientOptions {
   timeoutMs?: number | undefined;
   /** Default: `allow`. */
   failureMode?: FailureMode | undefined;
-  /** Gives each check without an `id` a random one, so that it can be repeated at another node. Default: false. */
+  /** Gives each check without an `id` a random one, so that it can be repeated. Default: false. */
   retryChecks?: boolean | undefined;
   /** Called with each error that the failure mode turns into a decision. Default: log one every 10 seconds. */
   onError?: ((error: UnavailableError) => void) | undefined;
@@ -124,17 +124,14 @@ export class Client {
       throw new TypeError(`failureMode: expected allow, deny or throw, got ${failureMode}`);
     if (token && /[^ -~]/.test(token.trim())) throw new TypeError('token: expected printable ASCII characters');
 
-    // An overloaded node must answer before the call fails open, or is repeated at the next node.
-    const patienceMs = list.length > 1 ? timeoutMs / 2 : timeoutMs;
     const headers = {
       'content-type': 'application/json',
-      'x-murmurate-timeout-ms': String(Math.ceil(patienceMs)),
       ...(token ? { authorization: `Bearer ${token.trim()}` } : {}),
     };
-    const endpoints = list.map((address) => new Endpoint(address.trim(), headers, options.tls, timeoutMs));
-    const bases = endpoints.map((endpoint) => endpoint.base);
+    const hosts = list.map((address) => new Host(address.trim(), { headers, tls: options.tls, timeoutMs }));
+    const bases = hosts.map((host) => host.base);
     this.cluster = bases.sort().join(' ');
-    this.transport = new Transport(endpoints, timeoutMs);
+    this.transport = new Transport(hosts, timeoutMs);
     this.checks = checkBatcher(this.transport, false);
     this.checksWithIds = checkBatcher(this.transport, true);
     this.admissions = admitBatcher(this.transport, false);
@@ -411,8 +408,11 @@ export class Client {
     try {
       return await call;
     } catch (error) {
-      this.tolerate(error, this.failureMode);
-      const allowed = this.failureMode === 'allow';
+      // A full node is not an outage. Otherwise, a flood that fills its memory would switch the limits off.
+      const isFull = error instanceof UnavailableError && isOutOfMemory(error);
+      const mode = isFull && this.failureMode === 'allow' ? 'deny' : this.failureMode;
+      this.tolerate(error, mode);
+      const allowed = mode === 'allow';
       return {
         allowed,
         policy: request.policy ?? '',

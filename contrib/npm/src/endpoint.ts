@@ -1,10 +1,24 @@
 import type { ConnectionOptions } from 'node:tls';
 
-import { UnavailableError } from './errors.js';
 import { Health } from './health.js';
-import { dialer } from './http1/dial.js';
+import type { Exchange, Failure } from './http1/connection.js';
+import { dialer, hostOf } from './http1/dial.js';
 import { Pool } from './http1/pool.js';
 import type { Reply } from './http1/reader.js';
+
+/** What all endpoints of a client have in common. */
+export interface Settings {
+  /** They are sent as they are, and so must be printable ASCII. */
+  headers: Record<string, string>;
+  tls: ConnectionOptions | undefined;
+  timeoutMs: number;
+}
+
+/** What an endpoint needs of its host. */
+interface Owner {
+  readonly endpoints: readonly Endpoint[];
+  missed(isFirst: boolean): void;
+}
 
 interface Call {
   /** With its query, and percent-encoded. */
@@ -13,49 +27,64 @@ interface Call {
   body?: string;
   connectMs: number;
   totalMs: number;
+  /** The timeout that the node is told. */
+  patienceMs: number;
+  reuse: Exchange['reuse'];
   /** A probe does not keep the process alive. */
   isProbe?: boolean;
 }
 
-/** One node's address, connections and health. */
+/** One IP address of a host, with its connections and health. */
 export class Endpoint {
-  readonly origin: string;
-  readonly base: string;
+  readonly ip: string;
+  /** Names the endpoint in errors and logs. */
+  readonly label: string;
   readonly health: Health;
   readonly #pathPrefix: string;
   readonly #headerLines: string;
   readonly #pool: Pool;
+  readonly #owner: Owner;
+  #hasEverResponded = false;
 
-  /** The headers are sent as they are, and so must be printable ASCII. */
-  constructor(address: string, headers: Record<string, string>, tls: ConnectionOptions | undefined, timeoutMs: number) {
-    const url = parseAddress(address, Boolean(tls));
-    this.origin = url.origin;
+  constructor(url: URL, ip: string, { headers, tls, timeoutMs }: Settings, owner: Owner) {
+    this.ip = ip;
+    this.label = ip === hostOf(url) ? url.origin : `${url.origin} (${ip})`;
+    this.#owner = owner;
     this.#pathPrefix = url.pathname.replace(/\/$/, '');
-    this.base = url.origin + this.#pathPrefix;
-    this.health = new Health(url.origin, () => this.#isReady(timeoutMs));
+    this.health = new Health(this.label, () => this.#isReady(timeoutMs));
     const fields = Object.entries({ host: url.host, ...headers });
     this.#headerLines = fields.map(([name, value]) => `${name}: ${value}\r\n`).join('');
-    this.#pool = new Pool(dialer(url, { ...tls }));
+    this.#pool = new Pool(dialer(url, ip, { ...tls }));
   }
 
-  /** Sends one request. It rejects with an UnavailableError that says whether a connection carried it. */
-  send({ path, body, connectMs, totalMs, isProbe = false }: Call): Promise<Reply> {
-    return new Promise((resolve, reject) => {
+  /** Sends one request. */
+  send(call: Call): Promise<Reply | Failure> {
+    const { connectMs, totalMs, reuse, isProbe = false } = call;
+    return new Promise((resolve) => {
       this.#pool.send({
-        message: this.#message(path, body),
+        message: this.#message(call),
         connectMs,
         totalMs,
+        reuse,
         keepsProcessAlive: !isProbe,
         onReply: (reply) => {
+          this.#hasEverResponded = true;
           this.health.responded();
           resolve(reply);
         },
-        onFailure: ({ reason, isTimeout, wasSent }) => {
-          this.health.missed(reason, { isTimeout, isProbe });
-          reject(new UnavailableError(`${this.origin}: ${reason}`, wasSent));
+        onFailure: (failure) => {
+          this.#owner.missed(!this.health.isSilent);
+          this.health.missed(failure.reason, { isTimeout: failure.isTimeout, isProbe });
+          resolve(failure);
         },
       });
     });
+  }
+
+  /** Like `close`, but lets the requests in flight finish. */
+  retire(): void {
+    this.health.close();
+    this.#pool.drain();
   }
 
   close(): void {
@@ -63,34 +92,23 @@ export class Endpoint {
     this.#pool.close();
   }
 
-  #message(path: string, body: string | undefined): string {
-    const head = `${this.#pathPrefix}${path} HTTP/1.1\r\n${this.#headerLines}`;
+  #message({ path, body, patienceMs }: Call): string {
+    const timeoutLine = `x-murmurate-timeout-ms: ${Math.ceil(patienceMs)}\r\n`;
+    const head = `${this.#pathPrefix}${path} HTTP/1.1\r\n${this.#headerLines}${timeoutLine}`;
     if (body === undefined) return `GET ${head}\r\n`;
     return `POST ${head}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
   }
 
   async #isReady(timeoutMs: number): Promise<boolean> {
-    try {
-      const { status } = await this.send({ path: '/readyz', connectMs: timeoutMs, totalMs: timeoutMs, isProbe: true });
-      return status === 200;
-    } catch {
-      // If the node's host has vanished, each idle connection would cost another timeout after its replacement is up.
-      this.#pool.closeIdle();
-      return false;
-    }
-  }
-}
+    // A name often has an address on which no node listens, such as ::1 for localhost. That is no outage to probe and log.
+    const hasWorkingSibling = this.#owner.endpoints.some((other) => other.#hasEverResponded && !other.health.isSuspect);
+    if (hasWorkingSibling && !this.#hasEverResponded) return false;
 
-function parseAddress(address: string, hasTLS: boolean): URL {
-  const scheme = hasTLS ? 'https' : 'http';
-  const text = address.includes('://') ? address : `${scheme}://${address}`;
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (!url || !['http:', 'https:'].includes(url.protocol) || url.username || url.password || url.search || url.hash) {
-    // The address is left out of the message because it may hold a password.
-    throw new TypeError('addresses: expected HOST:PORT, or an http or https URL without credentials or a query');
+    const times = { connectMs: timeoutMs, totalMs: timeoutMs, patienceMs: timeoutMs };
+    const outcome = await this.send({ path: '/readyz', ...times, reuse: 'at once', isProbe: true });
+    if ('status' in outcome) return outcome.status === 200;
+    // If the node's host has vanished, each idle connection would cost another timeout after its replacement is up.
+    this.#pool.closeIdle();
+    return false;
   }
-  if (hasTLS && url.protocol === 'http:') {
-    throw new TypeError('addresses: an http URL is not encrypted although tls is set; write https, or leave out tls');
-  }
-  return url;
 }

@@ -36,6 +36,11 @@ export class Health {
     return this.#suspect;
   }
 
+  /** Whether a request has got no response since the last one that did. */
+  get isSilent(): boolean {
+    return this.#silence !== undefined;
+  }
+
   /** Whether a call would only wait for its timeout. A node that refuses connections costs no time to try. */
   get isHung(): boolean {
     return this.#silence !== undefined && this.#silence.isDown && this.#silence.hasTimeout;

@@ -1,9 +1,11 @@
+import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
 
 /** Read once, because a timer can outlive the fake timers of an application's test. */
 const { clearTimeout, setImmediate, setTimeout } = timers;
 
-const STEPS = 4;
+/** More than the turns of the event loop that a connection, a TLS handshake and a response take together. */
+const STEPS = 8;
 
 /**
  * A timeout that is cheap to start again. It does not keep the process alive.
@@ -15,17 +17,26 @@ export class Timeout {
   readonly #expire: () => void;
   #timer: NodeJS.Timeout | undefined;
   #stepMs = 0;
+  #stepStartedAt = 0;
   /** Undefined while the timeout is stopped. */
   #stepsLeft: number | undefined;
 
-  constructor(expire: () => void) {
+  constructor(expire: () => void = () => undefined) {
     this.#expire = expire;
+  }
+
+  /** The time until the timeout expires, or 0 while it is stopped. */
+  get leftMs(): number {
+    if (!this.#stepsLeft) return 0;
+    const usedOfStepMs = Math.min(performance.now() - this.#stepStartedAt, this.#stepMs);
+    return this.#stepsLeft * this.#stepMs - usedOfStepMs;
   }
 
   /** Calls `expire` after about `ms`. It replaces an earlier start. */
   start(ms: number): void {
     const stepMs = Math.max(Math.ceil(ms / STEPS), 1);
     this.#stepsLeft = STEPS;
+    this.#stepStartedAt = performance.now();
     if (this.#timer && stepMs === this.#stepMs) {
       this.#timer.refresh();
       return;
@@ -52,6 +63,7 @@ export class Timeout {
   #step(): void {
     if (this.#stepsLeft === undefined) return;
     this.#stepsLeft--;
+    this.#stepStartedAt = performance.now();
     if (this.#stepsLeft > 0) {
       this.#timer?.refresh();
       return;
@@ -61,4 +73,19 @@ export class Timeout {
       if (this.#stepsLeft === 0) this.#expire();
     });
   }
+}
+
+/** Waits for a promise, at most for a Timeout of `ms`. */
+export function settlesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timeout = new Timeout(() => {
+      resolve(false);
+    });
+    const settled = (): void => {
+      timeout.clear();
+      resolve(true);
+    };
+    timeout.start(ms);
+    promise.then(settled, settled);
+  });
 }

@@ -1,8 +1,8 @@
-import { performance } from 'node:perf_hooks';
-
 import type { Endpoint } from './endpoint.js';
 import { RefusedError, UnavailableError } from './errors.js';
+import type { Host } from './host.js';
 import type { Reply } from './http1/reader.js';
+import { settlesWithin, Timeout } from './timeout.js';
 import type { Decision, Problem } from './types.js';
 
 /** A route and the shape of its result. */
@@ -23,16 +23,19 @@ export interface Route<T> {
   isResult: (body: unknown) => body is T;
 }
 
-/** Sends calls to the nodes in turn, and tries another node when that is safe. */
+/** How long a call waits for a lookup before it uses stale addresses. */
+const STALE_WAIT_MS = 100;
+
+/** Sends calls to the hosts in turn. */
 export class Transport {
-  readonly #endpoints: Endpoint[];
+  readonly #hosts: Host[];
   readonly #timeoutMs: number;
   #turn: number;
 
-  constructor(endpoints: Endpoint[], timeoutMs: number) {
-    this.#endpoints = endpoints;
+  constructor(hosts: Host[], timeoutMs: number) {
+    this.#hosts = hosts;
     this.#timeoutMs = timeoutMs;
-    this.#turn = Math.floor(Math.random() * endpoints.length);
+    this.#turn = Math.floor(Math.random() * hosts.length);
   }
 
   /**
@@ -41,87 +44,165 @@ export class Transport {
    * `withoutIds` is the same body without its ids, for a node that is too old to
    * know them. It is used only while no attempt may have taken effect, and is not repeated.
    */
-  async send<T>(route: Route<T>, body?: string, withoutIds?: () => string): Promise<T> {
-    const path = route.query ? `${route.path}?${route.query.toString()}` : route.path;
+  send<T>(route: Route<T>, body?: string, withoutIds?: () => string): Promise<T> {
     const timeoutMs = Math.max(this.#timeoutMs, route.minTimeoutMs ?? 0);
-    const deadline = performance.now() + timeoutMs;
-    const endpoints = this.#inOrder(route);
-    if (endpoints.length === 0) throw this.#allHung();
-    const failures: string[] = [];
-    /** The attempts that have been sent, or may have been, and have not certainly failed. */
-    let open = 0;
-    let idempotent = route.idempotent;
-
-    const attempt = async (endpoint: Endpoint, connectMs: number, totalMs: number): Promise<{ result: T } | undefined> => {
-      open++;
-      try {
-        let reply = await endpoint.send({ path, body, connectMs, totalMs });
-        if (withoutIds && refusesIds(reply)) {
-          if (open > 1) throw new UnavailableError(`${endpoint.origin}: too old to recognize a repeated call`, true);
-          idempotent = false;
-          const leftMs = deadline - performance.now();
-          reply = await endpoint.send({ path, body: withoutIds(), connectMs: leftMs, totalMs: leftMs });
-        }
-        const result = interpret(route, reply, endpoint.origin);
-        endpoint.health.trust();
-        return { result };
-      } catch (error) {
-        if (!(error instanceof UnavailableError)) throw error;
-        endpoint.health.suspect();
-        failures.push(error.message);
-        if (!error.maybeApplied) open--;
-        return undefined;
-      }
-    };
-
-    const tryFrom = async (index: number): Promise<{ result: T } | undefined> => {
-      const endpoint = endpoints[index];
-      const leftMs = index === 0 ? timeoutMs : deadline - performance.now();
-      if (!endpoint || leftMs <= 0 || (open > 0 && !idempotent)) return undefined;
-      if (index === endpoints.length - 1) return attempt(endpoint, leftMs, leftMs);
-      // An address that drops packets must leave time for the next one.
-      const first = attempt(endpoint, leftMs / 2, leftMs);
-      if (!idempotent || (await settlesWithin(first, leftMs / 2))) return (await first) ?? tryFrom(index + 1);
-      // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
-      endpoint.health.suspect();
-      const rest = tryFrom(index + 1);
-      return Promise.race([first.then((answer) => answer ?? rest), rest.then((answer) => answer ?? first)]);
-    };
-
-    const answer = await tryFrom(0);
-    if (answer) return answer.result;
-    throw new UnavailableError(`no answer from Murmurate: ${failures.join('; ')}`, open > 0);
+    return new Attempts(this.#inTurn(), timeoutMs, route, body, withoutIds).run();
   }
 
   close(): void {
-    for (const endpoint of this.#endpoints) endpoint.close();
+    for (const host of this.#hosts) host.close();
   }
 
-  /** Returns the healthy endpoints in rotation, followed by the suspect ones. */
-  #inOrder({ skipsHung }: Route<unknown>): Endpoint[] {
-    const usable = skipsHung ? this.#endpoints.filter(({ health }) => !health.isHung) : this.#endpoints;
-    if (usable.length === 1) return usable;
-    const healthy = usable.filter(({ health }) => !health.isSuspect);
-    const suspect = usable.filter(({ health }) => health.isSuspect);
+  /** Rotates the healthy hosts apart from the others, so that they get equal parts of a failed host's calls. */
+  #inTurn(): Host[] {
+    if (this.#hosts.length === 1) return this.#hosts;
+    const isHealthy = (host: Host): boolean => host.endpoints.some(({ health }) => !health.isSuspect);
+    const healthy = this.#hosts.filter(isHealthy);
+    const others = this.#hosts.filter((host) => !isHealthy(host));
     const turn = this.#turn++;
-    return [...rotate(healthy, turn), ...rotate(suspect, turn)];
-  }
-
-  #allHung(): UnavailableError {
-    const origins = this.#endpoints.map(({ origin }) => origin).join(', ');
-    return new UnavailableError(`no answer from Murmurate: ${origins}: timed out, and skipped until a probe is answered`, false);
+    return [...rotate(healthy, turn), ...rotate(others, turn)];
   }
 }
 
-export function settlesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms, false);
-    const settled = (): void => {
-      clearTimeout(timer);
-      resolve(true);
-    };
-    promise.then(settled, settled);
-  });
+/** Undefined if no node has answered. */
+type Answer<T> = { result: T } | undefined;
+
+/** The attempts of one call. Another follows a failure if that is safe and time is left. */
+class Attempts<T> {
+  /** Not a deadline on the clock, which one stall of this process would use up. */
+  readonly #budget = new Timeout();
+  readonly #tried: Endpoint[] = [];
+  readonly #failures: string[] = [];
+  /** The requests that have been sent, or may have been, and have not certainly failed. */
+  #open = 0;
+  #idempotent: boolean;
+
+  constructor(
+    private readonly hosts: Host[],
+    private readonly timeoutMs: number,
+    private readonly route: Route<T>,
+    private readonly body: string | undefined,
+    private readonly withoutIds: (() => string) | undefined,
+  ) {
+    this.#idempotent = route.idempotent;
+  }
+
+  async run(): Promise<T> {
+    const lookups = this.hosts.map((host) => host.refresh()?.wait()).filter((lookup) => lookup !== undefined);
+    let leftMs = this.timeoutMs;
+    if (lookups.length > 0) {
+      const waitMs = Math.min(STALE_WAIT_MS, leftMs / 4);
+      const isFresh = await settlesWithin(Promise.all(lookups), waitMs);
+      if (!isFresh) leftMs -= waitMs;
+    }
+    try {
+      const answer = (await this.#tryKnown(leftMs)) ?? (await this.#tryAfterLookups());
+      if (answer) return answer.result;
+    } finally {
+      this.#budget.clear();
+    }
+    const reasons = this.#failures.length > 0 ? this.#failures : this.hosts.map((host) => host.whyUnusable);
+    throw new UnavailableError(`no answer from Murmurate: ${reasons.join('; ')}`, this.#open > 0);
+  }
+
+  get #isSafeToSend(): boolean {
+    return this.#idempotent || this.#open === 0;
+  }
+
+  /** Tries the known addresses that the call has yet to try, the suspect ones last. */
+  async #tryKnown(leftMs: number): Promise<Answer<T>> {
+    if (!this.#isSafeToSend) return undefined;
+    this.#budget.start(leftMs);
+    const untried = this.#untried();
+    const endpoint = untried.find(({ health }) => !health.isSuspect) ?? untried[0];
+    if (!endpoint) return undefined;
+    this.#tried.push(endpoint);
+    if (untried.length === 1) return this.#attempt(endpoint, leftMs, leftMs);
+
+    // An address that drops packets must leave half of the time for the next one, even if stalls have prolonged its half.
+    const halfMs = leftMs / 2;
+    const tryRest = (): Promise<Answer<T>> => this.#tryKnown(Math.max(this.#budget.leftMs, halfMs));
+    const first = this.#attempt(endpoint, halfMs, leftMs);
+    if (!this.#idempotent || (await settlesWithin(first, halfMs))) return (await first) ?? tryRest();
+    // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
+    endpoint.health.suspect();
+    const rest = tryRest();
+    return Promise.race([first.then((answer) => answer ?? rest), rest.then((answer) => answer ?? first)]);
+  }
+
+  /** Waits for the first addresses of a name, or for the new address of a node that may have moved. */
+  async #tryAfterLookups(): Promise<Answer<T>> {
+    let lookups = this.hosts.flatMap((host) => host.awaitedLookup ?? []);
+    while (this.#isSafeToSend && this.#budget.leftMs > 0) {
+      let leftMs = this.#budget.leftMs;
+      // A lookup may also have ended during the last attempt.
+      if (this.#untried().length === 0) {
+        lookups = lookups.filter(({ isPending }) => isPending);
+        if (lookups.length === 0) break;
+        leftMs -= await Promise.race(lookups.map((lookup) => lookup.wait()));
+        if (leftMs <= 0) break;
+      }
+      const answer = await this.#tryKnown(leftMs);
+      if (answer) return answer;
+    }
+    return undefined;
+  }
+
+  #untried(): Endpoint[] {
+    const untried: Endpoint[] = [];
+    for (const host of this.hosts) {
+      for (const endpoint of host.endpoints) {
+        const isSkipped = this.route.skipsHung && endpoint.health.isHung;
+        if (!isSkipped && !this.#tried.includes(endpoint)) untried.push(endpoint);
+      }
+    }
+    return untried;
+  }
+
+  /** Tries one address. `turnMs` is the time after which the next address gets its turn. */
+  async #attempt(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Answer<T>> {
+    this.#open++;
+    try {
+      let reply = await this.#request(endpoint, this.body, turnMs, totalMs);
+      if (this.withoutIds && refusesIds(reply)) {
+        if (this.#open > 1) throw new UnavailableError(`${endpoint.label}: too old to recognize a repeated call`, true);
+        this.#idempotent = false;
+        const { leftMs } = this.#budget;
+        reply = await this.#request(endpoint, this.withoutIds(), leftMs, leftMs);
+      }
+      const result = interpret(this.route, reply, endpoint.label);
+      endpoint.health.trust();
+      return { result };
+    } catch (error) {
+      if (!(error instanceof UnavailableError)) throw error;
+      endpoint.health.suspect();
+      this.#failures.push(error.message);
+      if (!error.maybeApplied) this.#open--;
+      return undefined;
+    }
+  }
+
+  /** Sends the call, and once more if its connection breaks and that is safe. */
+  async #request(endpoint: Endpoint, body: string | undefined, turnMs: number, totalMs: number): Promise<Reply> {
+    const { route } = this;
+    const path = route.query ? `${route.path}?${route.query.toString()}` : route.path;
+    // An overloaded node must answer before the call fails open, or is repeated at the next address.
+    const patienceMs = this.#idempotent ? turnMs : totalMs;
+    const reuse = this.#idempotent ? 'at once' : 'checked';
+    let outcome = await endpoint.send({ path, body, connectMs: turnMs, totalMs, patienceMs, reuse });
+
+    // Some proxies send a 408 as they close an idle connection.
+    const isBroken = 'status' in outcome ? outcome.status === 408 : outcome.wasSent && !outcome.isTimeout;
+    if (isBroken && this.#idempotent && this.#budget.leftMs > 0) {
+      const { leftMs } = this.#budget;
+      this.#open++; // the broken request may have taken effect, whatever becomes of this one
+      // A proxy that has closed one idle connection has probably closed the older ones too.
+      const times = { connectMs: leftMs, totalMs: leftMs, patienceMs: Math.min(patienceMs, leftMs) };
+      outcome = await endpoint.send({ path, body, ...times, reuse: 'never' });
+    }
+    if ('status' in outcome) return outcome;
+    throw new UnavailableError(`${endpoint.label}: ${outcome.reason}`, outcome.wasSent);
+  }
 }
 
 function rotate<T>(items: T[], by: number): T[] {

@@ -12,12 +12,14 @@ export interface Exchange {
   message: string;
   connectMs: number;
   totalMs: number;
+  /** When it may take an idle connection. `checked` first lets the event loop see whether the server has closed it. */
+  reuse: 'at once' | 'checked' | 'never';
   keepsProcessAlive: boolean;
   onReply: (reply: Reply) => void;
   onFailure: (failure: Failure) => void;
 }
 
-interface Failure {
+export interface Failure {
   reason: string;
   isTimeout: boolean;
   /** Whether the server may have received the request. */
@@ -65,6 +67,18 @@ export class Connection {
     // Nothing is written before the connection is up, so an earlier failure is safe to retry.
     if (this.#isReady) this.#socket.write(exchange.message);
     else this.#connectTimeout.start(exchange.connectMs);
+  }
+
+  /** Whether the connection's request has yet to be written. */
+  get isConnecting(): boolean {
+    return !this.#isReady && this.#exchange !== undefined;
+  }
+
+  /** Closes a connection that is still connecting, and sends its request on an idle one. */
+  handOver(idle: Connection): void {
+    if (this.#exchange) idle.send({ ...this.#exchange, totalMs: this.#totalTimeout.leftMs });
+    this.#exchange = undefined;
+    this.close();
   }
 
   /** Closes the connection, and fails its request if it has one. It may be called again. */

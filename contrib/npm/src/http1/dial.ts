@@ -9,14 +9,25 @@ const buffer = Buffer.alloc(64 << 10);
 /** Opens a socket. `onReady` follows the TLS handshake, if any. `onData` gets one character for each byte. */
 export type Dial = (onReady: () => void, onData: (bytes: string) => void) => net.Socket;
 
-/** Returns a function that connects to the server of an http or https URL. */
-export function dialer(url: URL, tlsOptions: tls.ConnectionOptions): Dial {
+/** Returns a URL's host name or IP address, without the brackets of IPv6. */
+export function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, '');
+}
+
+/** Returns a function that connects to the server of an http or https URL at one of its IP addresses. */
+export function dialer(url: URL, ip: string, tlsOptions: tls.ConnectionOptions): Dial {
   const isSecure = url.protocol === 'https:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const host = hostOf(url);
   const port = Number(url.port || (isSecure ? 443 : 80));
   // TLS does not allow an address as the server's name.
   const servername = tlsOptions.servername ?? (net.isIP(host) ? undefined : host);
   let session: Buffer | undefined;
+
+  // The socket gets the name and this lookup, rather than the address, so that TLS checks the certificate against the name.
+  const family = net.isIP(ip);
+  const lookup: net.LookupFunction = (_, { all }, callback) => {
+    process.nextTick(callback, null, all ? [{ address: ip, family }] : ip, family);
+  };
 
   function connectSecurely(target: net.TcpNetConnectOpts, onReady: () => void): net.Socket {
     const socket = tls.connect({ ...tlsOptions, ...target, servername, session }, onReady);
@@ -30,7 +41,7 @@ export function dialer(url: URL, tlsOptions: tls.ConnectionOptions): Dial {
       onData((filled as Buffer).toString('latin1', 0, length));
       return true;
     };
-    const target = { host, port, onread: { buffer, callback } };
+    const target = { host, port, lookup, onread: { buffer, callback } };
     const socket = isSecure ? connectSecurely(target, onReady) : net.connect(target, onReady);
     // For a runtime or a socket wrapper that ignores `onread`.
     socket.on('data', (chunk: Buffer) => callback(chunk.length, chunk));

@@ -114,6 +114,15 @@ for (const [name, end] of Object.entries(idleEndings)) {
     await connect(t, [server]).peek(target); // by now, the first client has seen the end too
     assert.deepEqual(await client.reset(target), decision);
   });
+
+  test(`a call that is safe to repeat is repeated if a proxy ${name} a connection as it is reused`, async (t) => {
+    let requests = 0;
+    const server = await rawServer(t, (socket) => (++requests === 2 ? end(socket) : socket.write(ok + sized)));
+    const client = connect(t, [server]);
+    await client.peek(target);
+    assert.deepEqual(await client.peek(target), decision);
+    assert.deepEqual([requests, server.sockets.size], [3, 2]);
+  });
 }
 
 test('concurrent calls of any size get their own answers, below the path of the address', async (t) => {

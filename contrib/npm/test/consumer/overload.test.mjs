@@ -6,7 +6,7 @@ import { expressMiddleware } from 'murmurate';
 
 import { connect, listen, PATIENCE_MS } from './harness.mjs';
 
-const decision = { allowed: false, remaining: 0, source: 'fail_closed', retry_after_ms: 1000, limits: [] };
+const decision = { allowed: false, remaining: 0, source: 'fail_closed', retry_after_ms: 1000, limits: [], cause: 'a_future_cause' };
 const answers = {
   '/v1/admit': { allowed: false, status: 503, headers: [['Retry-After', '1']], body: '', delay_ms: 0, decision },
   '/v1/check/batch': { results: [decision] },
@@ -26,4 +26,13 @@ test('an overloaded node is told the timeout, and its refusal is final', async (
   assert.deepEqual([status, headers.get('retry-after')], [503, '1']);
   assert.equal((await client.check({ policy: 'api', key: 'k' })).allowed, false);
   assert.deepEqual(timeouts, [PATIENCE_MS / 2, PATIENCE_MS / 2]);
+});
+
+test('a check that a node has no memory for is denied, although the failure mode is allow', async (t) => {
+  const detail = 'the node has no memory left for requests: retry; nothing was charged';
+  const problem = JSON.stringify({ status: 503, detail, cause: 'a_future_cause' });
+  const full = await listen(t, (_, response) => response.writeHead(503).end(problem));
+  const client = connect(t, [full], { failureMode: 'allow', onError() {} });
+  const { allowed, source, error } = await client.check({ policy: 'api', key: 'k' });
+  assert.deepEqual([allowed, source, error.maybeApplied], [false, 'fail_closed', false]);
 });

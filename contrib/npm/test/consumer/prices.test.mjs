@@ -228,16 +228,16 @@ test('a request that is too large for a node or its proxy does not fail open', a
 
 test('a large body that a node asks for and drops is refused and refunded, and a small one fails open', async (t) => {
   const [node] = await startCluster(t, 1, { policies: [{ name: 'api', key: ['body:model'], limits: [hourly(100)] }] });
-  let drops = false;
+  let drops = 0;
   const dropping = await proxy(t, node, (response, status, text) => {
-    if (!drops || text.includes('"needs"')) return response.writeHead(status).end(text);
-    drops = false;
+    if (drops === 0 || text.includes('"needs"')) return response.writeHead(status).end(text);
+    drops--;
     return response.destroy();
   });
   const client = connect(t, [dropping], { failureMode: 'allow' });
   const handler = fetchHandler(() => new Response(), { client, settle: true });
   const outcome = async (size) => {
-    drops = true;
+    drops = 2; // the call and its repeat
     const { status } = await handler(post(prompt(size)));
     await delivered(client);
     const { remaining } = await client.peek({ policy: 'api', key: 'large' });
