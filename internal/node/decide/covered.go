@@ -25,6 +25,7 @@ func (cc *coveredChecks) add(e *Engine, c *check, r *policy.Request) {
 	for i := range c.applied {
 		if a := &c.applied[i]; a.CooldownOnly {
 			p := newPart(limiter.Peek, a, e.counterSubject(r, a, c.byFingerprint))
+			p.call.Unpooled = false // without an answer the request passes, so any copy of a ban is better
 			// The router overwrites Err, unless the node has closed.
 			cc.peeks = append(cc.peeks, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed})
 		}
@@ -46,14 +47,26 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 	}
 
 	if !e.closed() {
-		// The peeks get half of the time, so that a silent owner leaves some for the policies that count.
-		e.options.Router.DoEachBy(ctx, halfway(ctx, deadline), cc.peeks)
+		cc.send(ctx, e, deadline)
 	}
 	peeks := cc.peeks
 	for _, c := range cc.checks {
 		peeks = e.keepBans(ctx, c, peeks)
 	}
 	return deadline
+}
+
+// send routes the peeks. They get half of the time, so that a silent owner leaves some for the
+// policies that count.
+func (cc *coveredChecks) send(ctx context.Context, e *Engine, deadline time.Time) {
+	deadline = halfway(ctx, deadline)
+	if end, limited := ctx.Deadline(); limited && e.options.Router.Priority(ctx) == load.Exact {
+		// Their overtime would otherwise last until the caller's deadline.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, halfway(ctx, end))
+		defer cancel()
+	}
+	e.options.Router.DoEachBy(ctx, deadline, cc.peeks)
 }
 
 // keepBans removes from c the covering policies that have not banned the key. It consumes one element
@@ -72,8 +85,9 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		peeks = peeks[1:]
 		if peek.Err != nil {
 			p := newPart(limiter.Peek, &a, limiter.Subject{})
-			if action, _ := e.judge(ctx, peek.Err, p.priority()); action == load.Refuse {
-				// The owner is only slow, and that must not lift a ban.
+			action, _ := e.judge(ctx, peek.Err, p.priority())
+			if action == load.Refuse && !e.options.Queue.Meter().Load().Idle() {
+				// A caller must not be able to lift its ban by keeping the nodes busy.
 				p.setResults(failedClosed)
 				c.applied = append(c.applied, a)
 				c.bans = append(c.bans, p.results)
