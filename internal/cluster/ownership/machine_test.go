@@ -248,22 +248,25 @@ func TestAFormerOwnerBehindABrokenStreamGetsASnapshot(t *testing.T) {
 func TestBusyNodesWaitLongerForALiveVoter(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		events []Event
-		after  time.Duration
-		silent bool
+		events   []Event
+		after    time.Duration
+		silent   bool
+		reported time.Duration
 	}{
-		"an idle node":        {nil, time.Second, true},
-		"a busy node":         {[]Event{Load{Delay: 150 * time.Millisecond}}, time.Second, false},
-		"a long silence":      {[]Event{Load{Delay: 150 * time.Millisecond}}, 3 * time.Second, true},
-		"the spike is over":   {[]Event{Load{Delay: 150 * time.Millisecond}, Load{}}, time.Second, true},
-		"gossip says it died": {[]Event{Load{Delay: 150 * time.Millisecond}, Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true},
+		"a busy voter":        {nil, time.Second, false, 150 * time.Millisecond},
+		"an absurd report":    {nil, time.Minute, true, Never},
+		"an idle node":        {nil, time.Second, true, 0},
+		"a busy node":         {[]Event{Load{Delay: 150 * time.Millisecond}}, time.Second, false, 0},
+		"a long silence":      {[]Event{Load{Delay: 150 * time.Millisecond}}, 3 * time.Second, true, 0},
+		"the spike is over":   {[]Event{Load{Delay: 150 * time.Millisecond}, Load{}}, time.Second, true, 0},
+		"gossip says it died": {[]Event{Load{Delay: 150 * time.Millisecond}, Peers{Live: []ID{2}, Dead: []ID{2}}}, time.Second, true, 0},
 	} {
 		d := newDriver(t, options())
 		config := configOf(make([]Status, 3)...)
 		config.Lease = minLease
 		d.do(t, Peers{Live: []ID{2}})
 		d.learn(t, config)
-		asksForLease := Heartbeat{Sent: 2, Echo: d.clock, Health: &Health{Name: "n2"}}
+		asksForLease := Heartbeat{Sent: 2, Echo: d.clock, Health: &Health{Name: "n2", Delay: c.reported}}
 		d.do(t, &Message{From: identity(2).Process, To: d.self.Process, Version: config.Version, Body: asksForLease})
 		for _, e := range c.events {
 			d.do(t, e)
@@ -304,6 +307,25 @@ func TestALeavingReplicaIsDroppedBeforeATransfer(t *testing.T) {
 		if got := slices.ContainsFunc(d.out.Messages, isDrop); got != c.dropped {
 			t.Errorf("%s: dropped: got %v, want %v", name, got, c.dropped)
 		}
+	}
+}
+
+func TestABusyNodeAsksForALongerLeaseOnceItHasLostOne(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	g := d.primary
+	config := configOf(Active, Active, Active)
+	config.Lease = minLease
+	g.install(config)
+	g.load = Load{Delay: 150 * time.Millisecond, ShortOfCPU: true}
+
+	g.leaseEnd = Never
+	if got := g.neededLease(); got != minLease {
+		t.Errorf("with a lease: got %v, want %v", got, minLease)
+	}
+	g.leaseEnd = 0
+	if got := g.neededLease(); got != 8*minLease {
+		t.Errorf("without one: got %v, want %v", got, 8*minLease)
 	}
 }
 

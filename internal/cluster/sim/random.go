@@ -25,7 +25,7 @@ var quickTiming = ownership.Timing{
 // Random plays the run of a seed: a cluster of 2 to 6 nodes under load, three
 // seconds of faults and membership changes, and the recovery from them. One seed
 // in eight has only joins and orderly leaves, and must be exact. One in four also has
-// leaves that run out of time.
+// leaves that run out of time, and another one has nodes that say that they are busy.
 func Random(seed uint64, trace io.Writer) *World {
 	r := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // runs must be repeatable
 	ms := func(choices ...int) time.Duration { return time.Duration(pick(r, choices)) * time.Millisecond }
@@ -46,6 +46,9 @@ func Random(seed uint64, trace io.Writer) *World {
 	faults := slices.DeleteFunc(w.faults(), func(func(*Host)) bool { return !o.Exact && r.IntN(2) == 0 })
 	if seed%4 == 3 { // chosen by the seed alone, so that the other seeds keep their runs
 		faults = append(faults, w.leaveInHaste)
+	}
+	if seed%4 == 1 {
+		faults = append(faults, w.reportLoad)
 	}
 	pause := ms(150, 400, 1000)
 	for end := w.now + faultsFor; w.now < end && w.err == nil && len(faults) > 0; w.Run(w.upTo(pause)) {
@@ -132,6 +135,17 @@ func (w *World) leaveInHaste(h *Host) {
 			other.LeaveWithin(w.upTo(handoff), 2*time.Second)
 		}
 	}
+}
+
+// reportLoad has h find itself busy for a while. The delays are unrelated to what the network does,
+// because safety must not depend on them.
+func (w *World) reportLoad(h *Host) {
+	n := h.node
+	delays := []time.Duration{0, 75 * time.Millisecond, 150 * time.Millisecond}
+	busy := ownership.Load{Delay: pick(w.rand, delays), PeerDelay: pick(w.rand, delays), ShortOfCPU: true}
+	w.trace("%s reports %+v", h.Name, busy)
+	w.after(0, n, func() { n.step(busy, nil) })
+	w.after(1+w.upTo(faultsFor), n, func() { n.step(ownership.Load{}, nil) })
 }
 
 // restartAfter kills a process and starts another under its name, on its disk if it
