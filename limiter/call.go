@@ -166,8 +166,8 @@ type Call struct {
 	// Conserve is set if all sides of a network split together must stay within the limits.
 	// Otherwise one side may spend the whole limit. Renew and Release do not set it.
 	Conserve bool
-	// Unpooled is set if nodes without a majority must not decide the call from their pooled
-	// shares, because the caller has another failure mode. A Table ignores it.
+	// Unpooled is set if only an owner with a majority may decide the call, and not from a share,
+	// because the caller has another failure mode. A Table ignores it.
 	Unpooled bool
 	// Quiet is set if nobody will read [Result.Crossed], so thresholds are left for a later call
 	// to report. It is not sent to peers; any Purpose but ForCheck implies it.

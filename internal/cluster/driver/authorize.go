@@ -43,7 +43,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 	case d.shouldRetry(r, call):
 		// The lease may have lapsed only for a moment. Wait before spending escrow or refusing.
 		err = d.tryAgain()
-	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:
+	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil && !call.Unpooled:
 	// This node has a copy, and may spend its escrow.
 	case class == ownership.Durable && r.HasLease(ownership.Primary, at):
 		// The node has a majority, so what it lacks is the partition's count.

@@ -228,6 +228,8 @@ func (o *Owner) decide(r *routing, decision *ownership.Decision, now limiter.Ins
 		return o.driver.tryAgain()
 	case decision.UsesShare && call.Op == limiter.Execute:
 		return o.driver.cannotDecide() // the calling node uses its own copy
+	case decision.UsesShare && call.Unpooled:
+		return o.driver.cannotDecide() // the calling node applies its failure mode
 	case decision.UsesShare:
 		// The partition has a gap, and a down member may still have its counts. Admit only a share,
 		// and no more than this copy has left.

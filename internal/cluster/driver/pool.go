@@ -10,9 +10,12 @@ import (
 
 // Nodes that reach each other but no quorum pool their shares: one of them counts a key for all.
 
-// decisionFor is Authority.Decide, but without the pool if call cannot use that.
+// decisionFor is Authority.Decide, but without the pool or the provisional group if call cannot use those.
 func (o *Owner) decisionFor(r *routing, p int, class ownership.Class, now ownership.Time, call *limiter.Call) ownership.Decision {
 	decision := r.Decide(p, class, now)
+	if call.Unpooled && decision.Mode == ownership.Full && decision.Scope == ownership.Provisional {
+		return r.Fallback(p, class) // the majority may be counting the key too
+	}
 	if decision.Pooled && (o.share == nil || !poolable(call)) {
 		return r.Fallback(p, class)
 	}

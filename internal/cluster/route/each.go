@@ -147,7 +147,7 @@ func (b *batch) decideLocally(j *limiter.Job) {
 	if err != nil || kept != nil {
 		b.wg.Go(func() {
 			j.Err = r.awaitKept(b.deadline, kept, err)
-			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j)
+			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j, !j.Call.Unpooled)
 		})
 	}
 }
@@ -210,7 +210,8 @@ func (b *batch) send(m *memberCalls) {
 			continue
 		}
 		b.wg.Go(func() {
-			j.Err = r.retry(b.ctx, b.deadline, b.now, m.to, j)
+			acceptsShare := !j.Call.Unpooled || slices.Contains(b.unpooled, j.Call)
+			j.Err = r.retry(b.ctx, b.deadline, b.now, m.to, j, acceptsShare)
 			r.learn(q, clock.Now().Mono, j.Err)
 		})
 	}

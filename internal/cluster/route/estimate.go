@@ -109,19 +109,24 @@ func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string
 	return left
 }
 
-// decideFromShare decides a call from the share, starting from the holder's copy of the
-// counters. It is used when the holder may not decide; refusal is the holder's answer.
-func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
-	if r.sharable(j.Call) && !j.Call.Tentative {
+// fallsToShare reports whether the share decides the call if no owner does.
+func (rt *retrier) fallsToShare() bool { return rt.acceptsShare && rt.router.sharable(rt.job.Call) }
+
+// decideFromShare follows the refusal of a member that has the counters, but may not decide. The share
+// decides the call, starting from that member's copy.
+func (rt *retrier) decideFromShare(refusal error) error {
+	r := rt.router
+	j := rt.job
+	if rt.fallsToShare() && !j.Call.Tentative {
 		peek := peekOf(j.Call)
-		if left := r.estimate(ctx, deadline, holder, peek); left != nil {
+		if left := r.estimate(rt.ctx, rt.replicaDeadline(), rt.to, peek); left != nil {
 			if j.Call.Op == limiter.Update {
 				j.Call.Counter[0].Result = peek.Counter[0].Result // the value that the share counts on from
 			}
 			return r.share.DoFrom(j.Call, j.Results, left)
 		}
 	}
-	return r.unreachable(holder, refusal)
+	return r.unreachable(rt.to, refusal)
 }
 
 // consult asks a member how much of call's limits remains, and caps this node's share at that. It
@@ -146,7 +151,7 @@ func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *l
 // prepareFallback prepares the share for a call that has failed with err, if the share is likely to
 // decide it. If the call missed its deadline, later calls are hedged.
 func (rt *retrier) prepareFallback(err error) {
-	if !errors.Is(err, base.ErrUnreachable) || rt.judge(load.OutOfTime) == load.Refuse {
+	if !errors.Is(err, base.ErrUnreachable) || !rt.acceptsShare || rt.judge(load.OutOfTime) == load.Refuse {
 		return
 	}
 	r := rt.router

@@ -21,7 +21,12 @@ type Meter interface {
 // mayWait updates rt.owner, and reports whether the call goes on. Its arguments are those of classifyOwner.
 func (rt *retrier) mayWait(err error, expected bool) bool {
 	rt.owner = rt.classifyOwner(err, expected)
-	return rt.judge(rt.stage()) == load.Wait
+	stage := rt.stage()
+	if rt.judge(stage) != load.Wait {
+		return false
+	}
+	rt.hadOvertime = stage == load.InOvertime
+	return true
 }
 
 // classifyOwner returns what is known about the owner after the latest attempt has failed with err.
@@ -85,7 +90,8 @@ func (rt *retrier) noteLateReply() {
 
 // replicaDeadline returns until when a replica may be asked about a call that falls back to the share.
 func (rt *retrier) replicaDeadline() time.Time {
-	if rt.load.Idle() || rt.router.fixedDeadline {
+	keepsDeadline := rt.router.fixedDeadline || (rt.load.Idle() && !rt.hadOvertime)
+	if keepsDeadline {
 		return rt.deadline
 	}
 

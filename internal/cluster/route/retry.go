@@ -41,8 +41,13 @@ type retrier struct {
 	deadline time.Time
 	job      *limiter.Job
 	began    limiter.Instant
+	// acceptsShare is false if the caller's failure mode is to allow or deny. The call's Unpooled does not
+	// tell that, because avoidPool sets it too.
+	acceptsShare bool
 	// overtimeEnd is until when the call may wait for an owner that is only slow. It is not before deadline.
 	overtimeEnd time.Time
+	// hadOvertime is set once the call has gone on waiting after its deadline.
+	hadOvertime bool
 	// load and owner are what was known after the latest attempt.
 	load  load.Load
 	owner load.Owner
@@ -69,11 +74,11 @@ type attempt struct {
 // retry continues j after an attempt at the member to has ended with j.Err, which may be nil.
 // It follows redirects, and waits for a member that is alive or about to be replaced. The call
 // was made at began.
-func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.Instant, to string, j *limiter.Job) error {
+func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.Instant, to string, j *limiter.Job, acceptsShare bool) error {
 	if j.Err == nil {
 		return nil
 	}
-	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
+	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to, acceptsShare: acceptsShare}
 	rt.overtimeEnd = r.overtimeEnd(ctx, deadline, j.Call)
 	err := rt.run(j.Err)
 	if j.Call.Op == limiter.Execute {
@@ -128,7 +133,7 @@ func (rt *retrier) run(err error) error {
 			next, expected = rt.nextForProgram(err, asked)
 		case advice.kind == cannotDecide:
 			rt.owner = load.Gone
-			return r.decideFromShare(rt.ctx, rt.replicaDeadline(), rt.to, rt.job, err)
+			return rt.decideFromShare(err)
 		default:
 			next, expected = rt.nextMember(err)
 		}

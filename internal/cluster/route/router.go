@@ -196,7 +196,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 		if hasTicket(call) && leavesDoubt(err) {
 			// The write may or may not be stored. The retrier repeats it under its ticket, or voids it.
 			job := limiter.Job{Call: call, Results: results, Err: err}
-			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job)
+			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job, !call.Unpooled)
 		}
 		if !base.IsElsewhere(err) {
 			return err
@@ -218,11 +218,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	}
 
 	deadline = r.callDeadline(ctx, deadline, now.Mono)
-	unpooled := r.avoidPool(call, now.Mono)
 	err := r.route(ctx, deadline, now, to, call, results)
-	if unpooled {
-		call.Unpooled = false
-	}
 	r.learn(&q, r.clock.Now().Mono, err)
 
 	pausedInShare := err == nil && call.Op == limiter.Pause && results[0].Source == limiter.SourceShare
@@ -261,12 +257,16 @@ func (r *Router) awaitKept(deadline time.Time, kept base.Kept, err error) error 
 
 // route sends call to the member to, and retries if that attempt fails.
 func (r *Router) route(ctx context.Context, deadline time.Time, now limiter.Instant, to string, call *limiter.Call, results []limiter.Result) error {
+	acceptsShare := !call.Unpooled
+	if r.avoidPool(call, now.Mono) {
+		defer func() { call.Unpooled = false }()
+	}
 	if r.hedging(now.Mono) {
 		stopHedge := r.hedge(ctx, deadline, call)
 		defer stopHedge()
 	}
 	if err := r.tryMember(ctx, deadline, to, call, results); err != nil {
-		return r.retry(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err})
+		return r.retry(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err}, acceptsShare)
 	}
 	return nil
 }

@@ -46,10 +46,7 @@ func (rt *retrier) mayResend(v *base.View, err error) bool {
 
 	// The dead owner may have charged an ordinary Take and replicated it, so a second attempt can count
 	// twice. That is accepted only if the share would decide otherwise, because the share's charge would
-	// be added to the counter too. A key with a remembered denial is Unpooled (see avoidPool), but its owner
-	// had nothing left to charge.
-	r := rt.router
-	fallsToShare := r.sharable(call) && (!call.Unpooled || r.share.Denies(call, rt.began.Mono))
+	// be added to the counter too.
 	brokeOnce := rt.doubts == 1 && !v.Reaches(rt.to)
-	return (repeatable || call.Op == limiter.Take) && fallsToShare && brokeOnce && rt.awaitsTakeover(v)
+	return (repeatable || call.Op == limiter.Take) && rt.fallsToShare() && brokeOnce && rt.awaitsTakeover(v)
 }

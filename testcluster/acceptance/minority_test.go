@@ -1,0 +1,56 @@
+package acceptance_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// Two of three nodes hang. Neither shares nor a provisional group decide for a policy that has chosen to
+// deny or to allow, until the remaining node has become the whole cluster.
+func TestFailureModesInAMinority(t *testing.T) {
+	all := []policy.Policy{
+		daily,
+		{Name: "deny", Limits: perDay, OnUnreachable: policy.Deny},
+		{Name: "deny-conserved", Limits: perDay, OnUnreachable: policy.Deny, OnCut: policy.Conserve},
+		{Name: "allow", Limits: perDay, OnUnreachable: policy.Allow},
+	}
+	run(t, 3, testcluster.Options{Policies: all}, func(c *trial) {
+		ctx := c.t.Context()
+		askers := append(c.named("n1"), c.client())
+		keys := make(map[string][]string)
+		for _, p := range all[1:] {
+			keys[p.Name] = append(c.keys(12), c.spend(p, 12, limit)...)
+		}
+		c.PowerOff("n2")
+		c.PowerOff("n3")
+
+		for _, wait := range []time.Duration{2 * time.Second, 20 * time.Second} {
+			time.Sleep(wait)
+			for _, p := range all[1:] {
+				want := limiter.SourceFailClosed
+				if p.OnUnreachable == policy.Allow {
+					want = limiter.SourceFailOpen
+				}
+				wrong := 0
+				for _, n := range askers {
+					for _, key := range keys[p.Name] {
+						checked, _ := n.Allow(ctx, p.Name, key)
+						peeked, _ := n.Peek(ctx, p.Name, key)
+						if checked.Source != want || peeked.Source != want {
+							wrong++
+						}
+					}
+				}
+				c.require(wrong == 0, "%s, %v later: %d keys got another answer than %v", p.Name, wait, wrong, want)
+			}
+			c.requireFirstCalls(c.ask(askers, daily, c.keys(12), 1, 0), "with the default failure mode")
+		}
+
+		time.Sleep(5 * time.Minute)
+		c.requireFirstCalls(c.ask(askers, all[1], c.keys(12), 1, 0), "after cluster.evict_after")
+	})
+}
