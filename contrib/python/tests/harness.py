@@ -90,13 +90,21 @@ def serving(server):
 
 
 @contextmanager
-def start_proxy(node):
-    """Forwards to a node. `lose` counts the answers to drop, by path. `refuse` may answer a body itself."""
-    proxy = SimpleNamespace(lose=Counter(), calls=Counter(), bodies=[], ports=[], refuse=lambda _: None)
+def start_proxy(node, timeout=None):
+    """Forwards to a node. `lose` counts the answers to drop, by path. `refuse` may answer a body itself.
+
+    It closes a connection that is silent for `timeout`.
+    """
+    proxy = SimpleNamespace(lose=Counter(), calls=Counter(), bodies=[], ports=[], connections=0, refuse=lambda _: None)
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
         disable_nagle_algorithm = True
+
+        def setup(self):
+            self.timeout = timeout
+            proxy.connections += 1
+            super().setup()
 
         def do_GET(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))

@@ -140,3 +140,23 @@ def test_page_is_read_again_if_an_idle_connection_is_lost(proxy):
 
     asyncio.run(main())
     assert proxy.calls.total() == 3
+
+
+@pytest.mark.parametrize(("retry_checks", "losses", "sent"), [(True, 1, 2), (True, 2, 2), (False, 1, 1)])
+def test_check_is_repeated_once_if_an_idle_connection_is_lost(connect, proxy, key, usage, retry_checks, losses, sent):
+    client = connect(proxy.address, failure_mode="allow", retry_checks=retry_checks)
+    client.check("api", key)
+    proxy.lose["/v1/check"] = losses
+    decision = client.check("api", key)
+    assert (decision.error is None) == (sent > losses)
+    assert proxy.calls["/v1/check"] == 1 + sent
+    assert usage("api") == [2]
+
+
+def test_check_is_repeated_if_a_proxy_ends_an_idle_connection_with_408(connect, proxy, key):
+    client = connect(proxy.address, retry_checks=True)
+    client.check("api", key)
+    answers = [None, SimpleNamespace(status=408, body="idle")]
+    proxy.refuse = lambda _: answers.pop()
+    assert client.check("api", key).remaining == 98
+    assert proxy.ports[0] == proxy.ports[1] != proxy.ports[2]

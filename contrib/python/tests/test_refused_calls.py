@@ -83,7 +83,7 @@ def test_dropped_body_fails_open_only_if_small(
 ) -> None:
     def drop_first_body(body: bytes) -> None:
         if b"padding" in body and body not in proxy.bodies:
-            proxy.lose["/v1/admit"] = 1
+            proxy.lose["/v1/admit"] = 2  # also its repeat on a new connection
 
     proxy.refuse = drop_first_body
     assert login(size) == status
@@ -96,3 +96,15 @@ def test_overload_is_no_outage(login: Callable[[int], int], proxy: SimpleNamespa
     assert login(10) == 503
     assert proxy.calls == {"/v1/admit": 1}
     assert int(proxy.headers["X-Murmurate-Timeout-Ms"]) == PATIENCE * 1000 / 2
+
+
+def test_overload_denies_a_check_despite_unknown_fields(connect: Any, proxy: SimpleNamespace, key: str) -> None:
+    client = connect(proxy.address, failure_mode="allow", retry_checks=True)
+    queue_is_full = {**client.check("api", key).raw, "allowed": False, "source": "fail_closed"}
+    memory_is_full = json.loads(problem(503, NO_MEMORY).body)
+    for body in (queue_is_full, memory_is_full):
+        answer = SimpleNamespace(status=503, body=json.dumps({**body, "cause": "overloaded", "unknown": [1]}))
+        proxy.refuse = lambda _, answer=answer: answer
+        decision = client.check("api", key)
+        assert (decision.allowed, decision.source) == (False, "fail_closed")
+    assert proxy.calls["/v1/check"] == 3

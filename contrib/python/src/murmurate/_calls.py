@@ -15,7 +15,6 @@ from ._body.buffer import OverBudgetError
 from ._decision import Decision, parse_decision
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import JSON, encode, positive
-from ._health import Health
 from ._http.request import Requests
 from ._runtime import Runtime
 from ._tasks import TaskRuntime
@@ -47,11 +46,11 @@ class ClientOptions(TypedDict, total=False):
     token: str | None
     """One of `http.check_tokens` or `http.auth_tokens`. Calls that need admin access need the latter."""
     timeout: float
-    """The seconds allowed for a call, including attempts at other nodes. Default: 2."""
+    """The seconds that a call may wait for nodes, including attempts at other nodes. Default: 2."""
     failure_mode: Literal["allow", "deny", "raise"]
     """What a check or an acquisition does if no node answers. Default: allow."""
     retry_checks: bool
-    """Gives each check without an id a random one, so that it can be repeated at another node."""
+    """Gives each check without an id a random one, so that it can be repeated on another connection or node."""
     on_error: Callable[[UnavailableError], object] | None
     """Called with each error that the failure mode turns into a decision. Default: log a warning."""
     tls: ssl.SSLContext | None
@@ -89,8 +88,7 @@ class Calls:
         headers["X-Murmurate-Timeout-Ms"] = f"{timeout * 1000 / 2:.0f}"
         requests = Requests(headers, tls)
         self.runtime = runtime(requests)
-        new_health = partial(Health, requests=requests, timeout=timeout)
-        self.transport = Transport(self.runtime, addresses, timeout, new_health, secure=tls is not None)
+        self.transport = Transport(self.runtime, addresses, timeout, requests, secure=tls is not None)
         self._batcher = Batcher(self.runtime, self.transport) if isinstance(self.runtime, TaskRuntime) else None
         self._retry_checks = options.get("retry_checks", False)
         self.on_error = options.get("on_error")
@@ -290,7 +288,8 @@ class Calls:
             raise error
         (self.on_error or self._warn)(error)
         policy = call.get("policy") or ""
-        if self._failure_mode == "allow":
+        # A node without memory is overloaded and not down. A flood must not switch the limits off.
+        if self._failure_mode == "allow" and _NO_MEMORY not in str(error):
             return Decision(allowed=True, source="fail_open", policy=policy, error=error)
         return Decision(allowed=False, source="fail_closed", policy=policy, retry_after=1, error=error)
 

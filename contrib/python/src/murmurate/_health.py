@@ -4,11 +4,12 @@ import logging
 import os
 import threading
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 
+from ._endpoint import Endpoint
 from ._errors import UnavailableError
-from ._http.blocking import BlockingPool
-from ._http.request import Requests
+from ._http.deadline import Deadline
+from ._threads import ThreadRuntime, run
 
 log = logging.getLogger("murmurate")
 
@@ -30,9 +31,9 @@ class Health:
     a handler or end with its request.
     """
 
-    def __init__(self, url: str, requests: Requests, timeout: float) -> None:
-        self.url = url
-        self._requests = requests
+    def __init__(self, endpoint: Endpoint, timeout: float) -> None:
+        self.url = endpoint.url
+        self.endpoint = endpoint
         self._pid = os.getpid()
         self._timeout = timeout
         self._closed = threading.Event()
@@ -104,11 +105,14 @@ class Health:
         self._closed.set()
 
     def _keep_probing(self) -> None:
-        with closing(BlockingPool(self._requests)) as pool:
+        runtime = ThreadRuntime(self.endpoint.requests)
+        try:
             # Under gevent this thread is a greenlet, which also goes on in a forked child.
             while os.getpid() == self._pid and self._continues_probing():
-                self._probe(pool)
+                self._probe(runtime)
                 self._closed.wait(_PROBE_INTERVAL)
+        finally:
+            run(runtime.close())
 
     def _continues_probing(self) -> bool:
         with self._lock:
@@ -116,17 +120,18 @@ class Health:
             self._probing = in_doubt and not self._closed.is_set()
             return self._probing
 
-    def _probe(self, pool: BlockingPool) -> None:
+    def _probe(self, runtime: ThreadRuntime) -> None:
         sent_at = time.monotonic()
+        deadline = Deadline.after(self._timeout)
         try:
-            # No total, so that only the wait for the node counts, and not a stall of this process.
-            status, _ = pool.send(self.url + "/readyz", None, self._timeout, None)
+            # Without repeats, a slow address has the whole timeout to answer. The next probe tries another.
+            status, _ = run(self.endpoint.send(runtime, "/readyz", None, deadline, deadline, repeats=False))
         except UnavailableError as error:
             with self._lock:
                 is_outdated = self._answered_at > sent_at or self._closed.is_set()
                 if not is_outdated:
                     # By the clock, because an unreachable host or name server also takes long to fail.
-                    self._probe_waited |= time.monotonic() - sent_at >= min(self._timeout / 2, _PROBE_INTERVAL)
+                    self._probe_waited |= deadline.clock.waited >= min(self._timeout / 2, _PROBE_INTERVAL)
                     self.note_silence(str(error))
             return
         with self._lock:

@@ -7,13 +7,15 @@ suspends, so the blocking client runs those coroutines without an event loop.
 from collections.abc import Callable, Coroutine
 from typing import Any, Protocol
 
+from ._http.attempt import Attempt
+
 Work = Coroutine[Any, Any, None]
 Sleep = Callable[[float], Work]
 
 
 class Runtime(Protocol):
-    async def send(self, url: str, body: bytes | None, connect: float, total: float) -> tuple[int, bytes]:
-        """Sends one POST, or without a body a GET, within the two timeouts. Raises UnavailableError."""
+    async def send(self, url: str, body: bytes | None, attempt: Attempt) -> tuple[int, bytes]:
+        """Sends one POST, or without a body a GET. Raises UnavailableError."""
 
     async def sleep(self, seconds: float) -> None: ...
 

@@ -8,6 +8,7 @@ from concurrent.futures import CancelledError
 from contextlib import suppress
 from typing import Any, TypeVar, cast
 
+from ._http.attempt import Attempt
 from ._http.blocking import BlockingPool
 from ._http.request import Requests
 from ._runtime import Sleep, Work
@@ -30,8 +31,8 @@ class ThreadRuntime:
         self._pool = BlockingPool(requests)
         self._threads: set[threading.Thread] = set()
 
-    async def send(self, url: str, body: bytes | None, connect: float, total: float) -> tuple[int, bytes]:
-        return self._pool.send(url, body, connect, total)
+    async def send(self, url: str, body: bytes | None, attempt: Attempt) -> tuple[int, bytes]:
+        return self._pool.send(url, body, attempt)
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251 (there is no event loop)

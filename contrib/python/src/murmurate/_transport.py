@@ -4,17 +4,18 @@ import itertools
 import json
 import os
 import random
-import time
 import weakref
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import TypeVar
 from urllib.parse import urlsplit
 
+from ._endpoint import Endpoint
 from ._errors import RefusedError, UnavailableError
 from ._fields import JSON
 from ._health import Health
-from ._http.request import split_url
+from ._http.deadline import Deadline
+from ._http.request import Requests, split_url
 from ._runtime import Runtime
 
 T = TypeVar("T")
@@ -36,16 +37,16 @@ class Transport:
         runtime: Runtime,
         addresses: str | Sequence[str],
         timeout: float,
-        new_health: Callable[[str], Health],
+        requests: Requests,
         *,
         secure: bool,
     ) -> None:
         if not addresses:
             raise ValueError("addresses: expected at least one address")
         listed = addresses.split(",") if isinstance(addresses, str) else addresses
-        self._listed = [_parse_address(address.strip(), secure) for address in listed]
-        self.urls = frozenset(self._listed)
-        self._new_health = new_health
+        urls = [_parse_address(address.strip(), secure) for address in listed]
+        self.urls = frozenset(urls)
+        self._endpoints = [Endpoint(url, requests) for url in urls]
         # By process ID, because a forked child lacks its parent's probes and must not use its locks.
         self._nodes: dict[int, list[Health]] = {}
         weakref.finalize(self, _end_probes, self._nodes)  # for a client that nobody closes
@@ -85,7 +86,7 @@ class Transport:
         skip_hung: bool,
     ) -> T:
         path = target.partition("?")[0]
-        deadline = time.monotonic() + seconds
+        deadline = Deadline.after(seconds)
         nodes = []
         failures = []
         for node in self._in_order():
@@ -95,14 +96,13 @@ class Transport:
                 nodes.append(node)
         maybe_applied = False
         for node in nodes:
-            left = deadline - time.monotonic()
-            if left <= 0 or (maybe_applied and not idempotent):
+            if deadline.left() <= 0 or (maybe_applied and not idempotent):
                 break
             # A node that hangs must leave time for the next one.
-            part = left if node is nodes[-1] else left / 2
+            share = deadline if node is nodes[-1] else deadline.halfway()
             response = None
             try:
-                response = await self._runtime.send(node.url + target, body, part, part if idempotent else left)
+                response = await node.endpoint.send(self._runtime, target, body, share, deadline, repeats=idempotent)
                 node.note_response()
                 result = _interpret(path, *response, parse)
             except UnavailableError as error:
@@ -121,7 +121,7 @@ class Transport:
         pid = os.getpid()
         nodes = self._nodes.get(pid)
         if nodes is None:
-            nodes = self._nodes.setdefault(pid, [self._new_health(url) for url in self._listed])
+            nodes = self._nodes.setdefault(pid, [Health(endpoint, self._timeout) for endpoint in self._endpoints])
         if len(nodes) == 1:
             return nodes
         healthy: list[Health] = []

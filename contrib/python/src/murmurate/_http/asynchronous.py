@@ -2,19 +2,19 @@
 
 import asyncio
 import os
-import ssl
 from collections import deque
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from contextlib import asynccontextmanager
 
-from .._errors import UnavailableError
 from . import MAX_CONNECTIONS
-from .addresses import Resolver
+from .attempt import Attempt, connect_failure, exchange_failure, reject_idle_timeout
 from .connection import Connection
+from .deadline import MAX_SHARED_STALLS, Deadline, Wait
 from .request import Origin, Requests
 from .response import Response
 
 # Connections belong to an event loop, and a forked child must not use those of its parent.
-_Key = tuple[int, asyncio.AbstractEventLoop, Origin]
+_Key = tuple[int, asyncio.AbstractEventLoop, Origin, str]
 
 
 class AsyncPool:
@@ -24,32 +24,33 @@ class AsyncPool:
         self._requests = requests
         self._groups: dict[_Key, _Group] = {}
 
-    async def send(self, url: str, body: bytes | None, connect: float, total: float) -> Response:
+    async def send(self, url: str, body: bytes | None, attempt: Attempt) -> Response:
         """Is `Runtime.send`."""
         origin, request = self._requests.encode(url, body)
         loop = asyncio.get_running_loop()
-        key = (os.getpid(), loop, origin)
+        key = (os.getpid(), loop, origin, attempt.address)
         group = self._groups.get(key) or await self._add_group(key)
-        began = loop.time()
-        reused = group.take(began)
         try:
-            connection = reused or await group.acquire(began + connect)
+            if not group.take_place():
+                await group.wait_for_place(attempt.connect_by)
+            reused = group.pop_idle(loop.time()) if attempt.may_reuse else None
+            connection = reused or await group.connect(attempt.connect_by)
         except OSError as error:
-            raise UnavailableError(f"cannot connect: {str(error) or 'timed out'}", False) from error
+            raise connect_failure(error) from error
         try:
-            return await connection.exchange(request, began + total)
+            with Wait(attempt.answer_by) as wait:
+                response = await connection.exchange(request, wait)
         except OSError as error:
-            may_have_crossed_close = reused is not None and not isinstance(error, TimeoutError)
-            if body is not None or not may_have_crossed_close:
-                raise UnavailableError(str(error), True) from error
+            raise exchange_failure(error, reused=reused is not None) from error
         except BaseException:
             connection.close()  # the answer to a canceled call may still arrive
             raise
         finally:
             group.release(connection)
-        # A GET changes nothing, so it can go again on another connection.
-        spent = loop.time() - began
-        return await self.send(url, None, connect - spent, total - spent)
+        group.answers += 1
+        if reused:
+            reject_idle_timeout(response)
+        return response
 
     async def close(self) -> None:
         """Closes the running loop's connections. One that carries a call is closed after it."""
@@ -59,48 +60,74 @@ class AsyncPool:
         await asyncio.sleep(0)  # a transport closes its socket in the next turn
 
     async def _add_group(self, key: _Key) -> "_Group":
-        for pid, loop, origin in self._groups.copy():
-            if loop.is_closed():
-                self._groups.pop((pid, loop, origin), None)
-        group = _Group(key[-1], self._requests)
+        pid, loop, origin, address = key
+        for other, group in self._groups.copy().items():
+            # A name can get new addresses without end.
+            is_abandoned = other[:3] == (pid, loop, origin) and group.is_unused(loop.time())
+            if is_abandoned or other[1].is_closed():
+                self._groups.pop(other, None)
+        group = _Group(origin, address, self._requests)
         self._groups[key] = group
         await anext(group.lifetime)
         return group
 
 
 class _Group:
-    """One loop's connections to one node. A call holds a place from `take` or `acquire` until `release`.
+    """One loop's connections to one IP address. A call holds its place until `release`, or until `connect` fails.
 
     Calls wait only while no place is free.
     """
 
-    def __init__(self, origin: Origin, requests: Requests) -> None:
+    def __init__(self, origin: Origin, address: str, requests: Requests) -> None:
         self._origin = origin
         self._requests = requests
-        self._resolver = Resolver(origin.host)
+        self._address = address
         self._idle: list[Connection] = []
         self._free = MAX_CONNECTIONS
         self._waiters: deque[asyncio.Future[None]] = deque()
         self._closed = False
+        self.answers = 0
         self.lifetime = self._close_at_end()
 
-    def take(self, now: float) -> Connection | None:
-        """Returns a connection if that needs no wait."""
-        if not self._free:
-            return None
-        connection = self._pop_idle(now)
-        if connection:
-            self._free -= 1
-        return connection
+    def is_unused(self, now: float) -> bool:
+        return self._free == MAX_CONNECTIONS and not any(connection.is_usable(now) for connection in self._idle)
 
-    async def acquire(self, deadline: float) -> Connection:
-        async with asyncio.timeout_at(deadline):
-            await self._wait_for_place()
+    def take_place(self) -> bool:
+        """Takes a place if that needs no wait."""
+        if not self._free:
+            return False
+        self._free -= 1
+        return True
+
+    async def wait_for_place(self, deadline: Deadline) -> None:
+        waiter = asyncio.get_running_loop().create_future()
+        # While the node answers the calls ahead, it is the stalls that hold this one up.
+        async with _timeout(Wait(deadline, MAX_SHARED_STALLS), progress=lambda: self.answers):
+            self._waiters.append(waiter)
             try:
-                return self._pop_idle(asyncio.get_running_loop().time()) or await self._connect(deadline)
-            except BaseException:
-                self._give_up_place()
+                await waiter
+            except asyncio.CancelledError:
+                if not waiter.cancelled():  # the call was canceled just after it was given a place
+                    self._give_up_place()
                 raise
+
+    async def connect(self, deadline: Deadline) -> Connection:
+        host, port, secure = self._origin
+        connection = None
+        try:
+            context = self._requests.tls() if secure else None
+            name = host.rstrip(".") if secure else None
+            async with _timeout(Wait(deadline)):
+                _, connection = await asyncio.get_running_loop().create_connection(
+                    Connection, self._address, port, ssl=context, server_hostname=name
+                )
+                await connection.require_open()
+        except BaseException:
+            if connection:
+                connection.close()
+            self._give_up_place()
+            raise
+        return connection
 
     def release(self, connection: Connection) -> None:
         if self._closed:
@@ -109,26 +136,13 @@ class _Group:
             self._idle.append(connection)
         self._give_up_place()
 
-    def _pop_idle(self, now: float) -> Connection | None:
+    def pop_idle(self, now: float) -> Connection | None:
         while self._idle:
             connection = self._idle.pop()
             if connection.is_usable(now):
                 return connection
             connection.close()
         return None
-
-    async def _wait_for_place(self) -> None:
-        if self._free:
-            self._free -= 1
-            return
-        waiter = asyncio.get_running_loop().create_future()
-        self._waiters.append(waiter)
-        try:
-            await waiter
-        except asyncio.CancelledError:
-            if not waiter.cancelled():  # the call was canceled just after it was given a place
-                self._give_up_place()
-            raise
 
     def _give_up_place(self) -> None:
         while self._waiters:
@@ -138,31 +152,6 @@ class _Group:
                 return
         self._free += 1
 
-    async def _connect(self, deadline: float) -> Connection:
-        """Tries each address of the host. One that hangs leaves time for the next."""
-        *others, last = await self._resolver.addresses()
-        for address in others:
-            left = deadline - asyncio.get_running_loop().time()
-            try:
-                async with asyncio.timeout(left / 2):
-                    return await self._connect_to(address)
-            except ssl.SSLError:
-                raise  # a refused connection to the next address would hide the cause
-            except OSError:
-                continue
-        return await self._connect_to(last)
-
-    async def _connect_to(self, address: str) -> Connection:
-        host, port, secure = self._origin
-        _, connection = await asyncio.get_running_loop().create_connection(
-            Connection,
-            address,
-            port,
-            ssl=self._requests.tls() if secure else None,
-            server_hostname=host.rstrip(".") if secure else None,
-        )
-        return connection
-
     async def _close_at_end(self) -> AsyncGenerator[None, None]:
         """It is a generator because a loop closes those when it shuts down."""
         try:
@@ -171,3 +160,27 @@ class _Group:
             self._closed = True
             while self._idle:
                 self._idle.pop().close()
+
+
+@asynccontextmanager
+async def _timeout(wait: Wait, progress: Callable[[], int] = lambda: 0) -> AsyncIterator[None]:
+    """Is `asyncio.timeout` for a wait in steps. `progress` counts signs that the node is not hung."""
+    loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle
+
+    def end_step(progress_before: int) -> None:
+        nonlocal timer
+        if progress() != progress_before:
+            wait.note_progress()
+        try:
+            timer = loop.call_later(wait.next_step(), end_step, progress())
+        except TimeoutError:
+            timeout.reschedule(loop.time())
+
+    with wait:
+        async with asyncio.timeout(None) as timeout:
+            timer = loop.call_later(wait.next_step(), end_step, progress())
+            try:
+                yield
+            finally:
+                timer.cancel()

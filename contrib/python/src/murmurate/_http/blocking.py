@@ -1,18 +1,19 @@
 """Sends requests from threads or greenlets."""
 
 import os
-import socket
 import time
 from collections import deque
 from contextlib import suppress
 
-from .._errors import UnavailableError
 from . import IDLE_SECONDS, MAX_CONNECTIONS
-from .addresses import resolve
+from .attempt import Attempt, connect_failure, exchange_failure, reject_idle_timeout
+from .deadline import Deadline
 from .request import Origin, Requests
 from .response import Response, ResponseReader
-from .streams import TCPStream, TLSStream, time_left
+from .streams import TCPStream, TLSStream, dial
 
+# It has the process ID, because a forked child must not use its parent's connections.
+_Key = tuple[int, Origin, str]
 # Connections with the times at which they expire, oldest first.
 _Idle = deque[tuple[TCPStream, float]]
 
@@ -22,32 +23,32 @@ class BlockingPool:
 
     def __init__(self, requests: Requests) -> None:
         self._requests = requests
-        # By process ID too, because a forked child must not use its parent's connections.
-        self._idle: dict[tuple[int, Origin], _Idle] = {}
+        self._idle: dict[_Key, _Idle] = {}
 
-    def send(self, url: str, body: bytes | None, connect: float, total: float | None) -> Response:
-        """Is `Runtime.send`. Without a `total`, the response may take as long as connecting may."""
+    def send(self, url: str, body: bytes | None, attempt: Attempt) -> Response:
+        """Is `Runtime.send`."""
         origin, request = self._requests.encode(url, body)
-        key = (os.getpid(), origin)
-        idle = self._idle.get(key) or self._idle.setdefault(key, deque())
-        began = time.monotonic()
+        key = (os.getpid(), origin, attempt.address)
+        idle = self._idle.get(key)
+        reused = _take(idle, time.monotonic()) if idle and attempt.may_reuse else None
         try:
-            stream = _take(idle, began) or self._connect(origin, began + connect)
+            stream = reused or self._connect(origin, attempt)
         except OSError as error:
-            raise UnavailableError(f"cannot connect: {error}", False) from error
+            raise connect_failure(error) from error
 
-        deadline = time.monotonic() + connect if total is None else began + total
         reader = ResponseReader()
         response = None
         try:
-            response = _exchange(stream, reader, request, deadline)
+            response = _exchange(stream, reader, request, attempt.answer_by)
         except OSError as error:
-            raise UnavailableError(str(error), True) from error
+            raise exchange_failure(error, reused=reused is not None) from error
         finally:
-            if response and reader.reusable and len(idle) < MAX_CONNECTIONS:
-                idle.append((stream, time.monotonic() + IDLE_SECONDS))
+            if response and reader.reusable:
+                self._keep(key, stream)
             else:
                 stream.close()
+        if reused:
+            reject_idle_timeout(response)
         return response
 
     def close(self) -> None:
@@ -58,16 +59,34 @@ class BlockingPool:
                     stream, _ = idle.pop()
                     stream.close()
 
-    def _connect(self, origin: Origin, deadline: float) -> TCPStream:
-        if not origin.secure:
-            return TCPStream(_dial(origin, deadline))
-        context = self._requests.tls()
-        connected = _dial(origin, deadline)
+    def _keep(self, key: _Key, stream: TCPStream) -> None:
+        idle = self._idle.get(key)
+        if idle is None:
+            self._forget_unused()
+            idle = self._idle.setdefault(key, deque())
+        if len(idle) < MAX_CONNECTIONS:
+            idle.append((stream, time.monotonic() + IDLE_SECONDS))
+        else:
+            stream.close()
+
+    def _forget_unused(self) -> None:
+        """A name can get new addresses without end. A stream closes when it is dropped."""
+        now = time.monotonic()
+        for key, idle in self._idle.copy().items():
+            if all(expires_at <= now for _, expires_at in idle.copy()):
+                self._idle.pop(key, None)
+
+    def _connect(self, origin: Origin, attempt: Attempt) -> TCPStream:
+        deadline = attempt.connect_by
+        context = self._requests.tls() if origin.secure else None
+        connected = dial(attempt.address, origin.port, deadline)
         try:
-            return TLSStream(connected, context, origin.host, deadline)
+            stream = TLSStream(connected, context, origin.host, deadline) if context else TCPStream(connected)
+            stream.require_open()
         except BaseException:
             connected.close()
             raise
+        return stream
 
 
 def _take(idle: _Idle, now: float) -> TCPStream | None:
@@ -81,16 +100,7 @@ def _take(idle: _Idle, now: float) -> TCPStream | None:
         stream.close()
 
 
-def _dial(origin: Origin, deadline: float) -> socket.socket:
-    """Tries each address of a host. One that hangs leaves time for the next."""
-    *others, last = resolve(origin.host)
-    for host in others:
-        with suppress(OSError):
-            return socket.create_connection((host, origin.port), time_left(deadline) / 2)
-    return socket.create_connection((last, origin.port), time_left(deadline))
-
-
-def _exchange(stream: TCPStream, reader: ResponseReader, request: bytes, deadline: float) -> Response:
+def _exchange(stream: TCPStream, reader: ResponseReader, request: bytes, deadline: Deadline) -> Response:
     # A proxy may refuse a large call and hang up before it has all of it. Its answer says that this is no outage.
     with suppress(ConnectionError):
         stream.write(request, deadline)

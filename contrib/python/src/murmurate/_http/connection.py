@@ -8,6 +8,7 @@ from functools import partial
 from typing import cast
 
 from . import IDLE_SECONDS, READ_BYTES
+from .deadline import Wait
 from .response import Response, ResponseError, ResponseReader
 
 
@@ -22,24 +23,35 @@ class Connection(asyncio.BufferedProtocol):
         self._buffer = memoryview(bytearray(READ_BYTES))
         self._reader = ResponseReader()
         self._answer: asyncio.Future[Response] | None = None
+        self._unsent = 0
         self._closed = False
-        # When the request times out, or the idle connection expires. The timer never fires later than that.
+        # When a step of the wait ends, or the idle connection expires. The timer never fires later than that.
         self._deadline = math.inf
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = math.inf
 
-    def exchange(self, request: bytes, deadline: float) -> asyncio.Future[Response]:
+    def exchange(self, request: bytes, wait: Wait) -> asyncio.Future[Response]:
         """Sends a request. The future fails with OSError. Whoever cancels it must close the connection."""
         if self._closed:
             raise ConnectionError("the server closed the connection")
-        self._answer = self._loop.create_future()
-        self._set_deadline(deadline)
+        answer: asyncio.Future[Response] = self._loop.create_future()
+        self._answer = answer
+        self._wait = wait
         self._transport.write(request)
-        return self._answer
+        self._begin_step()
+        return answer
+
+    async def require_open(self) -> None:
+        """Raises ConnectionError if the server has closed a new connection."""
+        # The loop has yet to read what has arrived, which may be TLS session tickets or the end.
+        while not self._has_ended() and self._is_readable():
+            await asyncio.sleep(0)
+        if self._has_ended():
+            raise ConnectionError
 
     def is_usable(self, now: float) -> bool:
         """Whether an idle connection can carry a request."""
-        if self._closed or self._transport.is_closing() or now >= self._deadline:
+        if self._has_ended() or now >= self._deadline:
             return False
         # A loop that was blocked or not running has yet to notice that the server has closed the connection.
         return not self._is_readable()
@@ -73,6 +85,7 @@ class Connection(asyncio.BufferedProtocol):
             self.close(error)
             return
         if response is None:
+            self._wait.note_progress()
             return
 
         self._answer = None
@@ -89,6 +102,21 @@ class Connection(asyncio.BufferedProtocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self.close(exc)
 
+    def _has_ended(self) -> bool:
+        return self._closed or self._transport.is_closing()
+
+    def _begin_step(self) -> None:
+        unsent = self._transport.get_write_buffer_size()
+        if unsent < self._unsent:  # a large request takes many turns of the loop
+            self._wait.note_progress()
+        self._unsent = unsent
+        try:
+            seconds = self._wait.next_step()
+        except TimeoutError as error:
+            self.close(error)
+        else:
+            self._set_deadline(self._loop.time() + seconds)
+
     def _set_deadline(self, deadline: float) -> None:
         """Keeps an earlier timer, since that is much cheaper than a new one for each request."""
         self._deadline = deadline
@@ -99,11 +127,14 @@ class Connection(asyncio.BufferedProtocol):
             self._timer_at = deadline
 
     def _check_deadline(self) -> None:
-        if self._deadline <= self._timer_at:
-            self.close(TimeoutError("timed out"))
-            return
+        is_due = self._deadline <= self._timer_at
         self._timer_at = math.inf
-        self._set_deadline(self._deadline)
+        if not is_due:
+            self._set_deadline(self._deadline)
+        elif self._answer and not self._has_ended():
+            self._begin_step()
+        else:
+            self.close()
 
 
 def _readability_test(descriptor: int) -> Callable[[], object]:

@@ -1,0 +1,88 @@
+"""Timeouts that count the wait for a node, and not the wait for this process.
+
+A call waits in short steps. A step that ends late is a stall: the process was waiting for its own event loop, the GIL
+or a CPU. A stall does not count toward the timeout, and neither does the time between two waits.
+"""
+
+import time
+from typing import NamedTuple, Self
+
+_STEPS_PER_TIMEOUT = 40
+# Even an idle process wakes up this much too late.
+_TIMER_ERROR = 0.002
+# A process that always stalls must still notice a hung node. So a wait that is overdue in real time ends after this
+# many stalls. An event loop needs up to six turns to connect with TLS, and each turn can be a stall.
+MAX_STALLS = 8
+# For a wait that depends on other threads or calls, which stall too.
+MAX_SHARED_STALLS = 3 * MAX_STALLS
+
+
+class Clock:
+    """The time that one call has waited."""
+
+    def __init__(self, timeout: float) -> None:
+        self.step = timeout / _STEPS_PER_TIMEOUT
+        self.tolerance = max(self.step / 5, _TIMER_ERROR)
+        self.waited = 0.0
+
+
+class Deadline(NamedTuple):
+    clock: Clock
+    at: float
+
+    @classmethod
+    def after(cls, timeout: float) -> Self:
+        return cls(Clock(timeout), timeout)
+
+    def left(self) -> float:
+        return self.at - self.clock.waited
+
+    def halfway(self) -> "Deadline":
+        return Deadline(self.clock, self.at - self.left() / 2)
+
+
+class Wait:
+    """A wait for one event, such as a connection or an answer. Leaving its `with` block counts the last step."""
+
+    def __init__(self, deadline: Deadline, max_stalls: int = MAX_STALLS) -> None:
+        self._deadline = deadline
+        self._max_stalls = max_stalls
+        self._stalls = 0
+        self._step = 0.0
+        self._step_began = 0.0
+        self._overdue_at = time.monotonic() + deadline.left()
+
+    def next_step(self) -> float:
+        """Returns the seconds to wait before the next call. Raises TimeoutError."""
+        # A step that began earlier may have looked for the event too soon, and stalled afterwards.
+        was_overdue = self._step_began >= self._overdue_at
+        self._end_step()
+        clock, at = self._deadline
+        if was_overdue and self._stalls >= self._max_stalls:
+            clock.waited = max(clock.waited, at)
+        if clock.waited >= at:
+            raise TimeoutError("timed out")
+        self._step = min(at - clock.waited, clock.step)
+        return self._step
+
+    def note_progress(self) -> None:
+        """Records a sign that the node is not hung."""
+        self._stalls = 0
+
+    def _end_step(self) -> None:
+        now = time.monotonic()
+        if self._step:
+            clock = self._deadline.clock
+            elapsed = now - self._step_began
+            if elapsed <= self._step + clock.tolerance:
+                clock.waited += elapsed
+            else:
+                self._stalls += 1
+        self._step = 0.0
+        self._step_began = now
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._end_step()
