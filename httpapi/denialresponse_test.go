@@ -44,12 +44,12 @@ func sdkMessage(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	body := decoded[struct {
 		problem.Details
-		Cause struct{ Message string } `json:"error"`
+		ForSDKs struct{ Message string } `json:"error"`
 	}](t, w)
-	if body.Cause.Message != body.Detail {
+	if body.ForSDKs.Message != body.Detail {
 		t.Errorf("error.message differs from detail: %s", w.Body)
 	}
-	return body.Cause.Message
+	return body.ForSDKs.Message
 }
 
 func TestRefusalsHaveAMessageForSDKs(t *testing.T) {

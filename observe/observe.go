@@ -145,6 +145,11 @@ func (m *Metrics) UnknownTier(policyName string) { m.impl().UnknownTier(policyNa
 // MissingKey counts one request that lacks a part of its policy's key.
 func (m *Metrics) MissingKey(policyName string) { m.impl().MissingKey(policyName) }
 
+// Degraded counts one check that its key's owner did not decide. source is what decided instead.
+func (m *Metrics) Degraded(cause limiter.Cause, source limiter.Source) {
+	m.impl().Degraded(cause, source)
+}
+
 // NearLimit records a key that has used most of a limit. keyHash must be uniformly distributed.
 func (m *Metrics) NearLimit(policyName string, keyHash uint64) {
 	m.impl().NearLimit(policyName, keyHash)

@@ -5,14 +5,14 @@ import "slices"
 // Combine merges the decisions of several policies on one request.
 //
 // The result is based on the decision closest to denying (see [Closer]), and takes its
-// Policy, Cost, Shadow, OnUnreachable and DenyStatus. A shadow policy is chosen only if
+// Policy, Cost, Shadow, OnUnreachable, Cause and DenyStatus. A shadow policy is chosen only if
 // all are in shadow mode. Limits holds the limits of all decisions, in order. An
-// admission has the longest Delay and the weakest Source of all. Receipt is empty,
-// because each decision has its own.
+// admission has the longest Delay, and the weakest Source of all with its Cause. Receipt is
+// empty, because each decision has its own.
 func Combine(first Decision, others ...Decision) Decision {
 	closest := &first
 	delay := first.Delay
-	source := first.Source
+	weakest := &first
 	added := 0
 	for i := range others {
 		other := &others[i]
@@ -20,7 +20,9 @@ func Combine(first Decision, others ...Decision) Decision {
 			closest = other
 		}
 		delay = max(delay, other.Delay)
-		source = max(source, other.Source)
+		if other.Source > weakest.Source {
+			weakest = other
+		}
 		added += len(other.Limits)
 	}
 
@@ -32,7 +34,8 @@ func Combine(first Decision, others ...Decision) Decision {
 	}
 	if d.Allowed {
 		d.Delay = delay
-		d.Source = source
+		d.Source = weakest.Source
+		d.Cause = weakest.Cause
 	}
 	return d
 }

@@ -20,6 +20,9 @@ type Decision struct {
 	Shadow bool
 	// OnUnreachable is the failure mode that was in force.
 	OnUnreachable Unreachable
+	// Cause is why the key's owner has not decided, if a share or a failure mode has. It is zero if the
+	// caller had gone away, or the node or client was closed.
+	Cause limiter.Cause
 	// DenyStatus is the HTTP status of a denial; see [Policy.DenyStatus]. 0 means
 	// DefaultDenyStatus.
 	DenyStatus int
@@ -159,6 +162,7 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	d.Shadow = p.policy.Shadow
 	d.Receipt = ""
 	d.OnUnreachable = p.policy.OnUnreachable
+	d.Cause = 0
 	d.DenyStatus = p.policy.DenyStatus
 	d.Limits = limits[:len(results)]
 	for i := range results {

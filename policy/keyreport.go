@@ -39,7 +39,7 @@ type KeyStatus struct {
 	Denials []DenialSeries
 }
 
-// DenialSeries describes denials of one key that had the same cause.
+// DenialSeries describes denials of one key that were alike.
 type DenialSeries struct {
 	// First and Last are the times of the first and the last one.
 	First, Last time.Time
@@ -51,6 +51,8 @@ type DenialSeries struct {
 	Reason string
 	// Source says who decided. A cached denial counts as the owner's.
 	Source limiter.Source
+	// Cause is why the key's owner did not decide. It is zero if it did, or if a node of release 0.5 reports the series.
+	Cause limiter.Cause
 	// Shadow is set if the policy was in shadow mode, and so did not stop the requests.
 	Shadow bool
 }

@@ -98,7 +98,20 @@ type denialSeries struct {
 	Limit  string    `json:"limit"`
 	Reason string    `json:"reason"`
 	Source string    `json:"source"`
+	Cause  string    `json:"cause"`
 	Shadow bool      `json:"shadow"`
+}
+
+// decidedBy returns what has decided the denials, and why the key's owner has not.
+func (d *denialSeries) decidedBy() string {
+	switch {
+	case d.Cause != "":
+		return fmt.Sprintf("fallback (%s: %s)", d.Source, d.Cause)
+	case d.Source == limiter.SourceShare.String(), d.Source == limiter.SourceFailClosed.String():
+		return fmt.Sprintf("fallback (%s)", d.Source) // release 0.5 gives no cause
+	default:
+		return d.Source
+	}
 }
 
 func (c *client) why(ctx context.Context, t target) (keyReport, error) {
@@ -145,7 +158,7 @@ func (s *keyStatus) stateText(w *strings.Builder) {
 		w.WriteString("other clients share these counters and denials\n")
 	}
 	if c := s.Counters; c == nil {
-		w.WriteString("the counters cannot be read: their owner is unreachable, or no node lists the limit\n")
+		w.WriteString("the counters cannot be read: their owner has not answered, or no node lists the limit\n")
 	} else {
 		peeked{counters: c.counters}.text(w)
 		if i := slices.IndexFunc(c.Limits, func(l limitOutcome) bool { return l.Cooling && !l.paused() }); i >= 0 {
@@ -170,10 +183,7 @@ func (r keyReport) denialsText(w *strings.Builder, denials []denialSeries) {
 		if d.Shadow {
 			d.Reason += " (shadow)"
 		}
-		if d.Source == limiter.SourceShare.String() || d.Source == limiter.SourceFailClosed.String() {
-			d.Source = "fallback (" + d.Source + ")"
-		}
-		rows = append(rows, []string{strconv.FormatInt(d.Count, 10), d.First.Format(time.RFC3339), r.when(d.Last), d.Reason, cmp.Or(d.Limit, "-"), d.Source})
+		rows = append(rows, []string{strconv.FormatInt(d.Count, 10), d.First.Format(time.RFC3339), r.when(d.Last), d.Reason, cmp.Or(d.Limit, "-"), d.decidedBy()})
 	}
 	table(w, rows)
 }

@@ -6,7 +6,7 @@
 // heartbeats. Every timeout that takes silence for a failure grows by [Load.Slack].
 //
 // [Judge] takes the load and what is known about a key's owner. It says whether a late check waits, is
-// decided by its failure mode or is refused, and gives the [Cause].
+// decided by its failure mode or is refused, and gives the [limiter.Cause].
 //
 // # What is not promised
 //

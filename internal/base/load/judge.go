@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // liveWithin is how recently an idle owner must have answered to be [Live]. It is well below the
@@ -55,7 +56,8 @@ const (
 	// Prompt accepts a share at the deadline, unless a flood has made the check late. It is for gateways,
 	// cluster.deadline and on_unreachable: share.
 	Prompt
-	// Available always accepts the failure mode. It is for Envoy, soft quotas and on_unreachable: allow.
+	// Available is never refused. It is for Envoy, soft quotas and on_unreachable: allow. The router does
+	// not know the last, so such a check still gets its overtime.
 	Available
 )
 
@@ -72,7 +74,7 @@ const (
 )
 
 // Judge decides what becomes of a late check on a node with load l, and says why the check is late.
-func Judge(l Load, c Check) (Action, Cause) {
+func Judge(l Load, c Check) (Action, limiter.Cause) {
 	cause := causeOf(l, c.Owner)
 	switch {
 	case waits(l, c):
@@ -109,15 +111,15 @@ func refuses(l Load, c Check) bool {
 	}
 }
 
-func causeOf(l Load, owner Owner) Cause {
+func causeOf(l Load, owner Owner) limiter.Cause {
 	switch {
 	case owner == Declined:
-		return NotStored
+		return limiter.CauseNotStored
 	case owner != Live:
-		return OwnerUnreachable
+		return limiter.CauseOwnerUnreachable
 	case l.ShortOfCPU():
-		return Overloaded
+		return limiter.CauseOverloaded
 	default:
-		return OwnerSlow
+		return limiter.CauseOwnerSlow
 	}
 }

@@ -1,6 +1,10 @@
 package load
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/limiter"
+)
 
 var (
 	idle       = Load{}
@@ -27,35 +31,35 @@ func TestJudge(t *testing.T) {
 		owner    Owner
 		priority Priority
 		want     actions
-		cause    Cause
+		cause    limiter.Cause
 	}{
-		"a slow network":               {idle, Live, Exact, neverShares, OwnerSlow},
-		"a busy application":           {busy, Live, Exact, neverShares, Overloaded},
-		"a busy owner":                 {busyPeer, Live, Exact, neverShares, OwnerSlow},
-		"a flood":                      {flooded, Live, Exact, neverShares, Overloaded},
-		"too many calls for the owner": {fullWindow, Live, Exact, neverShares, OwnerSlow},
+		"a slow network":               {idle, Live, Exact, neverShares, limiter.CauseOwnerSlow},
+		"a busy application":           {busy, Live, Exact, neverShares, limiter.CauseOverloaded},
+		"a busy owner":                 {busyPeer, Live, Exact, neverShares, limiter.CauseOwnerSlow},
+		"a flood":                      {flooded, Live, Exact, neverShares, limiter.CauseOverloaded},
+		"too many calls for the owner": {fullWindow, Live, Exact, neverShares, limiter.CauseOwnerSlow},
 
-		"a takeover among idle nodes":    {idle, Expected, Exact, sharesAtDeadline, OwnerUnreachable},
-		"a takeover that fills a window": {fullWindow, Expected, Exact, sharesAtDeadline, OwnerUnreachable},
-		"a takeover in a flood":          {flooded, Expected, Exact, sharesAtDeadline, OwnerUnreachable},
-		"a takeover at a busy node":      {busy, Expected, Exact, sharesInTheEnd, OwnerUnreachable},
-		"a takeover by a busy node":      {busyPeer, Expected, Exact, sharesInTheEnd, OwnerUnreachable},
+		"a takeover among idle nodes":    {idle, Expected, Exact, sharesAtDeadline, limiter.CauseOwnerUnreachable},
+		"a takeover that fills a window": {fullWindow, Expected, Exact, sharesAtDeadline, limiter.CauseOwnerUnreachable},
+		"a takeover in a flood":          {flooded, Expected, Exact, sharesAtDeadline, limiter.CauseOwnerUnreachable},
+		"a takeover at a busy node":      {busy, Expected, Exact, sharesInTheEnd, limiter.CauseOwnerUnreachable},
+		"a takeover by a busy node":      {busyPeer, Expected, Exact, sharesInTheEnd, limiter.CauseOwnerUnreachable},
 
-		"a split":                 {idle, Gone, Exact, sharesAtOnce, OwnerUnreachable},
-		"a split of busy nodes":   {busy, Gone, Exact, sharesAtOnce, OwnerUnreachable},
-		"a split during a flood":  {flooded, Gone, Exact, sharesAtOnce, OwnerUnreachable},
-		"a failed disk":           {idle, Declined, Exact, sharesAtOnce, NotStored},
-		"a busy standby":          {busyPeer, Declined, Exact, failsAtOnce, NotStored},
-		"a flood fills the disk":  {fullWindow, Declined, Prompt, failsAtOnce, NotStored},
-		"a quota prefers a share": {busy, Declined, Prompt, sharesAtOnce, NotStored},
+		"a split":                 {idle, Gone, Exact, sharesAtOnce, limiter.CauseOwnerUnreachable},
+		"a split of busy nodes":   {busy, Gone, Exact, sharesAtOnce, limiter.CauseOwnerUnreachable},
+		"a split during a flood":  {flooded, Gone, Exact, sharesAtOnce, limiter.CauseOwnerUnreachable},
+		"a failed disk":           {idle, Declined, Exact, sharesAtOnce, limiter.CauseNotStored},
+		"a busy standby":          {busyPeer, Declined, Exact, failsAtOnce, limiter.CauseNotStored},
+		"a flood fills the disk":  {fullWindow, Declined, Prompt, failsAtOnce, limiter.CauseNotStored},
+		"a quota prefers a share": {busy, Declined, Prompt, sharesAtOnce, limiter.CauseNotStored},
 
-		"a gateway and a slow network": {idle, Live, Prompt, sharesAtDeadline, OwnerSlow},
-		"a gateway and a busy node":    {busy, Live, Prompt, sharesAtDeadline, Overloaded},
-		"a gateway and a flood":        {flooded, Live, Prompt, failsAtDeadline, Overloaded},
-		"a gateway and a full window":  {fullWindow, Live, Prompt, failsAtDeadline, OwnerSlow},
-		"a gateway and a takeover":     {flooded, Expected, Prompt, sharesAtDeadline, OwnerUnreachable},
-		"a soft quota and a flood":     {flooded, Live, Available, sharesAtDeadline, Overloaded},
-		"a soft quota and a slow disk": {flooded, Declined, Available, sharesAtOnce, NotStored},
+		"a gateway and a slow network": {idle, Live, Prompt, sharesAtDeadline, limiter.CauseOwnerSlow},
+		"a gateway and a busy node":    {busy, Live, Prompt, sharesAtDeadline, limiter.CauseOverloaded},
+		"a gateway and a flood":        {flooded, Live, Prompt, failsAtDeadline, limiter.CauseOverloaded},
+		"a gateway and a full window":  {fullWindow, Live, Prompt, failsAtDeadline, limiter.CauseOwnerSlow},
+		"a gateway and a takeover":     {flooded, Expected, Prompt, sharesAtDeadline, limiter.CauseOwnerUnreachable},
+		"a soft quota and a flood":     {flooded, Live, Available, sharesAtDeadline, limiter.CauseOverloaded},
+		"a soft quota and a slow disk": {flooded, Declined, Available, sharesAtOnce, limiter.CauseNotStored},
 	} {
 		for stage, want := range row.want {
 			got, cause := Judge(row.load, Check{Owner: row.owner, Stage: Stage(stage), Priority: row.priority})

@@ -44,6 +44,7 @@ type Metrics struct {
 	cancelled   prometheus.Counter
 	settlements tally
 	forwards    tally
+	degraded    degraded
 }
 
 var _ murmurate.DetailObserver = (*Metrics)(nil)
@@ -56,6 +57,7 @@ func New(o Options) *Metrics {
 		policies:    newPolicies(o.Policies),
 		settlements: newSettlements(),
 		forwards:    newForwards(o.Forwards),
+		degraded:    newDegraded(),
 		cancelled: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "murmurate_cancelled_checks_total",
 			Help: "Checks whose caller went away before they were decided.",
@@ -68,6 +70,7 @@ func New(o Options) *Metrics {
 		status{o.Status, o.PolicyKeys, o.HTTPCertificates, o.GRPCClientCA},
 		m.settlements.vec,
 		m.forwards.vec,
+		m.degraded.vec,
 		buildInfo(o.Version),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),

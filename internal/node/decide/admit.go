@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -106,9 +105,7 @@ func (c *check) refuseCovered(r *policy.Request) {
 	c.bans = nil
 	for i := range c.applied {
 		if a := &c.applied[i]; a.CooldownOnly {
-			p := newPart(limiter.Peek, a, limiter.Subject{})
-			p.setResults(failedClosed)
-			c.bans = append(c.bans, p.results)
+			c.bans = append(c.bans, assumedBan(a, limiter.CauseOverloaded))
 		}
 	}
 }
@@ -120,7 +117,7 @@ func (c *check) refuse() {
 		p.err = c.refusal
 		p.cancelled = errors.Is(c.refusal, context.Canceled)
 		if !p.cancelled {
-			p.cause = load.Overloaded
+			p.cause = limiter.CauseOverloaded
 		}
 		if p.mode == policy.Allow && !p.cancelled {
 			p.setResults(failedOpen)

@@ -116,8 +116,8 @@ type check struct {
 	// decisions holds the decision of each part, unless there is only one. The next check reuses
 	// their Limits, so those must not reach the caller.
 	decisions []policy.Decision
-	// bans holds the results of the policies in applied that are CooldownOnly, in order.
-	bans [][]limiter.Result
+	// bans has one element for each policy in applied that is CooldownOnly, in order.
+	bans []ban
 	// shared is what the durable share has admitted while the parts are routed together.
 	shared durableshare.Request
 
@@ -263,7 +263,8 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		}
 		if a.CooldownOnly {
 			// findBans has kept this policy only because it has banned the key.
-			p.results = c.bans[0]
+			p.results = c.bans[0].results
+			p.cause = c.bans[0].cause
 			c.bans = c.bans[1:]
 		}
 		denies := a.Blocked || a.CooldownOnly

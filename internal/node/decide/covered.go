@@ -69,6 +69,20 @@ func (cc *coveredChecks) send(ctx context.Context, e *Engine, deadline time.Time
 	e.options.Router.DoEachBy(ctx, deadline, cc.peeks)
 }
 
+// ban is the denial of a policy that only covers a request.
+type ban struct {
+	results []limiter.Result
+	// cause is set if the ban could not be read.
+	cause limiter.Cause
+}
+
+// assumedBan returns the refusal of a covering policy whose owner has not said whether the key is banned.
+func assumedBan(a *policy.Applied, cause limiter.Cause) ban {
+	p := newPart(limiter.Peek, a, limiter.Subject{})
+	p.setResults(failedClosed)
+	return ban{results: p.results, cause: cause}
+}
+
 // keepBans removes from c the covering policies that have not banned the key. It consumes one element
 // of peeks for each covering policy, and returns the rest.
 func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []limiter.Job {
@@ -85,12 +99,11 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		peeks = peeks[1:]
 		if peek.Err != nil {
 			p := newPart(limiter.Peek, &a, limiter.Subject{})
-			action, _ := e.judge(ctx, peek.Err, p.priority())
+			action, cause := e.judge(ctx, peek.Err, p.priority())
 			if action == load.Refuse && !e.options.Queue.Meter().Load().Idle() {
 				// A caller must not be able to lift its ban by keeping the nodes busy.
-				p.setResults(failedClosed)
 				c.applied = append(c.applied, a)
-				c.bans = append(c.bans, p.results)
+				c.bans = append(c.bans, assumedBan(&a, cause))
 				continue
 			}
 			e.warnings.banUnknown(ctx, a.Plan.Namespace(), peek.Err)
@@ -99,7 +112,7 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		banned := slices.ContainsFunc(peek.Results, func(r limiter.Result) bool { return r.Cooling })
 		if banned {
 			c.applied = append(c.applied, a)
-			c.bans = append(c.bans, peek.Results)
+			c.bans = append(c.bans, ban{results: peek.Results})
 		}
 	}
 

@@ -15,27 +15,27 @@ func (e *Engine) rememberDenial(r *policy.Request, p *part, d *policy.Decision, 
 		return
 	}
 	key := denials.Key{Policy: p.applied.Plan.Namespace(), Inline: r.Limit != nil, Fingerprint: p.fingerprint}
-	e.options.History.Add(&key, causeOf(p.applied, d), now)
+	e.options.History.Add(&key, kindOf(p.applied, d), now)
 }
 
-func causeOf(a *policy.Applied, d *policy.Decision) denials.Cause {
-	cause := denials.Cause{Source: d.Source, Shadow: d.Shadow}
+func kindOf(a *policy.Applied, d *policy.Decision) denials.Kind {
+	kind := denials.Kind{Source: d.Source, Cause: d.Cause, Shadow: d.Shadow}
 	if d.Source == limiter.SourceDeniedCache {
-		cause.Source = limiter.SourceOwner // the two take turns while a key is denied
+		kind.Source = limiter.SourceOwner // the two take turns while a key is denied
 	}
 	switch i := denyingLimit(d); {
 	case a.Blocked:
-		cause.Reason = denials.Blocked
+		kind.Reason = denials.Blocked
 	case i < 0:
-		cause.Reason = denials.Unavailable
+		kind.Reason = denials.Unavailable
 	case d.Limits[i].Paused():
-		cause.Reason = denials.Paused
+		kind.Reason = denials.Paused
 	case d.Limits[i].Cooling:
-		cause.Reason = denials.Cooldown
-		cause.Limit = d.Limits[i].Name
+		kind.Reason = denials.Cooldown
+		kind.Limit = d.Limits[i].Name
 	default:
-		cause.Reason = denials.Limit
-		cause.Limit = d.Limits[i].Name
+		kind.Reason = denials.Limit
+		kind.Limit = d.Limits[i].Name
 	}
-	return cause
+	return kind
 }

@@ -78,9 +78,10 @@ type Options struct {
 type Engine struct {
 	options Options
 	// These are the optional interfaces of the Observer. Each is nil if the Observer lacks it.
-	details DetailObserver
-	checks  CheckObserver
-	keys    KeyObserver
+	details  DetailObserver
+	checks   CheckObserver
+	keys     KeyObserver
+	degraded DegradedObserver
 
 	started      time.Time // the origin of Stopwatch
 	receipts     *receipt.Signer
@@ -116,6 +117,7 @@ func New(o Options) *Engine {
 	e.details, _ = o.Observer.(DetailObserver)
 	e.checks, _ = o.Observer.(CheckObserver)
 	e.keys, _ = o.Observer.(KeyObserver)
+	e.degraded, _ = o.Observer.(DegradedObserver)
 	return e
 }
 

@@ -66,7 +66,7 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 		if action == load.Refuse {
 			p.mode = policy.Deny
 		}
-		if p.cause != load.Overloaded {
+		if p.cause != limiter.CauseOverloaded {
 			e.noteLate(ctx, p.err)
 		}
 	}
@@ -74,10 +74,10 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 }
 
 // judge returns what becomes of a call that has failed with err, and why it has failed.
-func (e *Engine) judge(ctx context.Context, err error, priority load.Priority) (load.Action, load.Cause) {
+func (e *Engine) judge(ctx context.Context, err error, priority load.Priority) (load.Action, limiter.Cause) {
 	switch {
 	case errors.Is(err, limiter.ErrFull):
-		return load.FallBack, load.OwnerFull
+		return load.FallBack, limiter.CauseOwnerFull
 	case errors.Is(err, ErrClosed), cancelled(ctx):
 		return load.FallBack, 0
 	}

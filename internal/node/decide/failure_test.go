@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
@@ -34,7 +33,7 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 		{down, policy.Deny, limiter.SourceFailClosed},
 		{ErrClosed, policy.Share, limiter.SourceFailClosed},
 	} {
-		p := &part{err: row.err, cause: load.OwnerUnreachable, mode: row.mode, results: make([]limiter.Result, 1)}
+		p := &part{err: row.err, cause: limiter.CauseOwnerUnreachable, mode: row.mode, results: make([]limiter.Result, 1)}
 		p.call.Charges = []limiter.Charge{{Limit: &limiter.Limit{Soft: true, Durable: true}, Cost: 1}}
 		e.applyFailureMode(t.Context(), p)
 		if p.results[0].Source != row.want {

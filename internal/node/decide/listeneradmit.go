@@ -44,6 +44,11 @@ func (e *Engine) Admit(ctx context.Context, o limiter.Origin, p *Pass) (err erro
 		p.Deadline = noTimeLeft() // the router then sends nothing, and this node counts by itself
 		return nil
 	}
+	if errors.Is(err, admission.ErrOverloaded) {
+		for range p.demand.Checks {
+			e.observeCause(limiter.CauseOverloaded, limiter.SourceFailClosed)
+		}
+	}
 	return err
 }
 

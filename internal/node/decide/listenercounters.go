@@ -22,7 +22,7 @@ const MaxAtomic = countercall.MaxOps
 // timeouts of their own.
 const MinCountWait = 500 * time.Millisecond
 
-// ErrLate means that an overloaded cluster has not answered a command in time. If the owner still applies an
+// ErrLate means that a live owner has not answered a command in time. If the owner still applies an
 // addition, this node takes it back.
 var ErrLate = errors.New("the node is overloaded, and the command may have been applied; retry later, or give the cluster more CPU")
 
@@ -200,18 +200,21 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 		return ErrClosed
 	}
 
-	priority := load.Exact
-	if !slices.ContainsFunc(j.Call.Counter, needsValue) {
-		priority = load.Available
+	priority := load.Available
+	if j.Call.Op == limiter.Execute || slices.ContainsFunc(j.Call.Counter, needsValue) {
+		priority = load.Exact // a local copy may start empty, and so would renew the client's limit
 	}
 	action, cause := e.judge(ctx, j.Err, priority)
 	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), cause, j.Err)
 	switch {
-	case cause == load.OwnerFull:
+	case cause == limiter.CauseOwnerFull:
+		e.observeCause(cause, limiter.SourceFailClosed)
 		return limiter.ErrFull
 	case action == load.Refuse:
+		e.observeCause(cause, limiter.SourceFailClosed)
 		return ErrLate
 	}
+	e.observeCause(cause, limiter.SourceShare)
 	return e.options.Share.Do(j.Call, j.Results, !NotCharged(j.Err))
 }
 

@@ -48,6 +48,7 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 	if o := e.options.Observer; o != nil {
 		label := policyLabel(r, d)
 		o.Decision(label, string(outcomeOf(d)), d.Source)
+		e.observeCause(d.Cause, d.Source)
 		if p.applied.UnknownTier {
 			o.UnknownTier(label)
 		}
@@ -69,6 +70,13 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 		now := time.Now()
 		e.observeDenial(r, p.applied, d, now)
 		e.rememberDenial(r, p, d, now)
+	}
+}
+
+// observeCause reports a decision from source, unless its cause is zero.
+func (e *Engine) observeCause(cause limiter.Cause, source limiter.Source) {
+	if cause != 0 && e.degraded != nil {
+		e.degraded.Degraded(cause, source)
 	}
 }
 

@@ -47,6 +47,12 @@ type MissingKeyObserver interface {
 	MissingKey(policyName string)
 }
 
+// DegradedObserver is an optional interface of an Observer.
+type DegradedObserver interface {
+	// Degraded is called for each policy's decision, and each call of a listener, that the key's owner has not made.
+	Degraded(cause limiter.Cause, source limiter.Source)
+}
+
 // Outcome is the result of a check or decision, as a metric label.
 type Outcome string
 

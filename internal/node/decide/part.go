@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -27,7 +26,7 @@ type part struct {
 	// err is why the owner did not decide the call. The results are then the failure mode's.
 	err error
 	// cause classifies err for users. It is zero if the caller has gone away, or the node has closed.
-	cause load.Cause
+	cause limiter.Cause
 	// cancelled is set if the caller had gone away when the call failed.
 	cancelled bool
 	// taken is set if a durable call was charged as one of several, even if that was then undone.
@@ -102,6 +101,7 @@ func (p *part) buildDecision(d *policy.Decision) {
 			if d.Source == limiter.SourceFailClosed {
 				d.OnUnreachable = policy.Deny // see refuseCovered
 			}
+			d.Cause = causeOf(p.cause, d.Source)
 		} else {
 			*d, _ = a.Uncounted()
 		}
@@ -123,10 +123,20 @@ func (p *part) buildDecision(d *policy.Decision) {
 		}
 	}
 
+	d.Cause = causeOf(p.cause, d.Source)
 	d.OnUnreachable = p.mode
 	if p.usesDurableShare() && p.results[0].Source == limiter.SourceFailClosed {
 		d.OnUnreachable = policy.Deny // the share could not decide either
 	}
+}
+
+// causeOf returns the cause of a result from source. failure is the cause of its call's error, or zero.
+func causeOf(failure limiter.Cause, source limiter.Source) limiter.Cause {
+	if failure == 0 && source == limiter.SourceShare {
+		// The router has no error if a member without a majority has answered, or has had the share decide.
+		return limiter.CauseOwnerUnreachable
+	}
+	return failure
 }
 
 // crossed reports whether p's call has crossed a threshold.

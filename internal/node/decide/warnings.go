@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -22,18 +21,18 @@ type warnings struct {
 type warning struct{ owner, message string }
 
 // ownerFailed logs that owner did not decide a call, because of err. label is the call's policy or listener.
-func (w *warnings) ownerFailed(owner, label string, cause load.Cause, err error) {
+func (w *warnings) ownerFailed(owner, label string, cause limiter.Cause, err error) {
 	var message string
 	switch cause {
-	case load.Overloaded:
+	case limiter.CauseOverloaded:
 		message = "overloaded: checks run out of time because this process is short of CPU; give it more, or add nodes"
-	case load.OwnerSlow:
+	case limiter.CauseOwnerSlow:
 		message = "owner is slow: checks run out of time although it is running; give it more CPU, or fix the network"
-	case load.OwnerUnreachable:
+	case limiter.CauseOwnerUnreachable:
 		message = "owner out of reach: the policies' failure mode decides"
-	case load.NotStored:
+	case limiter.CauseNotStored:
 		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
-	case load.OwnerFull:
+	case limiter.CauseOwnerFull:
 		message = "owner is full: new keys are refused, raise limiter.max_keys"
 	default:
 		return // this node has closed, which is no fault of the owner
@@ -47,7 +46,7 @@ func (w *warnings) ownerFailed(owner, label string, cause load.Cause, err error)
 func (w *warnings) overloaded(label string) {
 	const message = "overloaded: checks that have waited too long are refused; give the nodes more CPU, or add nodes"
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
-		w.log.Warn(message, "cause", load.Overloaded.String(), "policy", label, "more_since_last_line", skipped)
+		w.log.Warn(message, "cause", limiter.CauseOverloaded.String(), "policy", label, "more_since_last_line", skipped)
 	}
 }
 

@@ -81,7 +81,7 @@ func (b *bucket) isFlooded(now uint32) bool {
 func recentPlace(turn uint8) int { return keptPlaces + int(turn%recentPlaces) }
 
 func (b *bucket) add(d *denial) {
-	k, cause, at := &d.key, d.cause, d.at
+	k, kind, at := &d.key, d.kind, d.at
 	second := d.second()
 	i := b.find(k)
 	if i < 0 {
@@ -92,7 +92,7 @@ func (b *bucket) add(d *denial) {
 		}
 		i = b.vacate(second)
 		b.marks[i] = mark{tag: tagOf(k), group: group, denials: 1, last: second}
-		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Cause: cause, First: at, Last: at, Count: 1}}
+		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Kind: kind, First: at, Last: at, Count: 1}}
 		return
 	}
 
@@ -101,14 +101,14 @@ func (b *bucket) add(d *denial) {
 	if m.denials < math.MaxUint8 {
 		m.denials++
 	}
-	if e.latest.isContinuedBy(cause, at) {
+	if e.latest.isContinuedBy(kind, at) {
 		e.latest.Last = max(e.latest.Last, at)
 		e.latest.Count++
 		return
 	}
 
 	e.earlier = extend(e.earlier, &e.latest)
-	e.latest = series{Cause: cause, First: at, Last: at, Count: 1}
+	e.latest = series{Kind: kind, First: at, Last: at, Count: 1}
 	if len(e.earlier) == maxSeries {
 		var lost int64
 		e.earlier, lost = shorten(e.earlier)

@@ -123,7 +123,8 @@ func (r *Report) Of(keys []Key) (list []policy.DenialSeries) {
 	for _, s := range slices.Backward(merged) {
 		list = append(list, policy.DenialSeries{
 			First: time.Unix(0, s.First), Last: time.Unix(0, s.Last), Count: s.Count,
-			Limit: strings.TrimPrefix(s.Limit, keys[0].Policy+"/"), Reason: s.Reason.String(), Source: s.Source, Shadow: s.Shadow,
+			Limit: strings.TrimPrefix(s.Limit, keys[0].Policy+"/"), Reason: s.Reason.String(),
+			Source: s.Source, Cause: s.Cause, Shadow: s.Shadow,
 		})
 	}
 	return list

@@ -40,8 +40,8 @@ func (h *History) shardOf(k *Key) *shard {
 }
 
 // Add records one denial. It keeps the strings of its arguments.
-func (h *History) Add(k *Key, cause Cause, now time.Time) {
-	h.shardOf(k).add(k, cause, now.UnixNano())
+func (h *History) Add(k *Key, kind Kind, now time.Time) {
+	h.shardOf(k).add(k, kind, now.UnixNano())
 }
 
 // read returns the denials of k, and the Unix time in nanoseconds before which some may be missing.

@@ -23,17 +23,17 @@ func TestFloodLeavesTheHistoryOfOthers(t *testing.T) {
 	before := time.Now()
 	during := before.Add(30 * time.Minute)
 	for i := range users {
-		h.Add(keyOf("login", -1-i), Cause{}, before)
+		h.Add(keyOf("login", -1-i), Kind{}, before)
 	}
 	for i := range invented {
-		h.Add(keyOf("login", i), Cause{}, during)
-		h.Add(keyOf("login", i), Cause{}, during)
+		h.Add(keyOf("login", i), Kind{}, during)
+		h.Add(keyOf("login", i), Kind{}, during)
 		if i%(invented/users) == 0 {
-			h.Add(keyOf("api", i/(invented/users)), Cause{}, during)
+			h.Add(keyOf("api", i/(invented/users)), Kind{}, during)
 		}
 		named := keyOf("name"+strconv.Itoa(i), i)
 		named.Inline = true
-		h.Add(named, Cause{}, during)
+		h.Add(named, Kind{}, during)
 	}
 
 	lost := 0
@@ -68,7 +68,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		k := keyOf("api", i)
 		k.Inline = i%2 == 0
 		for j := range maxSeries + 2 {
-			h.Add(k, Cause{}, h.started.Add(time.Duration(j)*time.Hour))
+			h.Add(k, Kind{}, h.started.Add(time.Duration(j)*time.Hour))
 		}
 	}
 	if used := heap() - empty; used > 18 {
@@ -83,7 +83,7 @@ func TestNoisyKeyKeepsItsCountUntilItExpires(t *testing.T) {
 	now := h.started
 	for i := range 500 {
 		now = now.Add(2 * time.Minute)
-		h.Add(k, Cause{Reason: Reason(i % 3)}, now)
+		h.Add(k, Kind{Reason: Reason(i % 3)}, now)
 	}
 	found, since := h.read(k, now)
 	var count int64

@@ -32,24 +32,25 @@ var reasonNames = map[Reason]string{Limit: "limit", Cooldown: "cooldown", Paused
 // String returns the value of policy.DenialSeries.Reason.
 func (r Reason) String() string { return cmp.Or(reasonNames[r], "unknown") }
 
-// Cause is what the denials of a series have in common.
-type Cause struct {
+// Kind is what the denials of a series have in common.
+type Kind struct {
 	// Limit is the name that the limit has in decisions, or empty.
 	Limit  string
 	Reason Reason
 	Source limiter.Source
+	Cause  limiter.Cause
 	Shadow bool
 }
 
 // series counts denials between two Unix times in nanoseconds.
 type series struct {
-	Cause
+	Kind
 	First, Last int64
 	Count       int64
 }
 
-func (s *series) isContinuedBy(cause Cause, at int64) bool {
-	return s.Cause == cause && at-s.Last <= maxGap
+func (s *series) isContinuedBy(kind Kind, at int64) bool {
+	return s.Kind == kind && at-s.Last <= maxGap
 }
 
 func (s *series) absorb(other *series) {
@@ -61,7 +62,7 @@ func (s *series) absorb(other *series) {
 // extend adds next to the series that it continues, or else appends it.
 func extend(all []series, next *series) []series {
 	for i := len(all) - 1; i >= 0; i-- {
-		if all[i].isContinuedBy(next.Cause, next.First) {
+		if all[i].isContinuedBy(next.Kind, next.First) {
 			all[i].absorb(next)
 			return all
 		}
@@ -69,14 +70,14 @@ func extend(all []series, next *series) []series {
 	return append(all, *next)
 }
 
-// shorten joins the two series of one cause that cover the least time together. If all causes differ,
+// shorten joins the two series of one kind that cover the least time together. If all kinds differ,
 // it drops the first series, and returns when that ended.
 func shorten(all []series) (_ []series, lost int64) {
 	var into, from int
 	for i := range all {
 		for j := i + 1; j < len(all); j++ {
 			isShorter := from == 0 || all[j].Last-all[i].First < all[from].Last-all[into].First
-			if all[i].Cause == all[j].Cause && isShorter {
+			if all[i].Kind == all[j].Kind && isShorter {
 				into, from = i, j
 			}
 		}

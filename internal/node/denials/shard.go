@@ -13,9 +13,9 @@ const (
 
 // denial is one denial, at a Unix time in nanoseconds.
 type denial struct {
-	key   Key
-	cause Cause
-	at    int64
+	key  Key
+	kind Kind
+	at   int64
 }
 
 func (d *denial) second() uint32 { return uint32(d.at / int64(time.Second)) }
@@ -33,12 +33,12 @@ type shard struct {
 
 func bucketIndex(k *Key) uint64 { return k.Fingerprint.Lo / shardsPerTable % bucketsPerShard }
 
-func (s *shard) add(k *Key, cause Cause, at int64) {
+func (s *shard) add(k *Key, kind Kind, at int64) {
 	s.mu.Lock()
 	s.pending = append(s.pending, denial{})
 	d := &s.pending[len(s.pending)-1] // filled in place, because a copy measurably slows a check
 	d.key = *k
-	d.cause = cause
+	d.kind = kind
 	d.at = at
 	if len(s.pending) == batchSize {
 		s.flushLocked()

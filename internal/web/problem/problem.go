@@ -27,10 +27,12 @@ type Details struct { //nolint:errname // named as in the RFC, and mainly a resp
 	Violated []string `json:"violated-policies,omitempty"`
 	// Policy is the policy whose quota is used up.
 	Policy string `json:"policy,omitempty"`
+	// Cause is why the key's owner has not decided a denial.
+	Cause string `json:"cause,omitempty"`
 	// Conditions explain why a node is not ready.
 	Conditions []Condition `json:"conditions,omitempty"`
-	// Cause is only for callers of the limited application; see EncodeForCaller.
-	Cause struct {
+	// ForSDKs is only for callers of the limited application; see EncodeForCaller.
+	ForSDKs struct {
 		Message string `json:"message"`
 	} `json:"error,omitzero"`
 }
@@ -117,11 +119,11 @@ func (p *Details) encode() []byte {
 // EncodeForCaller encodes p for a caller of the limited application. It repeats the detail as
 // error.message, which is where the OpenAI and Anthropic SDKs look for the text of an error.
 func (p *Details) EncodeForCaller() []byte {
-	if p.Cause.Message == p.Detail {
+	if p.ForSDKs.Message == p.Detail {
 		return p.encode()
 	}
 	extended := *p // p may be shared between requests
-	extended.Cause.Message = p.Detail
+	extended.ForSDKs.Message = p.Detail
 	return extended.encode()
 }
 

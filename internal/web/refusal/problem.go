@@ -24,6 +24,7 @@ const (
 // reported as reduced capacity, even if the client's own requests used up the share.
 func (f *Writer) problemOf(d *policy.Decision, limits []limitheader.Limit) *problem.Details {
 	p := &problem.Details{Type: QuotaExceeded, Title: "Quota Exceeded", Status: StatusOf(d)}
+	p.Cause = d.Cause.String()
 	p.Violated = limitheader.Violated(limits)
 	reason := "limit exceeded: "
 	switch {

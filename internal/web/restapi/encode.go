@@ -29,6 +29,9 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 	b = appendMillis(b, `,"reset_after_ms":`, d.ResetAfter)
 	b = appendMillis(b, `,"delay_ms":`, d.Delay)
 	b = httptext.AppendPlain(b, `,"source":`, d.Source.String())
+	if d.Cause != 0 {
+		b = httptext.AppendPlain(b, `,"cause":`, d.Cause.String())
+	}
 	b = httptext.AppendBool(b, `,"shadow":`, d.Shadow)
 	b = append(b, `,"denied_by":[`...)
 	separator := ""

@@ -49,6 +49,7 @@ type denialSeriesJSON struct {
 	Limit  string    `json:"limit"`
 	Reason string    `json:"reason"`
 	Source string    `json:"source"`
+	Cause  string    `json:"cause,omitempty"`
 	Shadow bool      `json:"shadow"`
 }
 
@@ -106,7 +107,8 @@ func (a *API) newKeyStatusJSON(s *policy.KeyStatus) keyStatusJSON {
 
 	for _, d := range s.Denials {
 		out.Denials = append(out.Denials, denialSeriesJSON{
-			First: inMillis(d.First), Last: inMillis(d.Last), Count: d.Count, Limit: d.Limit, Reason: d.Reason, Source: d.Source.String(), Shadow: d.Shadow,
+			First: inMillis(d.First), Last: inMillis(d.Last), Count: d.Count, Limit: d.Limit, Reason: d.Reason,
+			Source: d.Source.String(), Cause: d.Cause.String(), Shadow: d.Shadow,
 		})
 	}
 	return out

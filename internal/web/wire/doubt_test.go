@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -19,5 +20,14 @@ func TestDoubtReachesTheClient(t *testing.T) {
 		if got.Err.Error() != sent.Error() || errors.Is(got.Err, policy.ErrMaybeApplied) != inDoubt {
 			t.Errorf("%q arrived as %#v", sent, got.Err)
 		}
+	}
+}
+
+func TestCauseReachesTheClient(t *testing.T) {
+	t.Parallel()
+	sent := Reply{Grant: policy.Grant{Decision: policy.Decision{Cause: limiter.CauseOwnerSlow}}}
+	var got Reply
+	if err := got.Decode(sent.Append(nil)); err != nil || got.Decision.Cause != limiter.CauseOwnerSlow {
+		t.Errorf("got %v, %v", got.Decision.Cause, err)
 	}
 }

@@ -77,15 +77,21 @@ func (r *Reply) code(c *coder) {
 	number(c, &r.TTL)
 	c.decision(&r.Decision)
 	// The remaining fields are left out from the end while they are empty.
-	if len(c.in.Rest) > 0 || r.Charged != "" || (!c.reading && hasBilling(&r.Decision)) {
+	writesCause := !c.reading && r.Decision.Cause != 0
+	writesSpills := writesCause || (!c.reading && slices.ContainsFunc(r.Decision.Limits, isPooled))
+	writesCharged := writesSpills || r.Charged != ""
+	writesBilling := writesCharged || (!c.reading && hasBilling(&r.Decision))
+	if len(c.in.Rest) > 0 || writesBilling {
 		c.billing(&r.Decision)
 	}
-	spills := !c.reading && slices.ContainsFunc(r.Decision.Limits, isPooled)
-	if len(c.in.Rest) > 0 || r.Charged != "" || spills {
+	if len(c.in.Rest) > 0 || writesCharged {
 		c.texts(&r.Charged)
 	}
-	if len(c.in.Rest) > 0 || spills {
+	if len(c.in.Rest) > 0 || writesSpills {
 		c.spills(&r.Decision)
+	}
+	if len(c.in.Rest) > 0 || writesCause {
+		number(c, &r.Decision.Cause)
 	}
 }
 

@@ -48,6 +48,8 @@ class Decision:
 
     allowed: bool
     source: str
+    cause: str | None = None
+    """Why the key's owner did not decide, such as "overloaded", if the node has said so."""
     policy: str = ""
     limit: int = 0
     remaining: int = 0
@@ -98,6 +100,7 @@ def parse_decision(body: JSON) -> Decision:
     return Decision(
         allowed=body["allowed"],
         source=body["source"],
+        cause=body.get("cause"),
         policy=body["policy"],
         limit=body["limit"],
         remaining=body["remaining"],

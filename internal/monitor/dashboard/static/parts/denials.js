@@ -22,6 +22,21 @@ const deciders = {
   fail_closed: 'a fallback that denies every request',
 };
 
+/** @type {Record<string, string>} */
+const causes = {
+  overloaded: 'the node was overloaded',
+  owner_slow: 'the owner was too slow',
+  owner_unreachable: 'the owner was unreachable',
+  not_stored: 'the owner could not store the count',
+  owner_full: 'the owner was full',
+};
+
+/** @param {Denial} denial */
+function decidedBy({ source, cause }) {
+  const decider = `Decided by ${deciders[source] ?? source}`;
+  return cause ? `${decider}, because ${causes[cause] ?? cause}` : decider;
+}
+
 /** @param {string} time In RFC 3339. It is shown with its date unless that is today. */
 function timeText(time) {
   const date = new Date(time);
@@ -33,14 +48,14 @@ function timeText(time) {
 export const Moment = ({ time }) => html`<time datetime=${time}>${timeText(time)}</time>`;
 
 /** @param {{denial: Denial}} props */
-const Entry = ({ denial: { first, last, count, limit, reason, source, shadow } }) => html`
+const Entry = ({ denial, denial: { first, last, count, limit, reason, source, shadow } }) => html`
   <li>
     <span>
       <${Moment} time=${first} />${timeText(first) !== timeText(last) && html` to <${Moment} time=${last} />`}
       ${shadow && html` <${Badge} tone="shadow">Shadow<//>`}
     </span>
     <b>${plural(count, 'denial')}</b>
-    <span class="note">${reasons[reason] ?? reason}${limit && ` (${limit})`}${source !== 'none' && ` · Decided by ${deciders[source] ?? source}`}</span>
+    <span class="note">${reasons[reason] ?? reason}${limit && ` (${limit})`}${source !== 'none' && ` · ${decidedBy(denial)}`}</span>
   </li>`;
 
 /** @param {{denials: Denial[]}} props */
