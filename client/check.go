@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"runtime"
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/wire"
@@ -42,7 +41,6 @@ func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exc
 		return x
 	}
 
-	x.single = true
 	if c.flood.ongoing() {
 		c.runThrottled(ctx, x)
 	} else {
@@ -66,12 +64,15 @@ func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, erro
 	case errors.Is(x.err, policy.ErrInput):
 		return policy.Decision{}, x.err
 	}
-	cause := c.explainFlood(x.err)
+	cause := c.explainOverload(ctx, x.err)
 	if errors.Is(cause, policy.ErrOverloaded) {
-		c.flood.noteUnanswered(runtime.Gosched)
+		c.flood.noteUnanswered(c.meter.Refresh())
 		c.logOverload(cause)
 	}
 	d, err := c.fail(x, cause, errors.Is(ctx.Err(), context.Canceled))
+	if d.Source != limiter.SourceNone && !errors.Is(err, policy.ErrInput) {
+		d.Cause = causeOf(cause)
+	}
 	// The settlement of a local receipt never reaches the node, so a correct login would stay charged there.
 	if !d.Allowed || c.local.Issued(d.Receipt) {
 		c.refundSoon(x)

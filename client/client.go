@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/logsample"
-
 	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/web/localcount"
 	"github.com/murmurate/murmurate/internal/web/remote"
@@ -43,6 +43,7 @@ type Client struct {
 	waits    waiter.Scheduler
 	outlines outlines
 	flood    flood
+	meter    load.Meter // probes only when a call is late
 	watching sync.Once
 
 	local         *localcount.Counters // nil without FailLocal
@@ -76,7 +77,7 @@ func New(o Options) (*Client, error) {
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.pool = remote.New(remote.Options{
-		URLs: urls, TLS: o.TLS.Clone(), Timeout: o.Timeout, Logger: o.Logger, Probe: c.policiesRequest,
+		URLs: urls, TLS: o.TLS.Clone(), Timeout: o.Timeout, Meter: &c.meter, Logger: o.Logger, Probe: c.policiesRequest,
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},

@@ -103,13 +103,13 @@ func (e *unavailableError) Is(target error) bool {
 	return target == ErrUnavailable
 }
 
-// floodError is the error of a check that has got no answer because of a flood.
-type floodError struct{ error }
+// overloadError is the error of a check that has got no answer because of a flood, or a lack of CPU.
+type overloadError struct{ error }
 
-func (e floodError) Error() string {
+func (e overloadError) Error() string {
 	return e.error.Error() + "; this process or the nodes are overloaded"
 }
 
-func (e floodError) Unwrap() error { return e.error }
+func (e overloadError) Unwrap() error { return e.error }
 
-func (floodError) Is(target error) bool { return target == policy.ErrOverloaded }
+func (overloadError) Is(target error) bool { return target == policy.ErrOverloaded }

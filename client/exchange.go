@@ -37,8 +37,8 @@ type exchange struct {
 	named bool
 	// resent is set once an attempt without a reply may have been executed.
 	resent bool
-	// single is set for a check that is not part of a caller's batch. It waits for at most Timeout to be sent.
-	single bool
+	// throttled is set for a single check during a flood. It waits for at most Timeout to be sent.
+	throttled bool
 	// urgent is set during a flood of other policies.
 	urgent bool
 }
@@ -86,10 +86,10 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 		waited += time.Since(began)
 		again := xs[:0]
 		for _, x := range xs {
-			inTime := waited < c.options.Timeout && ctx.Err() == nil
 			switch {
 			case x.err != nil:
-				if inTime && round < maxRepeats && x.call.Idempotent() && errors.Is(x.err, ErrUncertain) {
+				repeatable := round < maxRepeats && x.call.Idempotent() && errors.Is(x.err, ErrUncertain)
+				if repeatable && ctx.Err() == nil && c.hasTime(waited) {
 					x.resent = true
 					again = append(again, x)
 				}
@@ -104,7 +104,7 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 			case len(x.reply.Missing) == 0:
 			case round == maxRounds || x.call.Snapshot == nil:
 				x.err = &unavailableError{cause: errRounds}
-			case waited >= c.options.Timeout:
+			case !c.hasTime(waited):
 				x.err = &unavailableError{cause: context.DeadlineExceeded}
 			default:
 				c.addMissing(x)
@@ -113,6 +113,11 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 		}
 		xs = again
 	}
+}
+
+// hasTime reports whether a call that has waited so long for nodes may be sent again.
+func (c *Client) hasTime(waited time.Duration) bool {
+	return waited < c.options.Timeout || waited < c.options.Timeout+c.slack()
 }
 
 // submit queues the calls that can be sent, and returns them.
@@ -124,7 +129,7 @@ func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 	deadline, _ := ctx.Deadline()
 	for _, x := range xs {
 		x.pending = &remote.Pending{Message: x.call.Encode(), Deadline: deadline, Urgent: x.urgent}
-		if x.single {
+		if x.throttled {
 			x.pending.SendBy = now.Add(c.options.Timeout)
 		}
 		x.reply = wire.Reply{}

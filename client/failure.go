@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -58,6 +59,18 @@ func (c *Client) fail(x *exchange, cause error, deny bool) (policy.Decision, err
 	}
 	d.Receipt = local.Receipt
 	return d, cause
+}
+
+// causeOf returns the cause of a decision that no node has made, because of err.
+func causeOf(err error) limiter.Cause {
+	switch {
+	case errors.Is(err, context.Canceled), errors.Is(err, ErrClosed):
+		return 0
+	case errors.Is(err, policy.ErrOverloaded):
+		return limiter.CauseOverloaded
+	default:
+		return limiter.CauseOwnerUnreachable
+	}
 }
 
 // decideUncounted returns the decision of one policy under the failure mode Allow or Deny.

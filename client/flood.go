@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 const (
@@ -12,9 +14,6 @@ const (
 	crowd = 1024
 	// floodTimeouts is how many timeouts a flood lasts after its latest sign.
 	floodTimeouts = 5
-	// starvedDivisor divides the timeout to give the wait for a processor at which calls time out by
-	// themselves. A call on a new connection has about that many such waits.
-	starvedDivisor = 8
 	// minLimit is how many concurrent checks a client always sends, and minFlowLimit how many of each flow.
 	minLimit     = 128
 	minFlowLimit = 32
@@ -33,10 +32,9 @@ const (
 // A refusal costs a node time too, and at a few times its peak it would have none left to decide. So
 // the client lowers its limit after a failure, and raises it after a success, as TCP does.
 type flood struct {
-	timeout   time.Duration // of a call
-	callers   atomic.Int32  // those that wait for a reply
-	begun     atomic.Bool   // changes only under mu; ongoing clears it when the flood is over
-	measuring atomic.Bool   // a goroutine of noteUnanswered is running
+	timeout time.Duration // of a call
+	callers atomic.Int32  // those that wait for a reply
+	begun   atomic.Bool   // changes only under mu; ongoing clears it when the flood is over
 
 	mu        sync.Mutex
 	signAt    time.Time
@@ -102,26 +100,14 @@ func (f *flood) noteRefusal(sent time.Time) {
 	f.halveLimit(sent)
 }
 
-// noteUnanswered records that a check has got no answer, and prolongs the flood if this process is starved.
-// yield must return when the other goroutines that are ready have run.
-func (f *flood) noteUnanswered(yield func()) {
-	if !f.measuring.CompareAndSwap(false, true) {
-		return
+// noteUnanswered records that a check has got no answer in a process with load l. If that is short of CPU,
+// the flood goes on.
+func (f *flood) noteUnanswered(l load.Load) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if l.ShortOfCPU() && f.ongoingLocked() {
+		f.signAt = time.Now()
 	}
-	began := time.Now()
-	go func() {
-		defer f.measuring.Store(false)
-		yield()
-		if time.Since(began) < f.timeout/starvedDivisor {
-			return
-		}
-
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if f.ongoingLocked() {
-			f.signAt = time.Now()
-		}
-	}()
 }
 
 // halveLimit follows the failure of a check that was sent at the given time.

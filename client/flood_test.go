@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -96,12 +99,12 @@ func TestFloodLastsWhileNodesAnswerAndChecksAreHeldBack(t *testing.T) {
 
 func TestFloodLastsWithoutAnswersWhileTheProcessIsStarved(t *testing.T) {
 	for name, row := range map[string]struct {
-		lag               time.Duration
+		load              load.Load
 		nodesGone, goesOn bool
 	}{
-		"starved":                         {lag: 500 * time.Millisecond, goesOn: true},
-		"the nodes hang":                  {lag: 10 * time.Millisecond},
-		"starved, and the nodes are gone": {lag: 500 * time.Millisecond, nodesGone: true},
+		"starved":                         {load: load.Load{Delay: load.MinDelay}, goesOn: true},
+		"the nodes hang":                  {},
+		"starved, and the nodes are gone": {load: load.Load{Delay: load.MinDelay}, nodesGone: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := refusedFlood()
@@ -109,7 +112,7 @@ func TestFloodLastsWithoutAnswersWhileTheProcessIsStarved(t *testing.T) {
 				f.end()
 			}
 			for range 2 * floodTimeouts {
-				f.noteUnanswered(func() { time.Sleep(row.lag) })
+				f.noteUnanswered(row.load)
 				time.Sleep(time.Second)
 			}
 			if got := f.ongoing(); got != row.goesOn {
@@ -127,9 +130,9 @@ func TestUnansweredChecksProlongTheFloodOfAStarvedClient(t *testing.T) {
 	_ = c.Close(t.Context()) // only this test may change the flood
 
 	synctest.Test(t, func(t *testing.T) {
-		c.flood.timeout = time.Nanosecond // so short that the process always counts as starved
 		refuseRound(&c.flood)
 		for range 2 * floodTimeouts {
+			c.meter.Probe(load.MinDelay)
 			d, err := c.result(t.Context(), &exchange{err: &unavailableError{cause: context.DeadlineExceeded}})
 			if d.Allowed || !errors.Is(err, policy.ErrOverloaded) {
 				t.Fatalf("got %+v, %v; want a refusal for overload", d, err)
@@ -137,4 +140,32 @@ func TestUnansweredChecksProlongTheFloodOfAStarvedClient(t *testing.T) {
 			time.Sleep(c.flood.timeout)
 		}
 	})
+}
+
+func TestCallersDeadlineInABusyProcessIsARefusal(t *testing.T) {
+	for _, delay := range []time.Duration{0, load.MinDelay} {
+		c, err := New(Options{Addresses: []string{"http://127.0.0.1:1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = c.Close(t.Context()) // only this test may probe
+
+		synctest.Test(t, func(t *testing.T) {
+			c.meter.Probe(delay)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			<-ctx.Done()
+
+			request := policy.Request{Key: "ana", Limit: &limiter.Limit{Count: 4, Period: time.Hour}}
+			d, err := c.result(ctx, &exchange{call: wire.Call{Request: request}, err: interrupted(ctx, true)})
+			busy := delay > 0
+			want := limiter.CauseOwnerUnreachable
+			if busy {
+				want = limiter.CauseOverloaded
+			}
+			if d.Allowed == busy || d.Cause != want || errors.Is(err, policy.ErrOverloaded) != busy {
+				t.Errorf("with a delay of %v: got %+v, %v; want allowed %v because of %v", delay, d, err, !busy, want)
+			}
+		})
+	}
 }

@@ -27,6 +27,7 @@ type Options struct {
 	// TLS configures https addresses. Nil: the system's root certificates are trusted.
 	TLS *tls.Config
 	// Timeout bounds the wait for an answer, over all the addresses tried. 0: DefaultTimeout.
+	// A call gets more time while this process is short of CPU, but never more than its context allows.
 	Timeout time.Duration
 	// FailureMode decides checks that no node answers.
 	FailureMode FailureMode

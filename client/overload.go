@@ -26,12 +26,13 @@ func (c *Client) runThrottled(ctx context.Context, x *exchange) {
 	}
 	defer c.flood.leave(flow)
 
+	x.throttled = true
 	x.urgent = light
 	c.run(ctx, x)
 	switch {
 	case x.err == nil && x.reply.Err == nil:
 		c.flood.raiseLimit()
-	case errors.Is(c.explainFlood(x.err), policy.ErrOverloaded):
+	case errors.Is(c.explainOverload(ctx, x.err), policy.ErrOverloaded):
 		c.flood.halveLimit(x.sent)
 	}
 }
@@ -57,8 +58,8 @@ func (c *Client) flowOf(r *policy.Request) string {
 	return flow.String()
 }
 
-// explainFlood returns err, and makes it match policy.ErrOverloaded if a flood has caused it.
-func (c *Client) explainFlood(err error) error {
+// explainOverload returns err, and makes it match policy.ErrOverloaded if a flood or a lack of CPU has caused it.
+func (c *Client) explainOverload(ctx context.Context, err error) error {
 	failure, ok := errors.AsType[*unavailableError](err)
 	if !ok {
 		return err
@@ -66,10 +67,21 @@ func (c *Client) explainFlood(err error) error {
 
 	status, refused := errors.AsType[*StatusError](err)
 	full := refused && strings.Contains(status.Detail, noMemory)
-	if full || (c.flood.ongoing() && !errors.Is(err, context.Canceled)) {
-		return floodError{failure}
+	flooded := c.flood.ongoing() && !errors.Is(err, context.Canceled)
+	// If the pool's timeout had come first, the nodes would have had their slack, and so be at fault.
+	callerRanOut := errors.Is(ctx.Err(), context.DeadlineExceeded) && errors.Is(err, context.DeadlineExceeded)
+	if full || flooded || (callerRanOut && c.slack() > 0) {
+		return overloadError{failure}
 	}
 	return err
+}
+
+// slack returns how much longer than usual a call may take, because this process is short of CPU.
+func (c *Client) slack() time.Duration {
+	if known := c.meter.Refresh().Slack(); known > 0 {
+		return known // a probe would wait for a processor once more
+	}
+	return c.meter.Probe(0).Slack()
 }
 
 // statedTimeout returns the value of wire.TimeoutHeader for a batch. deadline is the earliest of its callers, or zero.

@@ -33,6 +33,8 @@ const (
 	// waitsPerExchange is how many delays a message and its answer may take. Each can wait for a
 	// processor at both ends, and each wait can be twice as long as the delay, which is rounded down.
 	waitsPerExchange = 8
+	// MaxSlack is the most that Slack returns.
+	MaxSlack = waitsPerExchange * MaxDelay
 )
 
 // Slack returns how much longer than usual a peer may be silent, given the scheduling delays at both ends.

@@ -11,6 +11,8 @@ const (
 	MinDelay = 75 * time.Millisecond
 	// MaxDelay is the longest.
 	MaxDelay = timing.MaxDelay
+	// MaxSlack is the slack at that delay.
+	MaxSlack = timing.MaxSlack
 )
 
 // Load is how busy a node has been in the last few seconds. The zero value means idle.

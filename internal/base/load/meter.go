@@ -88,6 +88,20 @@ func (m *Meter) notePauseLocked(from, to time.Time) {
 	m.resumedAt = to
 }
 
+// Probe measures the scheduling delay once, and returns the load. It is for a process that does not call
+// [Meter.Run]. late is by how much the timer that has woken the caller was late, as it is after a pause.
+func (m *Meter) Probe(late time.Duration) Load {
+	began := time.Now()
+	runtime.Gosched()
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	m.refreshLocked(now)
+	m.delay.note(now, max(now.Sub(began), min(late, maxPause)))
+	return m.Load()
+}
+
 // Run measures the scheduling delay until stop is closed.
 func (m *Meter) Run(stop <-chan struct{}) {
 	// A goroutine that a timer wakes goes ahead of the others, so a late timer would show little of the

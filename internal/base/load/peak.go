@@ -30,13 +30,12 @@ func (p *peak) note(now time.Time, delay time.Duration) {
 	p.halveAt = now.Add(max(holdFor, 2*delay)) // the next measurement can take as long as this one
 }
 
-// decay halves the value if that is due.
+// decay halves the value as often as that has been due.
 func (p *peak) decay(now time.Time) {
-	if p.get() == 0 || now.Before(p.halveAt) {
-		return
+	for p.get() > 0 && !now.Before(p.halveAt) {
+		p.value.Store(int64(round(p.get() / 2)))
+		p.halveAt = p.halveAt.Add(halfLife)
 	}
-	p.value.Store(int64(round(p.get() / 2)))
-	p.halveAt = now.Add(halfLife)
 }
 
 // round rounds a delay as [Load.Delay] says.

@@ -5,7 +5,8 @@
 // idempotent, no byte of it was written, or the server refused it without executing it.
 //
 // An endpoint that fails is avoided and probed in the background until it answers. One that
-// timed out is not used at all meanwhile, so callers do not wait for it again.
+// timed out is not used at all meanwhile, so callers do not wait for it again. Time in which this
+// process waits for a processor does not make an endpoint time out.
 //
 // A [Batcher] joins the messages of concurrent callers into one request.
 package remote

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/netip"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
 const (
@@ -48,12 +50,11 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 	if config != nil {
 		config.NextProtos = nil
 	}
-	dialer := &net.Dialer{Timeout: p.options.Timeout}
 	e.client = &http.Client{Transport: &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		Protocols:           &protocols,
 		TLSClientConfig:     config,
-		TLSHandshakeTimeout: p.options.Timeout,
+		TLSHandshakeTimeout: p.options.Timeout + load.MaxSlack, // callers leave earlier; this ends what they leave behind
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,
@@ -62,9 +63,11 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 			if host, port, _ := net.SplitHostPort(address); ip.IsValid() && host == s.url.Hostname() {
 				address = net.JoinHostPort(ip.String(), port)
 			}
-			conn, err := dialer.DialContext(ctx, network, address)
+			ctx, cancel := p.withTimeout(ctx, p.options.Timeout)
+			defer cancel()
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
-				return nil, err
+				return nil, cmp.Or(context.Cause(ctx), err)
 			}
 			return &countingConn{Conn: conn}, nil
 		},

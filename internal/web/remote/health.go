@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"context"
 	"errors"
 	"net"
 	"slices"
@@ -94,8 +93,8 @@ func (p *Pool) probe(e *endpoint) {
 		case <-p.ctx.Done():
 			return
 		}
-		ctx, cancel := context.WithTimeoutCause(p.ctx, p.options.Timeout, errTimeout)
-		result := e.send(ctx, p.options.Probe(), 0)
+		ctx, cancel := p.withTimeout(p.ctx, p.options.Timeout)
+		result := e.send(ctx, p.options.Probe(), new(writeTracker))
 		cancel()
 		if p.ctx.Err() != nil {
 			return

@@ -5,29 +5,37 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"net/url"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/load"
 )
 
-// Options configures a Pool. All fields but TLS are required.
+// Options configures a Pool. All fields but TLS and Meter are required.
 type Options struct {
 	// URLs are the base URLs of the servers.
 	URLs []*url.URL
 	// TLS configures https URLs.
 	TLS *tls.Config
-	// Timeout bounds one call of Do, over all its attempts.
+	// Timeout bounds one call of Do, over all its attempts. A process that is short of CPU gets more.
 	Timeout time.Duration
+	// Meter measures the scheduling delay when a timeout ends.
+	Meter Meter
 	// Probe returns the request that tests an endpoint.
 	Probe func() *Request
 	// Lookup resolves a host name.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 	// Logger is told when an endpoint fails and when it recovers.
 	Logger *slog.Logger
+}
+
+// Meter is the part of a [load.Meter] that a Pool uses.
+type Meter interface {
+	Probe(late time.Duration) load.Load
 }
 
 // Pool sends requests to a set of servers. It is safe for concurrent use.
@@ -45,6 +53,9 @@ type Pool struct {
 
 // New returns a pool, which the caller must close. It does not connect.
 func New(o Options) *Pool {
+	if o.Meter == nil {
+		o.Meter = new(load.Meter)
+	}
 	p := &Pool{options: o, recovered: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.mu.Lock()
@@ -85,13 +96,11 @@ func (e *Error) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// errTimeout is the cause when the pool's own time limit ends an attempt.
-var errTimeout = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)
-
 // Do sends r until an endpoint gives a response that r accepts. The error is an [*Error].
 func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
-	deadline := time.Now().Add(max(p.options.Timeout, r.Timeout))
-	ctx, cancel := context.WithDeadlineCause(ctx, deadline, errTimeout)
+	limit := max(p.options.Timeout, r.Timeout)
+	deadline := time.Now().Add(limit)
+	ctx, cancel := p.withTimeout(ctx, limit)
 	defer cancel()
 	for {
 		response, failure := p.try(ctx, deadline, r, nil)
@@ -114,31 +123,29 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 	if e == nil {
 		return nil, Error{}
 	}
-	var patience time.Duration
-	if spares > 0 { // leave time for two more attempts at most
-		patience = time.Until(deadline) / time.Duration(1+min(spares, 2))
-	}
+	parts := 1 + min(spares, 2) // leave time for two more attempts at most
+	patience := max(time.Until(deadline), 0) / time.Duration(parts)
 	var (
 		result   attempt
 		response *Response
 		later    Error
 		hedged   bool
 	)
-	if r.Idempotent && patience > 0 {
+	if r.Idempotent && spares > 0 {
 		// The endpoint may only be waiting for a slow owner, so its attempt goes on beside the next.
 		both, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		done := make(chan struct{})
-		timer := time.AfterFunc(patience, func() {
+		timer := p.afterTimeout(patience, parts, func() {
 			defer close(done)
 			response, later = p.try(both, deadline, r, append(slices.Clip(tried), e))
 			if response != nil {
 				cancel(errTimeout)
 			}
 		})
-		result = e.send(both, r, 0)
+		result = e.send(both, r, new(writeTracker))
 		p.finish(ctx, e, &result)
-		hedged = !timer.Stop()
+		hedged = !timer.stop()
 		if hedged {
 			if result.err == nil {
 				cancel(nil)
@@ -146,7 +153,7 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 			<-done
 		}
 	} else {
-		result = e.send(ctx, r, patience)
+		result = p.sendUnlessSlowToConnect(ctx, e, r, patience, parts)
 		p.finish(ctx, e, &result)
 	}
 	if result.err == nil {
@@ -165,6 +172,24 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 		Response:  cmp.Or(later.Response, result.response),
 		Err:       cmp.Or(later.Err, result.err),
 	}
+}
+
+// sendUnlessSlowToConnect makes one attempt. If it is one of several parts, patience bounds its time to connect.
+func (p *Pool) sendUnlessSlowToConnect(ctx context.Context, e *endpoint, r *Request, patience time.Duration, parts int) attempt {
+	var progress writeTracker
+	if parts == 1 {
+		return e.send(ctx, r, &progress)
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	connecting := p.afterTimeout(patience, parts, func() {
+		if progress.conn.Load() == nil {
+			cancel(errTimeout)
+		}
+	})
+	defer connecting.stop()
+	return e.send(ctx, r, &progress)
 }
 
 // pick reserves the best endpoint that is not hung and was not tried, if there is one. spares
@@ -220,10 +245,11 @@ func (p *Pool) awaitRecovery(ctx context.Context) error {
 		return nil
 	}
 	if grace > 0 {
+		ctx, cancel := p.withTimeout(ctx, grace)
+		defer cancel()
 		select {
 		case <-recovered:
 			return nil
-		case <-time.After(grace):
 		case <-ctx.Done():
 		}
 	}

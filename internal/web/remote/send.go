@@ -57,21 +57,10 @@ type attempt struct {
 	closing   bool // the response had Connection: close
 }
 
-// send makes one attempt. patience, if not 0, bounds the time to connect.
+// send makes one attempt, and records in progress how far it has come.
 //
 // net/http sends a POST or DELETE again only if no byte of it was written, which is safe.
-func (e *endpoint) send(ctx context.Context, r *Request, patience time.Duration) attempt {
-	var progress writeTracker
-	if patience > 0 {
-		var cancel context.CancelCauseFunc
-		ctx, cancel = context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer time.AfterFunc(patience, func() {
-			if progress.conn.Load() == nil {
-				cancel(errTimeout)
-			}
-		}).Stop()
-	}
+func (e *endpoint) send(ctx context.Context, r *Request, progress *writeTracker) attempt {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: progress.reset, GotConn: progress.watch})
 	request, err := http.NewRequestWithContext(ctx, r.Method, strings.TrimSuffix(e.server.url.String(), "/")+r.Target, bytes.NewReader(r.Body))
 	if err != nil {
