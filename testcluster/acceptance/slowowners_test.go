@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -27,6 +29,13 @@ func TestSlowOwnersStayExact(t *testing.T) {
 		light := c.keysOf(daily, 1, "n2")
 		got = c.ask(askers, daily, slices.Repeat(light, 6), 1, 0)
 		c.require(got.admitted == 6 && got.shared == 0, "a light user: %+v, want the owner to admit all", got)
+
+		// A policy that prefers a share gets it at the deadline, also in a batch.
+		prompt := policy.Request{Policy: daily.Name, Key: c.keysOf(daily, 1, "n2")[0], OnUnreachable: new(policy.Share)}
+		single, _ := askers[0].Check(c.t.Context(), prompt)
+		for _, d := range []policy.Decision{single, askers[0].CheckAll(c.t.Context(), []policy.Request{prompt})[0].Decision} {
+			c.require(d.Source == limiter.SourceShare && d.Cause == limiter.CauseOwnerSlow, "on_unreachable: share got %v because of %v", d.Source, d.Cause)
+		}
 
 		hurried, cancel := context.WithTimeout(c.t.Context(), 900*time.Millisecond)
 		defer cancel()

@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -166,6 +168,25 @@ func TestProgramsWaitForAFailoverAfterAStall(t *testing.T) {
 		time.Sleep(20 * time.Millisecond)
 		if _, source := appendWord(t, n, theirs, "b"); !source.Whole() {
 			t.Errorf("the program ran at the %v", source)
+		}
+	})
+}
+
+// A local copy could start empty, and so would renew the limit that the program keeps.
+func TestALateProgramDoesNotRunOnACopy(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		key := counterOf(n, "n2")
+		c.Delay(40*time.Millisecond, 0)
+		time.Sleep(3 * time.Second)
+
+		hurried, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		all := []decide.Execution{{Tag: key.Lo, Program: keyspace.Program{Keys: []uint64{key.Hi}, Body: []byte("a")}}}
+		(*node.Node)(n.Node).Engine().Execute(hurried, new(decide.Pass), all)
+		if !errors.Is(all[0].Err, decide.ErrLate) {
+			t.Errorf("got %v from the %v, want ErrLate", all[0].Err, all[0].Source)
 		}
 	})
 }

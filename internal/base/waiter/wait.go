@@ -100,8 +100,8 @@ type waiter struct {
 
 // callContext returns the context of one call to the owner. The caller must call done.
 //
-// Once the request has waited, its deadline no longer cuts a call short; the cluster's deadline or
-// the client's timeout still does. Otherwise a wait that times out would look like an unreachable
+// Once the request has waited, its deadline no longer cuts a call short; the bounds of
+// the node or the client still do. Otherwise a wait that times out would look like an unreachable
 // owner, and the failure mode could admit it. The deadline does bound the wait in an overloaded node's queue.
 func (w *waiter) callContext(ctx context.Context) (call context.Context, done func()) {
 	end, hasDeadline := ctx.Deadline()

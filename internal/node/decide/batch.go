@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -149,12 +150,13 @@ func (b *batch) run(ctx context.Context, e *Engine, outcomes []policy.Outcome) {
 		b.checkInvariants()
 	}
 
+	routing := b.withPriority(ctx)
 	var multiple sync.WaitGroup
 	if len(b.multiple) > 0 {
-		multiple.Go(func() { b.decideMultiple(ctx, e, outcomes) })
+		multiple.Go(func() { b.decideMultiple(routing, e, outcomes) })
 	}
 	if !e.closed() {
-		e.options.Router.DoEachBy(ctx, b.deadline, b.jobs)
+		e.options.Router.DoEachBy(routing, b.deadline, b.jobs)
 	}
 
 	b.fallBack(ctx, e)
@@ -163,6 +165,15 @@ func (b *batch) run(ctx context.Context, e *Engine, outcomes []policy.Outcome) {
 		outcomes[i].Err = e.finish(&b.checks[i], &b.requests[i], &outcomes[i].Decision)
 	}
 	multiple.Wait()
+}
+
+// withPriority returns ctx without overtime, if all checks prefer a share. Otherwise the batch has to wait anyway.
+func (b *batch) withPriority(ctx context.Context) context.Context {
+	waits := func(i int) bool { return !b.checks[i].prefersShare() }
+	if slices.ContainsFunc(b.single, waits) || slices.ContainsFunc(b.multiple, waits) {
+		return ctx
+	}
+	return load.WithPriority(ctx, load.Prompt)
 }
 
 // resolveAtOwners takes the steps of [Engine.resolveAtOwners], each with one round of peeks for the whole batch.

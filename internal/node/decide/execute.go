@@ -25,7 +25,7 @@ type Execution struct {
 func (e *Engine) Runner() keyspace.Runner { return e.options.Runner }
 
 // Execute runs programs at their keys' owners, in any order. It waits as [Engine.Count] does. If an
-// owner does not answer, the program runs on this node's copy of the values.
+// owner is unreachable, the program runs on this node's copy of the values.
 func (e *Engine) Execute(ctx context.Context, p *Pass, all []Execution) {
 	r := roundPool.Get().(*round)
 	defer roundPool.Put(r)
