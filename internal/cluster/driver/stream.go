@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
@@ -223,7 +224,12 @@ func (d *Driver) pumpLocked(s *stream, l *link) {
 // that are ready to run can add theirs. Under load many calls then share a message, and without
 // load none waits.
 func (d *Driver) seal(m *streamMessage) []byte {
-	runtime.Gosched()
+	// Behind an application's own work a yield takes long, and few calls are waiting to add their items.
+	l := d.o.Meter.Load()
+	busyWithOtherWork := l.Delay > 0 && l.Queue == load.Empty
+	if !busyWithOtherWork {
+		runtime.Gosched()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	m.sealed = true
