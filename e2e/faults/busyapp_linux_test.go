@@ -19,6 +19,9 @@ func TestLongBusyApplication(t *testing.T) {
 		{"30-logins", func(t *testing.T) { playLogins(startEmbeddedApp(t, appSize), 30) }},
 		{"10-logins", func(t *testing.T) { playLogins(startEmbeddedApp(t, appSize), 10) }},
 		{"one-busy", func(t *testing.T) { playOneBusy(startEmbeddedApp(t, 1), lostInTakeover) }},
+		{"two-busy", func(t *testing.T) { playUnlimitedWork(startEmbeddedApp(t, 2)) }},
+		{"all-busy", func(t *testing.T) { playUnlimitedWork(startEmbeddedApp(t, appSize)) }},
+		{"one-crowded", playOneCrowded},
 		{"bursts", playBursts},
 		{"garbage", playGarbage},
 		{"cpu-quota", playQuota},
@@ -43,6 +46,9 @@ func TestBusyApplication(t *testing.T) {
 // 20 ms, and an abuser's attempts are much further apart.
 const lostInTakeover = 1
 
+// fastCheck is the time within which an idle instance answers most checks.
+const fastCheck = 50 * time.Millisecond
+
 // playLogins keeps so many logins of new users in progress at each busy instance.
 func playLogins(a *busyApp, callers int) {
 	seen := a.observe(func() { a.keepBusy("/login", callers, a.lasts) })
@@ -51,12 +57,27 @@ func playLogins(a *busyApp, callers int) {
 
 // playOneBusy has one instance hash on a route without a limit. The callers of the others must not notice.
 func playOneBusy(a *busyApp, mayLose int) {
-	const fast = 50 * time.Millisecond
 	seen := a.observe(func() { a.keepBusy("/free", 40, a.lasts) })
 	a.requireLimitsHeld(seen, mayLose)
 	a.requireAllPassed("light users", seen.light)
 	atIdle := seen.light.where(func(c appCall) bool { return c.instance != a.busy[0] })
-	a.require(atIdle.percentile(90) < fast, "light users of the idle instances: %v; want a p90 under %v", atIdle, fast)
+	a.require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
+}
+
+// playUnlimitedWork has a majority hash on a route without a limit, so the load stays while checks wait.
+func playUnlimitedWork(a *busyApp) {
+	seen := a.observe(func() { a.keepBusy("/free", 30, a.lasts) })
+	a.requireUnaffected(seen)
+}
+
+// playOneCrowded makes one instance so slow that no ownership lease is long enough for it.
+func playOneCrowded(t *testing.T) {
+	a := startEmbeddedApp(t, 1)
+	seen := a.observe(func() { a.keepBusy("/free", 300, a.lasts) })
+	a.requireLimitsHeld(seen, lostInTakeover)
+	atIdle := seen.light.where(func(c appCall) bool { return c.instance != a.busy[0] })
+	a.requireAllPassed("light users of the idle instances", atIdle)
+	a.require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
 }
 
 // playBursts lets the instances fall idle between bursts, so that each burst meets nodes that do not expect it.

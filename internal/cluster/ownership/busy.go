@@ -9,7 +9,7 @@ import (
 // A node that waits for its own processor reads and sends its messages late. It says so in its
 // heartbeats, and both ends then allow more time before they take silence for a failure.
 //
-// The load only delays suspicions and ballots, and asks for a longer lease in the next epoch. It does
+// The load only delays suspicions, ballots and joins, and asks for a longer lease in the next epoch. It does
 // not change when a lease ends, so a wrong value cannot give a partition two owners.
 
 // slack returns how much longer than usual an exchange with the busiest peer may take.
@@ -39,5 +39,18 @@ func (g *group) busyRoundTrip() time.Duration {
 	if g.hasLease() {
 		return 0 // a short delay is not worth an epoch, nor slower failovers
 	}
-	return 2 * g.load.Delay
+	return roundTripWith(g.load.Delay)
+}
+
+// roundTripWith returns the round trip of a node with that delay, which waits both to send and to read.
+func roundTripWith(delay time.Duration) time.Duration { return 2 * delay }
+
+// tooBusyToJoin reports whether a candidate with health h must wait until its load has fallen. It could not
+// keep even the longest lease, so its partitions would have no owner, and its grace would delay its removal.
+// It forwards its checks meanwhile. If this node is about as busy, or has no standby, waiting does not help.
+func (g *group) tooBusyToJoin(h *Health, next *Config) bool {
+	delay := min(h.Delay, timing.MaxDelay)
+	fitsNoLease := roundTripsPerLease*roundTripWith(delay) > maxLease
+	standsOut := delay > lagFactor*g.load.Delay
+	return fitsNoLease && standsOut && next.count((*Member).isActive) >= minActive
 }

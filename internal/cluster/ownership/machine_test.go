@@ -329,6 +329,29 @@ func TestABusyNodeAsksForALongerLeaseOnceItHasLostOne(t *testing.T) {
 	}
 }
 
+func TestAMemberThatFitsNoLeaseWaitsToJoin(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		own, its time.Duration
+		others   []Status
+		waits    bool
+	}{
+		"the others are idle":          {0, 600 * ms, []Status{Active, Active}, true},
+		"an absurd report":             {0, Never, []Status{Active, Active}, true},
+		"a long lease is enough":       {0, 300 * ms, []Status{Active, Active}, false},
+		"the others are busy too":      {150 * ms, 600 * ms, []Status{Active, Active}, false},
+		"the cluster lacks a standby":  {0, 600 * ms, []Status{Active}, false},
+		"one of the others is leaving": {0, 600 * ms, []Status{Active, Leaving}, false},
+	} {
+		g := newDriver(t, options()).primary
+		g.load = Load{Delay: c.own}
+		if got := g.tooBusyToJoin(&Health{Delay: c.its}, configOf(c.others...)); got != c.waits {
+			t.Errorf("%s: got %t, want %t", name, got, c.waits)
+		}
+	}
+}
+
 func TestABusyNodeKeepsItsLease(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

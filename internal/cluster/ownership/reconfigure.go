@@ -118,7 +118,7 @@ func (g *group) admit(next *Config, o opinions) {
 	for _, id := range g.health.Candidates {
 		process, h := g.reach(id)
 		applies := h.is(Connected) && g.peer(id).version == g.config.Version
-		if !applies || !g.endorsedByAll(id, next, o) {
+		if !applies || !g.endorsedByAll(id, next, o) || g.tooBusyToJoin(h, next) {
 			continue
 		}
 

@@ -18,6 +18,8 @@ const Never Time = 1 << 62
 const (
 	minLease = 300 * time.Millisecond
 	maxLease = 16 * minLease
+	// roundTripsPerLease is how many round trips a lease should outlast.
+	roundTripsPerLease = 6
 	// A cluster of more than smallCluster voters has a lease of at least
 	// largeClusterLease, which slows its heartbeats. It has watchers instead.
 	smallCluster      = 10
@@ -62,14 +64,14 @@ func (t Timing) validate() error {
 	return nil
 }
 
-// lease returns a lease that outlasts six round trips, and the deadline up to a second.
+// lease returns a lease that outlasts several round trips, and the deadline up to a second.
 // It grows by doubling, so that small changes of the round trip need no reconfiguration.
 func (t Timing) lease(voters int, roundTrip time.Duration) lease {
 	d := minLease
 	if voters > smallCluster {
 		d = largeClusterLease
 	}
-	needed := max(t.coveredDeadline(), 6*roundTrip)
+	needed := max(t.coveredDeadline(), roundTripsPerLease*roundTrip)
 	for d < needed && d < maxLease {
 		d *= 2
 	}
