@@ -120,3 +120,43 @@ func TestExtraTimeForTheStandby(t *testing.T) {
 		})
 	}
 }
+
+// hungPeer has answered nothing since a time, and its session is down.
+type hungPeer struct {
+	clustertest.Peer
+	since time.Time
+}
+
+func (p *hungPeer) Answered(within time.Duration) bool { return time.Since(p.since) < within }
+
+func TestBusyNodesWaitForTheTakeoverOfAHungOwner(t *testing.T) {
+	t.Parallel()
+	busy := fixedLoad{Delay: load.MinDelay}
+	for name, row := range map[string]struct {
+		load     fixedLoad
+		hungFor  time.Duration
+		replaced bool
+	}{
+		"busy nodes":   {busy, 2 * time.Second, true},
+		"idle nodes":   {fixedLoad{}, 2 * time.Second, false},
+		"a long split": {busy, time.Minute, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := &hungPeer{Peer: clustertest.Peer{Down: true}, since: time.Now().Add(-row.hungFor)}
+			c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return nil }}
+			f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+			f.owner.standby = "c"
+			f.router.meter = row.load
+			f.router.deadline = timing.Deadline
+			f.router.fixedDeadline = false
+			f.router.locator = failingOver{Locator: f.router.locator, at: time.Now().Add(3 * time.Second)}
+
+			began := time.Now()
+			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
+			err := f.router.Do(t.Context(), call, results)
+			if waited := time.Since(began) > 0; (err == nil) != row.replaced || waited != row.replaced {
+				t.Errorf("%s: got %v after %v; want a wait and the standby's answer: %t", name, err, time.Since(began), row.replaced)
+			}
+		})
+	}
+}

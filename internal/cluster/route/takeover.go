@@ -14,7 +14,7 @@ import (
 const maxResends = 2
 
 // awaitsTakeover reports whether the call should wait for a standby to take over, because the member
-// that was tried last has only just died.
+// that was tried last has only just failed.
 func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	call := rt.job.Call
 	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund {
@@ -30,7 +30,12 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 		// The caller repeats a settlement, and the owner may be back by then.
 		return false
 	}
-	return v.LostWithin(rt.to, timing.Deadline+rt.load.Slack()) && rt.router.locator.Standby(call.Subject) != ""
+
+	slack := rt.load.Slack()
+	died := v.LostWithin(rt.to, timing.Deadline+slack)
+	// Idle nodes replace a member that hangs before its session gives up on it. Busy ones have a longer lease.
+	hangs := slack > 0 && v.Answered(rt.to, timing.Overtime+slack)
+	return (died || hangs) && rt.router.locator.Standby(call.Subject) != ""
 }
 
 // mayResend reports whether a call may be sent again after its latest attempt has ended with err.
