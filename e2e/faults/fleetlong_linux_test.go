@@ -41,6 +41,7 @@ func TestLongFleet(t *testing.T) {
 		{"filtered-inbound", 4, rowFiltered("tcp dport 7382 drop")},
 		{"owners-killed", 27, rowOwnersKilled},
 		{"owners-stall", 63, rowOwnersStall},
+		{"tight-owners-stall", 63, rowTightOwnersStall},
 		{"start-together", smallFleet + *fleetSize + 2, rowStartTogether},
 		{"clients-together", 100, rowClientsTogether},
 		{"client-joins", 250, rowClientJoins},

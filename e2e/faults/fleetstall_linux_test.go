@@ -8,9 +8,17 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// rowOwnersStall stops three owners that have a tenth of a core each. When they resume, the
-// reconnects of 60 clients must not keep them from deciding checks.
-func rowOwnersStall(f *podFleet) {
+// rowOwnersStall gives each owner a tenth of a core.
+func rowOwnersStall(f *podFleet) { stallOwners(f, func(float64) float64 { return 0.1 }) }
+
+// rowTightOwnersStall leaves the owners little CPU for their recovery, however fast the machine is.
+func rowTightOwnersStall(f *podFleet) {
+	stallOwners(f, func(used float64) float64 { return 1.2 * used })
+}
+
+// stallOwners stops three owners. When they resume, the reconnects of 60 clients must not keep them from
+// deciding checks. quota returns the cores of an owner, given those that it uses without a quota.
+func stallOwners(f *podFleet, quota func(used float64) float64) {
 	const stall, within = 15 * time.Second, 30 * time.Second
 	// Go chooses this number under any quota of up to two cores.
 	owners := f.start(3, podSpec{env: []string{"GOMAXPROCS=2"}})
@@ -20,11 +28,6 @@ func rowOwnersStall(f *podFleet) {
 		f.awaitReady(clients)
 	}
 	f.awaitSpareCPU()
-	var nodes []*harness.Node
-	for _, p := range owners {
-		limitCPU(p.Node, 0.1)
-		nodes = append(nodes, p.Node)
-	}
 
 	// Each client makes one check a second.
 	var watch ownerWatch
@@ -36,7 +39,13 @@ func rowOwnersStall(f *podFleet) {
 	defer stop()
 	cores := f.meterCores(owners)
 	watch.awaitCalm(f, 5*len(clients))
-	f.report("the owners use %.2f cores in all before the stall", cores())
+	used := cores() / float64(len(owners))
+	f.report("an owner uses %.3f cores, and gets %.3f", used, quota(used))
+	var nodes []*harness.Node
+	for _, p := range owners {
+		limitCPU(p.Node, quota(used))
+		nodes = append(nodes, p.Node)
+	}
 
 	f.events.Print("the owners stall")
 	missedBefore := watch.missed.Load()
