@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
@@ -12,8 +13,9 @@ import (
 const pollInterval = 500 * time.Millisecond
 
 // pollOwners exchanges overrides and placement with one owner after another, at intervals and
-// whenever overridesChanged delivers. It runs until the returned function is called.
-func pollOwners(view func() *base.View, overridesChanged <-chan struct{}) func(context.Context) error {
+// whenever overridesChanged delivers. It also keeps the meter measuring, as an owner's heartbeats do.
+// It runs until the returned function is called.
+func pollOwners(view func() *base.View, meter *load.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
@@ -21,6 +23,7 @@ func pollOwners(view func() *base.View, overridesChanged <-chan struct{}) func(c
 		ticker := time.NewTicker(pollInterval)
 		defer ticker.Stop()
 		for turn := 0; ; turn++ {
+			meter.Refresh()
 			pollOwner(view(), turn)
 			select {
 			case <-stop:

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// probeInterval is the time between two measurements of the scheduling delay.
-	probeInterval = 100 * time.Millisecond
+	// probeInterval is the least time between two measurements of the scheduling delay.
+	// It is a little under two heartbeats.
+	probeInterval = 90 * time.Millisecond
 	// A pause of the whole process counts as a delay if it begins within pauseMemory of another, as under
 	// a CPU quota. It counts as at most maxPause. A single pause says nothing about the time after it.
 	pauseMemory = 2 * time.Second
@@ -19,6 +20,9 @@ const (
 )
 
 // Meter measures a node's Load. It is safe for concurrent use, and the zero value is ready for use.
+//
+// It sets no timer while the node is idle, because waking up is most of what such a node costs.
+// [Meter.Refresh] begins the probes then, so a node must call that whenever it wakes up for its peers.
 type Meter struct {
 	// Checks read these without the lock.
 	delay, peerDelay peak
@@ -26,8 +30,12 @@ type Meter struct {
 	fullWindows      atomic.Int32
 
 	mu sync.Mutex
-	// probeAt is when the next probe should begin. It is zero unless Run is active.
-	probeAt time.Time
+	// probe tells Run to make a probe. It is nil unless Run is active.
+	probe chan struct{}
+	// probedAt is when the latest probe began.
+	probedAt time.Time
+	// expectedAt and ownTimerAt are when the timers of Expect and of Run are due, or zero.
+	expectedAt, ownTimerAt time.Time
 	// probingSince and pollingSince are when the waits in progress began, or zero.
 	probingSince, pollingSince time.Time
 	// resumedAt is when the latest pause of the process ended.
@@ -47,8 +55,8 @@ func (m *Meter) Load() Load {
 	return l
 }
 
-// Refresh is like Load, but includes the measurements in progress. Call it before judging a peer:
-// when a load begins, a timeout can expire while the first probe still waits for a processor.
+// Refresh is like Load, but includes the measurements in progress, and begins another if one is due. Call it
+// before judging a peer: when a load begins, a timeout can expire while the first probe still waits for a processor.
 func (m *Meter) Refresh() Load {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -57,11 +65,18 @@ func (m *Meter) Refresh() Load {
 }
 
 func (m *Meter) refreshLocked(now time.Time) {
-	probeIsDue := !m.probeAt.IsZero() && !now.Before(m.probeAt)
-	if probeIsDue && m.probingSince.IsZero() {
-		// The process may have been paused until now. From here on it runs, and only the probe does not.
+	for _, due := range [...]*time.Time{&m.expectedAt, &m.ownTimerAt} {
+		if !due.IsZero() && !now.Before(*due) {
+			m.notePauseLocked(*due, now)
+			*due = time.Time{}
+		}
+	}
+
+	probeIsDue := m.probingSince.IsZero() && now.Sub(m.probedAt) >= probeInterval
+	if probeIsDue && m.probe != nil {
 		m.probingSince = now
-		m.notePauseLocked(m.probeAt, now)
+		m.probedAt = now
+		m.probe <- struct{}{} // it has room, because the previous probe has ended
 	}
 
 	for _, since := range [...]time.Time{m.probingSince, m.pollingSince} {
@@ -76,10 +91,18 @@ func (m *Meter) refreshLocked(now time.Time) {
 	}
 }
 
+// Expect says that a timer will make the process call Refresh after d. If that call is late, the whole process was paused.
+func (m *Meter) Expect(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.expectedAt = time.Now().Add(max(d, 0))
+}
+
 // notePauseLocked records that the process has shown no sign of running between two times.
 func (m *Meter) notePauseLocked(from, to time.Time) {
 	pause := to.Sub(from)
-	if pause < MinDelay {
+	alreadyNoted := from.Before(m.resumedAt) // both timers were due in the same pause
+	if pause < MinDelay || alreadyNoted {
 		return
 	}
 	if from.Sub(m.resumedAt) < pauseMemory {
@@ -102,38 +125,47 @@ func (m *Meter) Probe(late time.Duration) Load {
 	return m.Load()
 }
 
-// Run measures the scheduling delay until stop is closed.
+// Run makes the probes that Refresh begins, until stop is closed.
 func (m *Meter) Run(stop <-chan struct{}) {
-	// A goroutine that a timer wakes goes ahead of the others, so a late timer would show little of the
+	// A goroutine that a timer or a channel wakes goes ahead of the others, and so shows little of the
 	// delay. One that yields waits behind them, as the reader of a socket does.
 	m.run(stop, runtime.Gosched)
 }
 
 func (m *Meter) run(stop <-chan struct{}, yield func()) {
+	probe := make(chan struct{}, 1)
 	timer := time.NewTimer(probeInterval)
-	defer timer.Stop()
+	timer.Stop()
+	m.endProbe(probe, timer)
+	defer m.endProbe(nil, timer)
 	for {
-		m.endProbe(time.Now().Add(probeInterval))
-		timer.Reset(probeInterval)
-
 		select {
 		case <-stop:
-			m.endProbe(time.Time{})
 			return
 		case <-timer.C:
+			m.Refresh()
+		case <-probe:
+			yield()
+			m.endProbe(probe, timer)
 		}
-		m.Refresh() // begins the probe
-		yield()
 	}
 }
 
-// endProbe records the probe in progress, if there is one, and when the next is due.
-func (m *Meter) endProbe(next time.Time) {
+// endProbe records the probe in progress, if there is one. next is the channel that begins another, or nil.
+func (m *Meter) endProbe(next chan struct{}, timer *time.Timer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.refreshLocked(time.Now())
+	now := time.Now()
+	m.probe = nil // so that refreshing begins no probe
+	m.refreshLocked(now)
 	m.probingSince = time.Time{}
-	m.probeAt = next
+	m.probe = next
+
+	// Busy nodes have a long lease, and so too few heartbeats to notice the pauses of a CPU quota.
+	if next != nil && !m.Load().Idle() {
+		m.ownTimerAt = now.Add(probeInterval)
+		timer.Reset(probeInterval)
+	}
 }
 
 // TimePoll runs poll, which waits until the runtime has noticed all ready sockets, and counts its duration

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// startMeter runs a Meter whose probes wait for as long as the returned value says.
+// startMeter runs a Meter whose probes wait for as long as the returned value says, and refreshes it as heartbeats do.
 func startMeter(t *testing.T) (*Meter, *atomic.Int64) {
 	m := new(Meter)
 	wait := new(atomic.Int64)
@@ -18,6 +18,15 @@ func startMeter(t *testing.T) (*Meter, *atomic.Int64) {
 		case <-stop:
 		}
 	})
+	go func() {
+		for beats := time.Tick(probeInterval); t.Context().Err() == nil; {
+			select {
+			case <-beats:
+				m.Refresh()
+			case <-stop:
+			}
+		}
+	}()
 	return m, wait
 }
 
@@ -81,10 +90,9 @@ func TestOnlyRepeatedPausesAreALoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := new(Meter)
 		pause := func(d time.Duration) time.Duration {
-			m.endProbe(time.Now())
+			m.Expect(0)
 			time.Sleep(d)
-			m.endProbe(time.Time{})
-			return m.Load().Delay
+			return m.Refresh().Delay
 		}
 		if got := pause(time.Minute); got != 0 {
 			t.Errorf("after one pause: %v", got)
@@ -95,6 +103,61 @@ func TestOnlyRepeatedPausesAreALoad(t *testing.T) {
 		}
 		if got := pause(time.Second); got != maxPause {
 			t.Errorf("after two in a row: got %v, want %v", got, maxPause)
+		}
+	})
+}
+
+func TestAMeterDoesNotWakeAnIdleProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := new(Meter)
+		var probes atomic.Int32
+		go m.run(t.Context().Done(), func() { probes.Add(1) })
+		time.Sleep(time.Hour)
+		for range 3 {
+			m.Refresh()
+			synctest.Wait()
+		}
+		time.Sleep(time.Hour)
+		if got := probes.Load(); got != 1 {
+			t.Errorf("got %d probes, want 1", got)
+		}
+	})
+}
+
+func TestADelayIsForgottenAlsoWithoutRefreshes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := new(Meter)
+		if got := m.Probe(time.Hour).Delay; got != maxPause {
+			t.Errorf("after a pause: got %v, want %v", got, maxPause)
+		}
+		time.Sleep(time.Minute)
+		if got := m.Probe(0); !got.Idle() {
+			t.Errorf("a minute later: got %+v", got)
+		}
+	})
+}
+
+func TestABusyNodeProbesWithoutHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := new(Meter)
+		var busy atomic.Bool
+		busy.Store(true)
+		go m.run(t.Context().Done(), func() {
+			if busy.Load() {
+				time.Sleep(MinDelay)
+			}
+		})
+		synctest.Wait()
+		m.Refresh()
+
+		time.Sleep(time.Minute)
+		if got := m.Load().Delay; got != MinDelay {
+			t.Errorf("while it is busy: got %v, want %v", got, MinDelay)
+		}
+		busy.Store(false)
+		time.Sleep(time.Minute)
+		if got := m.Load(); !got.Idle() {
+			t.Errorf("afterwards: got %+v", got)
 		}
 	})
 }

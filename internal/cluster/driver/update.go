@@ -171,6 +171,7 @@ func (d *Driver) setTimerLocked() {
 	if wake != d.timerAt || wake <= now {
 		d.timerAt = wake
 		d.timer.Reset(wake - now)
+		d.o.Meter.Expect(wake - now)
 	}
 }
 
