@@ -28,6 +28,9 @@ const (
 	maxLag       = 30 * time.Millisecond
 	maxOvertaken = 5 * workPerSample
 	maxOpen      = 96
+	// maxRequestCost is more than a request takes of a processor. A lag that the requests cannot explain at
+	// that cost comes from the application's own work. Turns would not shorten it, and would add it to each check.
+	maxRequestCost = time.Millisecond
 	// turnsLinger is how long turns go on after many requests have waited. A flood comes in waves, and
 	// a probe notices a wave only when much of it has started.
 	turnsLinger = time.Second
@@ -88,7 +91,7 @@ func (t *turns) sample(work int) {
 	switch {
 	case t.polling:
 		t.overtaken += work
-		if age >= maxLag && t.overtaken >= maxOvertaken {
+		if age >= maxLag && t.overtaken >= max(maxOvertaken, requestsIn(age)) {
 			t.backlogged.Store(true)
 			t.meter.NoteTurn()
 		}
@@ -131,7 +134,8 @@ func (t *turns) startTurn() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
-	if now.Sub(t.probedAt) >= maxLag && t.manyOpen() {
+	lag := now.Sub(t.probedAt)
+	if lag >= maxLag && t.open() >= max(maxOpen, requestsIn(lag)) {
 		// Few requests overtake a probe once calls are late, because their clients are all waiting. The
 		// retries of those calls would then keep the processor busy for as long as the flood lasts.
 		t.backlogged.Store(true)
@@ -143,18 +147,19 @@ func (t *turns) startTurn() bool {
 	t.probedAt = now
 
 	// A batch can be larger than a turn, and the following turns make up for that.
-	t.left = min(t.left, 0) + t.size
+	size := max(t.size, requestsIn(lag))
+	t.left = min(t.left, 0) + size
 	// A few busy clients would keep the turns going for ever, although they delay nobody much.
-	fewCallers := t.callers.Load() <= int64(t.size)
-	if !fewCallers && t.backlogged.Load() {
+	callers := int(t.callers.Load())
+	if callers > size && t.backlogged.Load() {
 		t.crowdedAt = now
 	}
-	if fewCallers {
+	if callers <= t.size {
 		t.left = math.MaxInt
 	}
 
 	// Single checks get half of every turn, even of one that makes up for a batch.
-	t.startLocked(&t.singles, t.size/2)
+	t.startLocked(&t.singles, size/2)
 	t.startLocked(&t.batches, t.left)
 	t.startLocked(&t.singles, t.left)
 
@@ -183,8 +188,11 @@ func (t *turns) queueFor(w *waiter) *fairQueue {
 	return &t.singles
 }
 
-// manyOpen reports whether at least maxOpen requests wait, in the queue or for their calls.
-func (t *turns) manyOpen() bool { return int(t.callers.Load())+t.started() >= maxOpen }
+// open returns the number of requests that wait, in the queue or for their calls.
+func (t *turns) open() int { return int(t.callers.Load()) + t.started() }
+
+// requestsIn returns the fewest requests that can have caused a lag.
+func requestsIn(lag time.Duration) int { return int(lag / maxRequestCost) }
 
 // join queues w, and reports whether that was necessary.
 func (t *turns) join(w *waiter) bool {

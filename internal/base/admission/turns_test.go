@@ -49,6 +49,36 @@ func TestAStallWithLittleTrafficStartsNoTurns(t *testing.T) {
 	})
 }
 
+func TestABusyApplicationWithSteadyTrafficStartsNoTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, _ := polledQueue(t)
+		for range 100 { // 640 requests a second
+			if !startsAtOnce(q, 1) {
+				t.Fatal("checks have to wait")
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	})
+}
+
+func TestATurnGrowsWithTheTimeThatTheApplicationTakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, poll := polledQueue(t)
+		startsAtOnce(q, 100)
+		time.Sleep(maxLag)
+		startsAtOnce(q, 1)
+		for range 1000 {
+			go enter(t.Context(), q, Demand{Checks: 1})
+		}
+		time.Sleep(300*maxRequestCost - maxLag)
+		poll()
+		if q.Waiting() != 700 {
+			t.Errorf("%d checks still wait, want 700", q.Waiting())
+		}
+		time.Sleep(MaxWait) // for the other callers
+	})
+}
+
 // A container with a fraction of a core still has several processors.
 func TestTwoHundredClientsCanStartTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -71,6 +101,8 @@ func TestManyUnansweredRequestsStartTurns(t *testing.T) {
 		{maxOpen, maxLag, true},
 		{maxOpen - 1, maxLag, false},
 		{maxOpen, maxLag - 1, false},
+		{200, 200 * maxRequestCost, true},
+		{200, 400 * maxRequestCost, false}, // the application's own work has caused the lag
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			q, poll := polledQueue(t)
