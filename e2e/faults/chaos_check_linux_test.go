@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -89,6 +90,15 @@ func (c chaosCall) String() string {
 
 func (c chaosCall) failed() bool { return c.err != nil || strings.HasPrefix(c.source, "fail_") }
 
+func (c chaosCall) ordinary() bool { return c.policy == "login" || c.policy == "available" }
+
+// ranOutOfTime reports whether a node has refused the call after a wait. The shortest is that in the queue,
+// for a caller that states no timeout.
+func (c chaosCall) ranOutOfTime() bool {
+	const shortestWait = 500 * time.Millisecond
+	return c.status == http.StatusServiceUnavailable && c.source == "fail_closed" && c.done.Sub(c.sent) >= shortestWait
+}
+
 func (c chaosCall) fromShare() bool { return c.source == "share" }
 
 // missedOwner reports whether the call had to do without its owner, or waited as for a takeover.
@@ -136,6 +146,8 @@ func (f *chaosFault) forbidsShares(policy string) bool {
 	return f.flood || (f.hashing && policy != "shared")
 }
 
+func (f *chaosFault) isHashing() bool { return f.hashing }
+
 // provisionalBy reports whether the fault is a split whose sides may have formed
 // provisional groups by t.
 func (f *chaosFault) provisionalBy(t time.Time) bool {
@@ -167,7 +179,8 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 // check adds the violations of these rules to r, and returns a summary:
 //
 //   - A live node answers every check of an ordinary limit, and admits a key's first.
-//   - No quota check fails because nodes are throttled, flooded or in a busy application.
+//   - No quota check fails because nodes are throttled or flooded.
+//   - In a busy application, a check may get 503 once it has waited, but few ordinary checks do.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
 //   - A shared quota is exceeded only by what shares admit, and within availableBounds.
@@ -179,6 +192,7 @@ func (r *chaosRecord) check() string {
 	var b strings.Builder
 	r.summarizeFaults(&b)
 	r.checkEffects()
+	r.checkRefusals(&b)
 	fmt.Fprintf(&b, "\n%-10s %8s %8s %8s %14s %16s %9s\n", "policy", "checks", "admitted", "by share", "failed (live)", "first calls", "slowest")
 	for _, policy := range append([]string{"login"}, chaosLimited...) {
 		r.checkCalls(&b, policy)
@@ -218,6 +232,28 @@ func (r *chaosRecord) checkEffects() {
 	}
 }
 
+// checkRefusals bounds the ordinary checks that fail while applications hash. Their wait has a bound, and several
+// applications on two cores can exceed any.
+func (r *chaosRecord) checkRefusals(b *strings.Builder) {
+	const mostPercent = 2
+	var calls, refused int
+	for _, f := range r.faults {
+		for _, c := range r.calls {
+			if f.hashing && c.ordinary() && c.overlaps(f.began, f.ended) {
+				calls++
+				if c.failed() {
+					refused++
+				}
+			}
+		}
+	}
+
+	fmt.Fprintf(b, "\n%d of %d ordinary checks were refused in busy applications\n", refused, calls)
+	if 100*refused > mostPercent*calls {
+		r.violate("many refusals in a busy application", "%d of %d ordinary checks", refused, calls)
+	}
+}
+
 func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 	var calls, admitted, shared, failed, first, firstDenied int
 	var slowest time.Duration
@@ -236,9 +272,12 @@ func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 		case c.failed() && c.live:
 			failed++
 			faults := r.faultsDuring(c.sent, c.done)
-			if policy == "login" || policy == "available" {
+			switch {
+			case c.ranOutOfTime() && slices.ContainsFunc(faults, (*chaosFault).isHashing):
+				// checkRefusals bounds these.
+			case c.ordinary():
 				r.violate("ordinary check failed", "%v, during %v", c, faults)
-			} else if len(faults) == 1 && faults[0].slow && policy != "conserve" {
+			case len(faults) == 1 && faults[0].slow && policy != "conserve":
 				r.violate("quota check failed on slow nodes", "%v, during %v", c, faults)
 			}
 		case c.allowed:
@@ -419,6 +458,14 @@ func TestChaosCheck(t *testing.T) {
 	flood[0].flood = true
 	hashing := fault(exactFactor, 0)
 	hashing[0].hashing = true
+	hashing[0].ended = at(19)
+	refuse := func(seconds int) []chaosCall {
+		call := chaosCall{policy: "available", key: "k", live: true, sent: at(12), done: at(12 + seconds)}
+		call.status = http.StatusServiceUnavailable
+		call.source = "fail_closed"
+		return []chaosCall{call}
+	}
+	firstCalls := slices.Repeat([]chaosCall{{policy: "login", first: true, allowed: true, sent: at(15), done: at(15)}}, 100)
 	split[0].sides = 2
 	longSplit := fault(twoWayFactor, 0)
 	longSplit[0].sides = 2
@@ -440,6 +487,10 @@ func TestChaosCheck(t *testing.T) {
 		"share in a flood":        {spent("available", admit("available", "share", 15, 1)), flood, "available limit exceeded"},
 		"share while hashing":     {spent("available", admit("available", "share", 15, 1)), hashing, "available limit exceeded"},
 		"quota while hashing":     {spent("shared", admit("shared", "share", 15, 1)), hashing, ""},
+		"late refusal in hashing": {spent("available", firstCalls, refuse(2)), hashing, ""},
+		"refusal without a wait":  {spent("available", firstCalls, refuse(0)), hashing, "ordinary check failed"},
+		"many late refusals":      {spent("available", refuse(2)), hashing, "many refusals in a busy application"},
+		"late refusal in a flood": {spent("available", firstCalls, refuse(2)), flood, "ordinary check failed"},
 		"split within the bound":  {spent("available", admit("available", "share", 15, 11)), split, ""},
 		"split beyond the bound":  {spent("available", admit("available", "share", 15, 12)), split, "available limit exceeded"},
 		"split not yet noticed":   {spent("available", admit("available", "share", 10, 3), admit("available", "share", 15, 11)), split, ""},

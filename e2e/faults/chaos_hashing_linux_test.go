@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -43,4 +44,20 @@ func (c *chaos) hash(count int) {
 	stop := startHashing(c.t, applications, "/free", callers)
 	time.Sleep(d)
 	c.note("hashes: %v", stop())
+
+	// A node that was slow has handed off its keys. Until it has them back, nobody would notice its crash.
+	c.awaitRecovery(c.allOwnKeys)
+}
+
+func (c *chaos) allOwnKeys() error {
+	owned := make(map[string]float64)
+	for _, m := range c.running[0].Status().Members {
+		owned[m.ID] = m.Owned
+	}
+	for _, p := range c.running {
+		if owned[p.Name] == 0 {
+			return fmt.Errorf("%s owns no keys", p.id)
+		}
+	}
+	return nil
 }
