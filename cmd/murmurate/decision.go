@@ -23,6 +23,7 @@ type decision struct {
 	ResetAfterMS int64          `json:"reset_after_ms"`
 	DelayMS      int64          `json:"delay_ms"`
 	Source       string         `json:"source"`
+	Cause        string         `json:"cause"`
 	Shadow       bool           `json:"shadow"`
 	DeniedBy     []string       `json:"denied_by"`
 	Limits       []limitOutcome `json:"limits"`
@@ -118,6 +119,8 @@ func (d decision) text(w *strings.Builder) {
 		fmt.Fprintf(w, "denied by %s: retry %s", strings.Join(d.DeniedBy, ", "), after(d.RetryAfterMS))
 	case d.Shadow && len(d.DeniedBy) > 0:
 		fmt.Fprintf(w, "allowed in shadow, would be denied by %s", strings.Join(d.DeniedBy, ", "))
+	case d.Source == limiter.SourceFailOpen.String():
+		w.WriteString("allowed without counting")
 	default:
 		w.WriteString("allowed: " + d.left())
 	}
@@ -139,7 +142,11 @@ func (d decision) left() string {
 // details ends the line of the outcome. It then shows each limit if there are several, their
 // notes, and the receipt.
 func (d decision) details(w *strings.Builder) {
-	fmt.Fprintf(w, " (policy %s, source %s)\n", d.Policy, d.Source)
+	fmt.Fprintf(w, " (policy %s, source %s", d.Policy, d.Source)
+	if d.Cause != "" {
+		w.WriteString(", cause " + escape.Line(d.Cause))
+	}
+	w.WriteString(")\n")
 	if len(d.Limits) > 1 {
 		rows := [][]string{{"LIMIT", "LEFT", "OF", "RETRY", "FULL"}}
 		for _, l := range d.Limits {
