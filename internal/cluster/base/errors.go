@@ -57,6 +57,9 @@ func (e *UnreachableError) Error() string {
 	if errors.Is(e.Err, ErrNotKept) {
 		return fmt.Sprintf("owner %s refused the call: %v", e.Member, e.Err)
 	}
+	if redirect, is := errors.AsType[*ElsewhereError](e.Err); is && redirect.Holder == e.Member {
+		return fmt.Sprintf("the owner is out of reach: node %s is cut off from it, or from the majority", e.Member)
+	}
 	return fmt.Sprintf("owner %s is out of reach: %v", e.Member, e.Err)
 }
 
@@ -78,7 +81,9 @@ type LateError struct {
 }
 
 // Error replaces the message of Err, which would say that the owner is out of reach.
-func (e *LateError) Error() string { return "the key's owner is running, but has not answered in time" }
+func (e *LateError) Error() string {
+	return "the key's owner has not answered this call in time, although it has answered recently"
+}
 
 // Unwrap returns Err.
 func (e *LateError) Unwrap() error { return e.Err }
