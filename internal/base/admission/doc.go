@@ -9,7 +9,8 @@
 // The engine describes a check, or a group of checks, as a [Demand]. That may wait for two things:
 //
 //  1. A turn on the processor, but only while the process has fallen behind with its sockets. Turns keep
-//     heartbeats and replication from waiting behind thousands of clients (turns.go).
+//     heartbeats and replication from waiting behind thousands of clients. A lag that the application's
+//     own work causes starts none (turns.go).
 //  2. Room in a window of calls in flight, if it needs another node or a disk (window.go). Batches and
 //     calls that must be stored have windows of their own. Within a window, the calls that depend on the
 //     same nodes form a lane, and no lane can fill the window (lane.go).
