@@ -24,7 +24,7 @@ func fillHeap(mib int) {
 		liveHeap[i] = new(object)
 	}
 	for _, o := range liveHeap {
-		o.links[0] = liveHeap[rand.IntN(len(liveHeap))]
+		o.links[0] = liveHeap[rand.IntN(len(liveHeap))] //nolint:gosec // it is no secret
 		o.links[1] = o
 	}
 }

@@ -154,11 +154,6 @@ func (p *part) allSoft() bool {
 	return !slices.ContainsFunc(p.call.Charges, func(c limiter.Charge) bool { return !c.Limit.Soft })
 }
 
-// usesMemoryShare reports whether p's failure mode is this node's share of limits that are not durable.
-func (p *part) usesMemoryShare() bool {
-	return (p.mode == policy.Local || p.mode == policy.Share) && !base.Durable(&p.call)
-}
-
 // usesDurableShare reports whether p's failure mode is this node's share of a durable limit.
 func (p *part) usesDurableShare() bool { return p.mode == policy.Share && base.Durable(&p.call) }
 
