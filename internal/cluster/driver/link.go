@@ -47,6 +47,8 @@ type link struct {
 	process ownership.Process
 	// roundTrip is the shortest time in which the peer has answered, or 0.
 	roundTrip time.Duration
+	// echo is when this node sent the latest heartbeat that the peer has confirmed.
+	echo      ownership.Time
 	inCluster bool // whether the process knows a configuration
 	refused   bool // whether the address refuses connections
 	clone     bool // whether the process has this node's ID

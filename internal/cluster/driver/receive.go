@@ -115,7 +115,13 @@ func (d *Driver) noteHeartbeatLocked(m *ownership.Message) {
 	if beat.Echo == 0 || m.To != d.self {
 		return
 	}
-	if l := d.byID[m.From.ID]; l != nil && l.process == m.From {
+	l := d.byID[m.From.ID]
+	if l == nil || l.process != m.From {
+		return
+	}
+	// A peer that no longer hears this node repeats its last echo, which is no new answer.
+	if beat.Echo > l.echo {
+		l.echo = beat.Echo
 		l.peer.NoteEcho(d.now() - beat.Echo)
 	}
 }
