@@ -1,6 +1,10 @@
 package transport
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/timing"
+)
 
 // health decides whether a session is up, from what was sent and answered. Times are on the
 // client's clock. It is not safe for concurrent use.
@@ -125,18 +129,27 @@ func (h *health) wasStalled(now time.Duration) bool {
 	return h.patience > 0 && now-h.lastSent >= max(min(timeout, downAfter), timeout/2)
 }
 
-// silentFor returns how long this process has waited without getting any answer. Unlike age, it stays
-// short while a slow peer answers late, and excludes the time up to the end of this process's last stall.
-func (h *health) silentFor(now time.Duration) time.Duration {
+// waitedFor is like age, but excludes the time up to the end of this process's last stall.
+func (h *health) waitedFor(now time.Duration) time.Duration {
 	if h.wasStalled(now) {
 		return 0
 	}
-	return min(h.age(now), now-h.heard, now-h.resumed)
+	return min(h.age(now), now-h.resumed)
+}
+
+// silentFor is like waitedFor, but stays short while a slow peer answers late.
+func (h *health) silentFor(now time.Duration) time.Duration {
+	return min(h.waitedFor(now), now-h.heard)
 }
 
 // awaited reports whether calls should wait for the peer.
 func (h *health) awaited(now time.Duration) bool {
-	return h.patience > 0 && (h.up(now) || h.silentFor(now) < h.patience)
+	waited := h.silentFor(now)
+	if h.patience < timing.Deadline {
+		// The user has set a short deadline. It would end before the answer of a slow peer arrives.
+		waited = h.waitedFor(now)
+	}
+	return h.patience > 0 && (h.up(now) || waited < h.patience)
 }
 
 // up reports whether the peer is reachable.
