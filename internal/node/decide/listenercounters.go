@@ -178,6 +178,9 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 	if e.closed() {
 		return
 	}
+	if !deadline.IsZero() {
+		ctx = load.WithPriority(ctx, load.Available) // the listener's own deadline has no overtime
+	}
 	// With default settings the router's own deadline is the right one, which saves reading the clock.
 	if wait := e.options.Router.TimeForCall(ctx); wait < MinCountWait || !deadline.IsZero() {
 		latest := e.started.Add(time.Since(e.started) + max(wait, MinCountWait)) // time.Now would read the wall clock too
@@ -201,7 +204,8 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 	}
 
 	priority := load.Available
-	if j.Call.Op == limiter.Execute || slices.ContainsFunc(j.Call.Counter, needsValue) {
+	mayAdmit := j.Call.Op == limiter.Execute || slices.ContainsFunc(j.Call.Counter, needsValue)
+	if mayAdmit && p.Deadline.IsZero() {
 		priority = load.Exact // a local copy may start empty, and so would renew the client's limit
 	}
 	action, cause := e.judge(ctx, j.Err, priority)
