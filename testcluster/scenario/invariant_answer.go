@@ -7,17 +7,20 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// longestWait bounds a check if no deadline is set.
-const longestWait = 800 * time.Millisecond
+func (r *run) deadline() time.Duration { return cmp.Or(r.cluster.Deadline, timing.Deadline) }
 
-func (r *run) deadline() time.Duration { return cmp.Or(r.cluster.Deadline, longestWait) }
+// longestWait bounds a check. If no deadline is set, it waits on for an owner that still answers.
+func (r *run) longestWait() time.Duration {
+	return cmp.Or(r.cluster.Deadline, timing.BusyDeadline+timing.Overtime)
+}
 
-// validAnswers checks I10: every check returns within the deadline, with a consistent decision
-// that names its source.
+// validAnswers checks I10: every check returns by its deadline or the end of its overtime, with a
+// consistent decision that names its source.
 type validAnswers struct {
 	noChecks
 	run *run
@@ -27,9 +30,9 @@ func (i *validAnswers) afterCall(c *call) error {
 	if c.void || errors.Is(c.err, policy.ErrInput) {
 		return nil
 	}
-	deadline := i.run.deadline()
-	if took := c.ended.Sub(c.begun); took > deadline {
-		return fmt.Errorf("I10: a check of %q through %s took %v, longer than the deadline of %v", c.request.Key, c.via.name, took, deadline)
+	bound := i.run.longestWait()
+	if took := c.ended.Sub(c.begun); took > bound {
+		return fmt.Errorf("I10: a check of %q through %s took %v, longer than %v", c.request.Key, c.via.name, took, bound)
 	}
 	if c.joint != nil {
 		return nil
