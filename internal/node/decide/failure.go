@@ -97,6 +97,8 @@ func (p *part) priority() load.Priority {
 		return load.Available // the share of a soft quota only records usage
 	case p.mode == policy.Share:
 		return load.Prompt
+	case p.call.Conserve && errors.Is(p.err, cluster.ErrNotKept):
+		return load.Prompt // its standby may be cut off, and its share is escrow, which cannot exceed the limit
 	default:
 		return load.Exact
 	}
