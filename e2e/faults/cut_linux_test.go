@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 const (
@@ -21,6 +22,9 @@ const (
 	cutLimit, cutFactor = 15, 10
 	// healWithin is how soon after a cut all agree again.
 	healWithin = 10 * time.Second
+	// longestWait is that of a check which a member still answers, as the middle of a partial split does.
+	// Tests on virtual time bound the wait for an owner that is silent.
+	longestWait = timing.BusyDeadline + timing.Overtime
 )
 
 // cut is one way in which a network falls apart.
@@ -277,10 +281,10 @@ policies:
 func TestCuts(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	cutsFor(t, 2*time.Second, time.Second)
+	cutsFor(t, 2*time.Second, longestWait)
 }
 
 func TestLongCuts(t *testing.T) {
 	harness.Long(t)
-	cutsFor(t, 30*time.Second, time.Second)
+	cutsFor(t, 30*time.Second, longestWait)
 }
