@@ -53,7 +53,7 @@ type StandbyOptions struct {
 	Renew func()
 }
 
-// Custody runs the ownership protocol of cluster/DESIGN.md for one node. It agrees with
+// Custody runs the ownership protocol of docs/internals/ownership.md for one node. It agrees with
 // the other members on who owns each partition, replicates counters, and hands them off.
 //
 // It is safe for concurrent use.

@@ -59,7 +59,8 @@ type OverridesOptions struct {
 }
 
 // Overrides is the replicated map of run-time overrides, from subjects to values. Every node holds
-// all of it and sends its changes to the others. The last write wins. See RUNTIME.md.
+// all of it and sends its changes to the others. The last write wins.
+// See docs/internals/cluster-runtime.md.
 //
 // It is safe for concurrent use.
 //

@@ -2,6 +2,12 @@
 // Applications use murmurate.Start, and need only the errors, the constants, [MemberStatus] and
 // [Readiness] from this package.
 //
+// The code that a node runs is in internal/cluster. These pages explain its design:
+//
+//   - docs/internals/ownership.md: how the nodes agree on the owner of each key
+//   - docs/internals/cluster-runtime.md: gossip, routing, replication and shares
+//   - docs/internals/ledger.md: how quotas are kept on disk
+//
 // # Deprecated parts
 //
 // The types from which a program can assemble its own node are deprecated in favor of
@@ -15,7 +21,7 @@
 //
 // [Membership] finds peers by gossip, opens sessions to them, and publishes a [View].
 // [Custody] agrees with those peers on who owns each key, replicates counters, and
-// hands them off; see DESIGN.md. [Overrides] are the same on every node.
+// hands them off. [Overrides] are the same on every node.
 //
 // While members reach each other, every key has one counter, so its limit is exact
 // through joins and leaves. A crash can lose what the owner admitted in its last 50 ms,

@@ -30,7 +30,7 @@ const (
 	longSplit = 15 * time.Second
 )
 
-// Invariants I3 and I13 in cluster/RUNTIME.md:
+// Invariants I3 and I13 in docs/internals/cluster-runtime.md:
 // Network splits that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {

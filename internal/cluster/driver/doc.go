@@ -1,6 +1,6 @@
 // Package driver runs the ownership core on a node. It feeds the [ownership.Machine]
 // with time, peers and messages, and carries out what that asks for on the counter
-// tables, the network and the disk. cluster/DESIGN.md describes the protocol.
+// tables, the network and the disk. docs/internals/ownership.md describes the protocol.
 //
 // A check enters at [Owner.Do]. While the node has an ownership lease and no member is down, Do
 // only compares the time with one atomic value and calls the table. Otherwise the published

@@ -1,5 +1,5 @@
 // Package ledger keeps the durable counts of a node: it decides their calls, and stores and
-// replicates the outcome. cluster/LEDGER.md explains the design and why it is exact.
+// replicates the outcome. docs/internals/ledger.md explains the design and why it is exact.
 //
 // The durable state of a partition is a [Book] of entries: counters, open receipts, call IDs and
 // tickets. A check enters at [Machine.Decide], which has the counter table decide it, and collects

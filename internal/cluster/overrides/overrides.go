@@ -87,7 +87,7 @@ type Options struct {
 
 // Overrides is a replicated map from subjects to the overrides set at run time. Every node
 // holds the whole map and sends each change to the others. The highest version wins. See
-// cluster/RUNTIME.md.
+// docs/internals/cluster-runtime.md.
 //
 // It is safe for concurrent use.
 type Overrides struct {

@@ -1,5 +1,5 @@
 // Package ownership decides which node may count each partition of the keys.
-// cluster/DESIGN.md describes the protocol and argues its safety.
+// docs/internals/ownership.md describes the protocol and argues its safety.
 //
 // A [Machine] is one node's part of the protocol. It performs no I/O, reads no
 // clock and starts no goroutine. A driver feeds it events from one goroutine and
