@@ -13,89 +13,89 @@ import (
 
 // apartTableLocked returns the table of the counters that changed while this node was apart, creating it
 // if necessary.
-func (d *Driver) apartTableLocked() *limiter.Table {
-	return d.scopes[ownership.Primary].spare(&d.changedApart)
+func (hs *holdings) apartTableLocked() *limiter.Table {
+	return hs.scopes[ownership.Primary].spare(&hs.changedApart)
 }
 
 // noteChangesLocked records the changes of a partition, if their scope is apart.
-func (d *Driver) noteChangesLocked(r *routing, scope ownership.Scope, p int, changes []byte) {
+func (hs *holdings) noteChangesLocked(r *routing, scope ownership.Scope, p int, changes []byte) {
 	if r.Apart(scope) {
-		_ = d.apartTableLocked().Update(d.o.Clock.Now(), p, changes) // applyChangeLocked handles malformed changes
+		_ = hs.apartTableLocked().Update(hs.o.Clock.Now(), p, changes) // applyChangeLocked handles malformed changes
 	}
 }
 
 // inheritChangesLocked adds the sender's record of what changed apart to this node's, so that the record
 // survives if the sender exits before the split heals. counters may be nil.
-func (d *Driver) inheritChangesLocked(counters *payload) {
+func (hs *holdings) inheritChangesLocked(counters *payload) {
 	if counters == nil || len(counters.ChangedApart) == 0 {
 		return
 	}
-	table := d.apartTableLocked()
-	_ = table.Deposit(d.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
-	table.Close(counters.Partition)                                               // Deposit opens the partition, but Update needs it closed
+	table := hs.apartTableLocked()
+	_ = table.Deposit(hs.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
+	table.Close(counters.Partition)                                                // Deposit opens the partition, but Update needs it closed
 }
 
 // noteLastChangesLocked records the unsent changes of a primary scope that stops being apart.
 // previous may be nil.
-func (d *Driver) noteLastChangesLocked(previous, next *routing) {
+func (hs *holdings) noteLastChangesLocked(previous, next *routing) {
 	stopsBeingApart := previous != nil && previous.Apart(ownership.Primary) && !next.Apart(ownership.Primary)
 	if !stopsBeingApart {
 		return
 	}
-	d.o.Table.Changed(d.o.Clock.Now(), func(p int, changes []byte) {
+	hs.o.Table.Changed(hs.o.Clock.Now(), func(p int, changes []byte) {
 		// This change is not sent. Skipping its number makes the replicas ask for a full copy.
-		d.scopes[ownership.Primary].lastChange[p]++
-		d.noteChangesLocked(previous, ownership.Primary, p, changes)
+		hs.scopes[ownership.Primary].lastChange[p]++
+		hs.noteChangesLocked(previous, ownership.Primary, p, changes)
 	})
 }
 
 // separateChangesLocked closes a partition before op merges or imports it. Closing records the
 // changes that calls have made so far, and keeps them separate from the counters that op adds.
-func (d *Driver) separateChangesLocked(op ownership.Op) {
-	r := d.published.Load()
+func (rp *replicator) separateChangesLocked(op ownership.Op) {
+	r := rp.published.Load()
 	switch {
 	case r == nil:
 	case op.Kind == ownership.OpMerge && r.Apart(op.Scope):
-		d.closePartitionLocked(op.Scope, op.Partition) // an open partition would report the merged counters as changes
+		rp.closePartitionLocked(op.Scope, op.Partition) // an open partition would report the merged counters as changes
 	case op.Kind == ownership.OpImport && op.Scope == ownership.Primary:
-		d.closePartitionLocked(ownership.Provisional, op.Partition)
-		d.closePartitionLocked(ownership.Primary, op.Partition) // until adoptChangesLocked
+		rp.closePartitionLocked(ownership.Provisional, op.Partition)
+		rp.closePartitionLocked(ownership.Primary, op.Partition) // until adoptChangesLocked
 	}
 }
 
 // adoptChangesLocked adds what this node's side has counted to a partition that it is about to decide. The
 // merge of the strays does that too, but can take seconds. Until then the copy from before the split
 // would admit each limit once more.
-func (d *Driver) adoptChangesLocked(now limiter.Instant, p int) {
-	t := d.scopes[ownership.Primary]
+func (hs *holdings) adoptChangesLocked(now limiter.Instant, p int) {
+	t := hs.scopes[ownership.Primary]
 	h := &t.partitions[p]
 	if h.imported && h.copy.Role == ownership.Owner {
 		h.imported = false
-		_ = t.owned.Deposit(now, p, d.apartTableLocked().State(now, p)) // it comes from a table, so it is valid
+		_ = t.owned.Deposit(now, p, hs.apartTableLocked().State(now, p)) // it comes from a table, so it is valid
 	}
 }
 
 // forgetChangesLocked drops a partition's changed counters after its stray in the primary scope has been
 // discarded. A node that is still apart keeps them for the merge that is yet to come.
-func (d *Driver) forgetChangesLocked(now limiter.Instant, p int) {
-	if d.changedApart != nil && !d.published.Load().Apart(ownership.Primary) {
-		d.changedApart.Withdraw(now, p)
+func (hs *holdings) forgetChangesLocked(now limiter.Instant, p int) {
+	if hs.changedApart != nil && !hs.published.Load().Apart(ownership.Primary) {
+		hs.changedApart.Withdraw(now, p)
 	}
 }
 
 // countersToMergeLocked returns the part of a stray that the table should merge. attached is nil if the
 // stray is this node's own. A nil result means all of this node's own stray.
-func (d *Driver) countersToMergeLocked(now limiter.Instant, m ownership.Merge, attached *payload) *payload {
+func (hs *holdings) countersToMergeLocked(now limiter.Instant, m ownership.Merge, attached *payload) *payload {
 	p := m.Partition
 
 	// A former owner brings its last charges. If a later owner has refunded or reset a counter of the
 	// partition, keeping the higher count would undo that, so nothing is merged.
-	wouldUndo := m.OwnedIn != 0 && d.loweredIn[p].Load() > m.OwnedIn
+	wouldUndo := m.OwnedIn != 0 && hs.loweredIn[p].Load() > m.OwnedIn
 	switch {
 	case wouldUndo:
 		return &payload{Partition: p}
 	case m.OnlyChanges && attached == nil:
-		return &payload{Partition: p, State: d.apartTableLocked().State(now, p)}
+		return &payload{Partition: p, State: hs.apartTableLocked().State(now, p)}
 	}
 	return attached
 }

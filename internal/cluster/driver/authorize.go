@@ -40,7 +40,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 		class == ownership.Escrowed,                // the usage stays pending and is sent again
 		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
 		err = d.elsewhere(r, p, call, decision)
-	case d.shouldRetry(r, call):
+	case d.turbulence.shouldRetry(r, call):
 		// The lease may have lapsed only for a moment. Wait before spending escrow or refusing.
 		err = d.tryAgain()
 	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil && !call.Unpooled:
@@ -57,7 +57,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 // awaitsMerge reports whether a call must wait until the owner has the book that this node has brought
 // from another cluster. The call may repeat, void or settle one that only this book has.
 func (d *Driver) awaitsMerge(r *routing, p int, call *limiter.Call) bool {
-	return base.Durable(call) && r.BringsCounts(p) && d.hasEntries(p)
+	return base.Durable(call) && r.BringsCounts(p) && d.holdings.hasEntries(p)
 }
 
 // classOf returns the class by which the ownership core decides who may count call.

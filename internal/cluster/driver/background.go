@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -25,13 +26,13 @@ func (d *Driver) background() {
 	var sweep, rest <-chan time.Time
 
 	prepare := func() {
-		if rest == nil && len(d.backlog.queue) > 0 {
+		if rest == nil && len(d.holdings.backlog.queue) > 0 {
 			began := time.Now()
-			d.runBacklogBatchLocked()
+			d.holdings.runBacklogBatchLocked()
 			rest = time.After(d.restAfter(time.Since(began)))
 		}
 
-		if sweep == nil && len(d.ownTablesLocked()) > 0 {
+		if sweep == nil && len(d.holdings.ownTablesLocked()) > 0 {
 			sweep = tick.After(sweepInterval)
 		}
 	}
@@ -49,7 +50,7 @@ func (d *Driver) background() {
 			rest = nil
 		case <-sweep:
 			sweep = nil
-			d.update(d.sweepLocked)
+			d.update(d.holdings.sweepLocked)
 		}
 	}
 }
@@ -64,9 +65,9 @@ func (d *Driver) restAfter(took time.Duration) time.Duration {
 }
 
 // allTablesLocked lists the tables that exist in both scopes.
-func (d *Driver) allTablesLocked() []*limiter.Table {
-	list := []*limiter.Table{d.changedApart}
-	for _, t := range d.scopes {
+func (hs *holdings) allTablesLocked() []*limiter.Table {
+	list := []*limiter.Table{hs.changedApart}
+	for _, t := range hs.scopes {
 		if t != nil {
 			list = append(list, t.owned, t.replicas, t.strays, t.scratch)
 		}
@@ -75,20 +76,20 @@ func (d *Driver) allTablesLocked() []*limiter.Table {
 }
 
 // ownTablesLocked lists the tables that the driver has made, and must therefore sweep.
-func (d *Driver) ownTablesLocked() []*limiter.Table {
-	return slices.DeleteFunc(d.allTablesLocked(), func(t *limiter.Table) bool { return t == d.o.Table || t == d.o.Replicas })
+func (hs *holdings) ownTablesLocked() []*limiter.Table {
+	return slices.DeleteFunc(hs.allTablesLocked(), func(t *limiter.Table) bool { return t == hs.o.Table || t == hs.o.Replicas })
 }
 
 // sweepLocked removes expired counters from the driver's own tables, and frees those that are not in use.
-func (d *Driver) sweepLocked() {
-	for _, table := range d.ownTablesLocked() {
-		table.Sweep(d.o.Clock.Now(), sweepBudget)
+func (hs *holdings) sweepLocked() {
+	for _, table := range hs.ownTablesLocked() {
+		table.Sweep(hs.o.Clock.Now(), sweepBudget)
 	}
-	if d.changedApart != nil && !hasCounters(d.changedApart) {
-		d.changedApart = nil
+	if hs.changedApart != nil && !hasCounters(hs.changedApart) {
+		hs.changedApart = nil
 	}
 
-	for _, t := range d.scopes {
+	for _, t := range hs.scopes {
 		if t == nil {
 			continue
 		}
@@ -96,7 +97,7 @@ func (d *Driver) sweepLocked() {
 		if t.strays != nil && !t.hasStrays() {
 			t.strays = nil
 		}
-		if t.replicas != nil && t.replicas != d.o.Replicas && !t.hasReplicas() {
+		if t.replicas != nil && t.replicas != hs.o.Replicas && !t.hasReplicas() {
 			t.replicas = nil
 		}
 	}
@@ -115,23 +116,45 @@ func (t *tables) hasStrays() bool {
 	return false
 }
 
-// checkReconciledLocked answers the machine's request to reconcile once no conserved usage is pending.
-func (d *Driver) checkReconciledLocked() {
-	if d.reconcile == 0 || d.spentEscrowLocked() {
-		return
-	}
-	d.postLocked(ownership.Reconciled{Serial: d.reconcile})
-	d.reconcile = 0
+// escrow tracks what this node has admitted from its own part of the conserved limits. The machine must
+// not give that part up before the owners have been charged.
+type escrow struct {
+	*env
+
+	// share has the usage that is yet to be charged. It is nil until NewOwner, and on a node without shares.
+	share *fallback.Share
+	// reconcile is the serial number of the machine's open request to reconcile, or 0.
+	reconcile uint64
+	// heldUntil is when the last hold on the escrow lapses.
+	heldUntil ownership.Time
 }
 
-// spentEscrowLocked reports whether the node has conserved usage to reconcile, or may soon have.
-func (d *Driver) spentEscrowLocked() bool {
-	if d.owner == nil || d.owner.share == nil {
+// askToReconcileLocked records a request of the machine, and answers it at once if it can.
+func (e *escrow) askToReconcileLocked(serial uint64) {
+	e.reconcile = serial
+	e.checkReconciledLocked()
+}
+
+// noteHoldLocked records a hold on the escrow that lapses at that time.
+func (e *escrow) noteHoldLocked(until ownership.Time) { e.heldUntil = max(e.heldUntil, until) }
+
+// checkReconciledLocked answers the machine's request to reconcile once no conserved usage is pending.
+func (e *escrow) checkReconciledLocked() {
+	if e.reconcile == 0 || e.isSpentLocked() {
+		return
+	}
+	e.core.postLocked(ownership.Reconciled{Serial: e.reconcile})
+	e.reconcile = 0
+}
+
+// isSpentLocked reports whether the node has conserved usage to reconcile, or may soon have.
+func (e *escrow) isSpentLocked() bool {
+	if e.share == nil {
 		return false
 	}
 
 	// An open hold on the escrow becomes pending usage if it is confirmed.
-	return d.owner.share.PendingConserved() || d.now() < d.escrowHeld
+	return e.share.PendingConserved() || e.now() < e.heldUntil
 }
 
 func hasCounters(t *limiter.Table) bool { return !t.Empty() }

@@ -53,14 +53,14 @@ func (o *Owner) open(p int) (term uint64, err error) {
 	if d := o.driver; d != nil {
 		d.mu.Lock()
 		closed := d.closed
-		behind := len(d.backlog.work[p]) > 0
+		behind := len(d.holdings.backlog.work[p]) > 0
 		d.mu.Unlock()
 
 		if closed {
 			return 0, errClosed
 		}
 		if behind {
-			running := d.update(func() { d.catchUpLocked(p) })
+			running := d.update(func() { d.holdings.catchUpLocked(p) })
 			if !running {
 				return 0, errClosed
 			}
@@ -236,9 +236,9 @@ func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, s
 // replicateRaisedLocked sends the table's changes to the replicas of partitions. For each partition, it
 // appends to writes a function that waits for their confirmation, or nil.
 func (d *Driver) replicateRaisedLocked(writes []base.Kept, partitions []int) []base.Kept {
-	d.flushLocked(ownership.Primary)
+	d.replicator.flushLocked(ownership.Primary)
 	for _, p := range partitions {
-		writes = append(writes, d.requestLocked(ownership.Primary, p, ownership.Durable).kept())
+		writes = append(writes, d.confirmer.requestLocked(ownership.Primary, p, ownership.Durable).kept())
 	}
 	return writes
 }

@@ -63,7 +63,7 @@ func (d *Driver) bootstrapLocked() {
 
 	// A peer may have founded a cluster so recently that gossip does not show it yet.
 	now := d.o.Clock.Now()
-	for name, l := range d.links {
+	for name, l := range d.peers.links {
 		unidentified := l.process.ID == 0
 		foundsFirst := name < v.Self
 		mayBringCluster := unidentified || l.inCluster || foundsFirst
@@ -73,7 +73,7 @@ func (d *Driver) bootstrapLocked() {
 	}
 
 	e := ownership.Bootstrap{Wall: now.Wall}
-	if d.store != nil && !d.hadState {
+	if d.disk.store != nil && !d.disk.hadState {
 		// The data directory has no configuration, so only the placement says which other nodes may
 		// have counters on their disks.
 		e.Absent = v.Holders

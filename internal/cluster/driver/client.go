@@ -18,23 +18,36 @@ const (
 	maxAsked = 3
 )
 
-// followOwners keeps a client's ring and clock up to date, until Close.
-func (d *Driver) followOwners() {
+// ownerFollower keeps the ring and the clock of a node in the client role up to date.
+type ownerFollower struct {
+	*env
+	clockSync *clockSync
+	rings     *rings
+
+	// placementChanged has room for one signal to run.
+	placementChanged chan struct{}
+}
+
+// notePlacement makes the follower ask the owners at once.
+func (f *ownerFollower) notePlacement() { base.Signal(f.placementChanged) }
+
+// run asks the owners again and again, until Close.
+func (f *ownerFollower) run() {
 	retry := pollInterval
 	for {
-		r := d.askOwners()
-		d.assign(r)
+		r := f.askOwners()
+		f.rings.assign(r)
 
 		// The configuration usually follows a change of the placement within moments.
 		pause := askInterval
-		if r == nil || !slices.Equal(r.Members(), d.view.Load().Announced()) {
+		if r == nil || !slices.Equal(r.Members(), f.view.Load().Announced()) {
 			pause = retry
 			retry = min(2*retry, syncInterval)
 		}
 		select {
-		case <-d.ctx.Done():
+		case <-f.ctx.Done():
 			return
-		case <-d.placementChanged:
+		case <-f.placementChanged:
 			retry = pollInterval
 		case <-time.After(pause):
 		}
@@ -42,8 +55,8 @@ func (d *Driver) followOwners() {
 }
 
 // askOwners asks reachable owners in random order, and returns the first ring that it gets, or nil.
-func (d *Driver) askOwners() *ring.Ring {
-	v := d.view.Load()
+func (f *ownerFollower) askOwners() *ring.Ring {
+	v := f.view.Load()
 	asked := 0
 	for _, peer := range v.Sessions {
 		if asked == maxAsked {
@@ -54,31 +67,31 @@ func (d *Driver) askOwners() *ring.Ring {
 		}
 
 		asked++
-		names := d.askOwner(peer)
+		names := f.askOwner(peer)
 		if len(names) == 0 {
 			continue
 		}
-		if r := ringOf(names, v.Ring, d.view.Load().Placement); r != nil {
+		if r := ringOf(names, v.Ring, f.view.Load().Placement); r != nil {
 			return r
 		}
-		return d.buildRing(names)
+		return f.rings.build(names)
 	}
 	return nil
 }
 
 // askOwner adopts an owner's time and cluster if that owner is established, and returns the members of its ring.
-func (d *Driver) askOwner(peer base.Peer) []string {
-	sent := d.now()
-	a, ok := d.query(peer, new(header))
+func (f *ownerFollower) askOwner(peer base.Peer) []string {
+	sent := f.now()
+	a, ok := query(f.ctx, peer, new(header))
 	if !ok || a.Time.Established == 0 {
 		return nil
 	}
-	d.update(func() {
+	f.core.update(func() {
 		var owner reading
-		d.clockSync.noteTime(&owner, sent, &a.Time)
-		d.clockSync.followOwner(&owner)
+		f.clockSync.noteTime(&owner, sent, &a.Time)
+		f.clockSync.followOwner(&owner)
 		if len(a.Owners) > 0 && a.Cluster != 0 {
-			d.o.Enter(a.Cluster, false) // a client has no counts
+			f.o.Enter(a.Cluster, false) // a client has no counts
 		}
 	})
 	return a.Owners

@@ -13,9 +13,9 @@ func (d *Driver) ClockSkew() string {
 }
 
 // clockSetBackLocked corrects the tables and the ledger, which may now have windows that lie in the future.
-func (d *Driver) clockSetBackLocked(now limiter.Instant) {
-	for _, t := range d.allTablesLocked() {
+func (hs *holdings) clockSetBackLocked(now limiter.Instant) {
+	for _, t := range hs.allTablesLocked() {
 		t.SetBack(now)
 	}
-	d.o.Ledger.Step((*ledger.Machine).ClockSetBack)
+	hs.o.Ledger.Step((*ledger.Machine).ClockSetBack)
 }

@@ -12,6 +12,21 @@ import (
 
 var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
 
+// confirmer asks the replicas to confirm that they have a change, and answers such requests of other owners.
+type confirmer struct {
+	*env
+	holdings *holdings
+	escrow   *escrow
+	streams  *streamSet
+	handoffs *handoffSender
+
+	// requests counts the requests of this process.
+	requests uint64
+	// sendsLater makes the current update leave the queued stream messages to sendLoop, so that other calls
+	// can add to them.
+	sendsLater bool
+}
+
 // confirmation collects the replies of a partition's replicas to one request.
 //
 // Invariant, once the request is sent: done is closed exactly if missing is 0 or less.
@@ -87,49 +102,49 @@ func (c *confirmation) wait(within time.Duration) error {
 
 // requestLocked asks a partition's replicas to confirm everything that is queued for them so far.
 // It returns nil if there are no replicas, or if this node is not the owner.
-func (d *Driver) requestLocked(scope ownership.Scope, p int, class ownership.Class) *confirmation {
-	w, replicas, _ := d.authorityLocked().Header(scope, p, class)
+func (cf *confirmer) requestLocked(scope ownership.Scope, p int, class ownership.Class) *confirmation {
+	w, replicas, _ := cf.core.authorityLocked().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
 
 	c := newConfirmation(w)
-	c.request.Lowered = scope == ownership.Primary && d.loweredIn[p].Load() == w.Term
-	d.requests++
-	c.request.Number = d.requests
+	c.request.Lowered = scope == ownership.Primary && cf.holdings.loweredIn[p].Load() == w.Term
+	cf.requests++
+	c.request.Number = cf.requests
 	c.missing = len(replicas)
 	for _, id := range replicas {
-		d.askLocked(id, c, &c.request)
+		cf.askLocked(id, c, &c.request)
 	}
 	return c
 }
 
 // askLocked queues a request for one replica, after the partition's snapshot if that is still deferred.
-func (d *Driver) askLocked(replica ownership.ID, c *confirmation, request *requestItem) {
-	s := d.replicaStreamLocked(d.authorityLocked(), request.Scope, replica)
+func (cf *confirmer) askLocked(replica ownership.ID, c *confirmation, request *requestItem) {
+	s := cf.streams.toReplicaLocked(cf.core.authorityLocked(), request.Scope, replica)
 	if s == nil {
 		c.answer(false)
 		return
 	}
-	d.expediteLocked(s, request.Scope, request.Partition)
+	cf.handoffs.expediteLocked(s, request.Scope, request.Partition)
 	if len(s.waiting) > 0 {
-		d.sendsLater = true // several calls are active, so more may be about to ask this replica
+		cf.sendsLater = true // several calls are active, so more may be about to ask this replica
 	}
 	s.waiting[request.Number] = c
-	d.enqueueLocked(s, request)
+	cf.streams.enqueueLocked(s, request)
 }
 
 // receiveRequestLocked answers a request.
-func (d *Driver) receiveRequestLocked(from ownership.Process, it *requestItem) {
+func (cf *confirmer) receiveRequestLocked(from ownership.Process, it *requestItem) {
 	it.From = from
-	d.noteCallLocked(from, it.Scope, it.Partition)
-	apply, reply := d.authorityLocked().Replicate(it.Write, d.spentEscrowLocked())
+	cf.handoffs.noteCallLocked(from, it.Scope, it.Partition)
+	apply, reply := cf.core.authorityLocked().Replicate(it.Write, cf.escrow.isSpentLocked())
 	if apply && it.Lowered {
-		d.loweredIn[it.Partition].Store(it.Term)
+		cf.holdings.loweredIn[it.Partition].Store(it.Term)
 	}
 
-	if s := d.streamToLocked(from); s != nil {
-		d.enqueueLocked(s, &confirmItem{Number: it.Number, Reply: reply})
+	if s := cf.streams.toLocked(from); s != nil {
+		cf.streams.enqueueLocked(s, &confirmItem{Number: it.Number, Reply: reply})
 	}
 }
 
@@ -138,8 +153,8 @@ const askAgainAfter = time.Millisecond
 
 // receiveConfirmLocked handles a replica's reply. A replica that is behind is asked again for up to
 // one lease.
-func (d *Driver) receiveConfirmLocked(from ownership.Process, it *confirmItem) {
-	s := d.streams[from.ID]
+func (cf *confirmer) receiveConfirmLocked(from ownership.Process, it *confirmItem) {
+	s := cf.streams.outgoing[from.ID]
 	if s == nil || s.to != from || s.waiting[it.Number] == nil {
 		return
 	}
@@ -149,33 +164,33 @@ func (d *Driver) receiveConfirmLocked(from ownership.Process, it *confirmItem) {
 	if it.Reply != ownership.Behind {
 		// A confirmation does not count if either node has been removed since the request. The replica
 		// may have spent escrow before the change reached it.
-		confirmed := it.Reply == ownership.Confirm && d.authorityLocked().Continues(c.request.Write, from)
+		confirmed := it.Reply == ownership.Confirm && cf.core.authorityLocked().Continues(c.request.Write, from)
 		c.answer(confirmed)
 		return
 	}
 
 	if c.giveUp == 0 {
-		c.giveUp = d.now() + d.authorityLocked().Config(ownership.Primary).Lease
+		c.giveUp = cf.now() + cf.core.authorityLocked().Config(ownership.Primary).Lease
 	}
 	time.AfterFunc(askAgainAfter, func() {
-		d.update(func() { d.askAgainLocked(from, c) })
+		cf.core.update(func() { cf.askAgainLocked(from, c) })
 	})
 }
 
 // askAgainLocked follows up on a replica that was behind. That happens in planned changes: it
 // has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
-func (d *Driver) askAgainLocked(replica ownership.Process, c *confirmation) {
-	r := d.authorityLocked()
+func (cf *confirmer) askAgainLocked(replica ownership.Process, c *confirmation) {
+	r := cf.core.authorityLocked()
 	request := c.request
 	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
 	switch {
-	case d.now() > c.giveUp || !r.Continues(request.Write, replica):
+	case cf.now() > c.giveUp || !r.Continues(request.Write, replica):
 		c.answer(false)
 	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
 		// The partition was handed off, or this replica was dropped. Either happens only once the
 		// remaining replicas are in sync, so this reply is no longer needed.
 		c.answer(true)
 	default:
-		d.askLocked(replica.ID, c, &request)
+		cf.askLocked(replica.ID, c, &request)
 	}
 }

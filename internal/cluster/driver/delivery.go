@@ -13,12 +13,11 @@ import (
 // that it has arrived.
 
 // pumpLocked sends as much of a stream as its window allows.
-func (d *Driver) pumpLocked(s *stream, l *link) {
+func (ss *streamSet) pumpLocked(s *stream, l *link) {
 	if s.paused {
 		return
 	}
 
-	d.enqueueBatchLocked(s, l)
 	if invariants.Enabled {
 		s.checkInvariants()
 	}
@@ -33,7 +32,7 @@ func (d *Driver) pumpLocked(s *stream, l *link) {
 			continue
 		}
 
-		h := d.headerLocked(s.to)
+		h := ss.headerLocked(s.to)
 		h.Number = m.number
 		h.Oldest = s.queue[0].number
 		message := h.withItems(m.items)
@@ -43,22 +42,22 @@ func (d *Driver) pumpLocked(s *stream, l *link) {
 		needsAnswer := windowFills || m.state == failed || s.pacesHandoff(m) || l.capabilities&acknowledgesStreams == 0
 		if !needsAnswer && l.peer.Send(message, answerTimeout) {
 			m.state = sentOneWay
-			m.sentAt = d.now()
+			m.sentAt = ss.now()
 			continue
 		}
 
 		m.state = posted
-		d.transmitLocked(l, message, answerTimeout, func(a *answer) {
+		ss.peers.transmitLocked(l, message, answerTimeout, func(a *answer) {
 			s.settle(m, a)
-			s.restIfSlow(m, d.now(), l.roundTrip)
+			s.restIfSlow(m, ss.now(), l.roundTrip)
 		})
 	}
 }
 
 // headerLocked returns the header of a message to a process. It acknowledges that process's stream.
-func (d *Driver) headerLocked(to ownership.Process) header {
-	h := header{From: d.self, To: to}
-	if in := d.inboxes[to.ID]; in != nil && in.from == to {
+func (ss *streamSet) headerLocked(to ownership.Process) header {
+	h := header{From: ss.self, To: to}
+	if in := ss.inboxes[to.ID]; in != nil && in.from == to {
 		h.Delivered = in.next
 	}
 	return h

@@ -12,7 +12,7 @@ import (
 // unacknowledged returns how many messages n still holds for its peers.
 func (n *meshNode) unacknowledged() (messages int) {
 	n.update(func() {
-		for _, s := range n.streams {
+		for _, s := range n.streams.outgoing {
 			messages += len(s.queue)
 		}
 	})
@@ -63,7 +63,7 @@ func TestAFullWindowDoesNotWaitForAHeartbeat(t *testing.T) {
 		}))
 		for range 3 * window {
 			b.mustTake(m.t, c, 1)
-			b.update(func() { b.flushLocked(ownership.Primary) })
+			b.update(func() { b.replicator.flushLocked(ownership.Primary) })
 			time.Sleep(oneWay)
 		}
 		if got := flushes.Load(); got != 3*window {

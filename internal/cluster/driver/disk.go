@@ -22,8 +22,17 @@ const (
 	saveRetry = time.Second
 )
 
-// disk is the driver's state for the data directory.
+// disk keeps the machine's state and the partition headers in the data directory, and tells the machine
+// whether that works.
+//
+// Invariants:
+//   - The ledger's books reach the disk before the headers that describe them.
+//   - An Ack is sent, and a book deleted, only after the header that allows it is on disk.
 type disk struct {
+	*env
+	holdings *holdings
+	handoffs *handoffSender
+
 	store    ledger.Store // nil: there is none
 	stateKey string
 	hadState bool            // whether an earlier run had stored a configuration
@@ -34,8 +43,8 @@ type disk struct {
 	// Only the saver uses it, so Driver.mu does not guard it.
 	savedMain []byte
 	saves     ledger.Writes
-	// diskState is what the machine was last told.
-	diskState ownership.DiskState
+	// health is what the machine was last told.
+	health ownership.DiskState
 	// dropping counts, by partition, the removals of a header that are not on disk yet.
 	dropping [ring.Partitions]int32
 }
@@ -54,30 +63,30 @@ type pendingSave struct {
 // loadLocked returns the stored state, or that of a new member, with a new instance number for this run.
 // The state is stored under the hash of the cluster's shared settings, so a run with another label or
 // identity key does not overwrite it.
-func (d *Driver) loadLocked(shared, newID uint64) *storedState {
+func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)
-	d.dirty = make(chan struct{}, 1)
-	d.stateKey = fmt.Sprintf("member-%016x", shared)
-	d.store = d.o.Ledger.Store()
-	if d.store != nil {
-		parts, err := d.store.LoadState(d.stateKey)
+	dk.dirty = make(chan struct{}, 1)
+	dk.stateKey = fmt.Sprintf("member-%016x", shared)
+	dk.store = dk.o.Ledger.Store()
+	if dk.store != nil {
+		parts, err := dk.store.LoadState(dk.stateKey)
 		var wellFormed bool
 		s, wellFormed = decodeMemberRecord(parts)
 		if err != nil || !wellFormed {
 			s = new(storedState)
-			d.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
+			dk.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
 		}
 	}
 
-	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+	dk.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
 		for i, c := range s.Copies {
 			s.Copies[i].Records = m.Records(c.Partition)
 		}
 	})
 
 	// The first write replaces all pages, because the record may be malformed or of the unpaged format.
-	for page := range d.unsaved.pages {
-		d.unsaved.pages[page] = true
+	for page := range dk.unsaved.pages {
+		dk.unsaved.pages[page] = true
 	}
 
 	s.ID = cmp.Or(s.ID, ownership.ID(newID))
@@ -87,46 +96,52 @@ func (d *Driver) loadLocked(shared, newID uint64) *storedState {
 
 	// Peers take the higher instance for the newer process, so it must grow even if the clock steps back.
 	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
-	if d.store == nil {
+	if dk.store == nil {
 		s.Instance = ownership.OnlyInstance
 	}
 
-	d.state = s.State
-	d.hadState = s.State.Config != nil
-	d.state.Serial = 0
+	dk.state = s.State
+	dk.hadState = s.State.Config != nil
+	dk.state.Serial = 0
 	return s
 }
 
 // saveSoon wakes the saver.
-func (d *Driver) saveSoon() { base.Signal(d.dirty) }
+func (dk *disk) saveSoon() { base.Signal(dk.dirty) }
+
+// saveStateLocked schedules a write of the machine's state.
+func (dk *disk) saveStateLocked(state *ownership.State) {
+	dk.state = *state
+	dk.saveSoon()
+}
 
 // saveHeaderLocked schedules a write of the partition header that op changed.
-func (d *Driver) saveHeaderLocked(op ownership.Op) {
+func (dk *disk) saveHeaderLocked(op ownership.Op) {
 	p := op.Partition // a closure that captured op would move it to the heap on every call
-	d.unsaved.pages[p/partitionsPerPage] = true
+	dk.unsaved.pages[p/partitionsPerPage] = true
 
 	removes := op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard
-	if removes && d.store == nil {
-		d.laterLocked(p, func(limiter.Instant) { d.releaseBooksLocked(p) })
+	if removes && dk.store == nil {
+		dk.holdings.laterLocked(p, func(limiter.Instant) { dk.releaseBooksLocked(p) })
 	} else if removes {
-		d.unsaved.dropped = append(d.unsaved.dropped, p)
-		d.dropping[p]++
+		dk.unsaved.dropped = append(dk.unsaved.dropped, p)
+		dk.dropping[p]++
 	}
-	d.saveSoon()
+	dk.saveSoon()
 }
 
 // acknowledgeLocked sends an Ack once the change that it answers is on disk.
-func (d *Driver) acknowledgeLocked(ack *ownership.Message) {
-	if d.store != nil && ack.Scope == ownership.Primary {
-		d.unsaved.acks = append(d.unsaved.acks, ack)
-		d.saveSoon()
+func (dk *disk) acknowledgeLocked(ack *ownership.Message) {
+	if dk.store != nil && ack.Scope == ownership.Primary {
+		dk.unsaved.acks = append(dk.unsaved.acks, ack)
+		dk.saveSoon()
 	} else {
-		d.sendAckLocked(ack)
+		dk.handoffs.sendAckLocked(ack)
 	}
 }
 
 // saver writes the state whenever it has changed, and once more after Close.
-func (d *Driver) saver() {
+func (dk *disk) saver() {
 	failing := false
 	for {
 		var retry <-chan time.Time
@@ -134,88 +149,88 @@ func (d *Driver) saver() {
 			retry = time.After(saveRetry)
 		}
 		select {
-		case <-d.dirty:
+		case <-dk.dirty:
 		case <-retry:
-		case <-d.ctx.Done():
-			if len(d.dirty) > 0 || failing {
-				_ = d.save() // on an error, the next run starts from the state that was saved last
+		case <-dk.ctx.Done():
+			if len(dk.dirty) > 0 || failing {
+				_ = dk.save() // on an error, the next run starts from the state that was saved last
 			}
 			return
 		}
-		err := d.save()
+		err := dk.save()
 		if err != nil && !failing {
-			d.log.Error("cannot save the cluster state; this node cannot vote on membership changes until it can", "error", err)
+			dk.log.Error("cannot save the cluster state; this node cannot vote on membership changes until it can", "error", err)
 		}
 		failing = err != nil
 	}
 }
 
 // save writes the parts of the member record that have changed. Only the saver calls it.
-func (d *Driver) save() (err error) {
-	d.mu.Lock()
-	pending := d.unsaved
-	d.unsaved = pendingSave{}
-	d.saves.Begun++
-	stored := storedState{Process: d.self, Disk: ownership.Disk{State: d.state}}
+func (dk *disk) save() (err error) {
+	dk.mu.Lock()
+	pending := dk.unsaved
+	dk.unsaved = pendingSave{}
+	dk.saves.Begun++
+	stored := storedState{Process: dk.self, Disk: ownership.Disk{State: dk.state}}
 	parts := make(map[string][]byte)
 	for page, changed := range pending.pages {
 		if changed {
-			parts[pagePart(page)] = d.scopes[ownership.Primary].encodePage(page)
+			parts[pagePart(page)] = dk.holdings.scopes[ownership.Primary].encodePage(page)
 		}
 	}
 
-	d.mu.Unlock()
+	dk.mu.Unlock()
 
-	// If nothing has changed, write the main part anyway: watchDisk tests the disk with such saves.
+	// If nothing has changed, write the main part anyway: watch tests the disk with such saves.
 	current := encode(nil, stored.code)
 	testsDisk := len(parts) == 0
-	if testsDisk || !bytes.Equal(current, d.savedMain) {
+	if testsDisk || !bytes.Equal(current, dk.savedMain) {
 		parts[mainPart] = current
 	}
 
 	// The books must be on disk before the headers that describe them.
-	awaitBooks := d.o.Ledger.Sync()
+	awaitBooks := dk.o.Ledger.Sync()
 	err = awaitBooks(diskTimeout)
 	if err == nil {
-		err = d.store.SaveState(d.stateKey, parts)
+		err = dk.store.SaveState(dk.stateKey, parts)
 	}
 
-	d.savedMain = current
+	dk.savedMain = current
 	if err != nil {
-		d.keepUnsaved(&pending)
+		dk.keepUnsaved(&pending)
 	}
 
-	running := d.update(func() { d.savedLocked(&pending, &stored.State, err) })
+	running := dk.core.update(func() { dk.savedLocked(&pending, &stored.State, err) })
 	if !running && err == nil {
 		// After Close nothing runs the backlog, so release the dropped books here.
-		d.mu.Lock()
-		defer d.mu.Unlock()
+		dk.mu.Lock()
+		defer dk.mu.Unlock()
 		for _, p := range pending.dropped {
-			d.dropping[p]--
-			d.releaseBooksLocked(p)
+			dk.dropping[p]--
+			dk.releaseBooksLocked(p)
 		}
 	}
 	return err
 }
 
 // keepUnsaved has the next write repeat the parts of one that has failed, even after Close.
-func (d *Driver) keepUnsaved(failed *pendingSave) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.savedMain = nil
+func (dk *disk) keepUnsaved(failed *pendingSave) {
+	dk.mu.Lock()
+	defer dk.mu.Unlock()
+	dk.savedMain = nil
 	for page, changed := range failed.pages {
 		if changed {
-			d.unsaved.pages[page] = true
+			dk.unsaved.pages[page] = true
 		}
 	}
 }
 
 // savedLocked handles the result of a write. After a success it releases the Acks and the deletions that
 // waited for the write. After a failure it keeps them for the next attempt.
-func (d *Driver) savedLocked(pending *pendingSave, s *ownership.State, err error) {
+func (dk *disk) savedLocked(pending *pendingSave, s *ownership.State, err error) {
 	if err != nil {
 		// This does not wait for the next round, so that a node that starts on a full disk does not join.
-		d.setDiskStateLocked(max(d.diskState, ownership.DiskSuspect))
+		dk.setHealthLocked(max(dk.health, ownership.DiskSuspect))
 	}
 
 	// The machine waits until its vote is saved. A lone node has promised nothing to a peer, so it may
@@ -223,26 +238,26 @@ func (d *Driver) savedLocked(pending *pendingSave, s *ownership.State, err error
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
 	if err == nil || noPeerNeedsVote {
-		d.postLocked(ownership.Saved{Serial: s.Serial})
+		dk.core.postLocked(ownership.Saved{Serial: s.Serial})
 	}
 
 	// An Ack is valid only in its own epoch, which may have ended during the write.
-	version := d.authorityLocked().Config(ownership.Primary).Version
+	version := dk.core.authorityLocked().Config(ownership.Primary).Version
 	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
 	if err != nil {
-		d.saves.Failed++
-		d.unsaved.acks = slices.Concat(acks, d.unsaved.acks)
-		d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
+		dk.saves.Failed++
+		dk.unsaved.acks = slices.Concat(acks, dk.unsaved.acks)
+		dk.unsaved.dropped = append(dk.unsaved.dropped, pending.dropped...)
 		return
 	}
 
-	d.saves.Stored = d.saves.Begun
+	dk.saves.Stored = dk.saves.Begun
 	for _, ack := range acks {
-		d.sendAckLocked(ack)
+		dk.handoffs.sendAckLocked(ack)
 	}
 
 	for _, p := range pending.dropped {
-		d.dropping[p]--
-		d.laterLocked(p, func(limiter.Instant) { d.releaseBooksLocked(p) })
+		dk.dropping[p]--
+		dk.holdings.laterLocked(p, func(limiter.Instant) { dk.releaseBooksLocked(p) })
 	}
 }

@@ -59,24 +59,24 @@ func (j *diskJudge) goodRound() {
 	}
 }
 
-// watchDisk tells the machine whether the disk works, until Close.
-func (d *Driver) watchDisk() {
+// watch tells the machine whether the disk works, until Close.
+func (dk *disk) watch() {
 	var judge diskJudge
 	var lastCommits, lastSaves ledger.Writes
 	timer := time.NewTimer(diskRound)
 	defer timer.Stop()
 	for {
 		select {
-		case <-d.ctx.Done():
+		case <-dk.ctx.Done():
 			return
 		case <-timer.C:
 		}
 		var commits ledger.Writes
-		d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { commits = m.Writes() })
-		d.mu.Lock()
-		saves := d.saves
-		known := d.diskState
-		d.mu.Unlock()
+		dk.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { commits = m.Writes() })
+		dk.mu.Lock()
+		saves := dk.saves
+		known := dk.health
+		dk.mu.Unlock()
 
 		if commits.TroubleSince(lastCommits) || saves.TroubleSince(lastSaves) {
 			judge.badRound()
@@ -86,32 +86,32 @@ func (d *Driver) watchDisk() {
 		lastCommits = commits
 		lastSaves = saves
 		if judge.state != known {
-			d.update(func() { d.setDiskStateLocked(judge.state) })
+			dk.core.update(func() { dk.setHealthLocked(judge.state) })
 		}
 		if judge.state == ownership.DiskBroken {
-			d.saveSoon() // a node that has stood down has no other writes to judge by
+			dk.saveSoon() // a node that has stood down has no other writes to judge by
 		}
 		timer.Reset(tick.Shorten(diskRound))
 	}
 }
 
-// setDiskStateLocked tells the machine if the state has changed, and logs when the disk breaks or
+// setHealthLocked tells the machine if the state has changed, and logs when the disk breaks or
 // recovers.
-func (d *Driver) setDiskStateLocked(state ownership.DiskState) {
+func (dk *disk) setHealthLocked(state ownership.DiskState) {
 	switch {
-	case state == d.diskState:
+	case state == dk.health:
 		return
 	case state == ownership.DiskBroken:
-		d.log.Error("the data directory cannot be written; this node gives up its keys if a majority of the members can take them")
-	case d.diskState == ownership.DiskBroken:
-		d.log.Info("the data directory can be written again; this node resumes its duties")
+		dk.log.Error("the data directory cannot be written; this node gives up its keys if a majority of the members can take them")
+	case dk.health == ownership.DiskBroken:
+		dk.log.Info("the data directory can be written again; this node resumes its duties")
 	}
-	d.diskState = state
-	d.postLocked(state)
+	dk.health = state
+	dk.core.postLocked(state)
 }
 
 // stoodDownLocked reports whether this node is no voter because its disk is broken, and forwards
 // all calls.
-func (d *Driver) stoodDownLocked(r *routing) bool {
-	return d.diskState == ownership.DiskBroken && !r.IsVoter() && r.CutOffAt() == ownership.Never
+func (dk *disk) stoodDownLocked(r *routing) bool {
+	return dk.health == ownership.DiskBroken && !r.IsVoter() && r.CutOffAt() == ownership.Never
 }

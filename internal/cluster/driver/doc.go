@@ -9,12 +9,30 @@
 // wait for the replicas to confirm it (confirmation.go). Package ledger decides durable calls
 // (durable.go), and its records travel on the same stream (records.go).
 //
+// # Parts
+//
+// [Driver] steps the machine (update.go), publishes its authority (publish.go), and passes messages between
+// the machine, the network (send.go, receive.go) and these parts. Each part is a type that owns its state.
+// It uses only parts above it in this list, and reaches the Driver only through the interface core.
+//
+//   - turbulence knows whether the cluster has just changed, so that calls should wait.
+//   - holdings are the counters: the tables of both scopes, and the backlog of work on them.
+//   - escrow knows whether the node has conserved usage that the owners have yet to be charged.
+//   - clockSync keeps the time of windows equal on all nodes.
+//   - rings builds the hash rings, and ownerFollower gets the ring for a node in the client role.
+//   - peers knows which owners are reachable. probes and exitWatch find out which have ended.
+//   - streamSet delivers items to each peer, once and in order.
+//   - handoffSender paces the copying and moving of partitions.
+//   - replicator sends and applies changed counters and the ledger's records.
+//   - confirmer has the replicas confirm a change.
+//   - disk saves the machine's state and the partition headers.
+//   - reporter logs the changes of the cluster.
+//
 // # Locking
 //
-// One mutex, Driver.mu, guards the machine and everything that it changes. A method of Driver whose
-// name ends in Locked needs it, and so do the methods of the streams, inboxes, links and tables that
-// the Driver holds. Most code takes it through Driver.update (update.go), which also steps the
-// machine and sends the resulting messages.
+// One mutex, Driver.mu, guards the machine and all parts. A method whose name ends in Locked needs it, and so
+// do the methods of the streams, inboxes, links and tables that the parts hold. Most code takes it through
+// Driver.update, which also steps the machine and sends the resulting messages.
 //
 // Durable calls are decided under the ledger's lock. Code that needs both locks takes Driver.mu
 // first. Nothing waits for the network or the disk while holding either.

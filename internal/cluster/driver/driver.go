@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,45 +46,45 @@ const defaultDeadline = 50 * time.Millisecond
 
 // Driver is one node's ownership core with its I/O. It is safe for concurrent use.
 //
+// The Driver itself steps the machine, publishes the result, and passes messages between the machine
+// and its parts. Each part owns its state, and can reach only the parts that New gives it.
+//
 // Invariants, at the end of each update of a Driver that has a machine:
 //   - The machine has handled every event, and its latest authority is published.
 //   - exactUntil is that of the published authority.
-//   - The provisional scope has tables exactly if it has a configuration.
-//   - The published routing refers to each scope's current table.
-//   - byID and streams are keyed by the ID of the process at the other end.
-//   - backlog.imported is 0 if the backlog is empty.
 type Driver struct {
-	o       Options
-	log     *slog.Logger
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	chores  chan struct{} // has room for one signal to the background goroutine
+	env
+	cancel context.CancelFunc
+	chores chan struct{} // has room for one signal to the background goroutine
 	// sendWanted has room for one signal to sendLoop.
 	sendWanted chan struct{}
-	// placementChanged has room for one signal to followOwners.
-	placementChanged chan struct{}
 
-	// Checks read these without the lock.
-	view       atomic.Pointer[base.View]
-	published  atomic.Pointer[routing] // nil until there is a machine
-	exactUntil atomic.Int64            // Authority.ExactUntil
-	timeout    atomic.Int64            // see Timeout
-	turbulence turbulence
-	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
-	loweredIn [ring.Partitions]atomic.Uint64
-	// flushPaidAt is the time before which awaitReplicas causes no flush.
-	flushPaidAt atomic.Int64
+	// These need no lock.
+	exactUntil atomic.Int64 // Authority.ExactUntil
+	timeout    atomic.Int64 // see Timeout
 	// tickWaits is set while a tick waits for mu.
 	tickWaits atomic.Bool
 
-	// mu guards the fields below.
-	mu     sync.Mutex
+	// The parts. Each uses only parts that are listed before it.
+	turbulence *turbulence
+	holdings   *holdings
+	escrow     *escrow
+	clockSync  *clockSync
+	rings      *rings
+	follower   *ownerFollower
+	peers      *peers
+	probes     *probes
+	exits      *exitWatch
+	streams    *streamSet
+	handoffs   *handoffSender
+	replicator *replicator
+	confirmer  *confirmer
+	disk       *disk
+	reporter   *reporter
+
 	closed bool
-	owner  *Owner
 	// remains are the partitions of Options.Table with counters of the last run.
 	remains []int
-	self    ownership.Process
 	timing  ownership.Timing
 	machine *ownership.Machine // nil before the first view, and on a client
 	events  []input            // for the machine, in order
@@ -93,41 +92,22 @@ type Driver struct {
 	wake    ownership.Time     // when the machine wants its next tick
 	timer   *time.Timer
 	timerAt ownership.Time // when timer fires
-	// flushAt is when the changed counters are next sent to the replicas.
-	flushAt ownership.Time
-	// sendsLater makes the current update leave the queued stream messages to sendLoop, so that other calls
-	// can add to them.
-	sendsLater bool
-	// activeSince is when the membership first gave this node a place, or 0.
-	activeSince ownership.Time
-	// reconcile is the serial number of the machine's open request to reconcile, or 0.
-	reconcile uint64
-	// escrowHeld is when the last hold on the escrow lapses.
-	escrowHeld ownership.Time
-	// callsUntil has, by partition, the deadline of the latest call that this node was asked to confirm.
-	callsUntil [ring.Partitions]ownership.Time
-	// congested, maxTransfers, load and keepsDurable are what the machine was last told.
-	congested    ownership.Congested
+	// changed is closed and replaced at each publication.
+	changed chan struct{}
+
+	// maxTransfers, load and keepsDurable are what the machine was last told.
 	maxTransfers int
 	load         load.Load
 	keepsDurable bool
 	// hasDurableLimits is the argument of the latest SetDurableLimits.
 	hasDurableLimits bool
-	// changed is closed and replaced at each publication.
-	changed chan struct{}
 
-	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
-	// changedApart is nil while it would be empty; see apartTableLocked.
-	changedApart *limiter.Table
-	backlog      backlog
-	rings        rings
-	probes       probes
-	exits        exits
-	peers
-	disk
-	reporter
-	clockSync clockSync
-	handoffs  struct{ sent, received uint64 } // partitions, since the start
+	// activeSince is when the membership first gave this node a place, or 0.
+	activeSince ownership.Time
+	// progressAt is when a partition last changed its role or counters.
+	progressAt ownership.Time
+	// unlisted are the names that the configuration has dropped and the placement still has.
+	unlisted map[string]bool
 }
 
 // input is an event and the counters that came with it.
@@ -155,26 +135,43 @@ func New(o Options) *Driver {
 	}
 
 	d := &Driver{
-		o:          o,
-		log:        o.Logger,
+		env:        env{o: o, log: o.Logger},
 		chores:     make(chan struct{}, 1),
 		sendWanted: make(chan struct{}, 1),
 		changed:    make(chan struct{}),
 		timing:     ownership.NewTiming(defaultDeadline, 0),
-		peers:      newPeers(),
-		exits:      newExits(),
-		probes:     probes{byID: make(map[ownership.ID]base.Peer)},
 		remains:    slices.Clone(o.Ledger.Restored()),
-
-		placementChanged: make(chan struct{}, 1),
+		unlisted:   make(map[string]bool),
 	}
-
-	d.clockSync = clockSync{clock: o.Clock, log: o.Logger, setBack: d.clockSetBackLocked}
-	d.clockSync.warnings.Interval = skewLogInterval
-	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
+	d.core = d
 	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.makeParts()
 	d.noteTimeoutLocked() // no other goroutine has d yet
 	return d
+}
+
+// makeParts creates the parts, and gives each the others that it uses.
+func (d *Driver) makeParts() {
+	e := &d.env
+	d.turbulence = &turbulence{env: e}
+	d.holdings = newHoldings(e)
+	d.escrow = &escrow{env: e}
+	d.clockSync = &clockSync{clock: e.o.Clock, log: e.log, setBack: d.holdings.clockSetBackLocked}
+	d.clockSync.warnings.Interval = skewLogInterval
+	d.rings = &rings{env: e}
+	d.follower = &ownerFollower{env: e, clockSync: d.clockSync, rings: d.rings, placementChanged: make(chan struct{}, 1)}
+
+	d.peers = newPeers(e, d.clockSync)
+	d.probes = &probes{env: e, peers: d.peers, sessions: make(map[ownership.ID]base.Peer)}
+	d.exits = &exitWatch{env: e, peers: d.peers, turbulence: d.turbulence, sessions: make(map[ownership.ID]*idleSession)}
+
+	d.streams = newStreamSet(e, d.peers)
+	d.handoffs = &handoffSender{env: e, holdings: d.holdings, streams: d.streams}
+	d.replicator = &replicator{env: e, holdings: d.holdings, streams: d.streams, handoffs: d.handoffs}
+	d.confirmer = &confirmer{env: e, holdings: d.holdings, escrow: d.escrow, streams: d.streams, handoffs: d.handoffs}
+
+	d.disk = &disk{env: e, holdings: d.holdings, handoffs: d.handoffs}
+	d.reporter = &reporter{env: e, peers: d.peers, disk: d.disk}
 }
 
 // Ledger returns Options.Ledger.
@@ -203,14 +200,14 @@ func (d *Driver) Follow(v *base.View) {
 			d.clockSync.self = v.Self
 			d.startLocked(v)
 		} else if previous.Placement != v.Placement {
-			base.Signal(d.placementChanged)
+			d.follower.notePlacement()
 		}
 		if d.machine != nil && d.activeSince == 0 && v.Placed() {
 			d.activeSince = d.now()
 		}
-		d.followSessionsLocked(v)
+		d.peers.followSessionsLocked(v)
 		d.noteTimeoutLocked()
-		d.probeSoonLocked()
+		d.probes.scheduleLocked()
 	})
 }
 
@@ -227,14 +224,14 @@ func (d *Driver) startLocked(v *base.View) {
 	}
 
 	if v.Role == base.RoleClient {
-		d.running.Go(d.followOwners)
+		d.running.Go(d.follower.run)
 		return
 	}
 
-	stored := d.loadLocked(shared, newID)
+	stored := d.disk.loadLocked(shared, newID)
 	d.self = stored.Process
 	self.Process = stored.Process
-	strays := d.scopes[ownership.Primary].restore(d.o.Clock.Now(), stored, d.remains)
+	strays := d.holdings.scopes[ownership.Primary].restore(d.o.Clock.Now(), stored, d.remains)
 	o := ownership.Options{
 		Self:         self,
 		Partitions:   ring.Partitions,
@@ -243,7 +240,7 @@ func (d *Driver) startLocked(v *base.View) {
 		Strays:       strays,
 	}
 
-	if d.store != nil {
+	if d.disk.store != nil {
 		o.Disk = &stored.Disk
 	}
 	var err error
@@ -258,22 +255,22 @@ func (d *Driver) startLocked(v *base.View) {
 	d.postLocked(ownership.Tick{})
 	d.running.Go(d.background)
 	d.running.Go(d.sendLoop)
-	if d.store != nil {
-		d.running.Go(d.saver)
-		d.running.Go(d.watchDisk)
+	if d.disk.store != nil {
+		d.running.Go(d.disk.saver)
+		d.running.Go(d.disk.watch)
 	}
 }
 
-func (d *Driver) now() ownership.Time { return ownership.Time(d.o.Clock.Now().Mono) }
+func (d *Driver) hasMachineLocked() bool { return d.machine != nil }
 
 // Close stops the driver. All counters that the node must keep are then in Options.Table.
 func (d *Driver) Close() {
 	d.update(func() {
 		if d.machine != nil {
 			d.timer.Stop()
-			d.probes.close()
-			d.exits.close()
-			d.gatherLocked()
+			d.probes.closeLocked()
+			d.exits.closeLocked()
+			d.disk.gatherLocked()
 		}
 		d.closed = true
 		d.machine = nil

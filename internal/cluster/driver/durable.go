@@ -77,7 +77,7 @@ func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored 
 	err = errClosed
 	d.update(func() {
 		stored, err = o.ledger.Do(call, results)
-		d.flushLocked(ownership.Primary)
+		d.replicator.flushLocked(ownership.Primary)
 	})
 	return stored, err
 }
@@ -119,8 +119,8 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 			// must not count as a confirmation.
 			err = errNoQuorum
 		}
-		d.flushLocked(ownership.Primary)
-		confirmed = d.requestLocked(ownership.Primary, p, ownership.Durable).kept()
+		d.replicator.flushLocked(ownership.Primary)
+		confirmed = d.confirmer.requestLocked(ownership.Primary, p, ownership.Durable).kept()
 	})
 
 	if err == nil && confirmed != nil {
@@ -144,8 +144,8 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 		return d.elsewhere(nil, p, call, ownership.Decision{})
 	}
 
-	d.catchUpLocked(p)
-	t := d.scopes[ownership.Primary]
+	d.holdings.catchUpLocked(p)
+	t := d.holdings.scopes[ownership.Primary]
 	if t.in[p] == nowhere && !t.partitions[p].hasStray {
 		return d.cannotDecide()
 	}

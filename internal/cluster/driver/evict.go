@@ -59,7 +59,7 @@ func (d *Driver) forwardEviction(e ownership.Evict) error {
 		if !v.Reaches(name) {
 			continue
 		}
-		a, ok := d.query(v.Sessions[name], &h)
+		a, ok := query(d.ctx, v.Sessions[name], &h)
 		if ok && a.Accepted {
 			return evictionErrors[a.Refusal]
 		}
@@ -83,7 +83,7 @@ func (d *Driver) noteDurableLocked() {
 	}
 	keeps := d.hasDurableLimits
 	if !keeps {
-		counters, _ := d.ledgerSize()
+		counters, _ := d.holdings.ledgerSize()
 		keeps = counters > 0
 	}
 	if keeps != d.keepsDurable {

@@ -23,11 +23,13 @@ const (
 	openInterval = time.Second
 )
 
-// exits is the driver's state for detecting that diskless peers have exited.
-type exits struct {
-	sessions map[ownership.ID]*idleSession
-	// proven are the diskless processes that have certainly ended.
-	proven    map[ownership.ID]bool
+// exitWatch detects that diskless peers have exited.
+type exitWatch struct {
+	*env
+	peers      *peers
+	turbulence *turbulence
+
+	sessions  map[ownership.ID]*idleSession
 	checkedAt ownership.Time
 	// paidUntil advances by openInterval with each session that is opened.
 	paidUntil ownership.Time
@@ -41,26 +43,22 @@ type idleSession struct {
 	confirming bool
 }
 
-func newExits() exits {
-	return exits{sessions: make(map[ownership.ID]*idleSession), proven: make(map[ownership.ID]bool)}
-}
-
 // openIdleSessionsLocked opens the idle sessions that the links lack.
-func (d *Driver) openIdleSessionsLocked() {
-	e := &d.exits
-	calm := d.hadLease && !d.recentlyChanged()
-	for id, l := range d.byID {
+func (e *exitWatch) openIdleSessionsLocked() {
+	leased := e.turbulence.leased.Load()
+	calm := leased && !e.turbulence.recentlyChanged()
+	for id, l := range e.peers.byID {
 		if !l.process.Diskless() || e.sessions[id] != nil {
 			continue
 		}
-		if !d.hadLease && len(e.sessions) >= openAtOnce {
+		if !leased && len(e.sessions) >= openAtOnce {
 			return
 		}
 
 		// The members that were here first may be about to exit together, as in a blue-green
 		// deployment. So once the cluster is calm, their sessions are exempt from the rate limit.
-		urgent := calm && d.isSeniorLocked(id)
-		if !urgent && !e.takeToken() {
+		urgent := calm && e.isSeniorLocked(id)
+		if !urgent && !e.takeTokenLocked() {
 			continue
 		}
 		if idle := l.peer.Idle(); idle != nil {
@@ -70,15 +68,15 @@ func (d *Driver) openIdleSessionsLocked() {
 }
 
 // isSeniorLocked reports whether a node became a member before this one.
-func (d *Driver) isSeniorLocked(id ownership.ID) bool {
-	r := d.published.Load()
+func (e *exitWatch) isSeniorLocked(id ownership.ID) bool {
+	r := e.published.Load()
 	other := r.member(id)
-	self := r.member(d.self.ID)
+	self := r.member(e.self.ID)
 	return other != nil && self != nil && other.Since < self.Since
 }
 
-// takeToken reports whether the rate limit allows another idle session, and counts the session if so.
-func (e *exits) takeToken() bool {
+// takeTokenLocked reports whether the rate limit allows another idle session, and counts the session if so.
+func (e *exitWatch) takeTokenLocked() bool {
 	paidUntil := max(e.paidUntil, e.checkedAt) + openInterval
 	if paidUntil > e.checkedAt+openAtOnce*openInterval {
 		return false
@@ -88,60 +86,60 @@ func (e *exits) takeToken() bool {
 }
 
 // noteEndedLocked records proof that a process has ended. With a data directory, its member can return.
-func (d *Driver) noteEndedLocked(p ownership.Process) {
-	d.dead[p.ID] = true
+func (ps *peers) noteEndedLocked(p ownership.Process) {
+	ps.dead[p.ID] = true
 	if p.Diskless() {
-		d.exits.proven[p.ID] = true
+		ps.exited[p.ID] = true
 	}
 }
 
 // noteAliveLocked withdraws all evidence of a member's end.
-func (d *Driver) noteAliveLocked(id ownership.ID) {
-	delete(d.dead, id)
-	delete(d.exits.proven, id)
+func (ps *peers) noteAliveLocked(id ownership.ID) {
+	delete(ps.dead, id)
+	delete(ps.exited, id)
 }
 
-// checkExitsLocked reads the idle sessions, and closes those of nodes that are no longer known.
-func (d *Driver) checkExitsLocked() {
-	if d.now() < d.exits.checkedAt+exitCheckInterval {
+// checkLocked reads the idle sessions, and closes those of nodes that are no longer known.
+func (e *exitWatch) checkLocked() {
+	if e.now() < e.checkedAt+exitCheckInterval {
 		return
 	}
 
-	d.exits.checkedAt = d.now()
-	d.openIdleSessionsLocked()
-	for id, peer := range d.exits.sessions {
-		if !d.exits.proven[id] && !peer.confirming && peer.Exited() {
+	e.checkedAt = e.now()
+	e.openIdleSessionsLocked()
+	for id, peer := range e.sessions {
+		if !e.peers.exited[id] && !peer.confirming && peer.Exited() {
 			peer.confirming = true
-			d.running.Go(func() { d.confirmExit(id, peer) })
+			e.running.Go(func() { e.confirmExit(id, peer) })
 		}
-		if !d.knowsLocked(d.published.Load(), id) {
+		if !e.peers.knowsLocked(e.published.Load(), id) {
 			peer.Close()
-			delete(d.exits.sessions, id)
+			delete(e.sessions, id)
 		}
 	}
 }
 
 // confirmExit records the exit of a member whose idle session has ended, unless it still answers gossip.
-func (d *Driver) confirmExit(id ownership.ID, s *idleSession) {
-	settings := d.view.Load().Settings
-	alive := settings != nil && settings.AnswersGossip(d.ctx, s.name, s.address)
-	d.update(func() {
+func (e *exitWatch) confirmExit(id ownership.ID, s *idleSession) {
+	settings := e.view.Load().Settings
+	alive := settings != nil && settings.AnswersGossip(e.ctx, s.name, s.address)
+	e.core.update(func() {
 		s.confirming = false
 		switch {
-		case d.exits.sessions[id] != s:
+		case e.sessions[id] != s:
 			// The member has been forgotten meanwhile.
 		case alive:
 			// The session would keep reporting an exit, which the next network split would seem to confirm.
 			s.Close()
-			delete(d.exits.sessions, id)
+			delete(e.sessions, id)
 		default:
-			d.noteEndedLocked(ownership.Process{ID: id, Instance: ownership.OnlyInstance})
-			d.tellPeersLocked()
+			e.peers.noteEndedLocked(ownership.Process{ID: id, Instance: ownership.OnlyInstance})
+			e.peers.tellMachineLocked()
 		}
 	})
 }
 
-func (e *exits) close() {
+func (e *exitWatch) closeLocked() {
 	for _, peer := range e.sessions {
 		peer.Close()
 	}

@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // A change of members sends several ownership messages for each of thousands of partitions. A peer
@@ -25,6 +27,20 @@ const (
 	restAllowance = time.Second
 	restRatio     = 10
 )
+
+// handoffSender builds the batches of all streams, and tells the machine which peers are behind.
+type handoffSender struct {
+	*env
+	holdings *holdings
+	streams  *streamSet
+
+	// callsUntil has, by partition, the deadline of the latest call that this node was asked to confirm.
+	callsUntil [ring.Partitions]ownership.Time
+	// congested is what the machine was last told.
+	congested ownership.Congested
+	// sent counts the partitions that this process has handed off.
+	sent uint64
+}
 
 // handoff paces the messages of a stream that copy or move partitions.
 type handoff struct {
@@ -71,17 +87,17 @@ func (h *handoff) resting() bool { return h.restUntil != 0 }
 func (m *streamMessage) pending() bool { return m != nil && m.state != acknowledged }
 
 // enqueueBatchLocked queues the next batch, unless the peer has yet to acknowledge the previous one.
-func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
-	if s.lastBatch.pending() || s.resting() {
+func (ho *handoffSender) enqueueBatchLocked(s *stream, l *link, busy load.Load) {
+	if s.paused || s.lastBatch.pending() || s.resting() {
 		return
 	}
 
 	// Waiting for a processor lengthens each round trip as distance does, whatever the size of the batch.
-	roundTrip := l.roundTrip + max(d.load.Delay, d.load.PeerDelay)
+	roundTrip := l.roundTrip + max(busy.Delay, busy.PeerDelay)
 	room := batchMessages * int(1+roundTrip/batchRoundTrip)
 	for room > 0 && s.deferred.len() > 0 && s.bytes < batchBytes {
 		m := s.deferred.pop()
-		if d.enqueueDeferredLocked(s, m) {
+		if ho.enqueueDeferredLocked(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
@@ -90,7 +106,7 @@ func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
 	for room > 0 && len(s.missed) > 0 && s.bytes < batchBytes {
 		m := s.missed[0]
 		s.missed = s.missed[1:]
-		if d.enqueueCopyLocked(s, m) {
+		if ho.enqueueCopyLocked(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
@@ -99,73 +115,70 @@ func (d *Driver) enqueueBatchLocked(s *stream, l *link) {
 
 // enqueueDeferredLocked queues an ownership message with its counters. If the message's epoch has ended
 // while it waited, it drops the message and reports false.
-func (d *Driver) enqueueDeferredLocked(s *stream, m *ownership.Message) bool {
-	c := d.authorityLocked().Config(m.Scope)
+func (ho *handoffSender) enqueueDeferredLocked(s *stream, m *ownership.Message) bool {
+	c := ho.core.authorityLocked().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
 		return false
 	}
-	d.enqueueOwnershipLocked(s, m, d.attachmentLocked(m))
+	ho.streams.enqueueOwnershipLocked(s, m, ho.holdings.attachmentLocked(m))
 	return true
 }
 
 // expediteLocked queues a partition's deferred snapshot or Ack at once, because a call waits for it.
-func (d *Driver) expediteLocked(s *stream, scope ownership.Scope, partition int) {
+func (ho *handoffSender) expediteLocked(s *stream, scope ownership.Scope, partition int) {
 	for _, m := range s.deferred.takeAwaited(scopedPartition{scope, partition}) {
-		d.enqueueDeferredLocked(s, m)
+		ho.enqueueDeferredLocked(s, m)
 	}
 }
 
 // sendAckLocked queues an Ack. After a Drop, this node confirms no more writes of the partition, so
 // its calls wait until the owner has the Ack. Without such a call the Ack waits for a batch, or those of
 // several replicas would pile up at a busy owner.
-func (d *Driver) sendAckLocked(ack *ownership.Message) {
-	s := d.streamToLocked(ack.To)
+func (ho *handoffSender) sendAckLocked(ack *ownership.Message) {
+	s := ho.streams.toLocked(ack.To)
 	if s == nil {
 		return
 	}
 	s.deferred.push(ack)
 
 	p := ack.Body.(ownership.Ack).Partition
-	dropped := d.tablesLocked(ack.Scope).partitions[p].copy.Role == ownership.None
-	if dropped && d.now() <= d.callsUntil[p] {
-		d.expediteLocked(s, ack.Scope, p)
+	dropped := ho.holdings.tablesLocked(ack.Scope).partitions[p].copy.Role == ownership.None
+	if dropped && ho.now() <= ho.callsUntil[p] {
+		ho.expediteLocked(s, ack.Scope, p)
 	}
 }
 
 // noteCallLocked follows a record or a request of a partition's owner. Its call may be waiting for the
 // Ack of a Drop, which is either deferred or yet to be sent.
-func (d *Driver) noteCallLocked(owner ownership.Process, scope ownership.Scope, p int) {
-	d.callsUntil[p] = d.now() + timing.Deadline
-	if s := d.streams[owner.ID]; s != nil && d.authorityLocked().Role(scope, p) == ownership.None {
-		d.expediteLocked(s, scope, p)
+func (ho *handoffSender) noteCallLocked(owner ownership.Process, scope ownership.Scope, p int) {
+	ho.callsUntil[p] = ho.now() + timing.Deadline
+	if s := ho.streams.outgoing[owner.ID]; s != nil && ho.core.authorityLocked().Role(scope, p) == ownership.None {
+		ho.expediteLocked(s, scope, p)
 	}
 }
 
 // enqueueTransferLocked queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
-func (d *Driver) enqueueTransferLocked(s *stream, m *ownership.Message) {
-	// The new owner must have every record before it decides a call.
-	d.sendLastRecordsLocked()
-	d.handedOff++
-	d.handoffs.sent++
-	d.enqueueOwnershipLocked(s, m, d.attachmentLocked(m))
+func (ho *handoffSender) enqueueTransferLocked(s *stream, m *ownership.Message) {
+	ho.sent++
+	ho.streams.enqueueOwnershipLocked(s, m, ho.holdings.attachmentLocked(m))
 	s.lastTransfer = s.queue[len(s.queue)-1]
 }
 
 // noteCongestionLocked tells the machine which peers have yet to handle a Transfer, if that has changed.
-func (d *Driver) noteCongestionLocked() (changed bool) {
+func (ho *handoffSender) noteCongestionLocked() (changed bool) {
 	var congested ownership.Congested
-	for id, s := range d.streams {
+	for id, s := range ho.streams.outgoing {
 		if s.lastTransfer.pending() || s.resting() {
 			congested = append(congested, id)
 		}
 	}
 
 	slices.Sort(congested)
-	if slices.Equal(congested, d.congested) {
+	if slices.Equal(congested, ho.congested) {
 		return false
 	}
 
-	d.congested = congested
-	d.postLocked(congested)
+	ho.congested = congested
+	ho.core.postLocked(congested)
 	return true
 }

@@ -65,9 +65,9 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 		var in inbox
 		var joined item
 		b.update(func() {
-			s := b.streamToLocked(a.self)
-			b.enqueueLocked(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
-			b.breakIfFullLocked(s)
+			s := b.streams.toLocked(a.self)
+			b.streams.enqueueLocked(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
+			b.streams.breakIfFullLocked(s)
 			if len(s.queue) == 0 {
 				m.t.Fatal("the stream broke")
 			}

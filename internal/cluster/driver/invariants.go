@@ -12,22 +12,36 @@ func (d *Driver) checkInvariantsLocked() {
 	invariants.Check(len(d.events) == 0, "Driver: the machine has handled every event")
 	invariants.Check(r != nil && !d.stale, "Driver: the latest authority is published")
 	invariants.Check(d.exactUntil.Load() == int64(r.ExactUntil()), "Driver: exactUntil is that of the published authority")
-	invariants.Check(len(d.backlog.queue) > 0 || d.backlog.imported == 0, "Driver: an empty backlog imports nothing")
 
-	for scope, t := range d.scopes {
+	d.holdings.checkInvariantsLocked(r)
+	d.peers.checkInvariantsLocked()
+	d.streams.checkInvariantsLocked()
+}
+
+func (hs *holdings) checkInvariantsLocked(r *routing) {
+	invariants.Check(len(hs.backlog.queue) > 0 || hs.backlog.imported == 0, "holdings: an empty backlog imports nothing")
+	for scope, t := range hs.scopes {
 		hasTables := t != nil
 		hasConfig := r.Config(ownership.Scope(scope)) != nil
-		invariants.Check(hasTables == hasConfig, "Driver: a scope has tables exactly if it has a configuration")
+		invariants.Check(hasTables == hasConfig, "holdings: a scope has tables exactly if it has a configuration")
 		if hasTables {
-			invariants.Check(r.owned[scope] == t.owned, "Driver: the routing refers to the current tables")
+			invariants.Check(r.owned[scope] == t.owned, "holdings: the routing refers to the current tables")
 		}
 	}
+}
 
-	for id, l := range d.byID {
-		invariants.Check(l.process.ID == id, "Driver: byID is keyed by the ID of the link's process")
+func (ps *peers) checkInvariantsLocked() {
+	for id, l := range ps.byID {
+		invariants.Check(l.process.ID == id, "peers: byID is keyed by the ID of the link's process")
 	}
-	for id, s := range d.streams {
-		invariants.Check(s.to.ID == id, "Driver: streams is keyed by the ID of the receiver")
+}
+
+func (ss *streamSet) checkInvariantsLocked() {
+	for id, s := range ss.outgoing {
+		invariants.Check(s.to.ID == id, "streamSet: outgoing is keyed by the ID of the receiver")
+	}
+	for id, in := range ss.inboxes {
+		invariants.Check(in.from.ID == id, "streamSet: inboxes is keyed by the ID of the sender")
 	}
 }
 

@@ -36,7 +36,7 @@ func (d *Driver) Drain(ctx context.Context) error {
 			d.postLocked(ownership.Leave{})
 		}
 	})
-	defer d.update(d.reportMovesLocked)
+	defer d.update(d.reporter.reportMovesLocked)
 	return d.awaitOutcome(ctx, d.drainedLocked)
 }
 
@@ -66,13 +66,13 @@ func (d *Driver) neededLocked() bool {
 		return false
 	}
 	r := d.authorityLocked()
-	return r.Departure() == ownership.Draining && r.inCluster() && d.othersMayRunLocked(r.configs()[0])
+	return r.Departure() == ownership.Draining && r.inCluster() && d.peers.othersMayRunLocked(r.configs()[0])
 }
 
 // othersMayRunLocked reports whether c has another member that is not known to have ended.
-func (d *Driver) othersMayRunLocked(c *ownership.Config) bool {
+func (ps *peers) othersMayRunLocked(c *ownership.Config) bool {
 	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {
-		return m.ID != d.self.ID && m.Status != ownership.Left && !d.dead[m.ID]
+		return m.ID != ps.self.ID && m.Status != ownership.Left && !ps.dead[m.ID]
 	})
 }
 
@@ -84,7 +84,7 @@ func (d *Driver) lastOnItsSideLocked() bool {
 	}
 	r := d.authorityLocked()
 	provisional := r.Config(ownership.Provisional) != nil
-	return provisional && r.Departure() == ownership.LastNode && d.othersMayRunLocked(r.Config(ownership.Primary))
+	return provisional && r.Departure() == ownership.LastNode && d.peers.othersMayRunLocked(r.Config(ownership.Primary))
 }
 
 // drainedLocked reports whether to stop waiting for the handoff, and with what result.
@@ -101,8 +101,8 @@ func (d *Driver) drainedLocked() (bool, error) {
 	}
 
 	// Giving up is an error only if the node had something to hand off.
-	durable, _ := d.ledgerSize()
-	if durable > 0 || slices.ContainsFunc(d.allTablesLocked(), hasCounters) {
+	durable, _ := d.holdings.ledgerSize()
+	if durable > 0 || slices.ContainsFunc(d.holdings.allTablesLocked(), hasCounters) {
 		return true, errNotHandedOff
 	}
 	return true, nil
@@ -123,8 +123,8 @@ func (d *Driver) Resign(ctx context.Context) error {
 
 	d.update(func() {
 		if d.neededLocked() {
-			d.reportUnfinishedLocked()
-			d.postLocked(ownership.Resign{Spent: d.spentEscrowLocked()})
+			d.holdings.reportUnfinishedLocked()
+			d.postLocked(ownership.Resign{Spent: d.escrow.isSpentLocked()})
 		}
 	})
 
@@ -146,11 +146,11 @@ func (d *Driver) Resign(ctx context.Context) error {
 }
 
 // reportUnfinishedLocked logs what the node has not handed off.
-func (d *Driver) reportUnfinishedLocked() {
+func (hs *holdings) reportUnfinishedLocked() {
 	var owned []int
 	var replicas, strays, counters int
 	for p := range ring.Partitions {
-		h := &d.scopes[ownership.Primary].partitions[p]
+		h := &hs.scopes[ownership.Primary].partitions[p]
 		switch {
 		case h.copy.Role == ownership.Owner:
 			owned = append(owned, p)
@@ -161,14 +161,14 @@ func (d *Driver) reportUnfinishedLocked() {
 		}
 	}
 
-	for _, t := range d.allTablesLocked() {
+	for _, t := range hs.allTablesLocked() {
 		counters += t.Len()
 	}
 	if len(owned)+replicas+strays == 0 {
 		return
 	}
 
-	d.log.Warn("the handoff is incomplete; keys with no copy on a remaining member refuse quotas and `on_cut: conserve` limits "+
+	hs.log.Warn("the handoff is incomplete; keys with no copy on a remaining member refuse quotas and `on_cut: conserve` limits "+
 		"until this node returns or is evicted; if it ran out of time, raise node.shutdown_timeout",
 		"counters", counters,
 		"owned_partitions", len(owned),
@@ -192,9 +192,9 @@ func (d *Driver) Keeps() bool {
 	}
 
 	for p := range ring.Partitions {
-		h := &d.scopes[ownership.Primary].partitions[p]
+		h := &d.holdings.scopes[ownership.Primary].partitions[p]
 		hasHeader := h.copy.Role != ownership.None || h.stray != nil
-		if d.store != nil && hasHeader && d.hasEntries(p) {
+		if d.disk.store != nil && hasHeader && d.holdings.hasEntries(p) {
 			return true
 		}
 	}
@@ -205,9 +205,9 @@ func (d *Driver) Keeps() bool {
 // half of what ctx leaves. A node without a lease waits only for the sake of conserved limits.
 func (d *Driver) Repay(ctx context.Context) {
 	d.mu.Lock()
-	owner := d.owner
+	share := d.escrow.share
 	d.mu.Unlock()
-	if owner == nil || owner.share == nil || d.o.Replicas == nil {
+	if share == nil || d.o.Replicas == nil {
 		return
 	}
 
@@ -220,7 +220,7 @@ func (d *Driver) Repay(ctx context.Context) {
 	defer cancel()
 	shouldRetry := func() bool {
 		r := d.published.Load()
-		for _, conserved := range owner.share.Pending {
+		for _, conserved := range share.Pending {
 			if conserved || r == nil || r.leased(d.now()) {
 				return true
 			}

@@ -9,34 +9,37 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// peers is the driver's state for the other owners. The membership knows them by name,
-// and the machine by ID.
+// peers knows which other owners are reachable and which have ended, and tells the machine. The
+// membership knows them by name, and the machine by ID.
+//
+// Invariants:
+//   - byID is keyed by the ID of each link's process.
 type peers struct {
+	*env
+	clockSync *clockSync
+
 	links map[string]*link
 	byID  map[ownership.ID]*link
 	// unidentified counts the links whose process is not known yet.
 	unidentified int
-	// dead are the members whose process is known to have ended.
+	// dead are the members whose process seems to have ended.
 	dead map[ownership.ID]bool
-	// unlisted are the names that the configuration has dropped and the placement still has.
-	unlisted map[string]bool
-	told     ownership.Peers // what the machine knows
-	streams  map[ownership.ID]*stream
-	inboxes  map[ownership.ID]*inbox
-	// opened counts the streams, and requests the requests for confirmation.
-	opened, requests uint64
+	// exited are the diskless processes that have certainly ended.
+	exited map[ownership.ID]bool
+	told   ownership.Peers // what the machine knows
 	// original is the last result of Driver.Original.
-	original string
+	original      string
+	cloneReported bool
 }
 
-func newPeers() peers {
-	return peers{
-		links:    make(map[string]*link),
-		byID:     make(map[ownership.ID]*link),
-		dead:     make(map[ownership.ID]bool),
-		unlisted: make(map[string]bool),
-		streams:  make(map[ownership.ID]*stream),
-		inboxes:  make(map[ownership.ID]*inbox),
+func newPeers(e *env, clockSync *clockSync) *peers {
+	return &peers{
+		env:       e,
+		clockSync: clockSync,
+		links:     make(map[string]*link),
+		byID:      make(map[ownership.ID]*link),
+		dead:      make(map[ownership.ID]bool),
+		exited:    make(map[ownership.ID]bool),
 	}
 }
 
@@ -82,9 +85,9 @@ func (l *link) supersedes(other *link) bool {
 
 // isCloneLocked reports whether a process, which calls itself name, has the ID of an older one
 // that still runs under another name.
-func (d *Driver) isCloneLocked(name string, p ownership.Process) bool {
-	older := d.byID[p.ID]
-	if older == nil || older == d.links[name] || older.process.Instance >= p.Instance {
+func (ps *peers) isCloneLocked(name string, p ownership.Process) bool {
+	older := ps.byID[p.ID]
+	if older == nil || older == ps.links[name] || older.process.Instance >= p.Instance {
 		return false
 	}
 	if older.peer.Reachable() {
@@ -92,62 +95,62 @@ func (d *Driver) isCloneLocked(name string, p ownership.Process) bool {
 	}
 
 	// The older process is gone, so the member has restarted under a new name. Switch to its new link.
-	d.tellPeersLocked()
+	ps.tellMachineLocked()
 	return false
 }
 
 // followSessionsLocked makes the links match the sessions of a view.
-func (d *Driver) followSessionsLocked(v *base.View) {
-	for name, l := range d.links {
+func (ps *peers) followSessionsLocked(v *base.View) {
+	for name, l := range ps.links {
 		if v.Sessions[name] != l.peer {
-			d.noteRefusalLocked(l)
-			delete(d.links, name)
+			ps.noteRefusalLocked(l)
+			delete(ps.links, name)
 		}
 	}
 
 	for name, peer := range v.Sessions {
-		if d.links[name] == nil {
-			d.links[name] = &link{peer: peer, name: name, address: v.Addresses[name]}
+		if ps.links[name] == nil {
+			ps.links[name] = &link{peer: peer, name: name, address: v.Addresses[name]}
 		}
 	}
-	d.tellPeersLocked()
+	ps.tellMachineLocked()
 }
 
-// tellPeersLocked rebuilds byID from the links, and tells the machine if the set of peers has changed.
-func (d *Driver) tellPeersLocked() {
-	clear(d.byID)
-	d.unidentified = 0
-	for _, l := range d.links {
+// tellMachineLocked rebuilds byID from the links, and tells the machine if the set of peers has changed.
+func (ps *peers) tellMachineLocked() {
+	clear(ps.byID)
+	ps.unidentified = 0
+	for _, l := range ps.links {
 		if l.process.ID == 0 {
-			d.unidentified++
+			ps.unidentified++
 			continue
 		}
-		other := d.byID[l.process.ID]
+		other := ps.byID[l.process.ID]
 		if other == nil || l.supersedes(other) {
-			d.byID[l.process.ID] = l
+			ps.byID[l.process.ID] = l
 		}
 	}
 
 	current := ownership.Peers{
-		Live:   slices.Sorted(maps.Keys(d.byID)),
-		Dead:   slices.Sorted(maps.Keys(d.dead)),
-		Exited: slices.Sorted(maps.Keys(d.exits.proven)),
+		Live:   slices.Sorted(maps.Keys(ps.byID)),
+		Dead:   slices.Sorted(maps.Keys(ps.dead)),
+		Exited: slices.Sorted(maps.Keys(ps.exited)),
 
-		Unidentified: d.awaitedLinksLocked(),
+		Unidentified: ps.awaitedLinksLocked(),
 	}
-	same := slices.Equal(current.Live, d.told.Live) &&
-		slices.Equal(current.Dead, d.told.Dead) &&
-		slices.Equal(current.Exited, d.told.Exited) &&
-		current.Unidentified == d.told.Unidentified
-	if d.machine != nil && !same {
-		d.told = current
-		d.postLocked(current)
+	same := slices.Equal(current.Live, ps.told.Live) &&
+		slices.Equal(current.Dead, ps.told.Dead) &&
+		slices.Equal(current.Exited, ps.told.Exited) &&
+		current.Unidentified == ps.told.Unidentified
+	if ps.core.hasMachineLocked() && !same {
+		ps.told = current
+		ps.core.postLocked(current)
 	}
 }
 
 // awaitedLinksLocked counts the links on which no process has answered, although one may be running.
-func (d *Driver) awaitedLinksLocked() (n int) {
-	for _, l := range d.links {
+func (ps *peers) awaitedLinksLocked() (n int) {
+	for _, l := range ps.links {
 		if l.process.ID == 0 && !base.Refuses(l.peer) {
 			n++
 		}
@@ -157,44 +160,49 @@ func (d *Driver) awaitedLinksLocked() (n int) {
 
 // noteRefusalLocked marks a link's member as dead if its address refuses connections. That proves nothing
 // if the member is now reached over another link.
-func (d *Driver) noteRefusalLocked(l *link) {
+func (ps *peers) noteRefusalLocked(l *link) {
 	l.refused = base.Refuses(l.peer)
-	if id := l.process.ID; l.refused && id != 0 && d.byID[id] == l {
-		d.dead[id] = true
+	if id := l.process.ID; l.refused && id != 0 && ps.byID[id] == l {
+		ps.dead[id] = true
 	}
 }
 
-// knowsLocked reports whether a node is a member or has a link.
-func (d *Driver) knowsLocked(r *routing, id ownership.ID) bool {
-	return d.byID[id] != nil || r.member(id) != nil
+// reviveLocked follows a message from a member. It reports whether that member was taken for dead,
+// and no longer is.
+func (ps *peers) reviveLocked(id ownership.ID) bool {
+	// If the address still refuses connections, the message may have been sent just before the process ended.
+	l := ps.byID[id]
+	refuses := l != nil && l.refused
+	if !ps.dead[id] || refuses {
+		return false
+	}
+	ps.noteAliveLocked(id)
+	ps.tellMachineLocked()
+	return true
 }
 
-// forgetPeersLocked drops what the node has for members that the configurations no longer need.
-func (d *Driver) forgetPeersLocked(r *routing) {
-	unknown := func(id ownership.ID, _ bool) bool { return !d.knowsLocked(r, id) }
-	maps.DeleteFunc(d.dead, unknown)
-	maps.DeleteFunc(d.exits.proven, unknown)
-	d.tellPeersLocked()
-	d.probeSoonLocked()
-	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return !d.knowsLocked(r, id) })
-	maps.DeleteFunc(d.streams, func(_ ownership.ID, s *stream) bool {
-		needed := r.IsVoter() && r.Votes(s.to)
-		if !needed {
-			s.abandon()
-		}
-		return !needed
-	})
+// knowsLocked reports whether a node is a member or has a link.
+func (ps *peers) knowsLocked(r *routing, id ownership.ID) bool {
+	return ps.byID[id] != nil || r.member(id) != nil
+}
+
+// forgetUnknownLocked drops the evidence about nodes that are no longer known.
+func (ps *peers) forgetUnknownLocked(r *routing) {
+	unknown := func(id ownership.ID, _ bool) bool { return !ps.knowsLocked(r, id) }
+	maps.DeleteFunc(ps.dead, unknown)
+	maps.DeleteFunc(ps.exited, unknown)
+	ps.tellMachineLocked()
 }
 
 // answeredLocked notes which process answers on a link.
-func (d *Driver) answeredLocked(l *link, a *answer) {
+func (ps *peers) answeredLocked(l *link, a *answer) {
 	l.refused = false
 	l.inCluster = a.InCluster
 	l.capabilities = a.Capabilities
-	l.clone = a.Process.ID == d.self.ID
-	l.original = l.clone && a.Process.Instance < d.self.Instance
+	l.clone = a.Process.ID == ps.self.ID
+	l.original = l.clone && a.Process.Instance < ps.self.Instance
 	if l.clone {
-		d.reportCloneLocked(l.address)
+		ps.reportCloneLocked(l.address)
 		return
 	}
 
@@ -204,20 +212,20 @@ func (d *Driver) answeredLocked(l *link, a *answer) {
 
 	// A new process answers at this address. So the link's previous process has ended, and so has any
 	// member that had this address and is not reached at another.
-	if d.byID[l.process.ID] == l {
-		d.noteEndedLocked(l.process)
+	if ps.byID[l.process.ID] == l {
+		ps.noteEndedLocked(l.process)
 	}
 
-	for _, c := range d.authorityLocked().configs() {
+	for _, c := range ps.core.authorityLocked().configs() {
 		for _, m := range c.Members {
 			sameAddress := l.address != "" && m.Address == l.address
-			if sameAddress && m.ID != d.self.ID && d.byID[m.ID] == nil {
-				d.noteEndedLocked(m.Process)
+			if sameAddress && m.ID != ps.self.ID && ps.byID[m.ID] == nil {
+				ps.noteEndedLocked(m.Process)
 			}
 		}
 	}
 
 	l.process = a.Process
-	d.noteAliveLocked(a.Process.ID)
-	d.tellPeersLocked()
+	ps.noteAliveLocked(a.Process.ID)
+	ps.tellMachineLocked()
 }

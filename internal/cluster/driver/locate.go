@@ -105,7 +105,7 @@ func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision owner
 		// or to settle, name no member instead, so that the router tries again.
 		if e.Holder == v.Self {
 			forming := r == nil || !r.inCluster()
-			if forming || decision.Mode == ownership.Redirect || d.shouldRetry(r, call) {
+			if forming || decision.Mode == ownership.Redirect || d.turbulence.shouldRetry(r, call) {
 				e.Holder = ""
 			}
 		}
@@ -169,15 +169,15 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	if !decision.HasCopy {
 		return d.cannotDecide()
 	}
-	d.catchUpLocked(p)
-	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
+	d.holdings.catchUpLocked(p)
+	return d.holdings.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
 // ensureOpen runs a partition's backlog now if the partition is still closed, so that a call for a
 // newly owned partition need not wait for the background goroutine.
 func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 	if !owned.Has(p) {
-		d.update(func() { d.catchUpLocked(p) })
+		d.update(func() { d.holdings.catchUpLocked(p) })
 	}
 }
 

@@ -46,13 +46,13 @@ func (d *Driver) noteLowering(r *routing, subject limiter.Subject) {
 
 	p := ring.Partition(subject.Point())
 	write, _, owns := r.Header(ownership.Primary, p, ownership.Available)
-	if !owns || d.loweredIn[p].Load() == write.Term {
+	if !owns || d.holdings.loweredIn[p].Load() == write.Term {
 		return
 	}
 
 	d.update(func() {
-		d.loweredIn[p].Store(write.Term)
-		d.requestLocked(ownership.Primary, p, ownership.Available)
+		d.holdings.loweredIn[p].Store(write.Term)
+		d.confirmer.requestLocked(ownership.Primary, p, ownership.Available)
 	})
 }
 
@@ -78,9 +78,9 @@ const (
 
 // noteFlushed delays the next flush by awaitReplicas in proportion to the bytes of whole lists that a
 // partition has just sent.
-func (d *Driver) noteFlushed(bytes int) {
+func (rp *replicator) noteFlushed(bytes int) {
 	pause := min(time.Duration(bytes)*flushTimePerByte, maxFlushPause)
-	d.flushPaidAt.Store(int64(d.now() + pause))
+	rp.flushPaidAt.Store(int64(rp.now() + pause))
 }
 
 // awaitReplicas returns a function that waits for decided, which may be nil, and then until the
@@ -101,13 +101,13 @@ func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept 
 			}
 		}
 
-		pause := ownership.Time(d.flushPaidAt.Load()) - d.now()
+		pause := ownership.Time(d.replicator.flushPaidAt.Load()) - d.now()
 		time.Sleep(min(pause, time.Until(deadline)/4))
 
 		var asked *confirmation
 		d.update(func() {
-			d.flushLocked(ownership.Primary)
-			asked = d.requestLocked(ownership.Primary, p, ownership.Available)
+			d.replicator.flushLocked(ownership.Primary)
+			asked = d.confirmer.requestLocked(ownership.Primary, p, ownership.Available)
 		})
 		// Half of the time is left for the answer, or for another owner.
 		confirmed := asked != nil && asked.wait(time.Until(deadline)/2) == nil

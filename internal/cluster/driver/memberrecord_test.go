@@ -43,7 +43,9 @@ func TestMemberRecordFormats(t *testing.T) {
 
 func TestOnlyChangedHeadersAreSaved(t *testing.T) {
 	inPair(t, func(m *mesh, a, _ *meshNode) {
-		a.update(func() { a.saveHeaderLocked(ownership.Op{Kind: ownership.OpLabel, Partition: partitionsPerPage}) })
+		a.update(func() {
+			a.Driver.disk.saveHeaderLocked(ownership.Op{Kind: ownership.OpLabel, Partition: partitionsPerPage})
+		})
 		time.Sleep(time.Second)
 		if n := len(a.disk.stored().Copies); n != ring.Partitions {
 			m.t.Errorf("the disk has %d headers, want all", n)

@@ -50,7 +50,8 @@ type mesh struct {
 
 type meshNode struct {
 	*Driver
-	disk *memoryDisk
+	owner *Owner
+	disk  *memoryDisk
 }
 
 // inMesh runs test in a bubble with a cluster of the named nodes.
@@ -91,8 +92,8 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 		books.Close()
 	})
 	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, d.view.Load)
-	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
-	m.nodes[name] = &meshNode{Driver: d, disk: disk}
+	owner := NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
+	m.nodes[name] = &meshNode{Driver: d, owner: owner, disk: disk}
 	return m.nodes[name]
 }
 

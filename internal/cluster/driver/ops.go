@@ -22,28 +22,28 @@ type backlog struct {
 }
 
 // laterLocked adds work to a partition's backlog.
-func (d *Driver) laterLocked(p int, work func(limiter.Instant)) {
-	if len(d.backlog.work[p]) == 0 {
-		d.backlog.queue = append(d.backlog.queue, p)
+func (hs *holdings) laterLocked(p int, work func(limiter.Instant)) {
+	if len(hs.backlog.work[p]) == 0 {
+		hs.backlog.queue = append(hs.backlog.queue, p)
 	}
-	d.backlog.work[p] = append(d.backlog.work[p], work)
+	hs.backlog.work[p] = append(hs.backlog.work[p], work)
 }
 
 // catchUpLocked brings a partition's tables up to date with its headers.
-func (d *Driver) catchUpLocked(p int) {
-	if len(d.backlog.queue) == 0 || len(d.backlog.work[p]) == 0 { // the first test avoids a cache miss
+func (hs *holdings) catchUpLocked(p int) {
+	if len(hs.backlog.queue) == 0 || len(hs.backlog.work[p]) == 0 { // the first test avoids a cache miss
 		return
 	}
 
-	work := d.backlog.work[p]
-	d.backlog.work[p] = nil
-	now := d.o.Clock.Now()
+	work := hs.backlog.work[p]
+	hs.backlog.work[p] = nil
+	now := hs.o.Clock.Now()
 	for _, do := range work {
 		do(now)
 	}
 
-	d.adoptChangesLocked(now, p)
-	for _, t := range d.scopes {
+	hs.adoptChangesLocked(now, p)
+	for _, t := range hs.scopes {
 		if t == nil {
 			continue
 		}
@@ -62,20 +62,20 @@ func (d *Driver) catchUpLocked(p int) {
 const batchCounters = 2048
 
 // batchSizeLocked estimates how many partitions together have batchCounters counters.
-func (d *Driver) batchSizeLocked() int {
-	_, entries := d.ledgerSize()
-	counters := 1 + d.backlog.imported + entries/2 // the table has the owned ones too
-	for _, table := range d.allTablesLocked() {
+func (hs *holdings) batchSizeLocked() int {
+	_, entries := hs.ledgerSize()
+	counters := 1 + hs.backlog.imported + entries/2 // the table has the owned ones too
+	for _, table := range hs.allTablesLocked() {
 		counters += table.Len()
 	}
 	return max(ring.Partitions/2*batchCounters/counters, 1)
 }
 
 // runBacklogBatchLocked runs the backlog of one batch of partitions.
-func (d *Driver) runBacklogBatchLocked() {
-	b := &d.backlog
-	for n := d.batchSizeLocked(); n > 0 && len(b.queue) > 0; n-- {
-		d.catchUpLocked(b.queue[0])
+func (hs *holdings) runBacklogBatchLocked() {
+	b := &hs.backlog
+	for n := hs.batchSizeLocked(); n > 0 && len(b.queue) > 0; n-- {
+		hs.catchUpLocked(b.queue[0])
 		b.queue = b.queue[1:]
 	}
 	if len(b.queue) == 0 {
@@ -85,9 +85,8 @@ func (d *Driver) runBacklogBatchLocked() {
 
 // applyLocked carries out an operation of the machine. in is the event that has caused it.
 func (d *Driver) applyLocked(op ownership.Op, in input) {
-	t := d.tablesLocked(op.Scope)
 	p := op.Partition
-	h := &t.partitions[p]
+	h := &d.holdings.tablesLocked(op.Scope).partitions[p]
 
 	// One event can cause operations on many partitions, but its counters belong to only one.
 	counters := in.attached
@@ -99,21 +98,40 @@ func (d *Driver) applyLocked(op ownership.Op, in input) {
 	// will wait in the backlog, or calls would be decided without those counts.
 	mergesOwnStray := op.Kind == ownership.OpMerge && counters == nil
 	if op.Copy.Role != ownership.Owner || mergesOwnStray {
-		d.closePartitionLocked(op.Scope, p)
+		d.replicator.closePartitionLocked(op.Scope, p)
 	}
 
-	d.separateChangesLocked(op)
-	d.inheritChangesLocked(counters)
+	d.replicator.separateChangesLocked(op)
+	d.holdings.applyOpLocked(op, in, counters)
+
+	opensEmpty := op.Kind == ownership.OpOpen && h.stray == nil
+	if opensEmpty && op.Copy.Span.Since < op.Copy.GapEpoch {
+		d.reporter.reopened++
+	}
+
+	d.progressAt = d.now()
+	if op.Scope == ownership.Primary {
+		d.disk.saveHeaderLocked(op)
+	}
+}
+
+// applyOpLocked changes the headers of an operation's partition, and adds the rest of the work to its
+// backlog. in is the event that has caused it. counters are nil if none were attached.
+func (hs *holdings) applyOpLocked(op ownership.Op, in input, counters *payload) {
+	t := hs.tablesLocked(op.Scope)
+	p := op.Partition
+	h := &t.partitions[p]
+	hs.inheritChangesLocked(counters)
 
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
-		d.handoffs.received++
+		hs.received++
 	}
 
 	// The headers change now, and the tables follow in the backlog.
 	h.copy = op.Copy
 	if op.Kind == ownership.OpInstall && op.Scope == ownership.Primary {
-		d.loweredIn[p].Store(counters.LoweredIn)
+		hs.loweredIn[p].Store(counters.LoweredIn)
 	}
 
 	switch op.Kind {
@@ -125,43 +143,33 @@ func (d *Driver) applyLocked(op ownership.Op, in input) {
 	}
 
 	// Look up the other scope now, because it may be dropped before the backlog runs.
-	other := d.scopes[1-op.Scope]
+	other := hs.scopes[1-op.Scope]
 	if op.Kind == ownership.OpImport {
-		d.backlog.imported = 2 * other.owned.Len() // with as many replicas
+		hs.backlog.imported = 2 * other.owned.Len() // with as many replicas
 	}
 
-	opensEmpty := op.Kind == ownership.OpOpen && h.stray == nil
-	if opensEmpty && op.Copy.Span.Since < op.Copy.GapEpoch {
-		d.reopened++
-	}
-
-	d.laterLocked(p, func(now limiter.Instant) {
+	hs.laterLocked(p, func(now limiter.Instant) {
 		forTable := counters
 		if op.Kind == ownership.OpMerge {
 			merge := in.event.(*ownership.Message).Body.(ownership.Merge)
-			forTable = d.countersToMergeLocked(now, merge, counters)
+			forTable = hs.countersToMergeLocked(now, merge, counters)
 		}
 		if op.Kind == ownership.OpDiscard && op.Scope == ownership.Primary {
-			d.forgetChangesLocked(now, p)
+			hs.forgetChangesLocked(now, p)
 		}
 		if err := t.apply(now, op, forTable, transferred, other); err != nil {
-			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
+			hs.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
-			d.applyToLedgerLocked(op, counters)
+			hs.applyToLedgerLocked(op, counters)
 		}
 	})
 
 	// Some work cannot wait. Attached counters point into the transport message, which is valid only
 	// until Receive returns. And the sender of a Transfer takes the answer as a sign that this node is
 	// ready for more.
-	if counters != nil || transferred || d.mergesOwnBook(op) {
-		d.catchUpLocked(p)
-	}
-
-	d.progressAt = d.now()
-	if op.Scope == ownership.Primary {
-		d.saveHeaderLocked(op)
+	if counters != nil || transferred || hs.mergesOwnBook(op) {
+		hs.catchUpLocked(p)
 	}
 }
 
@@ -226,9 +234,9 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 }
 
 // attachmentLocked returns the counters for a message that carries some, or nil.
-func (d *Driver) attachmentLocked(m *ownership.Message) *payload {
+func (hs *holdings) attachmentLocked(m *ownership.Message) *payload {
 	p, carries := carriesCounters(m.Body)
-	t := d.tablesLocked(m.Scope)
+	t := hs.tablesLocked(m.Scope)
 	if !carries {
 		return nil
 	}
@@ -238,39 +246,39 @@ func (d *Driver) attachmentLocked(m *ownership.Message) *payload {
 		return nil // the receiver is a replica, and closePartitionLocked has sent it the last changes
 	}
 
-	d.catchUpLocked(p)
+	hs.catchUpLocked(p)
 	table := t.copyTable(p)
 	merge, isMerge := m.Body.(ownership.Merge)
 	if merge.OnlyChanges {
-		table = d.apartTableLocked()
+		table = hs.apartTableLocked()
 	} else if isMerge {
 		table = t.spare(&t.strays)
 	}
 
-	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p), LastChange: t.lastChange[p]}
-	if d.published.Load().Apart(m.Scope) {
-		counters.ChangedApart = d.apartTableLocked().State(d.o.Clock.Now(), p)
+	counters := &payload{Partition: p, State: table.State(hs.o.Clock.Now(), p), LastChange: t.lastChange[p]}
+	if hs.published.Load().Apart(m.Scope) {
+		counters.ChangedApart = hs.apartTableLocked().State(hs.o.Clock.Now(), p)
 	}
 
 	if m.Scope == ownership.Primary {
-		counters.LoweredIn = d.loweredIn[p].Load()
-		d.attachBookLocked(m, counters)
+		counters.LoweredIn = hs.loweredIn[p].Load()
+		hs.attachBookLocked(m, counters)
 	}
 	return counters
 }
 
 // gatherLocked moves all counters into the primary table, from which the data directory saves them.
-func (d *Driver) gatherLocked() {
-	primary := d.scopes[ownership.Primary]
-	config := d.authorityLocked().Config(ownership.Primary)
+func (dk *disk) gatherLocked() {
+	primary := dk.holdings.scopes[ownership.Primary]
+	config := dk.core.authorityLocked().Config(ownership.Primary)
 	for p := range primary.partitions {
-		d.catchUpLocked(p)
-		if d.store == nil {
+		dk.holdings.catchUpLocked(p)
+		if dk.store == nil {
 			continue
 		}
-		now := d.o.Clock.Now()
+		now := dk.o.Clock.Now()
 		h := &primary.partitions[p]
-		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
+		if provisional := dk.holdings.scopes[ownership.Provisional]; provisional != nil {
 			provisional.export(now, p, primary)
 		}
 		if primary.in[p] == nowhere && !h.hasStray {
@@ -288,8 +296,8 @@ func (d *Driver) gatherLocked() {
 				saved = h.copy.AsStray(true)
 			}
 			h.stray = saved.With(h.stray)
-			d.unsaved.pages[p/partitionsPerPage] = true
-			d.saveSoon()
+			dk.unsaved.pages[p/partitionsPerPage] = true
+			dk.saveSoon()
 		}
 	}
 }

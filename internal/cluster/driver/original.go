@@ -8,19 +8,23 @@ import "github.com/murmurate/murmurate/internal/cluster/ownership"
 func (d *Driver) Original() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for name, l := range d.links {
+	return d.peers.originalLocked()
+}
+
+func (ps *peers) originalLocked() string {
+	for name, l := range ps.links {
 		if l.original && l.peer.Reachable() {
-			d.original = name
+			ps.original = name
 			return name
 		}
 	}
 
 	// The original may only be out of reach. This node stays a copy until the cluster has given it that node's place.
-	if d.original != "" && d.machine != nil {
-		me := d.authorityLocked().Config(ownership.Primary).Member(d.self.ID)
-		if me != nil && me.Instance == d.self.Instance {
-			d.original = ""
+	if ps.original != "" && ps.core.hasMachineLocked() {
+		me := ps.core.authorityLocked().Config(ownership.Primary).Member(ps.self.ID)
+		if me != nil && me.Instance == ps.self.Instance {
+			ps.original = ""
 		}
 	}
-	return d.original
+	return ps.original
 }

@@ -61,7 +61,7 @@ func NewOwner(o OwnerOptions) *Owner {
 
 	if d := o.Driver; d != nil {
 		owner.ledger = d.o.Ledger
-		d.update(func() { d.owner = owner })
+		d.update(func() { d.escrow.share = o.Share })
 		if o.Share != nil {
 			o.Share.Follow(d)
 		}
@@ -224,7 +224,7 @@ func (o *Owner) decide(r *routing, decision *ownership.Decision, now limiter.Ins
 		return o.driver.cannotDecide()
 	case decision.UsesShare && (o.share == nil || call.Tentative):
 		return o.driver.cannotDecide()
-	case decision.UsesShare && o.driver.awaitsCounts(r, decision, call):
+	case decision.UsesShare && o.driver.turbulence.awaitsCounts(r, decision, call):
 		return o.driver.tryAgain()
 	case decision.UsesShare && call.Op == limiter.Execute:
 		return o.driver.cannotDecide() // the calling node uses its own copy
@@ -315,7 +315,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	class := classOf(call)
 	err = errClosed // unless update runs the function
 	d.update(func() {
-		d.catchUpLocked(p)
+		d.holdings.catchUpLocked(p)
 		r := d.authorityLocked()
 		now := o.clock.Now()
 		var decision ownership.Decision
@@ -326,8 +326,8 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 
 		if decision.Mode == ownership.Share {
 			// A hold can be confirmed until it lapses, so the escrow counts as spent until then.
-			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
-			copies := d.scopes[ownership.Primary].copyTable(p)
+			d.escrow.noteHoldLocked(ownership.Time(now.Mono) + call.Lapse)
+			copies := d.holdings.scopes[ownership.Primary].copyTable(p)
 			err = o.spendEscrow(fraction(decision.Part), copies, call, results)
 			return
 		}

@@ -53,7 +53,7 @@ func poolable(call *limiter.Call) bool {
 // spendPool decides a call from the shares of this side, but admits no more than a copy has left.
 func (o *Owner) spendPool(r *routing, p int, decision *ownership.Decision, call *limiter.Call, results []limiter.Result) error {
 	d := o.driver
-	if d.shouldRetry(r, call) {
+	if d.turbulence.shouldRetry(r, call) {
 		return d.tryAgain()
 	}
 

@@ -15,19 +15,22 @@ const probeInterval = time.Second
 
 // probes holds the sessions to the members that are being probed.
 type probes struct {
-	byID map[ownership.ID]base.Peer
+	*env
+	peers *peers
+
+	sessions map[ownership.ID]base.Peer
 	// next is when to look again, or 0 while no member needs a probe.
 	next ownership.Time
 }
 
 // unaccountedLocked returns the members that have no link and are not known to be dead.
-func (d *Driver) unaccountedLocked() map[ownership.ID]*ownership.Member {
+func (p *probes) unaccountedLocked() map[ownership.ID]*ownership.Member {
 	members := make(map[ownership.ID]*ownership.Member)
-	for _, c := range d.authorityLocked().configs() {
+	for _, c := range p.core.authorityLocked().configs() {
 		for i := range c.Members {
 			m := &c.Members[i]
-			canProbe := m.Status != ownership.Left && m.Address != "" && m.ID != d.self.ID
-			if canProbe && d.byID[m.ID] == nil && !d.dead[m.ID] {
+			canProbe := m.Status != ownership.Left && m.Address != "" && m.ID != p.self.ID
+			if canProbe && p.peers.byID[m.ID] == nil && !p.peers.dead[m.ID] {
 				members[m.ID] = m
 			}
 		}
@@ -35,61 +38,61 @@ func (d *Driver) unaccountedLocked() map[ownership.ID]*ownership.Member {
 	return members
 }
 
-// probeSoonLocked schedules a round of probes, unless one is scheduled already.
-func (d *Driver) probeSoonLocked() {
-	if d.probes.next == 0 {
-		d.probes.next = d.now() + probeInterval
+// scheduleLocked schedules a round of probes, unless one is scheduled already.
+func (p *probes) scheduleLocked() {
+	if p.next == 0 {
+		p.next = p.now() + probeInterval
 	}
 }
 
-// probeLocked opens, reads and closes the probes, if that is due.
-func (d *Driver) probeLocked() {
-	if d.probes.next == 0 || d.now() < d.probes.next {
+// runIfDueLocked opens, reads and closes the probes, if that is due.
+func (p *probes) runIfDueLocked() {
+	if p.next == 0 || p.now() < p.next {
 		return
 	}
 
-	wanted := d.unaccountedLocked()
-	settings := d.view.Load().Settings
-	maps.DeleteFunc(d.probes.byID, func(id ownership.ID, peer base.Peer) bool {
+	wanted := p.unaccountedLocked()
+	settings := p.view.Load().Settings
+	maps.DeleteFunc(p.sessions, func(id ownership.ID, peer base.Peer) bool {
 		if wanted[id] == nil {
 			peer.Close()
 		}
 		return wanted[id] == nil
 	})
 
-	d.probes.next = 0
-	if len(wanted) == 0 || settings == nil || d.view.Load().Ended {
+	p.next = 0
+	if len(wanted) == 0 || settings == nil || p.view.Load().Ended {
 		return
 	}
 
-	d.probeSoonLocked()
+	p.scheduleLocked()
 	for id, m := range wanted {
-		peer := d.probes.byID[id]
+		peer := p.sessions[id]
 		switch {
 		case m.Address == settings.Address, peer != nil && peer.Exited():
 			// This node has taken over the member's address, or has seen its process end.
-			d.noteEndedLocked(m.Process)
+			p.peers.noteEndedLocked(m.Process)
 		case peer == nil:
-			d.probes.byID[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
+			p.sessions[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
 		case base.Refuses(peer):
 			// A firewall can refuse connections too, so this is no proof of an exit.
-			d.dead[id] = true
+			p.peers.dead[id] = true
 		default:
-			d.exchangeLocked(peer, d.greeting(), probeInterval, func(a *answer) {
+			p.peers.exchangeLocked(peer, p.peers.greeting(), probeInterval, func(a *answer) {
 				anotherAnswers := a != nil && a.Process.ID != 0 && a.Process.ID != id
-				if anotherAnswers && d.byID[id] == nil {
-					d.noteEndedLocked(m.Process)
-					d.tellPeersLocked()
+				if anotherAnswers && p.peers.byID[id] == nil {
+					p.peers.noteEndedLocked(m.Process)
+					p.peers.tellMachineLocked()
 				}
 			})
 		}
 	}
-	d.tellPeersLocked()
+	p.peers.tellMachineLocked()
 }
 
-func (p *probes) close() {
-	for _, peer := range p.byID {
+func (p *probes) closeLocked() {
+	for _, peer := range p.sessions {
 		peer.Close()
 	}
-	clear(p.byID)
+	clear(p.sessions)
 }

@@ -51,18 +51,10 @@ func (d *Driver) publishIfStaleLocked() {
 // callers of await.
 func (d *Driver) publishLocked() {
 	d.stale = false
-	next := &routing{Authority: d.machine.Authority()}
-	if next.Config(ownership.Provisional) != nil {
-		next.owned[ownership.Provisional] = d.tablesLocked(ownership.Provisional).owned
-	} else {
-		d.scopes[ownership.Provisional] = nil
-	}
-
-	next.owned[ownership.Primary] = d.o.Table
-
+	next := d.holdings.routingLocked(d.machine.Authority())
 	previous := d.published.Load()
 	d.noteClusterLocked(previous, next)
-	d.noteLastChangesLocked(previous, next)
+	d.holdings.noteLastChangesLocked(previous, next)
 	d.turbulence.note(d.now(), previous, next)
 
 	// The ledger checks each durable call again, so it must know the authority before the calls do.
@@ -75,11 +67,11 @@ func (d *Driver) publishLocked() {
 		d.reconfiguredLocked(next)
 	} else if !next.sameConfigs(previous) {
 		d.noteUnlistedLocked(previous, next)
-		d.reportConfigLocked(previous, next)
+		d.reporter.reportConfigLocked(previous, next, d.timing.EvictAfter)
 		d.reconfiguredLocked(next)
 	}
 
-	d.reportLeaseLocked(next)
+	d.reporter.reportLeaseLocked(next)
 	close(d.changed)
 	d.changed = make(chan struct{})
 }
@@ -92,19 +84,10 @@ func (r *routing) sameConfigs(other *routing) bool {
 
 // reconfiguredLocked handles a new configuration in either scope.
 func (d *Driver) reconfiguredLocked(r *routing) {
-	for i, t := range d.scopes {
-		if t == nil {
-			continue
-		}
-
-		// Tracking changes slows checks down, so a lone member does it only while it is apart.
-		scope := ownership.Scope(i)
-		needsChanges := len(r.Config(scope).Members) > 1 || r.Apart(scope)
-		canTrack := d.o.Replicas != nil && t.owned.News() != nil
-		t.track(canTrack && needsChanges)
-	}
-
-	d.forgetPeersLocked(r)
+	d.holdings.updateTrackingLocked(r)
+	d.peers.forgetUnknownLocked(r)
+	d.probes.scheduleLocked()
+	d.streams.forgetUnneededLocked(r)
 	d.noteTimeoutLocked()
 	base.Signal(d.chores)
 }

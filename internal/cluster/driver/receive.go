@@ -26,26 +26,26 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 			a.Refusal = refusalCode(err)
 		case h.From.ID == 0:
 			// The sender is a client.
-			a.Owners = d.currentOwnersLocked()
+			a.Owners = d.rings.currentOwnersLocked()
 			a.Cluster = clusterID(d.authorityLocked().Config(ownership.Primary).Chain)
-		case h.From.ID == d.self.ID || d.isCloneLocked(from, h.From):
+		case h.From.ID == d.self.ID || d.peers.isCloneLocked(from, h.From):
 			// The sender runs on a copy of a member's data directory, and must not vote in its place.
-		case !a.InCluster && d.byID[h.From.ID] == nil:
+		case !a.InCluster && d.peers.byID[h.From.ID] == nil:
 			// A new node must not adopt a cluster that it cannot answer. It could neither join
 			// that cluster, nor found another once the members are gone.
 		case h.Number == 0:
 			// Greetings, heartbeats and Paxos messages belong to no stream.
 			a.Accepted = true
-			d.noteDeliveredLocked(&h)
+			d.streams.noteDeliveredLocked(&h)
 			d.deliverLocked(h.From, new(inbox), items)
 		case h.To == d.self:
 			// The condition rejects a stream that was meant for an earlier process at this address.
-			d.noteDeliveredLocked(&h)
+			d.streams.noteDeliveredLocked(&h)
 			d.receiveForStreamLocked(&h, items, &a)
 		}
 
 		// A peer that sends messages has become active, and will now identify itself if it is greeted.
-		l := d.links[from]
+		l := d.peers.links[from]
 		if l != nil && l.process.ID == 0 && !l.clone {
 			l.greetAt = 0
 		}
@@ -53,41 +53,46 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }
 
-// receiveForStreamLocked passes a transport message to the inbox of its sender. A sender that has
-// restarted gets a new inbox, and late messages from its previous process are refused.
+// receiveForStreamLocked passes a transport message to the inbox of its sender, and delivers the items that
+// are then next in order.
 func (d *Driver) receiveForStreamLocked(h *header, items []byte, a *answer) {
-	in := d.inboxes[h.From.ID]
-	if in == nil || in.from.Instance < h.From.Instance {
-		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
-		d.inboxes[h.From.ID] = in
+	in := d.streams.inboxLocked(h.From)
+	if in == nil {
+		return
 	}
-	if in.from == h.From {
-		a.Accepted = in.accept(h, items, func(items []byte) { d.deliverLocked(h.From, in, items) })
-		a.Delivered = in.next
+	a.Accepted = in.accept(h, items, func(items []byte) { d.deliverLocked(h.From, in, items) })
+	a.Delivered = in.next
+}
+
+// inboxLocked returns the inbox for a process's stream. A member that has restarted gets a new inbox.
+// The result is nil for its previous process, whose late messages must be refused.
+func (ss *streamSet) inboxLocked(from ownership.Process) *inbox {
+	in := ss.inboxes[from.ID]
+	if in == nil || in.from.Instance < from.Instance {
+		in = &inbox{from: from, early: make(map[uint64][]byte)}
+		ss.inboxes[from.ID] = in
 	}
+	if in.from != from {
+		return nil
+	}
+	return in
 }
 
 // noteDeliveredLocked passes the acknowledgment in a header to the stream that it is about.
-func (d *Driver) noteDeliveredLocked(h *header) {
+func (ss *streamSet) noteDeliveredLocked(h *header) {
 	// An earlier process of this node has used the same numbers for other messages.
-	if h.To != d.self {
+	if h.To != ss.self {
 		return
 	}
-	if s := d.streams[h.From.ID]; s != nil && s.to == h.From {
+	if s := ss.outgoing[h.From.ID]; s != nil && s.to == h.From {
 		s.acknowledgeBefore(h.Delivered)
 	}
 }
 
 // deliverLocked handles the items of one transport message in order.
 func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) {
-	// A message shows that a member that was taken for dead is alive. But if its address still refuses
-	// connections, the message may have been sent just before the process ended.
-	l := d.byID[from.ID]
-	refuses := l != nil && l.refused
-	if d.dead[from.ID] && !refuses {
-		d.noteAliveLocked(from.ID)
-		d.tellPeersLocked()
-		d.probeSoonLocked()
+	if d.peers.reviveLocked(from.ID) {
+		d.probes.scheduleLocked()
 	}
 
 	for it, ok := range decodeItems(items) {
@@ -101,42 +106,42 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		switch it := it.(type) {
 		case *ownershipItem:
 			it.From = from
-			d.noteHeartbeatLocked(&it.Message)
+			d.peers.noteHeartbeatLocked(&it.Message)
 			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
 			d.runLocked()
 		case *recordsItem:
-			d.receiveRecordsLocked(from, it)
+			d.replicator.receiveRecordsLocked(from, it)
 		case *changesItem:
-			d.receiveChangesLocked(from, it)
+			d.replicator.receiveChangesLocked(from, it)
 		case *missedItem:
-			d.receiveMissedLocked(from, it)
+			d.replicator.receiveMissedLocked(from, it)
 		case *requestItem:
-			d.receiveRequestLocked(from, it)
+			d.confirmer.receiveRequestLocked(from, it)
 		case *confirmItem:
-			d.receiveConfirmLocked(from, it)
+			d.confirmer.receiveConfirmLocked(from, it)
 		}
 	}
 }
 
 // noteHeartbeatLocked tells the meter how busy a heartbeat's sender is. It also tells the session which of
 // this node's heartbeats has arrived there, because the session gets no answer to most of them.
-func (d *Driver) noteHeartbeatLocked(m *ownership.Message) {
+func (ps *peers) noteHeartbeatLocked(m *ownership.Message) {
 	beat, isHeartbeat := m.Body.(ownership.Heartbeat)
 	if !isHeartbeat {
 		return
 	}
-	d.o.Meter.NotePeerDelay(beat.Health.Delay)
+	ps.o.Meter.NotePeerDelay(beat.Health.Delay)
 
-	if beat.Echo == 0 || m.To != d.self {
+	if beat.Echo == 0 || m.To != ps.self {
 		return
 	}
-	l := d.byID[m.From.ID]
+	l := ps.byID[m.From.ID]
 	if l == nil || l.process != m.From {
 		return
 	}
 	// A peer that no longer hears this node repeats its last echo, which is no new answer.
 	if beat.Echo > l.echo {
 		l.echo = beat.Echo
-		l.peer.NoteEcho(d.now() - beat.Echo)
+		l.peer.NoteEcho(ps.now() - beat.Echo)
 	}
 }

@@ -19,8 +19,8 @@ type repair struct {
 }
 
 // applyChangeLocked applies a change to this node's replica.
-func (d *Driver) applyChangeLocked(now limiter.Instant, from ownership.Process, it *changesItem, c *change) {
-	t := d.scopes[it.Scope]
+func (rp *replicator) applyChangeLocked(now limiter.Instant, from ownership.Process, it *changesItem, c *change) {
+	t := rp.holdings.scopes[it.Scope]
 	p := c.Partition
 
 	// Apply the change even if an earlier one is missing. It still brings the replica closer to its
@@ -28,13 +28,13 @@ func (d *Driver) applyChangeLocked(now limiter.Instant, from ownership.Process, 
 	err := t.replicas.Update(now, p, c.State)
 	switch {
 	case err != nil && it.Full:
-		d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
+		rp.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 	case it.Full:
 		t.noteCopy(p, c.Number)
 	case err == nil && c.Number == t.lastChange[p]+1:
 		t.lastChange[p] = c.Number
 	default:
-		d.askForCopyLocked(from, it.Scope, p, repair{version: it.Version, term: c.Term})
+		rp.askForCopyLocked(from, it.Scope, p, repair{version: it.Version, term: c.Term})
 	}
 }
 
@@ -45,9 +45,9 @@ func (t *tables) noteCopy(p int, lastChange uint64) {
 }
 
 // askForCopyLocked asks the owner for a full copy of a partition, unless the same request is still open.
-func (d *Driver) askForCopyLocked(owner ownership.Process, scope ownership.Scope, p int, request repair) {
-	t := d.scopes[scope]
-	s := d.streamToLocked(owner)
+func (rp *replicator) askForCopyLocked(owner ownership.Process, scope ownership.Scope, p int, request repair) {
+	t := rp.holdings.scopes[scope]
+	s := rp.streams.toLocked(owner)
 	if s == nil || t.repairs[p] == request {
 		return
 	}
@@ -55,30 +55,30 @@ func (d *Driver) askForCopyLocked(owner ownership.Process, scope ownership.Scope
 		t.repairs = make(map[int]repair)
 	}
 	t.repairs[p] = request
-	d.log.Debug("a replica has missed a change; asking for a full copy", "partition", p)
-	d.enqueueLocked(s, &missedItem{Scope: scope, Partition: p})
+	rp.log.Debug("a replica has missed a change; asking for a full copy", "partition", p)
+	rp.streams.enqueueLocked(s, &missedItem{Scope: scope, Partition: p})
 }
 
 // receiveMissedLocked schedules the copy that a replica asks for. It is paced like a snapshot.
-func (d *Driver) receiveMissedLocked(from ownership.Process, it *missedItem) {
-	if s := d.streamToLocked(from); s != nil && !slices.Contains(s.missed, *it) {
+func (rp *replicator) receiveMissedLocked(from ownership.Process, it *missedItem) {
+	if s := rp.streams.toLocked(from); s != nil && !slices.Contains(s.missed, *it) {
 		s.missed = append(s.missed, *it)
 	}
 }
 
 // enqueueCopyLocked queues the full copy that a replica has asked for. It reports false if either node
 // no longer has its role.
-func (d *Driver) enqueueCopyLocked(s *stream, m missedItem) bool {
-	r := d.authorityLocked()
+func (ho *handoffSender) enqueueCopyLocked(s *stream, m missedItem) bool {
+	r := ho.core.authorityLocked()
 	w, replicas, _ := r.Header(m.Scope, m.Partition, ownership.Available)
-	if !slices.Contains(replicas, s.to.ID) || d.replicaStreamLocked(r, m.Scope, s.to.ID) != s {
+	if !slices.Contains(replicas, s.to.ID) || ho.streams.toReplicaLocked(r, m.Scope, s.to.ID) != s {
 		return false
 	}
 
-	d.catchUpLocked(m.Partition)
-	t := d.scopes[m.Scope]
-	state := t.owned.State(d.o.Clock.Now(), m.Partition)
-	d.enqueueLocked(s, &changesItem{
+	ho.holdings.catchUpLocked(m.Partition)
+	t := ho.holdings.scopes[m.Scope]
+	state := t.owned.State(ho.o.Clock.Now(), m.Partition)
+	ho.streams.enqueueLocked(s, &changesItem{
 		Scope:   m.Scope,
 		Version: w.Version,
 		Full:    true,

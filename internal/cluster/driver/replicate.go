@@ -3,52 +3,62 @@ package driver
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/base/tick"
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// flushIfDueLocked queues the changed counters once in each tick. They then share their write with the
-// heartbeats.
-func (d *Driver) flushIfDueLocked() {
-	now := d.now()
-	if d.machine == nil || now < d.flushAt {
-		return
-	}
-	d.flushAt = tick.Next(now, tick.Length)
-	d.flushLocked(ownership.Primary)
-	d.flushLocked(ownership.Provisional)
+// replicator sends the changes of the counters that this node owns to their replicas, and applies the
+// changes that other owners send. The ledger's records travel through it too.
+type replicator struct {
+	*env
+	holdings *holdings
+	streams  *streamSet
+	handoffs *handoffSender
 
-	// Replication makes tables of its own, and nothing else tells the sweeper of those.
-	if len(d.ownTablesLocked()) > 0 {
-		base.Signal(d.chores)
+	// flushAt is when the changed counters are next sent to the replicas.
+	flushAt ownership.Time
+	// flushPaidAt is the time before which awaitReplicas causes no flush. It needs no lock.
+	flushPaidAt atomic.Int64
+}
+
+// flushIfDueLocked queues the changed counters once in each tick, and reports whether it did. They then
+// share their write with the heartbeats.
+func (rp *replicator) flushIfDueLocked() bool {
+	now := rp.now()
+	if now < rp.flushAt {
+		return false
 	}
+	rp.flushAt = tick.Next(now, tick.Length)
+	rp.flushLocked(ownership.Primary)
+	rp.flushLocked(ownership.Provisional)
+	return true
 }
 
 // tracksChangesLocked reports whether a table collects changes for replicas.
-func (d *Driver) tracksChangesLocked() bool {
-	return slices.ContainsFunc(d.scopes[:], func(t *tables) bool { return t != nil && t.tracking })
+func (hs *holdings) tracksChangesLocked() bool {
+	return slices.ContainsFunc(hs.scopes[:], func(t *tables) bool { return t != nil && t.tracking })
 }
 
 // flushLocked queues the changed counters of a scope for their replicas.
-func (d *Driver) flushLocked(scope ownership.Scope) {
-	r := d.authorityLocked() // publishing can drop the provisional tables, so it comes first
-	t := d.scopes[scope]
+func (rp *replicator) flushLocked(scope ownership.Scope) {
+	r := rp.core.authorityLocked() // publishing can drop the provisional tables, so it comes first
+	t := rp.holdings.scopes[scope]
 	if t != nil && t.tracking {
-		d.sendChangesLocked(r, scope, replication.Flush{})
+		rp.sendChangesLocked(r, scope, replication.Flush{})
 	}
 }
 
 // closePartitionLocked stops the table from deciding a partition, and queues its last changes for
 // the replicas. It goes by the published authority, in which the node is still the owner.
-func (d *Driver) closePartitionLocked(scope ownership.Scope, p int) {
-	t := d.scopes[scope]
+func (rp *replicator) closePartitionLocked(scope ownership.Scope, p int) {
+	t := rp.holdings.scopes[scope]
 	if !t.owned.Has(p) {
 		return
 	}
-	d.sendChangesLocked(d.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
+	rp.sendChangesLocked(rp.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
 }
 
 // changeBatch collects the changes for one replica.
@@ -60,12 +70,12 @@ type changeBatch struct {
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
 // sendChangesLocked runs a flush of a scope's table, and queues the changes for the replicas.
-func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush replication.Flush) {
-	t := d.scopes[scope]
+func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush replication.Flush) {
+	t := rp.holdings.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {
-		if s := d.replicaStreamLocked(r, scope, id); s != nil {
-			d.enqueueLocked(s, &b.changesItem) // which encodes it at once
+		if s := rp.streams.toReplicaLocked(r, scope, id); s != nil {
+			rp.streams.enqueueLocked(s, &b.changesItem) // which encodes it at once
 		}
 		delete(batches, id)
 		clear(b.Changes)
@@ -78,9 +88,9 @@ func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush repl
 	flush.TakesEdits = func(int) bool { return !r.Apart(scope) }
 	flush.Visit = func(p int, state []byte) {
 		t.lastChange[p]++
-		d.noteChangesLocked(r, scope, p, state)
+		rp.holdings.noteChangesLocked(r, scope, p, state)
 		if len(state) >= worthAPause && r.Apart(scope) {
-			d.noteFlushed(len(state))
+			rp.noteFlushed(len(state))
 		}
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
@@ -99,16 +109,16 @@ func (d *Driver) sendChangesLocked(r *routing, scope ownership.Scope, flush repl
 		}
 	}
 
-	t.owned.Flush(d.o.Clock.Now(), flush)
+	t.owned.Flush(rp.o.Clock.Now(), flush)
 	for id, b := range batches {
 		enqueue(id, b)
 	}
 }
 
-// replicaStreamLocked returns the stream to a replica, or nil if that is broken in this epoch.
-func (d *Driver) replicaStreamLocked(r *routing, scope ownership.Scope, id ownership.ID) *stream {
+// toReplicaLocked returns the stream to a replica, or nil if that is broken in this epoch.
+func (ss *streamSet) toReplicaLocked(r *routing, scope ownership.Scope, id ownership.ID) *stream {
 	c := r.Config(scope)
-	s := d.streamToLocked(c.Member(id).Process)
+	s := ss.toLocked(c.Member(id).Process)
 	if s == nil || s.broken[scope] == c.Version {
 		return nil
 	}
@@ -120,26 +130,26 @@ func (d *Driver) replicaStreamLocked(r *routing, scope ownership.Scope, id owner
 const changesPerPrefetch = 32
 
 // receiveChangesLocked applies the changes of the partitions that this node replicates for their sender.
-func (d *Driver) receiveChangesLocked(from ownership.Process, it *changesItem) {
-	r := d.authorityLocked()
-	t := d.scopes[it.Scope]
-	now := d.o.Clock.Now()
+func (rp *replicator) receiveChangesLocked(from ownership.Process, it *changesItem) {
+	r := rp.core.authorityLocked()
+	t := rp.holdings.scopes[it.Scope]
+	now := rp.o.Clock.Now()
 
 	// Ignore the changes if either node has been removed since they were sent.
 	write := ownership.Write{From: from, Scope: it.Scope, Version: it.Version}
-	if !r.Continues(write, d.self) {
+	if !r.Continues(write, rp.self) {
 		return
 	}
 
 	current := it.Changes[:0]
 	for _, c := range it.Changes {
 		if r.Follows(it.Scope, c.Partition, c.Term) {
-			d.catchUpLocked(c.Partition)
+			rp.holdings.catchUpLocked(c.Partition)
 			t.move(now, c.Partition, inReplicas)
 
 			// A full copy also has counters that no call has changed.
 			if !it.Full {
-				d.noteChangesLocked(r, it.Scope, c.Partition, c.State)
+				rp.holdings.noteChangesLocked(r, it.Scope, c.Partition, c.State)
 			}
 			current = append(current, c)
 		}
@@ -150,7 +160,7 @@ func (d *Driver) receiveChangesLocked(from ownership.Process, it *changesItem) {
 			t.replicas.PrefetchChanges(c.State)
 		}
 		for i := range changes {
-			d.applyChangeLocked(now, from, it, &changes[i])
+			rp.applyChangeLocked(now, from, it, &changes[i])
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (n *meshNode) unwind(t *testing.T, subject limiter.Subject, calls uint64) (
 	p := ring.Partition(subject.Point())
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, MaxKeys: 10_000})
 	var state []byte
-	n.update(func() { state = n.scopes[ownership.Primary].copyTable(p).State(now, p) })
+	n.update(func() { state = n.holdings.scopes[ownership.Primary].copyTable(p).State(now, p) })
 	testkit.Must(t, table.Deposit(now, p, state))
 	for number := range calls {
 		for cost, op := range []limiter.Op{limiter.Settle, limiter.Release} {
@@ -109,7 +109,7 @@ func (m *mesh) disturb(seed uint64) {
 // loseChanges drops n's pending changes, as if its replicas had ignored them.
 func (n *meshNode) loseChanges() {
 	n.update(func() {
-		n.o.Table.Changed(n.o.Clock.Now(), func(p int, _ []byte) { n.scopes[ownership.Primary].lastChange[p]++ })
+		n.o.Table.Changed(n.o.Clock.Now(), func(p int, _ []byte) { n.holdings.scopes[ownership.Primary].lastChange[p]++ })
 	})
 }
 

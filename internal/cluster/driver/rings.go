@@ -13,6 +13,8 @@ const inlineRing = 8
 
 // rings builds the rings that the machine asks for, one at a time.
 type rings struct {
+	*env
+
 	last     *ring.Ring
 	primary  *ring.Ring          // the latest of the primary scope
 	wanted   [2]*ownership.Place // by scope
@@ -20,38 +22,38 @@ type rings struct {
 }
 
 // placeLocked handles the machine's request for a ring. It replaces any earlier request of the same scope.
-func (d *Driver) placeLocked(request ownership.Place) {
+func (rs *rings) placeLocked(request ownership.Place) {
 	slices.Sort(request.Names)
-	d.rings.wanted[request.Scope] = &request
-	d.placeWantedLocked()
+	rs.wanted[request.Scope] = &request
+	rs.placeWantedLocked()
 }
 
 // placeWantedLocked answers each open request whose ring is known or small, and starts building a
 // large one.
-func (d *Driver) placeWantedLocked() {
-	for scope, request := range d.rings.wanted {
+func (rs *rings) placeWantedLocked() {
+	for scope, request := range rs.wanted {
 		if request == nil {
 			continue
 		}
 
-		v := d.view.Load()
-		r := ringOf(request.Names, v.Ring, v.Placement, d.rings.last)
+		v := rs.view.Load()
+		r := ringOf(request.Names, v.Ring, v.Placement, rs.last)
 		if r == nil {
 			if len(request.Names) > inlineRing {
-				d.buildLaterLocked(request)
+				rs.buildLaterLocked(request)
 				continue
 			}
-			r = d.buildRing(request.Names)
+			r = rs.build(request.Names)
 		}
-		d.rings.wanted[scope] = nil
+		rs.wanted[scope] = nil
 		if r == nil {
 			continue
 		}
-		d.rings.last = r
-		d.postLocked(placed(request, r))
+		rs.last = r
+		rs.core.postLocked(placed(request, r))
 		if request.Scope == ownership.Primary {
-			d.rings.primary = r
-			d.assign(r)
+			rs.primary = r
+			rs.assign(r)
 		}
 	}
 }
@@ -67,48 +69,48 @@ func ringOf(names []string, known ...*ring.Ring) *ring.Ring {
 }
 
 // assign has the membership put r into its views, for routing and status.
-func (d *Driver) assign(r *ring.Ring) {
-	if settings := d.view.Load().Settings; settings != nil {
+func (rs *rings) assign(r *ring.Ring) {
+	if settings := rs.view.Load().Settings; settings != nil {
 		settings.Assign(r)
 	}
 }
 
 // currentOwnersLocked returns answer.Owners. Without a lease, the node's configuration may be out of date.
-func (d *Driver) currentOwnersLocked() []string {
-	if d.rings.primary == nil || !d.authorityLocked().HasLease(ownership.Primary, d.now()) {
+func (rs *rings) currentOwnersLocked() []string {
+	if rs.primary == nil || !rs.core.authorityLocked().HasLease(ownership.Primary, rs.now()) {
 		return nil
 	}
-	return d.rings.primary.Members()
+	return rs.primary.Members()
 }
 
 // buildLaterLocked builds a ring in the background. If another build is running, it does nothing: the open
 // requests are examined again when that build ends.
-func (d *Driver) buildLaterLocked(request *ownership.Place) {
-	if d.rings.building {
+func (rs *rings) buildLaterLocked(request *ownership.Place) {
+	if rs.building {
 		return
 	}
 
-	d.rings.building = true
-	d.running.Go(func() {
-		r := d.buildRing(request.Names)
-		d.update(func() {
-			d.rings.last = r
-			d.rings.building = false
+	rs.building = true
+	rs.running.Go(func() {
+		r := rs.build(request.Names)
+		rs.core.update(func() {
+			rs.last = r
+			rs.building = false
 
 			// Drop a request that has failed, or it would be retried forever.
-			if r == nil && d.rings.wanted[request.Scope] == request {
-				d.rings.wanted[request.Scope] = nil
+			if r == nil && rs.wanted[request.Scope] == request {
+				rs.wanted[request.Scope] = nil
 			}
-			d.placeWantedLocked()
+			rs.placeWantedLocked()
 		})
 	})
 }
 
-// buildRing returns the ring of the named members. On an error it logs that, and returns nil.
-func (d *Driver) buildRing(names []string) *ring.Ring {
+// build returns the ring of the named members. On an error it logs that, and returns nil.
+func (rs *rings) build(names []string) *ring.Ring {
 	r, err := ring.Build(names)
 	if err != nil {
-		d.log.Error("cannot assign partitions to the members", "error", err)
+		rs.log.Error("cannot assign partitions to the members", "error", err)
 		return nil
 	}
 	return r

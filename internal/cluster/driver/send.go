@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"context"
 	"runtime"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 // dispatchLocked queues an ownership message: for this node's machine, on a stream, or on a link. An
 // unordered message for a member without a link is dropped.
 func (d *Driver) dispatchLocked(m ownership.Message) {
-	l := d.byID[m.To.ID]
+	l := d.peers.byID[m.To.ID]
 	switch {
 	case m.To.ID == d.self.ID:
 		d.postLocked(&m)
@@ -24,7 +25,7 @@ func (d *Driver) dispatchLocked(m ownership.Message) {
 		} else {
 			l.unsent = appendItem(l.unsent, &ownershipItem{Message: m})
 		}
-		if s := d.streams[m.To.ID]; s != nil {
+		if s := d.streams.outgoing[m.To.ID]; s != nil {
 			s.retry(d.now(), l, d.published.Load().Config(ownership.Primary).Lease)
 		}
 	}
@@ -37,25 +38,26 @@ func (d *Driver) sendLocked() {
 	d.publishIfStaleLocked()
 
 	active := d.activeLocked()
-	for _, l := range d.links {
+	for _, l := range d.peers.links {
 		switch {
 		case !active:
 			l.takeUnsent() // discards them
 		case l.process.ID == 0:
-			d.greetLocked(l)
+			d.peers.greetLocked(l)
 		default:
 			d.sendUnorderedLocked(l)
 		}
 	}
 
-	if d.sendsLater {
-		d.sendsLater = false
+	if d.confirmer.sendsLater {
+		d.confirmer.sendsLater = false
 		base.Signal(d.sendWanted)
 		return
 	}
-	for id, s := range d.streams {
-		if l := d.byID[id]; active && l != nil && l.process == s.to {
-			d.pumpLocked(s, l)
+	for id, s := range d.streams.outgoing {
+		if l := d.peers.byID[id]; active && l != nil && l.process == s.to {
+			d.handoffs.enqueueBatchLocked(s, l, d.load)
+			d.streams.pumpLocked(s, l)
 		}
 	}
 }
@@ -102,7 +104,7 @@ const heartbeatsInFlight = 32
 // sendUnorderedLocked sends a link's Paxos messages, and its heartbeats unless it has too many in flight.
 func (d *Driver) sendUnorderedLocked(l *link) {
 	onlyHeartbeats := len(l.unsent) == 0
-	tooManyInFlight := l.unanswered*len(d.links) >= heartbeatsInFlight
+	tooManyInFlight := l.unanswered*len(d.peers.links) >= heartbeatsInFlight
 	if onlyHeartbeats && tooManyInFlight {
 		return
 	}
@@ -113,21 +115,21 @@ func (d *Driver) sendUnorderedLocked(l *link) {
 	}
 
 	within := max(d.published.Load().Config(ownership.Primary).Lease, d.Timeout())
-	h := d.headerLocked(l.process)
+	h := d.streams.headerLocked(l.process)
 	message := h.withItems(items)
-	if onlyHeartbeats && !d.needsAnswerLocked(l) && l.peer.Send(message, within) {
+	if onlyHeartbeats && !d.peers.needsAnswerLocked(l) && l.peer.Send(message, within) {
 		return
 	}
 
 	l.unanswered++
-	d.transmitLocked(l, message, within, func(*answer) { l.unanswered-- })
+	d.peers.transmitLocked(l, message, within, func(*answer) { l.unanswered-- })
 }
 
 // needsAnswerLocked reports whether the next heartbeat on a link must be answered. The grant comes with
 // the peer's own heartbeat, so an answer only says which process runs there, and what its clocks show.
-func (d *Driver) needsAnswerLocked(l *link) bool {
-	inOneCluster := l.clock.established != 0 && l.clock.established == d.clockSync.established
-	return !inOneCluster || l.refused || d.now()-l.clock.at >= readingInterval
+func (ps *peers) needsAnswerLocked(l *link) bool {
+	inOneCluster := l.clock.established != 0 && l.clock.established == ps.clockSync.established
+	return !inOneCluster || l.refused || ps.now()-l.clock.at >= readingInterval
 }
 
 // greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
@@ -135,21 +137,21 @@ func (d *Driver) needsAnswerLocked(l *link) bool {
 const greetInterval = 250 * time.Millisecond
 
 // greetLocked sends an empty transport message to learn which process answers on a link, if that is due.
-func (d *Driver) greetLocked(l *link) {
+func (ps *peers) greetLocked(l *link) {
 	up := l.peer.Reachable()
 	justConnected := up && !l.greetedUp
-	if l.greeting || (!justConnected && d.now() < l.greetAt) {
+	if l.greeting || (!justConnected && ps.now() < l.greetAt) {
 		return
 	}
 	l.greeting = true
 	l.greetedUp = up
-	l.greetAt = d.now() + greetInterval
-	d.transmitLocked(l, d.greeting(), answerTimeout, func(*answer) { l.greeting = false })
+	l.greetAt = ps.now() + greetInterval
+	ps.transmitLocked(l, ps.greeting(), answerTimeout, func(*answer) { l.greeting = false })
 }
 
 // greeting returns a transport message without items.
-func (d *Driver) greeting() []byte {
-	h := header{From: d.self}
+func (ps *peers) greeting() []byte {
+	h := header{From: ps.self}
 	return h.withItems(nil)
 }
 
@@ -161,8 +163,8 @@ const queryTimeout = time.Second
 
 // query posts a transport message without items, and waits for the answer. The caller must not hold
 // the lock.
-func (d *Driver) query(peer base.Peer, h *header) (a answer, ok bool) {
-	reply, err := peer.Post(d.ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
+func query(ctx context.Context, peer base.Peer, h *header) (a answer, ok bool) {
+	reply, err := peer.Post(ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
 	if err != nil {
 		return a, false
 	}
@@ -172,37 +174,37 @@ func (d *Driver) query(peer base.Peer, h *header) (a answer, ok bool) {
 
 // exchangeLocked posts a transport message from a new goroutine. That goroutine calls done under the lock,
 // with the answer or with nil after a failure.
-func (d *Driver) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
+func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
 	deadline := time.Now().Add(within)
-	d.running.Go(func() {
+	ps.running.Go(func() {
 		a := new(answer)
-		reply, err := peer.Post(d.ctx, deadline, message)
+		reply, err := peer.Post(ps.ctx, deadline, message)
 		if err != nil || !decode(reply, a.code) {
 			a = nil
 		}
-		d.update(func() { done(a) })
+		ps.core.update(func() { done(a) })
 	})
 }
 
 // transmitLocked is exchangeLocked on a link, which learns from the outcome.
-func (d *Driver) transmitLocked(l *link, message []byte, within time.Duration, done func(*answer)) {
-	sent := d.now()
-	d.exchangeLocked(l.peer, message, within, func(a *answer) {
+func (ps *peers) transmitLocked(l *link, message []byte, within time.Duration, done func(*answer)) {
+	sent := ps.now()
+	ps.exchangeLocked(l.peer, message, within, func(a *answer) {
 		if a == nil {
-			d.noteRefusalLocked(l)
-			if len(d.dead) != len(d.told.Dead) {
-				d.tellPeersLocked()
+			ps.noteRefusalLocked(l)
+			if len(ps.dead) != len(ps.told.Dead) {
+				ps.tellMachineLocked()
 			}
 			done(nil)
 			return
 		}
 
-		took := max(d.now()-sent, 1) // a roundTrip of 0 means unknown
+		took := max(ps.now()-sent, 1) // a roundTrip of 0 means unknown
 		if l.roundTrip == 0 || took < l.roundTrip {
 			l.roundTrip = took
 		}
-		d.answeredLocked(l, a)
-		d.clockSync.noteTime(&l.clock, sent, &a.Time)
+		ps.answeredLocked(l, a)
+		ps.clockSync.noteTime(&l.clock, sent, &a.Time)
 		done(a)
 	})
 }

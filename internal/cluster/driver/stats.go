@@ -21,7 +21,7 @@ func (d *Driver) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.clockSync.largestSkew(d.links)}
+	s := Stats{HandoffsIn: d.holdings.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.clockSync.largestSkew(d.peers.links)}
 	if !d.activeLocked() {
 		return s
 	}
@@ -34,10 +34,6 @@ func (d *Driver) Stats() Stats {
 	s.Unsynced = p.Unsynced
 	s.PendingIn = p.Incoming
 	s.PendingOut = p.Outgoing
-	for _, stream := range d.streams {
-		if len(stream.queue) > 0 {
-			s.ReplicationLag = max(s.ReplicationLag, now-stream.queue[0].queued)
-		}
-	}
+	s.ReplicationLag = d.streams.lagLocked()
 	return s
 }

@@ -25,7 +25,7 @@ func (d *Driver) settledLocked() bool {
 		return v != nil && v.Role == base.RoleClient
 	}
 	r := d.authorityLocked()
-	if r.Departure() != ownership.Staying || d.stoodDownLocked(r) {
+	if r.Departure() != ownership.Staying || d.disk.stoodDownLocked(r) {
 		return true
 	}
 	p := d.machine.Progress()
@@ -40,7 +40,7 @@ const joinWait = 5 * time.Second
 
 // joiningLocked reports whether the node has had no lease yet, and may still be finding its peers.
 func (d *Driver) joiningLocked() bool {
-	return !d.hadLease && !d.leaseLost && d.now() < d.activeSince+joinWait
+	return !d.reporter.hadLease && !d.reporter.leaseLost && d.now() < d.activeSince+joinWait
 }
 
 // Trouble describes why some keys are not counted at their owner or with their whole limit, as far as
@@ -55,7 +55,7 @@ func (d *Driver) Trouble() string {
 	r := d.authorityLocked()
 	p := d.machine.Progress()
 	now := d.now()
-	for name, l := range d.links {
+	for name, l := range d.peers.links {
 		if l.clone && l.peer.Reachable() {
 			return fmt.Sprintf("%s and this node run on copies of one data directory; stop the one that started later, and give it an empty directory", name)
 		}
@@ -65,7 +65,7 @@ func (d *Driver) Trouble() string {
 	switch {
 	case me != nil && me.Instance > d.self.Instance:
 		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
-	case d.stoodDownLocked(r):
+	case d.disk.stoodDownLocked(r):
 		return "this node cannot write to its data directory, so it forwards all checks to the other members; " +
 			"free space or repair the disk, and it takes its keys back"
 	case d.joiningLocked() && len(p.Unreachable) > 0:
@@ -75,9 +75,9 @@ func (d *Driver) Trouble() string {
 		if r.HasLease(ownership.Provisional, now) {
 			effect = "this side admits `on_cut: available` limits in full, reduces `on_cut: conserve` limits, and refuses quotas"
 		}
-		advice := d.cutOffAdviceLocked(p.Unreachable)
+		advice := d.peers.cutOffAdviceLocked(p.Unreachable)
 		return fmt.Sprintf("cut off from most members (%s): %s; %s", strings.Join(p.Unreachable, ", "), effect, advice)
-	case d.diskState == ownership.DiskBroken && !r.Config(ownership.Primary).Lone():
+	case d.disk.health == ownership.DiskBroken && !r.Config(ownership.Primary).Lone():
 		return "this node cannot write to its data directory, and keeps its keys until a majority of the members can take them; " +
 			"quotas that it stores are refused; free space or repair the disk"
 	case !p.Recovered || !r.leased(now):
@@ -129,10 +129,10 @@ func names(c *ownership.Config, s ownership.Status) (list []string) {
 }
 
 // cutOffAdviceLocked says what to do about the missing members that keep this node from a majority.
-func (d *Driver) cutOffAdviceLocked(missing []string) string {
+func (ps *peers) cutOffAdviceLocked(missing []string) string {
 	for _, name := range missing {
 		// The network may fail in one direction only. Evicting a member that runs would split the cluster.
-		if l := d.links[name]; l != nil && l.peer.Reachable() {
+		if l := ps.links[name]; l != nil && l.peer.Reachable() {
 			return name + " still answers this node, so check that it can connect to this node's peer port (cluster.peer)"
 		}
 	}

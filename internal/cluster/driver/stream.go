@@ -1,7 +1,9 @@
 package driver
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
@@ -73,10 +75,45 @@ const (
 	acknowledged
 )
 
-// streamToLocked returns the stream to a process, opening it if necessary. It returns nil if the
+// streamSet has the streams to the other owners, and the inboxes for theirs.
+//
+// Invariants:
+//   - outgoing and inboxes are keyed by the ID of the process at the other end.
+type streamSet struct {
+	*env
+	peers *peers
+
+	outgoing map[ownership.ID]*stream
+	inboxes  map[ownership.ID]*inbox
+	// opened counts the streams that this process has opened.
+	opened uint64
+}
+
+func newStreamSet(e *env, peers *peers) *streamSet {
+	return &streamSet{
+		env:      e,
+		peers:    peers,
+		outgoing: make(map[ownership.ID]*stream),
+		inboxes:  make(map[ownership.ID]*inbox),
+	}
+}
+
+// forgetUnneededLocked drops the streams and inboxes that the configurations no longer need.
+func (ss *streamSet) forgetUnneededLocked(r *routing) {
+	maps.DeleteFunc(ss.inboxes, func(id ownership.ID, _ *inbox) bool { return !ss.peers.knowsLocked(r, id) })
+	maps.DeleteFunc(ss.outgoing, func(_ ownership.ID, s *stream) bool {
+		needed := r.IsVoter() && r.Votes(s.to)
+		if !needed {
+			s.abandon()
+		}
+		return !needed
+	})
+}
+
+// toLocked returns the stream to a process, opening it if necessary. It returns nil if the
 // member has restarted, and already has a stream to its newer process.
-func (d *Driver) streamToLocked(to ownership.Process) *stream {
-	s := d.streams[to.ID]
+func (ss *streamSet) toLocked(to ownership.Process) *stream {
+	s := ss.outgoing[to.ID]
 	switch {
 	case s != nil && s.to == to:
 		return s
@@ -87,9 +124,9 @@ func (d *Driver) streamToLocked(to ownership.Process) *stream {
 	}
 
 	// Its numbers are above those of all earlier streams, so the receiver skips to them.
-	d.opened++
-	s = &stream{to: to, next: d.opened << streamNumberShift, waiting: make(map[uint64]*confirmation)}
-	d.streams[to.ID] = s
+	ss.opened++
+	s = &stream{to: to, next: ss.opened << streamNumberShift, waiting: make(map[uint64]*confirmation)}
+	ss.outgoing[to.ID] = s
 	return s
 }
 
@@ -115,9 +152,9 @@ func (s *stream) hasRoom() bool {
 }
 
 // enqueueLocked appends an item to a stream. One that is larger than the window goes in pieces.
-func (d *Driver) enqueueLocked(s *stream, it item) {
+func (ss *streamSet) enqueueLocked(s *stream, it item) {
 	if !s.hasRoom() {
-		message := &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: d.now()}
+		message := &streamMessage{number: s.next, items: make([]byte, 0, smallMessageBytes), queued: ss.now()}
 		s.queue = append(s.queue, message)
 		s.next++
 	}
@@ -136,7 +173,7 @@ func (d *Driver) enqueueLocked(s *stream, it item) {
 	s.largest = max(s.largest, len(whole))
 	for len(whole) > 0 {
 		n := min(len(whole), fullMessageBytes)
-		d.enqueueLocked(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
+		ss.enqueueLocked(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
 		whole = whole[n:]
 	}
 }
@@ -144,7 +181,7 @@ func (d *Driver) enqueueLocked(s *stream, it item) {
 // dispatchOrderedLocked queues an ownership message on its stream, or defers it to a batch. If the
 // stream has broken in this epoch, earlier messages are lost, so this one is dropped too.
 func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
-	s := d.streamToLocked(m.To)
+	s := d.streams.toLocked(m.To)
 	if s == nil || s.broken[m.Scope] == m.Version {
 		return
 	}
@@ -153,40 +190,63 @@ func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
 		s.deferred.push(m)
 	case ownership.Ack:
-		d.acknowledgeLocked(m)
+		d.disk.acknowledgeLocked(m)
 	case ownership.Transfer:
-		d.enqueueTransferLocked(s, m)
+		d.replicator.sendLastRecordsLocked() // the new owner must have every record before it decides a call
+		d.reporter.handedOff++
+		d.handoffs.enqueueTransferLocked(s, m)
 	default:
-		d.enqueueOwnershipLocked(s, m, nil)
+		d.streams.enqueueOwnershipLocked(s, m, nil)
 	}
 }
 
 // enqueueOwnershipLocked appends an ownership message to a stream. The stream is ordered, so only
 // the first message of an epoch needs to carry the configuration.
-func (d *Driver) enqueueOwnershipLocked(s *stream, m *ownership.Message, attached *payload) {
+func (ss *streamSet) enqueueOwnershipLocked(s *stream, m *ownership.Message, attached *payload) {
 	it := &ownershipItem{Message: *m, Attached: attached}
 	if s.carried[m.Scope] == m.Version {
 		it.Config = nil
 	} else if m.Config != nil {
 		s.carried[m.Scope] = m.Version
 	}
-	d.enqueueLocked(s, it)
+	ss.enqueueLocked(s, it)
+}
+
+// pollLocked breaks the streams that are full, and ends the rests that are over.
+func (ss *streamSet) pollLocked() {
+	for _, s := range ss.outgoing {
+		ss.breakIfFullLocked(s)
+		if s.resting() && ss.now() >= s.restUntil {
+			s.restUntil = 0
+		}
+	}
+}
+
+// lagLocked returns how long the oldest message that is not acknowledged has been queued.
+func (ss *streamSet) lagLocked() (lag time.Duration) {
+	now := ss.now()
+	for _, s := range ss.outgoing {
+		if len(s.queue) > 0 {
+			lag = max(lag, now-s.queue[0].queued)
+		}
+	}
+	return lag
 }
 
 // breakIfFullLocked gives up on a peer that cannot keep up. The next epoch starts afresh.
-func (d *Driver) breakIfFullLocked(s *stream) {
+func (ss *streamSet) breakIfFullLocked(s *stream) {
 	if s.bytes <= maxQueuedBytes+s.largest {
 		return
 	}
 
 	s.abandon()
 	for scope := range s.broken {
-		if c := d.authorityLocked().Config(ownership.Scope(scope)); c != nil {
+		if c := ss.core.authorityLocked().Config(ownership.Scope(scope)); c != nil {
 			s.broken[scope] = c.Version
 		}
 	}
 
 	s.carried = [2]ownership.Version{}
-	d.log.Warn("a replica cannot keep up; it will get new snapshots", "member", d.authorityLocked().name(s.to.ID))
-	d.postLocked(ownership.StreamBroken{Peer: s.to.ID})
+	ss.log.Warn("a replica cannot keep up; it will get new snapshots", "member", ss.core.authorityLocked().name(s.to.ID))
+	ss.core.postLocked(ownership.StreamBroken{Peer: s.to.ID})
 }

@@ -95,7 +95,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 				}
 				d := New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
 				defer d.Close()
-				s := d.streamToLocked(ownership.Process{ID: 2, Instance: 1})
+				s := d.streams.toLocked(ownership.Process{ID: 2, Instance: 1})
 				l := &link{peer: peer}
 				var sent []uint64
 				for tick, done := uint64(0), false; !done; tick++ {
@@ -104,7 +104,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 					}
 					d.update(func() {
 						if tick < 500 {
-							d.enqueueLocked(s, &confirmItem{Number: tick})
+							d.streams.enqueueLocked(s, &confirmItem{Number: tick})
 							sent = append(sent, tick)
 						}
 						if tick%5 == 0 { // as heartbeats do
@@ -113,7 +113,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 						if tick%50 == 0 && peer.capabilities != 0 {
 							s.acknowledgeBefore(peer.next())
 						}
-						d.pumpLocked(s, l)
+						d.streams.pumpLocked(s, l)
 						done = tick >= 500 && len(s.queue) == 0
 					})
 					time.Sleep(time.Millisecond)

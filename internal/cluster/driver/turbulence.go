@@ -16,6 +16,8 @@ import (
 // again. So for a short time after such a change, a call that would be refused or decided from a
 // share is told to try again. Checks read this state without the lock.
 type turbulence struct {
+	*env
+
 	// wait is the length of that time. It is also how long calls wait for a silent peer; see latecall.Patience.
 	wait atomic.Int64
 	// changed is when the lease, the reachable peers or the configuration last changed.
@@ -39,16 +41,15 @@ func (t *turbulence) note(now ownership.Time, previous, next *routing) {
 
 // recentlyChanged reports whether the ownership lease, the reachable peers or the configuration
 // changed recently, or the lease has expired since the last publication.
-func (d *Driver) recentlyChanged() bool {
-	t := &d.turbulence
-	unnoticed := t.leased.Load() && !d.published.Load().HasLease(ownership.Primary, d.now())
-	return unnoticed || d.isRecent(ownership.Time(t.changed.Load()))
+func (t *turbulence) recentlyChanged() bool {
+	unnoticed := t.leased.Load() && !t.published.Load().HasLease(ownership.Primary, t.now())
+	return unnoticed || t.isRecent(ownership.Time(t.changed.Load()))
 }
 
 // isRecent reports whether at is within turbulence.wait plus the load's slack.
-func (d *Driver) isRecent(at ownership.Time) bool {
-	wait := time.Duration(d.turbulence.wait.Load())
-	return d.now()-at < wait+d.o.Meter.Load().Slack()
+func (t *turbulence) isRecent(at ownership.Time) bool {
+	wait := time.Duration(t.wait.Load())
+	return t.now()-at < wait+t.o.Meter.Load().Slack()
 }
 
 // awaitsCounts reports whether a call should try again, although the owner of a partition with a gap
@@ -56,26 +57,26 @@ func (d *Driver) isRecent(at ownership.Time) bool {
 //
 // Members that were removed by mistake soon bring the counts back, so a new gap is worth a wait. But
 // a large recovery keeps changing the cluster, and calls that waited for its end would be refused.
-func (d *Driver) awaitsCounts(r *routing, decision *ownership.Decision, call *limiter.Call) bool {
-	return d.isRecent(decision.GapSince) && d.shouldRetry(r, call)
+func (t *turbulence) awaitsCounts(r *routing, decision *ownership.Decision, call *limiter.Call) bool {
+	return t.isRecent(decision.GapSince) && t.shouldRetry(r, call)
 }
 
 // shouldRetry reports whether a call that no owner can decide according to r should try again.
-func (d *Driver) shouldRetry(r *routing, call *limiter.Call) bool {
+func (t *turbulence) shouldRetry(r *routing, call *limiter.Call) bool {
 	if call.Purpose != limiter.ForCheck {
 		return false
 	}
 
 	// Busy nodes can lack a lease for as long as their load lasts, although a quorum of them is alive.
-	slack := d.o.Meter.Refresh().Slack()
-	onlySlow := slack > 0 && r.AwaitsLease(d.now())
-	if onlySlow || d.recentlyChanged() {
+	slack := t.o.Meter.Refresh().Slack()
+	onlySlow := slack > 0 && r.AwaitsLease(t.now())
+	if onlySlow || t.recentlyChanged() {
 		return true
 	}
 
 	// The call read r, the lease in r ended, and the driver has published a renewal. No publication was
 	// without a lease, so nothing counts as changed. This comes last, because the renewal can happen at any time.
-	return r != d.published.Load()
+	return r != t.published.Load()
 }
 
 // tryAgain returns a redirect that names no member, which tells the router to retry.

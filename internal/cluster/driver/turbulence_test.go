@@ -51,7 +51,7 @@ func TestOnlyANewGapKeepsCallsWaiting(t *testing.T) {
 		m.add("f")
 		m.introduce()
 		time.Sleep(200 * time.Millisecond)
-		if !a.recentlyChanged() {
+		if !a.turbulence.recentlyChanged() {
 			m.t.Fatal("the new node should count as a change")
 		}
 		call, results = a.counterWithGap(m.t).call(1)

@@ -16,8 +16,8 @@ import (
 // is forgotten only if this node also crashes.
 func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
-	d.flushLocked(scope)
-	confirmed := d.requestLocked(scope, p, class).kept()
+	d.replicator.flushLocked(scope)
+	confirmed := d.confirmer.requestLocked(scope, p, class).kept()
 	switch {
 	case confirmed == nil:
 		return nil
@@ -40,7 +40,7 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 		// If the cluster has just changed, another attempt may succeed. But a hold that has ended cannot
 		// be confirmed again.
 		undone := o.undo(write, charge, results, at)
-		if undone && !charge.Op.OfHold() && d.recentlyChanged() {
+		if undone && !charge.Op.OfHold() && d.turbulence.recentlyChanged() {
 			return d.tryAgain()
 		}
 		return err

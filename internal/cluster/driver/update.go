@@ -19,10 +19,10 @@ func (d *Driver) update(change func()) bool {
 	}
 
 	// The ledger produces records without this lock. Queue them before anything that change sends.
-	d.sendRecordsLocked()
+	d.replicator.sendRecordsLocked()
 	d.noteLoadLocked()
 	// A peer's heartbeat often arrives just before the timer fires, so any update may be the tick's first.
-	d.flushIfDueLocked()
+	d.replicateLocked()
 	change()
 	if d.machine == nil {
 		return true
@@ -32,19 +32,31 @@ func (d *Driver) update(change func()) bool {
 	d.advanceLocked()
 	d.scheduleBacklogLocked()
 
-	d.sendRecordsLocked()
+	d.replicator.sendRecordsLocked()
 	d.sendLocked()
 	d.setTimerLocked()
 
-	hasMoves := d.handedOff+d.reopened > 0
-	if hasMoves && d.now() >= d.progressAt+reportAfter {
-		d.reportMovesLocked()
+	if d.reporter.hasMovesLocked() && d.now() >= d.progressAt+reportAfter {
+		d.reporter.reportMovesLocked()
 	}
 
 	if invariants.Enabled {
 		d.checkInvariantsLocked()
 	}
 	return true
+}
+
+// replicateLocked queues the changed counters for their replicas, if that is due.
+func (d *Driver) replicateLocked() {
+	if d.machine == nil {
+		return
+	}
+	flushed := d.replicator.flushIfDueLocked()
+
+	// Replication makes tables of its own, and nothing else tells the sweeper of those.
+	if flushed && len(d.holdings.ownTablesLocked()) > 0 {
+		base.Signal(d.chores)
+	}
 }
 
 // noteLoadLocked tells the machine how busy the node is, before any other event makes it judge its peers.
@@ -60,26 +72,21 @@ func (d *Driver) noteLoadLocked() {
 
 // collectEventsLocked queues the events that the driver has to poll for.
 func (d *Driver) collectEventsLocked() {
-	d.checkReconciledLocked()
-	d.probeLocked()
-	d.checkExitsLocked()
-	for _, s := range d.streams {
-		d.breakIfFullLocked(s)
-		if s.resting() && d.now() >= s.restUntil {
-			s.restUntil = 0
-		}
-	}
+	d.escrow.checkReconciledLocked()
+	d.probes.runIfDueLocked()
+	d.exits.checkLocked()
+	d.streams.pollLocked()
 }
 
 // advanceLocked steps the machine until it has nothing left to do, and publishes the result.
 func (d *Driver) advanceLocked() {
 	// A step can queue a Transfer. That makes its receiver congested, which is another event.
 	d.runLocked()
-	for d.noteCongestionLocked() {
+	for d.handoffs.noteCongestionLocked() {
 		d.runLocked()
 	}
 
-	d.clockSync.sync(d.authorityLocked(), d.links)
+	d.clockSync.sync(d.authorityLocked(), d.peers.links)
 	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.
@@ -92,13 +99,13 @@ func (d *Driver) advanceLocked() {
 
 // scheduleBacklogLocked runs a small backlog at once, and leaves a large one to the background goroutine.
 func (d *Driver) scheduleBacklogLocked() {
-	partitions := len(d.backlog.queue)
+	partitions := len(d.holdings.backlog.queue)
 	if partitions == 0 {
 		return
 	}
 
-	if partitions <= d.batchSizeLocked() {
-		d.runBacklogBatchLocked()
+	if partitions <= d.holdings.batchSizeLocked() {
+		d.holdings.runBacklogBatchLocked()
 	} else {
 		base.Signal(d.chores)
 	}
@@ -131,18 +138,16 @@ func (d *Driver) stepLocked(in input) error {
 		d.dispatchLocked(out.Messages[i])
 	}
 	for _, request := range out.Place {
-		d.placeLocked(request)
+		d.rings.placeLocked(request)
 	}
 
-	d.reportOutdatedLocked(out.Outdated)
+	d.reporter.reportOutdatedLocked(out.Outdated)
 	if out.Save != nil {
-		d.state = *out.Save
-		d.saveSoon()
+		d.disk.saveStateLocked(out.Save)
 	}
 
 	if out.Reconcile != 0 {
-		d.reconcile = out.Reconcile
-		d.checkReconciledLocked()
+		d.escrow.askToReconcileLocked(out.Reconcile)
 	}
 	return out.Err
 }
@@ -155,19 +160,19 @@ const pollInterval = 25 * time.Millisecond
 func (d *Driver) setTimerLocked() {
 	now := d.now()
 	wake := d.wake
-	connecting := d.activeLocked() && (d.unidentified > 0 || !d.published.Load().inCluster())
-	if d.reconcile != 0 || connecting {
+	connecting := d.activeLocked() && (d.peers.unidentified > 0 || !d.published.Load().inCluster())
+	if d.escrow.reconcile != 0 || connecting {
 		// Use a multiple of the interval, so that frequent updates do not keep postponing the poll.
 		wake = min(wake, tick.Next(now, pollInterval))
 	}
 
-	if d.tracksChangesLocked() {
-		wake = min(wake, d.flushAt)
+	if d.holdings.tracksChangesLocked() {
+		wake = min(wake, d.replicator.flushAt)
 	}
 	if d.probes.next != 0 {
 		wake = min(wake, d.probes.next)
 	}
-	for _, s := range d.streams {
+	for _, s := range d.streams.outgoing {
 		if s.resting() {
 			wake = min(wake, s.restUntil)
 		}
@@ -196,7 +201,7 @@ func (d *Driver) timerFired() {
 // tickLocked wakes the machine. It also tells it how many partitions to hand off at a time, which depends
 // on how many counters they have now.
 func (d *Driver) tickLocked() {
-	if n := d.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
+	if n := d.holdings.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
 		d.maxTransfers = n
 		d.postLocked(ownership.MaxTransfers(n))
 	}

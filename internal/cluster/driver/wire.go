@@ -237,7 +237,7 @@ type payload struct {
 	// Book has the durable entries, and book the same decoded, at the receiver.
 	Book []byte
 	book *ledger.Book
-	// LoweredIn is the sender's entry of Driver.loweredIn.
+	// LoweredIn is the sender's entry of holdings.loweredIn.
 	LoweredIn uint64
 	// ChangedApart is the state in the sender's changedApart table, if the scope is apart.
 	ChangedApart []byte
