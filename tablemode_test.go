@@ -22,7 +22,7 @@ var mayCallNewTable = []string{
 	"*/deprecated_*_test.go",
 
 	"internal/cli/replay/engine.go",             // must fail rather than forget
-	"internal/cluster/driver/tables.go",         // copies the options of the table that it was given
+	"internal/cluster/driver/holdings.go",       // copies the options of the table that it was given
 	"internal/cluster/fallback/values.go",       // holds only Redis keys, which are never forgotten
 	"internal/cluster/ledger/journalhistory.go", // holds one pinned counter at a time
 }

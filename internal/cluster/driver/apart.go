@@ -49,20 +49,6 @@ func (hs *holdings) noteLastChangesLocked(previous, next *routing) {
 	})
 }
 
-// separateChangesLocked closes a partition before op merges or imports it. Closing records the
-// changes that calls have made so far, and keeps them separate from the counters that op adds.
-func (rp *replicator) separateChangesLocked(op ownership.Op) {
-	r := rp.published.Load()
-	switch {
-	case r == nil:
-	case op.Kind == ownership.OpMerge && r.Apart(op.Scope):
-		rp.closePartitionLocked(op.Scope, op.Partition) // an open partition would report the merged counters as changes
-	case op.Kind == ownership.OpImport && op.Scope == ownership.Primary:
-		rp.closePartitionLocked(ownership.Provisional, op.Partition)
-		rp.closePartitionLocked(ownership.Primary, op.Partition) // until adoptChangesLocked
-	}
-}
-
 // adoptChangesLocked adds what this node's side has counted to a partition that it is about to decide. The
 // merge of the strays does that too, but can take seconds. Until then the copy from before the split
 // would admit each limit once more.

@@ -123,3 +123,14 @@ func (s *stream) retry(now ownership.Time, l *link, lease time.Duration) {
 		}
 	}
 }
+
+// noteDeliveredLocked passes the acknowledgment in a header to the stream that it is about.
+func (ss *streamSet) noteDeliveredLocked(h *header) {
+	// An earlier process of this node has used the same numbers for other messages.
+	if h.To != ss.self {
+		return
+	}
+	if s := ss.outgoing[h.From.ID]; s != nil && s.to == h.From {
+		s.acknowledgeBefore(h.Delivered)
+	}
+}

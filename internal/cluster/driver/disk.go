@@ -261,3 +261,48 @@ func (dk *disk) savedLocked(pending *pendingSave, s *ownership.State, err error)
 		dk.holdings.laterLocked(p, func(limiter.Instant) { dk.releaseBooksLocked(p) })
 	}
 }
+
+// releaseBooksLocked lets the ledger delete the entries of a partition that it no longer needs. It
+// does nothing while the partition has a stray, or a removed header that describes the entries may
+// still be on disk.
+func (dk *disk) releaseBooksLocked(p int) {
+	h := &dk.holdings.scopes[ownership.Primary].partitions[p]
+	if h.stray == nil && !h.hasStray && dk.dropping[p] == 0 {
+		dk.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { m.Release(p, h.copy.Role != ownership.None) })
+	}
+}
+
+// gatherLocked moves all counters into the primary table, from which the data directory saves them.
+func (dk *disk) gatherLocked() {
+	primary := dk.holdings.scopes[ownership.Primary]
+	config := dk.core.authorityLocked().Config(ownership.Primary)
+	for p := range primary.partitions {
+		dk.holdings.catchUpLocked(p)
+		if dk.store == nil {
+			continue
+		}
+		now := dk.o.Clock.Now()
+		h := &primary.partitions[p]
+		if provisional := dk.holdings.scopes[ownership.Provisional]; provisional != nil {
+			provisional.export(now, p, primary)
+		}
+		if primary.in[p] == nowhere && !h.hasStray {
+			continue
+		}
+		primary.move(now, p, inOwned)
+		if h.hasStray {
+			_ = primary.merge(now, p, primary.strayState(now, p))
+		}
+		if !config.Lone() || h.hasStray {
+			// Save the counters as a stray, which the next run offers to the owner. If the whole cluster
+			// restarts, the owner may be a node that crashed and lost its ordinary counters.
+			saved := ownership.Stray{Partition: p, Foreign: true, Origin: config.Version}
+			if h.copy.Role != ownership.None {
+				saved = h.copy.AsStray(true)
+			}
+			h.stray = saved.With(h.stray)
+			dk.unsaved.pages[p/partitionsPerPage] = true
+			dk.saveSoon()
+		}
+	}
+}

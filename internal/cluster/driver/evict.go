@@ -104,19 +104,6 @@ func (d *Driver) Omits(name string) (omits, listedBefore bool) {
 	return true, d.unlisted[name]
 }
 
-// lists reports whether either configuration has a member of that name that has not left.
-func (r *routing) lists(name string) bool {
-	for _, c := range r.configs() {
-		for i := range c.Members {
-			m := &c.Members[i]
-			if m.Name == name && m.Status != ownership.Left {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // noteUnlistedLocked records the names that a new configuration has dropped, for as long as the
 // placement has them.
 func (d *Driver) noteUnlistedLocked(previous, next *routing) {

@@ -85,20 +85,6 @@ func (e *exitWatch) takeTokenLocked() bool {
 	return true
 }
 
-// noteEndedLocked records proof that a process has ended. With a data directory, its member can return.
-func (ps *peers) noteEndedLocked(p ownership.Process) {
-	ps.dead[p.ID] = true
-	if p.Diskless() {
-		ps.exited[p.ID] = true
-	}
-}
-
-// noteAliveLocked withdraws all evidence of a member's end.
-func (ps *peers) noteAliveLocked(id ownership.ID) {
-	delete(ps.dead, id)
-	delete(ps.exited, id)
-}
-
 // checkLocked reads the idle sessions, and closes those of nodes that are no longer known.
 func (e *exitWatch) checkLocked() {
 	if e.now() < e.checkedAt+exitCheckInterval {

@@ -65,3 +65,17 @@ func (in *inbox) join(piece *pieceItem) (it item, ok bool) {
 	}
 	return nil, true
 }
+
+// inboxLocked returns the inbox for a process's stream. A member that has restarted gets a new inbox.
+// The result is nil for its previous process, whose late messages must be refused.
+func (ss *streamSet) inboxLocked(from ownership.Process) *inbox {
+	in := ss.inboxes[from.ID]
+	if in == nil || in.from.Instance < from.Instance {
+		in = &inbox{from: from, early: make(map[uint64][]byte)}
+		ss.inboxes[from.ID] = in
+	}
+	if in.from != from {
+		return nil
+	}
+	return in
+}

@@ -69,13 +69,6 @@ func (d *Driver) neededLocked() bool {
 	return r.Departure() == ownership.Draining && r.inCluster() && d.peers.othersMayRunLocked(r.configs()[0])
 }
 
-// othersMayRunLocked reports whether c has another member that is not known to have ended.
-func (ps *peers) othersMayRunLocked(c *ownership.Config) bool {
-	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {
-		return m.ID != ps.self.ID && m.Status != ownership.Left && !ps.dead[m.ID]
-	})
-}
-
 // lastOnItsSideLocked reports whether this node is the last of a provisional group, while the cluster may
 // still run on the other side of a network split. If the node exits now, the group's counts are lost.
 func (d *Driver) lastOnItsSideLocked() bool {
@@ -175,11 +168,6 @@ func (hs *holdings) reportUnfinishedLocked() {
 		"standby_partitions", replicas,
 		"unmerged_partitions", strays,
 		"first_owned", owned[:min(len(owned), maxLoggedPartitions)])
-}
-
-// leased reports whether the node has a lease in either scope.
-func (r *routing) leased(now ownership.Time) bool {
-	return r.HasLease(ownership.Primary, now) || r.HasLease(ownership.Provisional, now)
 }
 
 // Keeps reports whether this node has durable counters on its disk that may be on no other,

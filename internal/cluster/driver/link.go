@@ -1,47 +1,12 @@
 package driver
 
 import (
-	"maps"
-	"slices"
+	"context"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
-
-// peers knows which other owners are reachable and which have ended, and tells the machine. The
-// membership knows them by name, and the machine by ID.
-//
-// Invariants:
-//   - byID is keyed by the ID of each link's process.
-type peers struct {
-	*env
-	clockSync *clockSync
-
-	links map[string]*link
-	byID  map[ownership.ID]*link
-	// unidentified counts the links whose process is not known yet.
-	unidentified int
-	// dead are the members whose process seems to have ended.
-	dead map[ownership.ID]bool
-	// exited are the diskless processes that have certainly ended.
-	exited map[ownership.ID]bool
-	told   ownership.Peers // what the machine knows
-	// original is the last result of Driver.Original.
-	original      string
-	cloneReported bool
-}
-
-func newPeers(e *env, clockSync *clockSync) *peers {
-	return &peers{
-		env:       e,
-		clockSync: clockSync,
-		links:     make(map[string]*link),
-		byID:      make(map[ownership.ID]*link),
-		dead:      make(map[ownership.ID]bool),
-		exited:    make(map[ownership.ID]bool),
-	}
-}
 
 // link is the session to the member with one name, and what the driver has learned over it.
 type link struct {
@@ -83,149 +48,122 @@ func (l *link) supersedes(other *link) bool {
 	return l.peer.Reachable()
 }
 
-// isCloneLocked reports whether a process, which calls itself name, has the ID of an older one
-// that still runs under another name.
-func (ps *peers) isCloneLocked(name string, p ownership.Process) bool {
-	older := ps.byID[p.ID]
-	if older == nil || older == ps.links[name] || older.process.Instance >= p.Instance {
-		return false
+// takeUnsent removes the link's heartbeats and Paxos messages, and returns them encoded.
+func (l *link) takeUnsent() (items []byte) {
+	for _, heartbeat := range l.heartbeats {
+		if heartbeat != nil {
+			items = appendItem(items, heartbeat)
+		}
 	}
-	if older.peer.Reachable() {
-		return true
-	}
-
-	// The older process is gone, so the member has restarted under a new name. Switch to its new link.
-	ps.tellMachineLocked()
-	return false
+	items = append(items, l.unsent...)
+	clear(l.heartbeats[:])
+	l.unsent = nil
+	return items
 }
 
-// followSessionsLocked makes the links match the sessions of a view.
-func (ps *peers) followSessionsLocked(v *base.View) {
-	for name, l := range ps.links {
-		if v.Sessions[name] != l.peer {
+// needsAnswerLocked reports whether the next heartbeat on a link must be answered. The grant comes with
+// the peer's own heartbeat, so an answer only says which process runs there, and what its clocks show.
+func (ps *peers) needsAnswerLocked(l *link) bool {
+	inOneCluster := l.clock.established != 0 && l.clock.established == ps.clockSync.established
+	return !inOneCluster || l.refused || ps.now()-l.clock.at >= readingInterval
+}
+
+// greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
+// sending its own greeting.
+const greetInterval = 250 * time.Millisecond
+
+// greetLocked sends an empty transport message to learn which process answers on a link, if that is due.
+func (ps *peers) greetLocked(l *link) {
+	up := l.peer.Reachable()
+	justConnected := up && !l.greetedUp
+	if l.greeting || (!justConnected && ps.now() < l.greetAt) {
+		return
+	}
+	l.greeting = true
+	l.greetedUp = up
+	l.greetAt = ps.now() + greetInterval
+	ps.transmitLocked(l, ps.greeting(), answerTimeout, func(*answer) { l.greeting = false })
+}
+
+// greeting returns a transport message without items.
+func (ps *peers) greeting() []byte {
+	h := header{From: ps.self}
+	return h.withItems(nil)
+}
+
+// answerTimeout bounds the wait for an answer. A broken connection fails a transport message sooner.
+const answerTimeout = 10 * time.Second
+
+// exchangeLocked posts a transport message from a new goroutine. That goroutine calls done under the lock,
+// with the answer or with nil after a failure.
+func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
+	deadline := time.Now().Add(within)
+	ps.running.Go(func() {
+		a := new(answer)
+		reply, err := peer.Post(ps.ctx, deadline, message)
+		if err != nil || !decode(reply, a.code) {
+			a = nil
+		}
+		ps.core.update(func() { done(a) })
+	})
+}
+
+// transmitLocked is exchangeLocked on a link, which learns from the outcome.
+func (ps *peers) transmitLocked(l *link, message []byte, within time.Duration, done func(*answer)) {
+	sent := ps.now()
+	ps.exchangeLocked(l.peer, message, within, func(a *answer) {
+		if a == nil {
 			ps.noteRefusalLocked(l)
-			delete(ps.links, name)
-		}
-	}
-
-	for name, peer := range v.Sessions {
-		if ps.links[name] == nil {
-			ps.links[name] = &link{peer: peer, name: name, address: v.Addresses[name]}
-		}
-	}
-	ps.tellMachineLocked()
-}
-
-// tellMachineLocked rebuilds byID from the links, and tells the machine if the set of peers has changed.
-func (ps *peers) tellMachineLocked() {
-	clear(ps.byID)
-	ps.unidentified = 0
-	for _, l := range ps.links {
-		if l.process.ID == 0 {
-			ps.unidentified++
-			continue
-		}
-		other := ps.byID[l.process.ID]
-		if other == nil || l.supersedes(other) {
-			ps.byID[l.process.ID] = l
-		}
-	}
-
-	current := ownership.Peers{
-		Live:   slices.Sorted(maps.Keys(ps.byID)),
-		Dead:   slices.Sorted(maps.Keys(ps.dead)),
-		Exited: slices.Sorted(maps.Keys(ps.exited)),
-
-		Unidentified: ps.awaitedLinksLocked(),
-	}
-	same := slices.Equal(current.Live, ps.told.Live) &&
-		slices.Equal(current.Dead, ps.told.Dead) &&
-		slices.Equal(current.Exited, ps.told.Exited) &&
-		current.Unidentified == ps.told.Unidentified
-	if ps.core.hasMachineLocked() && !same {
-		ps.told = current
-		ps.core.postLocked(current)
-	}
-}
-
-// awaitedLinksLocked counts the links on which no process has answered, although one may be running.
-func (ps *peers) awaitedLinksLocked() (n int) {
-	for _, l := range ps.links {
-		if l.process.ID == 0 && !base.Refuses(l.peer) {
-			n++
-		}
-	}
-	return n
-}
-
-// noteRefusalLocked marks a link's member as dead if its address refuses connections. That proves nothing
-// if the member is now reached over another link.
-func (ps *peers) noteRefusalLocked(l *link) {
-	l.refused = base.Refuses(l.peer)
-	if id := l.process.ID; l.refused && id != 0 && ps.byID[id] == l {
-		ps.dead[id] = true
-	}
-}
-
-// reviveLocked follows a message from a member. It reports whether that member was taken for dead,
-// and no longer is.
-func (ps *peers) reviveLocked(id ownership.ID) bool {
-	// If the address still refuses connections, the message may have been sent just before the process ended.
-	l := ps.byID[id]
-	refuses := l != nil && l.refused
-	if !ps.dead[id] || refuses {
-		return false
-	}
-	ps.noteAliveLocked(id)
-	ps.tellMachineLocked()
-	return true
-}
-
-// knowsLocked reports whether a node is a member or has a link.
-func (ps *peers) knowsLocked(r *routing, id ownership.ID) bool {
-	return ps.byID[id] != nil || r.member(id) != nil
-}
-
-// forgetUnknownLocked drops the evidence about nodes that are no longer known.
-func (ps *peers) forgetUnknownLocked(r *routing) {
-	unknown := func(id ownership.ID, _ bool) bool { return !ps.knowsLocked(r, id) }
-	maps.DeleteFunc(ps.dead, unknown)
-	maps.DeleteFunc(ps.exited, unknown)
-	ps.tellMachineLocked()
-}
-
-// answeredLocked notes which process answers on a link.
-func (ps *peers) answeredLocked(l *link, a *answer) {
-	l.refused = false
-	l.inCluster = a.InCluster
-	l.capabilities = a.Capabilities
-	l.clone = a.Process.ID == ps.self.ID
-	l.original = l.clone && a.Process.Instance < ps.self.Instance
-	if l.clone {
-		ps.reportCloneLocked(l.address)
-		return
-	}
-
-	if a.Process == l.process || a.Process.ID == 0 {
-		return
-	}
-
-	// A new process answers at this address. So the link's previous process has ended, and so has any
-	// member that had this address and is not reached at another.
-	if ps.byID[l.process.ID] == l {
-		ps.noteEndedLocked(l.process)
-	}
-
-	for _, c := range ps.core.authorityLocked().configs() {
-		for _, m := range c.Members {
-			sameAddress := l.address != "" && m.Address == l.address
-			if sameAddress && m.ID != ps.self.ID && ps.byID[m.ID] == nil {
-				ps.noteEndedLocked(m.Process)
+			if len(ps.dead) != len(ps.told.Dead) {
+				ps.tellMachineLocked()
 			}
+			done(nil)
+			return
 		}
-	}
 
-	l.process = a.Process
-	ps.noteAliveLocked(a.Process.ID)
-	ps.tellMachineLocked()
+		took := max(ps.now()-sent, 1) // a roundTrip of 0 means unknown
+		if l.roundTrip == 0 || took < l.roundTrip {
+			l.roundTrip = took
+		}
+		ps.answeredLocked(l, a)
+		ps.clockSync.noteTime(&l.clock, sent, &a.Time)
+		done(a)
+	})
+}
+
+// queryTimeout bounds the wait in query.
+const queryTimeout = time.Second
+
+// query posts a transport message without items, and waits for the answer. The caller must not hold
+// the lock.
+func query(ctx context.Context, peer base.Peer, h *header) (a answer, ok bool) {
+	reply, err := peer.Post(ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
+	if err != nil {
+		return a, false
+	}
+	ok = decode(reply, a.code)
+	return a, ok
+}
+
+// noteHeartbeatLocked tells the meter how busy a heartbeat's sender is. It also tells the session which of
+// this node's heartbeats has arrived there, because the session gets no answer to most of them.
+func (ps *peers) noteHeartbeatLocked(m *ownership.Message) {
+	beat, isHeartbeat := m.Body.(ownership.Heartbeat)
+	if !isHeartbeat {
+		return
+	}
+	ps.o.Meter.NotePeerDelay(beat.Health.Delay)
+
+	if beat.Echo == 0 || m.To != ps.self {
+		return
+	}
+	l := ps.byID[m.From.ID]
+	if l == nil || l.process != m.From {
+		return
+	}
+	// A peer that no longer hears this node repeats its last echo, which is no new answer.
+	if beat.Echo > l.echo {
+		l.echo = beat.Echo
+		l.peer.NoteEcho(ps.now() - beat.Echo)
+	}
 }

@@ -16,14 +16,6 @@ import (
 // handoffWait bounds the wait for a partition that another node says it has handed to this one.
 const handoffWait = 5 * time.Millisecond
 
-// name returns the name of a member, or "".
-func (r *routing) name(id ownership.ID) string {
-	if m := r.member(id); m != nil {
-		return m.Name
-	}
-	return r.NewcomerName(id)
-}
-
 // Decider returns the member to ask for call, which may be this node.
 func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	if o.driver == nil {
@@ -206,3 +198,6 @@ func (d *Driver) Rules(p int) bool {
 	decision := r.Decide(p, ownership.Available, d.now())
 	return decision.Mode == ownership.Full && !decision.UsesShare
 }
+
+// tryAgain returns a redirect that names no member, which tells the router to retry.
+func (d *Driver) tryAgain() error { return d.o.Export(new(base.ElsewhereError)) }

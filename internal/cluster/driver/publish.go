@@ -10,31 +10,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// routing is what a check needs to know. It is immutable.
-type routing struct {
-	*ownership.Authority
-	owned [2]*limiter.Table // by ownership.Scope
-}
-
-// inCluster reports whether the node has founded a cluster, or has the configuration of one.
-func (r *routing) inCluster() bool { return r.Config(ownership.Primary).Epoch > 0 }
-
-// configs returns the configurations that the node has, a provisional one first.
-func (r *routing) configs() []*ownership.Config {
-	if c := r.Config(ownership.Provisional); c != nil {
-		return []*ownership.Config{c, r.Config(ownership.Primary)}
-	}
-	return []*ownership.Config{r.Config(ownership.Primary)}
-}
-
-// member returns a member's entry in either configuration, or nil.
-func (r *routing) member(id ownership.ID) *ownership.Member {
-	if c := r.Config(ownership.Provisional); c != nil && c.Member(id) != nil {
-		return c.Member(id)
-	}
-	return r.Config(ownership.Primary).Member(id)
-}
-
 // authorityLocked returns the result of all steps so far, and publishes it first if necessary.
 func (d *Driver) authorityLocked() *routing {
 	d.publishIfStaleLocked()
@@ -74,12 +49,6 @@ func (d *Driver) publishLocked() {
 	d.reporter.reportLeaseLocked(next)
 	close(d.changed)
 	d.changed = make(chan struct{})
-}
-
-// sameConfigs reports whether r and other have the same configuration in both scopes.
-func (r *routing) sameConfigs(other *routing) bool {
-	return r.Config(ownership.Primary) == other.Config(ownership.Primary) &&
-		r.Config(ownership.Provisional) == other.Config(ownership.Provisional)
 }
 
 // reconfiguredLocked handles a new configuration in either scope.

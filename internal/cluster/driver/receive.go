@@ -64,31 +64,6 @@ func (d *Driver) receiveForStreamLocked(h *header, items []byte, a *answer) {
 	a.Delivered = in.next
 }
 
-// inboxLocked returns the inbox for a process's stream. A member that has restarted gets a new inbox.
-// The result is nil for its previous process, whose late messages must be refused.
-func (ss *streamSet) inboxLocked(from ownership.Process) *inbox {
-	in := ss.inboxes[from.ID]
-	if in == nil || in.from.Instance < from.Instance {
-		in = &inbox{from: from, early: make(map[uint64][]byte)}
-		ss.inboxes[from.ID] = in
-	}
-	if in.from != from {
-		return nil
-	}
-	return in
-}
-
-// noteDeliveredLocked passes the acknowledgment in a header to the stream that it is about.
-func (ss *streamSet) noteDeliveredLocked(h *header) {
-	// An earlier process of this node has used the same numbers for other messages.
-	if h.To != ss.self {
-		return
-	}
-	if s := ss.outgoing[h.From.ID]; s != nil && s.to == h.From {
-		s.acknowledgeBefore(h.Delivered)
-	}
-}
-
 // deliverLocked handles the items of one transport message in order.
 func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) {
 	if d.peers.reviveLocked(from.ID) {
@@ -120,28 +95,5 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		case *confirmItem:
 			d.confirmer.receiveConfirmLocked(from, it)
 		}
-	}
-}
-
-// noteHeartbeatLocked tells the meter how busy a heartbeat's sender is. It also tells the session which of
-// this node's heartbeats has arrived there, because the session gets no answer to most of them.
-func (ps *peers) noteHeartbeatLocked(m *ownership.Message) {
-	beat, isHeartbeat := m.Body.(ownership.Heartbeat)
-	if !isHeartbeat {
-		return
-	}
-	ps.o.Meter.NotePeerDelay(beat.Health.Delay)
-
-	if beat.Echo == 0 || m.To != ps.self {
-		return
-	}
-	l := ps.byID[m.From.ID]
-	if l == nil || l.process != m.From {
-		return
-	}
-	// A peer that no longer hears this node repeats its last echo, which is no new answer.
-	if beat.Echo > l.echo {
-		l.echo = beat.Echo
-		l.peer.NoteEcho(ps.now() - beat.Echo)
 	}
 }

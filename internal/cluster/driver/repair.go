@@ -65,24 +65,3 @@ func (rp *replicator) receiveMissedLocked(from ownership.Process, it *missedItem
 		s.missed = append(s.missed, *it)
 	}
 }
-
-// enqueueCopyLocked queues the full copy that a replica has asked for. It reports false if either node
-// no longer has its role.
-func (ho *handoffSender) enqueueCopyLocked(s *stream, m missedItem) bool {
-	r := ho.core.authorityLocked()
-	w, replicas, _ := r.Header(m.Scope, m.Partition, ownership.Available)
-	if !slices.Contains(replicas, s.to.ID) || ho.streams.toReplicaLocked(r, m.Scope, s.to.ID) != s {
-		return false
-	}
-
-	ho.holdings.catchUpLocked(m.Partition)
-	t := ho.holdings.scopes[m.Scope]
-	state := t.owned.State(ho.o.Clock.Now(), m.Partition)
-	ho.streams.enqueueLocked(s, &changesItem{
-		Scope:   m.Scope,
-		Version: w.Version,
-		Full:    true,
-		Changes: []change{{Partition: m.Partition, Term: w.Term, Number: t.lastChange[m.Partition], State: state}},
-	})
-	return true
-}

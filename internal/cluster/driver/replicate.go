@@ -37,11 +37,6 @@ func (rp *replicator) flushIfDueLocked() bool {
 	return true
 }
 
-// tracksChangesLocked reports whether a table collects changes for replicas.
-func (hs *holdings) tracksChangesLocked() bool {
-	return slices.ContainsFunc(hs.scopes[:], func(t *tables) bool { return t != nil && t.tracking })
-}
-
 // flushLocked queues the changed counters of a scope for their replicas.
 func (rp *replicator) flushLocked(scope ownership.Scope) {
 	r := rp.core.authorityLocked() // publishing can drop the provisional tables, so it comes first
@@ -162,5 +157,19 @@ func (rp *replicator) receiveChangesLocked(from ownership.Process, it *changesIt
 		for i := range changes {
 			rp.applyChangeLocked(now, from, it, &changes[i])
 		}
+	}
+}
+
+// separateChangesLocked closes a partition before op merges or imports it. Closing records the
+// changes that calls have made so far, and keeps them separate from the counters that op adds.
+func (rp *replicator) separateChangesLocked(op ownership.Op) {
+	r := rp.published.Load()
+	switch {
+	case r == nil:
+	case op.Kind == ownership.OpMerge && r.Apart(op.Scope):
+		rp.closePartitionLocked(op.Scope, op.Partition) // an open partition would report the merged counters as changes
+	case op.Kind == ownership.OpImport && op.Scope == ownership.Primary:
+		rp.closePartitionLocked(ownership.Provisional, op.Partition)
+		rp.closePartitionLocked(ownership.Primary, op.Partition) // until adoptChangesLocked
 	}
 }

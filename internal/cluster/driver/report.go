@@ -144,10 +144,3 @@ func (rep *reporter) reportOutdatedLocked(partitions int) {
 			"either calls were in flight at a crash, or the directory was restored from a snapshot", "partitions", partitions)
 	}
 }
-
-func (ps *peers) reportCloneLocked(address string) {
-	if !ps.cloneReported {
-		ps.cloneReported = true
-		ps.log.Error("another node runs on a copy of this node's data directory; stop the one that started later, and give it an empty directory", "address", address)
-	}
-}

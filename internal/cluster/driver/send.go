@@ -1,9 +1,7 @@
 package driver
 
 import (
-	"context"
 	"runtime"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -84,19 +82,6 @@ func (d *Driver) sendLoop() {
 	}
 }
 
-// takeUnsent removes the link's heartbeats and Paxos messages, and returns them encoded.
-func (l *link) takeUnsent() (items []byte) {
-	for _, heartbeat := range l.heartbeats {
-		if heartbeat != nil {
-			items = appendItem(items, heartbeat)
-		}
-	}
-	items = append(items, l.unsent...)
-	clear(l.heartbeats[:])
-	l.unsent = nil
-	return items
-}
-
 // heartbeatsInFlight is how many heartbeats may be unanswered on all links together, although
 // each link may have one. Further ones would only pile up at peers that are overloaded.
 const heartbeatsInFlight = 32
@@ -125,86 +110,24 @@ func (d *Driver) sendUnorderedLocked(l *link) {
 	d.peers.transmitLocked(l, message, within, func(*answer) { l.unanswered-- })
 }
 
-// needsAnswerLocked reports whether the next heartbeat on a link must be answered. The grant comes with
-// the peer's own heartbeat, so an answer only says which process runs there, and what its clocks show.
-func (ps *peers) needsAnswerLocked(l *link) bool {
-	inOneCluster := l.clock.established != 0 && l.clock.established == ps.clockSync.established
-	return !inOneCluster || l.refused || ps.now()-l.clock.at >= readingInterval
-}
-
-// greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
-// sending its own greeting.
-const greetInterval = 250 * time.Millisecond
-
-// greetLocked sends an empty transport message to learn which process answers on a link, if that is due.
-func (ps *peers) greetLocked(l *link) {
-	up := l.peer.Reachable()
-	justConnected := up && !l.greetedUp
-	if l.greeting || (!justConnected && ps.now() < l.greetAt) {
+// dispatchOrderedLocked queues an ownership message on its stream, or defers it to a batch. If the
+// stream has broken in this epoch, earlier messages are lost, so this one is dropped too.
+func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
+	s := d.streams.toLocked(m.To)
+	if s == nil || s.broken[m.Scope] == m.Version {
 		return
 	}
-	l.greeting = true
-	l.greetedUp = up
-	l.greetAt = ps.now() + greetInterval
-	ps.transmitLocked(l, ps.greeting(), answerTimeout, func(*answer) { l.greeting = false })
-}
 
-// greeting returns a transport message without items.
-func (ps *peers) greeting() []byte {
-	h := header{From: ps.self}
-	return h.withItems(nil)
-}
-
-// answerTimeout bounds the wait for an answer. A broken connection fails a transport message sooner.
-const answerTimeout = 10 * time.Second
-
-// queryTimeout bounds the wait in query.
-const queryTimeout = time.Second
-
-// query posts a transport message without items, and waits for the answer. The caller must not hold
-// the lock.
-func query(ctx context.Context, peer base.Peer, h *header) (a answer, ok bool) {
-	reply, err := peer.Post(ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
-	if err != nil {
-		return a, false
+	switch m.Body.(type) {
+	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
+		s.deferred.push(m)
+	case ownership.Ack:
+		d.disk.acknowledgeLocked(m)
+	case ownership.Transfer:
+		d.replicator.sendLastRecordsLocked() // the new owner must have every record before it decides a call
+		d.reporter.handedOff++
+		d.handoffs.enqueueTransferLocked(s, m)
+	default:
+		d.streams.enqueueOwnershipLocked(s, m, nil)
 	}
-	ok = decode(reply, a.code)
-	return a, ok
-}
-
-// exchangeLocked posts a transport message from a new goroutine. That goroutine calls done under the lock,
-// with the answer or with nil after a failure.
-func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
-	deadline := time.Now().Add(within)
-	ps.running.Go(func() {
-		a := new(answer)
-		reply, err := peer.Post(ps.ctx, deadline, message)
-		if err != nil || !decode(reply, a.code) {
-			a = nil
-		}
-		ps.core.update(func() { done(a) })
-	})
-}
-
-// transmitLocked is exchangeLocked on a link, which learns from the outcome.
-func (ps *peers) transmitLocked(l *link, message []byte, within time.Duration, done func(*answer)) {
-	sent := ps.now()
-	ps.exchangeLocked(l.peer, message, within, func(a *answer) {
-		if a == nil {
-			ps.noteRefusalLocked(l)
-			if len(ps.dead) != len(ps.told.Dead) {
-				ps.tellMachineLocked()
-			}
-			done(nil)
-			return
-		}
-
-		took := max(ps.now()-sent, 1) // a roundTrip of 0 means unknown
-		if l.roundTrip == 0 || took < l.roundTrip {
-			l.roundTrip = took
-		}
-		ps.answeredLocked(l, a)
-		ps.clockSync.noteTime(&l.clock, sent, &a.Time)
-		done(a)
-	})
 }

@@ -142,3 +142,10 @@ func (ps *peers) cutOffAdviceLocked(missing []string) string {
 	}
 	return advice
 }
+
+// ClockSkew says which wall clocks are wrong. It is empty if none is known to be.
+func (d *Driver) ClockSkew() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.clockSync.report
+}

@@ -178,28 +178,6 @@ func (ss *streamSet) enqueueLocked(s *stream, it item) {
 	}
 }
 
-// dispatchOrderedLocked queues an ownership message on its stream, or defers it to a batch. If the
-// stream has broken in this epoch, earlier messages are lost, so this one is dropped too.
-func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
-	s := d.streams.toLocked(m.To)
-	if s == nil || s.broken[m.Scope] == m.Version {
-		return
-	}
-
-	switch m.Body.(type) {
-	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
-		s.deferred.push(m)
-	case ownership.Ack:
-		d.disk.acknowledgeLocked(m)
-	case ownership.Transfer:
-		d.replicator.sendLastRecordsLocked() // the new owner must have every record before it decides a call
-		d.reporter.handedOff++
-		d.handoffs.enqueueTransferLocked(s, m)
-	default:
-		d.streams.enqueueOwnershipLocked(s, m, nil)
-	}
-}
-
 // enqueueOwnershipLocked appends an ownership message to a stream. The stream is ordered, so only
 // the first message of an epoch needs to carry the configuration.
 func (ss *streamSet) enqueueOwnershipLocked(s *stream, m *ownership.Message, attached *payload) {

@@ -1,39 +1,13 @@
 package driver
 
 import (
-	"sync/atomic"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
-
-// holdings are all counters that a node has, in both scopes. They know nothing of the network or the disk.
-//
-// Invariants, at the end of each update of a Driver that has a machine:
-//   - The provisional scope has tables exactly if it has a configuration.
-//   - The published routing refers to each scope's current table.
-//   - backlog.imported is 0 if the backlog is empty.
-type holdings struct {
-	*env
-
-	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
-	// changedApart is nil while it would be empty; see apartTableLocked.
-	changedApart *limiter.Table
-	backlog      backlog
-	// received counts the partitions that were handed to this process.
-	received uint64
-
-	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
-	// Checks read it without the lock.
-	loweredIn [ring.Partitions]atomic.Uint64
-}
-
-func newHoldings(e *env) *holdings {
-	primary := &tables{owned: e.o.Table, replicas: e.o.Replicas, tracking: true}
-	return &holdings{env: e, scopes: [2]*tables{ownership.Primary: primary}}
-}
 
 // tables are the counters of one scope. Only a partition that the node owns is open in
 // owned, or one that it owned when it lost its lease.
@@ -81,42 +55,6 @@ const (
 	inOwned
 	inReplicas
 )
-
-// updateTrackingLocked turns the recording of changes on or off in each scope, as its configuration requires.
-func (hs *holdings) updateTrackingLocked(r *routing) {
-	for i, t := range hs.scopes {
-		if t == nil {
-			continue
-		}
-
-		// Tracking changes slows checks down, so a lone member does it only while it is apart.
-		scope := ownership.Scope(i)
-		needsChanges := len(r.Config(scope).Members) > 1 || r.Apart(scope)
-		canTrack := hs.o.Replicas != nil && t.owned.News() != nil
-		t.track(canTrack && needsChanges)
-	}
-}
-
-// routingLocked returns the routing for an authority. It makes the provisional tables if that has a
-// provisional configuration, and drops them otherwise.
-func (hs *holdings) routingLocked(a *ownership.Authority) *routing {
-	r := &routing{Authority: a}
-	r.owned[ownership.Primary] = hs.o.Table
-	if r.Config(ownership.Provisional) != nil {
-		r.owned[ownership.Provisional] = hs.tablesLocked(ownership.Provisional).owned
-	} else {
-		hs.scopes[ownership.Provisional] = nil
-	}
-	return r
-}
-
-// tablesLocked returns a scope's tables, creating them if necessary.
-func (hs *holdings) tablesLocked(s ownership.Scope) *tables {
-	if hs.scopes[s] == nil {
-		hs.scopes[s] = &tables{owned: limiter.NewTable(hs.o.Table.Options()), tracking: true}
-	}
-	return hs.scopes[s]
-}
 
 // spare returns *table, and first creates it, with all partitions closed, if it is nil.
 func (t *tables) spare(table **limiter.Table) *limiter.Table {
@@ -268,3 +206,18 @@ func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 	_ = t.store(now, p, inOwned, scratch.Withdraw(now, p))
 	return err
 }
+
+// hasReplicas reports whether any partition is in t.replicas.
+func (t *tables) hasReplicas() bool { return slices.Contains(t.in[:], inReplicas) }
+
+// hasStrays reports whether any partition is in t.strays.
+func (t *tables) hasStrays() bool {
+	for p := range t.partitions {
+		if t.partitions[p].hasStray {
+			return true
+		}
+	}
+	return false
+}
+
+func hasCounters(t *limiter.Table) bool { return !t.Empty() }

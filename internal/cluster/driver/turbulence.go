@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -78,6 +77,3 @@ func (t *turbulence) shouldRetry(r *routing, call *limiter.Call) bool {
 	// without a lease, so nothing counts as changed. This comes last, because the renewal can happen at any time.
 	return r != t.published.Load()
 }
-
-// tryAgain returns a redirect that names no member, which tells the router to retry.
-func (d *Driver) tryAgain() error { return d.o.Export(new(base.ElsewhereError)) }

@@ -28,3 +28,26 @@ func (ps *peers) originalLocked() string {
 	}
 	return ps.original
 }
+
+// isCloneLocked reports whether a process, which calls itself name, has the ID of an older one
+// that still runs under another name.
+func (ps *peers) isCloneLocked(name string, p ownership.Process) bool {
+	older := ps.byID[p.ID]
+	if older == nil || older == ps.links[name] || older.process.Instance >= p.Instance {
+		return false
+	}
+	if older.peer.Reachable() {
+		return true
+	}
+
+	// The older process is gone, so the member has restarted under a new name. Switch to its new link.
+	ps.tellMachineLocked()
+	return false
+}
+
+func (ps *peers) reportCloneLocked(address string) {
+	if !ps.cloneReported {
+		ps.cloneReported = true
+		ps.log.Error("another node runs on a copy of this node's data directory; stop the one that started later, and give it an empty directory", "address", address)
+	}
+}

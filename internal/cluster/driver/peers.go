@@ -1,0 +1,195 @@
+package driver
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// peers knows which other owners are reachable and which have ended, and tells the machine. The
+// membership knows them by name, and the machine by ID.
+//
+// Invariants:
+//   - byID is keyed by the ID of each link's process.
+type peers struct {
+	*env
+	clockSync *clockSync
+
+	links map[string]*link
+	byID  map[ownership.ID]*link
+	// unidentified counts the links whose process is not known yet.
+	unidentified int
+	// dead are the members whose process seems to have ended.
+	dead map[ownership.ID]bool
+	// exited are the diskless processes that have certainly ended.
+	exited map[ownership.ID]bool
+	told   ownership.Peers // what the machine knows
+	// original is the last result of Driver.Original.
+	original      string
+	cloneReported bool
+}
+
+func newPeers(e *env, clockSync *clockSync) *peers {
+	return &peers{
+		env:       e,
+		clockSync: clockSync,
+		links:     make(map[string]*link),
+		byID:      make(map[ownership.ID]*link),
+		dead:      make(map[ownership.ID]bool),
+		exited:    make(map[ownership.ID]bool),
+	}
+}
+
+// followSessionsLocked makes the links match the sessions of a view.
+func (ps *peers) followSessionsLocked(v *base.View) {
+	for name, l := range ps.links {
+		if v.Sessions[name] != l.peer {
+			ps.noteRefusalLocked(l)
+			delete(ps.links, name)
+		}
+	}
+
+	for name, peer := range v.Sessions {
+		if ps.links[name] == nil {
+			ps.links[name] = &link{peer: peer, name: name, address: v.Addresses[name]}
+		}
+	}
+	ps.tellMachineLocked()
+}
+
+// tellMachineLocked rebuilds byID from the links, and tells the machine if the set of peers has changed.
+func (ps *peers) tellMachineLocked() {
+	clear(ps.byID)
+	ps.unidentified = 0
+	for _, l := range ps.links {
+		if l.process.ID == 0 {
+			ps.unidentified++
+			continue
+		}
+		other := ps.byID[l.process.ID]
+		if other == nil || l.supersedes(other) {
+			ps.byID[l.process.ID] = l
+		}
+	}
+
+	current := ownership.Peers{
+		Live:   slices.Sorted(maps.Keys(ps.byID)),
+		Dead:   slices.Sorted(maps.Keys(ps.dead)),
+		Exited: slices.Sorted(maps.Keys(ps.exited)),
+
+		Unidentified: ps.awaitedLinksLocked(),
+	}
+	same := slices.Equal(current.Live, ps.told.Live) &&
+		slices.Equal(current.Dead, ps.told.Dead) &&
+		slices.Equal(current.Exited, ps.told.Exited) &&
+		current.Unidentified == ps.told.Unidentified
+	if ps.core.hasMachineLocked() && !same {
+		ps.told = current
+		ps.core.postLocked(current)
+	}
+}
+
+// awaitedLinksLocked counts the links on which no process has answered, although one may be running.
+func (ps *peers) awaitedLinksLocked() (n int) {
+	for _, l := range ps.links {
+		if l.process.ID == 0 && !base.Refuses(l.peer) {
+			n++
+		}
+	}
+	return n
+}
+
+// answeredLocked notes which process answers on a link.
+func (ps *peers) answeredLocked(l *link, a *answer) {
+	l.refused = false
+	l.inCluster = a.InCluster
+	l.capabilities = a.Capabilities
+	l.clone = a.Process.ID == ps.self.ID
+	l.original = l.clone && a.Process.Instance < ps.self.Instance
+	if l.clone {
+		ps.reportCloneLocked(l.address)
+		return
+	}
+
+	if a.Process == l.process || a.Process.ID == 0 {
+		return
+	}
+
+	// A new process answers at this address. So the link's previous process has ended, and so has any
+	// member that had this address and is not reached at another.
+	if ps.byID[l.process.ID] == l {
+		ps.noteEndedLocked(l.process)
+	}
+
+	for _, c := range ps.core.authorityLocked().configs() {
+		for _, m := range c.Members {
+			sameAddress := l.address != "" && m.Address == l.address
+			if sameAddress && m.ID != ps.self.ID && ps.byID[m.ID] == nil {
+				ps.noteEndedLocked(m.Process)
+			}
+		}
+	}
+
+	l.process = a.Process
+	ps.noteAliveLocked(a.Process.ID)
+	ps.tellMachineLocked()
+}
+
+// noteRefusalLocked marks a link's member as dead if its address refuses connections. That proves nothing
+// if the member is now reached over another link.
+func (ps *peers) noteRefusalLocked(l *link) {
+	l.refused = base.Refuses(l.peer)
+	if id := l.process.ID; l.refused && id != 0 && ps.byID[id] == l {
+		ps.dead[id] = true
+	}
+}
+
+// reviveLocked follows a message from a member. It reports whether that member was taken for dead,
+// and no longer is.
+func (ps *peers) reviveLocked(id ownership.ID) bool {
+	// If the address still refuses connections, the message may have been sent just before the process ended.
+	l := ps.byID[id]
+	refuses := l != nil && l.refused
+	if !ps.dead[id] || refuses {
+		return false
+	}
+	ps.noteAliveLocked(id)
+	ps.tellMachineLocked()
+	return true
+}
+
+// noteEndedLocked records proof that a process has ended. With a data directory, its member can return.
+func (ps *peers) noteEndedLocked(p ownership.Process) {
+	ps.dead[p.ID] = true
+	if p.Diskless() {
+		ps.exited[p.ID] = true
+	}
+}
+
+// noteAliveLocked withdraws all evidence of a member's end.
+func (ps *peers) noteAliveLocked(id ownership.ID) {
+	delete(ps.dead, id)
+	delete(ps.exited, id)
+}
+
+// knowsLocked reports whether a node is a member or has a link.
+func (ps *peers) knowsLocked(r *routing, id ownership.ID) bool {
+	return ps.byID[id] != nil || r.member(id) != nil
+}
+
+// forgetUnknownLocked drops the evidence about nodes that are no longer known.
+func (ps *peers) forgetUnknownLocked(r *routing) {
+	unknown := func(id ownership.ID, _ bool) bool { return !ps.knowsLocked(r, id) }
+	maps.DeleteFunc(ps.dead, unknown)
+	maps.DeleteFunc(ps.exited, unknown)
+	ps.tellMachineLocked()
+}
+
+// othersMayRunLocked reports whether c has another member that is not known to have ended.
+func (ps *peers) othersMayRunLocked(c *ownership.Config) bool {
+	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {
+		return m.ID != ps.self.ID && m.Status != ownership.Left && !ps.dead[m.ID]
+	})
+}
