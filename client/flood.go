@@ -10,11 +10,13 @@ import (
 )
 
 const (
-	// crowd is how many concurrent callers count as a flood.
+	// crowd is how many concurrent callers count as a flood, provided that a node still answers.
 	crowd = 1024
-	// floodTimeouts is how many timeouts a flood lasts after its latest sign.
+	// floodTimeouts is how many timeouts a flood lasts after its latest sign. It must end, because nodes
+	// that have stopped answering are an outage, in which the failure mode applies.
 	floodTimeouts = 5
 	// minLimit is how many concurrent checks a client always sends, and minFlowLimit how many of each flow.
+	// The second keeps a flood on one route from holding back a policy with little traffic, such as a login's.
 	minLimit     = 128
 	minFlowLimit = 32
 	// answersPerStep is how many answers let it send one more.

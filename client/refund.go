@@ -8,7 +8,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// maxRefunds is the most refunds that run in the background.
+// maxRefunds is the most refunds that run in the background. Each has a goroutine, and in an outage
+// every check could start one.
 const maxRefunds = 1024
 
 var errTooManyRefunds = errors.New("too many unanswered checks are waiting for a refund")

@@ -53,7 +53,7 @@ const OUTCOMES = { allow: 'allowed without a limit', deny: 'denied', local: 'cou
 const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 /** How long a settlement or release is repeated. A failover takes about a second. */
 const REPEAT_FOR_MS = 30_000;
-/** The most refunds that run in the background. */
+/** The most refunds that run in the background. In an outage, every check could start one. */
 const MAX_REFUNDS = 1024;
 /** The fields of /v1/admit that release 0.3 refuses. */
 const NEWER_FIELDS = ['charged', 'request.app_path', 'request.other_paths', 'request.body_error'];

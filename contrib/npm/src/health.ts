@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** How many requests in a row must get no response before a node is down. One lost request proves nothing. */
 const FAILURES_UNTIL_DOWN = 3;
+/** The pause between probes. With the default timeout, a hung node is then skipped after 2 to 3 seconds. */
 const PROBE_INTERVAL_MS = 500;
 
 /** What has happened since a node's last response. */

@@ -1,5 +1,6 @@
 import type { Count } from './counter.js';
 
+/** At least this many recent keys are remembered, and at most twice as many, because callers can invent keys. */
 const GENERATION_SIZE = 50_000;
 
 /** The last known counts of the most recently used keys, in two generations of bounded size. */

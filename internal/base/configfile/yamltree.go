@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// A file may expand to one value for each of its bytes, plus extraValues.
+	// A file may expand to one value for each of its bytes, plus extraValues. Without a bound, nested
+	// aliases could expand a small file until it fills the memory.
 	// A scalar counts once more for every bytesPerValue of its length.
 	extraValues   = 200_000
 	bytesPerValue = 64

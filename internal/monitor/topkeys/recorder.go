@@ -12,7 +12,9 @@ import (
 const (
 	// sliceLength is the step in which counts leave a window.
 	sliceLength = time.Minute
-	// keptKeys and keptPerPolicy are the arguments of summary.trim for a finished slice.
+	// keptKeys and keptPerPolicy are the arguments of summary.trim for a finished slice. The second
+	// keeps keys of policies with little traffic. If many keys are equally busy, the error of a count
+	// is about 1/keptKeys of all checks.
 	keptKeys, keptPerPolicy = 128, 64
 	// sentKeys is the length of each list that a node contributes to a report.
 	sentKeys = 256

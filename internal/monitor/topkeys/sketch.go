@@ -15,7 +15,8 @@ const (
 	bucketBits = 8
 	// ways is the number of keys in a bucket.
 	ways = 16
-	// capacity is the number of keys that a sketch holds.
+	// capacity is the number of keys that a sketch holds, 4,096. In a flood, a key with less than
+	// 1/capacity of the checks may be missing.
 	capacity = ways << bucketBits
 
 	// MaxKeyBytes is how much of a revealed key is kept.

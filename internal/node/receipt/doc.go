@@ -5,7 +5,7 @@
 // charges. So any node can settle it, no node has to store it, and it stays valid when policies
 // change.
 //
-// A receipt holds the key's fingerprint, and the key only if threshold events carry keys. It is not
-// encrypted, and anyone who has it can settle it. The owner of the counters, not this package,
-// ensures that it is settled only once.
+// A receipt holds the key's fingerprint. It holds the key only if threshold events carry keys, or if
+// the policy stores them. It is not encrypted, and anyone who has it can settle it. The owner of the
+// counters, not this package, ensures that it is settled only once.
 package receipt

@@ -18,7 +18,8 @@ import (
 )
 
 // replyShare is the part of the caller's time, a quarter, that is kept for counting locally and
-// for the answer's way back.
+// for the answer's way back. The queue may take half of the rest, which is three eighths of the
+// filter's timeout.
 const replyShare = 4
 
 var errFull = status.Error(codes.Unknown, "cannot count: there is no room for a new counter; raise limiter.max_keys, or add nodes")

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// lingerTime and lingerBytes bound what is discarded of a refused request.
+// lingerTime and lingerBytes bound what is discarded of a refused request, so that a client that is still
+// sending can read the refusal. Beyond them, its connection is reset.
 const (
 	lingerTime  = 2 * time.Second
 	lingerBytes = 32 << 20

@@ -126,6 +126,7 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 	if e == nil {
 		return nil, Error{}
 	}
+	// An endpoint gets half of the time if one other could follow, and a third if there are more.
 	parts := 1 + min(spares, 2) // leave time for two more attempts at most
 	patience := max(time.Until(deadline), 0) / time.Duration(parts)
 	var (

@@ -4,6 +4,7 @@ import time
 
 from ._http import MAX_CONNECTIONS
 
+# Far longer than a node needs unless it waits for an owner, a disk or a token's issuer.
 _SLOW_SECONDS = 0.05
 # How long admissions go alone after a slow one.
 _REMEMBERED_FOR = 5.0

@@ -11,6 +11,9 @@ import (
 
 // The limits of a run. A step is one instruction of the interpreter, or other work that takes
 // about as long.
+//
+// A rate limiter's script takes a few hundred steps. Scripts of over quickSteps run one at a time on
+// a node, so that they cannot hold up other commands.
 const (
 	maxSteps      = 4_000_000
 	quickSteps    = 15_000

@@ -11,7 +11,8 @@ from .deadline import MAX_SHARED_STALLS, Deadline, Wait
 from .job import Job, unpatched
 
 _CACHE_SECONDS = 10.0
-# If addresses are known, calls wait for a lookup only during this many steps from its start.
+# If addresses are known, calls wait for a lookup only during this many steps from its start. That is an eighth of
+# the timeout, so a name server that hangs leaves them time to ask the node.
 _REFRESH_STEPS = 5
 
 

@@ -7,11 +7,13 @@ or a CPU. A stall does not count toward the timeout, and neither does the time b
 import time
 from typing import NamedTuple, Self
 
+# A step that stalls is not counted at all, so steps are short. The rest of a wait then still counts.
 _STEPS_PER_TIMEOUT = 40
 # Even an idle process wakes up this much too late.
 _TIMER_ERROR = 0.002
 # A process that always stalls must still notice a hung node. So a wait that is overdue in real time ends after this
 # many stalls. An event loop needs up to six turns to connect with TLS, and each turn can be a stall.
+# A stall can also last for two turns. If every turn takes a second, a hung node is noticed after about 16 seconds.
 MAX_STALLS = 8
 # For a wait that depends on other threads or calls, which stall too.
 MAX_SHARED_STALLS = 3 * MAX_STALLS
