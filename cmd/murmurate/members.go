@@ -16,8 +16,8 @@ func newMembers(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the nodes of the cluster",
-		Long: `Members lists the nodes of the cluster as the asked node sees them; it marks
-itself with a star.`,
+		Long: `Members lists the nodes of the cluster as the node that you ask sees them. That
+node is marked with a star.`,
 		Example: `  murmurate members
   murmurate members --server http://10.0.0.7:7380 -o json`,
 		Args: arguments(),
@@ -40,7 +40,7 @@ type clusterStatus struct {
 	Digest    string         `json:"digest"`
 	Members   []memberStatus `json:"members"`
 	Owner     string         `json:"owner"`      // of the key that was asked for
-	MadeOwner string         `json:"made_owner"` // of the key as the policy makes it, if it does
+	MadeOwner string         `json:"made_owner"` // of the key that the policy builds from requests, if it does
 
 	raw json.RawMessage // as the node sent it
 }

@@ -20,16 +20,18 @@ func newRing(sh *shell) *cobra.Command {
 		Short: "Show which node counts which share of the keys",
 		Long: `Ring shows how the keys are spread over the nodes, and the digest of that
 assignment: nodes that print the same digest agree on the owner of every key.
-With --key it names the node that counts one key. If the policy builds its keys
-from requests, as in header:x-api-key=user:42, ring also names the node that
-counts the key built from that value.`,
+
+With --key it names the owner of one key, which is the node that counts it. If the
+policy builds its keys from requests, it names two owners: that of the key exactly
+as given (user:42), and that of the key which the policy builds from a request with
+this value (such as header:x-api-key=user:42).`,
 		Example: `  murmurate ring
   murmurate ring --key user:42 --policy api`,
 		Args: arguments(),
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("key") {
 				if cmd.Flags().Changed("policy") {
-					return usagef("--policy goes with --key: it says whose counter of the key is meant")
+					return usagef("--policy goes with --key: the owner of a key depends on its policy")
 				}
 				status, err := node.cluster(cmd.Context(), nil)
 				if err != nil {
@@ -76,9 +78,9 @@ func (o keyOwner) text(w *strings.Builder) {
 		fmt.Fprintln(w, o.Owner)
 	default:
 		table(w, [][]string{
-			{"COUNTER", "OWNER"},
-			{"of checks that give this key", o.Owner},
-			{"of requests that the policy makes it of", o.MadeOwner},
+			{"KEY", "OWNER"},
+			{"exactly as given", o.Owner},
+			{"built from a request with this value", o.MadeOwner},
 		})
 	}
 }
