@@ -79,6 +79,7 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 	watch := config.NewWatch(source)
 	cfg, err := watch.Load()
 	pointToDomainsDir(err, source.File)
+	pointToDataDir(err)
 	v := validation{File: source.File, Faults: []config.Fault{}}
 	if err == nil && cfg.GRPC.DomainsDir != "" {
 		v.Envoy, err = validateRules(cfg)
@@ -132,6 +133,20 @@ func pointToDomainsDir(err error, file string) {
 	for i := range faults.List {
 		if f := &faults.List[i]; f.Path == "domain" || (err == nil && info.IsDir()) {
 			f.Detail += "; to check Envoy's rule files, pass their directory with --domains-dir"
+		}
+	}
+}
+
+// pointToDataDir adds advice to the errors of limits that need a data directory. The file may be
+// fine for a node that gets its directory from a flag, which only serve has.
+func pointToDataDir(err error) {
+	faults, ok := errors.AsType[*config.Faults](err)
+	if !ok {
+		return
+	}
+	for i := range faults.List {
+		if f := &faults.List[i]; strings.Contains(f.Detail, "needs node.data_dir") {
+			f.Detail += "; if you run serve with --data-dir DIR, set MURMURATE_NODE_DATA_DIR=DIR for this command"
 		}
 	}
 }
