@@ -26,13 +26,13 @@ func newBackup(sh *shell) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Save the cluster's quotas and run-time overrides to a file",
 		Long: `Backup saves the quotas, durable counters and run-time overrides of the whole
-cluster while it serves. Name any one node; it collects the data from the others.
-A node that listens beyond loopback asks for an admin token.
+cluster while it serves. You can ask any node; it collects the data from the others.
+It needs an admin token, unless the node listens on loopback and has no tokens.
 
 If part of the data is unavailable, the node retries for ten seconds, and then
 the backup fails. FILE is replaced only by a complete, verified backup, and only
-its owner can read it. With - the backup goes to standard output, and the summary
-to standard error.
+its owner can read it. If FILE is -, the backup goes to standard output, and the
+summary to standard error.
 
 The file holds fingerprints of keys, which only a cluster with the same identity
 key can use. That key is not in the file: save the output of

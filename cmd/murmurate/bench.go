@@ -41,13 +41,13 @@ func newBench(sh *shell) *cobra.Command {
 	var b bench
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Put load on running nodes, and say how fast they answer",
+		Short: "Measure the throughput and latency of running nodes",
 		Long: `Bench sends checks at a steady rate, and prints how many were answered, from where,
-and how long they took. A check that has to wait for a free connection counts from
-when it was due. --server may name several nodes, with commas; they are asked in turn.
+and how long they took. A check's latency includes any wait for a free connection.
+If --server names several nodes, they are asked in turn.
 
-With --batch, each request goes to /v1/check/batch and carries that many checks. --rate
-and the counts are still of checks, and the times are those of whole requests.
+With --batch, each request goes to /v1/check/batch and carries that many checks.
+The rate and the totals still count checks, but the latencies are of whole requests.
 
 The checks are real: they are counted under the policy, and show in the metrics. Their
 keys are made up for each run (bench-RANDOM-N), so nobody's limit is spent.
@@ -69,11 +69,11 @@ got no decision.`,
 	}
 	b.node.flags(sh, cmd)
 	cmd.Flags().StringVar(&b.policy, "policy", policy.DefaultName, "`NAME` of the policy that applies")
-	cmd.Flags().Int64Var(&b.rate, "rate", 1000, "`N` checks a second; 0: as many as are answered")
-	cmd.Flags().Int64Var(&b.keys, "keys", 1000, "`N` keys, asked for in turn")
-	cmd.Flags().Int64Var(&b.batch, "batch", 1, "`N` checks in each request; 1: no batches")
-	cmd.Flags().IntVar(&b.load.Callers, "connections", 32, "`N` requests under way at most")
-	cmd.Flags().DurationVar(&b.load.Duration, "duration", 10*time.Second, "`TIME` for which checks are sent")
+	cmd.Flags().Int64Var(&b.rate, "rate", 1000, "send `N` checks a second; 0 sends them as fast as they are answered")
+	cmd.Flags().Int64Var(&b.keys, "keys", 1000, "spread the checks over `N` keys")
+	cmd.Flags().Int64Var(&b.batch, "batch", 1, "send `N` checks in each request")
+	cmd.Flags().IntVar(&b.load.Callers, "connections", 32, "keep at most `N` requests in flight")
+	cmd.Flags().DurationVar(&b.load.Duration, "duration", 10*time.Second, "send checks for this length of `TIME`")
 	return cmd
 }
 

@@ -22,8 +22,8 @@ func (c *charge) flags(cmd *cobra.Command, shownCost int64, costUsage string) {
 
 // namedFlags adds the flags for Costs and Amounts.
 func (c *charge) namedFlags(cmd *cobra.Command) {
-	cmd.Flags().Var(&c.Costs, "costs", "named costs, `NAME=N,...`; a limit takes the one with its name or unit, or their price")
-	cmd.Flags().Var(&c.Amounts, "amounts", "what money limits are charged instead of a price, `CURRENCY=AMOUNT,...`")
+	cmd.Flags().Var(&c.Costs, "costs", "costs by limit name or unit, as `NAME=N,...`; a money limit is charged their price")
+	cmd.Flags().Var(&c.Amounts, "amounts", "charge money limits these amounts instead of a price, as `CURRENCY=AMOUNT,...`")
 }
 
 // read removes Cost if its flag was not given.

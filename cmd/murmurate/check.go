@@ -40,10 +40,11 @@ With --peek nothing is counted, and KEY may be a fingerprint (fp:HEX).
 KEY alone is used exactly as given, without tiers or exemptions. Gateways and
 the middleware build the key from the request instead: for a policy with the key
 header:X-Api-Key, their counter is header:x-api-key=VALUE. Pass that form as KEY
-to use the same counter. Check warns if that counter is in use.
+to use the same counter. If you pass only VALUE while that counter is in use, the
+command prints a warning.
 
-Request flags such as --attr and -H describe a request. It selects the tier, the
-prices and the billing day, and the key unless KEY is given.`,
+Request flags such as --attr and -H describe a request. The policy takes the tier,
+the prices and the billing day from that request, and also the key if you omit KEY.`,
 		Example: `  murmurate check user:42
   murmurate check user:42 --policy api --cost 5
   murmurate check user:42 --policy llm --costs input_tokens=700,output_tokens=200

@@ -51,8 +51,8 @@ func (c *client) flags(sh *shell, cmd *cobra.Command) {
 	if server == "" {
 		server = defaultServer
 	}
-	cmd.Flags().StringVar(&c.server, "server", server, "`URL` of the node to ask, or several with commas; also "+envServer)
-	cmd.Flags().StringVar(&c.tokenFile, "token-file", sh.getenv(envTokenFile), "`FILE` that contains a check or admin token; also "+envTokenFile)
+	cmd.Flags().StringVar(&c.server, "server", server, "`URL` of the node to ask, or several separated by commas"+orVariable(envServer))
+	cmd.Flags().StringVar(&c.tokenFile, "token-file", sh.getenv(envTokenFile), "`FILE` that contains a check or admin token"+orVariable(envTokenFile))
 }
 
 // answer is what a node said.

@@ -25,15 +25,15 @@ func newConfigDiff(sh *shell) *cobra.Command {
 		Short: "Show what a configuration would change on a running node",
 		Long: `Diff compares FILE, and the files in its policies_dir, with what a running node has
 loaded. It lists the policies, limits and settings that differ, the counters that
-would start from zero, and the settings that need a restart. It also points out a
-count that falls to a tenth or less. It changes nothing, and prints no secret.
-FILE defaults to MURMURATE_CONFIG.
+would start from zero, and the settings that need a restart. It warns if a limit
+falls to a tenth or less, which is often a typo. It changes nothing, and prints no
+secret. FILE defaults to MURMURATE_CONFIG.
 
 It exits with code 4 if durable counts would no longer apply, and says how to keep
 them. It checks only the syntax and the policies of FILE, so run "config validate" too.
 
 A setting that the node has from its environment or flags counts as unchanged, unless
-you set its variable for this command. Pass --expand-env if the node has it.
+you set its variable for this command. Pass --expand-env if the node runs with it.
 
 It needs an admin token, unless the node listens on loopback and has no tokens.`,
 		Example: `  murmurate config diff new.yaml

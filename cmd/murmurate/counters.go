@@ -144,9 +144,10 @@ func (e *existence) missed() bool { return e.notFound() && len(e.Needs) > 0 }
 const noCounter = "no counter exists for this key"
 
 // peekHelp describes peekFlags.
-const peekHelp = `A key does not show its tier, or a count that its checks send (count_from). If
-its limits depend on those, the command lists the counters in use under each limit
-that may apply. Give --tier (- for none) and --counts to get the exact limits.`
+const peekHelp = `The limits of a key may depend on its requests, which select a tier or carry the size
+of a limit (count_from). KEY alone does not tell which limits apply then, so the
+command lists the counters in use under each limit that may apply. To get the exact
+limits, give --tier (- for none) and --counts.`
 
 // peekFlags select a target and say what its limits depend on.
 type peekFlags struct {
@@ -173,7 +174,7 @@ func (f *countsFlag) Set(s string) error {
 func (f *peekFlags) add(cmd *cobra.Command) {
 	f.targetFlags.add(cmd, impliedPolicyUsage)
 	cmd.Flags().StringVar(&f.tier, "tier", "", "`NAME` of the key's tier, or - for none")
-	cmd.Flags().Var(&f.counts, "counts", "the counts that the key's checks send, as `LIMIT=N,...`")
+	cmd.Flags().Var(&f.counts, "counts", "the sizes of the key's limits that have count_from, as `LIMIT=N,...`")
 }
 
 // peek reads the counters that the command line selects.

@@ -42,9 +42,9 @@ It prints the address of the dashboard, where you can also kill and restart node
 			return sh.demo(ctx, o)
 		}),
 	}
-	cmd.Flags().IntVar(&o.nodes, "nodes", demoNodes, "`N` nodes to run")
+	cmd.Flags().IntVar(&o.nodes, "nodes", demoNodes, "run `N` nodes")
 	cmd.Flags().DurationVar(&o.duration, "duration", 0, "end after `TIME`, such as 30s; 0 runs until interrupted")
-	cmd.Flags().StringVar(&o.http, "http", "", "answer HTTP on the first node on `ADDR` (default 127.0.0.1:7380 if that is free)")
+	cmd.Flags().StringVar(&o.http, "http", "", "serve the first node's HTTP API on `ADDR` (default 127.0.0.1:7380 if that is free)")
 	return cmd
 }
 

@@ -15,17 +15,20 @@ func newEvict(sh *shell) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "evict NAME",
-		Short: "Give the keys of a node that is gone for good to the others",
+		Short: "Remove a node that will not come back, and reassign its keys",
 		Long: `Evict removes a node that will not come back. The cluster does this by itself
-after cluster.evict_after. Until then it reserves the node's share of conserved
-limits, and refuses quotas that have no other copy. After the eviction, counters
-without a copy start from zero. An evicted node can join again.
+after cluster.evict_after. Until then it reserves the node's share of the limits
+with "on_cut: conserve", and refuses checks of quotas that have no other copy. A node
+whose disk may have the only copy of a quota is evicted only by this command. After
+the eviction, counters without a copy start from zero. An evicted node can join again.
 
 A node that is alive is not evicted: stop it with SIGTERM. The node that you ask
 must reach a majority of the voting members, or exactly half of them including
 the first by name, because it may otherwise be the one that is cut off. Use
 --force only if the others are gone for good: if they still run, both sides
-admit every limit. A node that listens beyond loopback asks for an admin token.`,
+admit every limit.
+
+It needs an admin token, unless the node listens on loopback and has no tokens.`,
 		Example: `  murmurate members evict n3
   murmurate members evict n3 --force --server http://10.0.0.7:7380 --token-file admin.token`,
 		Args: arguments("NAME"),

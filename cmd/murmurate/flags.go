@@ -48,3 +48,8 @@ func nearestFlag(cmd *cobra.Command, err error) error {
 	}
 	return fmt.Errorf("%w; did you mean --%s?", err, near)
 }
+
+// orVariable ends the help of a flag whose default comes from an environment variable.
+func orVariable(name string) string {
+	return "; or set " + name + " in the environment"
+}

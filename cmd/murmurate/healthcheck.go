@@ -19,6 +19,8 @@ func newHealthcheck(sh *shell) *cobra.Command {
 		Long: `Healthcheck asks a node whether it is ready to be sent requests. The exit code
 is 0 if it is, and 5 if it is not or does not answer.`,
 		Example: `  murmurate healthcheck
+
+  # In a Dockerfile:
   HEALTHCHECK CMD ["murmurate", "healthcheck"]`,
 		Args: arguments(),
 		RunE: action(func(cmd *cobra.Command, _ []string) error {

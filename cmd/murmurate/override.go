@@ -59,19 +59,23 @@ func newOverrideSet(sh *shell) *cobra.Command {
 any earlier override of KEY, and prints what it replaced. It warns if the earlier
 override set limits that the new one does not.
 
-With --layer and --expires it is laid on top of that override instead. The limits
-that it names win until it expires, and the others stay as they are. A layer of
-limits does not lift a block. A key has one layer, which any later set replaces.
+With --layer and --expires it keeps the earlier override, and adds a temporary one
+on top, called a layer. The limits that the layer names apply until it expires, and
+the others stay as they are. A layer of limits does not lift a block. A key has at
+most one layer, which any later set replaces.
 
 Write a LIMIT as NAME=RATE, or as RATE if the policy has a single unnamed limit.
 It changes the limit with that name; the policy's other limits still apply.
-Options follow after commas, as in minute=600/min,burst=50:
 
-  algorithm, align, timezone, anchor,  default to those of the request's tier; write
-  starts_at, unit, soft, notify_at     them as in soft=false,notify_at=80%,100%
-  spill_to=NAME                        the limit that takes what this one cannot
-  burst                                is kept unless the new rate is lower, or its
-                                       count exceeds a token bucket's burst
+Settings of the limit can follow after commas: burst, algorithm, align, timezone,
+anchor, starts_at, unit, soft, notify_at and spill_to. For example:
+
+  minute=600/min,burst=50
+  month=1M/month,soft=false,notify_at=80%,100%
+
+A setting that you omit keeps the value that it has in the request's tier or the
+policy. But burst returns to its default if the new rate is lower, or if the new
+count exceeds a token bucket's burst. docs/reference/overrides.md has the details.
 
 The rate and burst of a money limit are amounts in its currency. The count of a
 lifetime quota is its new total, not an amount to add.
@@ -119,8 +123,8 @@ separately, not to the network as a whole.`,
 	cmd.Flags().BoolVar(&body.Blocked, "blocked", false, "deny every request")
 	cmd.Flags().BoolVar(&body.Blocked, "block", false, "same as --blocked")
 	_ = cmd.Flags().MarkHidden("block") // the flag exists
-	cmd.Flags().StringVar(&body.ExpiresIn, "expires", "", "remove the override after a `TIME` such as 30m, 24h or 7d; unset: never")
-	cmd.Flags().BoolVar(&body.Layer, "layer", false, "lay it on top of the existing override instead of replacing that; needs --expires")
+	cmd.Flags().StringVar(&body.ExpiresIn, "expires", "", "remove the override after a `TIME` such as 30m, 24h or 7d (default never)")
+	cmd.Flags().BoolVar(&body.Layer, "layer", false, "add a temporary layer on top of the existing override instead of replacing it; needs --expires")
 	cmd.Flags().StringVar(&body.Note, "note", "", "a `TEXT` of at most 200 characters that says why")
 	return cmd
 }
@@ -167,9 +171,11 @@ func newOverrideList(sh *shell) *cobra.Command {
 		Short: "List the overrides that are set",
 		Long: `List shows the overrides that were set at run time, with keys as fingerprints. A
 network is shown as its fingerprint and size, because nodes do not keep its address.
-A layer is listed directly above the override that it lies on. The list omits
-overrides in the configuration. An override whose policy or limit has been removed
-is inactive until that policy or limit is restored.`,
+A temporary layer (see "override set") is listed directly above the override that it
+modifies. The list omits overrides in the configuration.
+
+An override whose policy or limit has been removed is inactive until that policy or
+limit is restored.`,
 		Example: `  murmurate override list
   murmurate override list --policy api -o json`,
 		Args: arguments(),
@@ -236,7 +242,7 @@ type keyOnNode struct {
 func (k *keyOnNode) flags(sh *shell, cmd *cobra.Command) {
 	k.node.flags(sh, cmd)
 	k.selector.add(cmd, "`NAME` of the policy, or inline:NAME (required)")
-	cmd.Flags().StringVar(&k.selector.cidr, "cidr", "", "every client address in a `NETWORK` such as 10.0.0.0/8")
+	cmd.Flags().StringVar(&k.selector.cidr, "cidr", "", "in place of KEY, select all clients in a `NETWORK` such as 10.0.0.0/8")
 }
 
 func (k *keyOnNode) target(cmd *cobra.Command, args []string) (target, error) {

@@ -30,9 +30,9 @@ give --policy inline:NAME.
 ` + peekHelp + `
 
 The exit code is 0 if a request would be allowed, 3 if it would be denied, and 5 if
-the node that owns KEY is unreachable. Without a verdict, the code is a guess: it
-assumes the policy's own limits, unless the key has used more than those allow.
-In scripts, give --tier and --counts.`,
+the node that owns KEY is unreachable. If the exact limits are unknown, the code is
+a guess: it assumes the policy's own limits, unless the key has used more than those
+allow. In scripts, give --tier and --counts.`,
 		Example: `  murmurate peek user:42 --policy api
   murmurate peek --policy login-guessing --attr user=ana --ip 203.0.113.9`,
 		RunE: action(func(cmd *cobra.Command, args []string) error {

@@ -17,9 +17,10 @@ func newPurge(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "purge (inline | redis | envoy)",
 		Short: "Delete all counters of inline limits, Redis or Envoy",
-		Long: `Purge deletes the counters of one origin in the whole cluster, and frees their
-memory: those of limits that callers sent with a check (inline), of Redis commands,
-or of Envoy descriptors. Their keys start from zero. That cannot be undone.
+		Long: `Purge deletes all counters of one origin in the whole cluster, and frees their
+memory. The origin is inline (one-line limits, which callers send with a check),
+redis (Redis commands) or envoy (Envoy descriptors). The keys start from zero. That
+cannot be undone.
 
 The counters of policies stay; use "reset --all" for those. /readyz?verbose shows
 how many counters each origin has when a node is full.

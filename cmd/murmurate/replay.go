@@ -26,7 +26,7 @@ type replayFlags struct {
 func newReplay(sh *shell) *cobra.Command {
 	var f replayFlags
 	cmd := &cobra.Command{
-		Use:   "replay LOG...",
+		Use:   "replay [LOG...]",
 		Short: "Show what a configuration would have denied in access logs",
 		Long: `Replay runs access logs through the policies of a configuration, at the logs' own
 times, and reports what a node behind a gateway would have admitted and denied:

@@ -16,7 +16,7 @@ import (
 )
 
 // impliedPolicyUsage describes --policy for the commands that call implyPolicy.
-const impliedPolicyUsage = "`NAME` of the policy; unset: \"default\", or the only policy"
+const impliedPolicyUsage = "`NAME` of the policy (default \"default\", or the node's only policy)"
 
 func newReset(sh *shell) *cobra.Command {
 	var (

@@ -21,9 +21,9 @@ func newRestore(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Merge a backup into the cluster",
-		Long: `Restore merges a file of 'murmurate backup' into a running cluster of any size.
-Name any one node. A node that listens beyond loopback asks for an admin token.
-With - the backup is read from standard input.
+		Long: `Restore merges a file that "murmurate backup" wrote into a running cluster of any
+size. You can send it to any node. If FILE is -, it is read from standard input.
+It needs an admin token, unless the node listens on loopback and has no tokens.
 
 Each quota gets the higher of its current count and the backup's. An override is
 added unless its key already has one. Expired overrides, and periods that are no

@@ -13,7 +13,7 @@ func newRoot(sh *shell) *cobra.Command {
 	var version bool
 	root := &cobra.Command{
 		Use:   "murmurate",
-		Short: "A rate limiter that runs as a cluster of equals",
+		Short: "A rate limiter that runs as a peer-to-peer cluster",
 		Long: `Murmurate limits how often something may happen: API calls per customer, log-in
 attempts per address, jobs per tenant. Its nodes find each other, agree on which
 of them counts each key, and any of them answers any check.
@@ -25,7 +25,15 @@ To try it, start one node and ask it:
 
 or watch a whole cluster in one process:
 
-  murmurate demo`,
+  murmurate demo
+
+The manual starts at docs/README.md, and messages refer to its pages by such paths.
+The Debian package installs the docs directory in /usr/share/doc/murmurate. It is
+also in every release archive, and in the source repository.
+
+The exit code is 0 for success, 1 for an error, 2 for a wrong command line, 3 for a
+denied request, 4 for an invalid or unsafe configuration, and 5 for a node that is
+unreachable or not ready.`,
 		Example: `  murmurate serve --config murmurate.yaml
   murmurate check user:42 --policy api && echo allowed
   murmurate members`,

@@ -15,14 +15,14 @@ import (
 
 // serveFlags are the flags of serve that stand for a setting.
 var serveFlags = []struct{ flag, setting, usage string }{
-	{"http", "http.listen", "serve the HTTP API on `ADDR`, host:port"},
-	{"gossip", "cluster.gossip", "listen for other nodes on `ADDR`, ip:port, TCP and UDP"},
-	{"peer", "cluster.peer", "listen for checks forwarded by other nodes on `ADDR`, ip:port"},
+	{"http", "http.listen", "serve the HTTP API on `ADDR`, host:port (default 127.0.0.1:7380)"},
+	{"gossip", "cluster.gossip", "listen for other nodes on `ADDR`, ip:port, TCP and UDP (default 127.0.0.1:7381)"},
+	{"peer", "cluster.peer", "listen for checks forwarded by other nodes on `ADDR`, ip:port (default 127.0.0.1:7382)"},
 	{"redis", "redis.listen", "answer Redis clients on `ADDR`, host:port (default off)"},
 	{"grpc", "grpc.listen", "serve Envoy's rate limit service on `ADDR`, host:port (default off)"},
 	{domainsDirFlag, domainsDirSetting, "read the rule files for --grpc from `DIR`"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
-	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR`, and other counts at a stop (default memory only)"},
+	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR`, and other counters at shutdown (default memory only)"},
 	{"zone", "node.zone", "failure domain of this node; a key's owner and standby avoid sharing a `ZONE`"},
 }
 
@@ -48,8 +48,8 @@ runs alone on loopback, with a policy named default that allows 100 requests a
 minute for each key.
 
 Settings come from flags, then environment variables (such as MURMURATE_LOG_LEVEL
-for log.level), then FILE, which is YAML, JSON or TOML. 'murmurate config print'
-shows the result. Port 0 picks a free port.
+for log.level), then the --config FILE. "murmurate config print" shows the result,
+and docs/reference/configuration.md lists the settings. Port 0 picks a free port.
 
 Serve prints one line for each listener, and "ready" when it can take requests.
 It logs to standard error. On SIGTERM the node reports not ready and keeps serving
@@ -104,7 +104,7 @@ http.jwt.`,
 	for _, f := range serveFlags {
 		cmd.Flags().String(f.flag, "", f.usage)
 	}
-	cmd.Flags().StringSliceVar(&join, joinFlag, nil, "gossip `ADDR,...` of nodes to join, host:port")
+	cmd.Flags().StringSliceVar(&join, joinFlag, nil, "join the cluster through the nodes with these gossip addresses, as `HOST:PORT,...`")
 	cmd.Flags().BoolVar(&private, privateFlag, false, "run alone on a free port, for a test, until standard input is closed")
 	return cmd
 }

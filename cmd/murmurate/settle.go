@@ -33,8 +33,8 @@ its estimate, and --cost 0 refunds everything. Money limits use the prices of th
 check, unless you give --model. Only the first settlement of a receipt counts, so
 it is safe to repeat.
 
-After a call to a model's provider, give the response's usage object as it came,
-and with --model the model that answered.`,
+After a call to a language model, pass the usage object of the response unchanged
+with --usage, and the model that answered with --model.`,
 		Example: `  murmurate settle "$receipt" --cost 12
   murmurate settle "$receipt" --costs input_tokens=700,output_tokens=185
   murmurate settle "$receipt" --amounts usd=0.25

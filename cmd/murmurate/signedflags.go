@@ -14,8 +14,8 @@ func (c *charge) signedFlags(cmd *cobra.Command) {
 	c.Cost = new(int64)
 	flags := cmd.Flags()
 	flags.Var((*signedCostFlag)(c.Cost), "cost", "add `N` units, or subtract them if N is negative")
-	flags.Var(signedCostsFlag{&c.Costs}, "costs", "change only the limits with these names or units, and those that they spill to, `NAME=N,...`")
-	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "change money limits, `CURRENCY=AMOUNT,...`")
+	flags.Var(signedCostsFlag{&c.Costs}, "costs", "add these costs by limit name or unit, as `NAME=N,...`; only those limits and the ones they spill to change")
+	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "add these amounts to money limits, as `CURRENCY=AMOUNT,...`")
 }
 
 // explainBareNumber is nearestFlag for "adjust acme -500", where cobra takes the number for flags.

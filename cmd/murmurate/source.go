@@ -10,7 +10,7 @@ const envConfig = "MURMURATE_CONFIG"
 
 // sourceFlags adds the flags of a command that reads a configuration.
 func sourceFlags(cmd *cobra.Command, s *config.Source) {
-	cmd.Flags().StringVar(&s.File, "config", "", "read the configuration from `FILE` (YAML, JSON or TOML); also "+envConfig)
+	cmd.Flags().StringVar(&s.File, "config", "", "read the configuration from `FILE` (YAML, JSON or TOML)"+orVariable(envConfig))
 	cmd.Flags().BoolVar(&s.ExpandEnv, "expand-env", false, "replace ${VAR} and ${VAR:-default} in configuration files with environment variables")
 }
 

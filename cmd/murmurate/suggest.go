@@ -75,7 +75,7 @@ http.trusted_proxies. They are copied to the output.`,
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&options.Key, "key", []string{"ip"}, "the `SOURCE` that identifies a client, as in a policy's key; repeat it for a key with several parts")
-	flags.StringVar(&spare, "spare", "99", "the `PERCENT` of clients that are denied nothing, such as 99.9 or 100")
+	flags.StringVar(&spare, "spare", "99", "the `PERCENT` of clients that the limit must never deny, such as 99.9 or 100")
 	flags.StringVar(&headroom, "headroom", "20%", "raise the rate and the burst by this `PERCENT`; 0 for none")
 	flags.BoolVar(&options.PerRoute, "per-route", false, "suggest a limit for each of the busiest routes, and one for all other paths")
 	logs.add(cmd)

@@ -33,8 +33,9 @@ standard error.
 
 A one-line limit appears as inline:NAME, which those commands accept as --policy.
 
-Keys of the Redis and Envoy listeners appear under redis:counter, redis:script, redis:throttle and
-envoy:DOMAIN. They belong to no policy, so peek, reset and override do not apply.
+Keys of the Redis and Envoy listeners appear under redis:counter, redis:script,
+redis:throttle and envoy:DOMAIN. They belong to no policy, so peek, reset and override
+do not apply.
 
 This command needs an admin token (--token-file), unless the node listens on loopback
 and has no tokens.`,
@@ -64,7 +65,7 @@ and has no tokens.`,
 	node.flags(sh, cmd)
 	cmd.Flags().StringVar(&q.Policy, "policy", "", "list only the keys of the policy `NAME`, or of a label such as inline:NAME or envoy:DOMAIN")
 	cmd.Flags().IntVarP(&q.Limit, "limit", "n", topkeys.DefaultLimit, "list up to `N` keys in each table, at most 100")
-	cmd.Flags().DurationVar(&q.Window, "window", topkeys.DefaultWindow, "count this much recent `TIME`, from 1m to 1h")
+	cmd.Flags().DurationVar(&q.Window, "window", topkeys.DefaultWindow, "look back over this length of `TIME`, from 1m to 1h")
 	return cmd
 }
 

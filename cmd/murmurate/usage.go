@@ -71,7 +71,7 @@ It needs an admin token, unless the node listens on loopback and has no tokens.`
 	node.flags(sh, cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&q.Policy, "policy", "", impliedPolicyUsage)
-	flags.StringVar(&q.Period, "period", "", "the `PERIOD`: current, previous, all, 2026-11 or 2026-11-15; unset: current, or all with KEY")
+	flags.StringVar(&q.Period, "period", "", "the `PERIOD`: current, previous, all, 2026-11 or 2026-11-15 (default current, or all with KEY)")
 	flags.StringVar(&endedSince, "ended-since", "", "list all periods that have ended since `TIME`: 2026-11-15 or 2026-11-15T09:00:00Z")
 	flags.StringVar(&q.LimitName, "name", "", "list only the limit with this `NAME`")
 	flags.BoolVar(&q.OnlyExcess, "only-excess", false, "list only the rows that are beyond their limit")
