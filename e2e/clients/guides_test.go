@@ -16,7 +16,7 @@ import (
 // guideExamples has the directory in examples/ of each guide.
 var guideExamples = map[string]string{
 	"api-plans": "plans", "llm-budgets": "llmsdk", "llm-proxy": "llm", "login-protection": "login",
-	"priority": "priority", "providers": "provider", "regions": "regions",
+	"other-languages": "languages", "priority": "priority", "providers": "provider", "regions": "regions",
 }
 
 var fencedBlock = regexp.MustCompile("(?ms)^```([a-z]+)\n(.*?)^```$")
@@ -57,11 +57,14 @@ func TestGuides(t *testing.T) {
 	t.Parallel()
 	for name := range guideExamples {
 		blocks := guideBlocks(t, name)
-		services := map[string]string{"go": ""}
+		services := make(map[string]string)
 		for _, block := range blocks {
 			if block[1] == "sh" {
 				services[strings.Fields(block[2])[0]] = block[2]
 			}
+		}
+		if len(services) == 0 {
+			services["go"] = "" // the console blocks start the example
 		}
 		for runner, service := range services {
 			t.Run(name+"/"+runner, func(t *testing.T) { followGuide(t, blocks, service) })

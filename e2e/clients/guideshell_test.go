@@ -31,7 +31,7 @@ var (
 	guidePort    = regexp.MustCompile(`\b(73[89][012]|808[01]|900[01])\b`)
 	guideProgram = regexp.MustCompile(`go run \./examples/\w+`)
 	guideFiles   = regexp.MustCompile(` (examples/\w+)`)
-	guideStarted = regexp.MustCompile(`(?m)^ready|serving on|Uvicorn running`)
+	guideStarted = regexp.MustCompile(`(?m)^ready|serving on|Uvicorn running|WEBrick::HTTPServer#start|Development Server .* started`)
 	guideReceipt = regexp.MustCompile(`"receipt":"([^"]*)"`)
 
 	// The SDKs must not find a developer's keys or proxy.
@@ -131,6 +131,8 @@ func (sh *guideShell) prepare(line string) (string, []string) {
 	case "python3":
 		line = pythonWithSDKs(sh.t) + " " + args
 		vars = append(vars, "PYTHONPATH="+sh.abs("../../contrib/python/src"))
+	case "php", "rackup":
+		harness.Find(sh.t, name)
 	case "uvicorn":
 		harness.Find(sh.t, name)
 		vars = append(vars, "PYTHONPATH="+sh.abs("../../contrib/python/src"))

@@ -1,0 +1,6 @@
+<?php
+
+require __DIR__ . '/limit.php';
+
+enforceLimits();
+echo "ok\n";
