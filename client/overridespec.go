@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -48,9 +49,9 @@ func zeroSetting(l *limiter.Limit, setting string) string {
 		return "00:00"
 	case setting == "anchor" && (l.Calendar == limiter.Week || l.Calendar == limiter.Month || l.Calendar == limiter.Quarter):
 		return "1"
-	case setting == "burst" && l.Algorithm == limiter.LeakyBucket:
+	case setting == "burst" && algos.Of(l.Algorithm).Queues:
 		return "0"
-	case setting == "burst" && l.Algorithm == limiter.TokenBucket && l.Count > 0:
+	case setting == "burst" && algos.Of(l.Algorithm).Bucket && l.Count > 0:
 		spec := policy.SpecOf(l)
 		return spec.Get("count")
 	}

@@ -1,6 +1,11 @@
 package limiter
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/base/algos"
+)
 
 // Algorithm selects how a [Limit] counts. The zero value is invalid. The values are part of
 // the peer protocol and never change.
@@ -31,25 +36,28 @@ const (
 	Quota
 )
 
-var algorithmNames = [...]string{
-	TokenBucket:   "token_bucket",
-	LeakyBucket:   "leaky_bucket",
-	FixedWindow:   "fixed_window",
-	SlidingWindow: "sliding_window",
-	SlidingLog:    "sliding_log",
-	Concurrency:   "concurrency",
-	Quota:         "quota",
-}
-
 // Algorithms returns all algorithms in numeric order.
 func Algorithms() []Algorithm {
-	return []Algorithm{TokenBucket, LeakyBucket, FixedWindow, SlidingWindow, SlidingLog, Concurrency, Quota}
+	var all []Algorithm
+	for a := TokenBucket; a.known(); a++ {
+		all = append(all, a)
+	}
+	return all
+}
+
+// algorithmNames returns the names of all algorithms, separated by commas.
+func algorithmNames() string {
+	var names []string
+	for _, a := range Algorithms() {
+		names = append(names, a.String())
+	}
+	return strings.Join(names, ", ")
 }
 
 // ParseAlgorithm returns the algorithm with the given configuration name.
 func ParseAlgorithm(name string) (Algorithm, bool) {
-	for _, a := range Algorithms() {
-		if algorithmNames[a] == name {
+	for a := TokenBucket; a.known(); a++ { // unlike Algorithms, this allocates nothing
+		if algos.Of(a).Name == name {
 			return a, true
 		}
 	}
@@ -58,15 +66,15 @@ func ParseAlgorithm(name string) (Algorithm, bool) {
 
 // String returns the configuration name, such as "token_bucket".
 func (a Algorithm) String() string {
-	if a.known() {
-		return algorithmNames[a]
+	if name := algos.Of(a).Name; name != "" {
+		return name
 	}
 	return fmt.Sprintf("algorithm(%d)", uint8(a))
 }
 
-func (a Algorithm) known() bool { return a >= TokenBucket && a <= Quota }
+func (a Algorithm) known() bool { return algos.Of(a).Name != "" }
 
-func (a Algorithm) isBucket() bool { return a == TokenBucket || a == LeakyBucket }
+func (a Algorithm) isBucket() bool { return algos.Of(a).Bucket }
 
 // Windowed reports whether a is [FixedWindow] or [Quota].
-func (a Algorithm) Windowed() bool { return a == FixedWindow || a == Quota }
+func (a Algorithm) Windowed() bool { return algos.Of(a).Windowed }

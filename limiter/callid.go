@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/ops"
 )
 
@@ -172,7 +173,7 @@ func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results [
 		r := &results[i]
 		r.admit(0)
 		r.Repeated = true
-		if call.Charges[i].Limit.Algorithm == LeakyBucket {
+		if algos.Of(call.Charges[i].Limit.Algorithm).Queues {
 			r.Delay = max(firstDelay-age, 0)
 		}
 		if known.flags&idReceipt != 0 && call.Receipt != (ReceiptID{}) {

@@ -203,6 +203,9 @@ func (r *reader) state(a Algorithm) state {
 		used := r.number(maxSpent)
 		end := r.wall()
 		return state{a: used, b: end}
+	case Concurrency: // has holders instead of a state
+		r.Fail()
+		return state{}
 	default: // a cooldown
 		began := r.age(math.MaxInt64)
 		length := r.number(int64(MaxCooldown))

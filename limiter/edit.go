@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
@@ -80,17 +81,17 @@ func (c *editedCounter) read(r *reader) {
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
 
-	switch key.algorithm {
-	case Concurrency: // has a record of holders instead
-		r.Fail()
-	case SlidingLog:
+	switch {
+	case !algos.Of(key.algorithm).KeepsList:
+		c.state = r.state(key.algorithm)
+	case key.algorithm == SlidingLog:
 		start := r.Rest
 		for r.Uvarint() > 0 { // an entry's units
 			r.Uvarint() // its age
 		}
 		c.log = start[:len(start)-len(r.Rest)]
-	default:
-		c.state = r.state(key.algorithm)
+	default: // a concurrency limit has a record of holders instead
+		r.Fail()
 	}
 }
 
@@ -111,7 +112,7 @@ func (c *editedCounter) wall() *int64 {
 		return &c.state.a
 	case FixedWindow, Quota:
 		return &c.state.b
-	default:
-		return &c.noWall
+	case TokenBucket, LeakyBucket, SlidingLog, Concurrency: // they use Instant.Mono, as cooldowns do
 	}
+	return &c.noWall
 }

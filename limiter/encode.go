@@ -168,6 +168,7 @@ func (w *writer) state(a Algorithm, s state) {
 	case FixedWindow, Quota: // the units used, and the window's end
 		w.number(s.a)
 		w.wall(s.b)
+	case Concurrency: // has holders instead of a state
 	default: // a cooldown's start and length
 		w.age(s.a)
 		w.number(s.b)

@@ -1,5 +1,7 @@
 package limiter
 
+import "github.com/murmurate/murmurate/internal/base/algos"
+
 // state is a counter's usage. The zero value is an unused counter. The meaning of a, b and
 // c depends on the algorithm:
 //
@@ -59,19 +61,18 @@ func (l *Limit) params() params {
 	capacity := count
 	longest := int64(MaxPeriod)
 
-	switch l.Algorithm {
-	case TokenBucket:
+	switch algorithm := algos.Of(l.Algorithm); {
+	case algorithm.Queues:
+		longest = maxPeriod
+		capacity = min(max(l.Burst, 0), MaxCount) + 1 // the queue, and the unit that is being served
+	case algorithm.Bucket:
 		longest = maxPeriod
 		if l.Burst > 0 {
 			capacity = min(l.Burst, MaxCount)
 		}
-	case LeakyBucket:
-		longest = maxPeriod
-		capacity = min(max(l.Burst, 0), MaxCount) + 1 // the queue, and the unit that is being served
-	case Concurrency:
+	case l.Algorithm == Concurrency:
 		count = min(count, MaxHolders)
 		capacity = count
-	default:
 	}
 	if count == 0 {
 		capacity = 0
@@ -87,8 +88,7 @@ func (l *Limit) params() params {
 // from s only if q is charged. It describes that state in r, which is a pointer because a
 // Result is too large to return in registers.
 //
-// It does not handle SlidingLog or Concurrency, whose data does not fit in a state. It
-// ignores q.held; see [evaluateWithHolds].
+// It ignores q.held; see [evaluateWithHolds].
 func evaluate(s state, q *request, r *Result) state {
 	switch q.limit.Algorithm {
 	case TokenBucket:
@@ -97,9 +97,11 @@ func evaluate(s state, q *request, r *Result) state {
 		return leakyBucket(s, q, r)
 	case SlidingWindow:
 		return slidingWindow(s, q, r)
-	default:
+	case FixedWindow, Quota:
 		return fixedWindow(s, q, r)
+	case SlidingLog, Concurrency: // their lists do not fit in a state, so the shard evaluates them
 	}
+	return s
 }
 
 // remaining returns capacity - used, or 0 if that would be negative.

@@ -48,8 +48,7 @@ func (r *Result) admit(delay time.Duration) {
 	r.Delay = delay
 }
 
-// forceCharge returns s with units added, even if that exceeds q's limit. It does not
-// handle sliding logs.
+// forceCharge returns s with units added, even if that exceeds q's limit.
 func forceCharge(s state, q *request, units int64) state {
 	p := q.limit.params()
 	units = min(units, maxSpent)
@@ -64,12 +63,14 @@ func forceCharge(s state, q *request, units int64) state {
 		w := slidingState{start: s.a, current: s.b, previous: s.c}
 		w = w.at(epochStart(q.now.Wall, period), period)
 		return state{a: w.start, b: min(w.current+units, maxSpent), c: w.previous}
-	default:
+	case FixedWindow, Quota:
 		needsNewWindow := s.a == 0 || q.now.Wall >= s.b
 		if needsNewWindow {
 			s = s.withWindow(0, q.limit.windowEnd(q.now.Wall))
 		}
 		used := min(s.a+units, maxSpent)
 		return s.withWindow(used, s.b)
+	case SlidingLog, Concurrency: // their lists do not fit in a state, so the shard charges them
 	}
+	return s
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/cycle"
 )
 
@@ -129,7 +130,7 @@ type Limit struct {
 
 // Errors from [Limit.Validate]. Each begins with the name of the field.
 var (
-	errAlgorithm = errors.New("algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota")
+	errAlgorithm = errors.New("algorithm: must be one of " + algorithmNames())
 	errCount     = fmt.Errorf("count: must be 0 to %d", int64(MaxCount))
 	errHolders   = fmt.Errorf("count: must be at most %d in a concurrency limit, which remembers every holder", MaxHolders)
 	errTTL       = fmt.Errorf("ttl: must be %v to %d hours", MinPeriod, MaxTTL/time.Hour)
@@ -219,13 +220,13 @@ func (l *Limit) Billed() bool { return l.Soft || l.Unit == Money || l.Calendar =
 // Capacity returns the most units that l can admit at once. A call that costs more is
 // always denied, unless l is Soft. The capacity is 0 if Count is 0.
 func (l *Limit) Capacity() int64 {
-	switch {
+	switch algorithm := algos.Of(l.Algorithm); {
 	case l.Count == 0:
 		return 0
-	case l.Algorithm == TokenBucket && l.Burst > 0:
-		return l.Burst
-	case l.Algorithm == LeakyBucket:
+	case algorithm.Queues:
 		return l.Burst + 1
+	case algorithm.Bucket && l.Burst > 0:
+		return l.Burst
 	}
 	return l.Count
 }

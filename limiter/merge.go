@@ -143,6 +143,9 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 		}
 		return cmp.Or(byEnd, byUsage) > 0
 
+	case Concurrency: // has no slot
+		return false
+
 	default:
 		return e.state.cooldownEnd() > other.state.cooldownEnd()
 	}

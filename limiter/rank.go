@@ -49,7 +49,7 @@ func rankOfValue(value int64) rank {
 	return min(rankLowest+rank(bits.Len64(uint64(max(value, 0)))), rankSpent)
 }
 
-// A slot stores its rank in the bits that its algorithm does not use.
+// A slot stores its rank in the bits that its algorithm does not use. That leaves room for seven algorithms.
 const (
 	rankShift = 3
 	rankBits  = 0xf << rankShift

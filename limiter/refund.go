@@ -47,10 +47,11 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 		e.state = w.state()
 	case SlidingLog:
 		s.refundNewestOfLog(e, units)
-	default:
+	case FixedWindow, Quota:
 		if windowEnd := e.state.b; now.Wall < windowEnd {
 			e.state.a -= min(units, e.state.a)
 		}
+	case Concurrency: // has no slot
 	}
 
 	s.markDirty(e)
@@ -106,12 +107,13 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 		e.state = w.reduce(units, chargedIn, period).state()
 	case SlidingLog:
 		s.refundLogCharge(now, e, c.Limit, o, units)
-	default:
+	case FixedWindow, Quota:
 		windowEnd := e.state.b
 		sameWindow := o.position.b == windowEnd
 		if sameWindow && now.Wall < windowEnd {
 			e.state.a -= min(units, e.state.a)
 		}
+	case Concurrency: // has no slot
 	}
 
 	s.markDirty(e)

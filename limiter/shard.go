@@ -3,6 +3,8 @@ package limiter
 import (
 	"sync"
 	"unsafe"
+
+	"github.com/murmurate/murmurate/internal/base/algos"
 )
 
 // shard is an independently locked part of a table. All counters of a subject are in one
@@ -155,8 +157,7 @@ func (s *shard) charge(now Instant, call *Call, results []Result) error {
 
 // isSimple reports whether c needs only a single slot: no log, holders or cooldown.
 func (c *Charge) isSimple() bool {
-	a := c.Limit.Algorithm
-	return a != SlidingLog && a != Concurrency && c.Cooldown == 0
+	return !algos.Of(c.Limit.Algorithm).KeepsList && c.Cooldown == 0
 }
 
 // takeOne evaluates and charges a call in one pass. The call must have one simple charge

@@ -1,6 +1,9 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/cycle"
+import (
+	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/base/cycle"
+)
 
 // takeWithSketches charges an admitted call in a full table, using sketches for the
 // counters that have no slot. It returns ErrFull if sketches cannot count the call.
@@ -78,7 +81,7 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 	if !s.sketches.open(now, id, ends, s.budget) {
 		return false
 	}
-	if id.algorithm != SlidingWindow {
+	if !algos.Of(id.algorithm).Fades {
 		return true
 	}
 	period := int64(c.Limit.params().period)
@@ -103,9 +106,9 @@ func (c *Charge) sketchable() bool {
 	case FixedWindow, SlidingWindow:
 		// A sketch covers one window, so that window must be the same for all keys.
 		return !l.Durable && l.Align != AlignFirst && !cycle.Is(l.Anchor)
-	default:
-		return false
+	case SlidingLog, Concurrency, Quota: // a sketch cannot hold a list, and a quota must be exact
 	}
+	return false
 }
 
 // sweepSketches drops expired sketches and frees an empty store.

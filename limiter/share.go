@@ -1,6 +1,10 @@
 package limiter
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/algos"
+)
 
 // Part returns k/n of l: the limit that k of n members may spend together. However the
 // members are grouped, the parts add up to at most l. For k >= n it returns l itself. ok is
@@ -36,14 +40,15 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 		return part, part.Count > 0
 	}
 
+	queues := algos.Of(l.Algorithm).Queues
 	burst := l.Burst
-	if l.Algorithm == TokenBucket {
+	if !queues {
 		burst = l.Capacity()
 	}
 	part.Burst = scaleDown(burst, k, n)
 
 	// A token bucket needs room for a token. A leaky bucket works without a queue, if it has a count.
-	tooSmall := part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1)
+	tooSmall := part.Burst < 1 && (!queues || part.Count < 1)
 	if l.Count <= 0 || tooSmall {
 		return part, false
 	}
@@ -73,10 +78,10 @@ func stretchPeriod(period time.Duration, n int) time.Duration {
 func (l *Limit) WindowEnd(now Instant) time.Duration {
 	wall := now.clamp().Wall
 	period := int64(l.params().period)
-	switch l.Algorithm {
-	case FixedWindow, Quota:
+	switch algorithm := algos.Of(l.Algorithm); {
+	case algorithm.Windowed:
 		return time.Duration(l.windowEnd(wall) - wall)
-	case SlidingWindow:
+	case algorithm.Fades:
 		return time.Duration(epochStart(wall, period) + period - wall)
 	default:
 		return time.Duration(period)

@@ -60,9 +60,10 @@ func (e *slot) unused() bool {
 		return e.state.a == 0 && unpackReports(e.state.c).highest == 0
 	case SlidingLog:
 		return e.state.a == 0
-	default:
-		return e.state.a|e.state.b == 0
+	case TokenBucket, LeakyBucket: // like a cooldown
+	case Concurrency: // has no slot
 	}
+	return e.state.a|e.state.b == 0
 }
 
 // slots is an open-addressing hash table in the manner of the Swiss tables:

@@ -1,5 +1,7 @@
 package limiter
 
+import "github.com/murmurate/murmurate/internal/base/algos"
+
 // An untracked key has no slot for a limit. Its usage is zero, unless a sketch counted it
 // while the table was full.
 
@@ -17,7 +19,7 @@ func (c *Charge) sketchAt(now Instant) (id sketchID, ends int64) {
 		id.start = epochStart(now.Wall, period)
 		ends = id.start + period
 	}
-	if id.algorithm == SlidingWindow {
+	if algos.Of(id.algorithm).Fades {
 		ends += period // the next window still reads it
 	}
 	return id, ends

@@ -1,15 +1,20 @@
 package limiter
 
+import "github.com/murmurate/murmurate/internal/base/algos"
+
 // UsedUp returns the result of a Peek of cost units at now, assuming that l's whole
 // capacity was spent at since. It stands in for a counter whose state is unknown. since
 // must not be after now.
 func (l *Limit) UsedUp(since, now Instant, cost int64) (r Result) {
 	equivalent := *l
-	if l.Algorithm == SlidingLog || l.Algorithm == Concurrency {
-		// evaluate does not handle these. They free all that was spent at since after one period, just
+	switch {
+	case algos.Of(l.Algorithm).KeepsList:
+		// evaluate does not handle lists. They free all that was spent at since after one period, just
 		// as a window does that began then.
 		equivalent.Algorithm = FixedWindow
 		equivalent.Align = AlignFirst
+	case !l.Algorithm.known(): // nothing has validated l
+		equivalent.Algorithm = FixedWindow
 	}
 
 	takeAll := request{now: since.clamp(), limit: &equivalent, cost: l.Capacity(), take: true}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
@@ -133,7 +134,7 @@ const NameRule = usertext.NameRule
 // Delays reports whether an admitted request may have to wait before it proceeds: the
 // policy has a leaky bucket and is not in shadow mode.
 func (p *Policy) Delays() bool {
-	return !p.Shadow && slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return l.Algorithm == limiter.LeakyBucket })
+	return !p.Shadow && slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return algos.Of(l.Algorithm).Queues })
 }
 
 // Validate checks p. The error joins an [*InputError] for each problem, with the path of

@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,7 +20,7 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 	if isConcurrency(*l) || isConcurrency(*stricter) { // request durations are unknown
 		return isConcurrency(*l) && isConcurrency(*stricter) && stricter.Count <= l.Count
 	}
-	if sameWindows(l, stricter) && l.Algorithm != limiter.LeakyBucket {
+	if sameWindows(l, stricter) && !algos.Of(l.Algorithm).Queues {
 		return stricter.Count <= l.Count && stricter.Capacity() <= l.Capacity()
 	}
 	e := envelopeOf(stricter)
@@ -39,9 +40,10 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 		}
 		_, longest := windowLengths(l)
 		return e.within(longest, l.Count, 0)
-	default: // a leaky bucket also delays requests, so it is never redundant
-		return false
+	case limiter.LeakyBucket: // it also delays requests, so it is never redundant
+	case limiter.Concurrency: // see above
 	}
+	return false
 }
 
 // sameWindows reports whether a and b differ in count and burst only.
@@ -67,7 +69,7 @@ type envelope struct {
 func envelopeOf(l *limiter.Limit) envelope {
 	shortest, _ := windowLengths(l)
 	e := envelope{burst: l.Capacity(), count: l.Count, period: shortest}
-	if l.Algorithm.Windowed() || l.Algorithm == limiter.SlidingWindow {
+	if algorithm := algos.Of(l.Algorithm); algorithm.Windowed || algorithm.Fades {
 		e.burst = 2 * l.Count // at the end of one window and the beginning of the next
 	}
 	return e

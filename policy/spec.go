@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
@@ -243,9 +244,9 @@ func (r *specParser) parseBurst() {
 	if !given || r.limit.Burst != 0 || r.invalid["burst"] {
 		return
 	}
-	switch r.limit.Algorithm {
-	case limiter.LeakyBucket:
-	case limiter.TokenBucket:
+	switch algorithm := algos.Of(r.limit.Algorithm); {
+	case algorithm.Queues: // it needs no queue
+	case algorithm.Bucket:
 		r.report("burst", "must not be 0: omit it to use the count as the burst")
 	default:
 		r.report("burst", "only token_bucket and leaky_bucket have a burst: leave it out")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -105,7 +106,7 @@ func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *polic
 		if err != nil {
 			return nil, nil, err
 		}
-		if l.Algorithm == limiter.LeakyBucket && !declared.Delays() {
+		if algos.Of(l.Algorithm).Queues && !declared.Delays() {
 			return nil, nil, errNoDelays
 		}
 		o.Limits[i].Name = own

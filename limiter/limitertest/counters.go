@@ -16,9 +16,10 @@ func newCounter(a limiter.Algorithm) counter {
 		return &windowCounter{}
 	case limiter.SlidingWindow:
 		return &slidingCounter{units: make(map[int64]int64)}
-	default:
-		return &logCounter{}
+	case limiter.SlidingLog:
+	case limiter.Concurrency: // not modeled; see Oracle
 	}
+	return &logCounter{}
 }
 
 // chargeEntry is one charge in a bucket's queue or in a log.

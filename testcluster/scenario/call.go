@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -53,12 +54,10 @@ func (c *call) cost() int64 { return max(c.request.Cost, 1) }
 
 // skewFor returns the clock error that can affect how l counts the call.
 func (c *call) skewFor(l *limiter.Limit) time.Duration {
-	switch l.Algorithm {
-	case limiter.FixedWindow, limiter.SlidingWindow, limiter.Quota:
+	if algorithm := algos.Of(l.Algorithm); algorithm.Windowed || algorithm.Fades {
 		return c.skew
-	default:
-		return 0
 	}
+	return 0
 }
 
 // callVia makes one call through m and waits for its answer.

@@ -89,7 +89,7 @@ func (i *chargedOnce) maxCharged(c *call, l *limiter.Limit) int64 {
 		horizon = begun - begun%period - period
 	case limiter.SlidingLog:
 		horizon = begun - period - int64(settleTime) // a handoff makes entries look younger by the transfer time
-	default:
+	case limiter.TokenBucket, limiter.LeakyBucket, limiter.Concurrency:
 	}
 	if i.shared { // what a share admits is charged later, perhaps to another share, and then counts for as much longer
 		horizon = max(horizon, math.MinInt64+2*period) - 2*period

@@ -58,9 +58,9 @@ func (m *meter) add(begun, ended time.Time, cost int64) error {
 		// The start of a window is not visible from outside, but an interval of one
 		// period overlaps at most two windows.
 		return m.checkWindow(s.ended, s.ended-int64(m.limit.Period)+1, 2)
-	default: // the log keeps the units of one period
-		return m.checkWindow(s.ended, s.ended-int64(m.limit.Period)+1, 1)
+	case limiter.SlidingLog, limiter.Concurrency: // the units count for one period
 	}
+	return m.checkWindow(s.ended, s.ended-int64(m.limit.Period)+1, 1)
 }
 
 // checkBucket checks that no interval up to end admits more than the capacity plus the refill

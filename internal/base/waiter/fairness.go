@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -41,9 +42,8 @@ func (w *waiter) paceOf(d *policy.Decision) (slowest pace) {
 	for i := range d.Limits {
 		l := &d.Limits[i]
 		cost := w.costIn(d, i)
-		isBucket := l.Algorithm == limiter.TokenBucket || l.Algorithm == limiter.LeakyBucket
 		isEmpty := l.Remaining < cost && cost <= l.Capacity
-		if !isBucket || !isEmpty || l.Shadow {
+		if !algos.Of(l.Algorithm).Bucket || !isEmpty || l.Shadow {
 			continue
 		}
 		if turn := refillTime(l, cost); turn > slowest.turn {

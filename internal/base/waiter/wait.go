@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -209,7 +210,7 @@ func (w *waiter) attempt(ctx context.Context, last *policy.Decision) (policy.Dec
 func anyDelayFits(d *policy.Decision, end time.Time) (fits bool) {
 	for i := range d.Limits {
 		l := &d.Limits[i]
-		if l.Algorithm != limiter.LeakyBucket {
+		if !algos.Of(l.Algorithm).Queues {
 			continue
 		}
 		if !l.Source.Whole() || refillTime(l, l.Capacity-1) > time.Until(end) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
@@ -261,7 +262,7 @@ func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool
 		}
 
 		life := time.Duration(b.ends - now.Wall)
-		if b.limit.Algorithm == limiter.SlidingWindow && !u.Conserve && b.units > 0 {
+		if algos.Of(b.limit.Algorithm).Fades && !u.Conserve && b.units > 0 {
 			// The usage fades during the next window, but a resend would charge it in full.
 			// Only a conserved limit prefers that to losing it.
 			life = min(life, b.limit.WindowEnd(now))

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -27,10 +28,6 @@ type amount struct {
 	at, ends int64
 }
 
-func isBucket(l *limiter.Limit) bool {
-	return l.Algorithm == limiter.TokenBucket || l.Algorithm == limiter.LeakyBucket
-}
-
 func (a *amount) sameCounter(b *amount) bool {
 	return a.tag == b.tag && a.limit.Algorithm == b.limit.Algorithm
 }
@@ -38,11 +35,11 @@ func (a *amount) sameCounter(b *amount) bool {
 // lifeOf returns how long units that are charged at now stay in l's counter. backlog is
 // how long a bucket needs to drain what was charged before them.
 func lifeOf(l *limiter.Limit, units int64, now limiter.Instant, backlog time.Duration) time.Duration {
-	switch {
-	case isBucket(l):
+	switch algorithm := algos.Of(l.Algorithm); {
+	case algorithm.Bucket:
 		drainTime := min(l.RefillTime(units), maxLifetime)
 		return min(drainTime+backlog, maxLifetime)
-	case l.Algorithm == limiter.SlidingWindow:
+	case algorithm.Fades:
 		return l.WindowEnd(now) + l.Period // they fade during the next window
 	}
 	return l.WindowEnd(now)
@@ -57,11 +54,11 @@ func (a *amount) left(now int64) int64 {
 
 	l := a.limit
 	size := max(a.units, -a.units)
-	switch {
-	case isBucket(l) && l.Count > 0:
+	switch algorithm := algos.Of(l.Algorithm); {
+	case algorithm.Bucket && l.Count > 0:
 		// What is still in the bucket is what drains in the time left.
 		size = min(size, scaleUp(l.Count, timeLeft, int64(l.Period)))
-	case l.Algorithm == limiter.SlidingWindow:
+	case algorithm.Fades:
 		// The units fade evenly during their last period.
 		size = min(size, scaleUp(size, timeLeft, int64(l.Period)))
 	}
@@ -91,11 +88,11 @@ func (a *amount) absorb(b *amount) bool {
 		return false
 	}
 
-	switch {
-	case isBucket(a.limit):
+	switch algorithm := algos.Of(a.limit.Algorithm); {
+	case algorithm.Bucket:
 		a.units = a.left(b.at)
 		a.ends = max(a.ends, b.ends)
-	case a.limit.Algorithm.Windowed(): // a has not ended, so b is in the same window
+	case algorithm.Windowed: // a has not ended, so b is in the same window
 	case b.ends-a.ends > int64(a.limit.Period/stepsPerPeriod):
 		return false
 	}
@@ -111,7 +108,7 @@ func (a *amount) absorb(b *amount) bool {
 func (a *amount) reduce(n int64) int64 {
 	n = min(n, a.units)
 	a.units -= n
-	if isBucket(a.limit) {
+	if algos.Of(a.limit.Algorithm).Bucket {
 		a.ends -= int64(min(a.limit.RefillTime(n), maxLifetime))
 	}
 	return n

@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -70,11 +71,11 @@ func firstUnits(op limiter.Op, c *limiter.Charge) int64 {
 
 // setCapacity makes l admit that many units at once. A bucket keeps its rate.
 func setCapacity(l *limiter.Limit, units int64) {
-	switch l.Algorithm {
-	case limiter.TokenBucket:
-		l.Burst = units
-	case limiter.LeakyBucket:
+	switch algorithm := algos.Of(l.Algorithm); {
+	case algorithm.Queues:
 		l.Burst = units - 1 // one more is in service
+	case algorithm.Bucket:
+		l.Burst = units
 	default:
 		l.Count = units
 	}

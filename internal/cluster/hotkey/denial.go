@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -117,12 +118,12 @@ func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 		return r, true
 	case c.Cooldown > 0 || r.Cooling:
 		return r, false
-	case v.limit.Algorithm == limiter.TokenBucket || v.limit.Algorithm == limiter.LeakyBucket:
+	case algos.Of(v.limit.Algorithm).Bucket:
 		more = c.Cost - max(v.charge.Cost, 1) // a cost of 0 waits as long as one of 1
 		r.RetryAfter += min(v.limit.RefillTime(more), math.MaxInt64-r.RetryAfter)
 		return r, true
 	}
-	return r, v.limit.Algorithm == limiter.FixedWindow || v.limit.Algorithm == limiter.Quota
+	return r, v.limit.Algorithm.Windowed()
 }
 
 // aged returns r with the given source, and its waits reduced by the given nanoseconds. A positive

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
 	"github.com/murmurate/murmurate/internal/base/nodetable"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -167,7 +168,7 @@ func setBack(a limiter.Algorithm, life *time.Duration, wall *int64, back time.Du
 	switch {
 	case a.Windowed():
 		*wall -= int64(back - delay)
-	case a != limiter.SlidingWindow:
+	case !algos.Of(a).Fades:
 		return
 	case delay < back && time.Duration(*wall-now) > delay:
 		// The period is unknown here, so the start cannot be aligned to it. A start

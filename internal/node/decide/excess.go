@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -24,13 +25,13 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 			continue
 		}
 
-		switch limit.Algorithm {
-		case limiter.TokenBucket, limiter.LeakyBucket:
+		switch {
+		case algos.Of(limit.Algorithm).Bucket:
 			// A bucket needs no second peek, because the time until it is full shows its usage.
 			used := math.Round(float64(r.ResetAfter) / float64(limit.Period) * float64(limit.Count))
 			r.Excess = max(int64(min(used, limiter.MaxCount))-r.Capacity, 0)
 			continue
-		case limiter.Concurrency:
+		case limit.Algorithm == limiter.Concurrency:
 			limit.Count = limiter.MaxHolders
 		default:
 			limit.Count = limiter.MaxCount

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/unpriced"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/route"
@@ -234,8 +235,7 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 		l := c.Limit
 		r := &s.results[i]
 		exceedsEstimate := c.Cost > s.call.Charged
-		isBucket := l.Algorithm == limiter.TokenBucket || l.Algorithm == limiter.LeakyBucket
-		if !exceedsEstimate || !isBucket {
+		if !exceedsEstimate || !algos.Of(l.Algorithm).Bucket {
 			continue
 		}
 

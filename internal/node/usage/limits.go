@@ -117,7 +117,10 @@ func indexOfLimit(a *ledger.Account, limits []ledger.LimitDescription) int {
 }
 
 func hasCounterName(a *ledger.Account, name string) bool {
-	for _, algorithm := range [...]limiter.Algorithm{limiter.Quota, limiter.FixedWindow} {
+	for _, algorithm := range limiter.Algorithms() {
+		if !algorithm.Windowed() { // it cannot be durable
+			continue
+		}
 		l := limiter.Limit{Name: name, Algorithm: algorithm, Period: time.Duration(a.Periods[0].Following), UnitName: a.Currency}
 		if a.Currency != "" {
 			l.Unit = limiter.Money

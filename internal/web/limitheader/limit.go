@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -83,10 +84,10 @@ func appendLimits(buf []Limit, d *policy.Decision) []Limit {
 
 // burstOf returns the burst of a bucket if it exceeds the count, and otherwise 0.
 func burstOf(a limiter.Algorithm, count, capacity int64) int64 {
-	if a == limiter.LeakyBucket {
+	if algos.Of(a).Queues {
 		capacity-- // one unit is in service
 	}
-	if capacity <= count || (a != limiter.TokenBucket && a != limiter.LeakyBucket) {
+	if capacity <= count || !algos.Of(a).Bucket {
 		return 0
 	}
 	return capacity

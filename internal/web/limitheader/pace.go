@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -83,7 +84,7 @@ func (l *Limit) spanOf(units int64, clock ticks) time.Duration {
 	switch {
 	case units == 0, l.algorithm.Windowed() && l.nextUnit > 0:
 		return l.untilMore(clock)
-	case !l.isBucket():
+	case !algos.Of(l.algorithm).Bucket:
 		// A sliding window can take nearly two periods to restore a unit.
 		return clock.up(max(l.timeFor(units), min(l.nextUnit, l.window)))
 	}
@@ -117,7 +118,7 @@ func (l *Limit) evenPace(w int64, clock ticks) pace {
 	switch {
 	case !l.allowed || l.partial:
 		return pace{}
-	case l.isBucket():
+	case algos.Of(l.algorithm).Bucket:
 		return l.evenBucketPace(w, clock)
 	}
 	return l.evenWindowPace(w, clock)
@@ -147,7 +148,7 @@ func (l *Limit) evenWindowPace(w int64, clock ticks) pace {
 	period := l.window
 	available := l.remaining + 1
 	span := time.Second
-	if l.algorithm == limiter.SlidingWindow { // it rounds its estimate up, which takes one unit
+	if algos.Of(l.algorithm).Fades { // it rounds its estimate up, which takes one unit
 		count--
 		if count == 0 {
 			count = 1
@@ -180,10 +181,6 @@ func (l *Limit) evenWindowPace(w int64, clock ticks) pace {
 // seconds. With so many units, rounding them down costs little.
 func (l *Limit) evenSpan(w int64) time.Duration {
 	return time.Duration(min(httptext.Ceil(l.timeFor(20), time.Second), w)) * time.Second
-}
-
-func (l *Limit) isBucket() bool {
-	return l.algorithm == limiter.TokenBucket || l.algorithm == limiter.LeakyBucket
 }
 
 // timeFor returns how long the limit takes to restore units at its steady rate, rounded up.

@@ -172,9 +172,17 @@ func (c *compiler) rule(d *Descriptor, label string) *Rule {
 	return r
 }
 
-// algorithms are those that a rule may name. The others need what Envoy's protocol lacks:
-// a way to delay a request, or to report its end.
-var algorithms = []limiter.Algorithm{limiter.TokenBucket, limiter.SlidingWindow, limiter.SlidingLog, limiter.FixedWindow}
+// isAllowed reports whether a rule may name the algorithm. The error below and
+// docs/reference/envoy-rules.md list these.
+func isAllowed(a limiter.Algorithm) bool {
+	switch a {
+	case limiter.TokenBucket, limiter.SlidingWindow, limiter.SlidingLog, limiter.FixedWindow:
+		return true
+	case limiter.LeakyBucket, limiter.Concurrency: // Envoy's protocol can neither delay a request nor report its end
+	case limiter.Quota: // it would count as a fixed window does
+	}
+	return false
+}
 
 // limit returns the limit of a block that uses algorithm or burst.
 func (c *compiler) limit(l *RateLimit, window time.Duration) *limiter.Limit {
@@ -185,7 +193,7 @@ func (c *compiler) limit(l *RateLimit, window time.Duration) *limiter.Limit {
 		c.errorf(l.Line, "an unlimited rule counts nothing: remove algorithm and burst, or unlimited")
 	case algorithm == limiter.LeakyBucket:
 		c.errorf(l.Line, "leaky_bucket delays requests, which Envoy cannot do: use token_bucket, with burst: 1 for even spacing")
-	case l.Algorithm != "" && !slices.Contains(algorithms, algorithm):
+	case l.Algorithm != "" && !isAllowed(algorithm):
 		c.errorf(l.Line, "invalid algorithm '%s': use token_bucket, sliding_window, sliding_log or fixed_window", l.Algorithm)
 	case l.Burst != 0 && algorithm != limiter.TokenBucket:
 		c.errorf(l.Line, "only a token bucket has a burst: set algorithm: token_bucket, or remove burst")
