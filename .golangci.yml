@@ -24,6 +24,8 @@ linters:
     - wastedassign
   settings:
     exhaustive:
+      # This cannot be set for each type. The tests of internal/base/algos require every case
+      # in a switch over limiter.Algorithm, even if it has a default.
       default-signifies-exhaustive: true
     forbidigo:
       analyze-types: true
