@@ -177,12 +177,18 @@ func (s *shifts) ask(policyName string, keys int) {
 func (s *shifts) judge() {
 	var breaches []string
 	var most int64
+	becameLong := s.splitIsLong()
 	for key, admissions := range s.admitted {
 		var total, atRisk int64
 		for _, a := range admissions {
 			total += a.units
-			if key.policy == "available" && a.source == limiter.SourceShare && a.at < s.reshaped {
-				atRisk += a.units // it is paid once at most, and that may have met the next cut
+			if key.policy != "available" || a.source != limiter.SourceShare {
+				continue
+			}
+			// Usage is paid once at most, and that may have met the next cut. If the split then became long,
+			// it was paid to its own side, and a key keeps only the higher of the sides' counts.
+			if a.at < s.reshaped || becameLong {
+				atRisk += a.units
 			}
 		}
 		most = max(most, total)
