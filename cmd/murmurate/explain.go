@@ -62,7 +62,7 @@ were set at run time.`,
 		}),
 	}
 	sourceFlags(cmd, &source)
-	cmd.Flags().StringArrayVarP(&flags.headers, "header", "H", nil, "a header of the request, as `'NAME: VALUE'`; can be repeated")
+	cmd.Flags().StringArrayVarP(&flags.headers, "header", "H", nil, "a `HEADER` of the request, as 'NAME: VALUE'; can be repeated")
 	cmd.Flags().StringArrayVar(&flags.attrs, "attr", nil, "an attribute of the request, as `NAME=VALUE`; can be repeated")
 	cmd.Flags().StringVar(&flags.ip, "ip", exampleAddress, "the `ADDRESS` that the request comes from")
 	cmd.Flags().StringVarP(&flags.data, "data", "d", "", "the request's `BODY`, as JSON or a URL-encoded form")
