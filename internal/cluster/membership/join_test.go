@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -140,6 +141,18 @@ func TestSearchPassesOverANamesake(t *testing.T) {
 		web = c.start("web", 2, []string{"peers"}, resolveTo(9))
 		c.await(3*time.Second, "staging forms", formed("s web", staging, web))
 		c.always(time.Minute, "it stays apart", formed("s web", staging, web))
+	})
+}
+
+func TestAMistypedSeedIsLogged(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		c.start("n1", 1, []string{"pears"}, func(o *Options) {
+			o.Resolve = func(context.Context, string) ([]netip.Addr, error) { return nil, errors.New("no such host") }
+		})
+		time.Sleep(30 * time.Second)
+		if lines := c.log.Lines("cannot join a seed yet", "seed=pears", "cannot be resolved"); len(lines) != 1 {
+			t.Errorf("the node warns %d times in 30 s, want once:\n%s", len(lines), c.log)
+		}
 	})
 }
 

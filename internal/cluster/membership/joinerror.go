@@ -22,7 +22,8 @@ var joinExplanations = []struct{ fragment, explanation string }{
 const (
 	otherSecret      = "has another cluster.secret"
 	onlyPeerEncrypts = "has a cluster.secret, which this node has not"
-	onlyNodeEncrypts = "has no cluster.secret, which this node has"
+	// A peer port also answers in plain text.
+	onlyNodeEncrypts = "has no cluster.secret, which this node has, or is not a gossip port"
 	closedUnanswered = "hangs up without an answer: it has another cluster.label, or is not a gossip port"
 )
 

@@ -55,7 +55,7 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 	nextMix := time.Now().Add(mixInterval + m.jitter(mixJitter))
 	for ctx.Err() == nil {
 		began := time.Now()
-		targets := m.roundTargets(m.seeds.addresses(ctx))
+		targets := m.roundTargets(m.seeds.addresses(ctx, m.warnOfUnusableSeed))
 		// A node on trial may have been found by a peer, which it has yet to ask for its verdict.
 		if began.After(nextMix) || m.onTrial() {
 			nextMix = began.Add(mixInterval + m.jitter(mixJitter))
@@ -64,6 +64,15 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 		m.exchangeUntilContact(ctx, targets)
 		m.seedsTried.Store(true)
 		m.pauseRejoin(ctx, began)
+	}
+}
+
+// warnOfUnusableSeed logs a seed that cannot even be tried. A mistyped name would otherwise leave
+// the node alone without a word.
+func (m *Membership) warnOfUnusableSeed(seed, reason string) {
+	// The reason is no part of the key, because a resolver's error can name a different port each time.
+	if m.refused.allow(seed) {
+		m.log.Warn("cannot join a seed yet", "seed", seed, "reason", reason)
 	}
 }
 

@@ -38,21 +38,27 @@ func newSeeds(o *Options, self netip.AddrPort) *seeds {
 	}
 }
 
-// addresses resolves every seed again, and omits this node's own address.
-func (s *seeds) addresses(ctx context.Context) []target {
+// addresses resolves every seed again, and omits this node's own address. It calls unusable
+// for each seed that has no address, or one that cannot work.
+func (s *seeds) addresses(ctx context.Context, unusable func(seed, reason string)) []target {
+	fail := func(seed, reason string) {
+		s.setError(seed, reason)
+		unusable(seed, reason)
+	}
+
 	own := s.ownAddresses()
 	var targets []target
 	for _, result := range s.resolver.Resolve(ctx, s.list, s.self.Port()) {
 		seed := result.Seed
 		if result.Err != nil {
-			s.setError(seed, result.Err.Error())
+			fail(seed, result.Err.Error())
 		}
 		for _, ap := range result.Addresses {
 			switch {
 			case slices.Contains(own, ap):
 				s.noteAnswer(seed)
 			case s.self.Addr().IsLoopback() && !ap.Addr().IsLoopback():
-				s.setError(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.secret and leave cluster.gossip and cluster.peer unset, or set cluster.advertise and listen on that address", ap, s.self))
+				fail(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.secret and leave cluster.gossip and cluster.peer unset, or set cluster.advertise and listen on that address", ap, s.self))
 			default:
 				targets = append(targets, target{addr: ap.String(), seed: seed})
 			}

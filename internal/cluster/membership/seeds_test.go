@@ -23,7 +23,7 @@ func TestSeedsAreResolvedEachTime(t *testing.T) {
 	}, netip.MustParseAddrPort("10.0.0.1:7381"))
 	found := func() []string {
 		var addrs []string
-		for _, target := range s.addresses(t.Context()) {
+		for _, target := range s.addresses(t.Context(), func(string, string) {}) {
 			addrs = append(addrs, target.addr)
 		}
 		return addrs
@@ -50,7 +50,7 @@ func TestLoopbackNodeDoesNotJoinAnotherHost(t *testing.T) {
 			return []netip.Addr{netip.MustParseAddr("10.0.0.1")}, nil
 		},
 	}, netip.MustParseAddrPort("127.0.0.1:7381"))
-	if got := s.addresses(t.Context()); len(got) != 0 {
+	if got := s.addresses(t.Context(), func(string, string) {}); len(got) != 0 {
 		t.Errorf("found %v", got)
 	}
 	if got := s.errorSummary(); !strings.Contains(got, "set cluster.advertise") {
