@@ -95,7 +95,7 @@ type storedBook struct {
 	mayHaveSuperseded bool
 	// sweepAt is when to look for expired entries next, or 0 if none expires.
 	sweepAt int64
-	// reviewAt is when the owner next compares the descriptions with its policies (describe.go).
+	// reviewAt is when the owner next compares the descriptions with its policies (descriptionreview.go).
 	reviewAt int64
 	// endedUntil is the latest End of a count that the book has dropped because its period was over.
 	endedUntil int64

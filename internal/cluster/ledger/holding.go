@@ -21,7 +21,7 @@ type holding struct {
 	// rollback is known to be on all disks.
 	undoneIDs, storedUndoneIDs uint64
 	// reopened has the counters with other periods that were open at the start, each with its past ones.
-	// It is nil once this node has chosen among them as their owner (history.go).
+	// It is nil once this node has chosen among them as their owner (wrongclock.go).
 	reopened map[Key][]Period
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // An owner that has too many IDs and receipts drops the oldest, and first those of busy keys. So a
-// flood of a few keys costs only those, and no check is refused for lack of room. shedorder.go has the order.
+// flood of a few keys costs only those, and no check is refused for lack of room. evictorder.go has the order.
 
 const (
 	// maxPartitionCalls keeps a partition's snapshot small enough to send.
