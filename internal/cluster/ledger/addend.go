@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 )
@@ -13,14 +12,6 @@ const (
 	// maxAddendBytes bounds that entry. Release 0.4 copies it into backups, which cannot hold a larger one.
 	maxAddendBytes = 64 << 10
 )
-
-// periodID identifies a period of a key's limit, whether it is in a counter or in a usage entry.
-type periodID struct {
-	keyLimit
-	end int64
-}
-
-func limitOf(key Key) keyLimit { return keyLimit{key.Subject.Lo, key.Tag} }
 
 // addend is the usage that one cluster has contributed to a book. The book's counts are the sum of its
 // addends. It stores all but the first, which is the remainder, and so is negative after a reset.
@@ -116,10 +107,6 @@ func addendsValue(addends []*addend, now int64) Value {
 		return Value{}
 	}
 	return Value{End: now + addendLife, Extra: string(b)}
-}
-
-func (id periodID) compare(other periodID) int {
-	return cmp.Or(cmp.Compare(id.lo, other.lo), cmp.Compare(id.tag, other.tag), cmp.Compare(id.end, other.end))
 }
 
 func decodeAddends(extra string) (addends []*addend) {

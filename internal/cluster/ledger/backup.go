@@ -144,20 +144,6 @@ func exportReceipt(r receipt, own span, resets map[keyLimit]Value, now int64) Va
 	return r.value()
 }
 
-// keyLimit identifies a counter as far as a receipt's entry does.
-type keyLimit struct{ lo, tag uint64 }
-
-func (b *Book) resets() map[keyLimit]Value {
-	resets := make(map[keyLimit]Value)
-	for key, value := range b.entries.all {
-		counter := keyLimit{key.Subject.Lo, key.Tag}
-		if key.Algorithm == kindReset && value.Units > resets[counter].Units {
-			resets[counter] = value
-		}
-	}
-	return resets
-}
-
 // counterKeys returns the keys of the counters that have a tag, by their untagged form.
 func (b *Book) counterKeys() map[Key]Key {
 	keys := make(map[Key]Key)

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -11,10 +10,6 @@ import (
 
 // A counter's entry has its usage in Units and the end of its period in End. Extra has its reported
 // thresholds, its scope, its terms and its timeline.
-
-// maxResetMemory is how long the reset of a lifetime quota is remembered. Other resets are until
-// their period ends.
-const maxResetMemory = int64(400 * 24 * time.Hour)
 
 func counterOf(v Value) durable.Counter {
 	f := fields{v.Extra}
@@ -26,6 +21,28 @@ func scopeOf(v Value) durable.Scope {
 	f.next()
 	return durable.Scope{Policy: f.next(), Generation: f.next()}
 }
+
+// Scope returns the scope of a counter. It is zero if no call of this release has used the counter.
+func (v Value) Scope() durable.Scope { return scopeOf(v) }
+
+// WithScope returns a counter with another scope.
+func (v Value) WithScope(scope durable.Scope) Value {
+	return v.withFields(counterOf(v).Reports, scope)
+}
+
+// withFields replaces the fields of a counter that this release knows.
+func (v Value) withFields(reports int64, scope durable.Scope) Value {
+	if reports == counterOf(v).Reports && scope == scopeOf(v) {
+		return v
+	}
+	later := fields{v.Extra}
+	later.skip(counterFields)
+	var buf [32]byte
+	v.Extra = string(appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)) + later.rest
+	return v
+}
+
+func (v Value) window() limiter.Window { return limiter.Window{Used: v.Units, End: v.End} }
 
 // counter returns the entry of a counter. One that was restored from a backup may lack its tag.
 func (b *Book) counter(key Key) Value {
@@ -88,55 +105,4 @@ func (m *Machine) Estimate(now limiter.Instant, key Key) (highest limiter.Window
 		}
 	}
 	return highest
-}
-
-func (d *draft) resetKey(c *limiter.Charge) Key {
-	return Key{Subject: d.call.Subject, Tag: c.Tag, Algorithm: kindReset}
-}
-
-// resetAt returns when c's counter was last reset, or 0.
-func (d *draft) resetAt(c *limiter.Charge) int64 { return d.get(d.resetKey(c)).Units }
-
-// reset clears the call's counters, and remembers when, so that earlier usage is not charged afterwards.
-func (d *draft) reset() error {
-	switch d.ticketState() {
-	case ticketApplied:
-		return d.peek() // a second reset would erase the calls since the first
-	case ticketVoided, ticketFinal:
-		return errOutdated
-	default:
-	}
-	var ends [limiter.MaxCharges]int64
-	for i := range min(len(d.limits), len(ends)) {
-		ends[i] = d.limits[i].End
-	}
-	periods := make([][]UsagePeriod, len(d.call.Charges))
-	for i, c := range d.durableCharges {
-		periods[i] = d.periods(c)
-	}
-	if err := d.run(d.tableCall(), durable.Anonymous); err != nil {
-		return err
-	}
-	for i, c := range d.durableCharges {
-		earlier := d.get(d.resetKey(c))
-		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.End)
-		at := max(d.now.Wall, earlier.Units+1) // the previous owner's clock may have been ahead
-		d.set(d.resetKey(c), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
-		d.clearTimelines(c, periods[i])
-		d.recordReset(c, end, at)
-		d.voidMarkedCharges(c)
-	}
-	d.setTicket(ticketApplied, nil)
-	return nil
-}
-
-// periodEnd returns the end of the period that contains the time at, or that a first call then opens.
-func periodEnd(l *limiter.Limit, at int64) int64 { return at + int64(l.WindowEnd(limiter.At(at))) }
-
-// inPeriodOfCheck reports whether c's counter has neither ended its period nor been reset since the
-// call's check. It goes by the time of the check, and so is for checks that the owner has not decided.
-func (d *draft) inPeriodOfCheck(c *limiter.Charge) bool {
-	at := d.stamp.CheckedAt
-	resetSince := d.resetAt(c) > at && d.call.Stamp != nil
-	return d.endOfCheck(c) > d.now.Wall && !resetSince
 }

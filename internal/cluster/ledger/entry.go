@@ -1,16 +1,6 @@
 package ledger
 
-import (
-	"encoding/binary"
-	"math/bits"
-
-	"github.com/cespare/xxhash/v2"
-
-	"github.com/murmurate/murmurate/limiter"
-)
-
-// Key identifies an entry. Its Algorithm is the entry's kind, and its Subject.Lo determines the partition.
-type Key = limiter.CounterID
+import "github.com/murmurate/murmurate/limiter"
 
 // The kinds of entries, apart from counters, whose kind is their algorithm. They are stored and
 // must not change. A node keeps and replicates the kinds that it does not know.
@@ -76,67 +66,3 @@ func (e Entry) Count() limiter.WindowCount {
 
 // isCall reports whether entries of a kind describe single calls, so that traffic determines their number.
 func isCall(kind limiter.Algorithm) bool { return kind >= kindCallID && kind <= kindTicket }
-
-// fields reads the numbers in a Value's Extra. Those that are missing are 0.
-type fields struct{ rest string }
-
-// next is binary.Uvarint for a string. A copy for that function would take longer than the decoding.
-func (f *fields) next() (n uint64) {
-	rest := f.rest
-	for i := range min(len(rest), binary.MaxVarintLen64) {
-		n |= uint64(rest[i]&0x7f) << (7 * i)
-		if rest[i] < 0x80 {
-			f.rest = rest[i+1:]
-			return n
-		}
-	}
-	f.rest = ""
-	return 0
-}
-
-// signed reads a number that binary.AppendVarint has written.
-func (f *fields) signed() int64 {
-	n := f.next()
-	return int64(n>>1) ^ -int64(n&1)
-}
-
-func (f *fields) skip(n int) {
-	for range n {
-		f.next()
-	}
-}
-
-// text reads a string that follows its length.
-func (f *fields) text() string {
-	length := f.next()
-	s := f.rest[:min(length, uint64(len(f.rest)))]
-	f.rest = f.rest[len(s):]
-	return s
-}
-
-func appendFields(b []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
-
-func appendText(b []byte, s string) []byte { return append(appendFields(b, uint64(len(s))), s...) }
-
-// hashOf returns a hash that is the same on all nodes and in all releases.
-func hashOf(numbers ...uint64) uint64 {
-	var buf [64]byte
-	return xxhash.Sum64(appendFields(buf[:0], numbers...))
-}
-
-func (m *Machine) partitionOf(s limiter.Subject) int {
-	p, _ := bits.Mul64(s.Point(), uint64(len(m.holdings)))
-	return int(p)
-}
-
-// partitionKey returns the key of an entry that belongs to a whole partition.
-func (m *Machine) partitionKey(p int, kind limiter.Algorithm, tag uint64) Key {
-	const inverseOfPoint = 0xf1de83e19937733d // undoes the multiplication in Subject.Point
-	middle, _ := bits.Div64(uint64(p), 1<<63, uint64(len(m.holdings)))
-	return Key{Subject: limiter.Subject{Lo: middle * inverseOfPoint}, Tag: tag, Algorithm: kind}
-}

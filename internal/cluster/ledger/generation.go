@@ -226,23 +226,3 @@ func (b *Book) moveCounter(e Entry, to Policy, now int64) {
 	}
 	b.mergeEntry(e.Key, e.internal().Value, now)
 }
-
-// Scope returns the scope of a counter. It is zero if no call of this release has used the counter.
-func (v Value) Scope() durable.Scope { return scopeOf(v) }
-
-// WithScope returns a counter with another scope.
-func (v Value) WithScope(scope durable.Scope) Value {
-	return v.withFields(counterOf(v).Reports, scope)
-}
-
-// withFields replaces the fields of a counter that this release knows.
-func (v Value) withFields(reports int64, scope durable.Scope) Value {
-	if reports == counterOf(v).Reports && scope == scopeOf(v) {
-		return v
-	}
-	later := fields{v.Extra}
-	later.skip(counterFields)
-	var buf [32]byte
-	v.Extra = string(appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)) + later.rest
-	return v
-}

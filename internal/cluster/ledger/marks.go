@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -18,22 +17,6 @@ func markValue(w limiter.Window) Value {
 		return Value{}
 	}
 	return Value{End: w.End, Units: w.Used}
-}
-
-// addReceiptOfID completes a refund that names only its check's ID, as one without a ticket does. If the
-// check's receipt stayed open, a repeat of the check would be free.
-func (d *draft) addReceiptOfID() {
-	id := d.findCallID()
-	if d.call.Receipt != (limiter.ReceiptID{}) || id.End&idReceipt == 0 {
-		return
-	}
-
-	// The ID has the low 32 bits of the receipt's expiry in ms, which is within hours of now.
-	now := d.now.Wall / int64(time.Millisecond)
-	expiry := now + int64(int32(id.receipt()-uint32(now)))
-	call := *d.call
-	call.Receipt = limiter.ReceiptID{Hi: call.ID.Hi, Lo: uint64(expiry)}
-	d.call = &call
 }
 
 func (d *draft) markedKey(kind limiter.Algorithm, tag uint64) Key {

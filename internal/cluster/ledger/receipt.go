@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/durable"
@@ -69,6 +70,16 @@ func (r *receipt) value() Value {
 	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
 	extra = appendSteps(extra, r.charges)
 	return Value{End: r.end, Units: r.flags, Extra: string(extra)}
+}
+
+func isOpenReceipt(key Key, value Value) bool {
+	return key.Algorithm == kindReceipt && value.Units&receiptSettled == 0
+}
+
+// IsReceiptOfPeriodBefore reports whether e is an open receipt with a charge whose period ends by a time.
+func (e Entry) IsReceiptOfPeriodBefore(at int64) bool {
+	hasEnded := func(c charge) bool { return c.end <= at }
+	return isOpenReceipt(e.Key, e.Value) && slices.ContainsFunc(receiptOf(e.Key, e.Value).charges, hasEnded)
 }
 
 // The receipt of a check with an ID has that ID in Hi, and its expiry in Unix ms in Lo. So attempts that

@@ -45,6 +45,22 @@ func (d *draft) refund() error {
 	return err
 }
 
+// addReceiptOfID completes a refund that names only its check's ID, as one without a ticket does. If the
+// check's receipt stayed open, a repeat of the check would be free.
+func (d *draft) addReceiptOfID() {
+	id := d.findCallID()
+	if d.call.Receipt != (limiter.ReceiptID{}) || id.End&idReceipt == 0 {
+		return
+	}
+
+	// The ID has the low 32 bits of the receipt's expiry in ms, which is within hours of now.
+	now := d.now.Wall / int64(time.Millisecond)
+	expiry := now + int64(int32(id.receipt()-uint32(now)))
+	call := *d.call
+	call.Receipt = limiter.ReceiptID{Hi: call.ID.Hi, Lo: uint64(expiry)}
+	d.call = &call
+}
+
 // callerReliesOn reports whether a check is settled, or may have repeats that its ID does not count.
 func (d *draft) callerReliesOn(earlier earlierCall) bool {
 	if d.call.ID != (limiter.CallID{}) && !earlier.id.Exists() {

@@ -8,10 +8,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func isOpenReceipt(key Key, value Value) bool {
-	return key.Algorithm == kindReceipt && value.Units&receiptSettled == 0
-}
-
 // settledSince returns the open receipts of a backup that this book has settled, by their Subject.Lo.
 func (m *Machine) settledSince(entries []Entry) map[uint64][]receipt {
 	settled := make(map[uint64][]receipt)
@@ -237,12 +233,6 @@ func (d *draft) restoreUsage(e Entry, settled []receipt) {
 		u.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return p.End == never }) // it only kept the key
 	}
 	d.mergeUsage(Entry{e.Key, d.m.withoutExpired(&d.h.storedBook, u.value(), d.now.Wall)})
-}
-
-// IsReceiptOfPeriodBefore reports whether e is an open receipt with a charge whose period ends by a time.
-func (e Entry) IsReceiptOfPeriodBefore(at int64) bool {
-	hasEnded := func(c charge) bool { return c.end <= at }
-	return isOpenReceipt(e.Key, e.Value) && slices.ContainsFunc(receiptOf(e.Key, e.Value).charges, hasEnded)
 }
 
 // tagged returns the key of a counter with its tag, if the book knows that.

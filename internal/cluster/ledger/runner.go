@@ -13,24 +13,6 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Store is a node's disk.
-type Store interface {
-	// Load calls visit with the stored entries. A later entry replaces or deletes an earlier one with its
-	// key. damaged says that entries have been lost since the last Write.
-	Load(visit func(Entry)) (damaged bool, err error)
-	// Write stores all entries or none, and returns once they would survive a power loss.
-	Write(entries map[Key]Value) error
-	// TimedOut records that a call has given up waiting for Write.
-	TimedOut()
-
-	// LoadState returns the parts that SaveState has stored under key, by name. These two keep the member
-	// record, which says of which partitions the entries are complete copies. A record of release 0.3
-	// is one part with an empty name.
-	LoadState(key string) (parts map[string][]byte, err error)
-	// SaveState replaces all of the given parts or none, and keeps the others. A nil part is deleted.
-	SaveState(key string, parts map[string][]byte) error
-}
-
 const (
 	// retryWriteAfter is the pause after a failed write, unless something waits for the next.
 	retryWriteAfter = time.Second

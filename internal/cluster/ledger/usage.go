@@ -143,34 +143,6 @@ func lastingKeyOf(counter Entry) (key Key, found bool) {
 	return usageKey(counter.Key, t.salt), t.hasKey && counter.End == never
 }
 
-// recordReset remembers a reset for as long as its period is kept. The entry of kindReset ends sooner.
-func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
-	if !d.keepsUsage() || end == never {
-		return
-	}
-	u := d.usage(c)
-	p := u.add(d.newTerms(c, Value{End: end}).UsagePeriod)
-	p.Used = 0
-	p.resetAt = at
-	d.setUsage(c, u)
-}
-
-// clearTimelines follows a reset. It keeps only the subtractions of the periods that were open, because a
-// restore that undoes the reset must not undo those.
-func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
-	for _, p := range before {
-		if p.End <= d.now.Wall || p.stored.steps == "" || !d.keepsUsage() {
-			continue
-		}
-		var cleared timeline
-		if p.End != never { // a reset frees the memory of a lifetime quota
-			cleared.addSubtractionsOf(new(p.readTimeline(nil)))
-		}
-		p.setTimeline(&cleared)
-		d.listTimeline(c, p)
-	}
-}
-
 // endOfCheck returns the end of the period in which the call's check was made. That need not follow from
 // c's limit, because the anchor may have changed, or the period may have begun with its first call.
 func (d *draft) endOfCheck(c *limiter.Charge) int64 {
@@ -183,6 +155,14 @@ func (d *draft) endOfCheck(c *limiter.Charge) int64 {
 		}
 	}
 	return periodEnd(c.Limit, at)
+}
+
+// inPeriodOfCheck reports whether c's counter has neither ended its period nor been reset since the
+// call's check. It goes by the time of the check, and so is for checks that the owner has not decided.
+func (d *draft) inPeriodOfCheck(c *limiter.Charge) bool {
+	at := d.stamp.CheckedAt
+	resetSince := d.resetAt(c) > at && d.call.Stamp != nil
+	return d.endOfCheck(c) > d.now.Wall && !resetSince
 }
 
 // wasErased reports whether a charge was removed from its period by a reset of the key or the policy in

@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"time"
-
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -37,6 +35,9 @@ func NewUsagePeriod(l *limiter.Limit, end int64) UsagePeriod {
 	}
 	return p
 }
+
+// periodEnd returns the end of the period that contains the time at, or that a first call then opens.
+func periodEnd(l *limiter.Limit, at int64) int64 { return at + int64(l.WindowEnd(limiter.At(at))) }
 
 // Excess returns the usage to bill as overage. It exceeds both Count and the usage that was within the
 // count of its own check.
@@ -141,30 +142,4 @@ func (v Value) MovedTo(scope durable.Scope, shift uint64) Value {
 	}
 	t.salt ^= shift
 	return v.withTerms(t).external()
-}
-
-// packDuration returns a small number for the usual durations, which are whole days or seconds.
-// The low bits name the unit: 1 for nanoseconds, 00 for days, and 10 for seconds.
-func packDuration(d int64) uint64 {
-	switch {
-	case d%day == 0:
-		return uint64(d/day) << 2
-	case d%int64(time.Second) == 0:
-		return uint64(d/int64(time.Second))<<2 | 0b10
-	default:
-		return uint64(d)<<1 | 1
-	}
-}
-
-const day = int64(24 * time.Hour)
-
-func unpackDuration(n uint64) int64 {
-	switch n & 0b11 {
-	case 0b00:
-		return int64(n>>2) * day
-	case 0b10:
-		return int64(n>>2) * int64(time.Second)
-	default:
-		return int64(n >> 1)
-	}
 }

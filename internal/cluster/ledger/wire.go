@@ -47,13 +47,6 @@ func readUpTo(r *codec.Reader, most int) int {
 	return int(n)
 }
 
-func appendFlag(b []byte, flag bool) []byte {
-	if flag {
-		return append(b, 1)
-	}
-	return append(b, 0)
-}
-
 // Append appends the encoding of the book to buf.
 func (b *Book) Append(buf []byte) []byte {
 	buf = slices.Grow(buf, 32+b.entries.len()*(minEntryBytes+16))

@@ -48,8 +48,6 @@ func (e Entry) Period() (counter Key, p Period, ok bool) {
 	return counter, Period{e.window(), r}, true
 }
 
-func (v Value) window() limiter.Window { return limiter.Window{Used: v.Units, End: v.End} }
-
 func (p Period) deletion() Period { return Period{Window: limiter.Window{End: p.End}} }
 
 func byEnd(a, b Period) int { return cmp.Compare(a.End, b.End) }

@@ -1,0 +1,91 @@
+package ledger
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// maxResetMemory is how long the reset of a lifetime quota is remembered. Other resets are until
+// their period ends.
+const maxResetMemory = int64(400 * 24 * time.Hour)
+
+func (d *draft) resetKey(c *limiter.Charge) Key {
+	return Key{Subject: d.call.Subject, Tag: c.Tag, Algorithm: kindReset}
+}
+
+// resetAt returns when c's counter was last reset, or 0.
+func (d *draft) resetAt(c *limiter.Charge) int64 { return d.get(d.resetKey(c)).Units }
+
+// reset clears the call's counters, and remembers when, so that earlier usage is not charged afterwards.
+func (d *draft) reset() error {
+	switch d.ticketState() {
+	case ticketApplied:
+		return d.peek() // a second reset would erase the calls since the first
+	case ticketVoided, ticketFinal:
+		return errOutdated
+	default:
+	}
+	var ends [limiter.MaxCharges]int64
+	for i := range min(len(d.limits), len(ends)) {
+		ends[i] = d.limits[i].End
+	}
+	periods := make([][]UsagePeriod, len(d.call.Charges))
+	for i, c := range d.durableCharges {
+		periods[i] = d.periods(c)
+	}
+	if err := d.run(d.tableCall(), durable.Anonymous); err != nil {
+		return err
+	}
+	for i, c := range d.durableCharges {
+		earlier := d.get(d.resetKey(c))
+		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.End)
+		at := max(d.now.Wall, earlier.Units+1) // the previous owner's clock may have been ahead
+		d.set(d.resetKey(c), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
+		d.clearTimelines(c, periods[i])
+		d.recordReset(c, end, at)
+		d.voidMarkedCharges(c)
+	}
+	d.setTicket(ticketApplied, nil)
+	return nil
+}
+
+// recordReset remembers a reset for as long as its period is kept. The entry of kindReset ends sooner.
+func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
+	if !d.keepsUsage() || end == never {
+		return
+	}
+	u := d.usage(c)
+	p := u.add(d.newTerms(c, Value{End: end}).UsagePeriod)
+	p.Used = 0
+	p.resetAt = at
+	d.setUsage(c, u)
+}
+
+// clearTimelines follows a reset. It keeps only the subtractions of the periods that were open, because a
+// restore that undoes the reset must not undo those.
+func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
+	for _, p := range before {
+		if p.End <= d.now.Wall || p.stored.steps == "" || !d.keepsUsage() {
+			continue
+		}
+		var cleared timeline
+		if p.End != never { // a reset frees the memory of a lifetime quota
+			cleared.addSubtractionsOf(new(p.readTimeline(nil)))
+		}
+		p.setTimeline(&cleared)
+		d.listTimeline(c, p)
+	}
+}
+
+func (b *Book) resets() map[keyLimit]Value {
+	resets := make(map[keyLimit]Value)
+	for key, value := range b.entries.all {
+		counter := keyLimit{key.Subject.Lo, key.Tag}
+		if key.Algorithm == kindReset && value.Units > resets[counter].Units {
+			resets[counter] = value
+		}
+	}
+	return resets
+}
