@@ -68,11 +68,6 @@ func mergeAddends(own, others []*addend) (merged []*addend, ok bool) {
 	return merged, true
 }
 
-func addendsKey(originKey Key) Key {
-	originKey.Tag = tagAddends
-	return originKey
-}
-
 // addends divides the book's usage by the cluster that has counted it.
 func (b *indexedBook) addends(originKey Key) []*addend {
 	var stored []*addend

@@ -8,13 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-const (
-	// kindAdjustment says that an adjustment with an ID was applied, and has the digest of its costs in
-	// Units. Unlike the ID of a check, it is never dropped to make room.
-	kindAdjustment limiter.Algorithm = 0x52
-	// adjustmentLife is a day, with a margin for the clocks of later owners.
-	adjustmentLife = int64(timing.RememberCall)
-)
+// adjustmentLife is how long the ID of an adjustment lasts: a day, with a margin for the clocks of later owners.
+const adjustmentLife = int64(timing.RememberCall)
 
 // AdjustsOrdinary reports whether call is an adjustment that changes a limit which is not durable.
 func AdjustsOrdinary(call *limiter.Call) bool {
@@ -57,7 +52,7 @@ func (d *draft) adjust() error {
 		return d.describe(false) // for the caller, this is the first answer
 	}
 	digest := int64(d.stamp.Adjustment.Digest >> 2) // Units must not be negative
-	if earlier := d.live(d.adjustmentKey()); earlier.Exists() {
+	if earlier := d.live(adjustmentKey(d.call)); earlier.Exists() {
 		err := d.describe(true)
 		if earlier.Units != digest {
 			d.denyForGood()
@@ -75,15 +70,9 @@ func (d *draft) adjust() error {
 	}
 	d.setTicket(ticketApplied, nil)
 	if hasID {
-		d.set(d.adjustmentKey(), Value{End: d.now.Wall + adjustmentLife, Units: digest})
+		d.set(adjustmentKey(d.call), Value{End: d.now.Wall + adjustmentLife, Units: digest})
 	}
 	return nil
-}
-
-// adjustmentKey returns the key of the call's ID. It leaves out Subject.Hi, which a reset of the policy changes.
-func (d *draft) adjustmentKey() Key {
-	id := d.call.ID
-	return Key{Subject: limiter.Subject{Hi: id.Hi, Lo: d.call.Subject.Lo}, Tag: id.Lo, Algorithm: kindAdjustment}
 }
 
 // hasRoomForAdjustment reports whether another ID fits. Additions may take only half of the room, because
@@ -156,7 +145,7 @@ func (d *draft) describe(repeated bool) error {
 
 // survey answers as durable.Adjustment.Survey describes.
 func (d *draft) survey() error {
-	if err := d.describe(d.live(d.adjustmentKey()).Exists()); err != nil {
+	if err := d.describe(d.live(adjustmentKey(d.call)).Exists()); err != nil {
 		return err
 	}
 	for i := range d.results {

@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -55,8 +54,8 @@ func spansValue(spans []span) Value {
 
 // spans returns the spans that were restored into a book, and its own up to the given time.
 func (m *Machine) spans(h *holding, until int64) (all []span, own span) {
-	all = spansOf(h.entries.get(m.partitionKey(h.partition, kindSavedSpans, 0)))
-	since := h.entries.get(m.partitionKey(h.partition, kindReceiptsSince, 0))
+	all = spansOf(h.entries.get(m.savedSpansKey(h.partition)))
+	since := h.entries.get(m.receiptsSinceKey(h.partition))
 	own = span{since: since.Units, until: until}
 	if since.Exists() {
 		all = append(all, own)
@@ -66,32 +65,8 @@ func (m *Machine) spans(h *holding, until int64) (all []span, own span) {
 
 // backupHadReceipt is hadReceipt for a check that another cluster has decided.
 func (d *draft) backupHadReceipt() bool {
-	restored := spansOf(d.get(d.m.partitionKey(d.h.partition, kindSavedSpans, 0)))
+	restored := spansOf(d.get(d.m.savedSpansKey(d.h.partition)))
 	return d.stamp.Recorded && slices.ContainsFunc(restored, func(s span) bool { return s.contains(d.stamp.CheckedAt) })
-}
-
-// InBackups reports whether a backup can have entries of a kind. That includes the kinds of later releases.
-func InBackups(kind limiter.Algorithm) bool {
-	switch kind {
-	case kindTicket, kindEvent, kindReceiptsSince, kindHead, kindAncestors:
-		return false // they concern only the cluster that wrote them
-	default:
-		return kind.Windowed() || (kind >= kindCallID && kind < asideBit)
-	}
-}
-
-// isBackedUp reports whether this release saves and restores a kind. Release 0.4 also saves those that
-// it does not know, although they concern only the cluster that wrote them.
-func isBackedUp(kind limiter.Algorithm) bool {
-	return InBackups(kind) && kind != kindOrigin && kind != kindExported && kind != kindVoided
-}
-
-// LongestLife returns a bound on how long an entry lasts, unless it is a counter or of a later release.
-func LongestLife(kind limiter.Algorithm) (life time.Duration, bounded bool) {
-	if kind == kindReset {
-		return time.Duration(maxResetMemory), true
-	}
-	return time.Duration(shareLife), isCall(kind) || kind == kindDroppedUntil || kind == kindSavedSpans
 }
 
 // Export returns what a backup has of a partition that this node owns, in the order in which to restore
@@ -114,11 +89,11 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	spans, own := m.spans(h, now.Wall)
 	resets := h.resets()
 	for key, value := range h.entries.all {
-		switch kind := key.Algorithm; {
-		case kind.Windowed() && value.End <= now.Wall && now.Wall < m.keptUntil(&h.storedBook, Entry{key, value}):
+		switch kind := kindOf(key); {
+		case kind.isCounter() && value.End <= now.Wall && now.Wall < m.keptUntil(&h.storedBook, Entry{key, value}):
 			entries = append(entries, Entry{key, value.external()})
-		case value.End <= now.Wall, !isBackedUp(kind), kind == limiter.Quota, kind == kindSavedSpans:
-		case kind.Windowed() && value.Units <= 0:
+		case value.End <= now.Wall, !kind.isBackedUp(), kind == kindQuota, kind == kindSavedSpans:
+		case kind.isCounter() && value.Units <= 0:
 		case kind == kindReceipt:
 			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets, now.Wall)})
 		default:
@@ -128,7 +103,7 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 
 	// The spans come last, because they say that each receipt that is not restored yet is settled.
 	if value := spansValue(spans); value.End > now.Wall {
-		entries = append(entries, Entry{m.partitionKey(p, kindSavedSpans, 0), value})
+		entries = append(entries, Entry{m.savedSpansKey(p), value})
 	}
 	return entries, nil
 }
@@ -148,7 +123,7 @@ func exportReceipt(r receipt, own span, resets map[keyLimit]Value, now int64) Va
 func (b *Book) counterKeys() map[Key]Key {
 	keys := make(map[Key]Key)
 	for key := range b.entries.all {
-		if key.Algorithm.Windowed() && key.Tag != 0 {
+		if isCounter(key) && key.Tag != 0 {
 			keys[key.Untagged()] = key
 		}
 	}

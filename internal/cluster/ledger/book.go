@@ -1,9 +1,5 @@
 package ledger
 
-import (
-	"github.com/murmurate/murmurate/limiter"
-)
-
 // Book is the durable state of one partition. The zero value is an empty book.
 type Book struct {
 	version version
@@ -17,9 +13,9 @@ func (b *Book) put(key Key, value Value) { b.entries.put(key, value) }
 type storedBook struct {
 	Book
 	partition int
-	// kindBits is asideBit or 0.
-	kindBits limiter.Algorithm
-	// calls counts the entries of which isCall is true.
+	// isAside is set if the book is set aside (holding.go).
+	isAside bool
+	// calls counts the entries of single calls.
 	calls callCounts
 	// adjustments counts the IDs of adjustments.
 	adjustments int
@@ -40,19 +36,26 @@ type storedBook struct {
 	listed bool
 }
 
+// diskKey returns the key under which the disk has an entry of b.
+func (b *storedBook) diskKey(key Key) Key {
+	if b.isAside {
+		return asideKey(key)
+	}
+	return key
+}
+
 // set changes an entry of b, and returns its previous value.
 func (m *Machine) set(b *storedBook, key Key, value Value) Value {
 	old := m.setInMemory(b, key, value)
 	switch {
 	case old == value:
 		return old
-	case key.Algorithm.Windowed() && old.End != value.End:
+	case isCounter(key) && old.End != value.End:
 		m.periodChanged(b, key, old, value)
-	case isPeriod(key.Algorithm) && !value.Exists():
+	case kindOf(key).isPeriod() && !value.Exists():
 		value.End = old.End // the disk finds a Period by its end
 	}
-	key.Algorithm |= b.kindBits
-	m.disk.next.put(key, value.external())
+	m.disk.next.put(b.diskKey(key), value.external())
 	return old
 }
 
@@ -64,26 +67,26 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		return old
 	}
 	added := b.entries.len() - before
-	if key.Algorithm.Windowed() {
+	if isCounter(key) {
 		m.counters += added
 		m.keptRoom.update(old, value)
 		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
-	} else if isCall(key.Algorithm) {
-		b.calls.add(key.Algorithm, old, -1)
-		b.calls.add(key.Algorithm, value, 1)
+	} else if kindOf(key).isCall() {
+		b.calls.add(kindOf(key), old, -1)
+		b.calls.add(kindOf(key), value, 1)
 		m.calls += added
 	}
-	if key.Algorithm == kindAdjustment {
+	if kindOf(key) == kindAdjustment {
 		b.adjustments += added
 		m.adjustments += added
 	}
-	if key.Algorithm == kindTicket && b.kindBits == 0 {
+	if kindOf(key) == kindTicket && !b.isAside {
 		m.indexIntent(key, old, value)
 	}
-	if key.Algorithm == kindUsage && hasKeyText(value) {
+	if kindOf(key) == kindUsage && hasKeyText(value) {
 		m.hasSeenKeys = true
 	}
-	if key.Algorithm == kindEvent && b.kindBits == 0 {
+	if kindOf(key) == kindEvent && !b.isAside {
 		m.events.update(b.partition, key, added)
 	}
 	if value.Exists() {
@@ -92,7 +95,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	} else if b.isSparse() {
 		m.sweepBy(b, atOnce)
 	}
-	if isPeriod(key.Algorithm) && b.kindBits == 0 {
+	if kindOf(key).isPeriod() && !b.isAside {
 		m.history.indexFuture(key, old, value)
 	}
 	return old
@@ -102,7 +105,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 func (m *Machine) replace(b *storedBook, source *Book) (changed []Key) {
 	change := func(key Key, value Value) {
 		m.set(b, key, value)
-		if key.Algorithm.Windowed() {
+		if isCounter(key) {
 			changed = append(changed, key)
 		}
 	}

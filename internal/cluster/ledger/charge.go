@@ -47,7 +47,7 @@ func (d *draft) stillCounts(i int, earlier charge) bool {
 
 	// An earlier owner whose clock was ahead may have opened the next period already.
 	nextPeriod := d.limits[i].End > earlier.end && c.Limit.Align != limiter.AlignFirst
-	return earlier.end > d.now.Wall && !nextPeriod && !earlier.isErasedBy(d.get(d.resetKey(c)), d.now.Wall)
+	return earlier.end > d.now.Wall && !nextPeriod && !earlier.isErasedBy(d.get(resetKey(d.call.Subject, c.Tag)), d.now.Wall)
 }
 
 // isErasedBy reports whether the entry of a reset, which may be absent, is later than the charge.

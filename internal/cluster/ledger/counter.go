@@ -91,7 +91,7 @@ func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 func (m *Machine) pinAll(now limiter.Instant, h *holding) {
 	h.reviewAt = atOnce // the previous owner may have had other policies
 	for key, value := range h.entries.all {
-		if key.Algorithm.Windowed() {
+		if isCounter(key) {
 			m.pin(now, key, value)
 		}
 	}

@@ -4,15 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"github.com/murmurate/murmurate/limiter"
 )
 
-// kindDescriptions has the successive descriptions of a policy, whose Scope.Policy is the tag. A partition has
-// one such entry for all keys of the policy, so they cost no memory per key. Units is the time of its latest change.
-const kindDescriptions limiter.Algorithm = 0x53
-
-// maxDescriptions bounds that entry. Only a change of what a Description has adds one, and a change of a count does not.
+// maxDescriptions bounds the descriptions that a book has of one policy. Only a change of what a Description has adds one, and a change of a count does not.
 const maxDescriptions = 64
 
 // Description is what a policy's configuration said about its usage, from Since until the next description.
@@ -144,6 +138,3 @@ func mergedDescriptions(own, other Value, now int64) Value {
 func (ds Descriptions) value(changedAt int64) Value {
 	return Value{End: never, Units: changedAt, Extra: string(ds)}
 }
-
-// IsDescriptions reports whether e has the descriptions of a policy.
-func (e Entry) IsDescriptions() bool { return e.Key.Algorithm == kindDescriptions }

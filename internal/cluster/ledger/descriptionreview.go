@@ -25,7 +25,7 @@ func (m *Machine) Descriptions(p int, policy uint64) Descriptions {
 }
 
 func (m *Machine) descriptionsIn(b *storedBook, policy uint64) Descriptions {
-	return Descriptions(b.entries.get(m.partitionKey(b.partition, kindDescriptions, policy)).Extra)
+	return Descriptions(b.entries.get(m.descriptionsKey(b.partition, policy)).Extra)
 }
 
 // policy returns the Scope.Policy of a counter or a usage entry, and 0 for any other.
@@ -33,7 +33,7 @@ func (e Entry) policy() uint64 {
 	switch {
 	case e.IsUsage():
 		return e.policyHash()
-	case e.Key.Algorithm.Windowed():
+	case isCounter(e.Key):
 		return scopeOf(e.Value).Policy
 	default:
 		return 0
@@ -51,7 +51,7 @@ func (d *draft) storeDescription(policy uint64) {
 		return
 	}
 	own.Since = d.now.Wall
-	e := Entry{d.m.partitionKey(d.h.partition, kindDescriptions, policy), stored.followedBy(own).value(d.now.Wall)}
+	e := Entry{d.m.descriptionsKey(d.h.partition, policy), stored.followedBy(own).value(d.now.Wall)}
 
 	// It is not added to d.replaced. A rollback of this call must leave it, because other keys rely on it by then.
 	d.changed = append(d.changed, e)
@@ -61,7 +61,7 @@ func (d *draft) storeDescription(policy uint64) {
 // restoreDescriptions adds those of a backup.
 func (d *draft) restoreDescriptions(e Entry) {
 	d.set(e.Key, mergedDescriptions(d.get(e.Key), e.Value, d.now.Wall))
-	d.storeDescription(e.Key.Tag) // the backup's latest may be later than this cluster's
+	d.storeDescription(describedPolicy(e.Key)) // the backup's latest may be later than this cluster's
 }
 
 // ReviewDescriptions reviews the partitions that are due. It must be called regularly, and after
@@ -107,7 +107,7 @@ func (m *Machine) review(now limiter.Instant, p int) {
 	}
 	for _, e := range stored {
 		changedAt := e.Units
-		if !slices.Contains(inUse, e.Key.Tag) && now.Wall-changedAt >= unusedDescriptionsLife {
+		if !slices.Contains(inUse, describedPolicy(e.Key)) && now.Wall-changedAt >= unusedDescriptionsLife {
 			d.set(e.Key, Value{})
 		}
 	}

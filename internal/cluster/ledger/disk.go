@@ -83,11 +83,11 @@ func (m *Machine) TakeBatch() map[Key]Value {
 		b.listed = false
 		if head := b.version.headValue(); head != b.savedHead {
 			b.savedHead = head
-			d.next.put(m.partitionKey(b.partition, kindHead|b.kindBits, 0), head)
+			d.next.put(b.diskKey(m.headKey(b.partition)), head)
 		}
 		if !slices.Equal(b.version.ancestors, b.savedAncestors) {
 			b.savedAncestors = b.version.ancestors
-			d.next.put(m.partitionKey(b.partition, kindAncestors|b.kindBits, 0), b.version.ancestorsValue())
+			d.next.put(b.diskKey(m.ancestorsKey(b.partition)), b.version.ancestorsValue())
 		}
 	}
 	d.next, d.writing = d.writing, d.next

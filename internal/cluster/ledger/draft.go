@@ -92,7 +92,7 @@ func (d *draft) set(key Key, value Value) {
 	d.changed = append(d.changed, Entry{key, value})
 	d.replaced = append(d.replaced, Entry{key, old})
 
-	mayAddPeriod := key.Algorithm == kindUsage || (key.Algorithm.Windowed() && value.End > old.End)
+	mayAddPeriod := kindOf(key) == kindUsage || (isCounter(key) && value.End > old.End)
 	if mayAddPeriod {
 		d.storeDescription(Entry{key, value}.policy())
 	}
@@ -101,7 +101,7 @@ func (d *draft) set(key Key, value Value) {
 // setAndPin is set for a change that the table has not made itself.
 func (d *draft) setAndPin(key Key, value Value) {
 	d.set(key, value)
-	if key.Algorithm.Windowed() {
+	if isCounter(key) {
 		d.m.pin(d.now, key, value)
 	}
 }

@@ -36,13 +36,13 @@ type slotKey struct {
 }
 
 // mixKind is its own inverse. It changes the whole tag, because some kinds have small numbers as tags.
-func mixKind(tag uint64, kind limiter.Algorithm) uint64 { return tag ^ uint64(kind)*0x9e3779b97f4a7c15 }
+func mixKind(tag uint64, kind entryKind) uint64 { return tag ^ uint64(kind)*0x9e3779b97f4a7c15 }
 
-func slotKeyOf(key Key) slotKey { return slotKey{key.Subject, mixKind(key.Tag, key.Algorithm)} }
+func slotKeyOf(key Key) slotKey { return slotKey{key.Subject, mixKind(key.Tag, kindOf(key))} }
 
 func (k slotKey) keyOf(s slot) Key {
-	kind := limiter.Algorithm(s.lengthAndKind)
-	return Key{Subject: k.subject, Tag: mixKind(k.tag, kind), Algorithm: kind}
+	kind := entryKind(s.lengthAndKind)
+	return newKey(kind, k.subject, mixKind(k.tag, kind))
 }
 
 // sharedExtras is how far into extras a new Extra is looked for. The counters of a policy mostly have the same.
@@ -51,7 +51,7 @@ const sharedExtras = 128
 func (m *entryMap) len() int { return len(m.slots) + len(m.usage.offsets) }
 
 func (m *entryMap) get(key Key) Value {
-	if key.Algorithm == kindUsage {
+	if kindOf(key) == kindUsage {
 		return m.usage.get(key)
 	}
 	return m.valueOf(m.slots[slotKeyOf(key)])
@@ -77,7 +77,7 @@ func (m *entryMap) all(yield func(Key, Value) bool) {
 
 // put sets an entry, or deletes it if value is zero. It returns the previous value.
 func (m *entryMap) put(key Key, value Value) (old Value) {
-	if key.Algorithm == kindUsage {
+	if kindOf(key) == kindUsage {
 		old = m.usage.get(key)
 		if old != value {
 			m.usage.put(key, value)
@@ -107,7 +107,7 @@ func (m *entryMap) put(key Key, value Value) (old Value) {
 	s.end = value.End
 	s.units = value.Units
 	s.single = value.single
-	s.lengthAndKind = uint32(len(value.Extra))<<8 | uint32(key.Algorithm)
+	s.lengthAndKind = uint32(len(value.Extra))<<8 | uint32(kindOf(key))
 	m.slots[slotKeyOf(key)] = s
 	return old
 }

@@ -2,11 +2,6 @@ package ledger
 
 import "github.com/murmurate/murmurate/limiter"
 
-// erasedKey returns the key of the entry that says when a key was erased. It is a reset without a limit.
-func erasedKey(subject limiter.Subject) Key {
-	return Key{Subject: limiter.Subject{Lo: subject.Lo}, Algorithm: kindReset}
-}
-
 // restoredErasure is the Extra of such an entry if it is from a backup. Any text of the key in that backup
 // was stored after the erasure.
 const restoredErasure = "\x01"
@@ -29,11 +24,11 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 		if key.Subject.Lo != fingerprint.Lo { // a reset of the policy changes only Hi
 			continue
 		}
-		switch kind := key.Algorithm; {
-		case kind.Windowed():
+		switch kind := kindOf(key); {
+		case kind.isCounter():
 			found = true
 			d.setAndPin(key, Value{})
-			reset := Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}
+			reset := resetKey(key.Subject, key.Tag)
 			d.set(reset, Value{End: erased.End, Units: max(now.Wall, d.get(reset).Units+1)})
 		case kind == kindUsage:
 			u := usageOf(value, nil)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/base/cycle"
 	"github.com/murmurate/murmurate/limiter"
@@ -86,12 +84,6 @@ func anchoredAt(l *limiter.Limit, end time.Time) *limiter.Limit {
 	return &anchored
 }
 
-// Key returns the key of the event's entry. The owner and the node that received the call get the same.
-func (e *Event) Key() Key {
-	tag := hashOf(e.Tag, uint64(e.Percent), xxhash.Sum64String(e.Label))
-	return Key{Subject: e.Subject, Tag: tag, Algorithm: kindEvent}
-}
-
 // value returns the event's entry. That has the usage in Units, and the rest in Extra.
 func (e *Event) value() Value {
 	extra := appendFields(nil, e.Tag, uint64(e.Percent), uint64(e.Count))
@@ -123,7 +115,7 @@ func DecodeEvents(encoded []byte) (events []Event, err error) {
 	r := codec.Reader{Rest: encoded}
 	for len(r.Rest) > 0 {
 		entry := readEntry(&r)
-		if r.Bad || entry.Key.Algorithm != kindEvent {
+		if r.Bad || entry.kind() != kindEvent {
 			return nil, errors.New("malformed threshold events")
 		}
 		events = append(events, eventOf(entry.Key, entry.Value))

@@ -32,7 +32,7 @@ const (
 	needed
 )
 
-func worthOf(kind limiter.Algorithm, value Value) worth {
+func worthOf(kind entryKind, value Value) worth {
 	switch {
 	case kind == kindCallID || kind == kindTicket || kind == kindMarkedSettlement:
 		return guardsRepeats
@@ -46,7 +46,7 @@ func worthOf(kind limiter.Algorithm, value Value) worth {
 // callCounts counts the entries of calls by their worth.
 type callCounts [needed + 1]int
 
-func (c *callCounts) add(kind limiter.Algorithm, value Value, n int) {
+func (c *callCounts) add(kind entryKind, value Value, n int) {
 	if value.Exists() {
 		c[worthOf(kind, value)] += n
 	}
@@ -69,11 +69,6 @@ func (c *callCounts) toShed(n int) (drop callCounts) {
 	drop[guardsRepeats] = min(surplus, n)
 	drop[needed] = n - drop[guardsRepeats]
 	return drop
-}
-
-// droppedKey returns the key of the kindDroppedUntil entry for the keys with a Subject.Lo.
-func droppedKey(lo uint64) Key {
-	return Key{Subject: limiter.Subject{Lo: lo}, Algorithm: kindDroppedUntil}
 }
 
 // mayOwn is a quick test that is true of each partition for which begin succeeds.
@@ -162,9 +157,9 @@ func (m *Machine) dropCalls(now limiter.Instant, h *holding, w worth, keys []Key
 	}
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
-		if (w == needed && key.Algorithm == kindReceipt) || key.Algorithm == kindTicket {
+		if (w == needed && kindOf(key) == kindReceipt) || kindOf(key) == kindTicket {
 			lo := key.Subject.Lo
-			made := min(madeAt(key.Algorithm, d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
+			made := min(madeAt(kindOf(key), d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
 			droppedUntil[lo] = max(droppedUntil[lo], made+int64(time.Millisecond))
 		}
 		d.set(key, Value{})

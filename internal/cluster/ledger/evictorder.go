@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // busyDivisor gives minBusy as a fraction of the entries that one key may have.
@@ -29,7 +27,7 @@ type shedCandidate struct {
 }
 
 // madeAt returns about when the call of an entry was made.
-func madeAt(kind limiter.Algorithm, value Value) int64 {
+func madeAt(kind entryKind, value Value) int64 {
 	switch kind {
 	case kindCallID:
 		return value.End - repeatWindow
@@ -50,9 +48,9 @@ func (c *shedCandidate) isStale(now int64) bool {
 	switch {
 	case c.End <= now:
 		return true
-	case c.Key.Algorithm == kindReceipt:
+	case c.kind() == kindReceipt:
 		return c.made+receiptLife+repeatWindow <= now
-	case c.Key.Algorithm == kindTicket:
+	case c.kind() == kindTicket:
 		return c.made+repeatWindow <= now && !hasIntent(c.Value)
 	default:
 		return false
@@ -68,8 +66,8 @@ func oldestFirst(from []*holding, w worth) []*shedCandidate {
 	all := make([]shedCandidate, 0, n)
 	for _, h := range from {
 		for key, value := range h.entries.all {
-			if isCall(key.Algorithm) && worthOf(key.Algorithm, value) == w {
-				all = append(all, shedCandidate{Entry{key, value}, h, madeAt(key.Algorithm, value)})
+			if kindOf(key).isCall() && worthOf(kindOf(key), value) == w {
+				all = append(all, shedCandidate{Entry{key, value}, h, madeAt(kindOf(key), value)})
 			}
 		}
 	}
@@ -102,7 +100,7 @@ func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shed
 		} else {
 			live = append(live, c)
 		}
-		if c.Key.Algorithm != kindTicket { // a ticket's call may be in flight, and of any key
+		if c.kind() != kindTicket { // a ticket's call may be in flight, and of any key
 			callsOf[c.Key.Subject.Lo]++
 		}
 	}
@@ -114,7 +112,7 @@ func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shed
 	keep := max(levelThatFrees(callsOf, n-len(stale)), minBusy)
 	var ofBusyKeys, others []*shedCandidate
 	for _, c := range live {
-		if c.Key.Algorithm != kindTicket && callsOf[c.Key.Subject.Lo] > keep {
+		if c.kind() != kindTicket && callsOf[c.Key.Subject.Lo] > keep {
 			callsOf[c.Key.Subject.Lo]--
 			ofBusyKeys = append(ofBusyKeys, c)
 		} else {

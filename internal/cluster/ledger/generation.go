@@ -61,7 +61,7 @@ func (g *generation) restartGrace(now limiter.Instant) {
 
 // isSuperseded reports whether an entry is a counter that no key leads to any more.
 func (m *Machine) isSuperseded(key Key, value Value) bool {
-	if len(m.generations) == 0 || !key.Algorithm.Windowed() {
+	if len(m.generations) == 0 || !isCounter(key) {
 		return false
 	}
 	scope := scopeOf(value)
@@ -112,8 +112,8 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 	for key, value := range h.entries.all {
 		if m.isSuperseded(key, value) {
 			superseded = append(superseded, Entry{key, value})
-		} else if key.Algorithm.Windowed() {
-			inUse[keyLimit{key.Subject.Lo, key.Tag}] = true
+		} else if isCounter(key) {
+			inUse[limitOf(key)] = true
 		}
 	}
 	for _, e := range superseded {
@@ -121,11 +121,11 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 		scope := scopeOf(e.Value)
 		if !m.generations[scope.Policy].resets.Cleared(scope, e.End) {
 			d.mergeUsage(e)
-		} else if !inUse[keyLimit{key.Subject.Lo, key.Tag}] {
+		} else if !inUse[limitOf(key)] {
 			d.releaseKey(e)
 		}
 		d.setAndPin(key, Value{})
-		d.set(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}, Value{})
+		d.set(resetKey(key.Subject, key.Tag), Value{})
 	}
 	if len(d.changed) > 0 {
 		d.publish()
@@ -142,7 +142,7 @@ func (b *Book) inCurrentGenerations(now int64, policies Policies) *Book {
 	}
 	moved := b
 	for key, value := range b.entries.all {
-		if !key.Algorithm.Windowed() {
+		if !isCounter(key) {
 			continue
 		}
 		scope := scopeOf(value)
@@ -183,7 +183,7 @@ func (b *Book) withResets(now int64, before, after map[uint64]Resets, policies P
 	var current, cleared []Entry
 	inUse := make(map[keyLimit]bool)
 	for key, value := range b.entries.all {
-		if !key.Algorithm.Windowed() {
+		if !isCounter(key) {
 			continue
 		}
 		scope := scopeOf(value)

@@ -34,7 +34,7 @@ func (m *Machine) holding(p int) *holding {
 
 func (h *holding) asideBook() *storedBook {
 	if h.aside == nil {
-		h.aside = &storedBook{partition: h.partition, kindBits: asideBit}
+		h.aside = &storedBook{partition: h.partition, isAside: true}
 	}
 	return h.aside
 }

@@ -28,7 +28,7 @@ type DueIntent struct {
 }
 
 // Slot returns the slot of the call with which the intent is stored.
-func (in *DueIntent) Slot() uint64 { return in.entry.Key.Tag }
+func (in *DueIntent) Slot() uint64 { return slotOfTicket(in.entry.Key) }
 
 // indexIntent follows the change of a ticket's entry in a book that is not set aside.
 func (m *Machine) indexIntent(key Key, old, value Value) {
@@ -53,7 +53,7 @@ func (m *Machine) TakeDueIntents(now limiter.Instant, n int) (due []DueIntent) {
 		}
 	}
 	slices.SortFunc(keys, func(a, b Key) int {
-		return cmp.Or(cmp.Compare(m.intents[a], m.intents[b]), cmp.Compare(a.Tag, b.Tag))
+		return cmp.Or(cmp.Compare(m.intents[a], m.intents[b]), cmp.Compare(slotOfTicket(a), slotOfTicket(b)))
 	})
 	for _, key := range keys[:min(len(keys), n)] {
 		value := m.holding(m.partitionOf(key.Subject)).entries.get(key)

@@ -54,7 +54,7 @@ func (m *Machine) rewindByJournal(now limiter.Instant, b *Book) *Book {
 	rewound := &Book{version: b.version, entries: b.entries.clone()}
 	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
 	for key, value := range b.entries.all {
-		if !key.Algorithm.Windowed() || value.End <= now.Wall {
+		if !isCounter(key) || value.End <= now.Wall {
 			continue
 		}
 		scratch.Pin(now, key, counterOf(value))

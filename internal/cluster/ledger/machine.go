@@ -92,17 +92,17 @@ func New(o Options) *Machine {
 
 // Load adds an entry from the disk, or removes one. It is called before any other step.
 func (m *Machine) Load(e Entry) {
-	if isPeriod(e.Key.Algorithm) {
+	if e.kind().isPeriod() {
 		m.history.load(e)
 		return
 	}
 	h := m.holding(m.partitionOf(e.Key.Subject))
 	b := &h.storedBook
-	if e.Key.Algorithm&asideBit != 0 {
-		e.Key.Algorithm &^= asideBit
+	if e.kind().isAside() {
+		e.Key = withoutAside(e.Key)
 		b = h.asideBook()
 	}
-	switch e.Key.Algorithm {
+	switch e.kind() {
 	case kindHead:
 		b.version.head = (&fields{e.Extra}).position()
 		b.version.damaged = e.Units != 0
@@ -135,7 +135,7 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			}
 			if damaged {
 				b.version.damaged = true
-				m.set(b, m.partitionKey(p, kindReceiptsSince, 0), Value{})
+				m.set(b, m.receiptsSinceKey(p), Value{})
 				m.set(b, m.lostTicketsKey(p), Value{End: now.Wall + ticketLife, Units: now.Wall})
 				m.saveVersion(b)
 			}

@@ -9,9 +9,6 @@ import (
 // A mark is a counter, an ID or a receipt as release 0.3 stores it: an entry without Extra. The ledger
 // finds marks in the data of that release. It writes them only with Options.StoresOnlyMarks.
 
-// IsMark reports whether an entry with such a key can be stored as a mark.
-func IsMark(key Key) bool { return key.Algorithm.Windowed() || key.IsCallRecord() }
-
 func markValue(w limiter.Window) Value {
 	if w.Used <= 0 {
 		return Value{}
@@ -19,25 +16,21 @@ func markValue(w limiter.Window) Value {
 	return Value{End: w.End, Units: w.Used}
 }
 
-func (d *draft) markedKey(kind limiter.Algorithm, tag uint64) Key {
-	return Key{Subject: d.call.ReceiptSubject(), Tag: tag, Algorithm: kind}
-}
-
 func (d *draft) setMarkedCharges(charges []charge) {
 	for _, c := range charges {
 		mark := limiter.Window{Used: c.units, End: min(c.end, d.now.Wall+receiptLife)}
-		d.set(d.markedKey(kindMarkedCharge, c.tag), markValue(mark))
+		d.set(markedChargeKey(d.call, c.tag), markValue(mark))
 	}
 }
 
 func (d *draft) dropMarkedCharges() {
 	for _, c := range d.durableCharges {
-		d.set(d.markedKey(kindMarkedCharge, c.Tag), Value{})
+		d.set(markedChargeKey(d.call, c.Tag), Value{})
 	}
 }
 
 func (d *draft) setMarkedSettlement() {
-	d.set(d.markedKey(kindMarkedSettlement, 0), Value{End: d.now.Wall + receiptLife, Units: 1})
+	d.set(markedSettlementKey(d.call), Value{End: d.now.Wall + receiptLife, Units: 1})
 }
 
 // voidMarkedCharges deletes the open charges of a counter that is reset.
@@ -60,9 +53,9 @@ func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
 		return d.live(key)
 	}
 	for i, c := range d.durableCharges {
-		if mark := find(d.markedKey(kindMarkedCharge, c.Tag)); mark.End > d.now.Wall {
+		if mark := find(markedChargeKey(d.call, c.Tag)); mark.End > d.now.Wall {
 			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: max(d.limits[i].End, mark.End), resetAt: d.resetAt(c)})
 		}
 	}
-	return charges, find(d.markedKey(kindMarkedSettlement, 0)).Exists()
+	return charges, find(markedSettlementKey(d.call)).Exists()
 }

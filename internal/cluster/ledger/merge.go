@@ -1,7 +1,5 @@
 package ledger
 
-import "github.com/murmurate/murmurate/limiter"
-
 // combine returns a book with the records of a and b, on the branch of a. It may share their entries.
 func combine(a, b *Book, now int64, policies Policies) *Book {
 	a = a.inCurrentGenerations(now, policies)
@@ -34,11 +32,11 @@ func combine(a, b *Book, now int64, policies Policies) *Book {
 func (b *Book) mergeEntry(key Key, value Value, now int64) {
 	loser := Entry{key, value}
 	own := b.entries.get(key)
-	if key.Algorithm == kindDescriptions {
+	if kindOf(key) == kindDescriptions {
 		b.put(key, mergedDescriptions(own, value, now))
 		return
 	}
-	if key.Algorithm != kindUsage && outranks(key.Algorithm, value, own, now) {
+	if kindOf(key) != kindUsage && outranks(kindOf(key), value, own, now) {
 		b.put(key, value)
 		loser.Value = own
 	}
@@ -59,8 +57,8 @@ func overrules(a, b *version) bool {
 }
 
 // outranks reports whether a merge prefers a to b, which may be absent.
-func outranks(kind limiter.Algorithm, a, b Value, now int64) bool {
-	samePeriod := kind.Windowed() && a.End == b.End
+func outranks(kind entryKind, a, b Value, now int64) bool {
+	samePeriod := kind.isCounter() && a.End == b.End
 	ended := min(a.End, b.End) <= now && !samePeriod
 	if ended || kind == kindCallID || a.Units == b.Units {
 		return a.End > b.End

@@ -63,7 +63,7 @@ func TestWhichBookWins(t *testing.T) {
 		}},
 		"or one that has lost the branches with its records": {50, func(m *Machine) {
 			opened := version{head: Position{Chain: 1, Opened: 4, Term: 4}}
-			head := Entry{Key{Algorithm: kindHead}, opened.headValue()}
+			head := Entry{newKey(kindHead, limiter.Subject{}, 0), opened.headValue()}
 			damaged := restartedAt(1, true, head, Entry{mergedCounter, Value{End: never, Units: 80}})
 			apply(m, ownership.OpMerge, damaged.Stray(now, 0))
 		}},

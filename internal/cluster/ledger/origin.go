@@ -4,15 +4,6 @@ import (
 	"cmp"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/limiter"
-)
-
-// kindOrigin says where a book's counts come from. A partition has at most one entry with each of the tags.
-const kindOrigin limiter.Algorithm = 0x55
-
-const (
-	tagOrigin  = iota
-	tagAddends // addend.go
 )
 
 // origin helps to show that two books have no usage in common. Their versions alone cannot show that,
@@ -50,13 +41,11 @@ func (o origin) with(other origin) origin {
 	return origin{chain: o.chain, began: min(o.began, other.began), imported: max(o.imported, other.imported)}
 }
 
-func (m *Machine) originKey(p int) Key { return m.partitionKey(p, kindOrigin, tagOrigin) }
-
 // findOriginKey is Machine.originKey for a book whose partition is not known. It returns the zero Key if
 // the book has no such entry.
 func (b *Book) findOriginKey() Key {
 	for key := range b.entries.all {
-		if key.Algorithm == kindOrigin && key.Tag == tagOrigin {
+		if isOriginKey(key) {
 			return key
 		}
 	}

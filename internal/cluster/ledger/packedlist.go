@@ -30,11 +30,11 @@ const subjectBytes = 16
 // at returns the entry at an offset, and its record.
 func (l *packedList) at(offset uint32) (e Entry, record string) {
 	rest := l.records.String()[offset:]
-	subject := []byte(rest[:subjectBytes])
+	words := []byte(rest[:subjectBytes])
+	subject := limiter.Subject{Hi: binary.LittleEndian.Uint64(words), Lo: binary.LittleEndian.Uint64(words[8:])}
 	f := fields{rest[subjectBytes:]}
 	header := l.headers[f.next()]
-	e.Key = Key{Tag: header.tag, Algorithm: kindUsage}
-	e.Key.Subject = limiter.Subject{Hi: binary.LittleEndian.Uint64(subject), Lo: binary.LittleEndian.Uint64(subject[8:])}
+	e.Key = newKey(kindUsage, subject, header.tag)
 	e.Value = Value{End: header.end, Units: header.units, Extra: f.text()}
 	return e, rest[:len(rest)-len(f.rest)]
 }

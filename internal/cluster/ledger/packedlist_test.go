@@ -25,7 +25,7 @@ func TestUsageEntriesBehaveAsInAMap(t *testing.T) {
 		clone := got.clone()
 		cloned := maps.Clone(want)
 		for range 20 {
-			change(Key{Subject: limiter.Subject{Hi: random.Uint64N(3), Lo: random.Uint64N(9)}, Tag: random.Uint64N(3), Algorithm: kindUsage})
+			change(newKey(kindUsage, limiter.Subject{Hi: random.Uint64N(3), Lo: random.Uint64N(9)}, random.Uint64N(3)))
 		}
 		unseen := maps.Clone(want)
 		for key, value := range got.all {

@@ -111,7 +111,7 @@ func TestResetOfAnEarlierPeriodBlocksNoRefund(t *testing.T) {
 	d := newDesk(t)
 	d.do(d.call(limiter.Reset, 0))
 	check := d.attempt(5)
-	key := Key{Subject: check.Subject, Tag: deskQuota.Tag(), Algorithm: kindReset}
+	key := resetKey(check.Subject, deskQuota.Tag())
 	reset := d.stored[key]
 	d.pass(31 * time.Minute)
 

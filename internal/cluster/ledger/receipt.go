@@ -73,7 +73,7 @@ func (r *receipt) value() Value {
 }
 
 func isOpenReceipt(key Key, value Value) bool {
-	return key.Algorithm == kindReceipt && value.Units&receiptSettled == 0
+	return kindOf(key) == kindReceipt && value.Units&receiptSettled == 0
 }
 
 // IsReceiptOfPeriodBefore reports whether e is an open receipt with a charge whose period ends by a time.
@@ -90,29 +90,18 @@ const receiptSpan = uint64(repeatWindow / int64(time.Millisecond))
 // hasExpiry reports whether id.Lo is a time between 1987 and 2248, rather than a random number.
 func hasExpiry(id limiter.ReceiptID) bool { return id.Lo >= 1<<39 && id.Lo < 1<<43 }
 
-func (d *draft) receiptKey() Key {
-	subject := d.call.Subject
-	id := d.call.Receipt
-	key := Key{Subject: limiter.Subject{Hi: hashOf(subject.Hi, id.Hi), Lo: subject.Lo}, Tag: id.Lo, Algorithm: kindReceipt}
-	if hasExpiry(id) {
-		key.Tag /= receiptSpan
-	}
-	return key
-}
-
 // findReceipt returns the entry of the call's receipt, or the zero value.
 func (d *draft) findReceipt() receipt {
 	id := d.call.Receipt
 	if id == (limiter.ReceiptID{}) {
 		return receipt{}
 	}
-	key := d.receiptKey()
+	key := receiptKey(d.call)
 	if !hasExpiry(id) {
 		return receiptOf(key, d.get(key))
 	}
-	for _, tag := range [...]uint64{key.Tag - 1, key.Tag, key.Tag + 1} {
-		key.Tag = tag
-		r := receiptOf(key, d.get(key))
+	for _, nearby := range nearbyReceiptKeys(key) {
+		r := receiptOf(nearby, d.get(nearby))
 		if r.exists() && max(r.lo, id.Lo)-min(r.lo, id.Lo) < receiptSpan {
 			return r
 		}
@@ -121,7 +110,7 @@ func (d *draft) findReceipt() receipt {
 }
 
 func (d *draft) newReceipt() receipt {
-	r := receipt{key: d.receiptKey(), end: d.now.Wall + receiptLife, lo: d.call.Receipt.Lo, checkedAt: d.stamp.CheckedAt}
+	r := receipt{key: receiptKey(d.call), end: d.now.Wall + receiptLife, lo: d.call.Receipt.Lo, checkedAt: d.stamp.CheckedAt}
 	r.markHi = d.call.ReceiptSubject().Hi
 	if hasExpiry(d.call.Receipt) {
 		r.end += repeatWindow // a later attempt's receipt lasts longer
@@ -142,7 +131,7 @@ func (d *draft) openReceipt(charges []charge) {
 	r.scope = d.stamp.Scope
 	d.setReceipt(r)
 
-	since := d.m.partitionKey(d.h.partition, kindReceiptsSince, 0)
+	since := d.m.receiptsSinceKey(d.h.partition)
 	if d.m.o.StoresOnlyMarks {
 		d.setMarkedCharges(charges)
 	} else if !d.get(since).Exists() {
@@ -153,7 +142,7 @@ func (d *draft) openReceipt(charges []charge) {
 // hadReceipt reports whether the book has certainly had an entry for the receipt of a settlement. If
 // that is gone, the receipt is settled. So the usual settled receipt can be deleted.
 func (d *draft) hadReceipt() bool {
-	since := d.get(d.m.partitionKey(d.h.partition, kindReceiptsSince, 0))
+	since := d.get(d.m.receiptsSinceKey(d.h.partition))
 	return d.stamp.Recorded && since.Exists() && d.stamp.CheckedAt > since.Units
 }
 

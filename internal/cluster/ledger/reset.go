@@ -11,12 +11,8 @@ import (
 // their period ends.
 const maxResetMemory = int64(400 * 24 * time.Hour)
 
-func (d *draft) resetKey(c *limiter.Charge) Key {
-	return Key{Subject: d.call.Subject, Tag: c.Tag, Algorithm: kindReset}
-}
-
 // resetAt returns when c's counter was last reset, or 0.
-func (d *draft) resetAt(c *limiter.Charge) int64 { return d.get(d.resetKey(c)).Units }
+func (d *draft) resetAt(c *limiter.Charge) int64 { return d.get(resetKey(d.call.Subject, c.Tag)).Units }
 
 // reset clears the call's counters, and remembers when, so that earlier usage is not charged afterwards.
 func (d *draft) reset() error {
@@ -39,10 +35,10 @@ func (d *draft) reset() error {
 		return err
 	}
 	for i, c := range d.durableCharges {
-		earlier := d.get(d.resetKey(c))
+		earlier := d.get(resetKey(d.call.Subject, c.Tag))
 		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.End)
 		at := max(d.now.Wall, earlier.Units+1) // the previous owner's clock may have been ahead
-		d.set(d.resetKey(c), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
+		d.set(resetKey(d.call.Subject, c.Tag), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
 		d.clearTimelines(c, periods[i])
 		d.recordReset(c, end, at)
 		d.voidMarkedCharges(c)
@@ -82,8 +78,8 @@ func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
 func (b *Book) resets() map[keyLimit]Value {
 	resets := make(map[keyLimit]Value)
 	for key, value := range b.entries.all {
-		counter := keyLimit{key.Subject.Lo, key.Tag}
-		if key.Algorithm == kindReset && value.Units > resets[counter].Units {
+		counter := limitOf(key)
+		if kindOf(key) == kindReset && value.Units > resets[counter].Units {
 			resets[counter] = value
 		}
 	}

@@ -45,7 +45,7 @@ func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 // The higher of two counts would otherwise undo a refund or a subtraction, or hide an extra cost. own has
 // the book's periods.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
-	reset := d.get(Key{Subject: e.Key.Subject, Tag: e.Key.Tag, Algorithm: kindReset})
+	reset := d.get(resetKey(e.Key.Subject, e.Key.Tag))
 	t := p.readTimeline(nil)
 	before := t.totals()
 	for _, r := range settled {
@@ -117,12 +117,12 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 		case store && e.End <= now.Wall && now.Wall < m.keptUntil(&d.h.storedBook, e):
 			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
 			raised[i] = d.restoreClosed(e)
-		case e.End <= now.Wall || !isBackedUp(e.Key.Algorithm):
-		case isCall(e.Key.Algorithm) && d.wasVoided(e.Key):
-		case e.Key.Algorithm.Windowed():
+		case e.End <= now.Wall || !e.kind().isBackedUp():
+		case e.kind().isCall() && d.wasVoided(e.Key):
+		case isCounter(e.Key):
 			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
 			raised[i], err = d.restoreCounter(e, store)
-		case store && e.Key.Algorithm == kindReceipt:
+		case store && e.kind() == kindReceipt:
 			raised[i] = d.restoreReceipt(receiptOf(e.Key, e.Value))
 		case store:
 			d.restoreEntry(e)
@@ -249,13 +249,13 @@ func (b *Book) tagged(key Key) Key {
 }
 
 func (d *draft) restoreEntry(e Entry) {
-	switch kind := e.Key.Algorithm; {
+	switch kind := e.kind(); {
 	case kind == kindDescriptions:
 		d.restoreDescriptions(e)
 	case kind == kindSavedSpans:
 		d.restoreSpans(spansOf(e.Value))
 	case outranks(kind, e.Value, d.get(e.Key), d.now.Wall):
-		if e.Key == erasedKey(e.Key.Subject) {
+		if isErasedKey(e.Key) {
 			e.Extra = restoredErasure
 		}
 		d.set(e.Key, e.Value)
@@ -287,6 +287,6 @@ func (d *draft) restoreSpans(spans []span) {
 			d.set(key, Value{})
 		}
 	}
-	key := d.m.partitionKey(d.h.partition, kindSavedSpans, 0)
+	key := d.m.savedSpansKey(d.h.partition)
 	d.set(key, spansValue(append(spansOf(d.get(key)), spans...)))
 }

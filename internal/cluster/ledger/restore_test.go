@@ -68,11 +68,11 @@ func TestRestoreDoesNotBringBackAVoidedCheck(t *testing.T) {
 // Release 0.4 saves all entries that it does not know, as during a rolling upgrade.
 func TestRestoreSkipsWhatRelease04SavesByMistake(t *testing.T) {
 	d := newDesk(t)
-	for _, kind := range []limiter.Algorithm{kindOrigin, kindExported, kindVoided} {
+	for _, kind := range []entryKind{kindOrigin, kindExported, kindVoided} {
 		e := Entry{d.partitionKey(0, kind, 9), Value{End: never, Units: 1}}
 		testkit.Value(d.Restore(d.now, 0, []Entry{e}, true, make([]bool, 1)))
-		if !InBackups(kind) || d.Has(0) {
-			t.Errorf("kind %#x: a file may have it: %v; restored: %v", uint8(kind), InBackups(kind), d.Has(0))
+		if !InBackups(e.Key.Algorithm) || d.Has(0) {
+			t.Errorf("kind %#x: a file may have it: %v; restored: %v", uint8(kind), InBackups(e.Key.Algorithm), d.Has(0))
 		}
 	}
 }

@@ -30,9 +30,10 @@ func (m *Machine) SetRetention(r Retention) {
 
 // Include prolongs r to the longest keep_usage in e, which has the descriptions of a policy.
 func (r *Retention) Include(e Entry) {
-	own := r.Policies[e.Key.Tag]
+	policy := describedPolicy(e.Key)
+	own := r.Policies[policy]
 	own.Keep = max(own.Keep, Descriptions(e.Extra).KeepSince(0))
-	r.Policies[e.Key.Tag] = own
+	r.Policies[policy] = own
 }
 
 // HasSeenKeys reports whether the disk may have the text of a key, even if that is deleted.
@@ -68,7 +69,7 @@ func (r *Retention) KeptUntil(e Entry, stored Descriptions) int64 {
 	if e.IsUsage() {
 		return min(r.periodKeptUntil(e.policyHash(), oldestPeriod(e.Value), stored), emptiedKeptUntil(e.Value))
 	}
-	if !e.Key.Algorithm.Windowed() || e.Units <= 0 || e.End == never {
+	if !isCounter(e.Key) || e.Units <= 0 || e.End == never {
 		return e.End
 	}
 	if t, found := termsOf(e.Value); found {
@@ -97,7 +98,7 @@ func (m *Machine) keptUntil(b *storedBook, e Entry) int64 {
 
 // expiryOf returns when the sweep must look at an entry, which exists, again.
 func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
-	isClosed := key.Algorithm == kindUsage || (key.Algorithm.Windowed() && value.End <= m.history.now)
+	isClosed := kindOf(key) == kindUsage || (isCounter(key) && value.End <= m.history.now)
 	if !isClosed {
 		return value.End
 	}

@@ -82,7 +82,7 @@ func (r *Runner) Stored() (counters int) {
 	now := r.clock.Now().Wall
 	for p := range ring.Partitions {
 		for key, value := range r.machine.Entries(p) {
-			if key.Algorithm.Windowed() && value.End > now {
+			if isCounter(key) && value.End > now {
 				counters++
 			}
 		}

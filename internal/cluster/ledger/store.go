@@ -41,9 +41,3 @@ type DirectoryOptions struct {
 	// Now returns the time that ends periods, in Unix ns.
 	Now func() int64
 }
-
-// IsVersion reports whether a stored entry is part of the version of a partition's book.
-func IsVersion(key Key) bool { return key.Algorithm == kindHead || key.Algorithm == kindAncestors }
-
-// IsPrivate reports whether a stored entry is of a kind that only the ledger can interpret.
-func IsPrivate(key Key) bool { return key.Algorithm >= kindReceipt }

@@ -59,8 +59,8 @@ func (b *Book) addUp(own, other *Book, now int64, policies Policies) {
 // overrides, and so knew neither a key's plan nor its billing day.
 func (b *Book) keepTermsOf(older *Book, now int64) {
 	for key, value := range older.entries.all {
-		isCurrent := key.Algorithm.Windowed() && (value.End > now || value.End == b.entries.get(key).End)
-		if isCurrent || key.Algorithm == kindReceiptsSince {
+		isCurrent := isCounter(key) && (value.End > now || value.End == b.entries.get(key).End)
+		if isCurrent || kindOf(key) == kindReceiptsSince {
 			b.put(key, value)
 		}
 	}
@@ -81,7 +81,7 @@ func (b *Book) indexed(now int64) *indexedBook {
 	x := &indexedBook{Book: b, now: now, open: make(map[keyLimit]Entry), lastReset: b.resets()}
 	for key, value := range b.entries.all {
 		limit := limitOf(key)
-		isOpen := key.Algorithm.Windowed() && value.End > now
+		isOpen := isCounter(key) && value.End > now
 		if isOpen && scopeOf(value).Generation >= scopeOf(x.open[limit].Value).Generation {
 			x.open[limit] = Entry{key, value}
 		}
@@ -95,9 +95,9 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 	for key, value := range b.entries.all {
 		var periods []UsagePeriod
 		switch {
-		case key.Algorithm == kindUsage:
+		case kindOf(key) == kindUsage:
 			periods = usageOf(value, nil).periods
-		case !key.Algorithm.Windowed():
+		case !isCounter(key):
 		case value.End <= b.now || b.open[limitOf(key)].Key == key:
 			t, _ := termsOf(value)
 			periods = append(periods, t.UsagePeriod)

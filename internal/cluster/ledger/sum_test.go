@@ -10,7 +10,7 @@ import (
 func bookOf(chain, sequence uint64, units int64) *Book {
 	b := &Book{version: version{head: Position{Chain: chain, Term: 2, Sequence: sequence}}}
 	b.put(mergedCounter, Value{End: never, Units: units})
-	return withEntry(b, Key{Algorithm: kindOrigin}, origin{chain: chain, began: 10 * int64(chain)}.value())
+	return withEntry(b, newKey(kindOrigin, limiter.Subject{}, 0), origin{chain: chain, began: 10 * int64(chain)}.value())
 }
 
 func withEntry(b *Book, key Key, value Value) *Book {
@@ -40,12 +40,14 @@ func inEveryOrder(books []*Book, check func(*Book)) {
 }
 
 func TestBooksOfSeparateClustersAddUpOnce(t *testing.T) {
-	old := func(o origin) *Book { return withEntry(bookOf(1, 5, 1000), Key{Algorithm: kindOrigin}, o.value()) }
+	old := func(o origin) *Book {
+		return withEntry(bookOf(1, 5, 1000), newKey(kindOrigin, limiter.Subject{}, 0), o.value())
+	}
 	damaged := bookOf(3, 5, 600)
 	damaged.version.damaged = true
 	afterReset := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100, noPolicies), mergedCounter, Value{})
 	afterReset.version.head.Sequence++
-	forgetful := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100, noPolicies), Key{Algorithm: kindOrigin, Tag: tagAddends}, Value{})
+	forgetful := withEntry(combine(bookOf(1, 5, 1000), bookOf(3, 5, 600), 100, noPolicies), newKey(kindOrigin, limiter.Subject{}, tagAddends), Value{})
 	otherBillingDay := withEntry(bookOf(3, 5, 600), mergedCounter, Value{End: day, Units: 600})
 
 	for name, c := range map[string]struct {

@@ -100,7 +100,7 @@ func (d *draft) ownCharges() (charges []charge) {
 func removeRepeats(first, second *indexedBook, used map[periodID]int64) {
 	for key, value := range first.entries.all {
 		other := second.entries.get(key)
-		if key.Algorithm != kindCallID || !isRecent(other, value) || !haveSameCosts(other, value) {
+		if kindOf(key) != kindCallID || !isRecent(other, value) || !haveSameCosts(other, value) {
 			continue
 		}
 		book := second

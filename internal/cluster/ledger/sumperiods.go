@@ -118,7 +118,7 @@ func (b *Book) applySums(sums periodSums, policies Policies) map[periodID]overfl
 	}
 	for key, value := range b.entries.all {
 		switch {
-		case key.Algorithm.Windowed():
+		case isCounter(key):
 			t, hasTerms := termsOf(value)
 			apply(usageKey(key, t.salt), scopeOf(value).Policy, &t.UsagePeriod)
 			value.Units = t.Used
@@ -126,7 +126,7 @@ func (b *Book) applySums(sums periodSums, policies Policies) map[periodID]overfl
 				value = value.withTerms(t)
 			}
 			b.put(key, value)
-		case key.Algorithm == kindUsage:
+		case kindOf(key) == kindUsage:
 			u := usageOf(value, nil)
 			for i, p := range u.periods {
 				if p.Used > 0 { // or it only keeps the key or a reset
@@ -155,8 +155,7 @@ func (b *Book) openPeriodFor(o overflow, l *limiter.Limit, policy Policy, now in
 	}
 	p.keep = o.from.keep
 
-	key := Key{Subject: o.account.Subject, Tag: l.Tag(), Algorithm: l.Algorithm}
-	key.Subject.Hi ^= policy.Salt
+	key := counterOfUsage(o.account, l, policy.Salt)
 	t := terms{UsagePeriod: p, salt: policy.Salt, currency: currencyOf(l)}
 	if text := usageOf(b.entries.get(o.account), nil).key; text != "" {
 		u := usageEntry{policy: o.policy, key: text, currency: t.currency, periods: []UsagePeriod{p}}

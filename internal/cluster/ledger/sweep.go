@@ -107,9 +107,9 @@ func (m *Machine) keepsReceipts() bool {
 }
 
 // shareMayRepeat reports whether an entry is of a call of which a share could bring another attempt.
-func shareMayRepeat(kind limiter.Algorithm, value Value) bool {
+func shareMayRepeat(kind entryKind, value Value) bool {
 	if worthOf(kind, value) != spare {
-		return isCall(kind)
+		return kind.isCall()
 	}
 	f := fields{value.Extra}
 	hasID := hasExpiry(limiter.ReceiptID{Lo: f.next()})
@@ -117,7 +117,7 @@ func shareMayRepeat(kind limiter.Algorithm, value Value) bool {
 }
 
 // shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.
-func shareMaySettle(kind limiter.Algorithm, value Value, now int64) bool {
+func shareMaySettle(kind entryKind, value Value, now int64) bool {
 	return kind == kindReceipt && worthOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
 }
 
@@ -125,7 +125,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 	var next int64
 	for key, value := range b.entries.all {
 		expiry := m.expiryOf(b, key, value)
-		if key.Algorithm == kindUsage && expiry <= now {
+		if kindOf(key) == kindUsage && expiry <= now {
 			value = m.withoutExpired(b, value, now)
 			m.set(b, key, value)
 			if !value.Exists() {
@@ -134,8 +134,8 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 			expiry = m.expiryOf(b, key, value)
 		}
 		expiredFor := now - expiry
-		lingers := expiredFor < lingerFor && shareMayRepeat(key.Algorithm, value)
-		awaited := keepsReceipts && shareMaySettle(key.Algorithm, value, now)
+		lingers := expiredFor < lingerFor && shareMayRepeat(kindOf(key), value)
+		awaited := keepsReceipts && shareMaySettle(kindOf(key), value, now)
 		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {

@@ -64,8 +64,8 @@ func TestBookOfConstantSizeDoesNotGrow(t *testing.T) {
 		for i := round * entries; i < (round+1)*entries; i++ {
 			for p := range books {
 				b := &m.holding(p).storedBook
-				m.setInMemory(b, Key{Tag: i - entries, Algorithm: kindCallID}, Value{})
-				m.setInMemory(b, Key{Tag: i, Algorithm: kindCallID}, Value{End: never})
+				m.setInMemory(b, newKey(kindCallID, limiter.Subject{}, i-entries), Value{})
+				m.setInMemory(b, newKey(kindCallID, limiter.Subject{}, i), Value{End: never})
 			}
 			m.Sweep(d.now)
 		}

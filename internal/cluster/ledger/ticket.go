@@ -84,7 +84,7 @@ func (d *draft) ticket() durable.Ticket {
 	return durable.Ticket{Slot: hashOf(number.Sequence, number.Place), Number: number.Batch + 1}
 }
 
-func (d *draft) ticketKey() Key { return d.m.partitionKey(d.h.partition, kindTicket, d.ticket().Slot) }
+func (d *draft) ticketKey() Key { return d.m.ticketKey(d.h.partition, d.ticket().Slot) }
 
 func (d *draft) ticketState() ticketState {
 	number := int64(d.ticket().Number)
@@ -102,9 +102,6 @@ func (d *draft) ticketState() ticketState {
 		return stateOf(latest)
 	}
 }
-
-// lostTicketsKey returns the key of the entry that says up to when a partition may lack tickets.
-func (m *Machine) lostTicketsKey(p int) Key { return m.partitionKey(p, kindDroppedUntil, 0) }
 
 // ticketMayBeLost reports whether the call completes a check whose ticket may have been dropped to make
 // room, or damaged. That check was probably acknowledged, so it must be neither voided nor charged again.

@@ -118,10 +118,10 @@ func TestReceiptOfRelease04ReturnsItsCredits(t *testing.T) {
 	check := spilling(d.attempt(130), deskQuota, deskDaily)
 	d.answer(check)
 	for key, value := range d.stored {
-		if terms, found := termsOf(value); found && key.Algorithm.Windowed() {
+		if terms, found := termsOf(value); found && isCounter(key) {
 			terms.stored = storedTimeline{}
 			d.stored[key] = value.withTerms(terms)
-		} else if key.Algorithm == kindReceipt {
+		} else if kindOf(key) == kindReceipt {
 			r := receiptOf(key, value)
 			r.charges[0].spilled = 0
 			d.stored[key] = r.value()

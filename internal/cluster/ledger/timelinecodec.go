@@ -153,7 +153,7 @@ func (v Value) external() Value {
 
 // internal is the inverse of external, for an entry of any kind.
 func (e Entry) internal() Entry {
-	if !(e.Key.Algorithm &^ asideBit).Windowed() {
+	if !isCounter(withoutAside(e.Key)) {
 		return e
 	}
 	f := fields{e.Extra}

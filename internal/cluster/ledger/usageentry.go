@@ -24,16 +24,6 @@ type usageEntry struct {
 	later string
 }
 
-// usageKey returns the key of a counter's usage entry.
-func usageKey(counter Key, salt uint64) Key {
-	counter.Subject.Hi ^= salt
-	counter.Algorithm = kindUsage
-	return counter
-}
-
-// IsUsage reports whether e has the closed periods of a counter.
-func (e Entry) IsUsage() bool { return e.Key.Algorithm == kindUsage }
-
 // packedPeriod has the stored numbers of a period. A bit mask says which of them differ from those of the
 // period before, and only they follow it. So a month takes about six bytes.
 type packedPeriod [8]uint64
@@ -204,7 +194,7 @@ func (b *Book) mergedUsage(e Entry) (merged Entry, ok bool) {
 	case e.IsUsage():
 		merged.Key = e.Key
 		added = usageOf(e.Value, nil)
-	case e.Key.Algorithm.Windowed():
+	case isCounter(e.Key):
 		t, found := termsOf(e.Value)
 		if !found || t.Used <= 0 {
 			return merged, false

@@ -22,13 +22,8 @@ type UsageReader struct {
 
 	entries []Entry
 	// unsettled has the periods that a receipt or a call in progress can still change.
-	unsettled map[keyPeriod]bool
+	unsettled map[periodID]bool
 	periods   []UsagePeriod
-}
-
-type keyPeriod struct {
-	keyLimit
-	end int64
 }
 
 // Account is what a key has used of one limit.
@@ -47,11 +42,11 @@ func (r *UsageReader) Copy(m *Machine, now limiter.Instant, p int) {
 	r.entries = r.entries[:0]
 	r.Descriptions = m.Descriptions(p, r.Scope.Policy)
 	if r.unsettled == nil {
-		r.unsettled = make(map[keyPeriod]bool)
+		r.unsettled = make(map[periodID]bool)
 	}
 	clear(r.unsettled)
 	for key, value := range m.Entries(p) {
-		if key.Algorithm.Windowed() || key.Algorithm == kindUsage {
+		if isCounter(key) || kindOf(key) == kindUsage {
 			r.entries = append(r.entries, Entry{key, value})
 		}
 		r.noteReceipt(now, key, value)
@@ -72,13 +67,13 @@ func (r *UsageReader) noteReceipt(now limiter.Instant, key Key, value Value) {
 		return
 	}
 	for _, c := range receiptOf(key, value).charges {
-		r.unsettled[keyPeriod{keyLimit{key.Subject.Lo, c.tag}, c.end}] = true
+		r.unsettled[periodID{keyLimit{key.Subject.Lo, c.tag}, c.end}] = true
 	}
 }
 
 // IsUnsettled reports whether a receipt can still change a period of a.
 func (r *UsageReader) IsUnsettled(a *Account, p *UsagePeriod) bool {
-	return r.unsettled[keyPeriod{keyLimit{a.Fingerprint.Lo, a.Tag}, p.End}]
+	return r.unsettled[periodID{keyLimit{a.Fingerprint.Lo, a.Tag}, p.End}]
 }
 
 // compareAccounts ignores Subject.Hi, which differs between the entries of one account after a reset of the policy.

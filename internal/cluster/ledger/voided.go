@@ -8,26 +8,6 @@ import (
 // A backup can have calls that are still in doubt, and a restore must not bring back one that was undone.
 // So these calls are not rolled back, and the void of one leaves a tombstone for each entry that it has changed.
 
-const (
-	// kindExported ends with the last ticket that a backup has seen in the partition.
-	kindExported limiter.Algorithm = 0x56
-	// kindVoided is a tombstone. That of a period has the voided cost in Units.
-	kindVoided limiter.Algorithm = 0x57
-)
-
-func (m *Machine) exportedKey(p int) Key { return m.partitionKey(p, kindExported, 0) }
-
-// voidedKey returns the key of the tombstone of an ID or a receipt.
-func voidedKey(key Key) Key {
-	key.Subject.Hi = hashOf(key.Subject.Hi, uint64(key.Algorithm))
-	key.Algorithm = kindVoided
-	return key
-}
-
-func voidedPeriodKey(id periodID) Key {
-	return Key{Subject: limiter.Subject{Hi: hashOf(id.lo, uint64(id.end)), Lo: id.lo}, Tag: id.tag, Algorithm: kindVoided}
-}
-
 // NoteBackup follows [Machine.Export] in the same step. A failover can lose calls of the backup until
 // the Pending has finished. That is nil if the partition has had no recent call.
 func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
@@ -37,7 +17,7 @@ func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
 	}
 	var lastTicket int64
 	for key, value := range d.h.entries.all {
-		if key.Algorithm == kindTicket {
+		if kindOf(key) == kindTicket {
 			// A share's tickets last much longer, and would make all voids of the next weeks leave tombstones.
 			lastTicket = max(lastTicket, min(value.End, now.Wall+ticketLife+clockMargin))
 		}

@@ -18,16 +18,19 @@ func appendEntry(b []byte, key Key, value Value) []byte {
 	b = binary.LittleEndian.AppendUint64(b, key.Subject.Hi)
 	b = binary.LittleEndian.AppendUint64(b, key.Subject.Lo)
 	b = binary.LittleEndian.AppendUint64(b, key.Tag)
-	b = append(b, byte(key.Algorithm))
+	b = append(b, byte(kindOf(key)))
 	b = binary.LittleEndian.AppendUint64(b, uint64(value.End))
 	b = appendFields(b, uint64(value.Units))
 	return appendText(b, value.external().Extra)
 }
 
 func readEntry(r *codec.Reader) (e Entry) {
-	e.Key = Key{Subject: limiter.Subject{Hi: r.Uint64(), Lo: r.Uint64()}, Tag: r.Uint64(), Algorithm: limiter.Algorithm(r.Uint8())}
+	subject := limiter.Subject{Hi: r.Uint64(), Lo: r.Uint64()}
+	tag := r.Uint64()
+	kind := entryKind(r.Uint8())
+	e.Key = newKey(kind, subject, tag)
 	e.Value = Value{End: int64(r.Uint64()), Units: int64(r.Uvarint()), Extra: string(r.Take(r.Uvarint()))}
-	if kind := e.Key.Algorithm; kind&asideBit != 0 || kind == kindHead || kind == kindAncestors {
+	if kind.isAside() || kind.isVersion() {
 		r.Fail() // these exist only on disk
 	}
 	return e.internal()

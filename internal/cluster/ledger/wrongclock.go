@@ -51,7 +51,8 @@ func (h *history) load(e Entry) {
 
 // indexFuture follows the change of a period's entry in a book.
 func (h *history) indexFuture(key Key, old, value Value) {
-	counter, _, _ := Entry{key, Value{End: max(old.End, value.End)}}.Period()
+	end := max(old.End, value.End) // one of the two may be absent
+	counter := counterOfPeriod(key, end)
 	keys := slices.DeleteFunc(h.future[counter], func(other Key) bool { return other == key })
 	if value.Exists() {
 		keys = append(keys, key)
@@ -81,7 +82,7 @@ func (m *Machine) loadHistory(now limiter.Instant) {
 			continue
 		}
 		for key, value := range h.entries.all {
-			if key.Algorithm.Windowed() {
+			if isCounter(key) {
 				m.history.inherit(value.End)
 			}
 		}
@@ -106,9 +107,8 @@ func (h *history) inherit(end int64) {
 func (m *Machine) loadPeriod(e Entry) {
 	h := m.holding(m.partitionOf(e.Key.Subject))
 	m.history.inherit(e.End)
-	if e.Key.Algorithm&asideBit != 0 {
-		e.Key.Algorithm &^= asideBit
-		m.setInMemory(h.asideBook(), e.Key, e.Value)
+	if e.kind().isAside() {
+		m.setInMemory(h.asideBook(), withoutAside(e.Key), e.Value)
 		return
 	}
 	counter, period, _ := e.Period()
@@ -194,7 +194,7 @@ func (h *holding) keepUndecided(merged *Book) *Book {
 		own := h.entries.get(counter)
 		end := merged.entries.get(counter).End
 		goesBack := end < own.End && slices.ContainsFunc(past, func(p Period) bool { return p.End == end })
-		peerHasChosen := merged.entries.get(Period{Window: own.window()}.Entry(counter).Key).Exists()
+		peerHasChosen := merged.entries.get(periodKey(counter, own.End)).Exists()
 		if goesBack && !peerHasChosen {
 			result.put(counter, own)
 		}
@@ -221,7 +221,7 @@ func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 // A node can hold a lease on its own before it meets the others.
 func (m *Machine) mayReopen(key Key, value Value) bool {
 	started := m.history.started.Wall
-	return !m.o.Alone && key.Algorithm.Windowed() && value.End <= started && m.history.now < started+joinTime
+	return !m.o.Alone && isCounter(key) && value.End <= started && m.history.now < started+joinTime
 }
 
 // choosePeriods moves the counters with reopened periods into the right one, if this node owns them.
@@ -253,7 +253,7 @@ func (d *draft) choosePeriod(counter Key, past []Period) {
 		case p.End <= d.now.Wall: // it was this node's clock that was behind
 		case p.End < stored.End:
 			open = append(open, p)
-		case !d.get(p.Entry(counter).Key).Exists():
+		case !d.get(periodKey(counter, p.End)).Exists():
 			d.m.storePast(counter, p.deletion()) // the book knows better
 		}
 	}

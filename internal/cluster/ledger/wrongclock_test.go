@@ -24,7 +24,7 @@ func TestBookThatAWrongClockSweptErasesNoCount(t *testing.T) {
 	peer := &Book{version: version{head: Position{Chain: 1, Term: 1, Sequence: 1}}}
 	peer.put(counter.Key, counter.Value)
 	newer := version{head: Position{Chain: 1, Term: 1, Sequence: 2}}
-	m := restartedAt(2*hour, false, counter, Entry{Key{Algorithm: kindHead}, newer.headValue()})
+	m := restartedAt(2*hour, false, counter, Entry{newKey(kindHead, limiter.Subject{}, 0), newer.headValue()})
 
 	m.Sweep(limiter.At(9 * hour))
 	if m.Counters() != 1 {
@@ -47,7 +47,7 @@ func TestBookThatAWrongClockSweptErasesNoCount(t *testing.T) {
 func TestDamageThatCostTheHeadOutlastsARestart(t *testing.T) {
 	peer := version{head: Position{Chain: 1, Term: 1, Sequence: 1}}
 	own := version{ancestors: peer.positions()}
-	disk := []Entry{{Key{Algorithm: kindAncestors}, own.ancestorsValue()}}
+	disk := []Entry{{newKey(kindAncestors, limiter.Subject{}, 0), own.ancestorsValue()}}
 	for key, value := range restartedAt(1, true, disk...).TakeBatch() {
 		disk = append(disk, Entry{key, value})
 	}

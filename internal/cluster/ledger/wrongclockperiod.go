@@ -25,27 +25,20 @@ type Retirement struct {
 	Successor limiter.Window
 }
 
-// periodBit is added to a counter's kind in the entries of its periods.
-const periodBit limiter.Algorithm = 0x20
-
-func isPeriod(kind limiter.Algorithm) bool { return ((kind &^ asideBit) ^ periodBit).Windowed() }
-
 // Entry returns the entry for p, which is a period of counter.
 func (p Period) Entry(counter Key) Entry {
-	key := Key{Subject: counter.Subject, Tag: counter.Tag ^ uint64(p.End), Algorithm: counter.Algorithm | periodBit}
 	extra, _ := binary.Append(nil, binary.LittleEndian, p.Retirement) // it has a fixed size
-	return Entry{key, Value{End: p.End, Units: p.Used, Extra: string(extra)}}
+	return Entry{periodKey(counter, p.End), Value{End: p.End, Units: p.Used, Extra: string(extra)}}
 }
 
 // Period is the inverse of [Period.Entry]. ok is false for other kinds of entries.
 func (e Entry) Period() (counter Key, p Period, ok bool) {
-	if !isPeriod(e.Key.Algorithm) {
+	if !e.kind().isPeriod() {
 		return counter, p, false
 	}
-	counter = Key{Subject: e.Key.Subject, Tag: e.Key.Tag ^ uint64(e.End), Algorithm: e.Key.Algorithm &^ periodBit}
 	var r Retirement
 	_, _ = binary.Decode([]byte(e.Extra), binary.LittleEndian, &r) // a deletion has none
-	return counter, Period{e.window(), r}, true
+	return counterOfPeriod(e.Key, e.End), Period{e.window(), r}, true
 }
 
 func (p Period) deletion() Period { return Period{Window: limiter.Window{End: p.End}} }
