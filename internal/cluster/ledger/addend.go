@@ -72,7 +72,7 @@ func mergeAddends(own, others []*addend) (merged []*addend, ok bool) {
 func (b *indexedBook) addends(originKey Key) []*addend {
 	var stored []*addend
 	if value := b.entries.get(addendsKey(originKey)); value.End > b.now {
-		stored = decodeAddends(value.Extra)
+		stored = addendsOf(value)
 	}
 	rest := &addend{origin: originOf(b.entries.get(originKey)), used: b.used()}
 	positions := slices.Clone(b.version.positions())
@@ -104,8 +104,9 @@ func addendsValue(addends []*addend, now int64) Value {
 	return Value{End: now + addendLife, Extra: string(b)}
 }
 
-func decodeAddends(extra string) (addends []*addend) {
-	f := fields{extra}
+// addendsOf is the inverse of addendsValue.
+func addendsOf(v Value) (addends []*addend) {
+	f := fields{v.Extra}
 	for n := f.next(); n > 0 && f.rest != ""; n-- {
 		a := &addend{origin: f.origin(), used: make(map[periodID]int64)}
 		a.version.ancestors = readPositions(f.text())

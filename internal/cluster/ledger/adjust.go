@@ -11,6 +11,17 @@ import (
 // adjustmentLife is how long the ID of an adjustment lasts: a day, with a margin for the clocks of later owners.
 const adjustmentLife = int64(timing.RememberCall)
 
+// adjustmentValue returns the entry of the ID of an adjustment that is applied now.
+func adjustmentValue(a *durable.Adjustment, now int64) Value {
+	return Value{End: now + adjustmentLife, Units: storedDigest(a)}
+}
+
+// isSameAdjustment reports whether the entry of an ID has the costs of a.
+func isSameAdjustment(id Value, a *durable.Adjustment) bool { return id.Units == storedDigest(a) }
+
+// storedDigest shortens the digest of a's costs, because Units must not be negative.
+func storedDigest(a *durable.Adjustment) int64 { return int64(a.Digest >> 2) }
+
 // AdjustsOrdinary reports whether call is an adjustment that changes a limit which is not durable.
 func AdjustsOrdinary(call *limiter.Call) bool {
 	if call.Op != limiter.Adjust || call.Stamp == nil || call.Stamp.Adjustment == nil {
@@ -51,10 +62,9 @@ func (d *draft) adjust() error {
 	case state == ticketApplied:
 		return d.describe(false) // for the caller, this is the first answer
 	}
-	digest := int64(d.stamp.Adjustment.Digest >> 2) // Units must not be negative
 	if earlier := d.live(adjustmentKey(d.call)); earlier.Exists() {
 		err := d.describe(true)
-		if earlier.Units != digest {
+		if !isSameAdjustment(earlier, d.stamp.Adjustment) {
 			d.denyForGood()
 		}
 		return err
@@ -70,7 +80,7 @@ func (d *draft) adjust() error {
 	}
 	d.setTicket(ticketApplied, nil)
 	if hasID {
-		d.set(adjustmentKey(d.call), Value{End: d.now.Wall + adjustmentLife, Units: digest})
+		d.set(adjustmentKey(d.call), adjustmentValue(d.stamp.Adjustment, d.now.Wall))
 	}
 	return nil
 }
@@ -108,7 +118,7 @@ func (d *draft) applyAdjustment() error {
 	case !AdjustsOrdinary(&call):
 		call.ID = limiter.CallID{}
 	case call.ID == limiter.CallID{}:
-		call.ID = limiter.CallID{Hi: d.stamp.Ticket.Slot, Lo: d.stamp.Ticket.Number}
+		call.ID = d.ticketAsCallID()
 	}
 	return d.runChanges(call)
 }
@@ -121,7 +131,7 @@ func (d *draft) enterAdjustment(chain durable.Chain, units int64) {
 		}
 		r.setLimit(d.call.Charges[i].Limit)
 		if d.stamp.Adjustment.Guessed>>i&1 != 0 {
-			r.Anchor = guessedAnchor
+			r.markGuessed()
 		}
 	}
 	if units > 0 {

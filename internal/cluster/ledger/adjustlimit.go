@@ -12,6 +12,11 @@ import (
 // The first check replaces both.
 const guessedAnchor = 0x7f
 
+// isGuessed reports whether the count and the anchor of p may not be the key's own.
+func (p *UsagePeriod) isGuessed() bool { return p.Anchor == guessedAnchor }
+
+func (p *UsagePeriod) markGuessed() { p.Anchor = guessedAnchor }
+
 // wasCharged reports whether p has or has had usage. A reset or a subtraction also lists the periods of
 // unused keys.
 func (p UsagePeriod) wasCharged() bool {
@@ -29,7 +34,7 @@ func (d *draft) lastTerms(c *limiter.Charge) (last UsagePeriod, found bool) {
 		periods = append(periods, t.UsagePeriod)
 	}
 	for _, p := range slices.Backward(periods) {
-		if p.wasCharged() && p.Anchor != guessedAnchor {
+		if p.wasCharged() && !p.isGuessed() {
 			return p, true
 		}
 	}
@@ -51,4 +56,4 @@ func (d *draft) withBillingDays() *limiter.Call {
 }
 
 // hasLimit reports whether the row has a count of the key's own, which an adjustment must not replace.
-func (r *row) hasLimit() bool { return (r.Used > 0 || r.lastCheck > 0) && r.Anchor != guessedAnchor }
+func (r *row) hasLimit() bool { return (r.Used > 0 || r.lastCheck > 0) && !r.isGuessed() }

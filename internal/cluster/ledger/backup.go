@@ -55,9 +55,9 @@ func spansValue(spans []span) Value {
 // spans returns the spans that were restored into a book, and its own up to the given time.
 func (m *Machine) spans(h *holding, until int64) (all []span, own span) {
 	all = spansOf(h.entries.get(m.savedSpansKey(h.partition)))
-	since := h.entries.get(m.receiptsSinceKey(h.partition))
-	own = span{since: since.Units, until: until}
-	if since.Exists() {
+	since, known := m.receiptsSince(h)
+	own = span{since: since, until: until}
+	if known {
 		all = append(all, own)
 	}
 	return all, own
@@ -108,12 +108,12 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	return entries, nil
 }
 
-func exportReceipt(r receipt, own span, resets map[keyLimit]Value, now int64) Value {
+func exportReceipt(r receipt, own span, resets map[keyLimit]resetEntry, now int64) Value {
 	r.saved = cmp.Or(r.saved, own)
 	for i, c := range r.charges {
 		// A closed period has its own record of resets.
 		if c.end > now && c.isErasedBy(resets[keyLimit{r.key.Subject.Lo, c.tag}], now) {
-			r.charges[i] = charge{tag: c.tag} // it belongs to no count of the backup
+			r.charges[i] = noCharge(c.tag) // it belongs to no count of the backup
 		}
 	}
 	return r.value()

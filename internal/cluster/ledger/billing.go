@@ -62,7 +62,7 @@ func (d *draft) checkTime() int64 { return milliseconds(min(d.stamp.CheckedAt, d
 
 // setLimit gives a row the count and the billing day of l.
 func (r *row) setLimit(l *limiter.Limit) {
-	if r.Anchor == guessedAnchor {
+	if r.isGuessed() {
 		for i := range r.steps {
 			if s := &r.steps[i]; !s.spills {
 				s.count = l.Count
@@ -89,7 +89,7 @@ func (d *draft) enterCheck(chain durable.Chain, units int64) {
 	d.noteCheck(r)
 	for _, i := range chain[1:] {
 		// A lower tier or a top-up shows although the check may not reach the limit. Other checks cause no write.
-		if further := &d.rows[i]; further.Count != d.call.Charges[i].Limit.Count || further.Anchor == guessedAnchor {
+		if further := &d.rows[i]; further.Count != d.call.Charges[i].Limit.Count || further.isGuessed() {
 			d.noteCheck(further)
 		}
 	}

@@ -26,8 +26,9 @@ type callID struct {
 	chargedAlone []charge
 }
 
-// The parts of the lowest byte of a callID's End.
+// The lowest byte of a callID's End is no part of the time. It has flags, and four bits of the digest of the costs.
 const (
+	idLowByte  = 0xff
 	idRepeated = 0x01
 	idReceipt  = 0x02
 	idLease    = 0x04
@@ -84,13 +85,19 @@ func (d *draft) findCallID() callID {
 
 // isRecent reports whether the entry of an ID exists, and its check was made close enough to another's.
 func isRecent(id, other Value) bool {
-	apart := time.Duration(other.End&^0xff - id.End&^0xff).Abs()
+	apart := time.Duration(idExpiry(other) - idExpiry(id)).Abs()
 	return id.Exists() && int64(apart) < repeatWindow
 }
 
+func idExpiry(id Value) int64 { return id.End &^ idLowByte }
+
+// haveSameCosts compares the digests of two IDs, which are divided between Units and End.
 func haveSameCosts(id, other Value) bool {
 	return id.Units>>32 == other.Units>>32 && id.End&idCosts == other.End&idCosts
 }
+
+// hasReceipt reports whether the first attempt got a receipt.
+func (id callID) hasReceipt() bool { return id.End&idReceipt != 0 }
 
 // setCallID records the ID of a charged check, if it has one.
 func (d *draft) setCallID() {

@@ -21,13 +21,25 @@ type charge struct {
 	spilled int64
 }
 
+// noCharge returns the charge of a check that counts in no period of a limit.
+func noCharge(tag uint64) charge { return charge{tag: tag} }
+
+// unrecordedCharge stands for the charge of a check of which the book has none. The resets before the check
+// are not known, so any reset after the check's time erases it.
+func (d *draft) unrecordedCharge(c *limiter.Charge) charge {
+	return charge{end: d.endOfCheck(c), resetAt: d.stamp.CheckedAt}
+}
+
+// newCorrection returns what a settled receipt keeps in place of a charge; see [receipt.correction].
+func newCorrection(tag uint64, units int64) charge { return charge{tag: tag, units: units} }
+
 // appendCharges appends what the call has entered in its rows.
 func (d *draft) appendCharges(charges []charge) []charge {
 	for i, c := range d.durableCharges {
 		if r := &d.rows[i]; r.state != rowDiscarded {
 			charges = append(charges, r.charge)
 		} else {
-			charges = append(charges, charge{tag: c.Tag})
+			charges = append(charges, noCharge(c.Tag))
 		}
 	}
 	return charges
@@ -47,14 +59,14 @@ func (d *draft) stillCounts(i int, earlier charge) bool {
 
 	// An earlier owner whose clock was ahead may have opened the next period already.
 	nextPeriod := d.limits[i].End > earlier.end && c.Limit.Align != limiter.AlignFirst
-	return earlier.end > d.now.Wall && !nextPeriod && !earlier.isErasedBy(d.get(resetKey(d.call.Subject, c.Tag)), d.now.Wall)
+	return earlier.end > d.now.Wall && !nextPeriod && !earlier.isErasedBy(d.lastReset(c), d.now.Wall)
 }
 
-// isErasedBy reports whether the entry of a reset, which may be absent, is later than the charge.
-func (c charge) isErasedBy(reset Value, now int64) bool {
+// isErasedBy reports whether a reset, which may be zero, is later than the charge.
+func (c charge) isErasedBy(reset resetEntry, now int64) bool {
 	// Each node sweeps by itself, so the owner that made the charge may have dropped this entry already.
-	ofEarlierPeriod := reset.End < c.end && reset.End <= now+clockMargin
-	return reset.Units > c.resetAt && !ofEarlierPeriod
+	ofEarlierPeriod := reset.end < c.end && reset.end <= now+clockMargin
+	return reset.at > c.resetAt && !ofEarlierPeriod
 }
 
 func appendChargeFields(b []byte, charges []charge) []byte {

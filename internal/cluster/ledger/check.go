@@ -132,7 +132,7 @@ func (d *draft) isOverdrawn(i int) bool {
 			continue
 		}
 		// A spent allowance or a debt of credits matters only to a call that was charged there.
-		own, _ := findCharge(ticketOf(d.get(d.ticketKey())).charges, d.call.Charges[i].Tag)
+		own, _ := findCharge(d.ticketCharges(), d.call.Charges[i].Tag)
 		if own.units == 0 {
 			return false
 		}

@@ -144,7 +144,7 @@ func (d *draft) tableCall() limiter.Call {
 		call.Receipt = limiter.ReceiptID{}
 	case strict && call.ID == limiter.CallID{}:
 		// After a failover, the ID tells whether the table has the call's slots and conserved units.
-		call.ID = limiter.CallID{Hi: d.stamp.Ticket.Slot, Lo: d.stamp.Ticket.Number}
+		call.ID = d.ticketAsCallID()
 	}
 	return call
 }

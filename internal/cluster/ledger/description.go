@@ -121,15 +121,15 @@ func (ds Descriptions) followedBy(next Description) Descriptions {
 
 // mergedDescriptions returns an entry with the descriptions of own, which may be absent, and of other.
 func mergedDescriptions(own, other Value, now int64) Value {
-	list := slices.Collect(Descriptions(own.Extra).All)
-	for d := range Descriptions(other.Extra).All {
+	list := slices.Collect(descriptionsOf(own).All)
+	for d := range descriptionsOf(other).All {
 		if !slices.Contains(list, d) {
 			list = append(list, d)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Description) int { return cmp.Compare(a.Since, b.Since) })
 	merged := encodeDescriptions(list)
-	if merged == Descriptions(own.Extra) {
+	if merged == descriptionsOf(own) {
 		return own
 	}
 	return merged.value(now)
@@ -138,3 +138,8 @@ func mergedDescriptions(own, other Value, now int64) Value {
 func (ds Descriptions) value(changedAt int64) Value {
 	return Value{End: never, Units: changedAt, Extra: string(ds)}
 }
+
+func descriptionsOf(v Value) Descriptions { return Descriptions(v.Extra) }
+
+// descriptionsChangedAt returns when an entry of kindDescriptions last changed.
+func descriptionsChangedAt(v Value) int64 { return v.Units }

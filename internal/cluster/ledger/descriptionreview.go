@@ -25,14 +25,14 @@ func (m *Machine) Descriptions(p int, policy uint64) Descriptions {
 }
 
 func (m *Machine) descriptionsIn(b *storedBook, policy uint64) Descriptions {
-	return Descriptions(b.entries.get(m.descriptionsKey(b.partition, policy)).Extra)
+	return descriptionsOf(b.entries.get(m.descriptionsKey(b.partition, policy)))
 }
 
 // policy returns the Scope.Policy of a counter or a usage entry, and 0 for any other.
 func (e Entry) policy() uint64 {
 	switch {
 	case e.IsUsage():
-		return e.policyHash()
+		return usagePolicyOf(e.Value)
 	case isCounter(e.Key):
 		return scopeOf(e.Value).Policy
 	default:
@@ -106,8 +106,8 @@ func (m *Machine) review(now limiter.Instant, p int) {
 		d.storeDescription(policy)
 	}
 	for _, e := range stored {
-		changedAt := e.Units
-		if !slices.Contains(inUse, describedPolicy(e.Key)) && now.Wall-changedAt >= unusedDescriptionsLife {
+		isOld := now.Wall-descriptionsChangedAt(e.Value) >= unusedDescriptionsLife
+		if isOld && !slices.Contains(inUse, describedPolicy(e.Key)) {
 			d.set(e.Key, Value{})
 		}
 	}

@@ -2,9 +2,20 @@ package ledger
 
 import "github.com/murmurate/murmurate/limiter"
 
-// restoredErasure is the Extra of such an entry if it is from a backup. Any text of the key in that backup
+// An erasure is stored as a resetEntry under erasedKey.
+
+// restoredErasure is the Extra of an erasure that is from a backup. Any text of the key in that backup
 // was stored after the erasure.
 const restoredErasure = "\x01"
+
+// asRestored returns the erasure of a backup as a restore stores it.
+func asRestored(erasure Value) Value {
+	erasure.Extra = restoredErasure
+	return erasure
+}
+
+// erasedAt returns when a key was last erased, or 0.
+func (d *draft) erasedAt(subject limiter.Subject) int64 { return resetOf(d.get(erasedKey(subject))).at }
 
 // wasErasedHere reports whether this cluster has erased a key, so that a restore must leave out its text.
 func (d *draft) wasErasedHere(subject limiter.Subject) bool {
@@ -19,7 +30,7 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 	if err != nil {
 		return false, nil, err
 	}
-	erased := Value{End: now.Wall + shareLife, Units: now.Wall}
+	erasure := resetEntry{at: now.Wall, end: now.Wall + shareLife} // until then, a share may deliver earlier calls
 	for key, value := range d.h.entries.all {
 		if key.Subject.Lo != fingerprint.Lo { // a reset of the policy changes only Hi
 			continue
@@ -28,8 +39,9 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 		case kind.isCounter():
 			found = true
 			d.setAndPin(key, Value{})
-			reset := resetKey(key.Subject, key.Tag)
-			d.set(reset, Value{End: erased.End, Units: max(now.Wall, d.get(reset).Units+1)})
+			ofCounter := resetKey(key.Subject, key.Tag)
+			reset := resetOf(d.get(ofCounter)).next(now.Wall, erasure.end)
+			d.set(ofCounter, reset.value())
 		case kind == kindUsage:
 			u := usageOf(value, nil)
 			found = found || u.key != "" || u.hasUsage()
@@ -38,7 +50,7 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 			d.set(key, Value{})
 		}
 	}
-	d.set(erasedKey(fingerprint), erased)
+	d.set(erasedKey(fingerprint), erasure.value())
 	m.forbidRollback(d.h.partition)
 	d.publish()
 	return found, d.await(), nil

@@ -36,7 +36,7 @@ func worthOf(kind entryKind, value Value) worth {
 	switch {
 	case kind == kindCallID || kind == kindTicket || kind == kindMarkedSettlement:
 		return guardsRepeats
-	case kind == kindReceipt && value.Units&receiptSpare != 0:
+	case kind == kindReceipt && receiptFlagsOf(value).has(receiptSpare):
 		return spare
 	default:
 		return needed
@@ -70,6 +70,13 @@ func (c *callCounts) toShed(n int) (drop callCounts) {
 	drop[needed] = n - drop[guardsRepeats]
 	return drop
 }
+
+// droppedValue returns an entry of kindDroppedUntil that expires at end. It says that calls which were made
+// up to the time until may have lost their entries.
+func droppedValue(until, end int64) Value { return Value{End: end, Units: until} }
+
+// droppedUntilOf returns that time, or 0 if the entry is absent.
+func droppedUntilOf(v Value) int64 { return v.Units }
 
 // mayOwn is a quick test that is true of each partition for which begin succeeds.
 func (m *Machine) mayOwn(p int) bool { return m.o.Alone || m.o.Table.Has(p) }
@@ -170,8 +177,8 @@ func (m *Machine) dropCalls(now limiter.Instant, h *holding, w worth, keys []Key
 	}
 	for lo, until := range droppedUntil {
 		key := droppedKey(lo)
-		until = max(until, d.get(key).Units)
-		d.set(key, Value{End: now.Wall + life, Units: until})
+		until = max(until, droppedUntilOf(d.get(key)))
+		d.set(key, droppedValue(until, now.Wall+life))
 	}
 	d.publish()
 }

@@ -34,9 +34,7 @@ func madeAt(kind entryKind, value Value) int64 {
 	case kindTicket:
 		return value.End - ticketLife
 	case kindReceipt:
-		f := fields{value.Extra}
-		f.next()
-		return int64(f.next())
+		return receiptCheckedAt(value)
 	default:
 		return value.End - receiptLife
 	}

@@ -77,8 +77,7 @@ func (m *Machine) DropIntent(now limiter.Instant, in DueIntent) {
 	}
 	t := ticketOf(value)
 	t.intent = durable.Intent{}
-	value.Extra = t.encode()
-	d.set(key, value)
+	d.set(key, t.value())
 	d.publish()
 }
 

@@ -104,11 +104,10 @@ func (m *Machine) Load(e Entry) {
 	}
 	switch e.kind() {
 	case kindHead:
-		b.version.head = (&fields{e.Extra}).position()
-		b.version.damaged = e.Units != 0
+		b.version.head, b.version.damaged = headOf(e.Value)
 		b.savedHead = e.Value
 	case kindAncestors:
-		b.version.ancestors = readPositions(e.Extra)
+		b.version.ancestors = ancestorsOf(e.Value)
 		b.savedAncestors = b.version.ancestors
 	default:
 		m.setInMemory(b, e.Key, e.internal().Value)
@@ -136,7 +135,7 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			if damaged {
 				b.version.damaged = true
 				m.set(b, m.receiptsSinceKey(p), Value{})
-				m.set(b, m.lostTicketsKey(p), Value{End: now.Wall + ticketLife, Units: now.Wall})
+				m.set(b, m.lostTicketsKey(p), droppedValue(now.Wall, now.Wall+ticketLife))
 				m.saveVersion(b)
 			}
 		}

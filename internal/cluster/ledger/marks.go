@@ -30,7 +30,8 @@ func (d *draft) dropMarkedCharges() {
 }
 
 func (d *draft) setMarkedSettlement() {
-	d.set(markedSettlementKey(d.call), Value{End: d.now.Wall + receiptLife, Units: 1})
+	mark := limiter.Window{Used: 1, End: d.now.Wall + receiptLife} // a mark without usage would be a deletion
+	d.set(markedSettlementKey(d.call), markValue(mark))
 }
 
 // voidMarkedCharges deletes the open charges of a counter that is reset.
@@ -54,7 +55,7 @@ func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
 	}
 	for i, c := range d.durableCharges {
 		if mark := find(markedChargeKey(d.call, c.Tag)); mark.End > d.now.Wall {
-			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: max(d.limits[i].End, mark.End), resetAt: d.resetAt(c)})
+			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: max(d.limits[i].End, mark.End), resetAt: d.lastReset(c).at})
 		}
 	}
 	return charges, find(markedSettlementKey(d.call)).Exists()

@@ -59,9 +59,10 @@ func overrules(a, b *version) bool {
 // outranks reports whether a merge prefers a to b, which may be absent.
 func outranks(kind entryKind, a, b Value, now int64) bool {
 	samePeriod := kind.isCounter() && a.End == b.End
-	ended := min(a.End, b.End) <= now && !samePeriod
-	if ended || kind == kindCallID || a.Units == b.Units {
+	oneHasEnded := min(a.End, b.End) <= now && !samePeriod
+	hasRank := kind != kindCallID // an ID has a digest there
+	if oneHasEnded || !hasRank || a.rank() == b.rank() {
 		return a.End > b.End
 	}
-	return a.Units > b.Units
+	return a.rank() > b.rank()
 }

@@ -18,20 +18,24 @@ const (
 	retryTime = int64(30 * time.Second)
 )
 
-// The flags of a receipt. A merge prefers the entry with the higher sum.
+// receiptFlags is the state of a receipt. The values are stored, and a merge prefers the entry with the higher sum.
+type receiptFlags int64
+
 const (
 	// receiptRepeated is set if a repeat of the check was admitted that no entry of an ID counts.
-	receiptRepeated = 1 << iota
+	receiptRepeated receiptFlags = 1 << iota
 	// receiptSpare is set if the book can tell without the entry that the receipt is settled.
 	receiptSpare
 	receiptSettled
 )
 
+func (f receiptFlags) has(flag receiptFlags) bool { return f&flag != 0 }
+
 // receipt is the decoded entry of a receipt. The entry has the flags in Units, and the rest in Extra.
 type receipt struct {
 	key   Key
 	end   int64
-	flags int64
+	flags receiptFlags
 	// lo is the ReceiptID.Lo of the first attempt.
 	lo        uint64
 	checkedAt int64
@@ -51,14 +55,40 @@ func (r *receipt) isRestored() bool { return r.saved != span{} }
 
 func (r *receipt) exists() bool { return r.end != 0 }
 
+func (r *receipt) isSettled() bool { return r.flags.has(receiptSettled) }
+
+// correction returns the actual cost less the estimate for a limit, if the receipt is settled and has kept that.
+func (r *receipt) correction(tag uint64) (units int64, known bool) {
+	c, known := findCharge(r.charges, tag)
+	return c.units, known
+}
+
 func receiptOf(key Key, v Value) receipt {
 	f := fields{v.Extra}
-	r := receipt{
-		key: key, end: v.End, flags: v.Units, lo: f.next(), checkedAt: int64(f.next()), charges: f.charges(),
-		scope: durable.Scope{Policy: f.next(), Generation: f.next()}, saved: f.span(), markHi: f.next(),
-	}
+	r := receipt{key: key, end: v.End, flags: receiptFlagsOf(v)}
+	r.lo = f.next()
+	r.checkedAt = int64(f.next())
+	r.charges = f.charges()
+	r.scope = durable.Scope{Policy: f.next(), Generation: f.next()}
+	r.saved = f.span()
+	r.markHi = f.next()
 	f.steps(r.charges)
 	return r
+}
+
+// receiptFlagsOf, receiptCheckedAt and receiptHasID decode one field of a receipt, without an allocation.
+func receiptFlagsOf(v Value) receiptFlags { return receiptFlags(v.Units) }
+
+func receiptCheckedAt(v Value) int64 {
+	f := fields{v.Extra}
+	f.skip(1) // lo
+	return int64(f.next())
+}
+
+// receiptHasID reports whether the receipt's check had an ID; see receiptSpan.
+func receiptHasID(v Value) bool {
+	f := fields{v.Extra}
+	return hasExpiry(limiter.ReceiptID{Lo: f.next()})
 }
 
 func (d *draft) setReceipt(r receipt) { d.set(r.key, r.value()) }
@@ -69,11 +99,11 @@ func (r *receipt) value() Value {
 	extra = appendChargeFields(extra, r.charges)
 	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
 	extra = appendSteps(extra, r.charges)
-	return Value{End: r.end, Units: r.flags, Extra: string(extra)}
+	return Value{End: r.end, Units: int64(r.flags), Extra: string(extra)}
 }
 
 func isOpenReceipt(key Key, value Value) bool {
-	return kindOf(key) == kindReceipt && value.Units&receiptSettled == 0
+	return kindOf(key) == kindReceipt && !receiptFlagsOf(value).has(receiptSettled)
 }
 
 // IsReceiptOfPeriodBefore reports whether e is an open receipt with a charge whose period ends by a time.
@@ -131,19 +161,32 @@ func (d *draft) openReceipt(charges []charge) {
 	r.scope = d.stamp.Scope
 	d.setReceipt(r)
 
-	since := d.m.receiptsSinceKey(d.h.partition)
 	if d.m.o.StoresOnlyMarks {
 		d.setMarkedCharges(charges)
-	} else if !d.get(since).Exists() {
-		d.set(since, Value{End: never, Units: d.now.Wall + clockMargin})
+	} else if _, known := d.m.receiptsSince(d.h); !known {
+		// An earlier owner whose clock was ahead may have issued receipts with a later time.
+		d.set(d.m.receiptsSinceKey(d.h.partition), receiptsSinceValue(d.now.Wall+clockMargin))
 	}
+}
+
+func receiptsSinceValue(since int64) Value { return Value{End: never, Units: since} }
+
+// receiptsSince returns the time since which a book has had every open receipt.
+func (m *Machine) receiptsSince(h *holding) (since int64, known bool) {
+	v := h.entries.get(m.receiptsSinceKey(h.partition))
+	return v.Units, v.Exists()
+}
+
+// receiptMayBeDropped reports whether the receipt of a settlement may have been evicted.
+func (d *draft) receiptMayBeDropped() bool {
+	return d.stamp.CheckedAt <= droppedUntilOf(d.live(droppedKey(d.call.Subject.Lo)))
 }
 
 // hadReceipt reports whether the book has certainly had an entry for the receipt of a settlement. If
 // that is gone, the receipt is settled. So the usual settled receipt can be deleted.
 func (d *draft) hadReceipt() bool {
-	since := d.get(d.m.receiptsSinceKey(d.h.partition))
-	return d.stamp.Recorded && since.Exists() && d.stamp.CheckedAt > since.Units
+	since, known := d.m.receiptsSince(d.h)
+	return d.stamp.Recorded && known && d.stamp.CheckedAt > since
 }
 
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.

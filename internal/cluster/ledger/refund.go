@@ -25,7 +25,7 @@ func (d *draft) refund() error {
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}
 	charges := earlier.id.charges
 	if state == ticketApplied {
-		charges = ticketOf(d.get(d.ticketKey())).charges
+		charges = d.ticketCharges()
 	}
 
 	var err error
@@ -49,7 +49,7 @@ func (d *draft) refund() error {
 // check's receipt stayed open, a repeat of the check would be free.
 func (d *draft) addReceiptOfID() {
 	id := d.findCallID()
-	if d.call.Receipt != (limiter.ReceiptID{}) || id.End&idReceipt == 0 {
+	if d.call.Receipt != (limiter.ReceiptID{}) || !id.hasReceipt() {
 		return
 	}
 

@@ -11,8 +11,28 @@ import (
 // their period ends.
 const maxResetMemory = int64(400 * 24 * time.Hour)
 
-// resetAt returns when c's counter was last reset, or 0.
-func (d *draft) resetAt(c *limiter.Charge) int64 { return d.get(resetKey(d.call.Subject, c.Tag)).Units }
+// resetEntry says when a counter was last reset. The zero value means that it was not.
+type resetEntry struct {
+	// at is stored in Units. It grows with each reset of the counter.
+	at int64
+	// end is when the entry expires.
+	end int64
+}
+
+func resetOf(v Value) resetEntry { return resetEntry{at: v.Units, end: v.End} }
+
+func (r resetEntry) value() Value { return Value{End: r.end, Units: r.at} }
+
+// next returns a further reset that is made now, and remembered until end.
+func (r resetEntry) next(now, end int64) resetEntry {
+	at := max(now, r.at+1) // the previous owner's clock may have been ahead
+	return resetEntry{at: at, end: end}
+}
+
+// lastReset returns the latest reset of c's counter.
+func (d *draft) lastReset(c *limiter.Charge) resetEntry {
+	return resetOf(d.get(resetKey(d.call.Subject, c.Tag)))
+}
 
 // reset clears the call's counters, and remembers when, so that earlier usage is not charged afterwards.
 func (d *draft) reset() error {
@@ -35,12 +55,13 @@ func (d *draft) reset() error {
 		return err
 	}
 	for i, c := range d.durableCharges {
-		earlier := d.get(resetKey(d.call.Subject, c.Tag))
-		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.End)
-		at := max(d.now.Wall, earlier.Units+1) // the previous owner's clock may have been ahead
-		d.set(resetKey(d.call.Subject, c.Tag), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
+		earlier := d.lastReset(c)
+		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.end)
+		rememberUntil := min(end, d.now.Wall+maxResetMemory)
+		reset := earlier.next(d.now.Wall, rememberUntil)
+		d.set(resetKey(d.call.Subject, c.Tag), reset.value())
 		d.clearTimelines(c, periods[i])
-		d.recordReset(c, end, at)
+		d.recordReset(c, end, reset.at)
 		d.voidMarkedCharges(c)
 	}
 	d.setTicket(ticketApplied, nil)
@@ -75,12 +96,16 @@ func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
 	}
 }
 
-func (b *Book) resets() map[keyLimit]Value {
-	resets := make(map[keyLimit]Value)
+// resets returns the latest reset of each counter, in any generation of its policy.
+func (b *Book) resets() map[keyLimit]resetEntry {
+	resets := make(map[keyLimit]resetEntry)
 	for key, value := range b.entries.all {
+		if kindOf(key) != kindReset {
+			continue
+		}
 		counter := limitOf(key)
-		if kindOf(key) == kindReset && value.Units > resets[counter].Units {
-			resets[counter] = value
+		if reset := resetOf(value); reset.at > resets[counter].at {
+			resets[counter] = reset
 		}
 	}
 	return resets

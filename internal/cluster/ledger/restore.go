@@ -45,7 +45,7 @@ func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 // The higher of two counts would otherwise undo a refund or a subtraction, or hide an extra cost. own has
 // the book's periods.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
-	reset := d.get(resetKey(e.Key.Subject, e.Key.Tag))
+	reset := resetOf(d.get(resetKey(e.Key.Subject, e.Key.Tag)))
 	t := p.readTimeline(nil)
 	before := t.totals()
 	for _, r := range settled {
@@ -54,17 +54,18 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 		if !found || !sameGeneration || estimate.end != p.End {
 			continue
 		}
-		correction, known := findCharge(receiptOf(r.key, d.get(r.key)).charges, e.Key.Tag)
+		settlement := receiptOf(r.key, d.get(r.key))
+		correction, known := settlement.correction(e.Key.Tag)
 		_, book := d.m.spans(d.h, never)
 		switch s := t.find(estimate.step); {
-		case known && correction.units <= 0:
-			t.remove(estimate.step, -correction.units)
+		case known && correction <= 0:
+			t.remove(estimate.step, -correction)
 		case known && r.saved.since == book.since && !estimate.isErasedBy(reset, d.now.Wall):
 			// This book has made the backup, so its own count has the extra cost, in the right step.
 		case known && s != nil:
-			s.add(correction.units)
+			s.add(correction)
 		case known:
-			t.at(plan{count: p.Count}, milliseconds(r.checkedAt)).add(correction.units)
+			t.at(plan{count: p.Count}, milliseconds(r.checkedAt)).add(correction)
 		case !estimate.isErasedBy(reset, d.now.Wall):
 			t.remove(estimate.step, estimate.units+estimate.spilled) // the book's own count has the actual cost
 		}
@@ -88,7 +89,7 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 func (m *Machine) knowsAsSettled(r receipt) bool {
 	h := m.holding(m.partitionOf(r.key.Subject))
 	if own := h.entries.get(r.key); own.Exists() {
-		return own.Units&receiptSettled != 0
+		return receiptFlagsOf(own).has(receiptSettled)
 	}
 	spans, _ := m.spans(h, never)
 	return slices.ContainsFunc(spans, func(s span) bool { return s.covers(r) })
@@ -256,7 +257,7 @@ func (d *draft) restoreEntry(e Entry) {
 		d.restoreSpans(spansOf(e.Value))
 	case outranks(kind, e.Value, d.get(e.Key), d.now.Wall):
 		if isErasedKey(e.Key) {
-			e.Extra = restoredErasure
+			e.Value = asRestored(e.Value)
 		}
 		d.set(e.Key, e.Value)
 	}
@@ -266,7 +267,7 @@ func (d *draft) restoreReceipt(r receipt) (added bool) {
 	own := receiptOf(r.key, d.get(r.key))
 	switch {
 	case d.m.knowsAsSettled(r):
-	case !own.exists() || r.flags&receiptSettled != 0:
+	case !own.exists() || r.isSettled():
 		d.setReceipt(r)
 		return !own.exists()
 	case own.isRestored() && own.saved.until < r.saved.until:

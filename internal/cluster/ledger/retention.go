@@ -32,7 +32,7 @@ func (m *Machine) SetRetention(r Retention) {
 func (r *Retention) Include(e Entry) {
 	policy := describedPolicy(e.Key)
 	own := r.Policies[policy]
-	own.Keep = max(own.Keep, Descriptions(e.Extra).KeepSince(0))
+	own.Keep = max(own.Keep, descriptionsOf(e.Value).KeepSince(0))
 	r.Policies[policy] = own
 }
 
@@ -67,7 +67,7 @@ func (r *Retention) periodKeptUntil(policy uint64, p UsagePeriod, stored Descrip
 // stored has the descriptions of its policy, and may be empty.
 func (r *Retention) KeptUntil(e Entry, stored Descriptions) int64 {
 	if e.IsUsage() {
-		return min(r.periodKeptUntil(e.policyHash(), oldestPeriod(e.Value), stored), emptiedKeptUntil(e.Value))
+		return min(r.periodKeptUntil(usagePolicyOf(e.Value), oldestPeriod(e.Value), stored), emptiedKeptUntil(e.Value))
 	}
 	if !isCounter(e.Key) || e.Units <= 0 || e.End == never {
 		return e.End

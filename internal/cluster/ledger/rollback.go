@@ -55,7 +55,7 @@ func (d *draft) undo(c *Pending) {
 	}
 	for _, e := range slices.Backward(c.replaced) {
 		// A sender that has given up on the call may have used its slot for another key since.
-		slotReused := e.kind() == kindTicket && d.get(e.Key).Units > int64(d.ticket().Number)
+		slotReused := e.kind() == kindTicket && ticketNumberOf(d.get(e.Key)) > int64(d.ticket().Number)
 		if !slotReused {
 			d.setAndPin(e.Key, e.Value)
 		}

@@ -106,7 +106,7 @@ func (d *draft) keyKeepsRoom() bool {
 		if counter.Exists() && roomKeptUntil(counter) > d.now.Wall {
 			return true
 		}
-		if d.resetAt(c) != 0 { // the reset has deleted the counter
+		if d.lastReset(c).at != 0 { // the reset has deleted the counter
 			return true
 		}
 	}

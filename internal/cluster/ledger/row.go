@@ -42,7 +42,7 @@ func (d *draft) newRow(i int) *row {
 		}
 	}
 	r := &d.rows[i]
-	*r = row{limit: i, timeline: timeline{steps: r.steps[:0]}, charge: charge{tag: d.call.Charges[i].Tag}}
+	*r = row{limit: i, timeline: timeline{steps: r.steps[:0]}, charge: noCharge(d.call.Charges[i].Tag)}
 	return r
 }
 
@@ -60,7 +60,7 @@ func (d *draft) loadOpenRow(i int) *row {
 	r := d.newRow(i)
 	r.state = rowOpen
 	r.charge.end = end
-	r.charge.resetAt = d.resetAt(c)
+	r.charge.resetAt = d.lastReset(c).at
 	if counter := d.h.counter(c.ID(d.call.Subject)); counter.End == end {
 		r.terms = d.termsFor(c, counter)
 	} else {
@@ -102,7 +102,7 @@ func (d *draft) loadRowOfCheck(i int, charges []charge) {
 	case found:
 		d.loadClosedRow(i, earlier)
 	default:
-		d.loadClosedRow(i, charge{end: d.endOfCheck(c), resetAt: d.stamp.CheckedAt})
+		d.loadClosedRow(i, d.unrecordedCharge(c))
 	}
 }
 

@@ -20,10 +20,10 @@ func (d *draft) settle() error {
 	}
 	r := d.findReceipt()
 	switch {
-	case r.flags&receiptSettled != 0:
+	case r.isSettled():
 		return d.acknowledge()
 	case r.exists():
-	case d.stamp.CheckedAt <= d.live(droppedKey(d.call.Subject.Lo)).Units:
+	case d.receiptMayBeDropped():
 		return limiter.ErrFull // nothing says any more whether it was settled
 	case fromCaller && d.hadReceipt():
 		return d.acknowledgeUnknown()
@@ -71,7 +71,7 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 	case slices.ContainsFunc(chain, d.isMisplaced):
 		estimate := d.chargedTo(chain, charges)
 		d.giveBack(chain, charges, estimate)
-		if d.live(d.m.exportedKey(d.h.partition)).Exists() {
+		if d.lastExportedTicket() > d.now.Wall {
 			d.addVoided(chain, estimate) // a backup may have it in the wrong period
 		}
 		for _, i := range chain {
@@ -109,7 +109,7 @@ func (d *draft) takeCharges(chain durable.Chain) (charges []charge) {
 	for _, i := range chain {
 		c := &d.rows[i].charge
 		charges = append(charges, *c)
-		*c = charge{tag: c.tag}
+		*c = noCharge(c.tag)
 	}
 	return charges
 }
@@ -118,7 +118,7 @@ func (d *draft) takeCharges(chain durable.Chain) (charges []charge) {
 func (d *draft) appendCorrections(corrections []charge) []charge {
 	for i := range d.durableCharges {
 		if r := &d.rows[i]; r.state != rowDiscarded {
-			corrections = append(corrections, charge{tag: r.charge.tag, units: r.charge.units + r.charge.spilled})
+			corrections = append(corrections, newCorrection(r.charge.tag, r.charge.units+r.charge.spilled))
 		}
 	}
 	return corrections

@@ -73,8 +73,8 @@ type indexedBook struct {
 	now int64
 	// open has the counters of open periods, each in its latest generation.
 	open map[keyLimit]Entry
-	// lastReset has the entries of kindReset.
-	lastReset map[keyLimit]Value
+	// lastReset has the latest reset of each counter.
+	lastReset map[keyLimit]resetEntry
 }
 
 func (b *Book) indexed(now int64) *indexedBook {

@@ -19,7 +19,7 @@ func (b *indexedBook) adoptReceipts(added *indexedBook) {
 		for i, c := range r.charges {
 			if id, counts := added.periodOf(key, c); counts && c.end > b.now {
 				r.charges[i].end = b.ownPeriod(id).end
-				r.charges[i].resetAt = max(c.resetAt, b.lastReset[id.keyLimit].Units)
+				r.charges[i].resetAt = max(c.resetAt, b.lastReset[id.keyLimit].at)
 			}
 		}
 		b.put(key, r.value())
@@ -35,7 +35,7 @@ func (b *indexedBook) applySettlements(other *Book, used map[periodID]int64) {
 		settled := receiptOf(key, other.entries.get(key))
 		r := receiptOf(key, value)
 		hadOwnAttempt := settled.lo != r.lo
-		if settled.flags&receiptSettled == 0 || hadOwnAttempt {
+		if !settled.isSettled() || hadOwnAttempt {
 			continue
 		}
 		for _, estimate := range r.charges {
@@ -48,11 +48,11 @@ func (b *indexedBook) applySettlements(other *Book, used map[periodID]int64) {
 
 // unapplied returns the part of a settlement that a book without its check has not applied.
 func (r *receipt) unapplied(tag uint64) int64 {
-	if ignored, found := findCharge(r.charges, ignoredTag(tag)); found {
-		return ignored.units
+	if ignored, found := r.correction(ignoredTag(tag)); found {
+		return ignored
 	}
-	correction, _ := findCharge(r.charges, tag)
-	return min(correction.units, 0) // it has charged an extra cost, but had no estimate to refund
+	correction, _ := r.correction(tag)
+	return min(correction, 0) // it has charged an extra cost, but had no estimate to refund
 }
 
 // ignoredTag returns the tag for a correction that was not applied, so that a restore does not find it.
@@ -68,7 +68,7 @@ func (d *draft) acknowledgeUnknown() error {
 	r.flags = receiptSettled | receiptSpare
 	for chain := range d.chains {
 		c := &d.call.Charges[chain[0]]
-		r.charges = append(r.charges, charge{tag: ignoredTag(c.Tag), units: c.Cost - d.call.Charged})
+		r.charges = append(r.charges, newCorrection(ignoredTag(c.Tag), c.Cost-d.call.Charged))
 	}
 	d.setReceipt(r)
 	return nil

@@ -149,7 +149,7 @@ func (b *Book) openPeriodFor(o overflow, l *limiter.Limit, policy Policy, now in
 	}
 
 	// Only the key's next check can say how many credits it has. Until then, they show no excess.
-	p.Anchor = guessedAnchor
+	p.markGuessed()
 	if p.Count == 0 && !l.Soft {
 		p.Count = max(o.units, 0)
 	}

@@ -111,9 +111,7 @@ func shareMayRepeat(kind entryKind, value Value) bool {
 	if worthOf(kind, value) != spare {
 		return kind.isCall()
 	}
-	f := fields{value.Extra}
-	hasID := hasExpiry(limiter.ReceiptID{Lo: f.next()})
-	return hasID
+	return receiptHasID(value)
 }
 
 // shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.

@@ -7,8 +7,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A ticket's entry has the number of its slot's latest call in Units. Extra has the rest; see ticketEntry.
-
 const (
 	// ticketLife is how long after a call its node may still retry or void it.
 	ticketLife = int64(timing.RememberCall)
@@ -37,20 +35,33 @@ func (s ticketState) isOver() bool { return s == ticketVoided || s == ticketFina
 // intentBit is added to a stored state if an intent follows the charges.
 const intentBit = 0x40
 
-// ticketEntry is what a book knows of a slot's latest call.
+// ticketEntry is what a book knows of a slot's latest call. The entry has the number in Units, and the
+// fields after it in Extra.
 type ticketEntry struct {
-	state   ticketState
+	end int64
+	// number is the call's Ticket.Number.
+	number int64
+	state  ticketState
+	// charges is set for a check in ticketApplied.
 	charges []charge
 	intent  durable.Intent
 }
 
-func stateOf(v Value) ticketState { return ticketState((&fields{v.Extra}).next() &^ intentBit) }
+// ticketNumberOf, ticketStateOf and hasIntent decode one field of a ticketEntry, without an allocation.
+func ticketNumberOf(v Value) int64 { return v.Units }
+
+func ticketStateOf(v Value) ticketState {
+	f := fields{v.Extra}
+	return ticketState(f.next() &^ intentBit)
+}
 
 func hasIntent(v Value) bool { return v.Extra != "" && v.Extra[0]&intentBit != 0 }
 
 func ticketOf(v Value) ticketEntry {
 	f := fields{v.Extra}
-	t := ticketEntry{state: ticketState(f.next() &^ intentBit), charges: f.charges()}
+	t := ticketEntry{end: v.End, number: v.Units}
+	t.state = ticketState(f.next() &^ intentBit)
+	t.charges = f.charges()
 	if hasIntent(v) {
 		t.intent = durable.Intent{DueAt: int64(f.next()), Calls: f.text()}
 	}
@@ -58,16 +69,17 @@ func ticketOf(v Value) ticketEntry {
 	return t
 }
 
-func (t *ticketEntry) encode() string {
+func (t *ticketEntry) value() Value {
 	var buf [64]byte
 	b := appendFields(buf[:0], uint64(t.state))
 	b = appendChargeFields(b, t.charges)
 	if t.intent.Calls != "" {
 		b[0] |= intentBit
-		b = appendFields(b, uint64(t.intent.DueAt), uint64(len(t.intent.Calls)))
-		b = append(b, t.intent.Calls...)
+		b = appendFields(b, uint64(t.intent.DueAt))
+		b = appendText(b, t.intent.Calls)
 	}
-	return string(appendSteps(b, t.charges))
+	b = appendSteps(b, t.charges)
+	return Value{End: t.end, Units: t.number, Extra: string(b)}
 }
 
 // ticket returns the call's ticket. A reconciled call without one gets it from its batch number.
@@ -86,20 +98,29 @@ func (d *draft) ticket() durable.Ticket {
 
 func (d *draft) ticketKey() Key { return d.m.ticketKey(d.h.partition, d.ticket().Slot) }
 
+// ticketCharges returns the charges that are stored with the call's ticket.
+func (d *draft) ticketCharges() []charge { return ticketOf(d.get(d.ticketKey())).charges }
+
+// ticketAsCallID returns an ID by which the table can recognize the retries of a call that has none.
+func (d *draft) ticketAsCallID() limiter.CallID {
+	return limiter.CallID{Hi: d.stamp.Ticket.Slot, Lo: d.stamp.Ticket.Number}
+}
+
 func (d *draft) ticketState() ticketState {
 	number := int64(d.ticket().Number)
 	if number == 0 {
 		return ticketNew
 	}
-	switch latest := d.get(d.ticketKey()); {
-	case latest.Units < number && d.ticketMayBeLost():
+	stored := d.get(d.ticketKey())
+	switch latest := ticketNumberOf(stored); {
+	case latest < number && d.ticketMayBeLost():
 		return ticketFinal
-	case latest.Units < number:
+	case latest < number:
 		return ticketNew
-	case latest.Units > number:
-		return ticketFinal
+	case latest > number:
+		return ticketFinal // the call was delayed, and its node has reused the slot meanwhile
 	default:
-		return stateOf(latest)
+		return ticketStateOf(stored)
 	}
 }
 
@@ -107,7 +128,11 @@ func (d *draft) ticketState() ticketState {
 // room, or damaged. That check was probably acknowledged, so it must be neither voided nor charged again.
 func (d *draft) ticketMayBeLost() bool {
 	completes := d.stamp.Probe || (d.call.Purpose == limiter.ForReconcile && d.stamp.Intent.Calls != "")
-	return completes && d.stamp.CheckedAt <= d.live(d.m.lostTicketsKey(d.h.partition)).Units+clockMargin
+	if !completes {
+		return false
+	}
+	lostUntil := droppedUntilOf(d.live(d.m.lostTicketsKey(d.h.partition)))
+	return d.stamp.CheckedAt <= lostUntil+clockMargin
 }
 
 // setTicket records the state of the call, if it has a ticket.
@@ -120,6 +145,6 @@ func (d *draft) setTicket(state ticketState, charges []charge) {
 	if d.stamp.Ticket == (durable.Ticket{}) { // it is a share's number
 		life = shareLife
 	}
-	t := ticketEntry{state: state, charges: charges, intent: d.stamp.Intent}
-	d.set(d.ticketKey(), Value{End: d.now.Wall + life, Units: number, Extra: t.encode()})
+	t := ticketEntry{end: d.now.Wall + life, number: number, state: state, charges: charges, intent: d.stamp.Intent}
+	d.set(d.ticketKey(), t.value())
 }

@@ -161,7 +161,7 @@ func (d *draft) endOfCheck(c *limiter.Charge) int64 {
 // call's check. It goes by the time of the check, and so is for checks that the owner has not decided.
 func (d *draft) inPeriodOfCheck(c *limiter.Charge) bool {
 	at := d.stamp.CheckedAt
-	resetSince := d.resetAt(c) > at && d.call.Stamp != nil
+	resetSince := d.lastReset(c).at > at && d.call.Stamp != nil
 	return d.endOfCheck(c) > d.now.Wall && !resetSince
 }
 
@@ -176,5 +176,6 @@ func (d *draft) wasErased(earlier charge, periods []UsagePeriod) bool {
 	})
 	g := d.m.generations[d.stamp.Scope.Policy]
 	policyWasReset := g != nil && g.resets.Cleared(d.stamp.Scope, earlier.end)
-	return keyWasReset || policyWasReset || checkedAt <= d.get(erasedKey(d.call.Subject)).Units
+	keyWasErased := checkedAt <= d.erasedAt(d.call.Subject)
+	return keyWasReset || policyWasReset || keyWasErased
 }

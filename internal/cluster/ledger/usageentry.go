@@ -64,7 +64,7 @@ func (f *fields) periods(yield func(UsagePeriod) bool) {
 // usageOf decodes an entry, which may be absent. It appends the periods to buf.
 func usageOf(v Value, buf []UsagePeriod) usageEntry {
 	f := fields{v.Extra}
-	u := usageEntry{policy: v.policyHash(), key: f.text(), currency: f.text(), periods: buf}
+	u := usageEntry{policy: usagePolicyOf(v), key: f.text(), currency: f.text(), periods: buf}
 	for p := range f.periods {
 		u.periods = append(u.periods, p)
 	}
@@ -214,5 +214,5 @@ func (u *usageEntry) hasUsage() bool {
 	return slices.ContainsFunc(u.periods, func(p UsagePeriod) bool { return p.Used > 0 })
 }
 
-// policyHash returns the Scope.Policy of a usage entry, which has that in place of units.
-func (v Value) policyHash() uint64 { return uint64(v.Units) }
+// usagePolicyOf returns the Scope.Policy of a usage entry.
+func usagePolicyOf(v Value) uint64 { return uint64(v.Units) }

@@ -105,7 +105,7 @@ func (r *UsageReader) Accounts(yield func(*Account) bool) {
 func (r *UsageReader) account(entries []Entry) Account {
 	a := Account{Policy: r.Scope.Policy, Tag: entries[0].Key.Tag}
 	u := usageEntry{periods: r.periods[:0]}
-	if i := slices.IndexFunc(entries, Entry.IsUsage); i >= 0 && uint64(entries[i].Units) == r.Scope.Policy {
+	if i := slices.IndexFunc(entries, Entry.IsUsage); i >= 0 && usagePolicyOf(entries[i].Value) == r.Scope.Policy {
 		a.Fingerprint = entries[i].Key.Subject
 		u = usageOf(entries[i].Value, u.periods)
 	}

@@ -186,6 +186,12 @@ func (v *version) headValue() Value {
 	return value
 }
 
+// headOf is the inverse of headValue.
+func headOf(v Value) (head Position, damaged bool) {
+	f := fields{v.Extra}
+	return f.position(), v.Units != 0
+}
+
 // ancestorsValue returns the entry of kindAncestors.
 func (v *version) ancestorsValue() Value {
 	if len(v.ancestors) == 0 {
@@ -193,6 +199,8 @@ func (v *version) ancestorsValue() Value {
 	}
 	return Value{End: never, Extra: encodePositions(v.ancestors)}
 }
+
+func ancestorsOf(v Value) []Position { return readPositions(v.Extra) }
 
 func encodePositions(positions []Position) string {
 	var b []byte

@@ -8,6 +8,20 @@ import (
 // A backup can have calls that are still in doubt, and a restore must not bring back one that was undone.
 // So these calls are not rolled back, and the void of one leaves a tombstone for each entry that it has changed.
 
+// callTombstone returns the tombstone of an ID or a receipt that would have expired at end.
+func callTombstone(end int64) Value { return Value{End: end} }
+
+// periodTombstone returns the tombstone of a period in which checks with the given total cost were voided.
+func periodTombstone(cost, end int64) Value { return Value{End: end, Units: min(cost, maxUnits)} }
+
+func voidedCostOf(tombstone Value) int64 { return tombstone.Units }
+
+// exportedValue returns the entry of kindExported. lastTicket is when the last ticket that the backup has seen expires.
+func exportedValue(lastTicket int64) Value { return Value{End: lastTicket} }
+
+// lastExportedTicket returns that time, or 0 if there was no recent backup.
+func (d *draft) lastExportedTicket() int64 { return d.get(d.m.exportedKey(d.h.partition)).End }
+
 // NoteBackup follows [Machine.Export] in the same step. A failover can lose calls of the backup until
 // the Pending has finished. That is nil if the partition has had no recent call.
 func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
@@ -25,8 +39,8 @@ func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
 	if lastTicket <= now.Wall && len(m.waiting[p]) == 0 {
 		return nil, nil
 	}
-	if lastTicket > d.get(m.exportedKey(p)).End {
-		d.set(m.exportedKey(p), Value{End: lastTicket})
+	if lastTicket > d.lastExportedTicket() {
+		d.set(m.exportedKey(p), exportedValue(lastTicket))
 	}
 	m.forbidRollback(p)
 	d.publish()
@@ -37,19 +51,19 @@ func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
 func (d *draft) mayBeInBackup() bool {
 	ticket := d.get(d.ticketKey())
 	end := ticket.End
-	if stateOf(ticket) == ticketRepeat {
+	if ticketStateOf(ticket) == ticketRepeat {
 		end -= repeatWindow // the charge is that of an earlier attempt
 	}
-	return end <= d.get(d.m.exportedKey(d.h.partition)).End
+	return end <= d.lastExportedTicket()
 }
 
 // leaveTombstones follows the void of a check with the given charges.
 func (d *draft) leaveTombstones(earlier earlierCall, charges []charge) {
 	if earlier.id.Exists() {
-		d.set(voidedKey(earlier.id.Key), Value{End: earlier.id.End})
+		d.set(voidedKey(earlier.id.Key), callTombstone(earlier.id.End))
 	}
 	if earlier.receipt.exists() {
-		d.set(voidedKey(earlier.receipt.key), Value{End: earlier.receipt.end})
+		d.set(voidedKey(earlier.receipt.key), callTombstone(earlier.receipt.end))
 	}
 	for chain := range d.chains {
 		d.addVoided(chain, d.chargedTo(chain, charges))
@@ -66,7 +80,9 @@ func (d *draft) addVoided(chain durable.Chain, cost int64) {
 		}
 		key := voidedPeriodKey(periodID{keyLimit{d.call.Subject.Lo, r.charge.tag}, r.End})
 		keptUntil := d.m.o.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
-		d.set(key, Value{End: min(keptUntil, d.now.Wall+maxResetMemory), Units: min(d.get(key).Units+cost, maxUnits)})
+		end := min(keptUntil, d.now.Wall+maxResetMemory)
+		total := voidedCostOf(d.get(key)) + cost
+		d.set(key, periodTombstone(total, end))
 	}
 }
 
@@ -76,5 +92,5 @@ func (d *draft) wasVoided(key Key) bool { return d.get(voidedKey(key)).Exists() 
 // differsOnlyByVoids reports whether voided checks explain all that a backup has more of a period than this book.
 func (d *draft) differsOnlyByVoids(id periodID, more int64) bool {
 	tombstone := d.get(voidedPeriodKey(id))
-	return tombstone.Exists() && more <= tombstone.Units
+	return tombstone.Exists() && more <= voidedCostOf(tombstone)
 }
