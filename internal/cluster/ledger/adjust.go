@@ -60,12 +60,12 @@ func (d *draft) adjust() error {
 	case state.isOver():
 		return errOutdated
 	case state == ticketApplied:
-		return d.describe(false) // for the caller, this is the first answer
+		return d.fillResults(false) // for the caller, this is the first answer
 	}
 	if earlier := d.live(adjustmentKey(d.call)); earlier.Exists() {
-		err := d.describe(true)
+		err := d.fillResults(true)
 		if !isSameAdjustment(earlier, d.stamp.Adjustment) {
-			d.denyForGood()
+			d.denyPermanently()
 		}
 		return err
 	}
@@ -88,7 +88,7 @@ func (d *draft) adjust() error {
 // hasRoomForAdjustment reports whether another ID fits. Additions may take only half of the room, because
 // anyone who may check can make them, and must not keep an admin from subtracting.
 func (d *draft) hasRoomForAdjustment() bool {
-	inNode := 2 * d.m.o.MaxCalls
+	inNode := 2 * d.m.options.MaxCalls
 	inPartition := maxPartitionCalls
 	if slices.Min(d.stamp.Adjustment.Units) < 0 {
 		inNode *= 2
@@ -102,7 +102,7 @@ func (d *draft) applyAdjustment() error {
 	d.call = d.withBillingDays()
 
 	// This reads the counters from the table, which has more if the limit has only just become durable.
-	if err := d.describe(false); err != nil {
+	if err := d.fillResults(false); err != nil {
 		return err
 	}
 	for chain := range d.chains {
@@ -141,12 +141,12 @@ func (d *draft) enterAdjustment(chain durable.Chain, units int64) {
 	}
 }
 
-// describe fills the results of an adjustment without changing anything.
-func (d *draft) describe(repeated bool) error {
+// fillResults fills the results of an adjustment without changing anything.
+func (d *draft) fillResults(repeated bool) error {
 	call := *d.call
 	call.ID = limiter.CallID{}
 	call.Quiet = true
-	err := d.m.o.Table.DoPinned(d.now, &call, d.results, durable.Anonymous, d.limits)
+	err := d.m.options.Table.DoPinned(d.now, &call, d.results, durable.Anonymous, d.limits)
 	for i := range d.results {
 		d.results[i].Repeated = repeated
 	}
@@ -155,7 +155,7 @@ func (d *draft) describe(repeated bool) error {
 
 // survey answers as durable.Adjustment.Survey describes.
 func (d *draft) survey() error {
-	if err := d.describe(d.live(adjustmentKey(d.call)).Exists()); err != nil {
+	if err := d.fillResults(d.live(adjustmentKey(d.call)).Exists()); err != nil {
 		return err
 	}
 	for i := range d.results {
@@ -166,7 +166,7 @@ func (d *draft) survey() error {
 	for i, c := range d.durableCharges {
 		r := &d.results[i]
 		r.Allowed = r.Allowed || slices.ContainsFunc(d.periods(c), UsagePeriod.wasCharged)
-		if p, found := d.lastTerms(c); found {
+		if p, found := d.lastKnownLimit(c); found {
 			r.Limit = p.Count
 		}
 	}

@@ -45,7 +45,7 @@ func TestAdjustmentCountsOnce(t *testing.T) {
 	d.do(retried, retried, d.adjustment(7, 1), d.adjustment(7, 1))
 	d.wantUsed(12)
 
-	for id := range uint64(5 * d.o.MaxCalls) {
+	for id := range uint64(5 * d.options.MaxCalls) {
 		check := d.call(limiter.Take, 0)
 		check.ID = limiter.CallID{Lo: id + 1}
 		d.answer(check)
@@ -94,7 +94,7 @@ func TestAdjustmentOpensAPeriodOnTheBillingDay(t *testing.T) {
 
 func TestAdjustmentIDsAreBounded(t *testing.T) {
 	d := newDesk(t)
-	for id := range uint64(2 * d.o.MaxCalls) {
+	for id := range uint64(2 * d.options.MaxCalls) {
 		d.answer(d.adjustment(1, id+1))
 	}
 	_, err := d.Decide(d.now, d.adjustment(1, 1000), make([]limiter.Result, 1))

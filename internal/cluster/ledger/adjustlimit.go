@@ -27,11 +27,11 @@ func (p UsagePeriod) wasCharged() bool {
 	return t.lastCheck > 0 || slices.ContainsFunc(t.steps, func(s step) bool { return s.units > 0 })
 }
 
-// lastTerms returns the latest period of c's counter whose count and anchor are the key's own.
-func (d *draft) lastTerms(c *limiter.Charge) (last UsagePeriod, found bool) {
+// lastKnownLimit returns the latest period of c's counter whose count and anchor are the key's own.
+func (d *draft) lastKnownLimit(c *limiter.Charge) (last UsagePeriod, found bool) {
 	periods := d.usage(c).periods
-	if t, stored := termsOf(d.h.counter(c.ID(d.call.Subject))); stored {
-		periods = append(periods, t.UsagePeriod)
+	if info, stored := periodInfoOf(d.h.counter(c.ID(d.call.Subject))); stored {
+		periods = append(periods, info.UsagePeriod)
 	}
 	for _, p := range slices.Backward(periods) {
 		if p.wasCharged() && !p.isGuessed() {
@@ -46,7 +46,7 @@ func (d *draft) withBillingDays() *limiter.Call {
 	call := *d.call
 	call.Charges = slices.Clone(call.Charges)
 	for i, c := range d.durableCharges {
-		if last, found := d.lastTerms(c); found {
+		if last, found := d.lastKnownLimit(c); found {
 			anchored := *c.Limit
 			anchored.Anchor = int(last.Anchor)
 			call.Charges[i].Limit = &anchored

@@ -72,7 +72,7 @@ func (d *draft) backupHadReceipt() bool {
 // Export returns what a backup has of a partition that this node owns, in the order in which to restore
 // it. That includes the quotas that only the table has, without their tags.
 func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
-	quotas, err := m.o.Table.Quotas(now, p)
+	quotas, err := m.options.Table.Quotas(now, p)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	stored := h.counterKeys()
 	for _, q := range quotas {
 		key := cmp.Or(stored[q.ID], q.ID)
-		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries.get(key).external().Extra}})
+		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries.get(key).storedForm().Extra}})
 	}
 
 	spans, own := m.spans(h, now.Wall)
@@ -91,13 +91,13 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	for key, value := range h.entries.all {
 		switch kind := kindOf(key); {
 		case kind.isCounter() && value.End <= now.Wall && now.Wall < m.keptUntil(&h.storedBook, Entry{key, value}):
-			entries = append(entries, Entry{key, value.external()})
+			entries = append(entries, Entry{key, value.storedForm()})
 		case value.End <= now.Wall, !kind.isBackedUp(), kind == kindQuota, kind == kindSavedSpans:
 		case kind.isCounter() && value.Units <= 0:
 		case kind == kindReceipt:
 			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets, now.Wall)})
 		default:
-			entries = append(entries, Entry{key, value.external()})
+			entries = append(entries, Entry{key, value.storedForm()})
 		}
 	}
 

@@ -55,7 +55,7 @@ func (m *Machine) set(b *storedBook, key Key, value Value) Value {
 	case kindOf(key).isPeriod() && !value.Exists():
 		value.End = old.End // the disk finds a Period by its end
 	}
-	m.disk.next.put(b.diskKey(key), value.external())
+	m.disk.next.put(b.diskKey(key), value.storedForm())
 	return old
 }
 

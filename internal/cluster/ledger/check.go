@@ -221,11 +221,11 @@ func (d *draft) refuseReusedID() error {
 		return d.peek()
 	}
 	err := d.acknowledge()
-	d.denyForGood()
+	d.denyPermanently()
 	return err
 }
 
-func (d *draft) denyForGood() {
+func (d *draft) denyPermanently() {
 	for i := range d.results {
 		d.results[i].Allowed = false
 		d.results[i].RetryAfter = limiter.Never

@@ -9,7 +9,7 @@ import (
 )
 
 // A counter's entry has its usage in Units and the end of its period in End. Extra has its reported
-// thresholds, its scope, its terms and its timeline.
+// thresholds, its scope, its periodInfo and its timeline.
 
 func counterOf(v Value) durable.Counter {
 	f := fields{v.Extra}
@@ -85,7 +85,7 @@ func (d *draft) setCounter(of *limiter.Charge, change durable.Change, r *row) {
 func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 	c := counterOf(value)
 	c.Group = room.GroupOfHash(scopeOf(value).Policy)
-	m.o.Table.Pin(now, key, c)
+	m.options.Table.Pin(now, key, c)
 }
 
 func (m *Machine) pinAll(now limiter.Instant, h *holding) {

@@ -95,7 +95,7 @@ func (d *draft) needsDisk() bool {
 		if d.call.SpillChains() != nil {
 			return true // a look at single limits cannot tell
 		}
-		return d.m.o.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
+		return d.m.options.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
 	default:
 		return ops.Of(d.call.Op).Writes
 	}
@@ -162,7 +162,7 @@ func (d *draft) askTable(call *limiter.Call, attempt durable.Attempt) error {
 	if err := d.claimRoom(call.Op, attempt); err != nil {
 		return err
 	}
-	return d.m.o.Table.DoPinned(d.now, call, d.results, attempt, d.limits)
+	return d.m.options.Table.DoPinned(d.now, call, d.results, attempt, d.limits)
 }
 
 // peek fills the results without changing anything.

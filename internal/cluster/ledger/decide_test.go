@@ -244,7 +244,7 @@ func TestFailedCallDeniesNoOther(t *testing.T) {
 func TestCountSurvivesChangesOfDurability(t *testing.T) {
 	d := newDesk(t)
 	d.do(d.call(limiter.Take, 5))
-	testkit.Must(t, d.o.Table.Do(d.now, d.call(limiter.Take, 7), make([]limiter.Result, 1)))
+	testkit.Must(t, d.options.Table.Do(d.now, d.call(limiter.Take, 7), make([]limiter.Result, 1)))
 	d.do(d.call(limiter.Take, 1))
 	d.wantUsed(13)
 }

@@ -42,7 +42,7 @@ func (e Entry) policy() uint64 {
 
 // storeDescription stores the node's description of a policy, unless that is the latest already.
 func (d *draft) storeDescription(policy uint64) {
-	own, configured := d.m.o.Retention.Policies[policy]
+	own, configured := d.m.options.Retention.Policies[policy]
 	if !configured {
 		return
 	}

@@ -34,10 +34,10 @@ type draft struct {
 
 // begin starts a record. It returns limiter.ErrElsewhere unless this node may decide the partition.
 func (m *Machine) begin(now limiter.Instant, p int) (*draft, error) {
-	if m.o.Alone {
+	if m.options.Alone {
 		return m.beginAs(now, ownership.Write{Partition: p}, nil), nil
 	}
-	if m.authority == nil || !m.o.Table.Has(p) {
+	if m.authority == nil || !m.options.Table.Has(p) {
 		return nil, limiter.ErrElsewhere
 	}
 	decision := m.authority.Decide(p, ownership.Durable, ownership.Time(now.Mono))
@@ -50,10 +50,10 @@ func (m *Machine) begin(now limiter.Instant, p int) (*draft, error) {
 // beginWithoutLease is like begin for a record that nobody waits for. It returns nil if
 // this node is not the owner, or has closed the partition for a merge.
 func (m *Machine) beginWithoutLease(now limiter.Instant, p int) *draft {
-	if m.o.Alone {
+	if m.options.Alone {
 		return m.beginAs(now, ownership.Write{Partition: p}, nil)
 	}
-	if !m.o.Table.Has(p) {
+	if !m.options.Table.Has(p) {
 		return nil
 	}
 	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)

@@ -13,7 +13,7 @@ type Value struct {
 	Units int64
 	// Extra holds the further fields of the kind. A later release may append some.
 	Extra string
-	// single is the last field of most counters; see [Value.external].
+	// single is the last field of most counters; see [Value.storedForm].
 	single singleStep
 }
 

@@ -27,12 +27,12 @@ const (
 
 // eventQueue indexes the events of all books that are not set aside.
 type eventQueue struct {
-	byPartition map[int]map[Key]eventTurn
+	byPartition map[int]map[Key]eventSchedule
 	count       int
 }
 
-// eventTurn says when an event is due. The zero value means at once.
-type eventTurn struct {
+// eventSchedule says when an event is due. The zero value means at once.
+type eventSchedule struct {
 	// takenAt is the Instant.Mono at which it was last due.
 	takenAt, pause int64
 }
@@ -48,12 +48,12 @@ func (q *eventQueue) update(p int, key Key, added int) {
 		return
 	}
 	if q.byPartition == nil {
-		q.byPartition = make(map[int]map[Key]eventTurn)
+		q.byPartition = make(map[int]map[Key]eventSchedule)
 	}
 	if q.byPartition[p] == nil {
-		q.byPartition[p] = make(map[Key]eventTurn)
+		q.byPartition[p] = make(map[Key]eventSchedule)
 	}
-	q.byPartition[p][key] = eventTurn{}
+	q.byPartition[p][key] = eventSchedule{}
 }
 
 // recordEvents adds the thresholds that the call has crossed to its record.
@@ -71,12 +71,12 @@ func (d *draft) recordEvents() {
 		if result.Crossed == 0 || !d.hasRoomForEvents() {
 			continue
 		}
-		t, hasTerms := termsOf(d.live(c.ID(d.call.Subject)))
-		onCalendar := hasTerms && t.End != never && c.Limit.Align == limiter.AlignCalendar
+		info, hasInfo := periodInfoOf(d.live(c.ID(d.call.Subject)))
+		onCalendar := hasInfo && info.End != never && c.Limit.Align == limiter.AlignCalendar
 		for _, e := range EventsOf(d.call.Subject, c, &result, d.stamp.Label, d.now.Wall) {
-			if onCalendar && (e.PeriodStart != t.Start || e.PeriodEnd != t.End) {
-				e.PeriodStart = t.Start
-				e.PeriodEnd = t.End
+			if onCalendar && (e.PeriodStart != info.Start || e.PeriodEnd != info.End) {
+				e.PeriodStart = info.Start
+				e.PeriodEnd = info.End
 				d.results[i].Irregular = true
 			}
 			d.set(e.Key(), e.value())
@@ -99,7 +99,7 @@ func (d *draft) reportReconciled(c *limiter.Charge) limiter.Result {
 	key := c.ID(call.Subject)
 	results := make([]limiter.Result, 1)
 	changes := []durable.Change{{Counter: counterOf(d.h.counter(key))}}
-	if err := d.m.o.Table.DoPinned(d.now, &call, results, durable.Anonymous, changes); err != nil {
+	if err := d.m.options.Table.DoPinned(d.now, &call, results, durable.Anonymous, changes); err != nil {
 		return limiter.Result{} // a handoff has begun
 	}
 	d.setCounter(c, changes[0], nil)
@@ -109,20 +109,20 @@ func (d *draft) reportReconciled(c *limiter.Charge) limiter.Result {
 // EventPartitions returns the partitions of which the node has events, as their owner or not.
 func (m *Machine) EventPartitions() []int { return slices.Sorted(maps.Keys(m.events.byPartition)) }
 
-// TakeDueEvents returns the undelivered events of a partition whose turn has come, if this node owns it.
+// TakeDueEvents returns the undelivered events of a partition that are due, if this node owns it.
 // They may be sent once stored has finished without an error. Each is due again after a pause.
 func (m *Machine) TakeDueEvents(now limiter.Instant, p int) (due []Event, stored *Pending) {
 	d, err := m.begin(now, p)
 	if err != nil {
 		return nil, nil
 	}
-	turns := m.events.byPartition[p]
-	for key, turn := range turns {
-		resting := turn.pause > 0 && now.Mono-turn.takenAt < turn.pause
-		if resting || !d.live(key).Exists() || d.mayRollBack(key) {
+	schedules := m.events.byPartition[p]
+	for key, s := range schedules {
+		isPaused := s.pause > 0 && now.Mono-s.takenAt < s.pause
+		if isPaused || !d.live(key).Exists() || d.mayRollBack(key) {
 			continue
 		}
-		turns[key] = eventTurn{takenAt: now.Mono, pause: min(max(2*turn.pause, minEventPause), maxEventPause)}
+		schedules[key] = eventSchedule{takenAt: now.Mono, pause: min(max(2*s.pause, minEventPause), maxEventPause)}
 		due = append(due, eventOf(key, d.get(key)))
 	}
 	if len(due) == 0 {

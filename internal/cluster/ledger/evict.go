@@ -14,25 +14,25 @@ import (
 const (
 	// maxPartitionCalls keeps a partition's snapshot small enough to send.
 	maxPartitionCalls = 1 << 16
-	// Each search drops at least one in shedDivisor of the entries that it reads, so that it is seldom repeated.
-	shedDivisor = 16
+	// Each search drops at least one in evictDivisor of the entries that it reads, so that it is seldom repeated.
+	evictDivisor = 16
 	// spareDivisor gives the part of the room that spare receipts keep.
 	spareDivisor = 16
 )
 
-// worth says what is lost with the entry of a call.
-type worth uint8
+// callClass groups the entries of calls by what is lost if one is evicted.
+type callClass uint8
 
 const (
 	// Without a spare receipt, a repeat that a share has admitted can count twice.
-	spare worth = iota
+	spare callClass = iota
 	// Without an ID, a ticket or the mark of a settlement, any repeat can.
 	guardsRepeats
 	// Without any other receipt, its settlement fails.
 	needed
 )
 
-func worthOf(kind entryKind, value Value) worth {
+func classOf(kind entryKind, value Value) callClass {
 	switch {
 	case kind == kindCallID || kind == kindTicket || kind == kindMarkedSettlement:
 		return guardsRepeats
@@ -43,20 +43,20 @@ func worthOf(kind entryKind, value Value) worth {
 	}
 }
 
-// callCounts counts the entries of calls by their worth.
+// callCounts counts the entries of calls by their class.
 type callCounts [needed + 1]int
 
 func (c *callCounts) add(kind entryKind, value Value, n int) {
 	if value.Exists() {
-		c[worthOf(kind, value)] += n
+		c[classOf(kind, value)] += n
 	}
 }
 
 func (c *callCounts) total() int { return c[spare] + c[guardsRepeats] + c[needed] }
 
-// toShed divides n entries to drop among the worths. Each worth keeps its part of the room, even if n is
+// toEvict divides n entries to drop among the classes. Each class keeps its part of the room, even if n is
 // large, as it is after a takeover. So a flood of IDs does not cost open receipts, nor the reverse.
-func (c *callCounts) toShed(n int) (drop callCounts) {
+func (c *callCounts) toEvict(n int) (drop callCounts) {
 	room := c.total() - n
 
 	// The latest spare receipts stay, because a share may be about to deliver a repeat of their calls.
@@ -79,11 +79,11 @@ func droppedValue(until, end int64) Value { return Value{End: end, Units: until}
 func droppedUntilOf(v Value) int64 { return v.Units }
 
 // mayOwn is a quick test that is true of each partition for which begin succeeds.
-func (m *Machine) mayOwn(p int) bool { return m.o.Alone || m.o.Table.Has(p) }
+func (m *Machine) mayOwn(p int) bool { return m.options.Alone || m.options.Table.Has(p) }
 
-// shed drops entries of the partitions that this node owns, if they exceed the bounds.
-func (m *Machine) shed(now limiter.Instant) {
-	if m.calls <= min(m.o.MaxCalls, maxPartitionCalls) {
+// evict drops entries of the partitions that this node owns, if they exceed the bounds.
+func (m *Machine) evict(now limiter.Instant) {
+	if m.calls <= min(m.options.MaxCalls, maxPartitionCalls) {
 		return
 	}
 	var owned []*holding
@@ -93,78 +93,78 @@ func (m *Machine) shed(now limiter.Instant) {
 			continue
 		}
 		if excess := h.calls.total() - maxPartitionCalls; excess > 0 {
-			m.shedFrom(now, []*holding{h}, h.calls.toShed(excess))
+			m.evictFrom(now, []*holding{h}, h.calls.toEvict(excess))
 		}
 		owned = append(owned, h)
-		for w, n := range h.calls {
-			all[w] += n
+		for class, n := range h.calls {
+			all[class] += n
 		}
 	}
-	if excess := all.total() - m.o.MaxCalls; excess > 0 {
+	if excess := all.total() - m.options.MaxCalls; excess > 0 {
 		const headroom = 256 // the next few sweeps then have nothing to do
-		m.shedFrom(now, owned, all.toShed(excess+m.o.MaxCalls/headroom))
+		m.evictFrom(now, owned, all.toEvict(excess+m.options.MaxCalls/headroom))
 	}
 }
 
-// shedFrom drops at least so many entries of each worth from some partitions.
-func (m *Machine) shedFrom(now limiter.Instant, owned []*holding, drop callCounts) {
-	for w := range needed + 1 {
-		if n := drop[w]; n > 0 {
-			m.shedWorth(now, m.partitionsToSearch(owned, w, n), w, n)
+// evictFrom drops at least so many entries of each class from some partitions.
+func (m *Machine) evictFrom(now limiter.Instant, owned []*holding, drop callCounts) {
+	for class := range needed + 1 {
+		if n := drop[class]; n > 0 {
+			m.evictClass(now, m.partitionsToSearch(owned, class, n), class, n)
 		}
 	}
 }
 
-// partitionsToSearch returns where to look for n entries of a worth, because reading all partitions would
+// partitionsToSearch returns where to look for n entries of a class, because reading all partitions would
 // hold the lock for too long. The largest have the busy keys. Old entries can be anywhere, so the others
 // take turns.
-func (m *Machine) partitionsToSearch(owned []*holding, w worth, n int) []*holding {
+func (m *Machine) partitionsToSearch(owned []*holding, class callClass, n int) []*holding {
 	enough := func(from []*holding) []*holding {
 		entries := 0
 		for i, h := range from {
-			entries += h.calls[w]
-			if entries >= n*shedDivisor/2 {
+			entries += h.calls[class]
+			if entries >= n*evictDivisor/2 {
 				return from[:i+1]
 			}
 		}
 		return from
 	}
 
-	next, _ := slices.BinarySearchFunc(owned, m.nextToShed, func(h *holding, p int) int { return h.partition - p })
+	next, _ := slices.BinarySearchFunc(owned, m.nextToEvict, func(h *holding, p int) int { return h.partition - p })
 	rotated := slices.Concat(owned[next:], owned[:next])
 	inTurn := enough(rotated)
-	m.nextToShed = inTurn[len(inTurn)-1].partition + 1
+	m.nextToEvict = inTurn[len(inTurn)-1].partition + 1
 
 	rest := rotated[len(inTurn):]
-	slices.SortFunc(rest, func(a, b *holding) int { return cmp.Or(b.calls[w]-a.calls[w], a.partition-b.partition) })
+	slices.SortFunc(rest, func(a, b *holding) int { return cmp.Or(b.calls[class]-a.calls[class], a.partition-b.partition) })
 	return slices.Concat(inTurn, enough(rest))
 }
 
-// shedWorth drops at least n entries of a worth from some partitions, if they have that many.
-func (m *Machine) shedWorth(now limiter.Instant, from []*holding, w worth, n int) {
-	candidates := oldestFirst(from, w)
-	n = max(n, len(candidates)/shedDivisor)
+// evictClass drops at least n entries of a class from some partitions, if they have that many.
+func (m *Machine) evictClass(now limiter.Instant, from []*holding, class callClass, n int) {
+	candidates := oldestFirst(from, class)
+	n = max(n, len(candidates)/evictDivisor)
 	keys := make(map[*holding][]Key)
-	for _, c := range firstToShed(now.Wall, candidates, n, m.minBusy(w)) {
+	for _, c := range firstToEvict(now.Wall, candidates, n, m.minBusy(class)) {
 		keys[c.holding] = append(keys[c.holding], c.Key)
 	}
 	for _, h := range from {
 		if len(keys[h]) > 0 {
-			m.dropCalls(now, h, w, keys[h])
+			m.dropCalls(now, h, class, keys[h])
 		}
 	}
 }
 
-// dropCalls deletes entries of a worth from a partition in one record, which also says up to when
+// dropCalls deletes entries of a class from a partition in one record, which also says up to when
 // receipts and tickets may be missing.
-func (m *Machine) dropCalls(now limiter.Instant, h *holding, w worth, keys []Key) {
+func (m *Machine) dropCalls(now limiter.Instant, h *holding, class callClass, keys []Key) {
 	d, err := m.begin(now, h.partition)
 	if err != nil {
 		return
 	}
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
-		if (w == needed && kindOf(key) == kindReceipt) || kindOf(key) == kindTicket {
+		if (class == needed && kindOf(key) == kindReceipt) || kindOf(key) == kindTicket {
 			lo := key.Subject.Lo
 			made := min(madeAt(kindOf(key), d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
 			droppedUntil[lo] = max(droppedUntil[lo], made+int64(time.Millisecond))
@@ -172,7 +172,7 @@ func (m *Machine) dropCalls(now limiter.Instant, h *holding, w worth, keys []Key
 		d.set(key, Value{})
 	}
 	life := receiptLife
-	if w == guardsRepeats {
+	if class == guardsRepeats {
 		life = ticketLife
 	}
 	for lo, until := range droppedUntil {

@@ -60,7 +60,7 @@ func TestFloodSparesOtherOpenReceipts(t *testing.T) {
 				}
 				d.Sweep(d.now)
 				d.write(nil)
-				if d.calls > d.o.MaxCalls {
+				if d.calls > d.options.MaxCalls {
 					t.Fatalf("%d entries after %d checks", d.calls, n)
 				}
 			}
@@ -169,8 +169,8 @@ func TestTakeoverKeepsRecentSettlements(t *testing.T) {
 	d.begin(atOwner)
 	d.begin(d.settlement(atOwner, 3))
 	d.Sweep(d.now)
-	if d.calls > d.o.MaxCalls {
-		t.Errorf("%d entries remain, want at most %d", d.calls, d.o.MaxCalls)
+	if d.calls > d.options.MaxCalls {
+		t.Errorf("%d entries remain, want at most %d", d.calls, d.options.MaxCalls)
 	}
 
 	d.begin(atShare)
@@ -201,7 +201,7 @@ func TestAKeyLosesSettledReceiptsBeforeOpenOnes(t *testing.T) {
 	}
 }
 
-func TestWhichCallsAreShed(t *testing.T) {
+func TestWhichCallsAreEvicted(t *testing.T) {
 	// Each has the spare receipts, the guards of repeats and the open receipts. 160 entries stay.
 	for name, c := range map[string]struct{ has, want callCounts }{
 		"spare receipts go first":     {callCounts{100, 50, 50}, callCounts{40, 0, 0}},
@@ -210,7 +210,7 @@ func TestWhichCallsAreShed(t *testing.T) {
 		"a flood of open receipts":    {callCounts{5, 60, 300}, callCounts{0, 0, 205}},
 		"each keeps half of the rest": {callCounts{10, 150, 140}, callCounts{0, 75, 65}},
 	} {
-		if got := c.has.toShed(c.has.total() - 160); got != c.want {
+		if got := c.has.toEvict(c.has.total() - 160); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -9,18 +9,18 @@ import (
 // busyDivisor gives minBusy as a fraction of the entries that one key may have.
 const busyDivisor = 128
 
-// minBusy returns how many entries of a worth a key can have without losing them before older ones of
+// minBusy returns how many entries of a class a key can have without losing them before older ones of
 // other keys. Most repeats follow within seconds, so a customer's latest IDs matter more than the single
 // ID of an idle or invented key. An open receipt is needed at any age.
-func (m *Machine) minBusy(w worth) int {
-	if w == needed {
+func (m *Machine) minBusy(class callClass) int {
+	if class == needed {
 		return 0
 	}
-	return min(m.o.MaxCalls, maxPartitionCalls) / busyDivisor
+	return min(m.options.MaxCalls, maxPartitionCalls) / busyDivisor
 }
 
-// shedCandidate is the entry of a call.
-type shedCandidate struct {
+// evictionCandidate is the entry of a call.
+type evictionCandidate struct {
 	Entry
 	holding *holding
 	made    int64 // see madeAt
@@ -40,9 +40,9 @@ func madeAt(kind entryKind, value Value) int64 {
 	}
 }
 
-// isStale reports whether only a node that has long been cut off can still send the call of c. Every
+// isStale reports whether only a node that has long been unreachable can still send the call of c. Every
 // process leaves a ticket in each partition that it has called, so stale ones can fill all the room.
-func (c *shedCandidate) isStale(now int64) bool {
+func (c *evictionCandidate) isStale(now int64) bool {
 	switch {
 	case c.End <= now:
 		return true
@@ -55,26 +55,26 @@ func (c *shedCandidate) isStale(now int64) bool {
 	}
 }
 
-// oldestFirst returns the entries of a worth by age, and breaks ties in the same way in every run.
-func oldestFirst(from []*holding, w worth) []*shedCandidate {
+// oldestFirst returns the entries of a class by age, and breaks ties in the same way in every run.
+func oldestFirst(from []*holding, class callClass) []*evictionCandidate {
 	n := 0
 	for _, h := range from {
-		n += h.calls[w]
+		n += h.calls[class]
 	}
-	all := make([]shedCandidate, 0, n)
+	all := make([]evictionCandidate, 0, n)
 	for _, h := range from {
 		for key, value := range h.entries.all {
-			if kindOf(key).isCall() && worthOf(kindOf(key), value) == w {
-				all = append(all, shedCandidate{Entry{key, value}, h, madeAt(kindOf(key), value)})
+			if kindOf(key).isCall() && classOf(kindOf(key), value) == class {
+				all = append(all, evictionCandidate{Entry{key, value}, h, madeAt(kindOf(key), value)})
 			}
 		}
 	}
 
-	sorted := make([]*shedCandidate, len(all))
+	sorted := make([]*evictionCandidate, len(all))
 	for i := range all {
 		sorted[i] = &all[i]
 	}
-	slices.SortFunc(sorted, func(a, b *shedCandidate) int {
+	slices.SortFunc(sorted, func(a, b *evictionCandidate) int {
 		if a.made != b.made {
 			return cmp.Compare(a.made, b.made)
 		}
@@ -83,10 +83,10 @@ func oldestFirst(from []*holding, w worth) []*shedCandidate {
 	return sorted
 }
 
-// firstToShed returns the n candidates that are missed least: stale ones, then the oldest of the keys that
+// firstToEvict returns the n candidates that are missed least: stale ones, then the oldest of the keys that
 // have the most, and then the oldest of all. candidates is from oldestFirst.
-func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shedCandidate {
-	var stale, live, open []*shedCandidate
+func firstToEvict(now int64, candidates []*evictionCandidate, n, minBusy int) []*evictionCandidate {
+	var stale, live, open []*evictionCandidate
 	callsOf := make(map[uint64]int)
 	for _, c := range candidates {
 		if c.isStale(now) {
@@ -108,7 +108,7 @@ func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shed
 	live = append(live, open...)
 
 	keep := max(levelThatFrees(callsOf, n-len(stale)), minBusy)
-	var ofBusyKeys, others []*shedCandidate
+	var ofBusyKeys, others []*evictionCandidate
 	for _, c := range live {
 		if c.kind() != kindTicket && callsOf[c.Key.Subject.Lo] > keep {
 			callsOf[c.Key.Subject.Lo]--
@@ -120,16 +120,16 @@ func firstToShed(now int64, candidates []*shedCandidate, n, minBusy int) []*shed
 	return slices.Concat(stale, ofBusyKeys, others)[:min(n, len(candidates))]
 }
 
-// levelThatFrees returns the highest level to which the counts can be cut, so that their sum falls by n.
+// levelThatFrees returns the highest level to which the counts can be lowered, so that their sum falls by n.
 func levelThatFrees(counts map[uint64]int, n int) (level int) {
-	var sum, cut int
+	var sum, lowered int
 	for _, count := range slices.Backward(slices.Sorted(maps.Values(counts))) {
 		if count <= level {
 			break
 		}
 		sum += count
-		cut++
-		level = max(sum-n, 0) / cut
+		lowered++
+		level = max(sum-n, 0) / lowered
 	}
 	return level
 }

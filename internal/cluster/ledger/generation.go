@@ -200,7 +200,7 @@ func (b *Book) withResets(now int64, before, after map[uint64]Resets, policies P
 
 	for _, e := range cleared {
 		result.put(e.Key, Value{})
-		if key, found := lastingKeyOf(e); found && !inUse[limitOf(e.Key)] {
+		if key, found := lifetimeUsageKey(e); found && !inUse[limitOf(e.Key)] {
 			result.put(key, Value{})
 		}
 	}
@@ -217,12 +217,12 @@ func (b *Book) withResets(now int64, before, after map[uint64]Resets, policies P
 
 func (b *Book) moveCounter(e Entry, to Policy, now int64) {
 	b.put(e.Key, Value{})
-	t, _ := termsOf(e.Value)
-	shift := t.salt ^ to.Salt
+	info, _ := periodInfoOf(e.Value)
+	shift := info.salt ^ to.Salt
 	e.Key.Subject.Hi ^= shift
 	e.Value = e.MovedTo(durable.Scope{Policy: e.policy(), Generation: to.Generation}, shift)
 	if later := b.entries.get(e.Key); later.End > now && e.End > now {
 		e.Units += later.Units // the node heard of the reset a moment before it changed clusters
 	}
-	b.mergeEntry(e.Key, e.internal().Value, now)
+	b.mergeEntry(e.Key, e.memoryForm().Value, now)
 }

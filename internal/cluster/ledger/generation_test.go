@@ -37,7 +37,7 @@ func TestOnlyEarlierGenerationsAreDeleted(t *testing.T) {
 					d.begin(scoped(limiter.Peek))
 				}
 			}
-			if inTable := d.o.Table.Len() > 0; inTable != (c.want > 0) {
+			if inTable := d.options.Table.Len() > 0; inTable != (c.want > 0) {
 				t.Errorf("the table has the counter: %v", inTable)
 			}
 			d.write(nil)

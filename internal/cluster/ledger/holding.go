@@ -65,18 +65,18 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 	h := m.holding(op.Partition)
 	m.history.now = now.Wall
 	if op.Kind == ownership.OpInstall || op.Kind == ownership.OpMerge {
-		m.admitEarlyEnds(now, h)
+		m.markDamagedByClock(now, h)
 	}
 	switch op.Kind {
 	case ownership.OpOpen:
-		m.takeBack(now, h)
+		m.mergeAside(now, h)
 		m.open(h, op.Copy)
 	case ownership.OpInstall:
 		m.install(now, h, attached, hasStray, op.Copy.Gap)
 	case ownership.OpLabel:
 		// A handoff has a book if there are no standbys. So has the label that follows the last merge
 		// of a gap, but that book is the stray, and must not replace the owner's.
-		if attached != nil && !h.version.isLedIn(op.Copy) {
+		if attached != nil && !h.version.isOwnedInTermOf(op.Copy) {
 			m.install(now, h, attached, hasStray, op.Copy.Gap)
 		}
 
@@ -165,14 +165,14 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap owners
 		// copy of it could not be told from what this cluster counts meanwhile.
 		m.noteBeginning(h, now.Wall)
 	}
-	merged := h.keepUndecided(combine(&h.Book, stray, now.Wall, m.policies))
+	merged := h.keepReopenedCounters(combine(&h.Book, stray, now.Wall, m.policies))
 	for _, key := range m.replace(&h.storedBook, m.rewindByJournal(now, merged)) {
 		m.pin(now, key, h.entries.get(key))
 	}
 }
 
-// takeBack combines the book with the one that was set aside.
-func (m *Machine) takeBack(now limiter.Instant, h *holding) {
+// mergeAside combines the book with the one that was set aside.
+func (m *Machine) mergeAside(now limiter.Instant, h *holding) {
 	h.installed = false
 	if h.aside != nil {
 		m.replace(&h.storedBook, m.stray(h, now.Wall))
@@ -203,7 +203,7 @@ func (m *Machine) Snapshot(c ownership.Copy) *Book {
 // Stray returns the node's stray of a partition. It is valid until the next step.
 func (m *Machine) Stray(now limiter.Instant, p int) *Book {
 	h := m.holding(p)
-	m.admitEarlyEnds(now, h)
+	m.markDamagedByClock(now, h)
 	h.unseen = Position{}
 	return m.stray(h, now.Wall)
 }

@@ -91,7 +91,7 @@ func (d *draft) probe() error {
 		d.setTicket(ticketVoided, nil)
 	}
 	if d.ticketState() == ticketVoided {
-		d.denyForGood()
+		d.denyPermanently()
 	}
 	return nil
 }

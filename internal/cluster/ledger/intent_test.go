@@ -85,7 +85,7 @@ func TestProbeTrustsNoBookThatHasDroppedTickets(t *testing.T) {
 	check := d.call(limiter.Take, 5)
 	d.do(check)
 	d.pass(time.Second)
-	for range 2 * d.o.MaxCalls {
+	for range 2 * d.options.MaxCalls {
 		d.begin(d.call(limiter.Take, 0))
 	}
 	d.write(nil)

@@ -14,7 +14,9 @@ type JournalHistory interface {
 	Each(visit func(Key, limiter.Window) error) error
 }
 
-func (m *Machine) journalWentBack() bool { return m.o.Journal != nil && m.o.Journal.WentBack() }
+func (m *Machine) journalWentBack() bool {
+	return m.options.Journal != nil && m.options.Journal.WentBack()
+}
 
 // resumeFromJournal is preparePeriods for the future periods that the journal has.
 func (m *Machine) resumeFromJournal(now limiter.Instant, call *limiter.Call) {
@@ -28,7 +30,7 @@ func (m *Machine) resumeFromJournal(now limiter.Instant, call *limiter.Call) {
 		}
 		counter := c.ID(call.Subject)
 		var resumed limiter.Window
-		m.o.Journal.Resume(counter, now.Wall, func(w limiter.Window) bool {
+		m.options.Journal.Resume(counter, now.Wall, func(w limiter.Window) bool {
 			if d.live(counter).Exists() || w.End > periodEnd(c.Limit, now.Wall) {
 				return false
 			}
@@ -58,7 +60,7 @@ func (m *Machine) rewindByJournal(now limiter.Instant, b *Book) *Book {
 			continue
 		}
 		scratch.Pin(now, key, counterOf(value))
-		m.o.Journal.Rewind(key, scratch)
+		m.options.Journal.Rewind(key, scratch)
 		if w := scratch.Window(key); w.End < value.End {
 			rewound.put(key, markValue(w))
 		}
@@ -69,7 +71,7 @@ func (m *Machine) rewindByJournal(now limiter.Instant, b *Book) *Book {
 
 // ClockSetBack adds the counters that the journal left out at the start, because the clock was ahead.
 func (m *Machine) ClockSetBack(now limiter.Instant) {
-	journal := m.o.Journal
+	journal := m.options.Journal
 	if journal == nil {
 		return
 	}

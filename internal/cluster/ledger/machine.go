@@ -40,7 +40,7 @@ type Options struct {
 //   - A replica's book is one that its owner had at the end of a step.
 //   - A call succeeds only when the owner's disk and every replica's have the records that it saw or made.
 type Machine struct {
-	o Options
+	options Options
 	// authority is the latest that Follow was given, and chain identifies its cluster.
 	authority *ownership.Authority
 	chain     uint64
@@ -54,12 +54,12 @@ type Machine struct {
 	holdings []*holding
 	// counters and calls count the entries of all books.
 	counters, calls int
-	// nextToShed is the partition at which the next search for old calls begins.
-	nextToShed int
-	keptRoom   keptRoom
-	sweeper    sweeper
-	history    history
-	events     eventQueue
+	// nextToEvict is the partition at which the next search for old calls begins.
+	nextToEvict int
+	keptRoom    keptRoom
+	sweeper     sweeper
+	history     history
+	events      eventQueue
 	// intents has the tickets that have an intent, each with the time at which it is due.
 	intents map[Key]int64
 	// adjustments counts the IDs of adjustments in all books.
@@ -84,7 +84,7 @@ type Machine struct {
 // New returns a Machine without entries.
 func New(o Options) *Machine {
 	return &Machine{
-		o: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom), policies: noPolicies,
+		options: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom), policies: noPolicies,
 		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
 		callMemory: &sync.Pool{New: func() any { return new(callMemory) }},
 	}
@@ -110,7 +110,7 @@ func (m *Machine) Load(e Entry) {
 		b.version.ancestors = ancestorsOf(e.Value)
 		b.savedAncestors = b.version.ancestors
 	default:
-		m.setInMemory(b, e.Key, e.internal().Value)
+		m.setInMemory(b, e.Key, e.memoryForm().Value)
 	}
 }
 
@@ -142,8 +142,8 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 		if m.Has(p) {
 			partitions = append(partitions, p)
 		}
-		if m.o.Alone {
-			m.takeBack(now, h)
+		if m.options.Alone {
+			m.mergeAside(now, h)
 			m.choosePeriods(now, h)
 			m.pinAll(now, h)
 		}
@@ -157,8 +157,8 @@ func (m *Machine) unorderedVersion() version {
 }
 
 func (m *Machine) nextNonce() uint64 {
-	m.o.Nonce++
-	return hashOf(m.o.Nonce) | 1
+	m.options.Nonce++
+	return hashOf(m.options.Nonce) | 1
 }
 
 // Counters returns the number of counters in all books.

@@ -46,7 +46,7 @@ func (d *draft) voidMarkedCharges(c *limiter.Charge) {
 // findMarkedReceipt returns what the marks say of the call's receipt. The table has the receipts
 // from a snapshot of release 0.2.
 func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
-	inTable := d.m.o.Table.CallRecords(d.now, d.call)
+	inTable := d.m.options.Table.CallRecords(d.now, d.call)
 	find := func(key Key) Value {
 		if i := slices.IndexFunc(inTable, func(r limiter.WindowCount) bool { return r.ID == key }); i >= 0 {
 			return markValue(inTable[i].Window)

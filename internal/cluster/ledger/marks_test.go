@@ -29,7 +29,7 @@ func TestShareChargedBeforeAnUpgradeCountsOnce(t *testing.T) {
 	usage := d.shared(d.call(limiter.Take, 5))
 
 	// This leaves the table as a snapshot of release 0.3 does: with the count and the call's number.
-	testkit.Must(t, d.o.Table.Do(d.now, usage, make([]limiter.Result, 1)))
+	testkit.Must(t, d.options.Table.Do(d.now, usage, make([]limiter.Result, 1)))
 	for range 2 {
 		d.begin(usage)
 		d.write(nil)

@@ -22,7 +22,7 @@ func combine(a, b *Book, now int64, policies Policies) *Book {
 		for key, value := range b.entries.all {
 			result.mergeEntry(key, value, now)
 		}
-		result.addUp(a, b, now, policies)
+		result.addSeparateUsage(a, b, now, policies)
 	}
 	result.version.join(&b.version)
 	return &result

@@ -77,7 +77,7 @@ func (m *Machine) noteImport(b *storedBook, before int64) Entry {
 }
 
 func (m *Machine) setOrigin(b *storedBook, o origin) Entry {
-	if m.o.StoresOnlyMarks {
+	if m.options.StoresOnlyMarks {
 		o.imported = never // each restart loses the version and the origin
 	}
 	e := Entry{m.originKey(b.partition), o.value()}

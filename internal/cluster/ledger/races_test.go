@@ -151,11 +151,11 @@ func TestRollbackSparesALaterCallThatHadToStay(t *testing.T) {
 
 	// The later call times out while the partition is closed for a merge.
 	p := d.partitionOf(first.Subject)
-	d.o.Alone = false
-	d.o.Table.Close(p)
+	d.options.Alone = false
+	d.options.Table.Close(p)
 	d.Abandon(d.now, later)
-	d.o.Table.Open(p)
-	d.o.Alone = true
+	d.options.Table.Open(p)
+	d.options.Alone = true
 
 	d.Abandon(d.now, earlier)
 	d.write(nil)

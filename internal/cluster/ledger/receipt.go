@@ -161,7 +161,7 @@ func (d *draft) openReceipt(charges []charge) {
 	r.scope = d.stamp.Scope
 	d.setReceipt(r)
 
-	if d.m.o.StoresOnlyMarks {
+	if d.m.options.StoresOnlyMarks {
 		d.setMarkedCharges(charges)
 	} else if _, known := d.m.receiptsSince(d.h); !known {
 		// An earlier owner whose clock was ahead may have issued receipts with a later time.
@@ -192,7 +192,7 @@ func (d *draft) hadReceipt() bool {
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
 func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	d.dropMarkedCharges()
-	if d.m.o.StoresOnlyMarks {
+	if d.m.options.StoresOnlyMarks {
 		d.setMarkedSettlement()
 	}
 	if !r.exists() {

@@ -69,7 +69,7 @@ func (c *threeCores) run(d time.Duration) {
 	}
 }
 
-// A standby can be cut off, and miss the removal of a third member. The owner's records still wait for it.
+// A standby can be behind a network split, and miss the removal of a third member. The owner's records still wait for it.
 // If they had the epoch of that removal, they would look as if they had been answered without the standby,
 // and a damaged book of the owner would win over the standby's.
 func TestOnlyTheRemovalOfACopyDatesRecords(t *testing.T) {

@@ -165,8 +165,8 @@ func (m *Machine) applyRecord(r *Record) bool {
 	}
 	for _, e := range r.Changes {
 		m.set(&h.storedBook, e.Key, e.Value)
-		if m.o.Replicas != nil && isCounter(e.Key) {
-			m.o.Replicas.Remove(e.Key) // a count from before the limit was durable must not come back
+		if m.options.Replicas != nil && isCounter(e.Key) {
+			m.options.Replicas.Remove(e.Key) // a count from before the limit was durable must not come back
 		}
 	}
 	h.version.head = r.Position

@@ -74,7 +74,7 @@ func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
 		return
 	}
 	u := d.usage(c)
-	p := u.add(d.newTerms(c, Value{End: end}).UsagePeriod)
+	p := u.add(d.newPeriodInfo(c, Value{End: end}).UsagePeriod)
 	p.Used = 0
 	p.resetAt = at
 	d.setUsage(c, u)

@@ -25,20 +25,20 @@ func (m *Machine) settledSince(entries []Entry) map[uint64][]receipt {
 // updateCounter applies updatePeriod to a counter of a backup.
 func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 	key := d.h.tagged(e.Key)
-	t, hasTerms := termsOf(e.Value)
-	own := usageOf(d.get(usageKey(key, t.salt)), nil)
-	if current, found := termsOf(d.h.counter(key)); found {
+	info, hasInfo := periodInfoOf(e.Value)
+	own := usageOf(d.get(usageKey(key, info.salt)), nil)
+	if current, found := periodInfoOf(d.h.counter(key)); found {
 		own.add(current.UsagePeriod)
 	}
 
-	saved := t
-	d.updatePeriod(&t.UsagePeriod, e, &own, settled)
-	t.hasKey = t.hasKey && !d.wasErasedHere(e.Key.Subject)
-	e.Units = t.Used
-	if hasTerms && t != saved {
-		e.Value = e.withTerms(t)
+	saved := info
+	d.updatePeriod(&info.UsagePeriod, e, &own, settled)
+	info.hasKey = info.hasKey && !d.wasErasedHere(e.Key.Subject)
+	e.Units = info.Used
+	if hasInfo && info != saved {
+		e.Value = e.withPeriodInfo(info)
 	}
-	return e.internal()
+	return e.memoryForm()
 }
 
 // updatePeriod enters in a period of the backup's entry e what this book has settled, subtracted and voided since.
@@ -144,7 +144,7 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 
 // restoreCounter gives a counter the higher of its own count and the backup's.
 func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
-	table := d.m.o.Table
+	table := d.m.options.Table
 	raised, err = table.Raise(d.now, e.Key, limiter.Window{Used: e.Units, End: e.End})
 	if store && errors.Is(err, limiter.ErrFull) && d.m.hasRoomToRestore(d.now.Wall) {
 		d.m.pin(d.now, e.Key, e.Value)
@@ -170,34 +170,34 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 		d.set(key.Untagged(), Value{})
 	}
 	d.closePeriod(Entry{key, old}, count.End)
-	value := restoredTerms(old, e.Value, count.End)
+	value := restoredBase(old, e.Value, count.End)
 	value.End = count.End
 	value.Units = count.Used
 	d.setAndPin(key, value.withFields(reports, cmp.Or(scopeOf(old), scopeOf(e.Value))))
 	return raised, nil
 }
 
-// restoredTerms returns the one of two counters whose terms the restored period gets. The timeline
+// restoredBase returns the one of two counters whose periodInfo the restored period gets. The timeline
 // belongs to the higher count, and the limit to the later check.
-func restoredTerms(own, saved Value, end int64) Value {
+func restoredBase(own, saved Value, end int64) Value {
 	if own.End != end || own.Extra == "" {
 		return saved
 	}
-	t, ownHasTerms := termsOf(own)
-	savedTerms, savedHasTerms := termsOf(saved)
-	if !ownHasTerms || !savedHasTerms || saved.End != end || saved.Units <= own.Units {
+	info, ownHasInfo := periodInfoOf(own)
+	savedInfo, savedHasInfo := periodInfoOf(saved)
+	if !ownHasInfo || !savedHasInfo || saved.End != end || saved.Units <= own.Units {
 		return own
 	}
 
-	events := savedTerms.readTimeline(nil)
-	if lastCheck := t.readTimeline(nil).lastCheck; lastCheck >= events.lastCheck {
-		events.lastCheck = lastCheck
+	savedTimeline := savedInfo.readTimeline(nil)
+	if lastCheck := info.readTimeline(nil).lastCheck; lastCheck >= savedTimeline.lastCheck {
+		savedTimeline.lastCheck = lastCheck
 	} else {
-		t.Count = savedTerms.Count
-		t.Anchor = savedTerms.Anchor
+		info.Count = savedInfo.Count
+		info.Anchor = savedInfo.Anchor
 	}
-	t.setTimeline(&events)
-	return own.withTerms(t)
+	info.setTimeline(&savedTimeline)
+	return own.withPeriodInfo(info)
 }
 
 // restoreClosed is restoreCounter for a counter whose period has ended.
@@ -206,9 +206,9 @@ func (d *draft) restoreClosed(e Entry) (raised bool) {
 
 	// A later period has no counter if its usage was taken back. The backup's must not take its place, or
 	// an adjustment would use the backup's billing day.
-	t, hasTerms := termsOf(e.Value)
+	info, hasInfo := periodInfoOf(e.Value)
 	isNoEarlier := func(p UsagePeriod) bool { return p.End >= e.End && p.Used > 0 }
-	wasClosed := hasTerms && slices.ContainsFunc(usageOf(d.get(usageKey(e.Key, t.salt)), nil).periods, isNoEarlier)
+	wasClosed := hasInfo && slices.ContainsFunc(usageOf(d.get(usageKey(e.Key, info.salt)), nil).periods, isNoEarlier)
 	switch own := d.h.counter(e.Key); {
 	case e.Units <= 0:
 	case own.End > e.End, wasClosed && own.End != e.End:

@@ -13,14 +13,14 @@ import (
 type Retention struct {
 	// Policies describes the policies that have durable limits, by Scope.Policy.
 	Policies map[uint64]Description
-	// ByTag says how long to keep the counters of earlier releases, which have no terms.
+	// ByTag says how long to keep the counters of earlier releases, which have no periodInfo.
 	ByTag map[uint64]time.Duration
 }
 
 // SetRetention replaces Options.Retention.
 func (m *Machine) SetRetention(r Retention) {
-	changed := !maps.Equal(r.Policies, m.o.Retention.Policies)
-	m.o.Retention = r
+	changed := !maps.Equal(r.Policies, m.options.Retention.Policies)
+	m.options.Retention = r
 	for _, h := range m.holdings {
 		if changed && h != nil {
 			h.reviewAt = atOnce
@@ -72,8 +72,8 @@ func (r *Retention) KeptUntil(e Entry, stored Descriptions) int64 {
 	if !isCounter(e.Key) || e.Units <= 0 || e.End == never {
 		return e.End
 	}
-	if t, found := termsOf(e.Value); found {
-		return r.periodKeptUntil(scopeOf(e.Value).Policy, t.UsagePeriod, stored)
+	if info, found := periodInfoOf(e.Value); found {
+		return r.periodKeptUntil(scopeOf(e.Value).Policy, info.UsagePeriod, stored)
 	}
 	return e.End + int64(r.ByTag[e.Key.Tag])
 }
@@ -93,7 +93,7 @@ func emptiedKeptUntil(v Value) int64 {
 
 // keptUntil is Retention.KeptUntil with the descriptions that a book has stored.
 func (m *Machine) keptUntil(b *storedBook, e Entry) int64 {
-	return m.o.Retention.KeptUntil(e, m.descriptionsIn(b, e.policy()))
+	return m.options.Retention.KeptUntil(e, m.descriptionsIn(b, e.policy()))
 }
 
 // expiryOf returns when the sweep must look at an entry, which exists, again.
@@ -117,6 +117,6 @@ func (m *Machine) withoutExpired(b *storedBook, value Value, now int64) Value {
 	}
 	u := usageOf(value, nil)
 	stored := m.descriptionsIn(b, u.policy)
-	u.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return m.o.Retention.periodKeptUntil(u.policy, p, stored) <= now })
+	u.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return m.options.Retention.periodKeptUntil(u.policy, p, stored) <= now })
 	return u.value()
 }

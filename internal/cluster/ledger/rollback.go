@@ -51,7 +51,7 @@ func (d *draft) undo(c *Pending) {
 		for i, charge := range c.Call.Charges {
 			d.limits[i].Units = -charge.Cost
 		}
-		_ = d.m.o.Table.DoPinned(d.now, d.refundCall(c.decidedAt), d.results, durable.First, d.limits) // it fails only in a handoff
+		_ = d.m.options.Table.DoPinned(d.now, d.refundCall(c.decidedAt), d.results, durable.First, d.limits) // it fails only in a handoff
 	}
 	for _, e := range slices.Backward(c.replaced) {
 		// A sender that has given up on the call may have used its slot for another key since.

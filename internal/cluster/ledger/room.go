@@ -25,18 +25,18 @@ var roomSteps = [...]time.Duration{24 * time.Hour, 6 * time.Hour, time.Hour, 10 
 // roomKeptUntil returns the end of the period after a counter's own. It rounds up by at most a sixteenth
 // of that period, so that keptRoom stays small if each key has its own periods.
 func roomKeptUntil(counter Value) int64 {
-	t, found := termsOf(counter)
+	info, found := periodInfoOf(counter)
 	if !found || counter.End == never {
-		return never // the book deletes a counter without terms when its following period is over
+		return never // the book deletes a counter without periodInfo when its following period is over
 	}
-	step := max(t.Following/16, 1)
+	step := max(info.Following/16, 1)
 	for _, round := range roomSteps {
 		if int64(round) <= step {
 			step = int64(round)
 			break
 		}
 	}
-	return (counter.End + t.Following + step - 1) / step * step
+	return (counter.End + info.Following + step - 1) / step * step
 }
 
 // update follows the change of a counter. Either value may be absent.
@@ -113,18 +113,18 @@ func (d *draft) keyKeepsRoom() bool {
 	return false
 }
 
-// mostKeptRoom returns how many counters of one policy may keep their room.
-func (m *Machine) mostKeptRoom() int64 {
-	most := 2 * int64(cmp.Or(m.o.Table.Options().MaxKeys, limiter.DefaultMaxKeys))
-	if m.o.Replicas != nil {
-		most *= 2 // a node replicates about as many counters as it owns
+// maxKeptRoom returns how many counters of one policy may keep their room.
+func (m *Machine) maxKeptRoom() int64 {
+	bound := 2 * int64(cmp.Or(m.options.Table.Options().MaxKeys, limiter.DefaultMaxKeys))
+	if m.options.Replicas != nil {
+		bound *= 2 // a node replicates about as many counters as it owns
 	}
-	return most
+	return bound
 }
 
 func (m *Machine) keepsTooMuchRoom(policy uint64, now int64) bool {
-	most := m.mostKeptRoom()
-	return int64(m.counters) >= most && int64(m.keptRoom.count(policy, now)) >= most
+	bound := m.maxKeptRoom()
+	return int64(m.counters) >= bound && int64(m.keptRoom.count(policy, now)) >= bound
 }
 
 // hasRoomToRestore reports whether a restore may add a counter to a full table. The backup of a
@@ -134,6 +134,6 @@ func (m *Machine) hasRoomToRestore(now int64) bool {
 	for policy := range m.keptRoom {
 		counters += int64(m.keptRoom.count(policy, now))
 	}
-	most := m.mostKeptRoom()
-	return counters < most+most/8
+	bound := m.maxKeptRoom()
+	return counters < bound+bound/8
 }

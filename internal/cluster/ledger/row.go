@@ -13,7 +13,7 @@ import (
 
 // row is the period of one limit that a call changes. Its Used is the usage before the call.
 type row struct {
-	terms
+	periodInfo
 	timeline
 	// limit is the index of the call's charge.
 	limit int
@@ -62,33 +62,33 @@ func (d *draft) loadOpenRow(i int) *row {
 	r.charge.end = end
 	r.charge.resetAt = d.lastReset(c).at
 	if counter := d.h.counter(c.ID(d.call.Subject)); counter.End == end {
-		r.terms = d.termsFor(c, counter)
+		r.periodInfo = d.periodInfoFor(c, counter)
 	} else {
-		r.terms, r.wasListed = d.termsOfUnused(c, end)
+		r.periodInfo, r.wasListed = d.infoOfUnusedPeriod(c, end)
 	}
 	r.Used = used
 	r.loadTimeline(c.Limit)
 	return r
 }
 
-// termsOfUnused returns the terms of a period without usage, and whether it has a timeline nevertheless.
-func (d *draft) termsOfUnused(c *limiter.Charge, end int64) (t terms, hasTimeline bool) {
-	t = d.newTerms(c, Value{End: end})
+// infoOfUnusedPeriod returns the periodInfo of a period without usage, and whether it has a timeline nevertheless.
+func (d *draft) infoOfUnusedPeriod(c *limiter.Charge, end int64) (info periodInfo, hasTimeline bool) {
+	info = d.newPeriodInfo(c, Value{End: end})
 	for _, p := range d.periods(c) {
 		switch {
 		case p.End < end && p.Used > 0:
-			t.Start = max(t.Start, p.End) // after a change of the billing day, that is later than the calendar says
+			info.Start = max(info.Start, p.End) // after a change of the billing day, that is later than the calendar says
 		case p.End == end && p.stored.exists():
 			// Unlike a counter, the usage entry outlasts a reset of the whole policy.
-			events := p.readTimeline(nil)
-			if uint64(events.latest()) >= d.stamp.Scope.Generation {
-				t.UsagePeriod = p
-				t.resetAt = 0
+			t := p.readTimeline(nil)
+			if uint64(t.latest()) >= d.stamp.Scope.Generation {
+				info.UsagePeriod = p
+				info.resetAt = 0
 				hasTimeline = true
 			}
 		}
 	}
-	return t, hasTimeline
+	return info, hasTimeline
 }
 
 // loadRowOfCheck loads the period in which the call's check counts. charges are those of the check, as far
@@ -125,7 +125,7 @@ func (d *draft) loadClosedRow(i int, earlier charge) {
 	if j := slices.IndexFunc(periods, func(p UsagePeriod) bool { return p.End == earlier.end && p.Used > 0 }); j >= 0 {
 		r.UsagePeriod = periods[j]
 	} else {
-		r.terms, _ = d.termsOfUnused(c, earlier.end)
+		r.periodInfo, _ = d.infoOfUnusedPeriod(c, earlier.end)
 	}
 	r.loadTimeline(c.Limit)
 	if r.Used > 0 && !r.stored.exists() {
@@ -201,13 +201,13 @@ func (r *row) outlastsCounter(l *limiter.Limit) bool {
 	return r.subtractedUntil(never) > 0 || r.totals().spilled > 0
 }
 
-// listTimeline puts the terms and the timeline of an open period in c's usage entry.
+// listTimeline puts an open period, with its timeline but without its usage, in c's usage entry.
 func (d *draft) listTimeline(c *limiter.Charge, p UsagePeriod) {
 	u := d.usage(c)
 	p.Used = 0
 	u.replace(p)
 	if p.End == never && !p.stored.exists() && u.key == "" {
-		u.periods = nil // it would stay for good
+		u.periods = nil // it would stay forever
 	}
 	d.setUsage(c, u)
 }
@@ -225,11 +225,11 @@ func (d *draft) saveClosed(r *row) {
 	counter := d.get(key)
 	inCounter := counter.End == p.End
 	if inCounter {
-		t, hasTerms := termsOf(counter)
-		t.UsagePeriod = p
+		info, hasInfo := periodInfoOf(counter)
+		info.UsagePeriod = p
 		counter.Units = p.Used
-		if hasTerms {
-			counter = counter.withTerms(t)
+		if hasInfo {
+			counter = counter.withPeriodInfo(info)
 		}
 		d.set(key, counter)
 	}

@@ -96,7 +96,7 @@ func (r *Runner) Start(o Options) {
 	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
 	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
 	r.Step(func(m *Machine, now limiter.Instant) {
-		m.o = o
+		m.options = o
 		r.restored = m.Loaded(now, r.damaged)
 	})
 }

@@ -175,7 +175,7 @@ func (m *spillModel) failWrite() {
 // compare checks the table, which backups read, and every period in the book.
 func (m *spillModel) compare(after string) {
 	peek := m.both(m.call(limiter.Peek, m.random.Int64N(60)))
-	if got := m.o.Table.Window(peek.Charges[0].ID(peek.Subject)).Used; got != m.creditsUsed {
+	if got := m.options.Table.Window(peek.Charges[0].ID(peek.Subject)).Used; got != m.creditsUsed {
 		m.t.Fatalf("after %s, %d credits are used, want %d", after, got, m.creditsUsed)
 	}
 	m.decide(peek, 0)

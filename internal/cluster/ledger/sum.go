@@ -5,8 +5,8 @@ import "cmp"
 // An empty node that reaches no seed cannot tell whether it is the first, so it starts a cluster. If that
 // later meets another, their books have counted different calls, and the usage is the sum of both.
 
-// addUp corrects b, which has the higher counts of own and other, for usage that separate clusters have counted.
-func (b *Book) addUp(own, other *Book, now int64, policies Policies) {
+// addSeparateUsage corrects b, which has the higher counts of own and other, for usage that separate clusters have counted.
+func (b *Book) addSeparateUsage(own, other *Book, now int64, policies Policies) {
 	key := cmp.Or(own.findOriginKey(), other.findOriginKey())
 	if key == (Key{}) {
 		return
@@ -35,7 +35,7 @@ func (b *Book) addUp(own, other *Book, now int64, policies Policies) {
 	if otherOrigin.began < ownOrigin.began {
 		older = other
 	}
-	b.keepTermsOf(older, now)
+	b.keepOpenPeriodsOf(older, now)
 	sum := b.indexed(now)
 	sums := make(periodSums)
 	for _, a := range addends {
@@ -55,9 +55,9 @@ func (b *Book) addUp(own, other *Book, now int64, policies Policies) {
 	b.put(addendsKey(key), addendsValue(addends[1:], now))
 }
 
-// keepTermsOf takes the open periods and their limits from the older book. The new cluster had none of the
+// keepOpenPeriodsOf takes the open periods and their limits from the older book. The new cluster had none of the
 // overrides, and so knew neither a key's plan nor its billing day.
-func (b *Book) keepTermsOf(older *Book, now int64) {
+func (b *Book) keepOpenPeriodsOf(older *Book, now int64) {
 	for key, value := range older.entries.all {
 		isCurrent := isCounter(key) && (value.End > now || value.End == b.entries.get(key).End)
 		if isCurrent || kindOf(key) == kindReceiptsSince {
@@ -99,8 +99,8 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 			periods = usageOf(value, nil).periods
 		case !isCounter(key):
 		case value.End <= b.now || b.open[limitOf(key)].Key == key:
-			t, _ := termsOf(value)
-			periods = append(periods, t.UsagePeriod)
+			info, _ := periodInfoOf(value)
+			periods = append(periods, info.UsagePeriod)
 		}
 		for _, p := range periods {
 			// After a restore or a merge, a period can be both in its counter and in the usage entry.

@@ -119,11 +119,11 @@ func (b *Book) applySums(sums periodSums, policies Policies) map[periodID]overfl
 	for key, value := range b.entries.all {
 		switch {
 		case isCounter(key):
-			t, hasTerms := termsOf(value)
-			apply(usageKey(key, t.salt), scopeOf(value).Policy, &t.UsagePeriod)
-			value.Units = t.Used
-			if hasTerms {
-				value = value.withTerms(t)
+			info, hasInfo := periodInfoOf(value)
+			apply(usageKey(key, info.salt), scopeOf(value).Policy, &info.UsagePeriod)
+			value.Units = info.Used
+			if hasInfo {
+				value = value.withPeriodInfo(info)
 			}
 			b.put(key, value)
 		case kindOf(key) == kindUsage:
@@ -156,14 +156,14 @@ func (b *Book) openPeriodFor(o overflow, l *limiter.Limit, policy Policy, now in
 	p.keep = o.from.keep
 
 	key := counterOfUsage(o.account, l, policy.Salt)
-	t := terms{UsagePeriod: p, salt: policy.Salt, currency: currencyOf(l)}
+	info := periodInfo{UsagePeriod: p, salt: policy.Salt, currency: currencyOf(l)}
 	if text := usageOf(b.entries.get(o.account), nil).key; text != "" {
-		u := usageEntry{policy: o.policy, key: text, currency: t.currency, periods: []UsagePeriod{p}}
-		b.mergeEntry(usageKey(key, t.salt), u.value(), now)
-		t.hasKey = true
+		u := usageEntry{policy: o.policy, key: text, currency: info.currency, periods: []UsagePeriod{p}}
+		b.mergeEntry(usageKey(key, info.salt), u.value(), now)
+		info.hasKey = true
 	}
 	counter := Value{End: p.End, Units: max(o.units, 0)}
 	counter = counter.withFields(0, durable.Scope{Policy: o.policy, Generation: policy.Generation})
-	b.mergeEntry(key, counter.withTerms(t), now)
+	b.mergeEntry(key, counter.withPeriodInfo(info), now)
 	return p
 }

@@ -29,8 +29,8 @@ type sweeper struct {
 	dueAt int64
 	// next is the partition at which to go on.
 	next int
-	// wholeSince is since when no member has been missing, or 0.
-	wholeSince int64
+	// noneMissingSince is since when no member has been missing, or 0.
+	noneMissingSince int64
 }
 
 // sweepBy has a book swept no later than at.
@@ -45,7 +45,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 	if !m.followClock(now) {
 		return
 	}
-	m.shed(now)
+	m.evict(now)
 	m.deleteSuperseded(now)
 	lingerFor := m.lingerFor(now)
 	s := &m.sweeper
@@ -79,15 +79,15 @@ func (m *Machine) Sweep(now limiter.Instant) {
 // lingerFor returns how long to keep the expired entries of calls at present.
 func (m *Machine) lingerFor(now limiter.Instant) int64 {
 	s := &m.sweeper
-	if m.o.Alone {
+	if m.options.Alone {
 		return 0
 	}
 	if m.authority == nil || ownership.Time(now.Mono) >= m.authority.ExactUntil() {
-		s.wholeSince = 0
+		s.noneMissingSince = 0
 		return linger
 	}
-	s.wholeSince = cmp.Or(s.wholeSince, now.Wall)
-	if m.calls <= fewCalls || now.Wall < s.wholeSince+reconcileTime {
+	s.noneMissingSince = cmp.Or(s.noneMissingSince, now.Wall)
+	if m.calls <= fewCalls || now.Wall < s.noneMissingSince+reconcileTime {
 		return linger
 	}
 	return 0
@@ -103,12 +103,12 @@ func (m *Machine) keepsReceipts() bool {
 			receipts += h.calls[needed]
 		}
 	}
-	return !m.o.Alone && receipts <= fewCalls
+	return !m.options.Alone && receipts <= fewCalls
 }
 
 // shareMayRepeat reports whether an entry is of a call of which a share could bring another attempt.
 func shareMayRepeat(kind entryKind, value Value) bool {
-	if worthOf(kind, value) != spare {
+	if classOf(kind, value) != spare {
 		return kind.isCall()
 	}
 	return receiptHasID(value)
@@ -116,7 +116,7 @@ func shareMayRepeat(kind entryKind, value Value) bool {
 
 // shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.
 func shareMaySettle(kind entryKind, value Value, now int64) bool {
-	return kind == kindReceipt && worthOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
+	return kind == kindReceipt && classOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
 }
 
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts bool) {

@@ -15,9 +15,9 @@ func TestStoredSettlementOutlivesItsReceipt(t *testing.T) {
 	lifetime.Calendar = limiter.Lifetime
 	sweepAfter := func(days int) {
 		d.pass(time.Duration(days) * 24 * time.Hour)
-		d.o.Alone = false // only a cluster has shares
+		d.options.Alone = false // only a cluster has shares
 		d.Sweep(d.now)
-		d.o.Alone = true
+		d.options.Alone = true
 	}
 
 	// The first receipt keeps an entry once it is settled, and the second does not. The third stays open.
@@ -59,7 +59,7 @@ func liveHeap() int64 {
 func TestBookOfConstantSizeDoesNotGrow(t *testing.T) {
 	const books, entries, rounds = 128, 150, 15
 	d := newDesk(t)
-	m := New(Options{Table: d.o.Table, Partitions: books, Alone: true, MaxCalls: books * entries})
+	m := New(Options{Table: d.options.Table, Partitions: books, Alone: true, MaxCalls: books * entries})
 	replaceEntries := func(round uint64) {
 		for i := round * entries; i < (round+1)*entries; i++ {
 			for p := range books {

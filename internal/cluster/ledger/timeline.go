@@ -247,11 +247,11 @@ func (t *timeline) fit(used, count int64) {
 	}
 }
 
-// limitSpilled forgets the spilled usage beyond most, which can no longer be taken back from the next limit.
-func (t *timeline) limitSpilled(most int64) {
-	if t.totals().spilled > most {
+// limitSpilled forgets the spilled usage beyond bound, which can no longer be taken back from the next limit.
+func (t *timeline) limitSpilled(bound int64) {
+	if t.totals().spilled > bound {
 		t.shorten(0)
-		t.summary.spilled = most
+		t.summary.spilled = bound
 	}
 }
 

@@ -118,9 +118,9 @@ func TestReceiptOfRelease04ReturnsItsCredits(t *testing.T) {
 	check := spilling(d.attempt(130), deskQuota, deskDaily)
 	d.answer(check)
 	for key, value := range d.stored {
-		if terms, found := termsOf(value); found && isCounter(key) {
-			terms.stored = storedTimeline{}
-			d.stored[key] = value.withTerms(terms)
+		if info, found := periodInfoOf(value); found && isCounter(key) {
+			info.stored = storedTimeline{}
+			d.stored[key] = value.withPeriodInfo(info)
 		} else if kindOf(key) == kindReceipt {
 			r := receiptOf(key, value)
 			r.charges[0].spilled = 0

@@ -141,8 +141,8 @@ func (f *fields) storedTimeline() storedTimeline {
 // A counter's singleStep changes with every check, while its other fields are those of many counters,
 // which share them in memory. So inside the ledger it is in Value.single, unless further fields follow it.
 
-// external returns v as it is stored and sent: with all its fields in Extra.
-func (v Value) external() Value {
+// storedForm returns v as it is stored and sent: with all its fields in Extra.
+func (v Value) storedForm() Value {
 	if v.single != 0 {
 		var buf [binary.MaxVarintLen64]byte
 		v.Extra += string(appendFields(buf[:0], uint64(v.single)))
@@ -151,14 +151,14 @@ func (v Value) external() Value {
 	return v
 }
 
-// internal is the inverse of external, for an entry of any kind.
-func (e Entry) internal() Entry {
+// memoryForm is the inverse of storedForm, for an entry of any kind.
+func (e Entry) memoryForm() Entry {
 	if !isCounter(withoutAside(e.Key)) {
 		return e
 	}
 	f := fields{e.Extra}
 	f.skip(counterFields)
-	f.terms(e.Value)
+	f.periodInfo(e.Value)
 	before := e.Extra[:len(e.Extra)-len(f.rest)]
 	if single := singleStep(f.next()); single != 0 && f.rest == "" {
 		e.Extra = before

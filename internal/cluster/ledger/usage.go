@@ -38,57 +38,57 @@ func (d *draft) setUsage(c *limiter.Charge, u usageEntry) {
 	d.set(usageKey(c.ID(d.call.Subject), d.stamp.Salt), u.value())
 }
 
-// newTerms returns the call's terms for a value of c's counter.
-func (d *draft) newTerms(c *limiter.Charge, counter Value) terms {
-	t := terms{UsagePeriod: NewUsagePeriod(c.Limit, counter.End), salt: d.stamp.Salt, currency: currencyOf(c.Limit)}
-	t.Used = counter.Units
-	t.keep = d.stamp.Keep
-	return t
+// newPeriodInfo returns the call's periodInfo for a value of c's counter.
+func (d *draft) newPeriodInfo(c *limiter.Charge, counter Value) periodInfo {
+	info := periodInfo{UsagePeriod: NewUsagePeriod(c.Limit, counter.End), salt: d.stamp.Salt, currency: currencyOf(c.Limit)}
+	info.Used = counter.Units
+	info.keep = d.stamp.Keep
+	return info
 }
 
-// termsFor is termsOf, but the call supplies those that a counter of an earlier release lacks.
-func (d *draft) termsFor(c *limiter.Charge, counter Value) terms {
-	if t, found := termsOf(counter); found {
-		return t
+// periodInfoFor is periodInfoOf, but the call supplies it for a counter of an earlier release.
+func (d *draft) periodInfoFor(c *limiter.Charge, counter Value) periodInfo {
+	if info, found := periodInfoOf(counter); found {
+		return info
 	}
-	return d.newTerms(c, counter)
+	return d.newPeriodInfo(c, counter)
 }
 
 // periods returns all known periods of c's counter, including the open one.
 func (d *draft) periods(c *limiter.Charge) []UsagePeriod {
 	u := d.usage(c)
 	if counter := d.h.counter(c.ID(d.call.Subject)); counter.Exists() {
-		u.add(d.termsFor(c, counter).UsagePeriod)
+		u.add(d.periodInfoFor(c, counter).UsagePeriod)
 	}
 	return u.periods
 }
 
-// recordUsage precedes the change of c's counter from old to value, and returns value with its terms.
+// recordUsage precedes the change of c's counter from old to value, and returns value with its periodInfo.
 // r may be nil.
 func (d *draft) recordUsage(c *limiter.Charge, old, value Value, r *row) Value {
 	if !d.keepsUsage() {
 		d.closePeriod(Entry{c.ID(d.call.Subject), old}, value.End)
 		return value
 	}
-	var t terms
+	var info periodInfo
 	switch {
 	case r != nil && r.End == value.End:
-		t = r.terms
+		info = r.periodInfo
 	case value.End == old.End:
-		t = d.termsFor(c, value)
+		info = d.periodInfoFor(c, value)
 	default:
-		t = d.newTerms(c, value)
+		info = d.newPeriodInfo(c, value)
 	}
 	if value.End != old.End {
 		d.openPeriod(c, old)
 	}
-	keptLonger := d.stamp.Keep > t.keep
-	t.keep = max(t.keep, d.stamp.Keep)
-	if d.stamp.Key != "" && (!t.hasKey || keptLonger) {
-		d.storeKey(c, t.UsagePeriod)
-		t.hasKey = true
+	keptLonger := d.stamp.Keep > info.keep
+	info.keep = max(info.keep, d.stamp.Keep)
+	if d.stamp.Key != "" && (!info.hasKey || keptLonger) {
+		d.storeKey(c, info.UsagePeriod)
+		info.hasKey = true
 	}
-	return value.withTerms(t)
+	return value.withPeriodInfo(info)
 }
 
 // openPeriod moves the previous value of c's counter, which may be absent, to its usage entry.
@@ -98,8 +98,8 @@ func (d *draft) openPeriod(c *limiter.Charge, previous Value) {
 	if isFirstPeriod {
 		return // there is no usage entry, and nothing to put in one
 	}
-	if t, _ := termsOf(previous); previous.Units > 0 || t.stored.steps != "" {
-		u.add(d.termsFor(c, previous).UsagePeriod)
+	if info, _ := periodInfoOf(previous); previous.Units > 0 || info.stored.steps != "" {
+		u.add(d.periodInfoFor(c, previous).UsagePeriod)
 	}
 	if d.isFreshCheck() {
 		u.key = d.stamp.Key // which deletes it if store_keys was turned off
@@ -130,17 +130,17 @@ func (d *draft) storeKey(c *limiter.Charge, p UsagePeriod) {
 	d.setUsage(c, u)
 }
 
-// releaseKey precedes the deletion of a counter. A lifetime period would otherwise keep its key for good.
+// releaseKey precedes the deletion of a counter. A lifetime period would otherwise keep its key forever.
 func (d *draft) releaseKey(counter Entry) {
-	if key, found := lastingKeyOf(counter); found {
+	if key, found := lifetimeUsageKey(counter); found {
 		d.set(key, Value{})
 	}
 }
 
-// lastingKeyOf returns the usage entry that has the key of a lifetime counter, if the key is stored.
-func lastingKeyOf(counter Entry) (key Key, found bool) {
-	t, _ := termsOf(counter.Value)
-	return usageKey(counter.Key, t.salt), t.hasKey && counter.End == never
+// lifetimeUsageKey returns the usage entry that has the key of a lifetime counter, if the key is stored.
+func lifetimeUsageKey(counter Entry) (key Key, found bool) {
+	info, _ := periodInfoOf(counter.Value)
+	return usageKey(counter.Key, info.salt), info.hasKey && counter.End == never
 }
 
 // endOfCheck returns the end of the period in which the call's check was made. That need not follow from

@@ -152,7 +152,7 @@ func TestPeekAtTheEndOfAPeriodKeepsIt(t *testing.T) {
 	peek := listed(d.call(limiter.Peek, 1))
 	end := periodEnd(&deskQuota, d.now.Wall)
 	d.now = limiter.At(end - 1)
-	testkit.Must(t, d.o.Table.Do(limiter.At(end), peek, make([]limiter.Result, 1))) // with a later reading of the clock
+	testkit.Must(t, d.options.Table.Do(limiter.At(end), peek, make([]limiter.Result, 1))) // with a later reading of the clock
 	d.do(peek)
 	d.wantPeriods("0=7")
 }

@@ -96,8 +96,8 @@ func (u *usageEntry) value() Value {
 	if len(u.periods) == 0 {
 		return Value{}
 	}
-	const mostPeriods = MaxUsagePeriods + 1 // the last may be open
-	periods := u.periods[max(len(u.periods)-mostPeriods, 0):]
+	const maxPeriods = MaxUsagePeriods + 1 // the last may be open
+	periods := u.periods[max(len(u.periods)-maxPeriods, 0):]
 	var buf [256]byte
 	b := appendText(buf[:0], u.key)
 	b = appendText(b, u.currency)
@@ -187,7 +187,7 @@ func (u *usageEntry) merge(other usageEntry) {
 }
 
 // mergedUsage returns the book's usage entry for e, with the periods of e added. e is a usage entry, or
-// a counter whose period is over. ok is false for any other entry, and for a counter without terms.
+// a counter whose period is over. ok is false for any other entry, and for a counter without periodInfo.
 func (b *Book) mergedUsage(e Entry) (merged Entry, ok bool) {
 	var added usageEntry
 	switch {
@@ -195,12 +195,12 @@ func (b *Book) mergedUsage(e Entry) (merged Entry, ok bool) {
 		merged.Key = e.Key
 		added = usageOf(e.Value, nil)
 	case isCounter(e.Key):
-		t, found := termsOf(e.Value)
-		if !found || t.Used <= 0 {
+		info, found := periodInfoOf(e.Value)
+		if !found || info.Used <= 0 {
 			return merged, false
 		}
-		merged.Key = usageKey(e.Key, t.salt)
-		added = usageEntry{policy: scopeOf(e.Value).Policy, currency: t.currency, periods: []UsagePeriod{t.UsagePeriod}}
+		merged.Key = usageKey(e.Key, info.salt)
+		added = usageEntry{policy: scopeOf(e.Value).Policy, currency: info.currency, periods: []UsagePeriod{info.UsagePeriod}}
 	default:
 		return merged, false
 	}

@@ -70,9 +70,9 @@ func (p UsagePeriod) mergedWith(other UsagePeriod) UsagePeriod {
 	return merged
 }
 
-// terms is what a counter's entry says about its period, so that it can be listed without its limit.
+// periodInfo is what a counter's entry says about its period, so that it can be listed without its limit.
 // The counters of earlier releases have none.
-type terms struct {
+type periodInfo struct {
 	UsagePeriod
 	// salt is that of the stamp.
 	salt     uint64
@@ -81,51 +81,51 @@ type terms struct {
 	hasKey bool
 }
 
-// counterFields is the number of fields before the terms: the reported thresholds and the scope.
+// counterFields is the number of fields before the periodInfo: the reported thresholds and the scope.
 const counterFields = 3
 
-func termsOf(counter Value) (t terms, found bool) {
+func periodInfoOf(counter Value) (info periodInfo, found bool) {
 	f := fields{counter.Extra}
 	f.skip(counterFields)
-	t = f.terms(counter)
-	t.stored.single = counter.single
+	info = f.periodInfo(counter)
+	info.stored.single = counter.single
 	if f.rest != "" {
-		t.stored = f.storedTimeline()
+		info.stored = f.storedTimeline()
 	}
-	return t, t.Start < t.End
+	return info, info.Start < info.End
 }
 
-// terms reads all but the timeline, which follows them.
-func (f *fields) terms(counter Value) (t terms) {
-	t.End = counter.End
-	t.Used = counter.Units
-	t.Start = t.End - unpackDuration(f.next())
-	t.Following = unpackDuration(f.next())
-	t.keep = unpackDuration(f.next())
-	t.Count = int64(f.next())
-	t.Anchor = int64(f.next())
-	t.salt = f.next()
-	t.hasKey = f.next() != 0
-	t.currency = f.text()
-	return t
+// periodInfo reads all but the timeline, which follows them.
+func (f *fields) periodInfo(counter Value) (info periodInfo) {
+	info.End = counter.End
+	info.Used = counter.Units
+	info.Start = info.End - unpackDuration(f.next())
+	info.Following = unpackDuration(f.next())
+	info.keep = unpackDuration(f.next())
+	info.Count = int64(f.next())
+	info.Anchor = int64(f.next())
+	info.salt = f.next()
+	info.hasKey = f.next() != 0
+	info.currency = f.text()
+	return info
 }
 
-// withTerms replaces the terms of a counter that has a scope.
-func (v Value) withTerms(t terms) Value {
+// withPeriodInfo replaces the periodInfo of a counter that has a scope.
+func (v Value) withPeriodInfo(info periodInfo) Value {
 	f := fields{v.Extra}
 	var buf [96]byte
 	b := appendFields(buf[:0], f.next(), f.next(), f.next())
-	f.terms(v)
+	f.periodInfo(v)
 	f.storedTimeline()
-	b = appendFields(b, packDuration(t.End-t.Start), packDuration(t.Following), packDuration(t.keep))
-	b = appendFields(b, uint64(t.Count), uint64(t.Anchor), t.salt)
-	b = appendFlag(b, t.hasKey)
-	b = appendText(b, t.currency)
+	b = appendFields(b, packDuration(info.End-info.Start), packDuration(info.Following), packDuration(info.keep))
+	b = appendFields(b, uint64(info.Count), uint64(info.Anchor), info.salt)
+	b = appendFlag(b, info.hasKey)
+	b = appendText(b, info.currency)
 
-	v.single = t.stored.single
-	if t.stored.steps != "" || f.rest != "" {
+	v.single = info.stored.single
+	if info.stored.steps != "" || f.rest != "" {
 		v.single = 0
-		b = append(t.stored.append(b), f.rest...)
+		b = append(info.stored.append(b), f.rest...)
 	}
 	if v.Extra != string(b) { // the comparison saves an allocation
 		v.Extra = string(b)
@@ -136,10 +136,10 @@ func (v Value) withTerms(t terms) Value {
 // MovedTo returns a counter for another scope, in which shift is XORed into its subject.
 func (v Value) MovedTo(scope durable.Scope, shift uint64) Value {
 	v = v.WithScope(scope)
-	t, found := termsOf(v)
+	info, found := periodInfoOf(v)
 	if !found {
 		return v
 	}
-	t.salt ^= shift
-	return v.withTerms(t).external()
+	info.salt ^= shift
+	return v.withPeriodInfo(info).storedForm()
 }

@@ -110,10 +110,10 @@ func (r *UsageReader) account(entries []Entry) Account {
 		u = usageOf(entries[i].Value, u.periods)
 	}
 	for _, e := range entries {
-		if t, listed := r.termsOf(e); listed {
-			a.Fingerprint = usageKey(e.Key, t.salt).Subject
-			u.currency = t.currency
-			u.add(t.UsagePeriod)
+		if info, listed := r.periodInfoOf(e); listed {
+			a.Fingerprint = usageKey(e.Key, info.salt).Subject
+			u.currency = info.currency
+			u.add(info.UsagePeriod)
 		}
 	}
 	r.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return p.Used <= 0 })
@@ -127,23 +127,23 @@ func (r *UsageReader) account(entries []Entry) Account {
 	return a
 }
 
-// termsOf returns the terms of e, if it is a counter of the policy.
-func (r *UsageReader) termsOf(e Entry) (t terms, listed bool) {
+// periodInfoOf returns the periodInfo of e, if it is a counter of the policy.
+func (r *UsageReader) periodInfoOf(e Entry) (info periodInfo, listed bool) {
 	if e.IsUsage() {
-		return t, false
+		return info, false
 	}
 	scope := scopeOf(e.Value)
 	if scope != (durable.Scope{}) && (scope.Policy != r.Scope.Policy || r.Resets.Cleared(scope, e.End)) {
-		return t, false
+		return info, false
 	}
-	if t, found := termsOf(e.Value); found {
-		return t, true
+	if info, found := periodInfoOf(e.Value); found {
+		return info, true
 	}
 	l := r.Limits[e.Key.Tag]
 	if l == nil {
-		return t, false
+		return info, false
 	}
-	t = terms{UsagePeriod: NewUsagePeriod(l, e.End), salt: r.Salt, currency: currencyOf(l)}
-	t.Used = e.Units
-	return t, true
+	info = periodInfo{UsagePeriod: NewUsagePeriod(l, e.End), salt: r.Salt, currency: currencyOf(l)}
+	info.Used = e.Units
+	return info, true
 }

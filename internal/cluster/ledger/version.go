@@ -118,16 +118,16 @@ func (v *version) matchesAll(other *version, match func(own, other Position) boo
 // needs reports whether a copy with the version v and the given gap gains something from a stray. Even a
 // stray without further records can close a gap, by showing that none was confirmed until a later epoch.
 func (v *version) needs(stray *version, gap ownership.Gap) bool {
-	isNews := func(p Position) bool {
+	hasUnknownEpoch := func(p Position) bool {
 		knows := func(own Position) bool { return own.sameBranch(p) && own.Epoch >= p.Epoch }
 		return p.Epoch > 0 && !slices.ContainsFunc(v.positions(), knows)
 	}
-	hasLaterEpoch := gap == ownership.AllLost && slices.ContainsFunc(stray.positions(), isNews)
+	hasLaterEpoch := gap == ownership.AllLost && slices.ContainsFunc(stray.positions(), hasUnknownEpoch)
 	return hasLaterEpoch || !v.includes(stray)
 }
 
-// isLedIn reports whether the owner of the copy's term has the book already.
-func (v *version) isLedIn(c ownership.Copy) bool {
+// isOwnedInTermOf reports whether the owner of the copy's term has the book already.
+func (v *version) isOwnedInTermOf(c ownership.Copy) bool {
 	return v.head.Chain == chainID(c.Span.Chain) && v.head.Term >= c.Term
 }
 

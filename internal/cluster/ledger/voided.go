@@ -79,7 +79,7 @@ func (d *draft) addVoided(chain durable.Chain, cost int64) {
 			continue
 		}
 		key := voidedPeriodKey(periodID{keyLimit{d.call.Subject.Lo, r.charge.tag}, r.End})
-		keptUntil := d.m.o.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
+		keptUntil := d.m.options.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
 		end := min(keptUntil, d.now.Wall+maxResetMemory)
 		total := voidedCostOf(d.get(key)) + cost
 		d.set(key, periodTombstone(total, end))

@@ -21,7 +21,7 @@ func appendEntry(b []byte, key Key, value Value) []byte {
 	b = append(b, byte(kindOf(key)))
 	b = binary.LittleEndian.AppendUint64(b, uint64(value.End))
 	b = appendFields(b, uint64(value.Units))
-	return appendText(b, value.external().Extra)
+	return appendText(b, value.storedForm().Extra)
 }
 
 func readEntry(r *codec.Reader) (e Entry) {
@@ -33,17 +33,17 @@ func readEntry(r *codec.Reader) (e Entry) {
 	if kind.isAside() || kind.isVersion() {
 		r.Fail() // these exist only on disk
 	}
-	return e.internal()
+	return e.memoryForm()
 }
 
 func readPosition(r *codec.Reader) Position {
 	return Position{Chain: r.Uvarint(), Opened: r.Uvarint(), Term: r.Uvarint(), Sequence: r.Uvarint(), Epoch: r.Uvarint()}
 }
 
-// readUpTo reads a number that must not exceed most.
-func readUpTo(r *codec.Reader, most int) int {
+// readUpTo reads a number that must not exceed bound.
+func readUpTo(r *codec.Reader, bound int) int {
 	n := r.Uvarint()
-	if n > uint64(most) {
+	if n > uint64(bound) {
 		r.Fail()
 		return 0
 	}

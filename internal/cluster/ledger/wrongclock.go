@@ -90,7 +90,7 @@ func (m *Machine) loadHistory(now limiter.Instant) {
 			m.undoSweeps(h)
 			m.history.undecided = append(m.history.undecided, p)
 		}
-		m.history.awaitsLease = !m.o.Alone
+		m.history.awaitsLease = !m.options.Alone
 	}
 	slices.Sort(m.history.inherited)
 	m.history.inherited = slices.Clone(slices.Compact(m.history.inherited))
@@ -171,9 +171,9 @@ func (m *Machine) periodChanged(b *storedBook, counter Key, old, value Value) {
 	}
 }
 
-// admitEarlyEnds marks the books as damaged that lack counts because the clock was ahead. A merge
+// markDamagedByClock marks the books as damaged that lack counts because the clock was ahead. A merge
 // then keeps the counts of the other book, even if that has fewer records.
-func (m *Machine) admitEarlyEnds(now limiter.Instant, h *holding) {
+func (m *Machine) markDamagedByClock(now limiter.Instant, h *holding) {
 	for b := range h.books {
 		if now.Wall < b.endedUntil {
 			b.endedUntil = 0
@@ -183,9 +183,9 @@ func (m *Machine) admitEarlyEnds(now limiter.Instant, h *holding) {
 	}
 }
 
-// keepUndecided undoes the part of a merge that would replace a counter with a past period that this node
+// keepReopenedCounters undoes the part of a merge that would replace a counter with a past period that this node
 // has too. That would drop the calls of the later period, which choosePeriods is about to add.
-func (h *holding) keepUndecided(merged *Book) *Book {
+func (h *holding) keepReopenedCounters(merged *Book) *Book {
 	if h.reopened == nil {
 		return merged
 	}
@@ -221,7 +221,7 @@ func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 // A node can hold a lease on its own before it meets the others.
 func (m *Machine) mayReopen(key Key, value Value) bool {
 	started := m.history.started.Wall
-	return !m.o.Alone && isCounter(key) && value.End <= started && m.history.now < started+joinTime
+	return !m.options.Alone && isCounter(key) && value.End <= started && m.history.now < started+joinTime
 }
 
 // choosePeriods moves the counters with reopened periods into the right one, if this node owns them.
