@@ -63,6 +63,7 @@ func (d *draft) adjust() error {
 		return d.fillResults(false) // for the caller, this is the first answer
 	}
 	if earlier := d.live(adjustmentKey(d.call)); earlier.Exists() {
+		// The caller has repeated the adjustment, or has used its ID for a different one.
 		err := d.fillResults(true)
 		if !isSameAdjustment(earlier, d.stamp.Adjustment) {
 			d.denyPermanently()
@@ -70,8 +71,7 @@ func (d *draft) adjust() error {
 		return err
 	}
 
-	hasID := d.call.ID != limiter.CallID{}
-	if hasID && !d.hasRoomForAdjustment() {
+	if d.hasID() && !d.hasRoomForAdjustment() {
 		return limiter.ErrFull
 	}
 	d.m.noteUse(d.now, d.stamp.Scope)
@@ -79,7 +79,7 @@ func (d *draft) adjust() error {
 		return err
 	}
 	d.setTicket(ticketApplied, nil)
-	if hasID {
+	if d.hasID() {
 		d.set(adjustmentKey(d.call), adjustmentValue(d.stamp.Adjustment, d.now.Wall))
 	}
 	return nil
@@ -90,7 +90,8 @@ func (d *draft) adjust() error {
 func (d *draft) hasRoomForAdjustment() bool {
 	inNode := 2 * d.m.options.MaxCalls
 	inPartition := maxPartitionCalls
-	if slices.Min(d.stamp.Adjustment.Units) < 0 {
+	subtracts := slices.Min(d.stamp.Adjustment.Units) < 0
+	if subtracts {
 		inNode *= 2
 		inPartition *= 2
 	}
@@ -117,7 +118,9 @@ func (d *draft) applyAdjustment() error {
 	switch {
 	case !AdjustsOrdinary(&call):
 		call.ID = limiter.CallID{}
-	case call.ID == limiter.CallID{}:
+	case !d.hasID():
+		// Ordinary counters reach the replicas before the record does. If the owner fails between the two,
+		// only an ID in the table keeps its successor from changing them again.
 		call.ID = d.ticketAsCallID()
 	}
 	return d.runChanges(call)
@@ -130,7 +133,8 @@ func (d *draft) enterAdjustment(chain durable.Chain, units int64) {
 			continue
 		}
 		r.setLimit(d.call.Charges[i].Limit)
-		if d.stamp.Adjustment.Guessed>>i&1 != 0 {
+		countIsGuessed := d.stamp.Adjustment.Guessed&(1<<i) != 0
+		if countIsGuessed {
 			r.markGuessed()
 		}
 	}
@@ -155,17 +159,21 @@ func (d *draft) fillResults(repeated bool) error {
 
 // survey answers as durable.Adjustment.Survey describes.
 func (d *draft) survey() error {
-	if err := d.fillResults(d.live(adjustmentKey(d.call)).Exists()); err != nil {
+	knowsID := d.live(adjustmentKey(d.call)).Exists()
+	if err := d.fillResults(knowsID); err != nil {
 		return err
 	}
 	for i := range d.results {
 		r := &d.results[i]
-		r.Allowed = r.ResetAfter > 0
+		inUse := r.ResetAfter > 0
+		r.Allowed = inUse
 		r.Limit = durable.UnknownCount
 	}
 	for i, c := range d.durableCharges {
 		r := &d.results[i]
-		r.Allowed = r.Allowed || slices.ContainsFunc(d.periods(c), UsagePeriod.wasCharged)
+		if !r.Allowed {
+			r.Allowed = slices.ContainsFunc(d.periods(c), UsagePeriod.wasCharged)
+		}
 		if p, found := d.lastKnownLimit(c); found {
 			r.Limit = p.Count
 		}

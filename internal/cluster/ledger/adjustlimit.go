@@ -20,8 +20,11 @@ func (p *UsagePeriod) markGuessed() { p.Anchor = guessedAnchor }
 // wasCharged reports whether p has or has had usage. A reset or a subtraction also lists the periods of
 // unused keys.
 func (p UsagePeriod) wasCharged() bool {
-	if p.Used > 0 || !p.stored.exists() {
-		return p.Used > 0 || p.resetAt == 0
+	if p.Used > 0 {
+		return true
+	}
+	if !p.stored.exists() {
+		return p.resetAt == 0 // then it is listed to keep the key of a counter
 	}
 	t := p.readTimeline(nil)
 	return t.lastCheck > 0 || slices.ContainsFunc(t.steps, func(s step) bool { return s.units > 0 })
@@ -30,7 +33,7 @@ func (p UsagePeriod) wasCharged() bool {
 // lastKnownLimit returns the latest period of c's counter whose count and anchor are the key's own.
 func (d *draft) lastKnownLimit(c *limiter.Charge) (last UsagePeriod, found bool) {
 	periods := d.usage(c).periods
-	if info, stored := periodInfoOf(d.h.counter(c.ID(d.call.Subject))); stored {
+	if info, stored := periodInfoOf(d.counter(c)); stored {
 		periods = append(periods, info.UsagePeriod)
 	}
 	for _, p := range slices.Backward(periods) {
@@ -56,4 +59,7 @@ func (d *draft) withBillingDays() *limiter.Call {
 }
 
 // hasLimit reports whether the row has a count of the key's own, which an adjustment must not replace.
-func (r *row) hasLimit() bool { return (r.Used > 0 || r.lastCheck > 0) && !r.isGuessed() }
+func (r *row) hasLimit() bool {
+	wasUsed := r.Used > 0 || r.lastCheck > 0
+	return wasUsed && !r.isGuessed()
+}

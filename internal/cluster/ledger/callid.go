@@ -37,7 +37,10 @@ const (
 
 func readCallID(e Entry) callID {
 	f := fields{e.Extra}
-	id := callID{Entry: e, fromShare: f.next() != 0, repeats: f.next(), charges: f.charges()}
+	id := callID{Entry: e}
+	id.fromShare = f.next() != 0
+	id.repeats = f.next()
+	id.charges = f.charges()
 	f.steps(id.charges)
 	id.chargedAlone = f.charges()
 	if e.End&idRepeated != 0 {
@@ -52,16 +55,22 @@ func (id callID) value() Value {
 	if id.repeats > 0 {
 		value.End |= idRepeated
 	}
-	if id.fromShare || id.repeats > 0 || len(id.charges) > 0 || len(id.chargedAlone) > 0 {
-		extra := appendFlag(nil, id.fromShare)
-		extra = appendChargeFields(appendFields(extra, id.repeats), id.charges)
-		if len(id.charges) > 0 {
-			extra = appendSteps(extra, id.charges)
-		} else if len(id.chargedAlone) > 0 {
-			extra = appendChargeFields(extra, id.chargedAlone)
-		}
-		value.Extra = string(extra)
+	needsExtra := id.fromShare || id.repeats > 0 || len(id.charges) > 0 || len(id.chargedAlone) > 0
+	if !needsExtra {
+		return value
 	}
+
+	extra := appendFlag(nil, id.fromShare)
+	extra = appendFields(extra, id.repeats)
+	extra = appendChargeFields(extra, id.charges)
+
+	// The steps are optional, so no field can follow them.
+	if len(id.charges) > 0 {
+		extra = appendSteps(extra, id.charges)
+	} else if len(id.chargedAlone) > 0 {
+		extra = appendChargeFields(extra, id.chargedAlone)
+	}
+	value.Extra = string(extra)
 	return value
 }
 
@@ -72,7 +81,7 @@ func callIDOf(call *limiter.Call, checkedAt int64) callID {
 
 // findCallID returns the entry of the check that the call repeats, or the zero value.
 func (d *draft) findCallID() callID {
-	if d.call.ID == (limiter.CallID{}) {
+	if !d.hasID() {
 		return callID{}
 	}
 	own := callIDOf(d.call, d.stamp.CheckedAt)
@@ -101,15 +110,17 @@ func (id callID) hasReceipt() bool { return id.End&idReceipt != 0 }
 
 // setCallID records the ID of a charged check, if it has one.
 func (d *draft) setCallID() {
-	if d.call.ID == (limiter.CallID{}) {
+	if !d.hasID() {
 		return
 	}
 	own := callIDOf(d.call, d.stamp.CheckedAt)
-	own.fromShare = d.call.Purpose == limiter.ForReconcile
+	own.fromShare = d.isReconciled()
 	if d.mayHaveStartedAlone() {
 		own.chargedAlone = d.ownCharges()
 	}
-	if own.End > d.get(own.Key).End { // or a later check has reused the ID
+
+	// A share can deliver an old check after a later one has reused its ID. The entry stays the later one's.
+	if own.End > d.get(own.Key).End {
 		d.set(own.Key, own.value())
 	}
 }
@@ -119,10 +130,13 @@ func (id callID) matches(call *limiter.Call) bool {
 	seen := *call
 	if id.fromShare {
 		seen.Op = limiter.Take
-		seen.Charges = slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return !IsDurable(c) })
+		seen.Charges = slices.Clone(call.Charges)
+		seen.Charges = slices.DeleteFunc(seen.Charges, isOrdinary)
 	}
 	asked := callIDOf(&seen, 0)
-	return haveSameCosts(asked.Value, id.Value) && asked.End&^id.End&(idReceipt|idLease) == 0
+	newFlags := asked.End &^ id.End
+	asksForMore := newFlags&(idReceipt|idLease) != 0
+	return haveSameCosts(asked.Value, id.Value) && !asksForMore
 }
 
 // receipt returns the low bits of the first attempt's ReceiptID.Lo.

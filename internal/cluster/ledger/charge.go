@@ -78,7 +78,8 @@ func appendChargeFields(b []byte, charges []charge) []byte {
 }
 
 func (f *fields) charges() []charge {
-	charges := make([]charge, min(f.next(), limiter.MaxCharges))
+	n := min(f.next(), limiter.MaxCharges)
+	charges := make([]charge, n)
 	for i := range charges {
 		charges[i] = charge{tag: f.next(), units: int64(f.next()), end: int64(f.next()), resetAt: int64(f.next())}
 	}

@@ -15,14 +15,15 @@ var errOutdated = fmt.Errorf("%w: its sender has given up on the call", base.Err
 // check decides a call that asks for units, or for whether there are some. It charges only the first attempt.
 func (d *draft) check() error {
 	state := d.ticketState()
-	reconciled := d.call.Purpose == limiter.ForReconcile
-	if !reconciled {
+	if !d.isReconciled() {
 		d.m.noteUse(d.now, d.stamp.Scope)
 	}
 	switch {
-	case state.isOver() && !reconciled:
+	case state.isOver() && !d.isReconciled():
+		// The check was delayed, and its void or the next call of its slot has overtaken it.
 		return errOutdated
 	case state.isOver(), state == ticketApplied:
+		// The answer was lost, and the node or its share sends the call again.
 		return d.retry()
 	}
 	if earlier, found := d.findEarlier(); found || state == ticketRepeat {
@@ -31,14 +32,17 @@ func (d *draft) check() error {
 	return d.firstAttempt()
 }
 
+// firstAttempt decides a check of which the book has no earlier attempt.
 func (d *draft) firstAttempt() error {
 	attempt := durable.First
-	if d.ticket() == (durable.Ticket{}) && d.call.ID == (limiter.CallID{}) {
+	if d.ticket() == (durable.Ticket{}) && !d.hasID() {
 		attempt = durable.Anonymous
 	}
+
+	// The time of a share's check selects its periods, so the timelines say what the table is charged.
+	// For any other check the table decides first, and the timelines follow.
 	call := d.tableCall()
-	reconciled := call.Purpose == limiter.ForReconcile
-	if reconciled {
+	if d.isReconciled() {
 		call.Charges = d.enterReconciled()
 	}
 	if err := d.askTable(&call, attempt); err != nil {
@@ -47,11 +51,15 @@ func (d *draft) firstAttempt() error {
 
 	// A late Occupy can be charged although it gets no slot.
 	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
-	d.charged = ops.Of(call.Op).Charges && (tookUnits || (d.admitted() && !d.results[0].Repeated))
-	onlyReceipt := call.Op == limiter.Peek && d.stamp.Recorded && d.admitted()
-	if !d.charged && !onlyReceipt {
-		d.rows = d.rows[:0]
-	} else if !reconciled {
+	mayCharge := ops.Of(call.Op).Charges
+	admitted := d.admitted()
+	isNewToTable := admitted && !d.results[0].Repeated
+	d.charged = mayCharge && (tookUnits || isNewToTable)
+	onlyReceipt := call.Op == limiter.Peek && d.stamp.Recorded && admitted
+	switch {
+	case !d.charged && !onlyReceipt:
+		d.rows = d.rows[:0] // the check changes no usage
+	case !d.isReconciled():
 		d.enterDecided()
 	}
 	d.save()
@@ -63,7 +71,7 @@ func (d *draft) firstAttempt() error {
 		d.setTicket(ticketApplied, charges)
 		d.setCallID()
 		d.openReceipt(charges)
-	case ops.Of(call.Op).Charges && d.admitted():
+	case mayCharge && admitted:
 		d.setTicket(ticketRepeat, nil) // the table knew the call, and a probe must find it too
 	case onlyReceipt:
 		d.openReceipt(d.appendCharges(nil)) // its period is not final until it is settled
@@ -107,7 +115,8 @@ func (d *draft) enterReconciled() []limiter.Charge {
 func (d *draft) retry() error {
 	err := d.run(d.tableCall(), durable.Repeat)
 	d.clearRepeated()
-	if d.call.Recheck && d.stamp.Intent.DueAt != 0 {
+	intentMayHaveCharged := d.call.Recheck && d.stamp.Intent.DueAt != 0
+	if intentMayHaveCharged {
 		d.denyExcess()
 	}
 	return err
@@ -144,7 +153,8 @@ func (d *draft) isOverdrawn(i int) bool {
 // spreadDenials makes all limits of a chain deny if one does, because its first stands for them in a decision.
 func (d *draft) spreadDenials() {
 	for _, chain := range d.call.SpillChains() {
-		if !slices.ContainsFunc(chain, func(i int) bool { return !d.results[i].Allowed }) {
+		denies := func(i int) bool { return !d.results[i].Allowed }
+		if !slices.ContainsFunc(chain, denies) {
 			continue
 		}
 		for _, i := range chain {
@@ -171,8 +181,8 @@ func (e *earlierCall) exists() bool { return e.id.Exists() || e.receipt.exists()
 func (d *draft) findEarlier() (earlier earlierCall, found bool) {
 	// Even without an ID, a check that was delayed can find its receipt: a share has admitted it
 	// meanwhile, and its settlement has charged it.
-	anonymous := d.call.ID == limiter.CallID{} && d.stamp.Ticket == durable.Ticket{}
-	if anonymous && d.call.Purpose != limiter.ForReconcile {
+	anonymous := !d.hasID() && d.stamp.Ticket == durable.Ticket{}
+	if anonymous && !d.isReconciled() {
 		return earlier, false
 	}
 	earlier = earlierCall{d.findCallID(), d.findReceipt()}
@@ -185,22 +195,33 @@ func (d *draft) repeat(earlier earlierCall) error {
 	if earlier.id.Exists() && !alreadyAdmitted && !earlier.id.matches(d.call) {
 		return d.refuseReusedID()
 	}
-	if err := d.run(d.tableCall(), durable.Repeat); err != nil || !d.admitted() {
+	if err := d.run(d.tableCall(), durable.Repeat); err != nil {
 		return err
 	}
-	if d.call.Receipt != (limiter.ReceiptID{}) && earlier.exists() {
-		first := earlier.id.receipt()
-		if earlier.receipt.exists() {
-			first = uint32(earlier.receipt.lo)
-		}
-		for i := range d.results {
-			d.results[i].ReceiptOffset = int32(first - uint32(d.call.Receipt.Lo))
-		}
+	if !d.admitted() {
+		return nil
 	}
+	if d.hasReceipt() && earlier.exists() {
+		d.pointAtFirstReceipt(earlier)
+	}
+
+	// The node's retry of a repeat is counted already.
 	if ops.Of(d.call.Op).Charges && d.ticketState() == ticketNew {
 		d.countRepeat(earlier)
 	}
 	return nil
+}
+
+// pointAtFirstReceipt makes the results of a repeat name the receipt of the first attempt.
+func (d *draft) pointAtFirstReceipt(earlier earlierCall) {
+	first := earlier.id.receipt()
+	if earlier.receipt.exists() {
+		first = uint32(earlier.receipt.lo)
+	}
+	offset := int32(first - uint32(d.call.Receipt.Lo))
+	for i := range d.results {
+		d.results[i].ReceiptOffset = offset
+	}
 }
 
 // countRepeat records that another attempt relies on the charge, so that a void of the first leaves it.

@@ -18,7 +18,7 @@ func counterOf(v Value) durable.Counter {
 
 func scopeOf(v Value) durable.Scope {
 	f := fields{v.Extra}
-	f.next()
+	f.skip(1) // the reported thresholds
 	return durable.Scope{Policy: f.next(), Generation: f.next()}
 }
 
@@ -38,11 +38,19 @@ func (v Value) withFields(reports int64, scope durable.Scope) Value {
 	later := fields{v.Extra}
 	later.skip(counterFields)
 	var buf [32]byte
-	v.Extra = string(appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)) + later.rest
+	known := appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)
+	v.Extra = string(known) + later.rest
 	return v
 }
 
 func (v Value) window() limiter.Window { return limiter.Window{Used: v.Units, End: v.End} }
+
+// withWindow returns a counter with the usage and the end of w.
+func (v Value) withWindow(w limiter.Window) Value {
+	v.End = w.End
+	v.Units = w.Used
+	return v
+}
 
 // counter returns the entry of a counter. One that was restored from a backup may lack its tag.
 func (b *Book) counter(key Key) Value {
@@ -52,33 +60,47 @@ func (b *Book) counter(key Key) Value {
 	return b.entries.get(key.Untagged())
 }
 
+// counter returns the entry of c's counter, even if its period has ended.
+func (d *draft) counter(c *limiter.Charge) Value { return d.h.counter(c.ID(d.call.Subject)) }
+
 // setCounter records what the table has made of a charge's counter. r is its open row, or nil.
 func (d *draft) setCounter(of *limiter.Charge, change durable.Change, r *row) {
 	key := of.ID(d.call.Subject)
 	c := change.Counter
 	old := d.h.counter(key)
-	// The table's clock can be a moment ahead. It has then found the counter unused, and not emptied it.
-	ended := old.End <= d.now.Wall || (old.Units > 0 && change.Units == 0)
-	bothUnused := c.End == 0 && ended
+	isUnused := c.End == 0
 
-	// A lifetime counter of an earlier release may never change again, and only its scope can free it.
-	gainsScope := c.End == never && scopeOf(old) == durable.Scope{} && d.stamp.Scope != durable.Scope{} && !d.m.disk.suspect
-	unchanged := c == counterOf(old) && !gainsScope && r == nil
-	if bothUnused || unchanged {
+	// The table's clock can be a moment ahead. It has then found the counter unused, and not emptied it.
+	endedInTable := old.Units > 0 && change.Units == 0
+	wasUnused := old.End <= d.now.Wall || endedInTable
+	if isUnused && wasUnused {
+		return // an ended counter stays in the book until the next period opens
+	}
+	if r == nil && c == counterOf(old) && !d.givesScopeTo(old) {
 		return
 	}
-	if old.Exists() && !d.get(key).Exists() {
+
+	wasUntagged := old.Exists() && !d.get(key).Exists()
+	if wasUntagged {
 		d.set(key.Untagged(), Value{})
 	}
-	if c.End == 0 {
+	if isUnused {
 		d.releaseKey(Entry{key, old})
 		d.set(key, Value{})
 		return
 	}
 	scope := cmp.Or(d.stamp.Scope, scopeOf(old))
-	value := Value{End: c.End, Units: c.Used, Extra: old.Extra, single: old.single}
+	value := old.withWindow(limiter.Window{Used: c.Used, End: c.End})
 	value = value.withFields(c.Reports, scope)
-	d.set(key, d.recordUsage(of, old, value, r))
+	value = d.recordUsage(of, old, value, r)
+	d.set(key, value)
+}
+
+// givesScopeTo reports whether the call should store its scope in a counter that it does not change. A lifetime
+// counter of an earlier release may never change again, and only its scope can free it.
+func (d *draft) givesScopeTo(counter Value) bool {
+	lacksScope := counter.End == never && scopeOf(counter) == durable.Scope{}
+	return lacksScope && d.keepsUsage() && !d.m.disk.suspect
 }
 
 // pin gives the table a counter of a partition that this node owns.
@@ -88,6 +110,7 @@ func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 	m.options.Table.Pin(now, key, c)
 }
 
+// pinAll gives the table the counters of a partition that this node has taken over.
 func (m *Machine) pinAll(now limiter.Instant, h *holding) {
 	h.reviewAt = atOnce // the previous owner may have had other policies
 	for key, value := range h.entries.all {
@@ -99,9 +122,9 @@ func (m *Machine) pinAll(now limiter.Instant, h *holding) {
 
 // Estimate returns the highest usage of a counter that this node knows, whether or not it is current.
 func (m *Machine) Estimate(now limiter.Instant, key Key) (highest limiter.Window) {
-	for b := range m.holding(m.partitionOf(key.Subject)).books {
+	for b := range m.holdingOf(key).books {
 		if v := b.counter(key); v.End > now.Wall && v.Units > highest.Used {
-			highest = limiter.Window{Used: v.Units, End: v.End}
+			highest = v.window()
 		}
 	}
 	return highest

@@ -54,11 +54,13 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 func (d *draft) conclude() *Pending {
 	op := d.call.Op
 	changed := len(d.changed) > 0
-	denied := (ops.Of(op).Charges || op == limiter.Hold) && !d.admitted()
+	asksForUnits := ops.Of(op).Charges || op == limiter.Hold
+	denied := asksForUnits && !d.admitted()
 
 	// A repeat changes nothing, but must wait too: the first attempt may not be stored yet.
 	waits := ops.Of(op).Writes
 	if denied {
+		// The calls that have used up the limit may still be rolled back. This one is then decided again.
 		waits = changed || d.hasUnstoredCalls() || d.earlierAttemptMayReturn()
 	}
 	if changed || waits {
@@ -84,7 +86,7 @@ func (d *draft) hasUnstoredCalls() bool {
 // earlierAttemptMayReturn reports whether a failover could lose the rollback of an attempt with the
 // call's ID. A denial tells the caller that no attempt counts, so it must wait for that rollback.
 func (d *draft) earlierAttemptMayReturn() bool {
-	return d.call.ID != limiter.CallID{} && d.h.storedUndoneIDs < d.h.undoneIDs
+	return d.hasID() && d.h.storedUndoneIDs < d.h.undoneIDs
 }
 
 // needsDisk reports whether the call is likely to lead to a write. A key that has spent its limit
@@ -95,7 +97,8 @@ func (d *draft) needsDisk() bool {
 		if d.call.SpillChains() != nil {
 			return true // a look at single limits cannot tell
 		}
-		return d.m.options.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
+		err := d.m.options.Table.Look(d.now, d.call, d.results)
+		return err == nil && d.admitted()
 	default:
 		return ops.Of(d.call.Op).Writes
 	}
@@ -114,7 +117,7 @@ func (d *draft) setCall(call *limiter.Call, results []limiter.Result) {
 	}
 	d.limits = append(d.limits[:0], make([]durable.Change, len(call.Charges))...)
 	for i, c := range d.durableCharges {
-		d.limits[i].Counter = counterOf(d.h.counter(c.ID(call.Subject)))
+		d.limits[i].Counter = counterOf(d.counter(c))
 	}
 }
 
@@ -123,10 +126,16 @@ func IsDurable(c limiter.Charge) bool {
 	return c.Limit != nil && c.Limit.Durable && c.Limit.Algorithm.Windowed() && !c.CooldownOnly
 }
 
+func isOrdinary(c limiter.Charge) bool { return !IsDurable(c) }
+
 // durableCharges yields the call's durable charges with their indexes.
 func (d *draft) durableCharges(yield func(int, *limiter.Charge) bool) {
 	for i := range d.call.Charges {
-		if c := &d.call.Charges[i]; IsDurable(*c) && !yield(i, c) {
+		c := &d.call.Charges[i]
+		if !IsDurable(*c) {
+			continue
+		}
+		if !yield(i, c) {
 			return
 		}
 	}
@@ -136,13 +145,13 @@ func (d *draft) durableCharges(yield func(int, *limiter.Charge) bool) {
 // limits that are not durable.
 func (d *draft) tableCall() limiter.Call {
 	call := *d.call
-	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !IsDurable(c) })
-	strict := call.Conserve || call.Lease != limiter.LeaseID{}
+	hasOrdinaryLimit := slices.ContainsFunc(call.Charges, isOrdinary)
+	mustBeExact := call.Conserve || call.Lease != limiter.LeaseID{}
 	switch {
-	case !mixed:
+	case !hasOrdinaryLimit:
 		call.ID = limiter.CallID{}
 		call.Receipt = limiter.ReceiptID{}
-	case strict && call.ID == limiter.CallID{}:
+	case mustBeExact && call.ID == limiter.CallID{}:
 		// After a failover, the ID tells whether the table has the call's slots and conserved units.
 		call.ID = d.ticketAsCallID()
 	}
@@ -158,6 +167,7 @@ func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
 	return nil
 }
 
+// askTable has the table decide call. That fills d.results and d.limits, and changes no entry yet.
 func (d *draft) askTable(call *limiter.Call, attempt durable.Attempt) error {
 	if err := d.claimRoom(call.Op, attempt); err != nil {
 		return err
@@ -165,12 +175,16 @@ func (d *draft) askTable(call *limiter.Call, attempt durable.Attempt) error {
 	return d.m.options.Table.DoPinned(d.now, call, d.results, attempt, d.limits)
 }
 
+func (d *draft) peekCall() limiter.Call {
+	return limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}
+}
+
 // peek fills the results without changing anything.
 func (d *draft) peek() error {
-	return d.run(limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}, durable.Anonymous)
+	return d.run(d.peekCall(), durable.Anonymous)
 }
 
 // acknowledge answers a call that has nothing left to do.
 func (d *draft) acknowledge() error {
-	return d.run(limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}, durable.Repeat)
+	return d.run(d.peekCall(), durable.Repeat)
 }

@@ -76,6 +76,17 @@ func (m *Machine) beginAs(now limiter.Instant, write ownership.Write, replicas [
 // get returns an entry, even if it has expired.
 func (d *draft) get(key Key) Value { return d.h.entries.get(key) }
 
+// hasID reports whether the caller has given the call an ID.
+func (d *draft) hasID() bool { return d.call.ID != limiter.CallID{} }
+
+func (d *draft) hasReceipt() bool { return d.call.Receipt != limiter.ReceiptID{} }
+
+// isReconciled reports whether a share has answered the call already, and now reports it to the owner.
+func (d *draft) isReconciled() bool { return d.call.Purpose == limiter.ForReconcile }
+
+// settlesShareCheck reports whether the call is the settlement of a check that a share has admitted.
+func (d *draft) settlesShareCheck() bool { return d.stamp.Estimates != nil }
+
 // live returns an entry, unless it has expired.
 func (d *draft) live(key Key) Value {
 	if value := d.get(key); value.End > d.now.Wall {

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"errors"
 	"time"
 
@@ -53,7 +52,10 @@ func EventsOf(subject limiter.Subject, c *limiter.Charge, r *limiter.Result, lab
 // a moment ago, so the end is rounded to where a window can end.
 func periodOf(l *limiter.Limit, now time.Time, left time.Duration) (start, end time.Time) {
 	windowEnd := func(t time.Time) time.Time { return t.Add(l.WindowEnd(limiter.At(t.UnixNano()))) }
-	end = now.Add(cmp.Or(left, windowEnd(now).Sub(now))).UTC()
+	if left == 0 {
+		left = windowEnd(now).Sub(now)
+	}
+	end = now.Add(left).UTC()
 	switch l.Align {
 	case limiter.AlignCalendar:
 		step := time.Minute
@@ -61,7 +63,8 @@ func periodOf(l *limiter.Limit, now time.Time, left time.Duration) (start, end t
 			step = time.Second
 		}
 		end = end.Round(step) // not to the calendar, because the window may have an earlier anchor
-		return time.Unix(0, NewUsagePeriod(anchoredAt(l, end), end.UnixNano()).Start).UTC(), end
+		period := NewUsagePeriod(anchoredAt(l, end), end.UnixNano())
+		return time.Unix(0, period.Start).UTC(), end
 	case limiter.AlignFirst:
 		end = end.Round(min(time.Second, l.Period/2))
 	default:
@@ -74,14 +77,21 @@ func periodOf(l *limiter.Limit, now time.Time, left time.Duration) (start, end t
 // that of l if it has changed since the window opened.
 func anchoredAt(l *limiter.Limit, end time.Time) *limiter.Limit {
 	const lastDay = 31
-	anchored := *l
-	for day := 1; periodEnd(&anchored, end.UnixNano()-1) != end.UnixNano(); day++ {
-		if day > lastDay {
-			return l
-		}
-		anchored.Anchor = day
+	if endsPeriodAt(l, end) {
+		return l
 	}
-	return &anchored
+	anchored := *l
+	for day := 1; day <= lastDay; day++ {
+		anchored.Anchor = day
+		if endsPeriodAt(&anchored, end) {
+			return &anchored
+		}
+	}
+	return l
+}
+
+func endsPeriodAt(l *limiter.Limit, at time.Time) bool {
+	return periodEnd(l, at.UnixNano()-1) == at.UnixNano()
 }
 
 // value returns the event's entry. That has the usage in Units, and the rest in Extra.

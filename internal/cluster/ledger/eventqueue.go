@@ -62,7 +62,7 @@ func (d *draft) recordEvents() {
 		return
 	}
 	op := d.call.Op
-	reconciled := d.call.Purpose == limiter.ForReconcile && (ops.Of(op).Charges || op == limiter.Settle)
+	reconciled := d.isReconciled() && (ops.Of(op).Charges || op == limiter.Settle)
 	for i, c := range d.durableCharges {
 		result := d.results[i]
 		if reconciled && d.hasRoomForEvents() {
@@ -74,6 +74,7 @@ func (d *draft) recordEvents() {
 		info, hasInfo := periodInfoOf(d.live(c.ID(d.call.Subject)))
 		onCalendar := hasInfo && info.End != never && c.Limit.Align == limiter.AlignCalendar
 		for _, e := range EventsOf(d.call.Subject, c, &result, d.stamp.Label, d.now.Wall) {
+			// After a change of the billing day, only the counter knows its period.
 			if onCalendar && (e.PeriodStart != info.Start || e.PeriodEnd != info.End) {
 				e.PeriodStart = info.Start
 				e.PeriodEnd = info.End
@@ -122,7 +123,8 @@ func (m *Machine) TakeDueEvents(now limiter.Instant, p int) (due []Event, stored
 		if isPaused || !d.live(key).Exists() || d.mayRollBack(key) {
 			continue
 		}
-		schedules[key] = eventSchedule{takenAt: now.Mono, pause: min(max(2*s.pause, minEventPause), maxEventPause)}
+		pause := max(2*s.pause, minEventPause)
+		schedules[key] = eventSchedule{takenAt: now.Mono, pause: min(pause, maxEventPause)}
 		due = append(due, eventOf(key, d.get(key)))
 	}
 	if len(due) == 0 {

@@ -32,6 +32,8 @@ func (m *Machine) holding(p int) *holding {
 	return m.holdings[p]
 }
 
+func (m *Machine) holdingOf(key Key) *holding { return m.holding(m.partitionOf(key.Subject)) }
+
 func (h *holding) asideBook() *storedBook {
 	if h.aside == nil {
 		h.aside = &storedBook{partition: h.partition, isAside: true}

@@ -55,11 +55,13 @@ func (m *Machine) TakeDueIntents(now limiter.Instant, n int) (due []DueIntent) {
 	slices.SortFunc(keys, func(a, b Key) int {
 		return cmp.Or(cmp.Compare(m.intents[a], m.intents[b]), cmp.Compare(slotOfTicket(a), slotOfTicket(b)))
 	})
-	for _, key := range keys[:min(len(keys), n)] {
-		value := m.holding(m.partitionOf(key.Subject)).entries.get(key)
+	keys = keys[:min(len(keys), n)]
+	for _, key := range keys {
+		value := m.holdingOf(key).entries.get(key)
 		t := ticketOf(value)
 		overdue := now.Wall - t.intent.DueAt
-		m.intents[key] = now.Wall + min(max(overdue/4, minIntentPause), maxIntentPause)
+		pause := max(overdue/4, minIntentPause)
+		m.intents[key] = now.Wall + min(pause, maxIntentPause)
 
 		due = append(due, DueIntent{Intent: t.intent, Voided: t.state == ticketVoided, entry: Entry{key, value}})
 	}
@@ -72,8 +74,11 @@ func (m *Machine) DropIntent(now limiter.Instant, in DueIntent) {
 	key := in.entry.Key
 	value := in.entry.Value
 	d, err := m.begin(now, m.partitionOf(key.Subject))
-	if err != nil || d.get(key) != value {
+	if err != nil {
 		return
+	}
+	if d.get(key) != value {
+		return // the call was voided meanwhile, or its slot reused
 	}
 	t := ticketOf(value)
 	t.intent = durable.Intent{}
@@ -100,7 +105,7 @@ func (d *draft) probe() error {
 func (m *Machine) OldestIntent() int64 {
 	oldest := never
 	for key := range m.intents {
-		value := m.holding(m.partitionOf(key.Subject)).entries.get(key)
+		value := m.holdingOf(key).entries.get(key)
 		oldest = min(oldest, ticketOf(value).intent.DueAt)
 	}
 	return oldest

@@ -78,7 +78,7 @@ func (m *Machine) ClockSetBack(now limiter.Instant) {
 	journal.Reopen()
 	unordered := m.unorderedVersion()                        // no other book may claim to have these counts
 	_ = journal.Each(func(key Key, w limiter.Window) error { // it returns only the errors of this function
-		h := m.holding(m.partitionOf(key.Subject))
+		h := m.holdingOf(key)
 		reopened := now.Wall < w.End && w.End <= m.history.started.Wall
 		if !reopened || w.Used == 0 || h.entries.get(key).End > now.Wall {
 			return nil

@@ -96,7 +96,7 @@ func (m *Machine) Load(e Entry) {
 		m.history.load(e)
 		return
 	}
-	h := m.holding(m.partitionOf(e.Key.Subject))
+	h := m.holdingOf(e.Key)
 	b := &h.storedBook
 	if e.kind().isAside() {
 		e.Key = withoutAside(e.Key)

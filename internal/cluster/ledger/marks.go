@@ -55,8 +55,10 @@ func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
 	}
 	for i, c := range d.durableCharges {
 		if mark := find(markedChargeKey(d.call, c.Tag)); mark.End > d.now.Wall {
-			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: max(d.limits[i].End, mark.End), resetAt: d.lastReset(c).at})
+			end := max(d.limits[i].End, mark.End) // a mark can expire before its period ends
+			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: end, resetAt: d.lastReset(c).at})
 		}
 	}
-	return charges, find(markedSettlementKey(d.call)).Exists()
+	settled = find(markedSettlementKey(d.call)).Exists()
+	return charges, settled
 }

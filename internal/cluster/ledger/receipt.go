@@ -97,7 +97,8 @@ func (r *receipt) value() Value {
 	var buf [128]byte
 	extra := appendFields(buf[:0], r.lo, uint64(r.checkedAt))
 	extra = appendChargeFields(extra, r.charges)
-	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
+	extra = appendFields(extra, r.scope.Policy, r.scope.Generation)
+	extra = appendFields(extra, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
 	extra = appendSteps(extra, r.charges)
 	return Value{End: r.end, Units: int64(r.flags), Extra: string(extra)}
 }
@@ -122,17 +123,18 @@ func hasExpiry(id limiter.ReceiptID) bool { return id.Lo >= 1<<39 && id.Lo < 1<<
 
 // findReceipt returns the entry of the call's receipt, or the zero value.
 func (d *draft) findReceipt() receipt {
-	id := d.call.Receipt
-	if id == (limiter.ReceiptID{}) {
+	if !d.hasReceipt() {
 		return receipt{}
 	}
+	id := d.call.Receipt
 	key := receiptKey(d.call)
 	if !hasExpiry(id) {
 		return receiptOf(key, d.get(key))
 	}
 	for _, nearby := range nearbyReceiptKeys(key) {
 		r := receiptOf(nearby, d.get(nearby))
-		if r.exists() && max(r.lo, id.Lo)-min(r.lo, id.Lo) < receiptSpan {
+		apart := max(r.lo, id.Lo) - min(r.lo, id.Lo)
+		if r.exists() && apart < receiptSpan {
 			return r
 		}
 	}
@@ -145,7 +147,7 @@ func (d *draft) newReceipt() receipt {
 	if hasExpiry(d.call.Receipt) {
 		r.end += repeatWindow // a later attempt's receipt lasts longer
 	}
-	if d.call.Purpose == limiter.ForReconcile || d.stamp.Estimates != nil {
+	if d.isReconciled() || d.settlesShareCheck() {
 		r.end = d.now.Wall + shareLife // another node may still have the check or its settlement
 	}
 	return r
@@ -153,7 +155,7 @@ func (d *draft) newReceipt() receipt {
 
 // openReceipt records the receipt of a charged check, if it has one.
 func (d *draft) openReceipt(charges []charge) {
-	if d.call.Receipt == (limiter.ReceiptID{}) {
+	if !d.hasReceipt() {
 		return
 	}
 	r := d.newReceipt()

@@ -23,6 +23,8 @@ func (d *draft) refund() error {
 	}
 	d.addReceiptOfID()
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}
+
+	// The ticket of the first attempt has the charges. If that is voided while a repeat counts, they move to the ID.
 	charges := earlier.id.charges
 	if state == ticketApplied {
 		charges = d.ticketCharges()
@@ -30,7 +32,9 @@ func (d *draft) refund() error {
 
 	var err error
 	switch {
-	case isVoid && state == ticketNew, d.callerReliesOn(earlier):
+	case isVoid && state == ticketNew:
+		err = d.acknowledge() // the check has not arrived, and the voided ticket will refuse it
+	case d.callerReliesOn(earlier):
 		err = d.acknowledge()
 	case isVoid && earlier.id.repeats > 0:
 		err = d.withdrawAttempt(earlier.id, charges)
@@ -39,23 +43,25 @@ func (d *draft) refund() error {
 	default:
 		err = d.takeBackCheck(earlier, charges, isVoid)
 	}
-	if err == nil {
-		d.setTicket(ticketVoided, nil)
+	if err != nil {
+		return err
 	}
-	return err
+	d.setTicket(ticketVoided, nil)
+	return nil
 }
 
 // addReceiptOfID completes a refund that names only its check's ID, as one without a ticket does. If the
 // check's receipt stayed open, a repeat of the check would be free.
 func (d *draft) addReceiptOfID() {
 	id := d.findCallID()
-	if d.call.Receipt != (limiter.ReceiptID{}) || !id.hasReceipt() {
+	if d.hasReceipt() || !id.hasReceipt() {
 		return
 	}
 
 	// The ID has the low 32 bits of the receipt's expiry in ms, which is within hours of now.
-	now := d.now.Wall / int64(time.Millisecond)
-	expiry := now + int64(int32(id.receipt()-uint32(now)))
+	now := milliseconds(d.now.Wall)
+	timeLeft := int32(id.receipt() - uint32(now))
+	expiry := now + int64(timeLeft)
 	call := *d.call
 	call.Receipt = limiter.ReceiptID{Hi: call.ID.Hi, Lo: uint64(expiry)}
 	d.call = &call
@@ -63,10 +69,10 @@ func (d *draft) addReceiptOfID() {
 
 // callerReliesOn reports whether a check is settled, or may have repeats that its ID does not count.
 func (d *draft) callerReliesOn(earlier earlierCall) bool {
-	if d.call.ID != (limiter.CallID{}) && !earlier.id.Exists() {
-		return true
+	if d.hasID() && !earlier.id.Exists() {
+		return true // the ID has expired or was evicted, and its count of repeats with it
 	}
-	return earlier.receipt.flags&(receiptRepeated|receiptSettled) != 0
+	return earlier.receipt.flags.has(receiptRepeated) || earlier.receipt.isSettled()
 }
 
 // withdrawAttempt voids one of several attempts that rely on a charge. A void of the last takes it back.
@@ -80,6 +86,7 @@ func (d *draft) withdrawAttempt(id callID, charges []charge) error {
 	return nil
 }
 
+// takeBackCheck refunds a check, and deletes its ID and receipt, so that a later attempt is charged again.
 func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool) error {
 	if isVoid {
 		d.enterVoid(charges)
@@ -88,7 +95,8 @@ func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool
 			d.limits[i].Units = -c.Cost
 		}
 	}
-	if err := d.runChanges(*d.refundCall(d.stamp.CheckedAt)); err != nil {
+	call := d.refundCall(d.stamp.CheckedAt)
+	if err := d.runChanges(*call); err != nil {
 		return err
 	}
 	if isVoid && d.mayBeInBackup() {
@@ -109,7 +117,7 @@ func (d *draft) enterVoid(charges []charge) {
 		for _, i := range chain {
 			d.loadRowOfCheck(i, charges)
 		}
-		d.giveBack(chain, charges, maxUnits)
+		d.giveBack(chain, charges, maxUnits) // all that the check was charged
 	}
 }
 

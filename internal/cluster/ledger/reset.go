@@ -43,6 +43,8 @@ func (d *draft) reset() error {
 		return errOutdated
 	default:
 	}
+
+	// The table is about to delete the counters, so note their periods first.
 	var ends [limiter.MaxCharges]int64
 	for i := range min(len(d.limits), len(ends)) {
 		ends[i] = d.limits[i].End
@@ -74,7 +76,8 @@ func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
 		return
 	}
 	u := d.usage(c)
-	p := u.add(d.newPeriodInfo(c, Value{End: end}).UsagePeriod)
+	info := d.newPeriodInfo(c, Value{End: end})
+	p := u.add(info.UsagePeriod)
 	p.Used = 0
 	p.resetAt = at
 	d.setUsage(c, u)
@@ -84,12 +87,14 @@ func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
 // restore that undoes the reset must not undo those.
 func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
 	for _, p := range before {
-		if p.End <= d.now.Wall || p.stored.steps == "" || !d.keepsUsage() {
+		isOpen := p.End > d.now.Wall
+		if !isOpen || !p.stored.hasSteps() || !d.keepsUsage() {
 			continue
 		}
 		var cleared timeline
 		if p.End != never { // a reset frees the memory of a lifetime quota
-			cleared.addSubtractionsOf(new(p.readTimeline(nil)))
+			previous := p.readTimeline(nil)
+			cleared.addSubtractionsOf(&previous)
 		}
 		p.setTimeline(&cleared)
 		d.listTimeline(c, p)

@@ -87,7 +87,7 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 
 // knowsAsSettled reports whether this node's book has closed a receipt that is from a backup.
 func (m *Machine) knowsAsSettled(r receipt) bool {
-	h := m.holding(m.partitionOf(r.key.Subject))
+	h := m.holdingOf(r.key)
 	if own := h.entries.get(r.key); own.Exists() {
 		return receiptFlagsOf(own).has(receiptSettled)
 	}

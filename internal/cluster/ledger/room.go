@@ -36,7 +36,9 @@ func roomKeptUntil(counter Value) int64 {
 			break
 		}
 	}
-	return (counter.End + info.Following + step - 1) / step * step
+	until := counter.End + info.Following
+	steps := (until + step - 1) / step
+	return steps * step
 }
 
 // update follows the change of a counter. Either value may be absent.
@@ -83,13 +85,13 @@ func (k keptRoom) count(policy uint64, now int64) (counters int) {
 func (d *draft) claimRoom(op limiter.Op, attempt durable.Attempt) error {
 	// A share has served the units of a reconciled call. A refusal would also hold up the calls of
 	// other policies, which that share delivers in the same sequence.
-	hasRoom := d.call.Purpose == limiter.ForReconcile || d.keyKeepsRoom()
+	hasRoom := d.isReconciled() || d.keyKeepsRoom()
 	for i := range d.durableCharges {
 		d.limits[i].HasRoom = hasRoom
 	}
 	peeksAtRoom := op == limiter.Peek && d.call.Recheck
-	asksForRoom := !hasRoom && (ops.Of(op).Asks || peeksAtRoom) && attempt != durable.Repeat
-	if asksForRoom && d.m.keepsTooMuchRoom(d.stamp.Scope.Policy, d.now.Wall) {
+	isNewRequest := (ops.Of(op).Asks || peeksAtRoom) && attempt != durable.Repeat
+	if isNewRequest && !hasRoom && d.m.keepsTooMuchRoom(d.stamp.Scope.Policy, d.now.Wall) {
 		return limiter.ErrFull
 	}
 	return nil
@@ -102,7 +104,7 @@ func (d *draft) keyKeepsRoom() bool {
 		if d.limits[i].End > d.now.Wall {
 			return true
 		}
-		counter := d.h.counter(c.ID(d.call.Subject))
+		counter := d.counter(c)
 		if counter.Exists() && roomKeptUntil(counter) > d.now.Wall {
 			return true
 		}
@@ -113,9 +115,11 @@ func (d *draft) keyKeepsRoom() bool {
 	return false
 }
 
+func maxKeysOf(t *limiter.Table) int { return cmp.Or(t.Options().MaxKeys, limiter.DefaultMaxKeys) }
+
 // maxKeptRoom returns how many counters of one policy may keep their room.
 func (m *Machine) maxKeptRoom() int64 {
-	bound := 2 * int64(cmp.Or(m.options.Table.Options().MaxKeys, limiter.DefaultMaxKeys))
+	bound := 2 * int64(maxKeysOf(m.options.Table))
 	if m.options.Replicas != nil {
 		bound *= 2 // a node replicates about as many counters as it owns
 	}
@@ -124,7 +128,10 @@ func (m *Machine) maxKeptRoom() int64 {
 
 func (m *Machine) keepsTooMuchRoom(policy uint64, now int64) bool {
 	bound := m.maxKeptRoom()
-	return int64(m.counters) >= bound && int64(m.keptRoom.count(policy, now)) >= bound
+	if int64(m.counters) < bound {
+		return false // the usual case needs no counting
+	}
+	return int64(m.keptRoom.count(policy, now)) >= bound
 }
 
 // hasRoomToRestore reports whether a restore may add a counter to a full table. The backup of a

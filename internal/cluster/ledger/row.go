@@ -61,7 +61,7 @@ func (d *draft) loadOpenRow(i int) *row {
 	r.state = rowOpen
 	r.charge.end = end
 	r.charge.resetAt = d.lastReset(c).at
-	if counter := d.h.counter(c.ID(d.call.Subject)); counter.End == end {
+	if counter := d.counter(c); counter.End == end {
 		r.periodInfo = d.periodInfoFor(c, counter)
 	} else {
 		r.periodInfo, r.wasListed = d.infoOfUnusedPeriod(c, end)

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -94,7 +93,7 @@ func (r *Runner) Stored() (counters int) {
 func (r *Runner) Start(o Options) {
 	o.Partitions = ring.Partitions
 	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
-	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
+	o.MaxCalls = max(maxKeysOf(o.Table)/2, minMaxCalls)
 	r.Step(func(m *Machine, now limiter.Instant) {
 		m.options = o
 		r.restored = m.Loaded(now, r.damaged)

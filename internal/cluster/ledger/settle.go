@@ -18,18 +18,21 @@ func (d *draft) settle() error {
 		d.clearRepeated()
 		return err
 	}
+
 	r := d.findReceipt()
 	switch {
 	case r.isSettled():
 		return d.acknowledge()
 	case r.exists():
+		// This is the usual case. In the others, the reason why the entry is missing decides.
 	case d.receiptMayBeDropped():
 		return limiter.ErrFull // nothing says any more whether it was settled
 	case fromCaller && d.hadReceipt():
 		return d.acknowledgeUnknown()
 	case d.hadReceipt() || d.backupHadReceipt():
-		return d.acknowledge()
+		return d.acknowledge() // it was settled, and its entry was then deleted
 	default:
+		// An earlier release or a share has decided the check.
 		var settled bool
 		r.charges, settled = d.findMarkedReceipt()
 		if settled {
@@ -37,11 +40,25 @@ func (d *draft) settle() error {
 		}
 	}
 
+	if err := d.applySettlement(r); err != nil {
+		return err
+	}
+	needsTicket := fromCaller || d.stamp.Intent.Calls != ""
+	if needsTicket && state == ticketNew {
+		d.setTicket(ticketApplied, nil)
+	}
+	return nil
+}
+
+// applySettlement corrects the counts and closes the receipt. r has what the book knows of the check, which may be nothing.
+func (d *draft) applySettlement(r receipt) error {
 	// The settlement of a share's check can overtake the check. It then charges for both, and the
 	// receipt's entry makes the check a repeat.
-	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
+	checkIsUnknown := !r.exists() && len(r.charges) == 0
+	overtakes := checkIsUnknown && len(d.stamp.Estimates) == len(d.call.Charges)
+
 	d.stamp.Scope = cmp.Or(r.scope, d.stamp.Scope) // the policy may have been reset since the check
-	if d.stamp.Estimates != nil {
+	if d.settlesShareCheck() {
 		// A share dates a check from when it has given up on the owner, which can be in the next period. The
 		// receipt keeps only that period from being final, so the check must stay there.
 		d.stamp.CheckedAt = max(d.stamp.CheckedAt, r.checkedAt)
@@ -52,11 +69,10 @@ func (d *draft) settle() error {
 	if err := d.runChanges(*d.call); err != nil {
 		return err
 	}
-	d.closeReceipt(r, d.appendCorrections(make([]charge, 0, 4)))
-	needsTicket := fromCaller || d.stamp.Intent.Calls != ""
-	if needsTicket && state == ticketNew {
-		d.setTicket(ticketApplied, nil)
-	}
+
+	var buf [4]charge
+	corrections := d.appendCorrections(buf[:0])
+	d.closeReceipt(r, corrections)
 	return nil
 }
 
@@ -69,19 +85,7 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 	case overtakes:
 		charges = d.enterEstimate(chain, d.stamp.Estimates[chain[0]])
 	case slices.ContainsFunc(chain, d.isMisplaced):
-		estimate := d.chargedTo(chain, charges)
-		d.giveBack(chain, charges, estimate)
-		if d.lastExportedTicket() > d.now.Wall {
-			d.addVoided(chain, estimate) // a backup may have it in the wrong period
-		}
-		for _, i := range chain {
-			if d.isMisplaced(i) {
-				d.rows = append(d.rows, d.rows[i])
-				d.rows[i] = row{}
-				d.loadRowOfCheck(i, nil)
-			}
-		}
-		charges = d.enterEstimate(chain, estimate)
+		charges = d.moveCheck(chain, charges)
 	}
 	difference := d.call.Charges[chain[0]].Cost - d.call.Charged
 	d.enterSettlement(chain, charges, difference)
@@ -95,16 +99,37 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 // isMisplaced reports whether a share has admitted the check, and a delayed attempt has charged a later
 // period of the call's limit i. The void of that attempt will leave a settled receipt alone.
 func (d *draft) isMisplaced(i int) bool {
-	return d.stamp.Estimates != nil && d.rows[i].state == rowOpen && !d.inPeriodOfCheck(&d.call.Charges[i])
+	return d.settlesShareCheck() && d.rows[i].state == rowOpen && !d.inPeriodOfCheck(&d.call.Charges[i])
+}
+
+// moveCheck takes a misplaced check out of the period that it was charged to, and enters it in that of its
+// time. It returns the new charges.
+func (d *draft) moveCheck(chain durable.Chain, charges []charge) []charge {
+	estimate := d.chargedTo(chain, charges)
+	d.giveBack(chain, charges, estimate)
+	if d.lastExportedTicket() > d.now.Wall {
+		d.addVoided(chain, estimate) // a backup may have it in the wrong period
+	}
+	for _, i := range chain {
+		if !d.isMisplaced(i) {
+			continue
+		}
+		// The row of the wrong period must be saved too. The new row must not reuse the memory of its steps.
+		d.rows = append(d.rows, d.rows[i])
+		d.rows[i] = row{}
+		d.loadRowOfCheck(i, nil)
+	}
+	return d.enterEstimate(chain, estimate)
 }
 
 // enterEstimate enters the check of a settlement, and returns its charges. They are no part of the corrections.
 func (d *draft) enterEstimate(chain durable.Chain, estimate int64) []charge {
-	d.takeCharges(chain)
+	d.takeCharges(chain) // discards what moveCheck has given back
 	d.enterCheck(chain, estimate)
 	return d.takeCharges(chain)
 }
 
+// takeCharges returns what the call has entered in the rows of a chain so far, and starts them anew.
 func (d *draft) takeCharges(chain durable.Chain) (charges []charge) {
 	for _, i := range chain {
 		c := &d.rows[i].charge

@@ -105,7 +105,7 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 		for _, p := range periods {
 			// After a restore or a merge, a period can be both in its counter and in the usage entry.
 			id := periodID{limitOf(key), p.End}
-			if known, found := all[id]; p.Used > known.Used || (!found && p.stored.steps != "") {
+			if known, found := all[id]; p.Used > known.Used || (!found && p.stored.hasSteps()) {
 				all[id] = p
 			}
 		}

@@ -84,7 +84,7 @@ func (t *ticketEntry) value() Value {
 
 // ticket returns the call's ticket. A reconciled call without one gets it from its batch number.
 func (d *draft) ticket() durable.Ticket {
-	if d.stamp.Ticket != (durable.Ticket{}) || d.call.Purpose != limiter.ForReconcile {
+	if d.stamp.Ticket != (durable.Ticket{}) || !d.isReconciled() {
 		return d.stamp.Ticket
 	}
 	number := batchnumber.FromHold(d.call.Hold)
@@ -127,8 +127,8 @@ func (d *draft) ticketState() ticketState {
 // ticketMayBeLost reports whether the call completes a check whose ticket may have been dropped to make
 // room, or damaged. That check was probably acknowledged, so it must be neither voided nor charged again.
 func (d *draft) ticketMayBeLost() bool {
-	completes := d.stamp.Probe || (d.call.Purpose == limiter.ForReconcile && d.stamp.Intent.Calls != "")
-	if !completes {
+	isChargeOfIntent := d.isReconciled() && d.stamp.Intent.Calls != ""
+	if !d.stamp.Probe && !isChargeOfIntent {
 		return false
 	}
 	lostUntil := droppedUntilOf(d.live(d.m.lostTicketsKey(d.h.partition)))

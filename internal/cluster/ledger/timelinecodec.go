@@ -16,6 +16,9 @@ type storedTimeline struct {
 
 func (s storedTimeline) exists() bool { return s != storedTimeline{} }
 
+// hasSteps reports whether the timeline is stored in full, because a single step cannot express it.
+func (s storedTimeline) hasSteps() bool { return s.steps != "" }
+
 // singleStep packs a step's times and plan.spills. From the highest bit, it has until, a shift, the
 // difference of until and since after both are shifted, and spills. So since is exact for half a minute,
 // and to about two minutes after a month.

@@ -57,7 +57,7 @@ func (d *draft) periodInfoFor(c *limiter.Charge, counter Value) periodInfo {
 // periods returns all known periods of c's counter, including the open one.
 func (d *draft) periods(c *limiter.Charge) []UsagePeriod {
 	u := d.usage(c)
-	if counter := d.h.counter(c.ID(d.call.Subject)); counter.Exists() {
+	if counter := d.counter(c); counter.Exists() {
 		u.add(d.periodInfoFor(c, counter).UsagePeriod)
 	}
 	return u.periods
@@ -98,7 +98,7 @@ func (d *draft) openPeriod(c *limiter.Charge, previous Value) {
 	if isFirstPeriod {
 		return // there is no usage entry, and nothing to put in one
 	}
-	if info, _ := periodInfoOf(previous); previous.Units > 0 || info.stored.steps != "" {
+	if info, _ := periodInfoOf(previous); previous.Units > 0 || info.stored.hasSteps() {
 		u.add(d.periodInfoFor(c, previous).UsagePeriod)
 	}
 	if d.isFreshCheck() {

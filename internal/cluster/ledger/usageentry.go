@@ -138,7 +138,7 @@ func encodeTimelines(periods []UsagePeriod) (b []byte, count uint64) {
 		}
 		hasLaterUsage = hasLaterUsage || p.Used > 0
 
-		if p.stored.steps != "" && i < len(periods)-detailedPeriods {
+		if p.stored.hasSteps() && i < len(periods)-detailedPeriods {
 			t := p.readTimeline(nil)
 			t.shorten(0)
 			p.setTimeline(&t)

@@ -43,7 +43,7 @@ func periodEnd(l *limiter.Limit, at int64) int64 { return at + int64(l.WindowEnd
 // count of its own check.
 func (p *UsagePeriod) Excess() int64 {
 	excess := max(p.Used-p.Count, 0)
-	if excess == 0 || p.stored.steps == "" {
+	if excess == 0 || !p.stored.hasSteps() {
 		return excess
 	}
 	t := p.readTimeline(nil)
@@ -123,7 +123,7 @@ func (v Value) withPeriodInfo(info periodInfo) Value {
 	b = appendText(b, info.currency)
 
 	v.single = info.stored.single
-	if info.stored.steps != "" || f.rest != "" {
+	if info.stored.hasSteps() || f.rest != "" {
 		v.single = 0
 		b = append(info.stored.append(b), f.rest...)
 	}

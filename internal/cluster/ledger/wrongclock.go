@@ -105,7 +105,7 @@ func (h *history) inherit(end int64) {
 }
 
 func (m *Machine) loadPeriod(e Entry) {
-	h := m.holding(m.partitionOf(e.Key.Subject))
+	h := m.holdingOf(e.Key)
 	m.history.inherit(e.End)
 	if e.kind().isAside() {
 		m.setInMemory(h.asideBook(), withoutAside(e.Key), e.Value)
