@@ -11,7 +11,7 @@ import (
 // without spill_to is a chain by itself. The first limit's timeline gets the whole cost. Whenever the
 // usage that it spills changes, the difference is passed to the rest of the chain.
 
-// limitIndexes provides the chains of one limit.
+// limitIndexes has the numbers from 0. The chain of a single limit is a slice of it, and so needs no allocation.
 var limitIndexes = func() (indexes [limiter.MaxCharges]int) {
 	for i := range indexes {
 		indexes[i] = i
@@ -29,7 +29,10 @@ func (d *draft) chains(yield func(durable.Chain) bool) {
 	}
 	for i := range d.durableCharges {
 		inChain := slices.ContainsFunc(spilling, func(chain durable.Chain) bool { return slices.Contains(chain, i) })
-		if !inChain && !yield(limitIndexes[i:i+1]) {
+		if inChain {
+			continue
+		}
+		if !yield(limitIndexes[i : i+1]) {
 			return
 		}
 	}
@@ -76,7 +79,8 @@ func (r *row) setLimit(l *limiter.Limit) {
 func (d *draft) noteCheck(r *row) {
 	l := d.call.Charges[r.limit].Limit
 	at := d.checkTime()
-	isLatest := d.isFreshCheck() || at > r.lastCheck || (at == r.lastCheck && l.Count > r.Count)
+	winsTie := at == r.lastCheck && l.Count > r.Count
+	isLatest := d.isFreshCheck() || at > r.lastCheck || winsTie
 	if isLatest && r.state != rowDiscarded {
 		r.setLimit(l)
 		r.lastCheck = max(r.lastCheck, at)
@@ -89,17 +93,21 @@ func (d *draft) enterCheck(chain durable.Chain, units int64) {
 	d.noteCheck(r)
 	for _, i := range chain[1:] {
 		// A lower tier or a top-up shows although the check may not reach the limit. Other checks cause no write.
-		if further := &d.rows[i]; further.Count != d.call.Charges[i].Limit.Count || further.isGuessed() {
+		further := &d.rows[i]
+		if further.Count != d.call.Charges[i].Limit.Count || further.isGuessed() {
 			d.noteCheck(further)
 		}
 	}
 
+	var s *step
 	if d.isFreshCheck() {
-		d.spend(chain, r.last(d.planOf(chain), d.checkTime()), units)
-		return
+		s = r.last(d.planOf(chain), d.checkTime())
+	} else {
+		// The check arrives late, so it can push the usage of later checks beyond their count.
+		d.limitSpilled(chain)
+		s = r.at(d.planOf(chain), d.checkTime())
 	}
-	d.limitSpilled(chain)
-	d.spend(chain, r.at(d.planOf(chain), d.checkTime()), units)
+	d.spend(chain, s, units)
 }
 
 // spend adds units to a step of the chain's first limit, and passes on what that has no room for.
@@ -112,22 +120,26 @@ func (d *draft) spend(chain durable.Chain, s *step, units int64) {
 		return
 	}
 
+	// A step that spills takes the whole cost, and its timeline divides that. Any other takes only what fits.
 	before := r.totals()
 	own := units
 	if !s.spills {
-		own = min(units, durable.Room(s.count, before.used(), d.call.Charges[r.limit].Limit.Soft))
+		soft := d.call.Charges[r.limit].Limit.Soft
+		own = min(units, durable.Room(s.count, before.used(), soft))
 	}
 	s.add(own)
 	spilled := r.totals().spilled - before.spilled
 	r.charge.units += own - spilled
 	r.charge.spilled += spilled
 
-	if rest := units - own + spilled; rest > 0 {
-		if d.call.Op != limiter.Adjust {
-			d.noteCheck(&d.rows[chain[1]])
-		}
-		d.spendLast(chain[1:], rest)
+	rest := units - own + spilled
+	if rest <= 0 {
+		return
 	}
+	if d.call.Op != limiter.Adjust { // an adjustment must not replace the key's own count
+		d.noteCheck(&d.rows[chain[1]])
+	}
+	d.spendLast(chain[1:], rest)
 }
 
 // spendLast spends units after all other events, under the call's count or the row's, whichever is higher.
@@ -135,7 +147,8 @@ func (d *draft) spendLast(chain durable.Chain, units int64) {
 	r := &d.rows[chain[0]]
 	p := d.planOf(chain)
 	p.count = max(p.count, r.Count)
-	d.spend(chain, r.last(p, d.checkTime()), units)
+	s := r.last(p, d.checkTime())
+	d.spend(chain, s, units)
 }
 
 // enterSettlement adds the difference between the actual cost and the estimate of a check.
@@ -153,18 +166,21 @@ func (d *draft) enterSettlement(chain durable.Chain, charges []charge, differenc
 	hasStep := s != nil && s.plan == p
 
 	// A check without a cost leaves no trace in an unused period.
-	isUnknown := d.chargedTo(chain, charges) == 0 && (!hasStep || d.checkTime() > s.until)
-	if isUnknown {
+	wasFree := d.chargedTo(chain, charges) == 0
+	stepHasCheck := hasStep && d.checkTime() <= s.until
+	leftNoTrace := wasFree && !stepHasCheck
+	if leftNoTrace {
 		d.noteCheck(r)
 	}
 
 	switch {
 	case len(chain) > 1 && r.Count > p.count:
 		d.spendLast(chain, difference) // credits are not spent while the key's new allowance has room
-	case hasStep && !isUnknown:
+	case hasStep && !leftNoTrace:
 		d.spend(chain, s, difference)
 	default:
-		d.spend(chain, r.at(p, d.checkTime()), difference)
+		s = r.at(p, d.checkTime())
+		d.spend(chain, s, difference)
 	}
 }
 
@@ -202,9 +218,10 @@ func (d *draft) giveBack(chain durable.Chain, charges []charge, units int64) (fa
 	after := r.totals()
 
 	if freed := outside + before.spilled - after.spilled; freed > 0 {
+		ofCheck := d.giveBack(chain[1:], charges, freed)
+
 		// The rest was spilled by other calls, which now fit this limit.
-		rest := freed - d.giveBack(chain[1:], charges, freed)
-		d.subtractFromFirst(chain[1:], rest)
+		d.subtractFromFirst(chain[1:], freed-ofCheck)
 	}
 	return outside + before.sum() - after.sum()
 }
@@ -214,7 +231,8 @@ func (d *draft) subtract(chain durable.Chain, units int64) {
 	for place := len(chain) - 1; place > 0; place-- {
 		// What the limit before has spilled in its period comes back through that limit's timeline.
 		d.limitSpilled(chain[place-1:])
-		ofEarlierPeriods := d.rows[chain[place]].totals().sum() - d.rows[chain[place-1]].totals().spilled
+		spilledHere := d.rows[chain[place-1]].totals().spilled
+		ofEarlierPeriods := d.rows[chain[place]].totals().sum() - spilledHere
 		taken := min(units, ofEarlierPeriods)
 		d.subtractFromFirst(chain[place:], taken)
 		units -= taken
@@ -222,14 +240,17 @@ func (d *draft) subtract(chain durable.Chain, units int64) {
 	d.subtractFromFirst(chain, units)
 }
 
+// subtractFromFirst enters a subtraction in the first limit of a chain. What that then spills less is
+// subtracted from the rest.
 func (d *draft) subtractFromFirst(chain durable.Chain, units int64) {
 	if units <= 0 {
 		return
 	}
 	r := &d.rows[chain[0]]
-	spilled := r.totals().spilled
+	spilledBefore := r.totals().spilled
 	r.subtract(units, d.isLinked(chain), milliseconds(d.now.Wall))
-	d.subtractFromFirst(chain[1:], spilled-r.totals().spilled)
+	freed := spilledBefore - r.totals().spilled
+	d.subtractFromFirst(chain[1:], freed)
 }
 
 // limitSpilled precedes a change that can alter what earlier calls have spilled. The next limit may have

@@ -51,7 +51,8 @@ func (d *draft) storeDescription(policy uint64) {
 		return
 	}
 	own.Since = d.now.Wall
-	e := Entry{d.m.descriptionsKey(d.h.partition, policy), stored.followedBy(own).value(d.now.Wall)}
+	all := stored.followedBy(own)
+	e := Entry{d.m.descriptionsKey(d.h.partition, policy), all.value(d.now.Wall)}
 
 	// It is not added to d.replaced. A rollback of this call must leave it, because other keys rely on it by then.
 	d.changed = append(d.changed, e)

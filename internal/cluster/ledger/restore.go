@@ -225,7 +225,7 @@ func (d *draft) restoreUsage(e Entry, settled []receipt) {
 	u := usageOf(e.Value, nil)
 	own := usageOf(d.get(e.Key), nil)
 	for i := range u.periods {
-		if p := &u.periods[i]; p.Used > 0 || p.stored.exists() {
+		if p := &u.periods[i]; p.hasFigures() {
 			d.updatePeriod(p, e, &own, settled)
 		}
 	}

@@ -21,8 +21,11 @@ type Retention struct {
 func (m *Machine) SetRetention(r Retention) {
 	changed := !maps.Equal(r.Policies, m.options.Retention.Policies)
 	m.options.Retention = r
+	if !changed {
+		return
+	}
 	for _, h := range m.holdings {
-		if changed && h != nil {
+		if h != nil {
 			h.reviewAt = atOnce
 		}
 	}
@@ -67,9 +70,11 @@ func (r *Retention) periodKeptUntil(policy uint64, p UsagePeriod, stored Descrip
 // stored has the descriptions of its policy, and may be empty.
 func (r *Retention) KeptUntil(e Entry, stored Descriptions) int64 {
 	if e.IsUsage() {
-		return min(r.periodKeptUntil(usagePolicyOf(e.Value), oldestPeriod(e.Value), stored), emptiedKeptUntil(e.Value))
+		until := r.periodKeptUntil(usagePolicyOf(e.Value), oldestPeriod(e.Value), stored)
+		return min(until, emptiedKeptUntil(e.Value))
 	}
-	if !isCounter(e.Key) || e.Units <= 0 || e.End == never {
+	becomesClosedPeriod := isCounter(e.Key) && e.Units > 0 && e.End != never
+	if !becomesClosedPeriod {
 		return e.End
 	}
 	if info, found := periodInfoOf(e.Value); found {
@@ -84,7 +89,8 @@ func emptiedKeptUntil(v Value) int64 {
 	if hasKeyText(v) || oldestPeriod(v).End != never {
 		return math.MaxInt64
 	}
-	t := usageOf(v, nil).periods[0].readTimeline(nil)
+	lifetime := usageOf(v, nil).periods[0]
+	t := lifetime.readTimeline(nil)
 	if t.totals().spilled > 0 {
 		return math.MaxInt64
 	}
@@ -104,7 +110,9 @@ func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
 	}
 	until := m.keptUntil(b, Entry{key, value})
 	started := m.history.started.Wall
-	if until != value.End && until <= started {
+	hasRetention := until != value.End
+	expiredWhileDown := until <= started
+	if hasRetention && expiredWhileDown {
 		return started + day // the clock may be wrong, and the operator needs time to notice that
 	}
 	return until
@@ -117,6 +125,7 @@ func (m *Machine) withoutExpired(b *storedBook, value Value, now int64) Value {
 	}
 	u := usageOf(value, nil)
 	stored := m.descriptionsIn(b, u.policy)
-	u.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return m.options.Retention.periodKeptUntil(u.policy, p, stored) <= now })
+	isExpired := func(p UsagePeriod) bool { return m.options.Retention.periodKeptUntil(u.policy, p, stored) <= now }
+	u.periods = slices.DeleteFunc(u.periods, isExpired)
 	return u.value()
 }

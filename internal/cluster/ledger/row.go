@@ -35,7 +35,8 @@ const (
 
 // newRow returns the row of the call's limit i, emptied. It keeps the memory of an earlier call's steps.
 func (d *draft) newRow(i int) *row {
-	if n := len(d.call.Charges); len(d.rows) == 0 {
+	if len(d.rows) == 0 {
+		n := len(d.call.Charges)
 		d.rows = slices.Grow(d.rows, n)[:n]
 		for j := range d.rows {
 			d.rows[j].state = rowDiscarded
@@ -81,7 +82,8 @@ func (d *draft) infoOfUnusedPeriod(c *limiter.Charge, end int64) (info periodInf
 		case p.End == end && p.stored.exists():
 			// Unlike a counter, the usage entry outlasts a reset of the whole policy.
 			t := p.readTimeline(nil)
-			if uint64(t.latest()) >= d.stamp.Scope.Generation {
+			isSinceReset := uint64(t.latest()) >= d.stamp.Scope.Generation // both are in Unix ms
+			if isSinceReset {
 				info.UsagePeriod = p
 				info.resetAt = 0
 				hasTimeline = true
@@ -116,19 +118,20 @@ func (d *draft) loadClosedRow(i int, earlier charge) {
 	closed := earlier.end != 0 && (earlier.end <= d.now.Wall || nextPeriod)
 	periods := d.periods(c)
 	if !closed || !d.keepsUsage() || d.wasErased(earlier, periods) {
-		return
+		return // the row stays discarded
 	}
 
 	r.state = rowClosed
 	r.charge.end = earlier.end
 	r.charge.resetAt = earlier.resetAt
-	if j := slices.IndexFunc(periods, func(p UsagePeriod) bool { return p.End == earlier.end && p.Used > 0 }); j >= 0 {
+	isUsedPeriod := func(p UsagePeriod) bool { return p.End == earlier.end && p.Used > 0 }
+	if j := slices.IndexFunc(periods, isUsedPeriod); j >= 0 {
 		r.UsagePeriod = periods[j]
 	} else {
 		r.periodInfo, _ = d.infoOfUnusedPeriod(c, earlier.end)
 	}
 	r.loadTimeline(c.Limit)
-	if r.Used > 0 && !r.stored.exists() {
+	if r.lacksTimeline() {
 		// The times of its checks are not known, so a late one must not pass for the latest.
 		r.lastCheck = milliseconds(r.End)
 		r.steps[0].until = r.lastCheck
@@ -137,7 +140,7 @@ func (d *draft) loadClosedRow(i int, earlier charge) {
 
 func (r *row) loadTimeline(l *limiter.Limit) {
 	r.timeline = r.readTimeline(r.steps)
-	if r.Used > 0 && !r.stored.exists() {
+	if r.lacksTimeline() {
 		// Only the call says whether a late check should push this usage to the next limit.
 		r.steps[0].spills = l.SpillTo != "" && !l.Soft && r.Used <= r.Count
 	}
@@ -171,6 +174,7 @@ func (d *draft) save() {
 		case !hasCounter && r.outlastsCounter(c.Limit):
 			d.listTimeline(c, r.UsagePeriod)
 		case r.wasListed:
+			// The counter has the timeline now, or none is needed, so the usage entry must lose its copy.
 			r.stored = storedTimeline{}
 			d.listTimeline(c, r.UsagePeriod)
 		}
@@ -184,7 +188,12 @@ func (d *draft) save() {
 
 // openRow returns the row to save with the counter of the call's limit i, or nil.
 func (d *draft) openRow(i int) *row {
-	for j := i; j < len(d.rows) && d.keepsUsage(); j++ {
+	if !d.keepsUsage() {
+		return nil
+	}
+
+	// It is at index i, unless a settlement has moved the check out of it.
+	for j := i; j < len(d.rows); j++ {
 		if r := &d.rows[j]; r.limit == i && r.state == rowOpen {
 			return r
 		}
@@ -212,9 +221,11 @@ func (d *draft) listTimeline(c *limiter.Charge, p UsagePeriod) {
 	d.setUsage(c, u)
 }
 
+// saveClosed writes a closed period to its counter, if no later period has opened, and otherwise to the usage entry.
 func (d *draft) saveClosed(r *row) {
 	c := &d.call.Charges[r.limit]
-	if r.Used == 0 && r.change() == 0 && !r.stored.exists() && !r.outlastsCounter(c.Limit) {
+	wasEmpty := r.Used == 0 && !r.stored.exists()
+	if wasEmpty && r.change() == 0 && !r.outlastsCounter(c.Limit) {
 		return
 	}
 	p := r.UsagePeriod
@@ -239,8 +250,9 @@ func (d *draft) saveClosed(r *row) {
 
 	// After a restore or a merge, the period can be in both places.
 	u := d.usage(c)
-	i, listed := u.find(p.End)
-	if !staysInCounter || (listed && (u.periods[i].Used > 0 || u.periods[i].stored.exists())) {
+	i, found := u.find(p.End)
+	alsoListed := found && u.periods[i].hasFigures()
+	if !staysInCounter || alsoListed {
 		u.replace(p)
 		u.key = cmp.Or(d.stamp.Key, u.key)
 		d.setUsage(c, u)

@@ -9,7 +9,12 @@ import (
 // figures of the period follow from it. A late check, settlement or void changes the step of its check,
 // so the figures do not depend on the order of delivery.
 //
-// Times are in Unix ms. The zero value is an unused period.
+// Times are in Unix ms. The zero value is an unused period. These invariants hold:
+//
+//   - Each step has its own id, which is at most lastID.
+//   - A step never changes between usage and subtraction, so the units of usage are never negative.
+//   - The totals of a timeline that was read agree with its period's Used; see [timeline.fit].
+//   - A stored timeline has at most maxSteps steps.
 type timeline struct {
 	// summary stands for the steps before those in the list.
 	summary summary
@@ -134,7 +139,8 @@ func (t *timeline) find(id uint64) *step {
 
 // last returns the step for usage that follows all other events.
 func (t *timeline) last(p plan, at int64) *step {
-	return t.stepBefore(len(t.steps), p, max(at, t.latest()))
+	at = max(at, t.latest())
+	return t.stepBefore(len(t.steps), p, at)
 }
 
 // at returns the step for a check that may be earlier than others.
@@ -154,7 +160,10 @@ func (t *timeline) at(p plan, at int64) *step {
 
 // stepBefore returns the step for usage just before step i. That is a neighbor with the same plan, or a new step.
 func (t *timeline) stepBefore(i int, p plan, at int64) *step {
-	for j := min(i, len(t.steps)-1); j >= max(i-1, 0); j-- {
+	for _, j := range [...]int{i, i - 1} {
+		if j < 0 || j >= len(t.steps) {
+			continue
+		}
 		if s := &t.steps[j]; s.plan == p && !s.isSubtraction() {
 			s.include(at)
 			return s
@@ -196,7 +205,8 @@ func (t *timeline) remove(id uint64, units int64) {
 
 // subtract appends a subtraction. It gets a time of its own, by which a restore recognizes it.
 func (t *timeline) subtract(units int64, spills bool, at int64) {
-	t.insertSubtraction(units, spills, max(at, t.latest()+1))
+	at = max(at, t.latest()+1)
+	t.insertSubtraction(units, spills, at)
 }
 
 func (t *timeline) insertSubtraction(units int64, spills bool, at int64) {
@@ -240,8 +250,10 @@ func (t *timeline) shorten(n int) {
 func (t *timeline) fit(used, count int64) {
 	switch difference := used - t.totals().used(); {
 	case difference > 0:
-		t.last(plan{count: count}, 0).add(difference)
+		s := t.last(plan{count: count}, 0)
+		s.add(difference)
 	case difference < 0:
+		// The subtraction gets no step, or a restore would take it for an adjustment.
 		t.shorten(0)
 		t.summary.totals = t.summary.after(&step{units: difference})
 	}

@@ -34,12 +34,14 @@ func packStep(s *step) singleStep {
 	until := uint64(min(s.until, 1<<untilBits-1))
 	since := min(uint64(s.since), until)
 	shift := max(bits.Len64(until-since)-differenceBits, 0)
-	if until>>shift-since>>shift >= 1<<differenceBits {
-		shift++ // since was rounded down
+	difference := (until >> shift) - (since >> shift)
+	if difference >= 1<<differenceBits { // since was rounded down
+		shift++
+		difference = (until >> shift) - (since >> shift)
 	}
 
 	packed := until<<shiftBits | uint64(shift)
-	packed = packed<<differenceBits | (until>>shift - since>>shift)
+	packed = packed<<differenceBits | difference
 	packed <<= 1
 	if s.spills {
 		packed |= 1
@@ -48,10 +50,15 @@ func packStep(s *step) singleStep {
 }
 
 func (packed singleStep) unpack() step {
-	difference := int64(packed >> 1 & (1<<differenceBits - 1))
-	shift := packed >> (1 + differenceBits) & (1<<shiftBits - 1)
-	until := int64(packed >> (64 - untilBits))
-	return step{plan: plan{spills: packed&1 != 0}, since: (until>>shift - difference) << shift, until: until}
+	spills := packed&1 != 0
+	packed >>= 1
+	difference := int64(packed % (1 << differenceBits))
+	packed >>= differenceBits
+	shift := packed % (1 << shiftBits)
+	until := int64(packed >> shiftBits)
+
+	since := ((until >> shift) - difference) << shift
+	return step{plan: plan{spills: spills}, since: since, until: until}
 }
 
 // readTimeline returns the timeline of p. It uses buf for the steps.
@@ -134,7 +141,8 @@ func (f *fields) timeline(t *timeline) {
 }
 
 func (s storedTimeline) append(b []byte) []byte {
-	return appendText(appendFields(b, uint64(s.single)), s.steps)
+	b = appendFields(b, uint64(s.single))
+	return appendText(b, s.steps)
 }
 
 func (f *fields) storedTimeline() storedTimeline {
@@ -163,7 +171,9 @@ func (e Entry) memoryForm() Entry {
 	f.skip(counterFields)
 	f.periodInfo(e.Value)
 	before := e.Extra[:len(e.Extra)-len(f.rest)]
-	if single := singleStep(f.next()); single != 0 && f.rest == "" {
+	single := singleStep(f.next())
+	isLastField := f.rest == ""
+	if single != 0 && isLastField {
 		e.Extra = before
 		e.single = single
 	}

@@ -11,13 +11,15 @@ import (
 // The end of a period causes no work. Its counter leaves the table, but stays in the book. The call that
 // opens the next period moves it to the counter's usage entry, in that call's record.
 
-// keepsUsage reports whether the call says enough for that. Calls without a stamp do not.
+// keepsUsage reports whether the call names its policy, without which no period can be listed. Calls
+// without a stamp do not.
 func (d *draft) keepsUsage() bool { return d.stamp.Scope != durable.Scope{} }
 
 // isFreshCheck reports whether the call has the limits that are in force for its key.
 func (d *draft) isFreshCheck() bool {
 	getsReceipt := d.call.Op == limiter.Peek && d.stamp.Recorded
-	return (ops.Of(d.call.Op).Charges || getsReceipt) && d.call.Purpose == limiter.ForCheck
+	isCheck := ops.Of(d.call.Op).Charges || getsReceipt
+	return isCheck && d.call.Purpose == limiter.ForCheck
 }
 
 func currencyOf(l *limiter.Limit) string {
@@ -29,13 +31,15 @@ func currencyOf(l *limiter.Limit) string {
 
 // usage returns the usage entry of c's counter.
 func (d *draft) usage(c *limiter.Charge) usageEntry {
-	return usageOf(d.get(usageKey(c.ID(d.call.Subject), d.stamp.Salt)), nil)
+	return usageOf(d.get(d.usageKey(c)), nil)
 }
+
+func (d *draft) usageKey(c *limiter.Charge) Key { return usageKey(c.ID(d.call.Subject), d.stamp.Salt) }
 
 func (d *draft) setUsage(c *limiter.Charge, u usageEntry) {
 	u.policy = d.stamp.Scope.Policy
 	u.currency = currencyOf(c.Limit)
-	d.set(usageKey(c.ID(d.call.Subject), d.stamp.Salt), u.value())
+	d.set(d.usageKey(c), u.value())
 }
 
 // newPeriodInfo returns the call's periodInfo for a value of c's counter.
@@ -98,7 +102,8 @@ func (d *draft) openPeriod(c *limiter.Charge, previous Value) {
 	if isFirstPeriod {
 		return // there is no usage entry, and nothing to put in one
 	}
-	if info, _ := periodInfoOf(previous); previous.Units > 0 || info.stored.hasSteps() {
+	info, _ := periodInfoOf(previous)
+	if previous.Units > 0 || info.stored.hasSteps() {
 		u.add(d.periodInfoFor(c, previous).UsagePeriod)
 	}
 	if d.isFreshCheck() {
@@ -140,7 +145,8 @@ func (d *draft) releaseKey(counter Entry) {
 // lifetimeUsageKey returns the usage entry that has the key of a lifetime counter, if the key is stored.
 func lifetimeUsageKey(counter Entry) (key Key, found bool) {
 	info, _ := periodInfoOf(counter.Value)
-	return usageKey(counter.Key, info.salt), info.hasKey && counter.End == never
+	found = info.hasKey && counter.End == never
+	return usageKey(counter.Key, info.salt), found
 }
 
 // endOfCheck returns the end of the period in which the call's check was made. That need not follow from
@@ -171,7 +177,8 @@ func (d *draft) wasErased(earlier charge, periods []UsagePeriod) bool {
 	checkedAt := d.stamp.CheckedAt
 	keyWasReset := slices.ContainsFunc(periods, func(p UsagePeriod) bool {
 		// A reset does not know the key's billing day, and so can be listed with another end.
-		inPeriod := p.End == earlier.end || (checkedAt < p.resetAt && p.resetAt < earlier.end)
+		followsCheck := checkedAt < p.resetAt && p.resetAt < earlier.end
+		inPeriod := p.End == earlier.end || followsCheck
 		return inPeriod && p.resetAt > earlier.resetAt
 	})
 	g := d.m.generations[d.stamp.Scope.Policy]

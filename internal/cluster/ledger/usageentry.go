@@ -8,6 +8,9 @@ import (
 // MaxUsagePeriods is how many closed periods of a counter are kept at most.
 const MaxUsagePeriods = 1000
 
+// maxListedPeriods includes the open period.
+const maxListedPeriods = MaxUsagePeriods + 1
+
 // usageEntry is a decoded kindUsage entry: the closed periods of a counter, and its key if that is stored.
 // It is filed under the key's fingerprint, so it outlasts a reset of the whole policy. The entry has the
 // policy in Units, and never expires. The sweep deletes its periods, and with the last of them the entry.
@@ -47,7 +50,7 @@ func (n *packedPeriod) unpack(previousEnd int64) UsagePeriod {
 func (f *fields) periods(yield func(UsagePeriod) bool) {
 	var numbers packedPeriod
 	var p UsagePeriod
-	for range min(f.next(), MaxUsagePeriods+1) {
+	for range min(f.next(), maxListedPeriods) {
 		changed := f.next()
 		for i := range numbers {
 			if changed&(1<<i) != 0 {
@@ -68,7 +71,7 @@ func usageOf(v Value, buf []UsagePeriod) usageEntry {
 	for p := range f.periods {
 		u.periods = append(u.periods, p)
 	}
-	for range min(f.next(), MaxUsagePeriods+1) {
+	for range min(f.next(), maxListedPeriods) {
 		i, found := u.find(unpackDuration(f.next()))
 		stored := f.storedTimeline()
 		if found { // release 0.4 deletes a period without its timeline
@@ -82,25 +85,42 @@ func usageOf(v Value, buf []UsagePeriod) usageEntry {
 // oldestPeriod decodes only the first period of an entry.
 func oldestPeriod(v Value) UsagePeriod {
 	f := fields{v.Extra}
-	f.text()
-	f.text()
+	f.text() // the key
+	f.text() // the currency
 	for p := range f.periods {
 		return p
 	}
 	return UsagePeriod{}
 }
 
-func hasKeyText(v Value) bool { return (&fields{v.Extra}).text() != "" }
+// hasKeyText reports whether a usage entry stores its key.
+func hasKeyText(v Value) bool {
+	f := fields{v.Extra}
+	return f.text() != ""
+}
 
 func (u *usageEntry) value() Value {
 	if len(u.periods) == 0 {
 		return Value{}
 	}
-	const maxPeriods = MaxUsagePeriods + 1 // the last may be open
-	periods := u.periods[max(len(u.periods)-maxPeriods, 0):]
+	periods := u.periods
+	if len(periods) > maxListedPeriods {
+		periods = periods[len(periods)-maxListedPeriods:]
+	}
+
 	var buf [256]byte
 	b := appendText(buf[:0], u.key)
 	b = appendText(b, u.currency)
+	b = appendPeriods(b, periods)
+	if timelines, count := encodeTimelines(periods); count > 0 || u.later != "" {
+		b = appendFields(b, count)
+		b = append(b, timelines...)
+	}
+	return Value{End: never, Units: int64(u.policy), Extra: string(b) + u.later}
+}
+
+// appendPeriods is the inverse of [fields.periods].
+func appendPeriods(b []byte, periods []UsagePeriod) []byte {
 	b = appendFields(b, uint64(len(periods)))
 	var previous packedPeriod
 	var previousEnd int64
@@ -119,10 +139,7 @@ func (u *usageEntry) value() Value {
 		previous = numbers
 		previousEnd = p.End
 	}
-	if timelines, count := encodeTimelines(periods); count > 0 || u.later != "" {
-		b = append(appendFields(b, count), timelines...)
-	}
-	return Value{End: never, Units: int64(u.policy), Extra: string(b) + u.later}
+	return b
 }
 
 // detailedPeriods is how many of an entry's periods keep the steps of their timelines.
@@ -138,13 +155,15 @@ func encodeTimelines(periods []UsagePeriod) (b []byte, count uint64) {
 		}
 		hasLaterUsage = hasLaterUsage || p.Used > 0
 
-		if p.stored.hasSteps() && i < len(periods)-detailedPeriods {
+		isOld := i < len(periods)-detailedPeriods
+		if isOld && p.stored.hasSteps() {
 			t := p.readTimeline(nil)
 			t.shorten(0)
 			p.setTimeline(&t)
 		}
 		if p.stored.exists() {
-			b = p.stored.append(appendFields(b, packDuration(p.End)))
+			b = appendFields(b, packDuration(p.End))
+			b = p.stored.append(b)
 			count++
 		}
 	}

@@ -27,6 +27,7 @@ func NewUsagePeriod(l *limiter.Limit, end int64) UsagePeriod {
 	switch {
 	case end == never:
 	case l.Align == limiter.AlignCalendar:
+		// Calendar periods differ in length, and a limit can only tell where one ends. So walk up to this one.
 		for start := end - 2*int64(l.Period); start < end; start = periodEnd(l, start) {
 			p.Start = start
 		}
@@ -57,6 +58,13 @@ func (p *UsagePeriod) applyLimit(l *limiter.Limit) {
 	p.Count = l.Count
 	p.Anchor = int64(l.Anchor)
 }
+
+// hasFigures reports whether p has usage or a timeline.
+func (p *UsagePeriod) hasFigures() bool { return p.Used > 0 || p.stored.exists() }
+
+// lacksTimeline reports whether p has usage whose steps are not known. Release 0.4 stores none, and an old
+// period loses its single step.
+func (p *UsagePeriod) lacksTimeline() bool { return p.Used > 0 && !p.stored.exists() }
 
 // mergedWith combines two records of one period. The one with more usage has seen the later check.
 func (p UsagePeriod) mergedWith(other UsagePeriod) UsagePeriod {
@@ -92,7 +100,8 @@ func periodInfoOf(counter Value) (info periodInfo, found bool) {
 	if f.rest != "" {
 		info.stored = f.storedTimeline()
 	}
-	return info, info.Start < info.End
+	found = info.Start < info.End // missing fields are 0, and so give the period no length
+	return info, found
 }
 
 // periodInfo reads all but the timeline, which follows them.
@@ -114,9 +123,15 @@ func (f *fields) periodInfo(counter Value) (info periodInfo) {
 func (v Value) withPeriodInfo(info periodInfo) Value {
 	f := fields{v.Extra}
 	var buf [96]byte
-	b := appendFields(buf[:0], f.next(), f.next(), f.next())
+	b := buf[:0]
+	for range counterFields {
+		b = appendFields(b, f.next())
+	}
+
+	// Skip the old fields. What then remains in f is from a later release.
 	f.periodInfo(v)
 	f.storedTimeline()
+
 	b = appendFields(b, packDuration(info.End-info.Start), packDuration(info.Following), packDuration(info.keep))
 	b = appendFields(b, uint64(info.Count), uint64(info.Anchor), info.salt)
 	b = appendFlag(b, info.hasKey)
@@ -125,7 +140,8 @@ func (v Value) withPeriodInfo(info periodInfo) Value {
 	v.single = info.stored.single
 	if info.stored.hasSteps() || f.rest != "" {
 		v.single = 0
-		b = append(info.stored.append(b), f.rest...)
+		b = info.stored.append(b)
+		b = append(b, f.rest...)
 	}
 	if v.Extra != string(b) { // the comparison saves an allocation
 		v.Extra = string(b)

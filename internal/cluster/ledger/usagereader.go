@@ -63,7 +63,8 @@ func (r *UsageReader) noteReceipt(now limiter.Instant, key Key, value Value) {
 		return
 	}
 	// The entry of a share's receipt outlasts the time in which a caller can settle it.
-	if min(value.End, madeAt(kindReceipt, value)+receiptLife+repeatWindow) <= now.Wall {
+	settleBy := receiptCheckedAt(value) + receiptLife + repeatWindow
+	if min(value.End, settleBy) <= now.Wall {
 		return
 	}
 	for _, c := range receiptOf(key, value).charges {
@@ -105,7 +106,8 @@ func (r *UsageReader) Accounts(yield func(*Account) bool) {
 func (r *UsageReader) account(entries []Entry) Account {
 	a := Account{Policy: r.Scope.Policy, Tag: entries[0].Key.Tag}
 	u := usageEntry{periods: r.periods[:0]}
-	if i := slices.IndexFunc(entries, Entry.IsUsage); i >= 0 && usagePolicyOf(entries[i].Value) == r.Scope.Policy {
+	i := slices.IndexFunc(entries, Entry.IsUsage)
+	if i >= 0 && usagePolicyOf(entries[i].Value) == r.Scope.Policy {
 		a.Fingerprint = entries[i].Key.Subject
 		u = usageOf(entries[i].Value, u.periods)
 	}
@@ -133,12 +135,15 @@ func (r *UsageReader) periodInfoOf(e Entry) (info periodInfo, listed bool) {
 		return info, false
 	}
 	scope := scopeOf(e.Value)
-	if scope != (durable.Scope{}) && (scope.Policy != r.Scope.Policy || r.Resets.Cleared(scope, e.End)) {
+	hasScope := scope != durable.Scope{}
+	if hasScope && (scope.Policy != r.Scope.Policy || r.Resets.Cleared(scope, e.End)) {
 		return info, false
 	}
 	if info, found := periodInfoOf(e.Value); found {
 		return info, true
 	}
+
+	// An earlier release has written the counter, so only the policy can describe its period.
 	l := r.Limits[e.Key.Tag]
 	if l == nil {
 		return info, false
