@@ -56,8 +56,10 @@ func mergeAddends(own, others []*addend) (merged []*addend, ok bool) {
 		switch {
 		case i < 0:
 			merged = append(merged, other)
-		case copies[own[i]] != nil || slices.ContainsFunc(own[i+1:], other.mayOverlap):
-			return nil, false
+		case copies[own[i]] != nil:
+			return nil, false // one of own covers two of the others
+		case slices.ContainsFunc(own[i+1:], other.mayOverlap):
+			return nil, false // one of the others covers two of own
 		default:
 			copies[own[i]] = other
 		}

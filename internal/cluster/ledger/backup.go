@@ -49,7 +49,8 @@ func spansValue(spans []span) Value {
 		return Value{}
 	}
 	count := appendFields(nil, uint64(len(books)))
-	return Value{End: spans[0].until + receiptLife + repeatWindow, Extra: string(count) + string(list)}
+	latest := spans[0].until
+	return Value{End: latest + receiptLife + repeatWindow, Extra: string(count) + string(list)}
 }
 
 // spans returns the spans that were restored into a book, and its own up to the given time.
@@ -83,22 +84,26 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	stored := h.counterKeys()
 	for _, q := range quotas {
 		key := cmp.Or(stored[q.ID], q.ID)
-		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries.get(key).storedForm().Extra}})
+		value := h.entries.get(key).withWindow(q.Window)
+		entries = append(entries, Entry{key, value.storedForm()})
 	}
 
 	spans, own := m.spans(h, now.Wall)
 	resets := h.resets()
 	for key, value := range h.entries.all {
 		switch kind := kindOf(key); {
-		case kind.isCounter() && value.End <= now.Wall && now.Wall < m.keptUntil(&h.storedBook, Entry{key, value}):
-			entries = append(entries, Entry{key, value.storedForm()})
-		case value.End <= now.Wall, !kind.isBackedUp(), kind == kindQuota, kind == kindSavedSpans:
+		case kind.isCounter() && m.isKeptAfterEnd(&h.storedBook, Entry{key, value}, now.Wall):
+			// A backup has the closed periods too.
+		case value.End <= now.Wall, !kind.isBackedUp():
+			continue
+		case kind == kindQuota, kind == kindSavedSpans:
+			continue // they are added above and below
 		case kind.isCounter() && value.Units <= 0:
+			continue
 		case kind == kindReceipt:
-			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets, now.Wall)})
-		default:
-			entries = append(entries, Entry{key, value.storedForm()})
+			value = exportReceipt(receiptOf(key, value), own, resets, now.Wall)
 		}
+		entries = append(entries, Entry{key, value.storedForm()})
 	}
 
 	// The spans come last, because they say that each receipt that is not restored yet is settled.
@@ -108,11 +113,13 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	return entries, nil
 }
 
+// exportReceipt returns a receipt as a backup has it. own is the span of the book that is saved.
 func exportReceipt(r receipt, own span, resets map[keyLimit]resetEntry, now int64) Value {
 	r.saved = cmp.Or(r.saved, own)
 	for i, c := range r.charges {
 		// A closed period has its own record of resets.
-		if c.end > now && c.isErasedBy(resets[keyLimit{r.key.Subject.Lo, c.tag}], now) {
+		reset := resets[c.limit(r.key)]
+		if c.end > now && c.isErasedBy(reset, now) {
 			r.charges[i] = noCharge(c.tag) // it belongs to no count of the backup
 		}
 	}

@@ -33,6 +33,9 @@ func (d *draft) unrecordedCharge(c *limiter.Charge) charge {
 // newCorrection returns what a settled receipt keeps in place of a charge; see [receipt.correction].
 func newCorrection(tag uint64, units int64) charge { return charge{tag: tag, units: units} }
 
+// limit returns the counter that was charged. call is the key of the receipt or ID that has c.
+func (c charge) limit(call Key) keyLimit { return keyLimit{call.Subject.Lo, c.tag} }
+
 // appendCharges appends what the call has entered in its rows.
 func (d *draft) appendCharges(charges []charge) []charge {
 	for i, c := range d.durableCharges {

@@ -119,6 +119,7 @@ func (m *Machine) evictFrom(now limiter.Instant, owned []*holding, drop callCoun
 // hold the lock for too long. The largest have the busy keys. Old entries can be anywhere, so the others
 // take turns.
 func (m *Machine) partitionsToSearch(owned []*holding, class callClass, n int) []*holding {
+	// enough returns as many of the first partitions as have half of the entries that a search should read.
 	enough := func(from []*holding) []*holding {
 		entries := 0
 		for i, h := range from {
@@ -136,7 +137,8 @@ func (m *Machine) partitionsToSearch(owned []*holding, class callClass, n int) [
 	m.nextToEvict = inTurn[len(inTurn)-1].partition + 1
 
 	rest := rotated[len(inTurn):]
-	slices.SortFunc(rest, func(a, b *holding) int { return cmp.Or(b.calls[class]-a.calls[class], a.partition-b.partition) })
+	largestFirst := func(a, b *holding) int { return cmp.Or(b.calls[class]-a.calls[class], a.partition-b.partition) }
+	slices.SortFunc(rest, largestFirst)
 	return slices.Concat(inTurn, enough(rest))
 }
 
@@ -164,9 +166,13 @@ func (m *Machine) dropCalls(now limiter.Instant, h *holding, class callClass, ke
 	}
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
-		if (class == needed && kindOf(key) == kindReceipt) || kindOf(key) == kindTicket {
+		// Without a note, a missing receipt would pass for settled, and a missing ticket for a call that never arrived.
+		kind := kindOf(key)
+		isNeededReceipt := kind == kindReceipt && class == needed
+		if isNeededReceipt || kind == kindTicket {
 			lo := key.Subject.Lo
-			made := min(madeAt(kindOf(key), d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
+			made := madeAt(kind, d.get(key))
+			made = min(made, now.Wall+clockMargin) // a share's ticket seems newer than it is
 			droppedUntil[lo] = max(droppedUntil[lo], made+int64(time.Millisecond))
 		}
 		d.set(key, Value{})

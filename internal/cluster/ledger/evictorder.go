@@ -78,7 +78,7 @@ func oldestFirst(from []*holding, class callClass) []*evictionCandidate {
 		if a.made != b.made {
 			return cmp.Compare(a.made, b.made)
 		}
-		return cmp.Compare(a.Key.Subject.Hi^a.Key.Subject.Lo^a.Key.Tag, b.Key.Subject.Hi^b.Key.Subject.Lo^b.Key.Tag)
+		return cmp.Compare(tieBreaker(a.Key), tieBreaker(b.Key))
 	})
 	return sorted
 }
@@ -107,7 +107,8 @@ func firstToEvict(now int64, candidates []*evictionCandidate, n, minBusy int) []
 	// fill the room, and a key must lose them before a receipt that it still has to settle.
 	live = append(live, open...)
 
-	keep := max(levelThatFrees(callsOf, n-len(stale)), minBusy)
+	level := levelThatFrees(callsOf, n-len(stale))
+	keep := max(level, minBusy)
 	var ofBusyKeys, others []*evictionCandidate
 	for _, c := range live {
 		if c.kind() != kindTicket && callsOf[c.Key.Subject.Lo] > keep {
@@ -117,13 +118,17 @@ func firstToEvict(now int64, candidates []*evictionCandidate, n, minBusy int) []
 			others = append(others, c)
 		}
 	}
-	return slices.Concat(stale, ofBusyKeys, others)[:min(n, len(candidates))]
+	ordered := slices.Concat(stale, ofBusyKeys, others)
+	return ordered[:min(n, len(ordered))]
 }
 
 // levelThatFrees returns the highest level to which the counts can be lowered, so that their sum falls by n.
 func levelThatFrees(counts map[uint64]int, n int) (level int) {
+	ascending := slices.Sorted(maps.Values(counts))
+
+	// Lower the highest counts to a common level, and take in further ones for as long as they are above it.
 	var sum, lowered int
-	for _, count := range slices.Backward(slices.Sorted(maps.Values(counts))) {
+	for _, count := range slices.Backward(ascending) {
 		if count <= level {
 			break
 		}

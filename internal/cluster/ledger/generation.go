@@ -28,7 +28,8 @@ type generation struct {
 
 // SetGenerations tells the machine the resets of each Scope.Policy that has any. It must be called regularly.
 func (m *Machine) SetGenerations(now limiter.Instant, current map[uint64]Resets) {
-	maps.DeleteFunc(m.generations, func(policy uint64, g *generation) bool { return current[policy].latest() != g.number })
+	isOutdated := func(policy uint64, g *generation) bool { return current[policy].latest() != g.number }
+	maps.DeleteFunc(m.generations, isOutdated)
 	for policy, resets := range current {
 		switch g := m.generations[policy]; {
 		case g == nil:
@@ -82,8 +83,9 @@ func (r Resets) latest() uint64 {
 // Cleared reports whether a reset has cleared a period that was counted in scope. A reset leaves the periods
 // that have ended, so the latest one alone cannot tell: the period may have ended between two of them.
 func (r Resets) Cleared(scope durable.Scope, end int64) bool {
-	endMillis := uint64(end / int64(time.Millisecond))
-	return slices.ContainsFunc(r, func(generation uint64) bool { return scope.Generation < generation && generation < endMillis })
+	endMillis := uint64(milliseconds(end)) // a generation is the time of its reset
+	clears := func(generation uint64) bool { return scope.Generation < generation && generation < endMillis }
+	return slices.ContainsFunc(r, clears)
 }
 
 // deleteSuperseded deletes such counters from some of the partitions that this node owns.
@@ -119,8 +121,9 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 	for _, e := range superseded {
 		key := e.Key
 		scope := scopeOf(e.Value)
-		if !m.generations[scope.Policy].resets.Cleared(scope, e.End) {
-			d.mergeUsage(e)
+		wasCleared := m.generations[scope.Policy].resets.Cleared(scope, e.End)
+		if !wasCleared {
+			d.mergeUsage(e) // its period had ended before the reset, and is still to be billed
 		} else if !inUse[limitOf(key)] {
 			d.releaseKey(e)
 		}
@@ -147,7 +150,9 @@ func (b *Book) inCurrentGenerations(now int64, policies Policies) *Book {
 		}
 		scope := scopeOf(value)
 		latest := policies(scope.Policy)
-		if latest.Generation <= scope.Generation || latest.Generation >= uint64(milliseconds(o.began)) {
+		missedReset := scope.Generation < latest.Generation
+		resetBeforeStart := latest.Generation < uint64(milliseconds(o.began))
+		if !missedReset || !resetBeforeStart {
 			continue
 		}
 		if moved == b {
@@ -190,6 +195,7 @@ func (b *Book) withResets(now int64, before, after map[uint64]Resets, policies P
 		own := before[scope.Policy]
 		switch {
 		case own.latest() == after[scope.Policy].latest():
+			// Both clusters agree on this policy.
 		case own.Cleared(scope, value.End):
 			cleared = append(cleared, Entry{key, value})
 		case scope.Generation == own.latest():
@@ -215,6 +221,7 @@ func (b *Book) withResets(now int64, before, after map[uint64]Resets, policies P
 	return result
 }
 
+// moveCounter gives a counter the subject and the scope that follow from a policy's latest reset.
 func (b *Book) moveCounter(e Entry, to Policy, now int64) {
 	b.put(e.Key, Value{})
 	info, _ := periodInfoOf(e.Value)

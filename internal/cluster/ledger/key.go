@@ -38,6 +38,9 @@ func hashOf(numbers ...uint64) uint64 {
 	return xxhash.Sum64(appendFields(buf[:0], numbers...))
 }
 
+// tieBreaker gives keys an arbitrary order that is the same in every run.
+func tieBreaker(key Key) uint64 { return key.Subject.Hi ^ key.Subject.Lo ^ key.Tag }
+
 // The following entries belong to one counter, and have the tag of its limit.
 
 // keyLimit identifies a counter without its Subject.Hi. A reset of the whole policy changes that, and the

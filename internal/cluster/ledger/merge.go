@@ -1,18 +1,21 @@
 package ledger
 
 // combine returns a book with the records of a and b, on the branch of a. It may share their entries.
+// The cases are those of the table under "Versions" in docs/internals/ledger.md.
 func combine(a, b *Book, now int64, policies Policies) *Book {
 	a = a.inCurrentGenerations(now, policies)
 	b = b.inCurrentGenerations(now, policies)
 	result := *a
 	switch {
 	case overrules(&a.version, &b.version):
-		return &result
+		return &result // the version must not claim the records that are dropped
 	case overrules(&b.version, &a.version):
 		result.entries = b.entries
 		result.version = version{head: a.version.head}
 	case a.version.includes(&b.version):
+		// b has nothing to add.
 	case b.version.includes(&a.version) && !a.beganEmpty():
+		// A book that began empty has no record, but must keep its origin, so it takes the next case.
 		result.entries = b.entries
 		result.version.damaged = b.version.damaged
 	default:
@@ -30,21 +33,30 @@ func combine(a, b *Book, now int64, policies Policies) *Book {
 
 // mergeEntry adds an entry of a book with other records. It keeps the closed periods of both.
 func (b *Book) mergeEntry(key Key, value Value, now int64) {
-	loser := Entry{key, value}
 	own := b.entries.get(key)
-	if kindOf(key) == kindDescriptions {
+	switch kind := kindOf(key); {
+	case kind == kindDescriptions:
 		b.put(key, mergedDescriptions(own, value, now))
-		return
+	case kind == kindUsage:
+		b.mergeUsage(Entry{key, value})
+	default:
+		winner, loser := own, value
+		if outranks(kind, value, own, now) {
+			winner, loser = value, own
+			b.put(key, winner)
+		}
+
+		// One book has opened the counter's next period, and the other has not.
+		isEarlierPeriod := loser.End <= now && loser.End < winner.End
+		if isEarlierPeriod {
+			b.mergeUsage(Entry{key, loser})
+		}
 	}
-	if kindOf(key) != kindUsage && outranks(kindOf(key), value, own, now) {
-		b.put(key, value)
-		loser.Value = own
-	}
-	isEarlierPeriod := loser.End <= now && loser.End < b.entries.get(key).End
-	if !loser.IsUsage() && !isEarlierPeriod {
-		return
-	}
-	if merged, ok := b.mergedUsage(loser); ok {
+}
+
+// mergeUsage stores the result of mergedUsage, if there is one.
+func (b *Book) mergeUsage(e Entry) {
+	if merged, ok := b.mergedUsage(e); ok {
 		b.put(merged.Key, merged.Value)
 	}
 }

@@ -25,7 +25,10 @@ func (o origin) append(b []byte) []byte {
 	return appendFields(b, o.chain, uint64(o.began), uint64(o.imported))
 }
 
-func originOf(v Value) origin { return (&fields{v.Extra}).origin() }
+func originOf(v Value) origin {
+	f := fields{v.Extra}
+	return f.origin()
+}
 
 func (o origin) value() Value { return Value{End: never, Extra: string(o.append(nil))} }
 
@@ -86,8 +89,12 @@ func (m *Machine) setOrigin(b *storedBook, o origin) Entry {
 }
 
 // noteBeginning and noteImport bypass draft.set, so that the rollback of a call leaves the origin alone.
-func (d *draft) noteBeginning() { d.changed = append(d.changed, d.m.noteBeginning(d.h, d.now.Wall)) }
+func (d *draft) noteBeginning() {
+	e := d.m.noteBeginning(d.h, d.now.Wall)
+	d.changed = append(d.changed, e)
+}
 
 func (d *draft) noteImport() {
-	d.changed = append(d.changed, d.m.noteImport(&d.h.storedBook, d.now.Wall))
+	e := d.m.noteImport(&d.h.storedBook, d.now.Wall)
+	d.changed = append(d.changed, e)
 }

@@ -26,7 +26,7 @@ func (m *Machine) settledSince(entries []Entry) map[uint64][]receipt {
 func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 	key := d.h.tagged(e.Key)
 	info, hasInfo := periodInfoOf(e.Value)
-	own := usageOf(d.get(usageKey(key, info.salt)), nil)
+	own := d.usageOfCounter(key, info.salt)
 	if current, found := periodInfoOf(d.h.counter(key)); found {
 		own.add(current.UsagePeriod)
 	}
@@ -41,47 +41,68 @@ func (d *draft) updateCounter(e Entry, settled []receipt) Entry {
 	return e.memoryForm()
 }
 
+func (d *draft) usageOfCounter(counter Key, salt uint64) usageEntry {
+	value := d.get(usageKey(counter, salt))
+	return usageOf(value, nil)
+}
+
 // updatePeriod enters in a period of the backup's entry e what this book has settled, subtracted and voided since.
 // The higher of two counts would otherwise undo a refund or a subtraction, or hide an extra cost. own has
 // the book's periods.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
-	reset := resetOf(d.get(resetKey(e.Key.Subject, e.Key.Tag)))
 	t := p.readTimeline(nil)
 	before := t.totals()
 	for _, r := range settled {
-		estimate, found := findCharge(r.charges, e.Key.Tag)
-		sameGeneration := e.IsUsage() || r.scope.Generation == scopeOf(e.Value).Generation
-		if !found || !sameGeneration || estimate.end != p.End {
-			continue
-		}
-		settlement := receiptOf(r.key, d.get(r.key))
-		correction, known := settlement.correction(e.Key.Tag)
-		_, book := d.m.spans(d.h, never)
-		switch s := t.find(estimate.step); {
-		case known && correction <= 0:
-			t.remove(estimate.step, -correction)
-		case known && r.saved.since == book.since && !estimate.isErasedBy(reset, d.now.Wall):
-			// This book has made the backup, so its own count has the extra cost, in the right step.
-		case known && s != nil:
-			s.add(correction)
-		case known:
-			t.at(plan{count: p.Count}, milliseconds(r.checkedAt)).add(correction)
-		case !estimate.isErasedBy(reset, d.now.Wall):
-			t.remove(estimate.step, estimate.units+estimate.spilled) // the book's own count has the actual cost
-		}
+		d.replaySettlement(&t, p, e, r)
 	}
 	var current UsagePeriod
 	if i, found := own.find(p.End); found {
 		current = own.periods[i]
-		t.addSubtractionsOf(new(current.readTimeline(nil)))
+		ownTimeline := current.readTimeline(nil)
+		t.addSubtractionsOf(&ownTimeline)
 	}
 	if after := t.totals(); after != before {
 		p.Used += after.used() - before.used()
 		p.setTimeline(&t)
 	}
 	if d.differsOnlyByVoids(periodID{limitOf(e.Key), p.End}, p.Used-current.Used) {
+		// An empty period loses to the book's own.
 		p.Used = 0
 		p.stored = storedTimeline{}
+	}
+}
+
+// replaySettlement enters in t, the timeline of the period p of the backup's entry e, a settlement that was made
+// after the backup. r is the receipt as the backup has it, which is still open.
+func (d *draft) replaySettlement(t *timeline, p *UsagePeriod, e Entry, r receipt) {
+	estimate, found := findCharge(r.charges, e.Key.Tag)
+	sameGeneration := e.IsUsage() || r.scope.Generation == scopeOf(e.Value).Generation
+	if !found || !sameGeneration || estimate.end != p.End {
+		return
+	}
+
+	settlement := receiptOf(r.key, d.get(r.key))
+	correction, known := settlement.correction(e.Key.Tag)
+	reset := resetOf(d.get(resetKey(e.Key.Subject, e.Key.Tag)))
+	wasReset := estimate.isErasedBy(reset, d.now.Wall)
+	since, _ := d.m.receiptsSince(d.h)
+	isOwnBackup := r.saved.since == since
+
+	switch {
+	case !known && wasReset:
+		// The actual cost is known nowhere, so the estimate stands in for it.
+	case !known:
+		t.remove(estimate.step, estimate.units+estimate.spilled) // the book's own count has the actual cost
+	case correction <= 0:
+		t.remove(estimate.step, -correction)
+	case isOwnBackup && !wasReset:
+		// The book's own count has the extra cost, in the right step.
+	default:
+		s := t.find(estimate.step)
+		if s == nil {
+			s = t.at(plan{count: p.Count}, milliseconds(r.checkedAt))
+		}
+		s.add(correction)
 	}
 }
 
@@ -111,22 +132,10 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 		g.restartGrace(now) // a restore that brings a reset goes on to copy the earlier counters
 	}
 	settled := m.settledSince(entries)
-	for i := 0; i < len(entries) && err == nil; i++ {
-		switch e := entries[i]; {
-		case store && e.IsUsage():
-			d.restoreUsage(e, settled[e.Key.Subject.Lo])
-		case store && e.End <= now.Wall && now.Wall < m.keptUntil(&d.h.storedBook, e):
-			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
-			raised[i] = d.restoreClosed(e)
-		case e.End <= now.Wall || !e.kind().isBackedUp():
-		case e.kind().isCall() && d.wasVoided(e.Key):
-		case isCounter(e.Key):
-			e = d.updateCounter(e, settled[e.Key.Subject.Lo])
-			raised[i], err = d.restoreCounter(e, store)
-		case store && e.kind() == kindReceipt:
-			raised[i] = d.restoreReceipt(receiptOf(e.Key, e.Value))
-		case store:
-			d.restoreEntry(e)
+	for i, e := range entries {
+		raised[i], err = d.restore(e, store, settled[e.Key.Subject.Lo])
+		if err != nil {
+			break // the entries so far are published nevertheless
 		}
 	}
 	if len(d.changed) > 0 {
@@ -142,10 +151,33 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 	return d.await(), nil
 }
 
+// restore merges one entry of a backup. settled has the backup's open receipts of its key that this book has settled.
+func (d *draft) restore(e Entry, store bool, settled []receipt) (raised bool, err error) {
+	switch kind := e.kind(); {
+	case store && kind == kindUsage:
+		d.restoreUsage(e, settled)
+	case store && d.m.isKeptAfterEnd(&d.h.storedBook, e, d.now.Wall):
+		e = d.updateCounter(e, settled)
+		return d.restoreClosed(e), nil
+	case e.End <= d.now.Wall, !kind.isBackedUp():
+		// It is left out.
+	case kind.isCall() && d.wasVoided(e.Key):
+		// The backup has seen a check that was voided afterwards.
+	case kind.isCounter():
+		e = d.updateCounter(e, settled)
+		return d.restoreCounter(e, store)
+	case store && kind == kindReceipt:
+		return d.restoreReceipt(receiptOf(e.Key, e.Value)), nil
+	case store:
+		d.restoreEntry(e)
+	}
+	return false, nil
+}
+
 // restoreCounter gives a counter the higher of its own count and the backup's.
 func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 	table := d.m.options.Table
-	raised, err = table.Raise(d.now, e.Key, limiter.Window{Used: e.Units, End: e.End})
+	raised, err = table.Raise(d.now, e.Key, e.window())
 	if store && errors.Is(err, limiter.ErrFull) && d.m.hasRoomToRestore(d.now.Wall) {
 		d.m.pin(d.now, e.Key, e.Value)
 		raised = true
@@ -170,10 +202,11 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 		d.set(key.Untagged(), Value{})
 	}
 	d.closePeriod(Entry{key, old}, count.End)
+	scope := cmp.Or(scopeOf(old), scopeOf(e.Value))
 	value := restoredBase(old, e.Value, count.End)
-	value.End = count.End
-	value.Units = count.Used
-	d.setAndPin(key, value.withFields(reports, cmp.Or(scopeOf(old), scopeOf(e.Value))))
+	value = value.withWindow(count)
+	value = value.withFields(reports, scope)
+	d.setAndPin(key, value)
 	return raised, nil
 }
 
@@ -185,7 +218,8 @@ func restoredBase(own, saved Value, end int64) Value {
 	}
 	info, ownHasInfo := periodInfoOf(own)
 	savedInfo, savedHasInfo := periodInfoOf(saved)
-	if !ownHasInfo || !savedHasInfo || saved.End != end || saved.Units <= own.Units {
+	savedIsHigher := saved.End == end && saved.Units > own.Units
+	if !ownHasInfo || !savedHasInfo || !savedIsHigher {
 		return own
 	}
 
@@ -208,11 +242,12 @@ func (d *draft) restoreClosed(e Entry) (raised bool) {
 	// an adjustment would use the backup's billing day.
 	info, hasInfo := periodInfoOf(e.Value)
 	isNoEarlier := func(p UsagePeriod) bool { return p.End >= e.End && p.Used > 0 }
-	wasClosed := hasInfo && slices.ContainsFunc(usageOf(d.get(usageKey(e.Key, info.salt)), nil).periods, isNoEarlier)
+	wasClosed := hasInfo && slices.ContainsFunc(d.usageOfCounter(e.Key, info.salt).periods, isNoEarlier)
 	switch own := d.h.counter(e.Key); {
 	case e.Units <= 0:
+		// All of its usage was taken back since the backup.
 	case own.End > e.End, wasClosed && own.End != e.End:
-		d.mergeUsage(e)
+		d.mergeUsage(e) // the book has moved on, so the period belongs in the usage entry
 	case own.End < e.End || own.Units < e.Units:
 		d.closePeriod(Entry{e.Key, own}, e.End)
 		d.set(e.Key, e.Value)
@@ -233,7 +268,8 @@ func (d *draft) restoreUsage(e Entry, settled []receipt) {
 		u.key = ""
 		u.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return p.End == never }) // it only kept the key
 	}
-	d.mergeUsage(Entry{e.Key, d.m.withoutExpired(&d.h.storedBook, u.value(), d.now.Wall)})
+	kept := d.m.withoutExpired(&d.h.storedBook, u.value(), d.now.Wall)
+	d.mergeUsage(Entry{e.Key, kept})
 }
 
 // tagged returns the key of a counter with its tag, if the book knows that.
@@ -249,6 +285,7 @@ func (b *Book) tagged(key Key) Key {
 	return key
 }
 
+// restoreEntry merges an entry that is no counter, usage entry or receipt.
 func (d *draft) restoreEntry(e Entry) {
 	switch kind := e.kind(); {
 	case kind == kindDescriptions:
@@ -267,6 +304,7 @@ func (d *draft) restoreReceipt(r receipt) (added bool) {
 	own := receiptOf(r.key, d.get(r.key))
 	switch {
 	case d.m.knowsAsSettled(r):
+		// It was settled after the backup, and must not be opened again.
 	case !own.exists() || r.isSettled():
 		d.setReceipt(r)
 		return !own.exists()
@@ -284,10 +322,13 @@ func (d *draft) restoreSpans(spans []span) {
 			continue
 		}
 		r := receiptOf(key, value)
-		if slices.ContainsFunc(spans, func(s span) bool { return s.covers(r) && r.saved.until < s.until }) {
+		isOfLaterBackup := func(s span) bool { return s.covers(r) && r.saved.until < s.until }
+		if slices.ContainsFunc(spans, isOfLaterBackup) {
 			d.set(key, Value{})
 		}
 	}
 	key := d.m.savedSpansKey(d.h.partition)
-	d.set(key, spansValue(append(spansOf(d.get(key)), spans...)))
+	all := spansOf(d.get(key))
+	all = append(all, spans...)
+	d.set(key, spansValue(all))
 }

@@ -102,6 +102,11 @@ func (m *Machine) keptUntil(b *storedBook, e Entry) int64 {
 	return m.options.Retention.KeptUntil(e, m.descriptionsIn(b, e.policy()))
 }
 
+// isKeptAfterEnd reports whether e is a counter whose period has ended, but can still be listed.
+func (m *Machine) isKeptAfterEnd(b *storedBook, e Entry, now int64) bool {
+	return e.End <= now && now < m.keptUntil(b, e)
+}
+
 // expiryOf returns when the sweep must look at an entry, which exists, again.
 func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
 	isClosed := kindOf(key) == kindUsage || (isCounter(key) && value.End <= m.history.now)

@@ -9,7 +9,7 @@ import "cmp"
 func (b *Book) addSeparateUsage(own, other *Book, now int64, policies Policies) {
 	key := cmp.Or(own.findOriginKey(), other.findOriginKey())
 	if key == (Key{}) {
-		return
+		return // an earlier release began both books, so nothing shows that they are separate
 	}
 	ownOrigin := originOf(own.entries.get(key))
 	otherOrigin := originOf(other.entries.get(key))
@@ -22,8 +22,11 @@ func (b *Book) addSeparateUsage(own, other *Book, now int64, policies Policies) 
 	otherAddends := second.addends(key)
 	addends, ok := mergeAddends(ownAddends, otherAddends)
 	if !ok || len(addends) == 1 {
-		return
+		return // the books may count the same calls, so the higher counts stand
 	}
+
+	// If the books have no cluster in common, neither has been added to the other yet. Correct the calls that
+	// have reached both, once. The first addend is the remainder, so the corrections go there.
 	meetForFirstTime := len(addends) == len(ownAddends)+len(otherAddends)
 	if meetForFirstTime {
 		first.applySettlements(other, addends[0].used)
@@ -46,7 +49,8 @@ func (b *Book) addSeparateUsage(own, other *Book, now int64, policies Policies) 
 	}
 	for _, book := range [...]*indexedBook{first, second} {
 		for id, p := range book.periods() {
-			sums.of(sum.ownPeriod(id)).include(p, meetForFirstTime)
+			id = sum.ownPeriod(id)
+			sums.of(id).include(p, meetForFirstTime)
 		}
 	}
 	b.setSums(sums, now, policies)
@@ -98,14 +102,16 @@ func (b *indexedBook) periods() map[periodID]UsagePeriod {
 		case kindOf(key) == kindUsage:
 			periods = usageOf(value, nil).periods
 		case !isCounter(key):
-		case value.End <= b.now || b.open[limitOf(key)].Key == key:
+			continue
+		case value.End <= b.now || b.open[limitOf(key)].Key == key: // a policy's reset has cleared any other
 			info, _ := periodInfoOf(value)
 			periods = append(periods, info.UsagePeriod)
 		}
 		for _, p := range periods {
 			// After a restore or a merge, a period can be both in its counter and in the usage entry.
 			id := periodID{limitOf(key), p.End}
-			if known, found := all[id]; p.Used > known.Used || (!found && p.stored.hasSteps()) {
+			known, found := all[id]
+			if p.Used > known.Used || (!found && p.stored.hasSteps()) {
 				all[id] = p
 			}
 		}

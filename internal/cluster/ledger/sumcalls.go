@@ -4,7 +4,7 @@ import "github.com/murmurate/murmurate/internal/cluster/ownership"
 
 // periodOf returns the period of a charge in a call's entry, and whether the charge still counts there.
 func (b *indexedBook) periodOf(call Key, c charge) (id periodID, counts bool) {
-	id = periodID{keyLimit{call.Subject.Lo, c.tag}, c.end}
+	id = periodID{c.limit(call), c.end}
 	return id, c.end != 0 && !c.isErasedBy(b.lastReset[id.keyLimit], b.now)
 }
 
@@ -12,8 +12,11 @@ func (b *indexedBook) periodOf(call Key, c charge) (id periodID, counts bool) {
 // Their settlements would otherwise find that the estimates no longer count.
 func (b *indexedBook) adoptReceipts(added *indexedBook) {
 	for key, value := range added.entries.all {
-		if !isOpenReceipt(key, value) || b.entries.get(key) != value {
+		if !isOpenReceipt(key, value) {
 			continue
+		}
+		if b.entries.get(key) != value {
+			continue // the merge has preferred the other book's entry
 		}
 		r := receiptOf(key, value)
 		for i, c := range r.charges {
@@ -40,7 +43,8 @@ func (b *indexedBook) applySettlements(other *Book, used map[periodID]int64) {
 		}
 		for _, estimate := range r.charges {
 			if id, counts := b.periodOf(key, estimate); counts {
-				used[id] += max(settled.unapplied(estimate.tag), -estimate.units-estimate.spilled)
+				wholeRefund := -(estimate.units + estimate.spilled)
+				used[id] += max(settled.unapplied(estimate.tag), wholeRefund)
 			}
 		}
 	}
@@ -79,7 +83,8 @@ func (d *draft) mayHaveStartedAlone() bool {
 	if d.m.authority == nil || len(d.replicas) > 0 {
 		return false
 	}
-	return d.now.Wall-d.m.authority.Config(ownership.Primary).Chain.Founded < day
+	founded := d.m.authority.Config(ownership.Primary).Chain.Founded
+	return d.now.Wall-founded < day
 }
 
 // ownCharges returns the charges of the call's check, with spilled units counted at the limit that has spilled them.
@@ -99,15 +104,23 @@ func (d *draft) ownCharges() (charges []charge) {
 // removeRepeats subtracts from used one charge of each check that a caller has sent to both clusters.
 func removeRepeats(first, second *indexedBook, used map[periodID]int64) {
 	for key, value := range first.entries.all {
-		other := second.entries.get(key)
-		if kindOf(key) != kindCallID || !isRecent(other, value) || !haveSameCosts(other, value) {
+		if kindOf(key) != kindCallID {
 			continue
 		}
-		book := second
-		if len(readCallID(Entry{key, value}).chargedAlone) > 0 {
-			book = first
+		other := second.entries.get(key)
+		isSameCheck := isRecent(other, value) && haveSameCosts(other, value)
+		if !isSameCheck {
+			continue
 		}
-		for _, c := range readCallID(Entry{key, book.entries.get(key)}).chargedAlone {
+
+		// Only the node that has started alone has recorded what it charged.
+		book := first
+		charges := readCallID(Entry{key, value}).chargedAlone
+		if len(charges) == 0 {
+			book = second
+			charges = readCallID(Entry{key, other}).chargedAlone
+		}
+		for _, c := range charges {
 			if id, counts := book.periodOf(key, c); counts {
 				used[id] -= c.units
 			}

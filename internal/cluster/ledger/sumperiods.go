@@ -41,8 +41,9 @@ func (s *periodSum) include(p UsagePeriod, separate bool) {
 		s.spilled = max(s.spilled, t.totals().spilled)
 	}
 	spilling := plan{count: p.Count, spills: true}
+	spills := slices.ContainsFunc(t.steps, func(s step) bool { return s.plan == spilling })
 	switch {
-	case p.Count >= s.plan.count && slices.ContainsFunc(t.steps, func(s step) bool { return s.plan == spilling }):
+	case spills && p.Count >= s.plan.count:
 		s.plan = spilling
 	case p.Count > s.plan.count:
 		s.plan = plan{count: p.Count}
@@ -56,8 +57,11 @@ func (s *periodSum) applyTo(p *UsagePeriod, maySpill bool) (spilled int64) {
 	p.Count = max(p.Count, s.plan.count)
 	p.Used = min(max(s.used, 0), maxUnits)
 	if maySpill && s.plan.spills {
-		if missing := s.used + s.spilled - t.totals().sum(); missing > 0 {
-			t.last(s.plan, 0).add(missing)
+		// Give the timeline the whole cost of all calls, and let it divide that between this limit and the next.
+		missing := s.used + s.spilled - t.totals().sum()
+		if missing > 0 {
+			last := t.last(s.plan, 0)
+			last.add(missing)
 		} else {
 			t.remove(t.lastID, -missing)
 		}
@@ -98,7 +102,8 @@ func (b *Book) setSums(sums periodSums, now int64, policies Policies) {
 			}
 			sums[id].used -= o.units
 			sums[id].spilled += o.units
-			sums.of(periodID{next, periods[next][i].End}).used += o.units
+			target := periodID{next, periods[next][i].End}
+			sums.of(target).used += o.units
 		}
 	}
 }
@@ -107,6 +112,7 @@ func (p UsagePeriod) isWithin(other UsagePeriod) bool {
 	return other.Start <= p.Start && p.End <= other.End
 }
 
+// applySums gives each period of the book its sum, and returns what must move to further limits.
 func (b *Book) applySums(sums periodSums, policies Policies) map[periodID]overflow {
 	overflows := make(map[periodID]overflow)
 	apply := func(account Key, policy uint64, p *UsagePeriod) {

@@ -35,8 +35,16 @@ type sweeper struct {
 
 // sweepBy has a book swept no later than at.
 func (m *Machine) sweepBy(b *storedBook, at int64) {
-	b.sweepAt = min(cmp.Or(b.sweepAt, at), at)
-	m.sweeper.dueAt = min(cmp.Or(m.sweeper.dueAt, at), at)
+	b.sweepAt = earlierOf(b.sweepAt, at)
+	m.sweeper.dueAt = earlierOf(m.sweeper.dueAt, at)
+}
+
+// earlierOf returns the earlier of two times, of which the first is 0 if it is not set.
+func earlierOf(scheduled, at int64) int64 {
+	if scheduled == 0 {
+		return at
+	}
+	return min(scheduled, at)
 }
 
 // Sweep removes some expired entries, and others if there are too many. Under load it should be called
@@ -82,7 +90,8 @@ func (m *Machine) lingerFor(now limiter.Instant) int64 {
 	if m.options.Alone {
 		return 0
 	}
-	if m.authority == nil || ownership.Time(now.Mono) >= m.authority.ExactUntil() {
+	sharesMayBeInUse := m.authority == nil || ownership.Time(now.Mono) >= m.authority.ExactUntil()
+	if sharesMayBeInUse {
 		s.noneMissingSince = 0
 		return linger
 	}
@@ -116,9 +125,11 @@ func shareMayRepeat(kind entryKind, value Value) bool {
 
 // shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.
 func shareMaySettle(kind entryKind, value Value, now int64) bool {
-	return kind == kindReceipt && classOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
+	isNeededReceipt := kind == kindReceipt && classOf(kind, value) == needed
+	return isNeededReceipt && now < receiptCheckedAt(value)+shareLife
 }
 
+// sweepBook deletes the expired entries and periods of a book, and schedules its next sweep.
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts bool) {
 	var next int64
 	for key, value := range b.entries.all {
@@ -137,8 +148,9 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {
-			due := max(expiry, now+max(sweepPause, expiredFor))
-			next = min(cmp.Or(next, due), due)
+			pause := max(sweepPause, expiredFor) // so it doubles for an entry that outlives its expiry
+			due := max(expiry, now+pause)
+			next = earlierOf(next, due)
 		}
 	}
 	b.sweepAt = 0

@@ -68,7 +68,7 @@ func (r *UsageReader) noteReceipt(now limiter.Instant, key Key, value Value) {
 		return
 	}
 	for _, c := range receiptOf(key, value).charges {
-		r.unsettled[periodID{keyLimit{key.Subject.Lo, c.tag}, c.end}] = true
+		r.unsettled[periodID{c.limit(key), c.end}] = true
 	}
 }
 
