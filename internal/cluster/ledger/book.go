@@ -2,14 +2,22 @@ package ledger
 
 // Book is the durable state of one partition. The zero value is an empty book.
 type Book struct {
+	// version says which records the entries reflect. Sweeps change the entries without it, so two books
+	// with one version can differ in entries that have expired.
 	version version
+	// entries has counters in the form of [Entry.memoryForm].
 	entries entryMap
 }
 
 func (b *Book) put(key Key, value Value) { b.entries.put(key, value) }
 
-// storedBook is a book on this node. Only the methods in this file change its entries, and they
-// pass each change on to the disk.
+// storedBook is a book on this node. Only the methods in this file change its entries, which keeps
+// these invariants:
+//
+//   - Each change since the start is on the disk or in a batch.
+//   - calls and adjustments agree with the entries, and so do the Machine's counts of all books.
+//   - The Machine's indexes of intents, events and future periods have those of each book that is not set aside.
+//   - sweepAt is not 0 while the book has an entry.
 type storedBook struct {
 	Book
 	partition int
@@ -23,7 +31,7 @@ type storedBook struct {
 	inserted int
 	// mayHaveSuperseded is set if the owner should look for counters that a policy's reset has left behind.
 	mayHaveSuperseded bool
-	// sweepAt is when to look for expired entries next, or 0 if none expires.
+	// sweepAt is when to look for expired entries next, or 0.
 	sweepAt int64
 	// reviewAt is when the owner next compares the descriptions with its policies (descriptionreview.go).
 	reviewAt int64
@@ -66,37 +74,36 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	if old == value {
 		return old
 	}
-	added := b.entries.len() - before
-	if isCounter(key) {
+	added := b.entries.len() - before // 1, 0 or -1
+
+	switch kind := kindOf(key); {
+	case kind.isCounter():
 		m.counters += added
 		m.keptRoom.update(old, value)
 		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
-	} else if kindOf(key).isCall() {
-		b.calls.add(kindOf(key), old, -1)
-		b.calls.add(kindOf(key), value, 1)
+	case kind.isCall():
+		b.calls.add(kind, old, -1)
+		b.calls.add(kind, value, 1)
 		m.calls += added
-	}
-	if kindOf(key) == kindAdjustment {
+		if kind == kindTicket && !b.isAside {
+			m.indexIntent(key, old, value)
+		}
+	case kind == kindAdjustment:
 		b.adjustments += added
 		m.adjustments += added
-	}
-	if kindOf(key) == kindTicket && !b.isAside {
-		m.indexIntent(key, old, value)
-	}
-	if kindOf(key) == kindUsage && hasKeyText(value) {
+	case kind == kindUsage && hasKeyText(value):
 		m.hasSeenKeys = true
-	}
-	if kindOf(key) == kindEvent && !b.isAside {
+	case kind == kindEvent && !b.isAside:
 		m.events.update(b.partition, key, added)
+	case kind.isPeriod() && !b.isAside:
+		m.history.indexFuture(key, old, value)
 	}
+
 	if value.Exists() {
 		b.inserted += added
 		m.sweepBy(b, m.expiryOf(b, key, value))
 	} else if b.isSparse() {
-		m.sweepBy(b, atOnce)
-	}
-	if kindOf(key).isPeriod() && !b.isAside {
-		m.history.indexFuture(key, old, value)
+		m.sweepBy(b, atOnce) // the sweep also replaces a sparse map
 	}
 	return old
 }

@@ -41,6 +41,9 @@ func (b *batch) confirm(key ackKey, sequence uint64) {
 }
 
 // disk is the state of the group commit. One batch is written at a time, while the next collects changes.
+//
+// Batches are numbered from 1, and next has the number taken+1. The entries of a batch that fails are
+// written with the next one, so the disk has the changes of all batches up to stored.
 type disk struct {
 	next, writing batch
 	// taken counts the batches that were begun, and stored is the number of the latest that succeeded.
@@ -65,11 +68,15 @@ func (m *Machine) saveVersion(b *storedBook) {
 // Sync returns a Pending that finishes when all changes so far are on this node's disk.
 func (m *Machine) Sync() *Pending {
 	d := &m.disk
-	if n := len(d.syncs); n == 0 || d.syncs[n-1].batch <= d.taken {
-		d.syncs = append(d.syncs, &Pending{batch: d.taken + 1})
-	}
 	d.next.wanted = true
-	return d.syncs[len(d.syncs)-1]
+
+	// All that wait for the same batch share a Pending.
+	if n := len(d.syncs); n > 0 && d.syncs[n-1].batch > d.taken {
+		return d.syncs[n-1]
+	}
+	c := &Pending{batch: d.taken + 1}
+	d.syncs = append(d.syncs, c)
+	return c
 }
 
 // WantsWrite reports whether TakeBatch is due. After a failed write, that takes a further change or a Sync.

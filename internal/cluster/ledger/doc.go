@@ -13,6 +13,15 @@
 // The [Machine] has no clock, I/O or goroutine, so the simulator runs it as it is. On a node, a
 // [Runner] adds those. Package ownership decides who owns and replicates a partition.
 //
+// The files follow these topics:
+//
+//   - Entries: kind.go lists their kinds and the file of each, and key.go makes their keys.
+//   - Calls: decide.go leads to check.go, settle.go, refund.go, adjust.go and reset.go.
+//   - Usage: a call loads its periods in row.go, and enters its cost in their timelines in billing.go.
+//   - Records: draft.go, disk.go, replicate.go, pending.go and rollback.go.
+//   - Changes of owner: holding.go, version.go and merge.go, and sum.go for separate clusters.
+//   - Memory: sweep.go, evict.go and room.go.
+//
 // A call that fails with [base.ErrInDoubt] may have been applied, and a peek can show a call that
 // has not been answered yet.
 package ledger

@@ -9,6 +9,14 @@ import (
 )
 
 // draft is a record in the making. Its changes take effect in the owner's book at once.
+//
+// These invariants hold:
+//
+//   - A Machine has one draft, which the next begin reuses. So a draft with changes is published before that,
+//     and within the same step.
+//   - A call fails before its first change, because nothing would undo that.
+//   - Putting back replaced in reverse order undoes the call. Descriptions and the origin are only in changed,
+//     so they outlast a rollback.
 type draft struct {
 	m   *Machine
 	h   *holding
@@ -103,8 +111,8 @@ func (d *draft) set(key Key, value Value) {
 	d.changed = append(d.changed, Entry{key, value})
 	d.replaced = append(d.replaced, Entry{key, old})
 
-	mayAddPeriod := kindOf(key) == kindUsage || (isCounter(key) && value.End > old.End)
-	if mayAddPeriod {
+	opensPeriod := isCounter(key) && value.End > old.End
+	if opensPeriod || kindOf(key) == kindUsage {
 		d.storeDescription(Entry{key, value}.policy())
 	}
 }
@@ -139,14 +147,18 @@ func (d *draft) publish() {
 		}
 	}
 	d.m.saveVersion(&h.storedBook)
-	if len(d.replicas) == 0 {
-		h.merged = false
-		return
+	if len(d.replicas) > 0 {
+		d.sendToReplicas()
 	}
+	h.merged = false
+}
+
+// sendToReplicas queues the record, with the whole book if a merge has changed that.
+func (d *draft) sendToReplicas() {
+	h := d.h
 	r := Record{Partition: h.partition, Position: h.version.head, Changes: slices.Clone(d.changed)}
 	if h.merged {
 		r.Book = h.Append(nil)
-		h.merged = false
 	}
 	config := d.m.authority.Config(ownership.Primary)
 	for _, id := range d.replicas {

@@ -29,6 +29,8 @@ type slot struct {
 
 func (s slot) length() uint32 { return s.lengthAndKind >> 8 }
 
+func (s slot) kind() entryKind { return entryKind(s.lengthAndKind) }
+
 // slotKey is a Key whose kind is mixed into its tag. As a field, the kind would take eight bytes.
 type slotKey struct {
 	subject limiter.Subject
@@ -41,7 +43,7 @@ func mixKind(tag uint64, kind entryKind) uint64 { return tag ^ uint64(kind)*0x9e
 func slotKeyOf(key Key) slotKey { return slotKey{key.Subject, mixKind(key.Tag, kindOf(key))} }
 
 func (k slotKey) keyOf(s slot) Key {
-	kind := entryKind(s.lengthAndKind)
+	kind := s.kind()
 	return newKey(kind, k.subject, mixKind(k.tag, kind))
 }
 
@@ -112,8 +114,10 @@ func (m *entryMap) put(key Key, value Value) (old Value) {
 	return old
 }
 
+// storeExtra returns where extras has extra, and appends that if it must.
 func storeExtra(extras *strings.Builder, extra string) (from uint32) {
-	at := strings.Index(extras.String()[:min(extras.Len(), sharedExtras)], extra)
+	shared := extras.String()[:min(extras.Len(), sharedExtras)]
+	at := strings.Index(shared, extra)
 	if at < 0 {
 		at = extras.Len()
 		extras.WriteString(extra)

@@ -6,8 +6,11 @@ import (
 )
 
 // holding is what a node has of one partition. Its book is the node's copy or its stray, as package
-// ownership calls them. A node needs two books only if it becomes a replica while its stray has
-// records that the owner lacks. The stray is then set aside until the owner has merged it.
+// ownership calls them: a copy gets the owner's records, and a stray is a former copy that waits to be
+// merged or discarded.
+//
+// A node needs two books only if it becomes a replica while its stray has records that the owner lacks.
+// The stray is then set aside until the owner has merged it. Calls and records never change that book.
 type holding struct {
 	storedBook
 	aside *storedBook // usually nil
@@ -84,7 +87,8 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 
 		// A snapshot is on the branch of its gap already. On a further one, it would not reach what
 		// its sender has written since and did not get confirmed.
-		if op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost && !h.installed {
+		ownsWithGap := op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost
+		if ownsWithGap && !h.installed {
 			// The copy may be from an old disk, or a crash has kept the header of its gap but not its branch.
 			m.seal(h, op.CompleteIn)
 			m.open(h, op.Copy)
@@ -109,7 +113,8 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 // open starts a branch, because the new owner may lack confirmed records of the old one.
 func (m *Machine) open(h *holding, c ownership.Copy) {
 	head := Position{Chain: chainID(c.Span.Chain), Opened: c.Term, Term: c.Term}
-	if c.GapEpoch == 1 && len(h.version.positions()) == 0 {
+	isNewCluster := c.GapEpoch == 1 && len(h.version.positions()) == 0
+	if isNewCluster {
 		head.Opened = 0 // a new cluster need not store a version for each partition
 	}
 	h.version.fork(head)
@@ -119,14 +124,18 @@ func (m *Machine) open(h *holding, c ownership.Copy) {
 // lead records that this node owns the book in a term. From then on the book's version reaches
 // whatever earlier owners wrote and did not get confirmed.
 func (m *Machine) lead(h *holding, chain, term uint64) {
-	switch v := &h.version; {
-	case chain == noChain && (v.head.Chain != noChain || v.head.Opened == 0):
+	v := &h.version
+	hasUnorderedBranch := v.head.Chain == noChain && v.head.Opened != 0
+	switch {
+	case chain == noChain && !hasUnorderedBranch:
+		// The node runs without a cluster, so no term orders its records against those of other nodes.
 		v.fork(Position{Chain: noChain, Opened: m.nextNonce()})
 	case v.head.Chain == chain:
 		v.head.Term = max(v.head.Term, term)
 	case v.head == Position{}:
-		v.head = Position{Chain: chain, Term: term}
+		v.head = Position{Chain: chain, Term: term} // the cluster's first branch
 	default:
+		// The book was last written outside this cluster.
 		v.fork(Position{Chain: chain, Opened: term, Term: term})
 	}
 }
@@ -149,10 +158,13 @@ func (m *Machine) seal(h *holding, completeIn ownership.Version) {
 
 // install replaces the book with an owner's.
 func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasStray bool, gap ownership.Gap) {
-	if hasStray && !h.installed && snapshot.version.needs(&h.version, gap) {
+	// A node that returns can become a replica before the owner has fetched its stray.
+	bookIsStray := hasStray && !h.installed
+	if bookIsStray && snapshot.version.needs(&h.version, gap) {
 		m.replace(h.asideBook(), m.stray(h, now.Wall))
 	}
-	m.replace(&h.storedBook, m.rewindByJournal(now, snapshot))
+	snapshot = m.rewindByJournal(now, snapshot)
+	m.replace(&h.storedBook, snapshot)
 	h.installed = true
 }
 
@@ -167,8 +179,11 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap owners
 		// copy of it could not be told from what this cluster counts meanwhile.
 		m.noteBeginning(h, now.Wall)
 	}
-	merged := h.keepReopenedCounters(combine(&h.Book, stray, now.Wall, m.policies))
-	for _, key := range m.replace(&h.storedBook, m.rewindByJournal(now, merged)) {
+	merged := combine(&h.Book, stray, now.Wall, m.policies)
+	merged = h.keepReopenedCounters(merged)
+	merged = m.rewindByJournal(now, merged)
+	changedCounters := m.replace(&h.storedBook, merged)
+	for _, key := range changedCounters {
 		m.pin(now, key, h.entries.get(key))
 	}
 }

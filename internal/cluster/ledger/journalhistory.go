@@ -76,8 +76,10 @@ func (m *Machine) ClockSetBack(now limiter.Instant) {
 		return
 	}
 	journal.Reopen()
-	unordered := m.unorderedVersion()                        // no other book may claim to have these counts
-	_ = journal.Each(func(key Key, w limiter.Window) error { // it returns only the errors of this function
+	unordered := m.unorderedVersion() // no other book may claim to have these counts
+
+	// Each returns only the errors of its argument.
+	_ = journal.Each(func(key Key, w limiter.Window) error {
 		h := m.holdingOf(key)
 		reopened := now.Wall < w.End && w.End <= m.history.started.Wall
 		if !reopened || w.Used == 0 || h.entries.get(key).End > now.Wall {

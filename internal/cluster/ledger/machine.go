@@ -84,9 +84,14 @@ type Machine struct {
 // New returns a Machine without entries.
 func New(o Options) *Machine {
 	return &Machine{
-		options: o, holdings: make([]*holding, o.Partitions), keptRoom: make(keptRoom), policies: noPolicies,
-		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
-		callMemory: &sync.Pool{New: func() any { return new(callMemory) }},
+		options:       o,
+		removalEpochs: make([]uint64, o.Partitions),
+		holdings:      make([]*holding, o.Partitions),
+		keptRoom:      make(keptRoom),
+		intents:       make(map[Key]int64),
+		policies:      noPolicies,
+		waiting:       make(map[int][]*Pending),
+		callMemory:    &sync.Pool{New: func() any { return new(callMemory) }},
 	}
 }
 
@@ -123,20 +128,9 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			continue
 		}
 		for b := range h.books {
-			listsNoRecord := new(version).includes(&b.version)
-			switch {
-			case b.entries.len() == 0:
-			case damaged && (listsNoRecord || b.version.head == Position{}):
-				b.version.head = lostHead
-			case listsNoRecord:
-				b.version = m.unorderedVersion() // an earlier release has written them
-				m.noteImport(b, now.Wall)
-			}
+			m.completeVersion(now, b, damaged)
 			if damaged {
-				b.version.damaged = true
-				m.set(b, m.receiptsSinceKey(p), Value{})
-				m.set(b, m.lostTicketsKey(p), droppedValue(now.Wall, now.Wall+ticketLife))
-				m.saveVersion(b)
+				m.noteDamage(now, b)
 			}
 		}
 		if m.Has(p) {
@@ -151,11 +145,37 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 	return partitions
 }
 
+// completeVersion gives a version to a book that was loaded with entries, but without one that explains them.
+func (m *Machine) completeVersion(now limiter.Instant, b *storedBook, damaged bool) {
+	if b.entries.len() == 0 {
+		return
+	}
+	listsNoRecord := !b.version.hasRecords()
+	lacksHead := b.version.head == Position{}
+	switch {
+	case damaged && (listsNoRecord || lacksHead):
+		b.version.head = lostHead
+	case listsNoRecord:
+		b.version = m.unorderedVersion() // an earlier release has written the entries
+		m.noteImport(b, now.Wall)
+	}
+}
+
+// noteDamage records that a book may have lost any entry. A missing receipt then does not count as settled,
+// nor a missing ticket as a call that never arrived.
+func (m *Machine) noteDamage(now limiter.Instant, b *storedBook) {
+	b.version.damaged = true
+	m.set(b, m.receiptsSinceKey(b.partition), Value{})
+	m.set(b, m.lostTicketsKey(b.partition), droppedValue(now.Wall, now.Wall+ticketLife))
+	m.saveVersion(b)
+}
+
 // unorderedVersion returns a version that no other includes.
 func (m *Machine) unorderedVersion() version {
 	return version{head: Position{Chain: noChain, Opened: m.nextNonce(), Sequence: 1}}
 }
 
+// nextNonce returns a number that no other branch has as its Opened. It is never 0.
 func (m *Machine) nextNonce() uint64 {
 	m.options.Nonce++
 	return hashOf(m.options.Nonce) | 1
@@ -170,7 +190,10 @@ func (m *Machine) Len() int { return m.counters + m.calls }
 // Has reports whether the node has entries of a partition.
 func (m *Machine) Has(p int) bool {
 	h := m.holdings[p]
-	return h != nil && (h.entries.len() > 0 || (h.aside != nil && h.aside.entries.len() > 0))
+	if h == nil {
+		return false
+	}
+	return h.entries.len() > 0 || m.HasAside(p)
 }
 
 // Entries yields the entries of the node's book of a partition, including expired ones.

@@ -34,10 +34,10 @@ func combine(a, b *Book, now int64, policies Policies) *Book {
 // mergeEntry adds an entry of a book with other records. It keeps the closed periods of both.
 func (b *Book) mergeEntry(key Key, value Value, now int64) {
 	own := b.entries.get(key)
-	switch kind := kindOf(key); {
-	case kind == kindDescriptions:
+	switch kind := kindOf(key); kind {
+	case kindDescriptions:
 		b.put(key, mergedDescriptions(own, value, now))
-	case kind == kindUsage:
+	case kindUsage:
 		b.mergeUsage(Entry{key, value})
 	default:
 		winner, loser := own, value

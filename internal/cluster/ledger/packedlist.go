@@ -96,13 +96,15 @@ func (l *packedList) put(key Key, value Value) {
 		return
 	}
 	header := packedHeader{tag: key.Tag, end: value.End, units: value.Units}
-	if !slices.Contains(l.headers, header) {
+	headerIndex := slices.Index(l.headers, header)
+	if headerIndex < 0 {
+		headerIndex = len(l.headers)
 		l.headers = append(l.headers, header)
 	}
 	var buf [256]byte
 	record := binary.LittleEndian.AppendUint64(buf[:0], key.Subject.Hi)
 	record = binary.LittleEndian.AppendUint64(record, key.Subject.Lo)
-	record = appendFields(record, uint64(slices.Index(l.headers, header)))
+	record = appendFields(record, uint64(headerIndex))
 	record = appendText(record, value.Extra)
 	if l.records == nil || l.records.Len()+len(record) > l.records.Cap() {
 		l.compact(len(record))

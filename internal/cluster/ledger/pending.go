@@ -25,6 +25,13 @@ var (
 )
 
 // Pending is a call that waits until the records up to its own are stored.
+//
+// These invariants hold:
+//
+//   - It finishes once, and Err does not change afterwards.
+//   - Machine.waiting has the calls of a partition in the order in which they were decided.
+//   - A call that has failed stays there until it is rolled back, or can no longer be.
+//   - A call is rolled back only after all later calls of its subject, because it puts back whole values.
 type Pending struct {
 	// Err is the outcome. It is valid once Finished is set.
 	Err      error
@@ -67,8 +74,14 @@ type callMemory struct {
 // await returns the Pending of a published record.
 func (d *draft) await() *Pending {
 	c := &Pending{
-		write: d.write, sequence: d.h.version.head.Sequence, batch: d.m.disk.taken + 1, replicas: d.replicas,
-		charged: d.charged, decidedAt: d.now.Wall, final: d.call == nil, undoneIDs: d.h.undoneIDs,
+		write:     d.write,
+		sequence:  d.h.version.head.Sequence,
+		undoneIDs: d.h.undoneIDs,
+		batch:     d.m.disk.taken + 1,
+		replicas:  d.replicas,
+		charged:   d.charged,
+		decidedAt: d.now.Wall,
+		final:     d.call == nil, // only calls are rolled back
 	}
 	if d.call != nil {
 		c.memory = d.m.callMemory.Get().(*callMemory)

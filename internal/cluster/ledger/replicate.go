@@ -98,7 +98,8 @@ func (m *Machine) followReplicas(now limiter.Instant, p int) {
 	}
 	changed := false
 	for _, c := range m.waiting[p] {
-		if c.write.Term == d.write.Term && (c.write != d.write || !slices.Equal(c.replicas, d.replicas)) {
+		isOutdated := c.write != d.write || !slices.Equal(c.replicas, d.replicas)
+		if isOutdated && c.write.Term == d.write.Term {
 			c.write = d.write
 			c.replicas = d.replicas
 			changed = true
@@ -135,9 +136,16 @@ func (m *Machine) Receive(now limiter.Instant, from ownership.Process, message *
 		r := &message.Records[i]
 		write := ownership.Write{From: from, Version: message.Version, Partition: r.Partition, Term: r.Position.Term, Class: ownership.Durable}
 		follows, reply := m.authority.Replicate(write, false)
+		if reply != ownership.Confirm {
+			continue
+		}
 
 		// A node that may confirm without following has a later term from a handoff, which included the record.
-		if reply == ownership.Confirm && (!follows || m.applyRecord(r)) {
+		hasRecord := true
+		if follows {
+			hasRecord = m.applyRecord(r)
+		}
+		if hasRecord {
 			m.disk.next.confirm(ackKey{from, r.Partition, r.Position.Term}, r.Position.Sequence)
 		}
 	}
@@ -149,7 +157,8 @@ func (m *Machine) Receive(now limiter.Instant, from ownership.Process, message *
 // applyRecord applies a record at a replica, and reports whether the book has it now.
 func (m *Machine) applyRecord(r *Record) bool {
 	h := m.holding(r.Partition)
-	if len(r.Book) > 0 && !h.version.head.reaches(r.Position) {
+	bringsMerge := len(r.Book) > 0 && !h.version.head.reaches(r.Position)
+	if bringsMerge {
 		if book, ok := ReadBook(r.Book); ok {
 			m.replace(&h.storedBook, book)
 		}
@@ -157,7 +166,7 @@ func (m *Machine) applyRecord(r *Record) bool {
 	head := h.version.head
 	switch {
 	case !head.sameBranch(r.Position):
-		return false
+		return false // the owner's snapshot has yet to arrive
 	case r.Position.Sequence <= head.Sequence:
 		return true // a snapshot had it
 	case r.Position.Sequence > head.Sequence+1 || len(r.Changes) == 0:
@@ -187,6 +196,7 @@ func (m *Machine) sendAcks(acks map[ackKey]uint64, failed bool) {
 }
 
 func (m *Machine) receiveAck(now limiter.Instant, from ownership.Process, ack Ack) {
+	// An ack can be late. One of an earlier term says nothing of the records that have its numbers now.
 	unconfirmed := func(c *Pending) bool {
 		return c.write.Term == ack.Term && m.authority.Continues(c.write, from) && !slices.Contains(c.confirmed, from.ID)
 	}

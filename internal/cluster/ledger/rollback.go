@@ -23,7 +23,8 @@ func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) 
 		if !c.Finished {
 			break
 		}
-		if d == nil || c.final || c.write.Term != d.write.Term {
+		ownsInSameTerm := d != nil && c.write.Term == d.write.Term
+		if c.final || !ownsInSameTerm {
 			// This call stays, so the earlier ones must too. Their rollback would erase its charge
 			// but not its ticket, and its void would then refund it a second time.
 			makeFinal(m.waiting[p][:i+1])
@@ -43,15 +44,16 @@ func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) 
 // undo puts back what a call has changed.
 func (d *draft) undo(c *Pending) {
 	d.setCall(c.Call, make([]limiter.Result, len(c.Call.Charges)))
-	if c.charged && c.Call.ID != (limiter.CallID{}) {
+	if c.charged && d.hasID() {
 		d.h.undoneIDs++
 	}
 	if c.charged {
 		// The table gives back the call's other limits and slots, and ends a cooldown that it has caused.
-		for i, charge := range c.Call.Charges {
-			d.limits[i].Units = -charge.Cost
+		for i := range c.Call.Charges {
+			d.limits[i].Units = -c.Call.Charges[i].Cost
 		}
-		_ = d.m.options.Table.DoPinned(d.now, d.refundCall(c.decidedAt), d.results, durable.First, d.limits) // it fails only in a handoff
+		refund := d.refundCall(c.decidedAt)
+		_ = d.m.options.Table.DoPinned(d.now, refund, d.results, durable.First, d.limits) // it fails only in a handoff
 	}
 	for _, e := range slices.Backward(c.replaced) {
 		// A sender that has given up on the call may have used its slot for another key since.

@@ -27,6 +27,12 @@ var (
 )
 
 // Runner runs a [Machine] on a node: it adds a lock, the clock and the disk. It is safe for concurrent use.
+//
+// These invariants hold:
+//
+//   - Once it has started, the machine is used only under mu, and nobody waits for the disk while holding mu.
+//   - At most one goroutine calls Store.Write.
+//   - The step that finishes a Pending closes its channel.
 type Runner struct {
 	clock *base.Clock
 	store Store
@@ -44,6 +50,7 @@ type Runner struct {
 	// writeBegan is the Instant.Mono at which the store's current write began, or 0.
 	writeBegan atomic.Int64
 
+	// mu guards the fields below.
 	mu      sync.Mutex
 	machine *Machine
 	closed  bool
@@ -110,12 +117,19 @@ func (r *Runner) Restored() []int { return r.restored }
 func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m := r.machine
 	now := r.clock.Now()
-	step(m, now)
+	step(r.machine, now)
+	r.startWriteLocked(now)
+	r.notifyLocked()
+}
 
+// startWriteLocked sees to it that the next batch is written, if one is due.
+func (r *Runner) startWriteLocked(now limiter.Instant) {
+	m := r.machine
+	if !m.WantsWrite() || r.writing {
+		return // the goroutine that writes looks for another batch before it ends
+	}
 	switch {
-	case !m.WantsWrite() || r.writing:
 	case r.store == nil:
 		m.TakeBatch()
 		m.Written(now, nil)
@@ -126,6 +140,11 @@ func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 		r.writing = true
 		r.writer.Go(r.write)
 	}
+}
+
+// notifyLocked wakes the goroutines that wait for the results of a step.
+func (r *Runner) notifyLocked() {
+	m := r.machine
 	for _, c := range m.TakeFinished() {
 		if c.done != nil {
 			close(c.done)
@@ -137,8 +156,11 @@ func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 	if m.Intents() > 0 {
 		base.Signal(r.hasIntents)
 	}
-	if len(m.outbox) > 0 && !r.hasMessages.Swap(true) {
-		base.Signal(r.messages)
+	if len(m.outbox) > 0 {
+		wasSignaled := r.hasMessages.Swap(true)
+		if !wasSignaled {
+			base.Signal(r.messages)
+		}
 	}
 }
 

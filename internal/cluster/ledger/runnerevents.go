@@ -35,7 +35,8 @@ func (r *Runner) DueEvents(ctx context.Context, within time.Duration) (events []
 		case <-c.done:
 		case <-ctx.Done():
 		}
-		if r.await(c, 0) == nil {
+		// The wait is over, so this only abandons a record that is still not stored.
+		if err := r.await(c, 0); err == nil {
 			events = append(events, due[i]...)
 		}
 	}

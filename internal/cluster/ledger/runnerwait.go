@@ -37,26 +37,34 @@ func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending,
 // complete waits for c, and decides the call again if it must. c is nil after ErrDiskSuspect.
 func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, within time.Duration) error {
 	deadline := time.Now().Add(within)
-	for ; ; within = time.Until(deadline) {
-		if c != nil {
-			err := r.await(c, within)
-			if err == nil {
-				r.recycle(c) // a call that has failed may still be rolled back
-			}
-			if !errors.Is(err, ErrAgain) {
-				return err
-			}
-		} else if err := r.Sync()(within); err != nil {
+	for {
+		again, err := r.awaitAttempt(c, within)
+		if !again {
 			return err
 		}
-		var err error
 		c, err = r.decide(call, results)
 		if c == nil && !errors.Is(err, ErrDiskSuspect) {
 			return err
 		}
+		within = time.Until(deadline)
 	}
 }
 
+// awaitAttempt waits for c, or for the disk if c is nil. It reports whether the call must then be decided again.
+func (r *Runner) awaitAttempt(c *Pending, within time.Duration) (again bool, err error) {
+	if c == nil {
+		waitForDisk := r.Sync()
+		err = waitForDisk(within)
+		return err == nil, err
+	}
+	err = r.await(c, within)
+	if err == nil {
+		r.recycle(c) // a call that has failed may still be rolled back
+	}
+	return errors.Is(err, ErrAgain), err
+}
+
+// recycle needs no lock, because the machine has let go of c, and the pool is safe for concurrent use.
 func (r *Runner) recycle(c *Pending) {
 	if c.memory != nil {
 		r.machine.callMemory.Put(c.memory)
@@ -124,7 +132,11 @@ func (r *Runner) timedOut(after time.Duration) {
 	// A call that had little time left, or waited mostly for the processor, is no evidence of a slow disk.
 	const slowWrite = 20 * time.Millisecond
 	began := r.writeBegan.Load()
-	if began != 0 && time.Duration(r.clock.Now().Mono-began) >= max(after/2, slowWrite) {
+	if began == 0 {
+		return // no write is in progress
+	}
+	writingFor := time.Duration(r.clock.Now().Mono - began)
+	if writingFor >= max(after/2, slowWrite) {
 		r.store.TimedOut()
 	}
 }

@@ -108,7 +108,7 @@ func (v *version) matchesAll(other *version, match func(own, other Position) boo
 	own := v.positions()
 	for _, p := range other.positions() {
 		reached := !v.damaged && slices.ContainsFunc(own, func(o Position) bool { return match(o, p) })
-		if p.Sequence > 0 && !reached {
+		if p.hasRecords() && !reached {
 			return false
 		}
 	}
@@ -133,9 +133,12 @@ func (v *version) isOwnedInTermOf(c ownership.Copy) bool {
 
 // fork makes head the start of a new branch.
 func (v *version) fork(head Position) {
-	all := v.positions()
-	v.ancestors = all[:min(len(all), maxAncestors)]
+	v.ancestors = latestBranches(v.positions())
 	v.head = head
+}
+
+func latestBranches(positions []Position) []Position {
+	return positions[:min(len(positions), maxAncestors)]
 }
 
 // join adds the records of other to v, which keeps its branch.
@@ -155,11 +158,11 @@ func (v *version) join(other *version) {
 	}
 	if len(all) > 0 {
 		v.head = all[0]
-		v.ancestors = all[1:min(len(all), 1+maxAncestors)]
+		v.ancestors = latestBranches(all[1:])
 	}
 }
 
-// chainID returns the Position.Chain of a cluster.
+// chainID returns the Position.Chain of a cluster. It is never noChain.
 func chainID(c ownership.Chain) uint64 {
 	return hashOf(c.Rank, uint64(c.Founded), uint64(c.Founder.ID), c.Founder.Instance) | 1
 }

@@ -93,13 +93,15 @@ func (m *Machine) loadHistory(now limiter.Instant) {
 		m.history.awaitsLease = !m.options.Alone
 	}
 	slices.Sort(m.history.inherited)
-	m.history.inherited = slices.Clone(slices.Compact(m.history.inherited))
+	distinct := slices.Compact(m.history.inherited)
+	m.history.inherited = slices.Clone(distinct) // frees the memory of the duplicates
 }
 
 func (h *history) inherit(end int64) {
 	// Most counters share a few ends.
 	const recent = 8
-	if !slices.Contains(h.inherited[max(len(h.inherited)-recent, 0):], end) {
+	firstRecent := max(len(h.inherited)-recent, 0)
+	if !slices.Contains(h.inherited[firstRecent:], end) {
 		h.inherited = append(h.inherited, end)
 	}
 }
@@ -121,7 +123,7 @@ func (m *Machine) loadPeriod(e Entry) {
 	if h.reopened == nil {
 		h.reopened = make(map[Key][]Period)
 	}
-	h.reopened[counter] = past
+	h.reopened[counter] = past // even if there are none, because the owner must consider the future ones
 }
 
 // undoSweeps puts back the counters that were swept in a period that is open again. A sweep is no
@@ -133,8 +135,11 @@ func (m *Machine) undoSweeps(h *holding) {
 		}
 		m.history.wentBack++
 		if h.entries.get(counter).End <= m.history.now {
-			m.set(&h.storedBook, counter, markValue(slices.MaxFunc(past, byEnd).Window))
-			h.reopened[counter] = past // a peer may still bring a later period
+			latest := slices.MaxFunc(past, byEnd)
+			m.set(&h.storedBook, counter, markValue(latest.Window))
+
+			// That has removed the period from the list, but a peer may still bring a later one.
+			h.reopened[counter] = past
 
 			// The node may have handed off the book that had this count.
 			m.noteImport(&h.storedBook, h.entries.get(counter).End)
@@ -206,7 +211,7 @@ func (h *holding) keepReopenedCounters(merged *Book) *Book {
 func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 	h := &m.history
 	h.now = now.Wall
-	if h.awaitsLease && (m.authority == nil || !m.authority.HasLease(ownership.Primary, ownership.Time(now.Mono))) {
+	if h.awaitsLease && !m.hasLease(now) {
 		return false
 	}
 	h.awaitsLease = false
@@ -217,11 +222,17 @@ func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 	return true
 }
 
+// hasLease reports whether the node has the lease of a member, and with it the time of its cluster.
+func (m *Machine) hasLease(now limiter.Instant) bool {
+	return m.authority != nil && m.authority.HasLease(ownership.Primary, ownership.Time(now.Mono))
+}
+
 // mayReopen reports whether an entry had ended at the start, by a clock that a cluster may yet set back.
 // A node can hold a lease on its own before it meets the others.
 func (m *Machine) mayReopen(key Key, value Value) bool {
 	started := m.history.started.Wall
-	return !m.options.Alone && isCounter(key) && value.End <= started && m.history.now < started+joinTime
+	clockMayGoBack := !m.options.Alone && m.history.now < started+joinTime
+	return clockMayGoBack && isCounter(key) && value.End <= started
 }
 
 // choosePeriods moves the counters with reopened periods into the right one, if this node owns them.
@@ -254,7 +265,7 @@ func (d *draft) choosePeriod(counter Key, past []Period) {
 		case p.End < stored.End:
 			open = append(open, p)
 		case !d.get(periodKey(counter, p.End)).Exists():
-			d.m.storePast(counter, p.deletion()) // the book knows better
+			d.m.storePast(counter, p.deletion()) // the counter is not beyond this period, so the book's count stands
 		}
 	}
 	current, changes := ChoosePeriod(stored, open, d.now.Wall)
@@ -268,7 +279,8 @@ func (d *draft) movePeriod(counter Key, current limiter.Window, changes ...Perio
 	old := d.get(counter)
 	d.closePeriod(Entry{counter, old}, current.End)
 	moved := Value{End: current.End, Units: current.Used, Extra: old.Extra}
-	d.setAndPin(counter, moved.withFields(0, scopeOf(old))) // the reported thresholds were of another period
+	moved = moved.withFields(0, scopeOf(old)) // the reported thresholds were of another period
+	d.setAndPin(counter, moved)
 	for _, p := range changes {
 		e := p.Entry(counter)
 		if p.Future {

@@ -91,8 +91,11 @@ func ChoosePeriod(stored limiter.Window, open []Period, now int64) (current limi
 	for _, later := range past[1:] {
 		earliest.absorb(later.Window)
 	}
-	for i, later := range past[1:] {
-		changes = append(changes, Period{later.Window, Retirement{Future: true, Clock: past[i].Clock, Successor: earliest.Window}})
+	for i := 1; i < len(past); i++ {
+		begunAt := past[i-1].Clock // the period before it had ended by then
+		future := Retirement{Future: true, Clock: begunAt, Successor: earliest.Window}
+		changes = append(changes, Period{past[i].Window, future})
 	}
-	return earliest.Window, append(changes, earliest.deletion())
+	changes = append(changes, earliest.deletion())
+	return earliest.Window, changes
 }
