@@ -24,7 +24,7 @@ func (p UsagePeriod) wasCharged() bool {
 		return true
 	}
 	if !p.stored.exists() {
-		return p.resetAt == 0 // then it is listed to keep the key of a counter
+		return p.resetAt == 0 // without a timeline, only a reset can have listed an unused key
 	}
 	t := p.readTimeline(nil)
 	return t.lastCheck > 0 || slices.ContainsFunc(t.steps, func(s step) bool { return s.units > 0 })

@@ -53,8 +53,8 @@ func (d *draft) firstAttempt() error {
 	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
 	mayCharge := ops.Of(call.Op).Charges
 	admitted := d.admitted()
-	isNewToTable := admitted && !d.results[0].Repeated
-	d.charged = mayCharge && (tookUnits || isNewToTable)
+	isNewCharge := mayCharge && admitted && !d.results[0].Repeated
+	d.charged = isNewCharge || (mayCharge && tookUnits)
 	onlyReceipt := call.Op == limiter.Peek && d.stamp.Recorded && admitted
 	switch {
 	case !d.charged && !onlyReceipt:

@@ -14,7 +14,7 @@ import (
 //
 //   - A Machine has one draft, which the next begin reuses. So a draft with changes is published before that,
 //     and within the same step.
-//   - A call fails before its first change, because nothing would undo that.
+//   - A call that fails must do so before its first change, because nothing would undo that.
 //   - Putting back replaced in reverse order undoes the call. Descriptions and the origin are only in changed,
 //     so they outlast a rollback.
 type draft struct {

@@ -24,7 +24,8 @@ const never = limiter.LifetimeEnd
 func (v Value) Exists() bool { return v.End != 0 }
 
 // rank lets a merge compare two values of one key without knowing their kind. The higher rank is the higher
-// count, the later time or ticket, or the receipt that is settled.
+// count, the later time or ticket, or the receipt that is settled. For other kinds the order is
+// arbitrary, but the same on all nodes.
 func (v Value) rank() int64 { return v.Units }
 
 // Entry is a key with its value. In a list of changes, the zero Value deletes the key.

@@ -166,7 +166,7 @@ func (d *draft) openReceipt(charges []charge) {
 	if d.m.options.StoresOnlyMarks {
 		d.setMarkedCharges(charges)
 	} else if _, known := d.m.receiptsSince(d.h); !known {
-		// An earlier owner whose clock was ahead may have issued receipts with a later time.
+		// A check that another book has decided can have a later time, if the clock of its node is ahead.
 		d.set(d.m.receiptsSinceKey(d.h.partition), receiptsSinceValue(d.now.Wall+clockMargin))
 	}
 }

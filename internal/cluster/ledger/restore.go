@@ -121,7 +121,7 @@ func (m *Machine) knowsAsSettled(r receipt) bool {
 //
 // A counter must come with the open receipts of its key, so that no settlement falls between the two.
 //
-// Restore sets raised[i] if entries[i] has raised a counter or added a receipt, also if it then fails with
+// Restore sets raised[i] to whether entries[i] has raised a counter or added a receipt, also if it then fails with
 // limiter.ErrFull or limiter.ErrElsewhere.
 func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store bool, raised []bool) (*Pending, error) {
 	d, err := m.begin(now, p)

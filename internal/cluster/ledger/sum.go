@@ -9,7 +9,7 @@ import "cmp"
 func (b *Book) addSeparateUsage(own, other *Book, now int64, policies Policies) {
 	key := cmp.Or(own.findOriginKey(), other.findOriginKey())
 	if key == (Key{}) {
-		return // an earlier release began both books, so nothing shows that they are separate
+		return // without an origin, nothing shows that the books are separate
 	}
 	ownOrigin := originOf(own.entries.get(key))
 	otherOrigin := originOf(other.entries.get(key))
