@@ -132,12 +132,12 @@ func (d *draft) refundCall(chargedAt int64) *limiter.Call {
 		var countsFor time.Duration
 		switch c.Limit.Algorithm {
 		case limiter.Concurrency:
-			continue
+			continue // a slot counts until it is released
 		case limiter.TokenBucket, limiter.LeakyBucket:
 			countsFor = c.Limit.RefillTime(c.Cost)
 		case limiter.SlidingLog, limiter.SlidingWindow:
 			countsFor = c.Limit.Period
-		default:
+		case limiter.FixedWindow, limiter.Quota:
 			countsFor = c.Limit.WindowEnd(limiter.At(chargedAt))
 		}
 		if time.Duration(d.now.Wall-chargedAt) >= countsFor {
