@@ -33,7 +33,8 @@ type Budget struct {
 	warnings logsample.Sampler[string]
 }
 
-// New returns the budget of a process with the given memory limit in bytes.
+// New returns the budget of a process with the given memory limit in bytes. Connections get a third of
+// that limit, transfers a fifth and work a tenth, so the budget grows with the one limit that an operator sets.
 func New(memory int64, log *slog.Logger) *Budget {
 	memory = max(memory, minMemory)
 	b := &Budget{log: log}

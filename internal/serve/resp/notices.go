@@ -70,6 +70,7 @@ func (c *conn) warnAbout(topic, message string, args ...any) {
 func (c *conn) warn(message string, args ...any) { c.warnAbout(message, message, args...) }
 
 // The bounds on the names that refusals counts besides the commands that this package knows.
+// Clients choose those names, and each becomes a label of a metric.
 const (
 	maxOtherNames = 32
 	maxNameLength = 24
