@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/twogen"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -18,8 +19,8 @@ const (
 
 // estimates holds recent answers of replicas for keys whose owners did not answer.
 type estimates struct {
-	mu           sync.Mutex
-	newer, older map[limiter.Subject]estimate
+	mu        sync.Mutex
+	bySubject twogen.Map[limiter.Subject, estimate]
 }
 
 // estimate is what a replica has left of a key's limits. tags and left have an element for each limit.
@@ -49,22 +50,14 @@ func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	known := &s.estimates
 	known.mu.Lock()
 	defer known.mu.Unlock()
-	if known.newer == nil || len(known.newer) == maxEstimates {
-		// Dropping a whole generation bounds the memory without a sweep.
-		known.older = known.newer
-		known.newer = make(map[limiter.Subject]estimate)
-	}
-	known.newer[call.Subject] = e
+	known.bySubject.Put(call.Subject, e, maxEstimates)
 }
 
 // lookup returns the estimate for call, or nil.
 func (known *estimates) lookup(call *limiter.Call, now limiter.Instant) []limiter.Result {
 	known.mu.Lock()
 	defer known.mu.Unlock()
-	e, ok := known.newer[call.Subject]
-	if !ok {
-		e = known.older[call.Subject]
-	}
+	e := known.bySubject.Get(call.Subject)
 
 	sameLimits := slices.EqualFunc(e.tags, call.Charges, func(tag uint64, c limiter.Charge) bool { return tag == c.Tag })
 	expired := now.Mono-e.at > int64(estimateTTL)

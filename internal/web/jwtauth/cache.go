@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"sync"
 	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/base/twogen"
 )
 
 // generationSize is half the number of tokens that the cache holds at most.
@@ -17,22 +19,19 @@ type entry struct {
 	claims             atomic.Pointer[claim]
 }
 
-// cache holds entries by the hash of their tokens, in two generations. When the
-// young one is full, the old one is dropped. A hit moves an entry to the young one.
+// cache holds entries by the hash of their tokens. When it is full, it forgets those that were
+// not used lately.
 type cache struct {
-	mu         sync.RWMutex
-	young, old map[[sha256.Size]byte]*entry
+	mu      sync.RWMutex
+	entries twogen.Map[[sha256.Size]byte, *entry]
 }
 
 func (c *cache) get(sum [sha256.Size]byte) *entry {
 	c.mu.RLock()
-	e, young := c.young[sum]
-	if !young {
-		e = c.old[sum]
-	}
+	e, isOld := c.entries.GetWithAge(sum)
 	c.mu.RUnlock()
-	if e != nil && !young {
-		c.put(sum, e)
+	if isOld {
+		c.put(sum, e) // a token in use must not be dropped with its generation
 	}
 	return e
 }
@@ -40,9 +39,5 @@ func (c *cache) get(sum [sha256.Size]byte) *entry {
 func (c *cache) put(sum [sha256.Size]byte, e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.young == nil || len(c.young) >= generationSize {
-		c.old = c.young
-		c.young = make(map[[sha256.Size]byte]*entry)
-	}
-	c.young[sum] = e
+	c.entries.Put(sum, e, generationSize)
 }

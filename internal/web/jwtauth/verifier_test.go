@@ -143,7 +143,7 @@ func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 			t.Fatalf("the token in use was dropped after %d others", i)
 		}
 	}
-	if size := len(c.young) + len(c.old); size > 2*generationSize || c.get(sum(1)) != nil {
+	if size := c.entries.Len(); size > 2*generationSize || c.get(sum(1)) != nil {
 		t.Errorf("%d entries", size)
 	}
 }
@@ -176,10 +176,11 @@ func BenchmarkVerify(b *testing.B) {
 		b.Run(tt.name, func(b *testing.B) {
 			v := &Verifier{Keys: testkit.Value(ParsePEM(pemOf(tt.key)))}
 			text := sign(tt.algorithm, tt.key, "", payload)
+			sum := sha256.Sum256([]byte(text))
 			b.ReportAllocs()
 			for b.Loop() {
 				if !tt.cached {
-					clear(v.cache.young)
+					v.cache.entries.Delete(sum)
 				}
 				if testkit.Value(testkit.Value(v.Verify(text, 0)).Claim("sub")) != "ana" {
 					b.Fatal("wrong claim")

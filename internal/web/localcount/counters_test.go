@@ -54,7 +54,7 @@ func TestOnlyTheLatestTicketsAreKept(t *testing.T) {
 		ts.put(strconv.Itoa(i), new(ticket))
 	}
 	if ts.get("0") != nil || ts.get(strconv.Itoa(keptTickets)) == nil {
-		t.Errorf("%d and %d tickets are kept", len(ts.newer), len(ts.older))
+		t.Errorf("%d tickets are kept", ts.byToken.Len())
 	}
 }
 

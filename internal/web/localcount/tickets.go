@@ -1,11 +1,11 @@
 package localcount
 
 import (
-	"cmp"
 	"crypto/rand"
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/twogen"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -26,22 +26,11 @@ type ticket struct {
 
 // tickets holds the open tickets by their tokens. A caller need not settle a receipt, so the older
 // ones are dropped when there are too many.
-type tickets struct{ newer, older map[string]*ticket }
+type tickets struct{ byToken twogen.Map[string, *ticket] }
 
-func (ts *tickets) get(token string) *ticket { return cmp.Or(ts.newer[token], ts.older[token]) }
-
-func (ts *tickets) put(token string, t *ticket) {
-	if ts.newer == nil || len(ts.newer) >= keptTickets {
-		ts.older = ts.newer
-		ts.newer = make(map[string]*ticket)
-	}
-	ts.newer[token] = t
-}
-
-func (ts *tickets) remove(token string) {
-	delete(ts.newer, token)
-	delete(ts.older, token)
-}
+func (ts *tickets) get(token string) *ticket    { return ts.byToken.Get(token) }
+func (ts *tickets) put(token string, t *ticket) { ts.byToken.Put(token, t, keptTickets) }
+func (ts *tickets) remove(token string)         { ts.byToken.Delete(token) }
 
 // issueLocked remembers t, and returns its token.
 func (c *Counters) issueLocked(t *ticket) string {

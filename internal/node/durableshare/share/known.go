@@ -3,6 +3,7 @@ package share
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/twogen"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,8 +20,8 @@ type knowledge struct {
 	// stored has the counters whose share was renewed. They are on disk, because a node that forgot
 	// one could admit another share of a spent limit in every outage.
 	stored map[limiter.CounterID]count
-	// newer and older have the others, as far as they fit.
-	newer, older map[limiter.CounterID]count
+	// recent has the others, as far as they fit.
+	recent twogen.Map[limiter.CounterID, count]
 }
 
 // count is an owner's count, and when this node heard it.
@@ -45,10 +46,11 @@ func usageOf(now limiter.Instant, l *limiter.Limit, r *limiter.Result) usage {
 }
 
 func (k *knowledge) find(now limiter.Instant, id limiter.CounterID) count {
-	for _, counts := range [...]map[limiter.CounterID]count{k.stored, k.newer, k.older} {
-		if c := counts[id]; !c.expired(now) {
-			return c
-		}
+	if c := k.stored[id]; !c.expired(now) {
+		return c
+	}
+	if c := k.recent.Get(id); !c.expired(now) {
+		return c
 	}
 	return count{}
 }
@@ -97,18 +99,13 @@ func (m *Machine) hear(now limiter.Instant, subject limiter.Subject, c *limiter.
 		heard.usage = earlier.usage // the calls overlapped, so either answer may be the newer
 	}
 	_, stored := k.stored[id]
-	delete(k.newer, id)
-	delete(k.older, id)
+	k.recent.Delete(id)
 	switch {
 	case heard.units <= c.Limit.Count/2:
 		m.dropCount(id)
 	case stored || (renews && !c.Limit.Soft):
 		m.saveCount(id, heard)
 	default:
-		if k.newer == nil || len(k.newer) >= maxHeard {
-			k.older = k.newer
-			k.newer = make(map[limiter.CounterID]count)
-		}
-		k.newer[id] = heard
+		k.recent.Put(id, heard, maxHeard)
 	}
 }
