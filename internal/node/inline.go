@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -20,8 +21,6 @@ func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline {
 
 // InlineDecisions returns this node's decisions of inline policies, by name and result.
 func (n *Node) InlineDecisions() map[string]map[string]uint64 { return n.inline.Decisions() }
-
-func isInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
 
 // findInline returns the named inline policy. It has no limits if no member lists it.
 func (n *Node) findInline(ctx context.Context, name string) *policy.Inline {
@@ -35,7 +34,7 @@ func (n *Node) findInline(ctx context.Context, name string) *policy.Inline {
 
 // setWithCounters returns the set in which to find the counters of a policy. The error is a policy.ErrInput.
 func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, error) {
-	if !isInline(name) {
+	if !policyset.IsInline(name) {
 		return n.setWithConfigured(ctx, name)
 	}
 	p := n.findInline(ctx, name)
@@ -48,7 +47,7 @@ func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, e
 
 // setWithOverrides is like setWithCounters, but an inline policy need not be listed.
 func (n *Node) setWithOverrides(name string) (*policy.Set, error) {
-	if !isInline(name) {
+	if !policyset.IsInline(name) {
 		return n.setWithConfigured(context.Background(), name)
 	}
 	return n.findInline(context.Background(), name).Set()
@@ -78,7 +77,7 @@ var errNoDelays = &policy.InputError{
 // prepareOverride returns the set in which to store o. For an inline policy, it names each limit of o after the one
 // that it replaces, because separate checks may declare different limits under one name.
 func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *policy.Set, warnings []string, err error) {
-	if !isInline(t.Policy) {
+	if !policyset.IsInline(t.Policy) {
 		set, err = n.setWithConfigured(context.Background(), t.Policy)
 		return set, nil, err
 	}

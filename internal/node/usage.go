@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/usage"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -52,7 +53,7 @@ func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err err
 	if err != nil {
 		return false, err
 	}
-	if !isInline(t.Policy) { // an inline limit is never durable
+	if !policyset.IsInline(t.Policy) { // an inline limit is never durable
 		found, err = n.usage.Erase(ctx, t)
 	}
 	wasDenied := n.eraseDenials(ctx, &key)

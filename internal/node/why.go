@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -90,7 +91,7 @@ func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Repo
 	for _, r := range n.index.Applicable(s.Policy, k.fingerprints(), k.address) {
 		s.Overrides = append(s.Overrides, runtimeOverride(r, nil))
 	}
-	if !isInline(s.Policy) {
+	if !policyset.IsInline(s.Policy) {
 		if o, found := n.engine.ConfiguredOverride(k.target); found {
 			s.Configured = &o
 		}

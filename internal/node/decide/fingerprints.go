@@ -2,8 +2,8 @@ package decide
 
 import (
 	"encoding/binary"
-	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -97,7 +97,7 @@ func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerpr
 // limits need none of this, because policies cannot be named policy.InlineName.
 func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.Subject) limiter.Subject {
 	name := a.Plan.Namespace()
-	isolated := (r.Isolated && r.Limit != nil) || isInline(r.Policy)
+	isolated := (r.Isolated && r.Limit != nil) || policyset.IsInline(r.Policy)
 	switch {
 	case name == policy.InlineName:
 	case isolated:
@@ -113,8 +113,6 @@ func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.S
 	return s
 }
 
-func isInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
-
 // SubjectOf returns the fingerprint of key in the named policy, and the subject of its counters. The key
 // may already be a fingerprint. The error is a policy.ErrInput.
 func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.Subject, err error) {
@@ -123,7 +121,7 @@ func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.
 		return fingerprint, stored, err
 	}
 	set := e.policies()
-	if isInline(policyName) { // its limits make no difference
+	if policyset.IsInline(policyName) { // its limits make no difference
 		set, err = (&policy.Inline{Name: policyName}).Set()
 		if err != nil {
 			return fingerprint, stored, err

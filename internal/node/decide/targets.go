@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,7 +26,7 @@ type lookup struct {
 
 // asCheck returns l's request in a form that a check accepts: an inline policy must bring its limits.
 func (l *lookup) asCheck() *policy.Request {
-	if !isInline(l.request.Policy) {
+	if !policyset.IsInline(l.request.Policy) {
 		return &l.request
 	}
 	limits := slices.Clone(l.policy.Limits)

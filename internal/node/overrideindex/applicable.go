@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -32,7 +33,7 @@ func (ix *Index) InlinePolicies() (names []string) {
 		return nil
 	}
 	for name := range t.byPolicy {
-		if isInline(name) {
+		if policyset.IsInline(name) {
 			names = append(names, name)
 		}
 	}

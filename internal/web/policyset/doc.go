@@ -3,4 +3,6 @@
 // A handler calls [MatchAhead] to find the policies that will apply, and [TakesSlots] to learn
 // whether the request needs a lease. A [Cache] keeps an answer that depends only on the set. The
 // node matches the request again, so after a reload it may apply other policies.
+//
+// [IsInline] tells the name of an inline policy from those of the set.
 package policyset

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -15,8 +15,6 @@ const inlinePoliciesPath = policiesPath + "/inline"
 type inlineNode interface {
 	InlinePolicies(ctx context.Context) []policy.Inline
 }
-
-func isInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
 
 // inlinePolicies serves GET /v1/policies/inline. The node is an inlineNode.
 func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
@@ -37,7 +35,7 @@ func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
 // setWith returns the set that has the named policy, if any has. An inline policy need not be listed.
 func (a *API) setWith(name string) (*policy.Set, error) {
 	node, listsInline := a.node.(inlineNode)
-	if !listsInline || !isInline(name) {
+	if !listsInline || !policyset.IsInline(name) {
 		return a.node.Policies(), nil
 	}
 	listed := node.InlinePolicies(context.Background())

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -92,7 +93,7 @@ func decodeOverride(data []byte, names []string, set *policy.Set, policyName str
 		}
 		return err
 	})
-	if isInline(policyName) {
+	if policyset.IsInline(policyName) {
 		return o, joinInputErrors(errs) // the node checks the rest, once it has named the limits
 	}
 	readable := !slices.ContainsFunc(errs, func(f *policy.InputError) bool { return f.Field != "expires_in" && f.Field != "note" })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -128,7 +129,7 @@ func overrideSpecs(o *policy.Override) policy.LimitSpecs {
 // inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
 // has one of them in the same currency.
 func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
-	if isInline(o.Policy) {
+	if policyset.IsInline(o.Policy) {
 		return true // any check may declare it
 	}
 	p, err := set.Policy(o.Policy)
@@ -154,7 +155,7 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 			response.Overrides = append(response.Overrides, newOverrideJSON(&all[i], set))
 		}
 	}
-	if name != "" && !isInline(name) && len(response.Overrides) == 0 { // a removed policy may still have overrides
+	if name != "" && !policyset.IsInline(name) && len(response.Overrides) == 0 { // a removed policy may still have overrides
 		if _, err := set.Policy(name); err != nil {
 			problem.Write(w, problem.Of(err))
 			return

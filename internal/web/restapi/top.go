@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -28,7 +29,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var unknown error
-	if q.Policy != "" && q.Policy != policy.InlineName && !isInline(q.Policy) && !listenerlabel.Is(q.Policy) {
+	if q.Policy != "" && q.Policy != policy.InlineName && !policyset.IsInline(q.Policy) && !listenerlabel.Is(q.Policy) {
 		_, unknown = a.node.Policies().Policy(q.Policy)
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)

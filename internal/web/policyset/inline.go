@@ -1,0 +1,11 @@
+package policyset
+
+import (
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// IsInline reports whether a name has the form "inline:NAME". Such a name stands for a [policy.Inline],
+// which is not among the configured policies.
+func IsInline(policyName string) bool { return strings.HasPrefix(policyName, policy.InlinePrefix) }
