@@ -14,9 +14,6 @@ import (
 // is then charged the highest of their costs, and not the sum. Skipping the inner check would not
 // do, because often only the route's middleware knows the request's costs, model or tier.
 
-// paidInFull makes policy.Applied.WithUnits leave a limit out.
-const paidInFull = -1
-
 // deductEnclosing removes from c.applied what enclosing middleware has already charged.
 func (e *Engine) deductEnclosing(ctx context.Context, c *check, r *policy.Request) {
 	record := charged.RecordOf(r.Attributes)
@@ -84,7 +81,7 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 		whole.applied = new(a.WithUnits(totals))
 		c.prepaid = append(c.prepaid, e.receiptPart(r, &whole))
 	}
-	if slices.Max(due) == paidInFull {
+	if charged.AllPaid(due) {
 		return false
 	}
 
@@ -98,7 +95,7 @@ func unitsDue(charge limiter.Charge, total int64, earlier charged.Total) int64 {
 	case !earlier.Checked:
 		return charge.Cost
 	case charge.Limit.Algorithm == limiter.Concurrency:
-		return paidInFull // a request needs only one slot
+		return charged.PaidInFull // a request needs only one slot
 	case total > earlier.Units:
 		return total - earlier.Units
 	case earlier.Usage > charge.Limit.Capacity() && !charge.Limit.Soft:
@@ -106,7 +103,7 @@ func unitsDue(charge limiter.Charge, total int64, earlier charged.Total) int64 {
 		// it. A cost of 0 charges nothing more, and gets the stricter limit's denial.
 		return 0
 	}
-	return paidInFull
+	return charged.PaidInFull
 }
 
 // refundEnclosing settles at 0 the receipts that enclosing middleware holds for subject, and

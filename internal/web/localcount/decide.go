@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -36,7 +37,7 @@ func (c *Counters) Decide(call *wire.Call, applied []policy.Applied) (reply wire
 			estimates = append(estimates, newEstimate(r, a, &p))
 		}
 		due := unitsDue(r, &p)
-		if slices.Max(due) == paidInFull {
+		if charged.AllPaid(due) {
 			continue
 		}
 		p = c.newPart(r, new(a.WithUnits(due)))

@@ -9,9 +9,6 @@ import (
 // A request can pass through several middlewares that apply the same policy and key. As in a node,
 // each counter is then charged the highest of their costs, and not the sum.
 
-// paidInFull makes policy.Applied.WithUnits leave a limit out.
-const paidInFull = -1
-
 // paid returns what enclosing middleware has charged to a counter.
 func paid(r *policy.Request, subject limiter.Subject, tag uint64) charged.Total {
 	record := charged.RecordOf(r.Attributes)
@@ -28,7 +25,7 @@ func unitsDue(r *policy.Request, p *part) []int64 {
 		earlier := paid(r, p.call.Subject, charge.Tag)
 		due[i] = charge.Cost - earlier.Units
 		if earlier.Checked && (due[i] <= 0 || isSlot(charge)) {
-			due[i] = paidInFull
+			due[i] = charged.PaidInFull
 		}
 	}
 	return due

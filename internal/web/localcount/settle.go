@@ -2,9 +2,9 @@ package localcount
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -25,14 +25,14 @@ func newEstimate(r *policy.Request, a *policy.Applied, p *part) estimate {
 		earlier := paid(r, p.call.Subject, charge.Tag).Units
 		switch {
 		case isSlot(charge) || charge.Limit.Soft:
-			units[i] = paidInFull
+			units[i] = charged.PaidInFull
 		case r.Peek:
 			units[i] = earlier
 		default:
 			units[i] = min(max(charge.Cost, earlier), limiter.MaxCount)
 		}
 	}
-	if slices.Max(units) == paidInFull {
+	if charged.AllPaid(units) {
 		return estimate{}
 	}
 	open := a.WithUnits(units)
