@@ -2,7 +2,6 @@ package restapi
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 	"strconv"
 
@@ -170,21 +169,32 @@ func readCosts(r *jsonreader.Reader, field string, other *policy.Costs) (*policy
 	if other != nil {
 		costs = *other
 	}
-	err := r.Members(func(name string) (err error) {
-		before := len(costs)
-		if field == "costs" {
-			costs[name], err = r.Integer("")
-		} else {
-			var amount policy.Amount
-			amount, err = readCharge(r, name)
-			maps.Copy(costs, policy.Costs(nil).WithAmount(name, amount))
+	err := r.Members(func(member string) error {
+		name, units, err := readCostEntry(r, field, member)
+		if err != nil {
+			return err
 		}
-		if err == nil && len(costs) == before {
-			err = problem.Invalid("", "is given twice")
+		// Members notices only a repeated spelling, but "usd" and "USD" are one currency.
+		if _, seen := costs[name]; seen {
+			return problem.Invalid("", "is given twice")
 		}
-		return err
+		costs[name] = units
+		return nil
 	})
 	return &costs, problem.PrefixField(field, err)
+}
+
+// readCostEntry reads one member of the field "costs" or "amounts", and returns it as an entry of policy.Costs.
+func readCostEntry(r *jsonreader.Reader, field, member string) (name string, units int64, err error) {
+	if field == "costs" {
+		units, err = r.Integer("")
+		return member, units, err
+	}
+	amount, err := readCharge(r, member)
+	if err != nil {
+		return "", 0, err
+	}
+	return costNameOf(member), int64(amount), nil
 }
 
 // readLimit reads a check's inline limit.

@@ -38,6 +38,15 @@ func readCharge(r *jsonreader.Reader, currency string) (policy.Amount, error) {
 	return amount, nil
 }
 
+// costNameOf returns the name under which policy.Costs holds an amount of the currency.
+func costNameOf(currency string) string {
+	// Package policy exports that name only as the key of an entry.
+	for name := range policy.Costs(nil).WithAmount(currency, 0) {
+		return name
+	}
+	return ""
+}
+
 // onlyAmounts reports whether costs has entries, and all are amounts of money.
 func onlyAmounts(costs policy.Costs) bool {
 	for name := range costs {
