@@ -203,10 +203,24 @@ func (s *Share) knownLeft(call *limiter.Call, replica []limiter.Result) []limite
 		return replica
 	}
 	for i, r := range replica {
-		agrees := r.Cooling || (!r.Allowed && !known[i].Cooling && r.Remaining <= known[i].Remaining)
-		if known[i].Allowed || agrees {
+		hasDenial := !known[i].Allowed
+		if !hasDenial || replicaIsStricter(r, known[i]) {
 			known[i] = r
 		}
 	}
 	return known
+}
+
+// replicaIsStricter reports whether a replica's result holds the key back at least as much as a remembered
+// denial of the same limit. Otherwise the denial must stay: the owner may have denied the key and
+// then failed before it replicated the last charges or the cooldown.
+func replicaIsStricter(replica, denial limiter.Result) bool {
+	switch {
+	case replica.Cooling:
+		return true
+	case replica.Allowed, denial.Cooling:
+		return false
+	default:
+		return replica.Remaining <= denial.Remaining
+	}
 }
