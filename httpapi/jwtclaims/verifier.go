@@ -120,7 +120,7 @@ func (v *Verifier) Update(o Options) error {
 	main.Others = verifiers[1:]
 	main.Leeway = cmp.Or(o.Leeway, defaultLeeway)
 	v.reader.Store(&tokenReader{header: http.CanonicalHeaderKey(cmp.Or(o.Header, authorization)), cookie: o.Cookie, verifier: main})
-	v.setRemotes(next)
+	v.setRemotesLocked(next)
 	return nil
 }
 
@@ -128,11 +128,11 @@ func (v *Verifier) Update(o Options) error {
 func (v *Verifier) Close() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.setRemotes(nil)
+	v.setRemotesLocked(nil)
 }
 
-// setRemotes closes the remotes that are not in next, and keeps their counts. The caller holds mu.
-func (v *Verifier) setRemotes(next map[string]*jwtauth.Remote) {
+// setRemotesLocked closes the remotes that are not in next, and keeps their counts.
+func (v *Verifier) setRemotesLocked(next map[string]*jwtauth.Remote) {
 	for url, r := range v.remotes.all() {
 		if next[url] == nil {
 			r.Close()

@@ -181,7 +181,7 @@ func (t *turns) startLocked(q *fairQueue, work int) {
 	}
 }
 
-func (t *turns) queueFor(w *waiter) *fairQueue {
+func (t *turns) queueForLocked(w *waiter) *fairQueue {
 	if w.demand.isBulk() {
 		return &t.batches
 	}
@@ -201,7 +201,7 @@ func (t *turns) join(w *waiter) bool {
 	if !t.backlogged.Load() {
 		return false
 	}
-	t.queueFor(w).push(w)
+	t.queueForLocked(w).push(w)
 	if !t.polling {
 		t.startPollingLocked()
 	}
@@ -212,5 +212,5 @@ func (t *turns) join(w *waiter) bool {
 func (t *turns) withdraw(w *waiter) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.queueFor(w).remove(w)
+	return t.queueForLocked(w).remove(w)
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// apply merges entries into the placement, reclaims this node's entry if necessary, and
-// publishes a new View if anything changed. On an error nothing has changed. The caller holds
-// mu.
-func (m *Membership) apply(entries []wireEntry) error {
+// applyLocked merges entries into the placement, reclaims this node's entry if necessary, and
+// publishes a new View if anything changed. On an error nothing has changed.
+func (m *Membership) applyLocked(entries []wireEntry) error {
 	now := time.Now()
 	next, changed := m.placement.merge(entries, now, m.knownAlive)
 	self := m.self
-	if own, ok := next.records[self.ID]; ok && m.mustReclaim(own.entry) {
+	if own, ok := next.records[self.ID]; ok && m.mustReclaimLocked(own.entry) {
 		self.Incarnation = own.incarnation + 1
 		claim := wireEntry{id: self.ID, entry: entry{self.Incarnation, base.StateActive}}
 		next, changed = next.merge([]wireEntry{claim}, now, m.knownAlive)
@@ -44,9 +43,9 @@ func (m *Membership) apply(entries []wireEntry) error {
 	}
 	m.placement = next
 	m.ring = r
-	m.forgetDeparted()
-	m.buildView(m.table.ownerBoots())
-	m.published.Store(&next) // after buildView, because Merge takes it to mean that the View is up to date
+	m.forgetDepartedLocked()
+	m.buildViewLocked(m.table.ownerBoots())
+	m.published.Store(&next) // after buildViewLocked, because Merge takes it to mean that the View is up to date
 
 	// The saver reads the published placement without the lock. If it woke any earlier, it could
 	// save the previous one and then sleep until the next change.
@@ -65,12 +64,12 @@ func (m *Membership) knownAlive(id string, incarnation uint64) bool {
 	return id == m.o.ID || m.table.alive(id, incarnation)
 }
 
-// mustReclaim reports whether this active owner must publish its entry again at a higher
+// mustReclaimLocked reports whether this active owner must publish its entry again at a higher
 // incarnation, because own, the entry in the placement, supersedes it. That happens after the
 // clock was set back, or after an eviction during a network split. If the entry belongs to
 // another live node, it is a name conflict instead.
-func (m *Membership) mustReclaim(own entry) bool {
-	if !m.isActiveOwner() || !own.supersedes(entry{m.self.Incarnation, base.StateActive}) {
+func (m *Membership) mustReclaimLocked(own entry) bool {
+	if !m.isActiveOwnerLocked() || !own.supersedes(entry{m.self.Incarnation, base.StateActive}) {
 		return false
 	}
 	return own.state != base.StateActive || !m.table.alive(m.self.ID, own.incarnation)
@@ -81,19 +80,19 @@ func (m *Membership) mustReclaim(own entry) bool {
 func (m *Membership) Renew() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.isActiveOwner() {
+	if !m.isActiveOwnerLocked() {
 		return
 	}
 	m.self.Incarnation++
-	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
 		m.log.Error("cannot renew this node's ring entry", "error", err)
 	}
 	base.Signal(m.metaChanged)
 	base.Signal(m.placementChanged)
 }
 
-// isActiveOwner reports whether this node claims partitions.
-func (m *Membership) isActiveOwner() bool {
+// isActiveOwnerLocked reports whether this node claims partitions.
+func (m *Membership) isActiveOwnerLocked() bool {
 	return m.self.Role == base.RoleOwner && m.self.State == base.StateActive
 }
 
@@ -102,7 +101,7 @@ func (m *Membership) refresh(ctx context.Context) {
 	m.mu.Lock()
 	opened, ended := m.refreshLocked()
 	for _, b := range m.table.takeGone() {
-		m.startSearch(ctx, b, time.Now())
+		m.startSearchLocked(ctx, b, time.Now())
 	}
 	m.mu.Unlock()
 	for _, s := range ended {
@@ -125,19 +124,19 @@ func (m *Membership) refreshLocked() (opened, ended []*session) {
 			entries = append(entries, wireEntry{id: b.ID, entry: entry{b.Incarnation, b.State}})
 		}
 	}
-	opened, ended = m.sessions.update(m.self.ID, m.runningBoots(boots))
-	if err := m.apply(entries); err != nil {
+	opened, ended = m.sessions.update(m.self.ID, m.runningBootsLocked(boots))
+	if err := m.applyLocked(entries); err != nil {
 		m.log.Error("cannot apply gossip to the ring", "error", err)
 	}
-	m.buildView(boots)
-	m.updateKnown(boots)
-	m.table.keepLost(m.stillExpected(boots))
+	m.buildViewLocked(boots)
+	m.updateKnownLocked(boots)
+	m.table.keepLost(m.stillExpectedLocked(boots))
 	return opened, ended
 }
 
-// runningBoots returns the boot that represents each ID: one of live, or else one that gossip has
+// runningBootsLocked returns the boot that represents each ID: one of live, or else one that gossip has
 // declared dead although its session is up.
-func (m *Membership) runningBoots(live []boot) map[string]boot {
+func (m *Membership) runningBootsLocked(live []boot) map[string]boot {
 	chosen := currentBoots(live)
 	for _, b := range m.table.lostBoots() {
 		if _, replaced := chosen[b.ID]; !replaced && m.sessions.reaches(b) {
@@ -147,10 +146,10 @@ func (m *Membership) runningBoots(live []boot) map[string]boot {
 	return chosen
 }
 
-// stillExpected returns a function that reports whether to keep trying to contact a process that
+// stillExpectedLocked returns a function that reports whether to keep trying to contact a process that
 // gossip has declared dead. That is so if its member is still active in the placement, and none
 // of the live processes in boots has the same ID.
-func (m *Membership) stillExpected(boots []boot) func(boot) bool {
+func (m *Membership) stillExpectedLocked(boots []boot) func(boot) bool {
 	live := currentBoots(boots)
 	return func(b boot) bool {
 		_, replaced := live[b.ID]
@@ -158,12 +157,12 @@ func (m *Membership) stillExpected(boots []boot) func(boot) bool {
 	}
 }
 
-// buildView publishes a new View if its inputs have changed. The caller holds mu.
-func (m *Membership) buildView(boots []boot) {
+// buildViewLocked publishes a new View if its inputs have changed.
+func (m *Membership) buildViewLocked(boots []boot) {
 	parts := viewParts{
-		ring: m.owningRing(), placement: m.visibleRing(), epoch: m.placement.epoch(),
-		sessions: m.sessions.generation, clients: m.countClients(), ended: m.progress.closed,
-		awaits: len(m.awaitedOwners(boots)) > 0,
+		ring: m.owningRingLocked(), placement: m.visibleRingLocked(), epoch: m.placement.epoch(),
+		sessions: m.sessions.generation, clients: m.countClientsLocked(), ended: m.progress.closed,
+		awaits: len(m.awaitedOwnersLocked(boots)) > 0,
 	}
 	if parts == m.built {
 		return
@@ -181,8 +180,8 @@ func (m *Membership) buildView(boots []boot) {
 	m.o.Follow(v)
 }
 
-// countClients returns the number of live members in the client role, including this node.
-func (m *Membership) countClients() int {
+// countClientsLocked returns the number of live members in the client role, including this node.
+func (m *Membership) countClientsLocked() int {
 	n := m.table.clientsExcept(m.self.ID)
 	if m.self.Role == base.RoleClient {
 		n++
@@ -197,16 +196,16 @@ func (m *Membership) assign(r *ring.Ring) {
 	}
 }
 
-// owningRing returns View.Ring.
-func (m *Membership) owningRing() *ring.Ring {
+// owningRingLocked returns View.Ring.
+func (m *Membership) owningRingLocked() *ring.Ring {
 	if r := m.assigned.Load(); r != nil && m.progress.admitted {
 		return r
 	}
-	return m.visibleRing()
+	return m.visibleRingLocked()
 }
 
-// visibleRing returns View.Placement.
-func (m *Membership) visibleRing() *ring.Ring {
+// visibleRingLocked returns View.Placement.
+func (m *Membership) visibleRingLocked() *ring.Ring {
 	switch {
 	case !m.progress.admitted:
 		// Another node may have this node's name, so it must not decide yet.

@@ -40,21 +40,21 @@ func (m *Membership) onTrial() bool {
 func (m *Membership) Rejected() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.rejection() != ""
+	return m.rejectionLocked() != ""
 }
 
-// rejection explains why this node stays out of service for its Change, or returns "". It gives the other
-// peers until aloneTimeout to accept the node. The caller holds mu.
-func (m *Membership) rejection() string {
+// rejectionLocked explains why this node stays out of service for its Change, or returns "". It gives the other
+// peers until aloneTimeout to accept the node.
+func (m *Membership) rejectionLocked() string {
 	if m.trial == nil || time.Since(m.progress.started) < aloneTimeout {
 		return ""
 	}
 	return m.trial.rejection
 }
 
-// changeAllowsAdmission reports whether a peer has accepted this node's settings, or all have been
-// asked and none has rejected them. The caller holds mu.
-func (m *Membership) changeAllowsAdmission() bool {
+// changeAllowsAdmissionLocked reports whether a peer has accepted this node's settings, or all have been
+// asked and none has rejected them.
+func (m *Membership) changeAllowsAdmissionLocked() bool {
 	return m.trial == nil || (m.seedsTried.Load() && m.trial.rejection == "")
 }
 
@@ -82,7 +82,7 @@ func (m *Membership) noteAcceptance() {
 // noteRejection records a failed exchange if it shows that t has the former settings.
 func (m *Membership) noteRejection(t target, err error) {
 	m.mu.Lock()
-	open := m.mayBeRejected()
+	open := m.mayBeRejectedLocked()
 	m.mu.Unlock()
 	if !open {
 		return
@@ -104,16 +104,16 @@ func (m *Membership) noteRejection(t target, err error) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mayBeRejected() {
+	if m.mayBeRejectedLocked() {
 		m.trial.rejection = fmt.Sprintf("this node's data directory was last used with another %s, and the node at %s %s: "+
 			"undo the change and restart this node; to make it on purpose, stop all nodes first "+
 			"(see docs/reference/data.md#another-label-or-secret)", strings.Join(change.Settings, " and "), t.addr, reason)
 	}
 }
 
-// mayBeRejected reports whether a rejection would be the first, and in time. A node that has begun to
-// serve goes on, as it does in any other trouble with its peers. The caller holds mu.
-func (m *Membership) mayBeRejected() bool {
+// mayBeRejectedLocked reports whether a rejection would be the first, and in time. A node that has begun to
+// serve goes on, as it does in any other trouble with its peers.
+func (m *Membership) mayBeRejectedLocked() bool {
 	return m.trial != nil && m.trial.rejection == "" && !m.progress.admitted
 }
 

@@ -65,18 +65,18 @@ func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 // majority reports whether some is more than half of all.
 func majority(some, all int) bool { return 2*some > all }
 
-// applyCoreEvictions evicts from the placement the unreachable members that the ownership
+// applyCoreEvictionsLocked evicts from the placement the unreachable members that the ownership
 // protocol (core) no longer lists. A member that it never listed may belong to a cluster that
-// has yet to merge, and is kept for EvictAfter. The caller holds mu.
-func (m *Membership) applyCoreEvictions(core base.Core, now time.Time) {
+// has yet to merge, and is kept for EvictAfter.
+func (m *Membership) applyCoreEvictionsLocked(core base.Core, now time.Time) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
-		if m.seemsAlive(id, now) {
+		if m.seemsAliveLocked(id, now) {
 			continue
 		}
 		since[id] = cmp.Or(m.absences.since[id], now)
 		if omits, listedBefore := core.Omits(id); omits && (listedBefore || now.Sub(since[id]) >= m.o.EvictAfter) {
-			if err := m.evict(id); err != nil {
+			if err := m.evictLocked(id); err != nil {
 				m.log.Error("cannot remove an evicted member from the ring", "member", id, "error", err)
 			}
 		}
@@ -84,11 +84,11 @@ func (m *Membership) applyCoreEvictions(core base.Core, now time.Time) {
 	m.absences.since = since
 }
 
-// seemsAlive reports whether this node reaches a member, or gossip lists it. Gossip lists a dead
+// seemsAliveLocked reports whether this node reaches a member, or gossip lists it. Gossip lists a dead
 // process for many seconds, so it does not count for an incarnation that this node has reached and
 // whose port now refuses. A live member that is evicted reclaims its entry at a higher one.
-func (m *Membership) seemsAlive(id string, now time.Time) bool {
-	if m.reaches(id) {
+func (m *Membership) seemsAliveLocked(id string, now time.Time) bool {
+	if m.reachesLocked(id) {
 		return true
 	}
 	s := m.sessions.byID[id]
@@ -97,42 +97,42 @@ func (m *Membership) seemsAlive(id string, now time.Time) bool {
 	// A restarted member's entry can arrive over a session before gossip lists its new process. The
 	// core has then evicted the previous process, not this one.
 	justAnnounced := now.Sub(m.placement.records[id].since) < gossipDelay
-	return !lost && (justAnnounced || m.aliveInGossip(id))
+	return !lost && (justAnnounced || m.aliveInGossipLocked(id))
 }
 
-// evictAbsent evicts owners that have been unreachable for EvictAfter. If the ownership protocol
-// is running, it applies that protocol's evictions instead. The caller holds mu.
-func (m *Membership) evictAbsent(now time.Time) {
-	if !m.isActiveOwner() {
+// evictAbsentLocked evicts owners that have been unreachable for EvictAfter. If the ownership protocol
+// is running, it applies that protocol's evictions instead.
+func (m *Membership) evictAbsentLocked(now time.Time) {
+	if !m.isActiveOwnerLocked() {
 		return
 	}
 	if core := m.core.Load(); core != nil {
-		m.applyCoreEvictions(*core, now)
+		m.applyCoreEvictionsLocked(*core, now)
 		return
 	}
-	m.absences.update(now, len(m.ring.Members()), m.unreachableOwners())
+	m.absences.update(now, len(m.ring.Members()), m.unreachableOwnersLocked())
 	var gone []string
 	for _, id := range m.ring.Members() {
-		if m.absences.overdue(id, now, m.o.EvictAfter) && !m.aliveInGossip(id) {
+		if m.absences.overdue(id, now, m.o.EvictAfter) && !m.aliveInGossipLocked(id) {
 			gone = append(gone, id)
 		}
 	}
-	gone = append(gone, m.overdueLeavers(now)...)
+	gone = append(gone, m.overdueLeaversLocked(now)...)
 	for _, id := range gone {
 		m.log.Warn("evicting a member that has been unreachable for too long",
 			"member", id, "after", m.o.EvictAfter)
-		if err := m.evict(id); err != nil {
+		if err := m.evictLocked(id); err != nil {
 			m.log.Error("cannot evict a member", "member", id, "error", err)
 		}
 	}
 }
 
-// overdueLeavers returns the members in StateLeaving that have been gone for EvictAfter. They
+// overdueLeaversLocked returns the members in StateLeaving that have been gone for EvictAfter. They
 // stay in the placement until then because they may still have counters.
-func (m *Membership) overdueLeavers(now time.Time) (gone []string) {
+func (m *Membership) overdueLeaversLocked(now time.Time) (gone []string) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
-		if m.placement.records[id].state != base.StateLeaving || m.reaches(id) || m.aliveInGossip(id) {
+		if m.placement.records[id].state != base.StateLeaving || m.reachesLocked(id) || m.aliveInGossipLocked(id) {
 			continue
 		}
 		since[id] = now
@@ -147,28 +147,27 @@ func (m *Membership) overdueLeavers(now time.Time) (gone []string) {
 	return gone
 }
 
-// unreachableOwners returns the other owners to which this node has no working session.
-func (m *Membership) unreachableOwners() []string {
+// unreachableOwnersLocked returns the other owners to which this node has no working session.
+func (m *Membership) unreachableOwnersLocked() []string {
 	var absent []string
 	for _, id := range m.ring.Members() {
-		if id != m.self.ID && !m.reaches(id) {
+		if id != m.self.ID && !m.reachesLocked(id) {
 			absent = append(absent, id)
 		}
 	}
 	return absent
 }
 
-// aliveInGossip reports whether gossip considers the member alive. Evicting it would be
+// aliveInGossipLocked reports whether gossip considers the member alive. Evicting it would be
 // useless: other nodes reach it, and it would reclaim its entry.
-func (m *Membership) aliveInGossip(id string) bool {
+func (m *Membership) aliveInGossipLocked(id string) bool {
 	return m.table.alive(id, m.placement.records[id].incarnation)
 }
 
-// evict marks a member as evicted in the placement, and pushes that to other owners. The
-// caller holds mu.
-func (m *Membership) evict(id string) error {
+// evictLocked marks a member as evicted in the placement, and pushes that to other owners.
+func (m *Membership) evictLocked(id string) error {
 	own := m.placement.records[id]
-	if err := m.apply([]wireEntry{{id: id, entry: entry{own.incarnation, base.StateEvicted}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: id, entry: entry{own.incarnation, base.StateEvicted}}}); err != nil {
 		return err
 	}
 	base.Signal(m.placementChanged)
@@ -204,7 +203,7 @@ func (m *Membership) Evict(id string, force bool) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.evict(id)
+	return m.evictLocked(id)
 }
 
 // checkEvictable returns an error if the placement does not allow the eviction.
@@ -212,11 +211,11 @@ func (m *Membership) checkEvictable(id string, force bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	owners := len(m.ring.Members())
-	absent := len(m.unreachableOwners())
+	absent := len(m.unreachableOwnersLocked())
 	switch {
 	case !slices.Contains(m.placement.holders(""), id):
 		return fmt.Errorf("%w: %q", ErrNoMember, id)
-	case id == m.self.ID || m.reaches(id) || m.aliveInGossip(id):
+	case id == m.self.ID || m.reachesLocked(id) || m.aliveInGossipLocked(id):
 		return base.MemberAlive(id)
 	case !force && 2*(owners-absent) < owners:
 		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use --force if the others are gone for good",

@@ -12,9 +12,8 @@ import (
 // blockedAfter is how long an active owner may be outside a cluster before it blames a port.
 const blockedAfter = 2 * time.Second
 
-// noteOutside asks the core whether this owner is in a cluster, and gossips a change. The caller
-// holds mu.
-func (m *Membership) noteOutside() {
+// noteOutsideLocked asks the core whether this owner is in a cluster, and gossips a change.
+func (m *Membership) noteOutsideLocked() {
 	core := m.core.Load()
 	outside := core != nil && m.self.Role == base.RoleOwner && !(*core).InCluster()
 	if outside != m.outside {
@@ -23,34 +22,33 @@ func (m *Membership) noteOutside() {
 	}
 }
 
-// bringsCluster reports whether this node must wait for b instead of founding a cluster: b is in
+// bringsClusterLocked reports whether this node must wait for b instead of founding a cluster: b is in
 // one, or will found one because its name sorts first.
-func (m *Membership) bringsCluster(b boot) bool {
+func (m *Membership) bringsClusterLocked(b boot) bool {
 	if b.ID == m.self.ID || b.Role != base.RoleOwner || b.State >= base.StateLeaving {
 		return false
 	}
 	return !b.outside || b.ID < m.self.ID
 }
 
-// awaitedOwners returns the owners that keep this node from founding a cluster. The caller holds
-// mu.
-func (m *Membership) awaitedOwners(live []boot) []boot {
+// awaitedOwnersLocked returns the owners that keep this node from founding a cluster.
+func (m *Membership) awaitedOwnersLocked(live []boot) []boot {
 	var awaited []boot
-	for _, b := range m.runningBoots(live) {
-		if m.bringsCluster(b) {
+	for _, b := range m.runningBootsLocked(live) {
+		if m.bringsClusterLocked(b) {
 			awaited = append(awaited, b)
 		}
 	}
 	return awaited
 }
 
-// blockedPort says which port keeps this node out of the cluster that it has heard of. It returns
-// "" if there is no sign of that. The caller holds mu.
-func (m *Membership) blockedPort(now time.Time, live []boot) string {
-	if !m.outside || !m.isActiveOwner() || now.Sub(m.progress.activated) < blockedAfter {
+// blockedPortLocked says which port keeps this node out of the cluster that it has heard of. It returns
+// "" if there is no sign of that.
+func (m *Membership) blockedPortLocked(now time.Time, live []boot) string {
+	if !m.outside || !m.isActiveOwnerLocked() || now.Sub(m.progress.activated) < blockedAfter {
 		return ""
 	}
-	awaited := m.awaitedOwners(live)
+	awaited := m.awaitedOwnersLocked(live)
 	if len(awaited) == 0 {
 		return ""
 	}

@@ -68,10 +68,10 @@ func (m *Membership) activateIfSeedless() {
 	mustAsk := m.trial != nil && len(m.known.ByID) > 0
 	if len(m.o.Join) == 0 && !mustAsk {
 		m.progress.admitted = true
-		m.activate(time.Now())
+		m.activateLocked(time.Now())
 		m.progress.ready = true
-		m.noteOutside()
-		m.noteOwners()
+		m.noteOutsideLocked()
+		m.noteOwnersLocked()
 	}
 }
 
@@ -81,11 +81,11 @@ func (m *Membership) activateIfSeedless() {
 // owner, and nor does a node whose changed settings are rejected. The channel stays open if the membership fails or leaves first.
 func (m *Membership) OwnersKnown() <-chan struct{} { return m.ownersKnown }
 
-// noteOwners closes ownersKnown once this node has been admitted, and knows an owner or is a
-// client. It also does so if the node is rejected, so that it can report that. The caller holds mu.
-func (m *Membership) noteOwners() {
+// noteOwnersLocked closes ownersKnown once this node has been admitted, and knows an owner or is a
+// client. It also does so if the node is rejected, so that it can report that.
+func (m *Membership) noteOwnersLocked() {
 	known := len(m.view.Load().Announced()) > 0 || m.self.Role == base.RoleClient
-	if (m.progress.admitted && known) || m.rejection() != "" {
+	if (m.progress.admitted && known) || m.rejectionLocked() != "" {
 		m.ownersOnce.Do(func() { close(m.ownersKnown) })
 	}
 }
@@ -122,33 +122,33 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	m.published.Store(new(m.placement))
 	boots := m.table.boots()
 	if !p.ready {
-		m.countSameTicks(boots)
+		m.countSameTicksLocked(boots)
 	}
 	for _, b := range m.sessions.newlyDown() {
-		m.startSearch(ctx, b, now)
+		m.startSearchLocked(ctx, b, now)
 		base.Signal(m.table.changed) // the session may have been kept open for a boot that gossip declared dead
 	}
-	if !m.checkNameConflict(now, boots) {
+	if !m.checkNameConflictLocked(now, boots) {
 		return joiningTick
 	}
 	waited := now.Sub(p.started)
-	if !p.admitted && (p.contacted || waited >= aloneTimeout) && m.changeAllowsAdmission() {
+	if !p.admitted && (p.contacted || waited >= aloneTimeout) && m.changeAllowsAdmissionLocked() {
 		p.admitted = true
-		m.buildView(boots)
+		m.buildViewLocked(boots)
 	}
-	if p.admitted && p.activated.IsZero() && m.mayActivate(now) {
-		m.activate(now)
+	if p.admitted && p.activated.IsZero() && m.mayActivateLocked(now) {
+		m.activateLocked(now)
 		m.running.Go(func() { m.pushState(ctx) })
 	}
-	m.watchOwners(now)
-	m.evictAbsent(now)
-	m.noteOwners()
-	m.noteOutside()
-	blocked := m.blockedPort(now, boots)
+	m.watchOwnersLocked(now)
+	m.evictAbsentLocked(now)
+	m.noteOwnersLocked()
+	m.noteOutsideLocked()
+	blocked := m.blockedPortLocked(now, boots)
 	if blocked != "" && m.refused.allow(blocked) {
 		m.log.Warn("cannot join the cluster yet", "reason", blocked)
 	}
-	mistake := m.mistake()
+	mistake := m.mistakeLocked()
 	if mistake != "" {
 		p.ready = false
 		if m.refused.allow(mistake) {
@@ -156,9 +156,9 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 		}
 	}
 	if !p.activated.IsZero() && !p.ready && blocked == "" && mistake == "" {
-		p.ready = m.mayBeReady(now.Sub(p.activated), boots)
+		p.ready = m.mayBeReadyLocked(now.Sub(p.activated), boots)
 		if p.ready {
-			m.log.Info("ready", "owners", len(m.ring.Members()), "alone", m.alone(boots))
+			m.log.Info("ready", "owners", len(m.ring.Members()), "alone", m.aloneLocked(boots))
 		}
 	}
 	if p.ready {
@@ -167,8 +167,8 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	return joiningTick
 }
 
-// countSameTicks counts the consecutive ticks with the same ring and boots.
-func (m *Membership) countSameTicks(boots []boot) {
+// countSameTicksLocked counts the consecutive ticks with the same ring and boots.
+func (m *Membership) countSameTicksLocked(boots []boot) {
 	var h maphash.Hash
 	h.SetSeed(viewHashSeed)
 	maphash.WriteComparable(&h, m.ring.Digest())
@@ -186,17 +186,17 @@ func (m *Membership) countSameTicks(boots []boot) {
 
 var viewHashSeed = maphash.MakeSeed()
 
-// mayActivate reports whether an admitted node can become active: it has found no other node,
+// mayActivateLocked reports whether an admitted node can become active: it has found no other node,
 // it is still in the ring from its previous run, or the view has settled or timed out.
-func (m *Membership) mayActivate(now time.Time) bool {
+func (m *Membership) mayActivateLocked(now time.Time) bool {
 	return !m.progress.contacted ||
 		m.placement.records[m.self.ID].state == base.StateActive ||
 		m.progress.sameTicks >= settledTicks ||
 		now.Sub(m.progress.firstContact) >= viewTimeout
 }
 
-// mayBeReady reports whether a node that has been active for the given time can become ready.
-func (m *Membership) mayBeReady(active time.Duration, boots []boot) bool {
+// mayBeReadyLocked reports whether a node that has been active for the given time can become ready.
+func (m *Membership) mayBeReadyLocked(active time.Duration, boots []boot) bool {
 	switch {
 	case active >= settleTimeout:
 		return true
@@ -204,15 +204,15 @@ func (m *Membership) mayBeReady(active time.Duration, boots []boot) bool {
 		return false
 	case !m.progress.contacted:
 		return true
-	case active >= viewTimeout && slices.ContainsFunc(m.ring.Members(), m.reaches):
+	case active >= viewTimeout && slices.ContainsFunc(m.ring.Members(), m.reachesLocked):
 		return true
 	}
-	return m.progress.sameTicks >= settledTicks && m.reachesAll(boots)
+	return m.progress.sameTicks >= settledTicks && m.reachesAllLocked(boots)
 }
 
-// activate makes this node active. An owner adds its entry to the placement, at an incarnation
-// above any seen for its ID. The caller holds mu.
-func (m *Membership) activate(now time.Time) {
+// activateLocked makes this node active. An owner adds its entry to the placement, at an incarnation
+// above any seen for its ID.
+func (m *Membership) activateLocked(now time.Time) {
 	if own, ok := m.placement.records[m.self.ID]; ok && own.incarnation >= m.self.Incarnation {
 		m.self.Incarnation = own.incarnation + 1
 	}
@@ -223,13 +223,13 @@ func (m *Membership) activate(now time.Time) {
 	if m.self.Role != base.RoleOwner {
 		return
 	}
-	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
 		m.log.Error("cannot join the ring", "error", err)
 	}
 }
 
-// reachesAll reports whether the sessions to all live owners are up.
-func (m *Membership) reachesAll(boots []boot) bool {
+// reachesAllLocked reports whether the sessions to all live owners are up.
+func (m *Membership) reachesAllLocked(boots []boot) bool {
 	live := currentBoots(boots)
 	for id, s := range m.sessions.byID {
 		_, alive := live[id]

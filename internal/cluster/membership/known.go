@@ -32,9 +32,9 @@ func restoreKnown(saved []byte, seeds []string) knownOwners {
 	return known
 }
 
-// updateKnown adds the live owners to the known ones, drops those that are no longer members, and saves
-// any change. The caller holds mu.
-func (m *Membership) updateKnown(boots []boot) {
+// updateKnownLocked adds the live owners to the known ones, drops those that are no longer members, and saves
+// any change.
+func (m *Membership) updateKnownLocked(boots []boot) {
 	// Nodes that stop together would forget each other. A node that has met no other cannot tell who has left.
 	if m.o.SaveKnown == nil || m.self.State >= base.StateLeaving || !m.progress.contacted {
 		return
@@ -63,7 +63,7 @@ func (m *Membership) updateKnown(boots []boot) {
 func (m *Membership) addKnownTargets(targets []target) []target {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.updateKnown(m.table.ownerBoots())
+	m.updateKnownLocked(m.table.ownerBoots())
 	for _, id := range slices.Sorted(maps.Keys(m.known.ByID)) {
 		owner := m.known.ByID[id]
 		tried := slices.ContainsFunc(targets, func(t target) bool { return t.addr == owner.Gossip })

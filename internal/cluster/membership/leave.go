@@ -60,7 +60,7 @@ func (m *Membership) retire(to base.State) bool {
 	if m.self.Role == base.RoleClient {
 		return true
 	}
-	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {
 		m.log.Error("cannot leave the ring", "error", err)
 	}
 	return true
@@ -125,5 +125,5 @@ func (m *Membership) Close() {
 	m.conflict.endProbe()
 	m.sessions.closeAll()
 	m.progress.closed = true
-	m.buildView(nil)
+	m.buildViewLocked(nil)
 }

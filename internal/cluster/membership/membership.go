@@ -33,7 +33,7 @@ type Membership struct {
 	failed    chan error
 	// seedsTried is set after the first round of rejoinLoop, and seedAnswered once a seed has answered.
 	seedsTried, seedAnswered atomic.Bool
-	// ownersKnown is closed, once, by noteOwners.
+	// ownersKnown is closed, once, by noteOwnersLocked.
 	ownersKnown chan struct{}
 	ownersOnce  sync.Once
 
@@ -214,8 +214,8 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.published.Store(new(placement))
-	m.buildView(nil)
-	m.noteOutside()
+	m.buildViewLocked(nil)
+	m.noteOutsideLocked()
 	return m, nil
 }
 

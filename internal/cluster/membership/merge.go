@@ -33,9 +33,9 @@ func (m *Membership) Merge(state []byte) error {
 	before := m.ring
 	// A large ring is expensive, so one is built for all callers that wait for the lock. If that
 	// fails, each of them finds out below whether its own entries are at fault.
-	_ = m.apply(m.waiting.take())
-	err = m.apply(entries)
-	if m.ring != before && m.needsRelay(before) {
+	_ = m.applyLocked(m.waiting.take())
+	err = m.applyLocked(entries)
+	if m.ring != before && m.needsRelayLocked(before) {
 		base.Signal(m.placementChanged)
 	}
 	return err

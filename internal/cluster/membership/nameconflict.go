@@ -36,18 +36,18 @@ type nameConflict struct {
 	superseded time.Time
 }
 
-// checkNameConflict looks for other live nodes with this node's ID, and reports whether this
+// checkNameConflictLocked looks for other live nodes with this node's ID, and reports whether this
 // node may continue. In a conflict the newer node fails: the one that is still joining, or
 // that became active without contact. The older node fails only if it was stopped for so long
-// that it was replaced. The caller holds mu.
-func (m *Membership) checkNameConflict(now time.Time, boots []boot) bool {
+// that it was replaced.
+func (m *Membership) checkNameConflictLocked(now time.Time, boots []boot) bool {
 	if m.conflict.settled {
-		return m.checkSuperseded(now, boots)
+		return m.checkSupersededLocked(now, boots)
 	}
 	if !m.progress.contacted {
 		return true
 	}
-	rival, found := m.findRival(boots)
+	rival, found := m.findRivalLocked(boots)
 	if !found {
 		m.conflict.endProbe()
 		m.conflict = nameConflict{settled: true}
@@ -62,7 +62,7 @@ func (m *Membership) checkNameConflict(now time.Time, boots []boot) bool {
 	}
 	switch {
 	case r.probe.Reachable():
-		m.fail(fmt.Errorf("%w: %q is running at %s; give this node another with node.name or --name", ErrDuplicate, m.self.ID, rival.Address))
+		m.failLocked(fmt.Errorf("%w: %q is running at %s; give this node another with node.name or --name", ErrDuplicate, m.self.ID, rival.Address))
 	case now.Sub(r.since) >= probeTimeout:
 		r.dead[rival.name] = true
 		r.endProbe()
@@ -70,16 +70,16 @@ func (m *Membership) checkNameConflict(now time.Time, boots []boot) bool {
 	return false
 }
 
-// findRival returns a live boot that had this node's ID first. A boot at this node's own
+// findRivalLocked returns a live boot that had this node's ID first. A boot at this node's own
 // address is its previous run, since two processes cannot listen there.
-func (m *Membership) findRival(boots []boot) (boot, bool) {
+func (m *Membership) findRivalLocked(boots []boot) (boot, bool) {
 	for _, b := range boots {
 		switch {
 		case b.ID != m.self.ID || m.conflict.dead[b.name]:
 		case b.Address == m.self.Address || b.gossip == m.addresses.advertise.String():
 		case b.State >= base.StateLeaving:
 		case b.State == base.StateJoining && m.self.State == base.StateActive:
-		case b.State == m.self.State && m.olderThan(b):
+		case b.State == m.self.State && m.olderThanLocked(b):
 		default:
 			return b, true
 		}
@@ -87,18 +87,18 @@ func (m *Membership) findRival(boots []boot) (boot, bool) {
 	return boot{}, false
 }
 
-// olderThan reports whether this node has the earlier claim to the ID, given that b is in the
+// olderThanLocked reports whether this node has the earlier claim to the ID, given that b is in the
 // same state.
-func (m *Membership) olderThan(b boot) bool {
+func (m *Membership) olderThanLocked(b boot) bool {
 	if m.self.Incarnation != b.Incarnation {
 		return m.self.Incarnation < b.Incarnation
 	}
 	return m.table.self < b.name
 }
 
-// checkSuperseded fails this node if a newer boot has held its entry for supersededTimeout. It
+// checkSupersededLocked fails this node if a newer boot has held its entry for supersededTimeout. It
 // reports whether this node may continue.
-func (m *Membership) checkSuperseded(now time.Time, boots []boot) bool {
+func (m *Membership) checkSupersededLocked(now time.Time, boots []boot) bool {
 	own := m.placement.records[m.self.ID]
 	for _, b := range boots {
 		if b.ID != m.self.ID || b.State != base.StateActive || b.Incarnation <= m.self.Incarnation || b.Incarnation < own.incarnation {
@@ -109,7 +109,7 @@ func (m *Membership) checkSuperseded(now time.Time, boots []boot) bool {
 			m.log.Warn("another node claims this node's name", "name", m.self.ID, "address", b.Address)
 		}
 		if now.Sub(m.conflict.superseded) >= supersededTimeout {
-			m.fail(fmt.Errorf("%w: %q has been replaced by the node at %s; give one of them another with node.name or --name", ErrDuplicate, m.self.ID, b.Address))
+			m.failLocked(fmt.Errorf("%w: %q has been replaced by the node at %s; give one of them another with node.name or --name", ErrDuplicate, m.self.ID, b.Address))
 			return false
 		}
 		return true
@@ -118,8 +118,8 @@ func (m *Membership) checkSuperseded(now time.Time, boots []boot) bool {
 	return true
 }
 
-// fail stops this node from deciding, and sends err to Failed. The caller holds mu.
-func (m *Membership) fail(err error) {
+// failLocked stops this node from deciding, and sends err to Failed.
+func (m *Membership) failLocked(err error) {
 	m.conflict.endProbe()
 	m.progress.failed = true
 	m.progress.admitted = false
@@ -127,7 +127,7 @@ func (m *Membership) fail(err error) {
 	// The entry belongs to the other node, so stop claiming it.
 	m.self.State = base.StateJoining
 	base.Signal(m.metaChanged)
-	m.buildView(m.table.boots())
+	m.buildViewLocked(m.table.boots())
 	m.log.Error("this node cannot stay in the cluster", "error", err)
 	m.failed <- err
 }

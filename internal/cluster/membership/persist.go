@@ -11,7 +11,7 @@ func (m *Membership) restorePlacement(state []byte) {
 	if err == nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		err = m.apply(entries)
+		err = m.applyLocked(entries)
 	}
 	// After a change of the settings, the list is expected not to fit, and a rejection names the real cause.
 	if err != nil && m.o.Change == nil {

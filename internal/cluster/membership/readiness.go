@@ -40,26 +40,26 @@ func (m *Membership) Readiness() Readiness {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	boots := m.table.boots()
-	r := Readiness{Ready: m.progress.ready, Alone: m.alone(boots)}
-	r.Conditions = []Condition{m.joinedCondition(r.Alone), m.settledCondition(boots), m.peersCondition()}
-	if mistake := m.mistake(); mistake != "" {
+	r := Readiness{Ready: m.progress.ready, Alone: m.aloneLocked(boots)}
+	r.Conditions = []Condition{m.joinedConditionLocked(r.Alone), m.settledConditionLocked(boots), m.peersConditionLocked()}
+	if mistake := m.mistakeLocked(); mistake != "" {
 		r.Conditions = append(r.Conditions, Condition{Name: "setup", Detail: mistake})
 	}
 	return r
 }
 
-// mistake describes the operator's mistake that keeps this node from being ready, or returns "". It needs
-// evidence from a peer, so a node that only cannot reach its peers has none. The caller holds mu.
-func (m *Membership) mistake() string {
+// mistakeLocked describes the operator's mistake that keeps this node from being ready, or returns "". It needs
+// evidence from a peer, so a node that only cannot reach its peers has none.
+func (m *Membership) mistakeLocked() string {
 	if original := m.o.Original(); original != "" {
 		return fmt.Sprintf("this node runs on a copy of the data directory of %s: stop this node, and start it on an empty directory; "+
 			"to rename %[1]s instead, stop it, and start it on its own directory under the new name", original)
 	}
-	return m.rejection()
+	return m.rejectionLocked()
 }
 
-// alone reports whether this node serves by itself although it has seeds.
-func (m *Membership) alone(boots []boot) bool {
+// aloneLocked reports whether this node serves by itself although it has seeds.
+func (m *Membership) aloneLocked(boots []boot) bool {
 	if len(m.o.Join) == 0 || m.self.State != base.StateActive {
 		return false
 	}
@@ -71,8 +71,8 @@ func (m *Membership) alone(boots []boot) bool {
 	return !slices.ContainsFunc(boots, func(b boot) bool { return b.Role == base.RoleOwner })
 }
 
-// joinedCondition returns the readiness condition that this node is an active member.
-func (m *Membership) joinedCondition(alone bool) Condition {
+// joinedConditionLocked returns the readiness condition that this node is an active member.
+func (m *Membership) joinedConditionLocked(alone bool) Condition {
 	c := Condition{Name: "joined", OK: m.self.State == base.StateActive}
 	switch {
 	case m.progress.failed:
@@ -94,16 +94,16 @@ func (m *Membership) joinedCondition(alone bool) Condition {
 	return c
 }
 
-// settledCondition returns the readiness condition that this node has become ready, and that
-// neither blockedPort nor Options.Trouble reports anything.
-func (m *Membership) settledCondition(boots []boot) Condition {
-	trouble := cmp.Or(m.blockedPort(time.Now(), boots), m.o.Trouble())
+// settledConditionLocked returns the readiness condition that this node has become ready, and that
+// neither blockedPortLocked nor Options.Trouble reports anything.
+func (m *Membership) settledConditionLocked(boots []boot) Condition {
+	trouble := cmp.Or(m.blockedPortLocked(time.Now(), boots), m.o.Trouble())
 	c := Condition{Name: "settled", OK: m.progress.ready && trouble == ""}
 	switch {
 	case c.OK || m.self.State != base.StateActive:
 	case trouble != "":
 		c.Detail = trouble
-	case !m.reachesAll(boots):
+	case !m.reachesAllLocked(boots):
 		c.Detail = "waiting for connections to the other owners"
 	default:
 		c.Detail = "waiting for the view of the cluster to stay the same"
@@ -111,10 +111,10 @@ func (m *Membership) settledCondition(boots []boot) Condition {
 	return c
 }
 
-// peersCondition returns the readiness condition that this node reaches all other owners, and
+// peersConditionLocked returns the readiness condition that this node reaches all other owners, and
 // has not recently refused a node for its old protocol.
-func (m *Membership) peersCondition() Condition {
-	missing := m.unreachableOwners()
+func (m *Membership) peersConditionLocked() Condition {
+	missing := m.unreachableOwnersLocked()
 	c := Condition{Name: "peers", OK: len(missing) == 0}
 	if !c.OK {
 		c.Detail = fmt.Sprintf("%d of %d owners out of reach: %s", len(missing), len(m.ring.Members()), strings.Join(missing, ", "))
@@ -126,7 +126,7 @@ func (m *Membership) peersCondition() Condition {
 		c.OK = false
 		c.Detail = strings.TrimPrefix(c.Detail+"; "+conflict, "; ")
 	}
-	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {
+	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reachesLocked(old.id) {
 		c.OK = false
 		c.Detail = strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")
 	}
@@ -142,8 +142,8 @@ type oldNode struct {
 // oldNodeMemory is how long readiness reports an oldNode that has not been upgraded.
 const oldNodeMemory = time.Minute
 
-// reaches reports whether the session to the member is up.
-func (m *Membership) reaches(id string) bool {
+// reachesLocked reports whether the session to the member is up.
+func (m *Membership) reachesLocked(id string) bool {
 	s, ok := m.sessions.byID[id]
 	return ok && s.peer.Reachable()
 }

@@ -164,9 +164,9 @@ func (m *Membership) rejoinPause() time.Duration {
 	return rejoinInterval + m.jitter(rejoinJitter)
 }
 
-// needsRelay reports whether the ring differs from before by more than new owners that are alive
-// in gossip, which announce themselves. The caller holds mu.
-func (m *Membership) needsRelay(before *ring.Ring) bool {
+// needsRelayLocked reports whether the ring differs from before by more than new owners that are alive
+// in gossip, which announce themselves.
+func (m *Membership) needsRelayLocked(before *ring.Ring) bool {
 	unannounced := func(id string) bool { return !m.table.alive(id, 0) }
 	return len(onlyIn(before, m.ring)) > 0 || slices.ContainsFunc(onlyIn(m.ring, before), unannounced)
 }

@@ -33,9 +33,9 @@ type search struct {
 	refused bool
 }
 
-// startSearch starts or extends the search for an owner that seems to be gone. Clients need no
+// startSearchLocked starts or extends the search for an owner that seems to be gone. Clients need no
 // search, because they always have seeds. The caller is the run goroutine and holds mu.
-func (m *Membership) startSearch(ctx context.Context, b boot, now time.Time) {
+func (m *Membership) startSearchLocked(ctx context.Context, b boot, now time.Time) {
 	if b.Role != base.RoleOwner || b.ID == m.self.ID || b.gossip == m.addresses.advertise.String() {
 		return
 	}

@@ -291,7 +291,7 @@ func TestNoSearchForAMemberThatWasOnlySlow(t *testing.T) {
 		before := counter.dials.Load()
 		for range outages {
 			n1.mu.Lock()
-			n1.startSearch(c.t.Context(), n1.table.boots()[0], time.Now())
+			n1.startSearchLocked(c.t.Context(), n1.table.boots()[0], time.Now())
 			n1.mu.Unlock()
 			c.await(time.Second, "the search ends", func() bool { return n1.searchCount() == 0 })
 		}

@@ -44,9 +44,9 @@ func (o *outages) countLoss(c *contact) {
 	}
 }
 
-// watchOwners records which other owners are unreachable. It counts a lost process for each that
-// has restarted or stays down. The caller holds mu.
-func (m *Membership) watchOwners(now time.Time) {
+// watchOwnersLocked records which other owners are unreachable. It counts a lost process for each that
+// has restarted or stays down.
+func (m *Membership) watchOwnersLocked(now time.Time) {
 	for _, id := range m.ring.Members() {
 		if id == m.self.ID {
 			continue
@@ -57,7 +57,7 @@ func (m *Membership) watchOwners(now time.Time) {
 			m.outages.byID[id] = c
 		}
 		switch {
-		case m.reaches(id):
+		case m.reachesLocked(id):
 			boot := m.sessions.byID[id].boot.name
 			if boot != c.boot { // it has restarted without leaving the ring
 				m.outages.countLoss(c)
@@ -72,12 +72,11 @@ func (m *Membership) watchOwners(now time.Time) {
 	}
 }
 
-// forgetDeparted stops tracking the reachability of owners that are no longer in the ring. The
-// caller holds mu.
-func (m *Membership) forgetDeparted() {
+// forgetDepartedLocked stops tracking the reachability of owners that are no longer in the ring.
+func (m *Membership) forgetDepartedLocked() {
 	for id, c := range m.outages.byID {
 		state := m.placement.records[id].state
-		if state == base.StateEvicted && !m.reaches(id) { // perhaps sooner than unreachableAfter
+		if state == base.StateEvicted && !m.reachesLocked(id) { // perhaps sooner than unreachableAfter
 			m.outages.countLoss(c)
 		}
 		if state != base.StateActive {
@@ -92,7 +91,7 @@ func (m *Membership) Status() Status {
 	defer m.mu.Unlock()
 	s := Status{Ready: m.progress.ready, Lost: m.outages.lost}
 	for id, c := range m.outages.byID {
-		if c.unreachable && !m.reaches(id) {
+		if c.unreachable && !m.reachesLocked(id) {
 			s.Unreachable++
 		}
 	}

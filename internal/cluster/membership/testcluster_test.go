@@ -225,3 +225,10 @@ func (n *testNode) leave() {
 		n.cluster.t.Fatalf("leave: %v", err)
 	}
 }
+
+// reaches reports whether the node's session to the member is up.
+func (n *testNode) reaches(id string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.reachesLocked(id)
+}

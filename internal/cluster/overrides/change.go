@@ -110,8 +110,8 @@ func (m *Overrides) commit(updates []update, now time.Time) error {
 		}
 	}
 	m.mu.Lock()
-	m.noteOwn(updates)
-	changed := m.apply(updates, now)
+	m.noteOwnLocked(updates)
+	changed := m.applyLocked(updates, now)
 	for i := range updates {
 		if r := m.records[updates[i].subject]; r.version == updates[i].version {
 			delete(m.unsaved, updates[i].subject)

@@ -22,7 +22,7 @@ func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo u
 	now := time.Now()
 	start := len(b)
 	upTo = after
-	b = m.appendLabel(append(b, overrideFormat))
+	b = m.appendLabelLocked(append(b, overrideFormat))
 	first := len(b)
 	for _, c := range m.changes.since(after) {
 		r := m.records[c.subject]
@@ -50,15 +50,14 @@ func (m *Overrides) Merge(records []byte) error {
 		return err
 	}
 	m.mu.Lock()
-	changed := m.apply(m.screen(updates), time.Now())
+	changed := m.applyLocked(m.screenLocked(updates), time.Now())
 	m.mu.Unlock()
 	m.notify(changed)
 	return nil
 }
 
-// apply merges updates into the map, and returns the subjects whose override has changed. The
-// caller holds mu.
-func (m *Overrides) apply(updates []update, now time.Time) (changed []limiter.Subject) {
+// applyLocked merges updates into the map, and returns the subjects whose override has changed.
+func (m *Overrides) applyLocked(updates []update, now time.Time) (changed []limiter.Subject) {
 	for i := range updates {
 		s := &updates[i]
 		m.counter = max(m.counter, s.counter)
@@ -82,29 +81,29 @@ func (m *Overrides) apply(updates []update, now time.Time) (changed []limiter.Su
 			continue
 		case s.version == old.version && s.ended:
 		case !s.newerThan(old.version):
-			m.put(s.subject, old) // log it again for the peer that missed it
+			m.putLocked(s.subject, old) // log it again for the peer that missed it
 			continue
 		}
 		if r.inForce() || (old != nil && old.inForce()) {
 			changed = append(changed, s.subject)
 		}
-		m.put(s.subject, &r)
+		m.putLocked(s.subject, &r)
 	}
-	m.compactLog()
+	m.compactLogLocked()
 	return changed
 }
 
-// put stores r as the record of subject and appends it to the change log. The caller holds mu.
-func (m *Overrides) put(subject limiter.Subject, r *record) {
+// putLocked stores r as the record of subject and appends it to the change log.
+func (m *Overrides) putLocked(subject limiter.Subject, r *record) {
 	if old := m.records[subject]; old != nil {
-		m.tally(old, -1)
+		m.tallyLocked(old, -1)
 	}
-	m.tally(r, 1)
+	m.tallyLocked(r, 1)
 	r.change = m.changes.add(subject)
 	m.head.Store(r.change)
 	m.records[subject] = r
 	delete(m.dormant, subject)
-	m.markUnsaved(subject)
+	m.markUnsavedLocked(subject)
 	if !r.expires.IsZero() && (m.nextExpiry.IsZero() || r.expires.Before(m.nextExpiry)) {
 		m.nextExpiry = r.expires
 		base.Signal(m.reschedule)
@@ -114,8 +113,8 @@ func (m *Overrides) put(subject limiter.Subject, r *record) {
 	}
 }
 
-// tally adds n to the count of overrides or of tombstones, whichever r is. The caller holds mu.
-func (m *Overrides) tally(r *record, n int) {
+// tallyLocked adds n to the count of overrides or of tombstones, whichever r is.
+func (m *Overrides) tallyLocked(r *record, n int) {
 	if r.inForce() {
 		m.count.Add(int64(n))
 	} else {
@@ -123,9 +122,9 @@ func (m *Overrides) tally(r *record, n int) {
 	}
 }
 
-// compactLog drops replaced changes once the log is about twice as long as the number of
-// records. The caller holds mu.
-func (m *Overrides) compactLog() {
+// compactLogLocked drops replaced changes once the log is about twice as long as the number of
+// records.
+func (m *Overrides) compactLogLocked() {
 	if len(m.changes.log) < 2*len(m.records)+64 {
 		return
 	}

@@ -45,9 +45,9 @@ func (c *confinement) of(cluster uint64) latestUpdates {
 // isConfined reports whether the value is that of a confined record.
 func (m *Overrides) isConfined(value []byte) bool { return m.o.Confined != nil && m.o.Confined(value) }
 
-// appendLabel appends the update that begins a message and names this node's cluster. It has the form of a
-// tombstone that is too old to keep, so release 0.5 ignores it. The caller holds mu.
-func (m *Overrides) appendLabel(b []byte) []byte {
+// appendLabelLocked appends the update that begins a message and names this node's cluster. It has the form of a
+// tombstone that is too old to keep, so release 0.5 ignores it.
+func (m *Overrides) appendLabelLocked(b []byte) []byte {
 	if m.o.Confined == nil {
 		return b
 	}
@@ -63,9 +63,9 @@ func cutLabel(updates []update) (cluster uint64, rest []update, found bool) {
 	return updates[0].subject.Lo, updates[1:], true
 }
 
-// screen returns the updates of a peer's message that apply on this node. It keeps the confined records
-// that a later Enter may need. The caller holds mu.
-func (m *Overrides) screen(message []update) (accepted []update) {
+// screenLocked returns the updates of a peer's message that apply on this node. It keeps the confined records
+// that a later Enter may need.
+func (m *Overrides) screenLocked(message []update) (accepted []update) {
 	sender, updates, labeled := cutLabel(message)
 	for i := range updates {
 		u := &updates[i]
@@ -79,7 +79,7 @@ func (m *Overrides) screen(message []update) (accepted []update) {
 		case m.cluster == noCluster:
 			m.of(sender).add(u) // this node will probably join the sender, and may get checks before then
 		default:
-			m.putAside(sender, u)
+			m.putAsideLocked(sender, u)
 			continue
 		}
 		accepted = append(accepted, *u)
@@ -87,17 +87,17 @@ func (m *Overrides) screen(message []update) (accepted []update) {
 	return accepted
 }
 
-// putAside keeps a confined record of another cluster. The caller holds mu.
-func (m *Overrides) putAside(cluster uint64, u *update) {
+// putAsideLocked keeps a confined record of another cluster.
+func (m *Overrides) putAsideLocked(cluster uint64, u *update) {
 	if m.byCluster[cluster] == nil {
 		m.o.Logger.Warn("a node of another cluster has reset a policy; that applies here only if this node joins that cluster", "reset_on", u.node)
 	}
 	m.of(cluster).add(u)
 }
 
-// noteOwn remembers the confined records that this node makes before it is in a cluster. They are meant
-// for the one that it is about to enter. The caller holds mu.
-func (m *Overrides) noteOwn(updates []update) {
+// noteOwnLocked remembers the confined records that this node makes before it is in a cluster. They are meant
+// for the one that it is about to enter.
+func (m *Overrides) noteOwnLocked(updates []update) {
 	for i := range updates {
 		if m.cluster == noCluster && m.isConfined(updates[i].value) {
 			m.of(noCluster).add(&updates[i])
@@ -120,7 +120,7 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 	}
 
 	// Even the records that stay are applied again, which sends them to the peers under the new label.
-	previous := m.removeConfined(now)
+	previous := m.removeConfinedLocked(now)
 	next := []latestUpdates{m.of(cluster), m.of(noCluster), m.unlabeled}
 	if continues {
 		next = append(next, previous)
@@ -128,7 +128,7 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 	var changed []limiter.Subject
 	for _, updates := range next {
 		for _, u := range updates {
-			changed = append(changed, m.apply([]update{u}, now)...)
+			changed = append(changed, m.applyLocked([]update{u}, now)...)
 		}
 	}
 
@@ -149,15 +149,15 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 	return withdrawn
 }
 
-// removeConfined deletes the confined records without leaving tombstones, and returns them. The caller holds mu.
-func (m *Overrides) removeConfined(now time.Time) latestUpdates {
+// removeConfinedLocked deletes the confined records without leaving tombstones, and returns them.
+func (m *Overrides) removeConfinedLocked(now time.Time) latestUpdates {
 	removed := make(latestUpdates)
 	for subject, r := range m.records {
 		if m.isConfined(r.value) {
 			removed[subject] = r.toUpdate(subject, now)
-			m.tally(r, -1)
+			m.tallyLocked(r, -1)
 			delete(m.records, subject)
-			m.markUnsaved(subject)
+			m.markUnsavedLocked(subject)
 		}
 	}
 	return removed

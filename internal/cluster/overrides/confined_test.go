@@ -156,7 +156,7 @@ func TestALabelIsNoRecord(t *testing.T) {
 		// Release 0.5 applies a whole message, without looking for a label.
 		earlierRelease := overridesOf(t, "old", nil)
 		earlierRelease.mu.Lock()
-		earlierRelease.apply(updates, time.Now())
+		earlierRelease.applyLocked(updates, time.Now())
 		earlierRelease.mu.Unlock()
 		if kept := earlierRelease.kept(); len(kept) != 1 {
 			t.Errorf("it keeps %d records, want 1", len(kept))

@@ -56,7 +56,7 @@ func (m *Overrides) load() {
 				floor = max(floor, s.counter)
 				stale = append(stale, s.subject)
 			default:
-				m.apply([]update{s}, now)
+				m.applyLocked([]update{s}, now)
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func (m *Overrides) load() {
 	m.loaded = now
 	clear(m.unsaved)
 	for _, s := range stale {
-		m.markUnsaved(s)
+		m.markUnsavedLocked(s)
 	}
 	if floor := m.o.Saved[floorKey]; len(floor) == 8 {
 		m.floor = max(m.floor, binary.BigEndian.Uint64(floor))
@@ -82,21 +82,21 @@ func decodeStored(value []byte, now time.Time) (updates []update, elapsed time.D
 	return updates, min(max(0, now.Sub(written)), maxOverrideTime), err
 }
 
-// forgetDormant deletes the stored overrides that expired while the node was down, once it has
-// run for tombstoneLife. The caller holds mu.
-func (m *Overrides) forgetDormant(now time.Time) {
+// forgetDormantLocked deletes the stored overrides that expired while the node was down, once it has
+// run for tombstoneLife.
+func (m *Overrides) forgetDormantLocked(now time.Time) {
 	if now.Sub(m.loaded) < tombstoneLife {
 		return
 	}
 	for subject, v := range m.dormant {
 		m.floor = max(m.floor, v.counter)
-		m.markUnsaved(subject)
+		m.markUnsavedLocked(subject)
 	}
 	clear(m.dormant)
 }
 
-// markUnsaved schedules the record of subject to be saved. The caller holds mu.
-func (m *Overrides) markUnsaved(subject limiter.Subject) {
+// markUnsavedLocked schedules the record of subject to be saved.
+func (m *Overrides) markUnsavedLocked(subject limiter.Subject) {
 	if m.o.Store != nil {
 		m.unsaved[subject] = struct{}{}
 		base.Signal(m.dirty)

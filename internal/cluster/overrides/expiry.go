@@ -26,7 +26,7 @@ func (m *Overrides) expireLoop() {
 			return
 		case <-m.reschedule:
 			m.mu.Lock()
-			timer.Reset(m.sweepDelay(time.Now()))
+			timer.Reset(m.sweepDelayLocked(time.Now()))
 			m.mu.Unlock()
 		case <-timer.C:
 			timer.Reset(m.sweep())
@@ -49,28 +49,28 @@ func (m *Overrides) sweep() time.Duration {
 				m.nextExpiry = r.expires
 			}
 		case r.inForce():
-			m.tally(r, -1)
+			m.tallyLocked(r, -1)
 			r.end(r.expires)
-			m.tally(r, 1)
-			m.markUnsaved(subject)
+			m.tallyLocked(r, 1)
+			m.markUnsavedLocked(subject)
 			expired = append(expired, subject)
 		case now.Sub(r.ended) >= tombstoneLife:
-			m.forget(subject)
+			m.forgetLocked(subject)
 		}
 	}
-	m.forgetDormant(now)
+	m.forgetDormantLocked(now)
 	if m.tombstones > maxTombstones {
-		m.forgetOldest()
+		m.forgetOldestLocked()
 	}
-	m.compactLog()
-	wait := m.sweepDelay(now)
+	m.compactLogLocked()
+	wait := m.sweepDelayLocked(now)
 	m.mu.Unlock()
 	m.notify(expired)
 	return wait
 }
 
-// sweepDelay returns the time until the next sweep. The caller holds mu.
-func (m *Overrides) sweepDelay(now time.Time) time.Duration {
+// sweepDelayLocked returns the time until the next sweep.
+func (m *Overrides) sweepDelayLocked(now time.Time) time.Duration {
 	switch {
 	case m.tombstones > maxTombstones:
 		return minSweepInterval
@@ -80,18 +80,17 @@ func (m *Overrides) sweepDelay(now time.Time) time.Duration {
 	return min(max(m.nextExpiry.Sub(now), minSweepInterval), maxSweepInterval)
 }
 
-// forget deletes a tombstone, and raises m.floor to its version counter. The caller holds mu.
-func (m *Overrides) forget(subject limiter.Subject) {
+// forgetLocked deletes a tombstone, and raises m.floor to its version counter.
+func (m *Overrides) forgetLocked(subject limiter.Subject) {
 	r := m.records[subject]
 	m.floor = max(m.floor, r.counter)
-	m.tally(r, -1)
+	m.tallyLocked(r, -1)
 	delete(m.records, subject)
-	m.markUnsaved(subject)
+	m.markUnsavedLocked(subject)
 }
 
-// forgetOldest deletes the oldest tombstones until 7/8 of maxTombstones remain. The caller
-// holds mu.
-func (m *Overrides) forgetOldest() {
+// forgetOldestLocked deletes the oldest tombstones until 7/8 of maxTombstones remain.
+func (m *Overrides) forgetOldestLocked() {
 	var ended []limiter.Subject
 	for subject, r := range m.records {
 		if !r.inForce() {
@@ -100,6 +99,6 @@ func (m *Overrides) forgetOldest() {
 	}
 	slices.SortFunc(ended, func(a, b limiter.Subject) int { return m.records[a].ended.Compare(m.records[b].ended) })
 	for _, subject := range ended[:len(ended)-maxTombstones*7/8] {
-		m.forget(subject)
+		m.forgetLocked(subject)
 	}
 }

@@ -26,25 +26,25 @@ func (s *Service) Report(ctx context.Context, w Window) *Report {
 	defer s.mu.Unlock()
 	wall := time.Now()
 	now := wall.Sub(s.origin)
-	s.observe(now)
+	s.observeLocked(now)
 	// This is s.origin, unless the wall clock has been set since.
 	origin := wall.Round(0).Add(-now).Round(time.Second)
 
 	step := activity.Ticks(w.step)
-	end := max(s.completeUntil(now), 0)
+	end := max(s.completeUntilLocked(now), 0)
 	c := chart{table: s.history.table, first: end - end%step - activity.Ticks(w.length), step: step, steps: int(w.length / w.step)}
 	c.findGaps()
 	return &Report{
 		Now: wall.UnixMilli(), Self: s.options.Node.Name(), Problems: problems(s.contacts, now),
 		Start: origin.Add(c.first.Duration()).UnixMilli(), StepMillis: w.step.Milliseconds(),
 		Total: c.total(), Latency: c.latency(), Policies: c.policies(s.options.Node.Policies().Policies()),
-		Members: s.listMembers(now, origin), Events: s.listEvents(origin),
+		Members: s.listMembersLocked(now, origin), Events: s.listEventsLocked(origin),
 	}
 }
 
-// completeUntil returns the first tick for which a working member has yet to send its record.
+// completeUntilLocked returns the first tick for which a working member has yet to send its record.
 // Showing that tick would show a dip.
-func (s *Service) completeUntil(now time.Duration) activity.Tick {
+func (s *Service) completeUntilLocked(now time.Duration) activity.Tick {
 	end := activity.Ticks(now)
 	for _, c := range s.contacts {
 		if cur, ok := s.history.cursors[c.process]; ok && c.reporting(now) {
@@ -54,7 +54,7 @@ func (s *Service) completeUntil(now time.Duration) activity.Tick {
 	return end
 }
 
-func (s *Service) listMembers(now time.Duration, origin time.Time) []Member {
+func (s *Service) listMembersLocked(now time.Duration, origin time.Time) []Member {
 	members := make([]Member, 0, len(s.contacts))
 	for _, name := range slices.Sorted(maps.Keys(s.contacts)) {
 		c := s.contacts[name]
@@ -74,15 +74,15 @@ func (s *Service) listMembers(now time.Duration, origin time.Time) []Member {
 			m.PendingOut = h.PendingOut
 		}
 		if m.State == stateDown {
-			m.ServedBy = s.servedBy(name, now)
+			m.ServedBy = s.servedByLocked(name, now)
 		}
 		members = append(members, m)
 	}
 	return members
 }
 
-// servedBy returns what the working members have taken over from the named one.
-func (s *Service) servedBy(name string, now time.Duration) map[string]float64 {
+// servedByLocked returns what the working members have taken over from the named one.
+func (s *Service) servedByLocked(name string, now time.Duration) map[string]float64 {
 	shares := make(map[string]float64)
 	for id, c := range s.contacts {
 		if share := c.health.TakenOver[name]; share > 0 && c.reporting(now) {
@@ -92,7 +92,7 @@ func (s *Service) servedBy(name string, now time.Duration) map[string]float64 {
 	return shares
 }
 
-func (s *Service) listEvents(origin time.Time) []Event {
+func (s *Service) listEventsLocked(origin time.Time) []Event {
 	events := make([]Event, 0, len(s.events.Entries))
 	for _, e := range slices.Backward(s.events.Entries) {
 		events = append(events, Event{origin.Add(e.At).UnixMilli(), e.Severity, e.Member, e.Message})

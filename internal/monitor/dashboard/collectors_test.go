@@ -96,7 +96,7 @@ func TestCollectorsGiveTheHistoryToAnOpenedPage(t *testing.T) {
 		for _, s := range f.services { // as if the cluster were older than the backlogs
 			s.mu.Lock()
 			s.history.lineage.Began -= time.Hour
-			s.setHistory(s.history)
+			s.setHistoryLocked(s.history)
 			s.mu.Unlock()
 		}
 		const reports = 3

@@ -162,7 +162,7 @@ func (s *Service) round(ctx context.Context, began time.Duration) {
 func (s *Service) fetchAll(ctx context.Context) {
 	var all sync.WaitGroup
 	s.mu.Lock()
-	s.followMembers(s.now())
+	s.followMembersLocked(s.now())
 	for name, c := range s.contacts {
 		if c.worthAsking() {
 			var q activity.Request
@@ -231,7 +231,7 @@ func (s *Service) copyOlderHistory(ctx context.Context) bool {
 	h := copied.restore(donor.ahead)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.setHistory(h)
+	s.setHistoryLocked(h)
 	s.events.replace(copied.Events, s.now(), donor.ahead)
 	return true
 }

@@ -83,8 +83,8 @@ func (c *contact) state(now time.Duration) string {
 	return c.State.String()
 }
 
-// followMembers makes the contacts agree with the membership. The caller holds mu.
-func (s *Service) followMembers(now time.Duration) {
+// followMembersLocked makes the contacts agree with the membership.
+func (s *Service) followMembersLocked(now time.Duration) {
 	contacts := make(map[string]*contact, len(s.contacts))
 	for _, m := range s.options.Node.Members() {
 		if m.State == cluster.StateLeft || m.State == cluster.StateEvicted {
@@ -113,10 +113,9 @@ func (s *Service) followMembers(now time.Duration) {
 	s.lastLook = now
 }
 
-// observe takes in this node's own update and the membership, and logs what has changed. The
-// caller holds mu.
-func (s *Service) observe(now time.Duration) {
-	s.followMembers(now)
+// observeLocked takes in this node's own update and the membership, and logs what has changed.
+func (s *Service) observeLocked(now time.Duration) {
+	s.followMembersLocked(now)
 	self := s.options.Node.Name()
 	if c := s.contacts[self]; c != nil {
 		u := s.own.Update(s.history.cursors[s.process].Next)

@@ -66,7 +66,7 @@ func start(o Options, now time.Time, started time.Duration) *Service {
 		history: newHistory(started), events: newEventLog(), contacts: make(map[string]*contact),
 		wake: make(chan struct{}, 1), lastRound: started - roundEvery, roundDone: make(chan struct{}),
 	}
-	s.setHistory(s.history)
+	s.setHistoryLocked(s.history)
 	s.sample()
 	s.calls.HandleInline(activity.Service, s.serveUpdate)
 	s.calls.Handle(serviceSnapshot, s.serveSnapshot)
@@ -94,8 +94,8 @@ func (s *Service) now() time.Duration { return time.Since(s.origin) }
 
 func (s *Service) isClient() bool { return s.options.Role == cluster.RoleClient }
 
-// setHistory replaces the history. The caller holds mu.
-func (s *Service) setHistory(h *history) {
+// setHistoryLocked replaces the history.
+func (s *Service) setHistoryLocked(h *history) {
 	s.history = h
 	if !s.isClient() {
 		s.own.SetLineage(h.lineage)
@@ -133,5 +133,5 @@ func (s *Service) sample() {
 	defer s.mu.Unlock()
 	now := s.now()
 	s.history.expire(now)
-	s.observe(now)
+	s.observeLocked(now)
 }

@@ -70,8 +70,8 @@ func builtIn(name string) bool {
 func newPolicies(names []string) *policies {
 	p := new(policies)
 	p.slots.Store(newIndex(map[string]*slot{InlinePolicy: {}, UnknownPolicy: {}, overflow: {}}))
-	p.assign(InlinePolicy)
-	p.set(names)
+	p.assignLocked(InlinePolicy)
+	p.setLocked(names)
 	return p
 }
 
@@ -94,7 +94,7 @@ func (p *policies) find(name string) *policySeries {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.assign(name)
+	return p.assignLocked(name)
 }
 
 // addListenerLabel gives a listener's label series at its first use. These labels are not
@@ -105,7 +105,7 @@ func (p *policies) addListenerLabel(name string) *policySeries {
 	slots := p.slots.Load()
 	if slots.get(name) == nil {
 		if p.listenerLabels.Load() == maxListenerLabels {
-			return p.assign(overflow)
+			return p.assignLocked(overflow)
 		}
 		next := maps.Clone(slots.byName)
 		next[name] = new(slot)
@@ -113,14 +113,14 @@ func (p *policies) addListenerLabel(name string) *policySeries {
 		p.slots.Store(newIndex(next))
 		p.listenerLabels.Add(1)
 	}
-	return p.assign(name)
+	return p.assignLocked(name)
 }
 
-// assign gives a policy series if it has none, and returns them. The caller holds mu.
-func (p *policies) assign(name string) *policySeries {
+// assignLocked gives a policy series if it has none, and returns them.
+func (p *policies) assignLocked(name string) *policySeries {
 	s := p.slots.Load().get(name)
 	if s == nil {
-		return p.assign(UnknownPolicy)
+		return p.assignLocked(UnknownPolicy)
 	}
 	series := s.series.Load()
 	switch {
@@ -132,14 +132,14 @@ func (p *policies) assign(name string) *policySeries {
 		series = newPolicySeries(name, p.labelled < maxComplete)
 		p.labelled++
 	default:
-		series = p.assign(overflow)
+		series = p.assignLocked(overflow)
 	}
 	s.series.Store(series)
 	return series
 }
 
-// set replaces the configured policies. The caller holds mu.
-func (p *policies) set(names []string) {
+// setLocked replaces the configured policies.
+func (p *policies) setLocked(names []string) {
 	unknownIsConfigured := slices.Contains(names, UnknownPolicy)
 	names = slices.Compact(slices.DeleteFunc(slices.Sorted(slices.Values(names)), builtIn))
 	old := p.slots.Load().byName
@@ -178,13 +178,13 @@ func (p *policies) set(names []string) {
 	switch {
 	case len(names) <= maxComplete:
 		for _, name := range names {
-			p.assign(name)
+			p.assignLocked(name)
 		}
 	case len(names) > maxPolicies:
-		p.assign(overflow)
+		p.assignLocked(overflow)
 	}
 	if unknownIsConfigured {
-		p.assign(UnknownPolicy).complete.Store(true)
+		p.assignLocked(UnknownPolicy).complete.Store(true)
 	}
 }
 
@@ -252,7 +252,7 @@ func (m *Metrics) AddPolicies(names ...string) {
 	p := m.policies
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.set(slices.Concat(p.configured, names))
+	p.setLocked(slices.Concat(p.configured, names))
 }
 
 // SetPolicies replaces the announced policies, as after a reload.
@@ -260,5 +260,5 @@ func (m *Metrics) SetPolicies(names ...string) {
 	p := m.policies
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.set(names)
+	p.setLocked(names)
 }

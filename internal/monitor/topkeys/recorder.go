@@ -106,7 +106,7 @@ func (r *Recorder) tick(now time.Time) {
 	r.now.Store(now.Unix())
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.history = slices.Delete(r.history, 0, r.firstWithin(MaxWindow, now))
+	r.history = slices.Delete(r.history, 0, r.firstWithinLocked(MaxWindow, now))
 	if now.Sub(r.started) < sliceLength {
 		return
 	}
@@ -117,8 +117,8 @@ func (r *Recorder) tick(now time.Time) {
 	r.history = append(r.history, finished)
 }
 
-// firstWithin returns the index of the oldest slice that overlaps the window before now.
-func (r *Recorder) firstWithin(window time.Duration, now time.Time) int {
+// firstWithinLocked returns the index of the oldest slice that overlaps the window before now.
+func (r *Recorder) firstWithinLocked(window time.Duration, now time.Time) int {
 	i := 0
 	for i < len(r.history) && now.Sub(r.history[i].end) >= window {
 		i++
@@ -134,7 +134,7 @@ func (r *Recorder) summarize(q request, now time.Time) response {
 		return response{Disabled: true}
 	}
 	var checks, denials []*summary
-	first := r.firstWithin(q.Window, now)
+	first := r.firstWithinLocked(q.Window, now)
 	for _, s := range r.history[first:] {
 		checks = append(checks, s.checks)
 		denials = append(denials, s.denials)

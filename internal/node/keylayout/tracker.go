@@ -65,8 +65,8 @@ func (t *Tracker) SetSingleOwner(databases uint16) {
 func (t *Tracker) Exchange(others map[string]string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.followUpgrade(others)
-	t.compareSettings(others)
+	t.followUpgradeLocked(others)
+	t.compareSettingsLocked(others)
 	own := t.own
 	if own.singleOwner == 0 && len(t.disagreeing) == 0 {
 		own.listens = false // with default settings, the note never changes and causes no gossip
@@ -74,8 +74,8 @@ func (t *Tracker) Exchange(others map[string]string) string {
 	return own.encode()
 }
 
-// followUpgrade adopts the latest time of all members.
-func (t *Tracker) followUpgrade(others map[string]string) {
+// followUpgradeLocked adopts the latest time of all members.
+func (t *Tracker) followUpgradeLocked(others map[string]string) {
 	until := t.own.until
 	if until == Unknown {
 		until = t.options.LastExpiry() + margin.Milliseconds()
@@ -92,18 +92,18 @@ func (t *Tracker) followUpgrade(others map[string]string) {
 	if until <= t.options.Now() {
 		until = 0
 	}
-	t.setUntil(until)
+	t.setUntilLocked(until)
 	t.movingUntil.Store(until)
 }
 
-func (t *Tracker) setUntil(until int64) {
+func (t *Tracker) setUntilLocked(until int64) {
 	if until != t.own.until {
 		t.own.until = until
 		t.options.Save(until)
 	}
 }
 
-func (t *Tracker) compareSettings(others map[string]string) {
+func (t *Tracker) compareSettingsLocked(others map[string]string) {
 	var names []string
 	for name, text := range others {
 		if n := decodeNote(text); t.own.listens && n.listens && n.singleOwner != t.own.singleOwner {

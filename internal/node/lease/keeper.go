@@ -101,8 +101,8 @@ func (k *Keeper) takeDue(now time.Time) (due []*lease, next time.Duration) {
 	return due, k.wakesAt.Sub(now)
 }
 
-// schedule adds l to the heap, to be processed at the given time. The caller holds mu.
-func (k *Keeper) schedule(l *lease, due time.Time) {
+// scheduleLocked adds l to the heap, to be processed at the given time.
+func (k *Keeper) scheduleLocked(l *lease, due time.Time) {
 	l.due = due
 	if l.state == leaseReleasing {
 		k.releasing++
@@ -126,10 +126,10 @@ func (k *Keeper) keep(h *holding) *lease {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.closed {
-		l.finish(decide.ErrClosed)
+		l.finishLocked(decide.ErrClosed)
 		return l
 	}
-	k.schedule(l, h.renewed.Add(h.ttl/renewals))
+	k.scheduleLocked(l, h.renewed.Add(h.ttl/renewals))
 	return l
 }
 
@@ -139,7 +139,7 @@ func (k *Keeper) releaseSoon(h *holding) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.closed && k.releasing < maxReleasing {
-		k.schedule(l, time.Now())
+		k.scheduleLocked(l, time.Now())
 	}
 }
 
@@ -172,18 +172,18 @@ func (k *Keeper) renew(l *lease, lapses time.Time) {
 	switch {
 	case l.state != leaseHeld: // it was released meanwhile
 	case k.closed:
-		l.finish(decide.ErrClosed)
+		l.finishLocked(decide.ErrClosed)
 	case errors.Is(err, policy.ErrLapsed):
-		l.finish(err)
+		l.finishLocked(err)
 	case err == nil && l.holding.lapses().After(now):
 		l.lapses = l.holding.lapses()
-		k.schedule(l, l.holding.renewed.Add(l.holding.ttl/renewals))
+		k.scheduleLocked(l, l.holding.renewed.Add(l.holding.ttl/renewals))
 	case now.Before(lapses):
-		k.schedule(l, earlier(now.Add(l.holding.retryPause()), lapses))
+		k.scheduleLocked(l, earlier(now.Add(l.holding.retryPause()), lapses))
 	case err == nil: // too late: the answer took longer than the TTL
-		l.finish(policy.ErrLapsed)
+		l.finishLocked(policy.ErrLapsed)
 	default:
-		l.finish(fmt.Errorf("%w (it could not be renewed: %w)", policy.ErrLapsed, err))
+		l.finishLocked(fmt.Errorf("%w (it could not be renewed: %w)", policy.ErrLapsed, err))
 	}
 }
 
@@ -197,12 +197,12 @@ func (k *Keeper) end(l *lease, why error) bool {
 	if l.index != notInHeap {
 		heap.Remove(&k.due, l.index)
 	}
-	l.finish(why)
+	l.finishLocked(why)
 	return true
 }
 
-// finish marks l as ended and notifies its holder. The caller holds mu.
-func (l *lease) finish(why error) {
+// finishLocked marks l as ended and notifies its holder.
+func (l *lease) finishLocked(why error) {
 	l.state = leaseEnded
 	l.err = why
 	close(l.done)
@@ -219,7 +219,7 @@ func (k *Keeper) release(ctx context.Context, l *lease) error {
 	again := time.Now().Add(l.holding.retryPause())
 	if !k.closed && k.releasing < maxReleasing && again.Before(l.lapses) {
 		l.state = leaseReleasing
-		k.schedule(l, again)
+		k.scheduleLocked(l, again)
 	}
 	return err
 }
@@ -234,7 +234,7 @@ func (k *Keeper) Close(ctx context.Context) error {
 	for _, l := range all {
 		l.index = notInHeap
 		if l.state == leaseHeld {
-			l.finish(decide.ErrClosed)
+			l.finishLocked(decide.ErrClosed)
 		}
 	}
 	k.mu.Unlock()

@@ -52,17 +52,17 @@ func (ix *Index) Follow(records *overrides.Overrides, subjects []limiter.Subject
 	snap := ix.current.Load()
 	for _, s := range subjects {
 		if old := ix.all[s]; old != nil {
-			snap = ix.drop(snap, old)
+			snap = ix.dropLocked(snap, old)
 		}
 		o, ok := records.Get(s)
 		if !ok {
-			ix.dropReset(s)
+			ix.dropResetLocked(s)
 			continue
 		}
-		if r := ix.newEntry(&o); r.value.Reset != "" {
-			ix.addReset(r)
+		if r := ix.newEntryLocked(&o); r.value.Reset != "" {
+			ix.addResetLocked(r)
 		} else {
-			snap = ix.add(snap, r)
+			snap = ix.addLocked(snap, r)
 		}
 	}
 	ix.current.Store(snap)
@@ -81,13 +81,13 @@ func (ix *Index) Compile(policies func() *policy.Set) {
 	for _, r := range old {
 		other := *r
 		other.compile(ix.set)
-		snap = ix.add(snap, &other)
+		snap = ix.addLocked(snap, &other)
 	}
 	ix.current.Store(snap)
 }
 
-// newEntry decodes and compiles a record. It logs a warning if decoding fails.
-func (ix *Index) newEntry(record *overrides.Override) *Entry {
+// newEntryLocked decodes and compiles a record. It logs a warning if decoding fails.
+func (ix *Index) newEntryLocked(record *overrides.Override) *Entry {
 	r, err := Decode(record)
 	if err != nil {
 		ix.log.Warn("an override cannot be read, and has no effect on this node; a later release may have written it",
@@ -117,19 +117,19 @@ func (r *Entry) names() []overrideName {
 	return names
 }
 
-// add indexes r, and returns a copy of snap that includes it. The caller holds ix.mu.
-func (ix *Index) add(snap *snapshot, r *Entry) *snapshot {
+// addLocked indexes r, and returns a copy of snap that includes it.
+func (ix *Index) addLocked(snap *snapshot, r *Entry) *snapshot {
 	ix.all[r.Record.Subject] = r
 	for _, name := range r.names() {
 		ix.names[name] = append(ix.names[name], r)
 		slices.SortFunc(ix.names[name], byPrecedence)
-		snap = snap.with(ix.identity, name, ix.slotOf(name))
+		snap = snap.with(ix.identity, name, ix.slotOfLocked(name))
 	}
 	return snap
 }
 
-// drop removes r from the index, and returns a copy of snap without it. The caller holds ix.mu.
-func (ix *Index) drop(snap *snapshot, r *Entry) *snapshot {
+// dropLocked removes r from the index, and returns a copy of snap without it.
+func (ix *Index) dropLocked(snap *snapshot, r *Entry) *snapshot {
 	delete(ix.all, r.Record.Subject)
 	for _, name := range r.names() {
 		list := slices.DeleteFunc(ix.names[name], func(other *Entry) bool { return other == r })
@@ -137,13 +137,13 @@ func (ix *Index) drop(snap *snapshot, r *Entry) *snapshot {
 		if len(list) == 0 {
 			delete(ix.names, name)
 		}
-		snap = snap.with(ix.identity, name, ix.slotOf(name))
+		snap = snap.with(ix.identity, name, ix.slotOfLocked(name))
 	}
 	return snap
 }
 
-// slotOf returns what checks see of the overrides of one name. It is zero if there are none.
-func (ix *Index) slotOf(name overrideName) slot {
+// slotOfLocked returns what checks see of the overrides of one name. It is zero if there are none.
+func (ix *Index) slotOfLocked(name overrideName) slot {
 	entries := ix.names[name]
 	if len(entries) == 0 {
 		return slot{}

@@ -101,22 +101,22 @@ func (ix *Index) Generations() map[uint64]ledger.Resets {
 	return generations
 }
 
-// addReset puts a reset record in force. The caller holds ix.mu.
-func (ix *Index) addReset(r *Entry) {
+// addResetLocked puts a reset record in force.
+func (ix *Index) addResetLocked(r *Entry) {
 	ix.resets[r.Record.Subject] = r
-	ix.publishSalts()
+	ix.publishSaltsLocked()
 }
 
-// dropReset forgets the reset record with subject s, if there is one. Nobody removes such
-// a record, but a node withdraws its own when it joins another cluster. The caller holds ix.mu.
-func (ix *Index) dropReset(s limiter.Subject) {
+// dropResetLocked forgets the reset record with subject s, if there is one. Nobody removes such
+// a record, but a node withdraws its own when it joins another cluster.
+func (ix *Index) dropResetLocked(s limiter.Subject) {
 	if ix.resets[s] != nil {
 		delete(ix.resets, s)
-		ix.publishSalts()
+		ix.publishSaltsLocked()
 	}
 }
 
-func (ix *Index) publishSalts() {
+func (ix *Index) publishSaltsLocked() {
 	salts := make(map[string]saltedReset, len(ix.resets))
 	for _, r := range ix.resets {
 		recent := append(slices.Clone(r.value.Earlier), r.reset().Counter)

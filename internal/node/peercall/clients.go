@@ -52,22 +52,22 @@ func (x *Exchange) open(m base.Member) *clientSession {
 		s.idle.Reset(closeIdle)
 		return s
 	default:
-		x.hangUp(m.ID)
+		x.hangUpLocked(m.ID)
 	}
 	s := &clientSession{peer: x.cluster.Connect(m), incarnation: m.Incarnation, opened: time.Now()}
 	s.idle = time.AfterFunc(closeIdle, func() {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if x.clients[m.ID] == s {
-			x.hangUp(m.ID)
+			x.hangUpLocked(m.ID)
 		}
 	})
 	x.clients[m.ID] = s
 	return s
 }
 
-// hangUp closes a session. The caller holds x.mu.
-func (x *Exchange) hangUp(name string) {
+// hangUpLocked closes a session.
+func (x *Exchange) hangUpLocked(name string) {
 	x.clients[name].idle.Stop()
 	x.clients[name].peer.Close()
 	delete(x.clients, name)

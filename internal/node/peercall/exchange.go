@@ -94,7 +94,7 @@ func (x *Exchange) Close(ctx context.Context) error {
 	x.mu.Lock()
 	x.cancel()
 	for name := range x.clients {
-		x.hangUp(name)
+		x.hangUpLocked(name)
 	}
 	x.mu.Unlock()
 	done := make(chan struct{})

@@ -100,7 +100,7 @@ func NewRemote(address string, transport http.RoundTripper, log *slog.Logger) *R
 		client: &http.Client{Transport: transport, CheckRedirect: sameOrigin},
 		wake:   make(chan struct{}, 1), done: make(chan struct{}),
 	}
-	r.begin()
+	r.beginLocked()
 	go r.run(ctx)
 	return r
 }
@@ -142,14 +142,14 @@ func (r *Remote) run(ctx context.Context) {
 		case <-r.wake:
 		case <-time.After(pause):
 			r.mu.Lock()
-			r.begin()
+			r.beginLocked()
 			r.mu.Unlock()
 		}
 	}
 }
 
-// begin marks a fetch as pending. The caller holds mu.
-func (r *Remote) begin() {
+// beginLocked marks a fetch as pending.
+func (r *Remote) beginLocked() {
 	if r.pending == nil {
 		r.pending = &fetch{began: time.Now(), done: make(chan struct{})}
 	}
@@ -186,7 +186,7 @@ func (r *Remote) refresh(patience time.Duration) bool {
 	r.mu.Lock()
 	if r.pending == nil && !r.closed && time.Since(r.demanded) >= demandEvery {
 		r.demanded = time.Now()
-		r.begin()
+		r.beginLocked()
 		r.wake <- struct{}{} // finish has emptied it
 	}
 	pending := r.pending

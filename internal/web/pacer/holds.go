@@ -38,13 +38,13 @@ func (h *Holds) set(key string, now time.Time, pause time.Duration) {
 		h.until = make(map[string]time.Time)
 	}
 	if _, held := h.until[key]; !held && len(h.until) >= maxHolds {
-		h.makeRoom(now)
+		h.makeRoomLocked(now)
 	}
 	h.until[key] = until
 }
 
-// makeRoom deletes the expired holds or, if there are none, the one that expires first.
-func (h *Holds) makeRoom(now time.Time) {
+// makeRoomLocked deletes the expired holds or, if there are none, the one that expires first.
+func (h *Holds) makeRoomLocked(now time.Time) {
 	var first string
 	for key, until := range h.until {
 		if !until.After(now) {

@@ -79,8 +79,8 @@ const (
 	abandoned
 )
 
-// fail ends a message that was not sent. The caller holds the batcher's mu.
-func (p *Pending) fail(err error) {
+// failLocked ends a message that was not sent. The caller holds the batcher's mu.
+func (p *Pending) failLocked(err error) {
 	p.state = answered
 	p.Err = err
 	close(p.Done)
@@ -95,7 +95,7 @@ func (b *Batcher) Submit(messages ...*Pending) {
 	defer b.mu.Unlock()
 	if b.closed {
 		for _, p := range messages {
-			p.fail(ErrClosed)
+			p.failLocked(ErrClosed)
 		}
 		return
 	}
@@ -106,7 +106,7 @@ func (b *Batcher) Submit(messages ...*Pending) {
 			b.queue = append(b.queue, p)
 		}
 	}
-	b.dispatch()
+	b.dispatchLocked()
 }
 
 // Abandon gives up on a message without affecting its batch. It reports whether the message
@@ -122,8 +122,8 @@ func (b *Batcher) Abandon(p *Pending) (wasSent, done bool) {
 	return wasSent, false
 }
 
-// dispatch fills the free lanes. The caller holds mu.
-func (b *Batcher) dispatch() {
+// dispatchLocked fills the free lanes.
+func (b *Batcher) dispatchLocked() {
 	for b.busy < lanes && len(b.queue)+len(b.urgent) > 0 && !b.gathering {
 		if b.woken {
 			b.woken = false
@@ -131,12 +131,12 @@ func (b *Batcher) dispatch() {
 			b.senders.Go(b.gather)
 			return
 		}
-		queue := b.nextQueue()
+		queue := b.nextQueueLocked()
 		size := len(*queue)
 		if share := size / (lanes - b.busy); share >= minShare {
 			size = share
 		}
-		batch := take(queue, min(size, b.Max))
+		batch := takeLocked(queue, min(size, b.Max))
 		if len(batch) > 0 {
 			b.busy++
 			b.senders.Go(func() { b.send(batch) })
@@ -151,11 +151,11 @@ func (b *Batcher) gather() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.gathering = false
-	b.dispatch()
+	b.dispatchLocked()
 }
 
-// nextQueue returns a queue that has messages. If both do, they take turns. The caller holds mu.
-func (b *Batcher) nextQueue() *[]*Pending {
+// nextQueueLocked returns a queue that has messages. If both do, they take turns.
+func (b *Batcher) nextQueueLocked() *[]*Pending {
 	b.sentUrgent = len(b.queue) == 0 || (len(b.urgent) > 0 && !b.sentUrgent)
 	if b.sentUrgent {
 		return &b.urgent
@@ -163,8 +163,8 @@ func (b *Batcher) nextQueue() *[]*Pending {
 	return &b.queue
 }
 
-// take removes up to n messages from a queue. The caller holds the batcher's mu.
-func take(queue *[]*Pending, n int) []*Pending {
+// takeLocked removes up to n messages from a queue. The caller holds the batcher's mu.
+func takeLocked(queue *[]*Pending, n int) []*Pending {
 	batch := make([]*Pending, 0, n)
 	now := time.Now()
 	size := 0
@@ -173,7 +173,7 @@ func take(queue *[]*Pending, n int) []*Pending {
 		switch {
 		case p.state == abandoned:
 		case !p.SendBy.IsZero() && now.After(p.SendBy):
-			p.fail(ErrExpired)
+			p.failLocked(ErrExpired)
 		case len(batch) > 0 && size+len(p.Message) > batchBytes:
 			return batch
 		default:
@@ -192,7 +192,7 @@ func (b *Batcher) send(batch []*Pending) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.busy--
-		b.dispatch()
+		b.dispatchLocked()
 	})
 	slow := time.AfterFunc(stall, free)
 	messages := make([][]byte, len(batch))

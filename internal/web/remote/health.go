@@ -37,8 +37,8 @@ func (a *attempt) health() health {
 	return healthy
 }
 
-// setHealth records the result of a request or probe. The caller holds mu.
-func (p *Pool) setHealth(e *endpoint, result *attempt) {
+// setHealthLocked records the result of a request or probe.
+func (p *Pool) setHealthLocked(e *endpoint, result *attempt) {
 	before := e.health
 	e.health = result.health()
 	e.refuses = errors.Is(result.err, syscall.ECONNREFUSED)
@@ -100,7 +100,7 @@ func (p *Pool) probe(e *endpoint) {
 			return
 		}
 		p.mu.Lock()
-		p.setHealth(e, &result)
+		p.setHealthLocked(e, &result)
 		p.mu.Unlock()
 	}
 }

@@ -229,7 +229,7 @@ func (p *Pool) finish(ctx context.Context, e *endpoint, result *attempt) {
 	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errTimeout) {
 		return // the caller left, which says nothing about the endpoint
 	}
-	p.setHealth(e, result)
+	p.setHealthLocked(e, result)
 	if e.health == healthy {
 		e.backoff = 0
 	}

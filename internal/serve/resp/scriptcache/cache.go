@@ -97,14 +97,14 @@ func (c *Cache) add(source string) (*entry, protocol.Failure) {
 	c.bySHA[s.SHA()] = e
 	c.bySource[s.Source()] = e
 	c.trial.push(e)
-	c.trim(&c.trial, trialBytes, inUse)
-	c.trim(&c.kept, keptBytes, 1)
+	c.trimLocked(&c.trial, trialBytes, inUse)
+	c.trimLocked(&c.kept, keptBytes, 1)
 	return e, ""
 }
 
-// trim takes scripts from the front of q until it fits in limit bytes or has only one. Those with
-// minUses go to the back of c.kept, and the others are dropped. The caller holds c.mu.
-func (c *Cache) trim(q *queue, limit int, minUses int32) {
+// trimLocked takes scripts from the front of q until it fits in limit bytes or has only one. Those with
+// minUses go to the back of c.kept, and the others are dropped.
+func (c *Cache) trimLocked(q *queue, limit int, minUses int32) {
 	for q.bytes > limit && len(q.entries) > 1 {
 		if e := q.pop(); e.uses.Swap(0) >= minUses {
 			c.kept.push(e)
