@@ -21,8 +21,8 @@ type confinement struct {
 	// byCluster has the confined records of the other clusters that this node has met. Under noCluster it
 	// has those that it has made itself before its first Enter.
 	byCluster map[uint64]latestUpdates
-	// unlabeled has the confined records from nodes of release 0.5, which do not name their cluster.
-	unlabeled latestUpdates
+	// fromOldNodes has the confined records from nodes of release 0.5, which do not name their cluster.
+	fromOldNodes latestUpdates
 }
 
 // latestUpdates has the highest version of each subject.
@@ -45,18 +45,18 @@ func (c *confinement) of(cluster uint64) latestUpdates {
 // isConfined reports whether the value is that of a confined record.
 func (m *Overrides) isConfined(value []byte) bool { return m.o.Confined != nil && m.o.Confined(value) }
 
-// appendLabelLocked appends the update that begins a message and names this node's cluster. It has the form of a
+// appendHeaderLocked appends the update that begins a message and names this node's cluster. It has the form of a
 // tombstone that is too old to keep, so release 0.5 ignores it.
-func (m *Overrides) appendLabelLocked(b []byte) []byte {
+func (m *Overrides) appendHeaderLocked(b []byte) []byte {
 	if m.o.Confined == nil {
 		return b
 	}
-	label := update{subject: limiter.Subject{Lo: m.cluster}, version: version{node: m.o.Node}, ended: true, age: tombstoneLife}
-	return appendUpdate(b, &label)
+	header := update{subject: limiter.Subject{Lo: m.cluster}, version: version{node: m.o.Node}, ended: true, age: tombstoneLife}
+	return appendUpdate(b, &header)
 }
 
-// cutLabel returns the sender's cluster and the other updates of a message, if it begins with a label.
-func cutLabel(updates []update) (cluster uint64, rest []update, found bool) {
+// cutHeader returns the sender's cluster and the other updates of a message, if it begins with a header.
+func cutHeader(updates []update) (cluster uint64, rest []update, found bool) {
 	if len(updates) == 0 || updates[0].counter != 0 || !updates[0].ended {
 		return 0, updates, false
 	}
@@ -66,13 +66,13 @@ func cutLabel(updates []update) (cluster uint64, rest []update, found bool) {
 // screenLocked returns the updates of a peer's message that apply on this node. It keeps the confined records
 // that a later Enter may need.
 func (m *Overrides) screenLocked(message []update) (accepted []update) {
-	sender, updates, labeled := cutLabel(message)
+	sender, updates, hasHeader := cutHeader(message)
 	for i := range updates {
 		u := &updates[i]
 		switch {
 		case !m.isConfined(u.value):
-		case !labeled:
-			m.unlabeled.add(u)
+		case !hasHeader:
+			m.fromOldNodes.add(u)
 		case sender == noCluster:
 			continue // the sender repeats it when it enters a cluster, if it still holds then
 		case sender == m.cluster:
@@ -119,9 +119,9 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 		return false
 	}
 
-	// Even the records that stay are applied again, which sends them to the peers under the new label.
+	// Even the records that stay are applied again, which sends them to the peers under the new header.
 	previous := m.removeConfinedLocked(now)
-	next := []latestUpdates{m.of(cluster), m.of(noCluster), m.unlabeled}
+	next := []latestUpdates{m.of(cluster), m.of(noCluster), m.fromOldNodes}
 	if continues {
 		next = append(next, previous)
 	}

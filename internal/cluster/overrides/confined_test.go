@@ -143,7 +143,7 @@ func TestAStrangersFloorEndsNoConfinedRecord(t *testing.T) {
 	})
 }
 
-func TestALabelIsNoRecord(t *testing.T) {
+func TestAHeaderIsNoRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := confinedOf(t, "member", 1, nil)
 		set(t, member, 1, "reset", 0)
@@ -153,7 +153,7 @@ func TestALabelIsNoRecord(t *testing.T) {
 			t.Fatalf("%d updates, %v", len(updates), err)
 		}
 
-		// Release 0.5 applies a whole message, without looking for a label.
+		// Release 0.5 applies a whole message, without looking for a header.
 		earlierRelease := overridesOf(t, "old", nil)
 		earlierRelease.mu.Lock()
 		earlierRelease.applyLocked(updates, time.Now())
