@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/transport"
@@ -104,7 +105,7 @@ func (n *Node) checkClusterIdentity() error {
 	r := n.members.Readiness()
 	alone := r.Alone || n.members.Rejected()
 	for _, c := range r.Conditions {
-		if alone && strings.Contains(c.Detail, "has another identity key") {
+		if alone && strings.Contains(c.Detail, membership.OtherIdentityKey) {
 			return errClusterIdentity
 		}
 	}

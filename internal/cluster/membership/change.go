@@ -82,9 +82,9 @@ func (m *Membership) noteAcceptance() {
 // noteRejection records a failed exchange if it shows that t has the former settings.
 func (m *Membership) noteRejection(t target, err error) {
 	m.mu.Lock()
-	open := m.mayBeRejectedLocked()
+	undecided := m.mayBeRejectedLocked()
 	m.mu.Unlock()
-	if !open {
+	if !undecided {
 		return
 	}
 
@@ -92,6 +92,7 @@ func (m *Membership) noteRejection(t target, err error) {
 	reason := explainJoin(err)
 	switch reason {
 	case otherSecret, onlyPeerEncrypts, onlyNodeEncrypts, otherShared:
+		// The error itself shows that the peer has other settings.
 	case closedUnanswered:
 		// A proxy without a backend hangs up too, and so does a stranger at a former member's address.
 		if change.FormerLabel == "" || !m.answersToLabel(t, change.FormerLabel) {
@@ -104,6 +105,7 @@ func (m *Membership) noteRejection(t target, err error) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// The lock was free during answersToLabel, so another peer may have accepted this node meanwhile.
 	if m.mayBeRejectedLocked() {
 		m.trial.rejection = fmt.Sprintf("this node's data directory was last used with another %s, and the node at %s %s: "+
 			"undo the change and restart this node; to make it on purpose, stop all nodes first "+
@@ -143,7 +145,8 @@ func (m *Membership) answersToLabel(t target, label string) bool {
 	if errors.Join(labelErr, deadlineErr) != nil {
 		return false
 	}
-	if _, err := conn.Write(append(encodeRecipient(t.recipient), labelled...)); err != nil {
+	stream := append(encodeRecipient(t.recipient), labelled...)
+	if _, err := conn.Write(stream); err != nil {
 		return false
 	}
 	_, err = io.ReadFull(conn, make([]byte, 1))

@@ -78,7 +78,8 @@ func (m *Membership) activateIfSeedless() {
 // OwnersKnown returns a channel that is closed once this node knows an owner, possibly itself,
 // so that its View can route calls. That happens shortly after the first contact, or after
 // three seconds if no seed answers. A client waits no longer than that, even if it knows no
-// owner, and nor does a node whose changed settings are rejected. The channel stays open if the membership fails or leaves first.
+// owner, and nor does a node whose changed settings are rejected. The channel stays open if the
+// membership fails or leaves first.
 func (m *Membership) OwnersKnown() <-chan struct{} { return m.ownersKnown }
 
 // noteOwnersLocked closes ownersKnown once this node has been admitted, and knows an owner or is a
@@ -132,7 +133,8 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 		return joiningTick
 	}
 	waited := now.Sub(p.started)
-	if !p.admitted && (p.contacted || waited >= aloneTimeout) && m.changeAllowsAdmissionLocked() {
+	searchIsOver := p.contacted || waited >= aloneTimeout
+	if !p.admitted && searchIsOver && m.changeAllowsAdmissionLocked() {
 		p.admitted = true
 		m.buildViewLocked(boots)
 	}

@@ -35,10 +35,16 @@ func restoreKnown(saved []byte, seeds []string) knownOwners {
 // updateKnownLocked adds the live owners to the known ones, drops those that are no longer members, and saves
 // any change.
 func (m *Membership) updateKnownLocked(boots []boot) {
-	// Nodes that stop together would forget each other. A node that has met no other cannot tell who has left.
-	if m.o.SaveKnown == nil || m.self.State >= base.StateLeaving || !m.progress.contacted {
+	if m.o.SaveKnown == nil {
 		return
 	}
+	if m.self.State >= base.StateLeaving {
+		return // nodes that stop together would see each other leave, and forget each other
+	}
+	if !m.progress.contacted {
+		return // a node that has met no other cannot tell who has left
+	}
+
 	next := make(map[string]knownOwner)
 	for _, id := range m.placement.holders(m.self.ID) {
 		if owner, known := m.known.ByID[id]; known {

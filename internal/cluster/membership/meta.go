@@ -32,7 +32,7 @@ const (
 )
 
 // otherShared is the reason for refusing a node whose Options.Shared differs.
-const otherShared = "has another identity key (cluster.identity_key) or an incompatible version"
+const otherShared = OtherIdentityKey + " (cluster.identity_key) or an incompatible version"
 
 // meta is the metadata that a node gossips about itself. Its encoding is:
 //

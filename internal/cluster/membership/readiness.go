@@ -10,6 +10,9 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
+// OtherIdentityKey is a part of [Condition.Detail] if a seed was refused because of its identity key.
+const OtherIdentityKey = "has another identity key"
+
 // Readiness reports whether this node should be sent traffic, and if not, why. A ready node
 // stays ready until it leaves, because slow or missing peers are no reason to take more nodes
 // out of service. The exception is a node that finds out that it runs on a copied data directory.

@@ -56,7 +56,8 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		targets := m.roundTargets(m.seeds.addresses(ctx, m.warnOfUnusableSeed))
-		// A node on trial may have been found by a peer, which it has yet to ask for its verdict.
+		// If a peer has found a node with changed settings first, that peer is no missing seed. But only an
+		// exchange that this node begins shows whether the peer accepts the change; see judgeChange.
 		if began.After(nextMix) || m.onTrial() {
 			nextMix = began.Add(mixInterval + m.jitter(mixJitter))
 			targets = append(targets, m.sample(m.liveTargets(), 1)...)

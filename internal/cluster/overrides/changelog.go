@@ -22,7 +22,8 @@ func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo u
 	now := time.Now()
 	start := len(b)
 	upTo = after
-	b = m.appendHeaderLocked(append(b, overrideFormat))
+	b = append(b, overrideFormat)
+	b = m.appendHeaderLocked(b)
 	first := len(b)
 	for _, c := range m.changes.since(after) {
 		r := m.records[c.subject]

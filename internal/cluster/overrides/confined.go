@@ -57,11 +57,14 @@ func (m *Overrides) appendHeaderLocked(b []byte) []byte {
 
 // cutHeader returns the sender's cluster and the other updates of a message, if it begins with a header.
 func cutHeader(updates []update) (cluster uint64, rest []update, found bool) {
-	if len(updates) == 0 || updates[0].counter != 0 || !updates[0].ended {
+	if len(updates) == 0 || !updates[0].isHeader() {
 		return 0, updates, false
 	}
 	return updates[0].subject.Lo, updates[1:], true
 }
+
+// isHeader reports whether u comes from appendHeaderLocked. No real change has the version counter 0.
+func (u *update) isHeader() bool { return u.ended && u.counter == 0 }
 
 // screenLocked returns the updates of a peer's message that apply on this node. It keeps the confined records
 // that a later Enter may need.
@@ -71,11 +74,13 @@ func (m *Overrides) screenLocked(message []update) (accepted []update) {
 		u := &updates[i]
 		switch {
 		case !m.isConfined(u.value):
+			// An ordinary override applies in every cluster.
 		case !hasHeader:
-			m.fromOldNodes.add(u)
+			m.fromOldNodes.add(u) // its cluster is unknown, so it applies in whichever this node enters
 		case sender == noCluster:
 			continue // the sender repeats it when it enters a cluster, if it still holds then
 		case sender == m.cluster:
+			// It was made in this node's own cluster.
 		case m.cluster == noCluster:
 			m.of(sender).add(u) // this node will probably join the sender, and may get checks before then
 		default:
@@ -134,7 +139,9 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 
 	for subject, u := range previous {
 		changed = append(changed, subject)
-		if r := m.records[subject]; r == nil || u.newerThan(r.version) {
+		current := m.records[subject]
+		isBackOrReplaced := current != nil && !u.newerThan(current.version)
+		if !isBackOrReplaced {
 			withdrawn = true
 		}
 	}
