@@ -64,7 +64,8 @@ func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, call *limi
 	}
 	usual := r.TimeForCall(ctx)
 	total := withinCallersTimeout(ctx, usual+overtimeOf(call))
-	end := withinContext(ctx, deadline.Add(total-usual))
+	overtime := total - usual // negative if the caller's timeout is very short
+	end := withinContext(ctx, deadline.Add(overtime))
 	if end.Before(deadline) {
 		return deadline
 	}

@@ -147,7 +147,8 @@ func (b *batch) decideLocally(j *limiter.Job) {
 	if err != nil || kept != nil {
 		b.wg.Go(func() {
 			j.Err = r.awaitKept(b.deadline, kept, err)
-			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j, !j.Call.Unpooled)
+			acceptsShare := !j.Call.Unpooled
+			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j, acceptsShare)
 		})
 	}
 }

@@ -151,8 +151,11 @@ func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *l
 // prepareFallback prepares the share for a call that has failed with err, if the share is likely to
 // decide it. If the call missed its deadline, later calls are hedged.
 func (rt *retrier) prepareFallback(err error) {
-	if !errors.Is(err, base.ErrUnreachable) || !rt.acceptsShare || rt.judge(load.OutOfTime) == load.Refuse {
+	if !errors.Is(err, base.ErrUnreachable) || !rt.acceptsShare {
 		return
+	}
+	if rt.judge(load.OutOfTime) == load.Refuse {
+		return // the owner is only slow, so the call is refused and no share decides it
 	}
 	r := rt.router
 	if !time.Now().Before(rt.deadline) {

@@ -179,8 +179,11 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	// as theirs do. Otherwise they would take every token while the others back off.
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
-		if call.Stamp != nil && tooLateToStore(call, r.storeBy(ctx, r.localDeadline(ctx, deadline), call)) {
-			return r.unreachable(r.view().Self, errTooLate)
+		if call.Stamp != nil {
+			storeBy := r.storeBy(ctx, r.localDeadline(ctx, deadline), call)
+			if tooLateToStore(call, storeBy) {
+				return r.unreachable(r.view().Self, errTooLate)
+			}
 		}
 		kept, err := r.local.Do(call, results)
 		if err == nil && kept == nil {
@@ -196,7 +199,8 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 		if hasTicket(call) && leavesDoubt(err) {
 			// The write may or may not be stored. The retrier repeats it under its ticket, or voids it.
 			job := limiter.Job{Call: call, Results: results, Err: err}
-			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job, !call.Unpooled)
+			acceptsShare := !call.Unpooled
+			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job, acceptsShare)
 		}
 		if !base.IsElsewhere(err) {
 			return err

@@ -33,7 +33,8 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 
 	slack := rt.load.Slack()
 	died := v.LostWithin(rt.to, timing.Deadline+slack)
-	// Idle nodes replace a member that hangs before its session gives up on it. Busy ones have a longer lease.
+	// Idle nodes replace a member that hangs before its session gives up on it. Busy ones have a longer
+	// ownership lease, so the session can give up while the takeover is still to come.
 	hangs := slack > 0 && v.Answered(rt.to, timing.Overtime+slack)
 	return (died || hangs) && rt.router.locator.Standby(call.Subject) != ""
 }
