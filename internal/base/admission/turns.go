@@ -91,7 +91,8 @@ func (t *turns) sample(work int) {
 	switch {
 	case t.polling:
 		t.overtaken += work
-		if age >= maxLag && t.overtaken >= max(maxOvertaken, requestsIn(age)) {
+		causedByRequests := t.overtaken >= max(maxOvertaken, requestsIn(age))
+		if age >= maxLag && causedByRequests {
 			t.backlogged.Store(true)
 			t.meter.NoteTurn()
 		}

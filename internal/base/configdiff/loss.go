@@ -47,11 +47,17 @@ func Lost(before, now []Counter) (losses []Loss) {
 	return losses
 }
 
+// AppliesIn reports whether the counts of c apply in a configuration with the given counters.
+func (c *Counter) AppliesIn(now []Counter) bool {
+	losses := Lost([]Counter{*c}, now)
+	return len(losses) == 0
+}
+
 // explainReverts corrects the losses that come from undoing an earlier change. Their keys do not start
 // from zero, and the usual fix would keep the mistake.
 func explainReverts(losses []Loss, orphans, now []Counter) {
 	for _, orphan := range orphans {
-		if len(Lost([]Counter{orphan}, now)) > 0 {
+		if !orphan.AppliesIn(now) {
 			continue
 		}
 		for i := range losses {

@@ -179,8 +179,9 @@ func (m *Meter) endProbe(next chan struct{}, timer *time.Timer) {
 	m.probingSince = time.Time{}
 	m.probe = next
 
-	// Busy nodes have a long lease, and so too few heartbeats to notice the pauses of a CPU quota.
-	if next != nil && !m.Load().Idle() {
+	// Busy nodes have a long ownership lease, and so too few heartbeats to notice the pauses of a CPU quota.
+	isRunning := next != nil
+	if isRunning && !m.Load().Idle() {
 		m.ownTimerAt = now.Add(probeInterval)
 		timer.Reset(probeInterval)
 	}

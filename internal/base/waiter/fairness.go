@@ -119,7 +119,9 @@ func (w *waiter) yieldFirst(ctx context.Context) (policy.Decision, error) {
 // untilRetry returns how long to sleep after d, which answers the latest check or peek.
 func (w *waiter) untilRetry(ctx context.Context, d *policy.Decision) time.Duration {
 	p := w.paceOf(d)
-	if _, needsSlot := minWait(d); needsSlot || p.turn == 0 || d.RetryAfter == limiter.Never {
+	_, needsSlot := minWait(d)
+	waitsForBucket := p.turn != 0 && !needsSlot && d.RetryAfter != limiter.Never
+	if !waitsForBucket {
 		return retryAfter(d)
 	}
 	// The next check takes as long to reach the owner as this one did. So if the wait counts from
@@ -155,7 +157,8 @@ func (w *waiter) noteAdmission(d *policy.Decision) {
 	s := w.standing
 	if p := w.paceOf(d); p.turn > 0 {
 		s.pace = p
-	} else if w.turnBegins.IsZero() { // there is enough for everybody
+	} else if w.turnBegins.IsZero() {
+		// No bucket has denied the request, and none is empty now, so there is enough for everybody.
 		w.scheduler.standings.forget(w.queue)
 		return
 	}
@@ -193,12 +196,17 @@ func (t *standings) set(key queueKey, s standing) {
 		t.byHash = make(map[uint64]standing)
 	}
 	if _, known := t.byHash[hash]; !known && len(t.byHash) >= maxStandings {
-		for other := range t.byHash {
-			delete(t.byHash, other)
-			break
-		}
+		t.forgetAnyLocked()
 	}
 	t.byHash[hash] = s
+}
+
+// forgetAnyLocked makes room for one queue.
+func (t *standings) forgetAnyLocked() {
+	for hash := range t.byHash {
+		delete(t.byHash, hash)
+		return
+	}
 }
 
 func (t *standings) forget(key queueKey) {

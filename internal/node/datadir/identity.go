@@ -98,7 +98,8 @@ func (d *Dir) CheckIdentity(key Key) error {
 	}
 	inForce := overridesInForce(saved)
 	now := d.clock.Now().Wall
-	hasCounts := d.stored > 0 || decodeTime(records[handedOffKey]) > now
+	hasHandedOff := decodeTime(records[handedOffKey]) > now // see NoteHandoff
+	hasCounts := d.stored > 0 || hasHandedOff
 	// A rotation is meant to lose nothing, so there even counters that are not durable matter.
 	rotates := key.Rotating || (stored.Rotated && !key.Pinned)
 	loses := hasCounts || len(inForce) > 0 || (rotates && d.hasSnapshot())
@@ -107,6 +108,8 @@ func (d *Dir) CheckIdentity(key Key) error {
 			d.path, stored.difference(), key.advice(stored))
 	}
 
+	// Release 0.5 has started with this key by mistake, and the node was upgraded since. The record keeps
+	// the original key for as long as a return to it would bring anything back.
 	if stored.Stranded.inForce(now, inForce) {
 		next = identityRecord{Check: stored.Check, Shared: stored.Shared, Stranded: stored.Stranded}
 		next.Stranded.By = key.Check

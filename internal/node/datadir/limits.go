@@ -99,7 +99,7 @@ func (d *Dir) CheckLimits(set *policy.Set, log *slog.Logger) {
 		switch {
 		case loss.InMemory:
 			log.Warn("a limit is no longer durable, so a crash can lose its counts", "policy", loss.Policy, "limit", loss.Limit, "fix", loss.Fix)
-		case !gaveWayTo(restored, loss.Policy, set):
+		case !lostByUndo(restored, loss.Policy, set):
 			log.Warn("a durable limit has lost its counts", "policy", loss.Policy, "limit", loss.Limit, "problem", loss.Problem,
 				"fix", loss.Fix+"; the counts stay stored until their period ends")
 			expiry := wall + int64(loss.Counter.Period+longestMonthExcess)
@@ -117,17 +117,18 @@ func reviewOrphans(orphans []knownLimit, now []configdiff.Counter, wall int64) (
 	for _, o := range orphans {
 		switch {
 		case o.OrphanedUntil < wall:
-		case len(configdiff.Lost([]configdiff.Counter{o.Counter}, now)) > 0:
-			remaining = append(remaining, o)
-		default:
+			// Its counts have expired.
+		case o.AppliesIn(now):
 			restored = append(restored, o.Counter)
+		default:
+			remaining = append(remaining, o)
 		}
 	}
 	return remaining, restored
 }
 
-// gaveWayTo reports whether a limit of the named policy was lost by undoing the change that had orphaned one of restored.
-func gaveWayTo(restored []configdiff.Counter, policyName string, set *policy.Set) bool {
+// lostByUndo reports whether a limit of the named policy was lost by undoing the change that had orphaned one of restored.
+func lostByUndo(restored []configdiff.Counter, policyName string, set *policy.Set) bool {
 	if len(restored) == 0 {
 		return false
 	}
@@ -144,7 +145,8 @@ func (d *Dir) saveLimits(now []configdiff.Counter, orphans []knownLimit) {
 			all = append(all, knownLimit{Counter: c})
 		}
 	}
-	record, _ := json.Marshal(append(all, orphans...)) // strings and numbers cannot fail
+	all = append(all, orphans...)
+	record, _ := json.Marshal(all) // strings and numbers cannot fail
 	unchanged := string(record) == cmp.Or(string(d.limits), "[]")
 	d.limits = record
 	if d.journal != nil && !unchanged {
@@ -169,7 +171,9 @@ func (d *Dir) guessLimits(now []configdiff.Counter, log *slog.Logger) []byte {
 			guessed = append(guessed, unnamed)
 		}
 	}
-	if overrides, _ := d.overrides.All(); len(unknown) > 0 && len(overrides) == 0 { // an override can have its own period
+	overrides, _ := d.overrides.All()
+	mayBelongToOverride := len(overrides) > 0 // an override can have its own period
+	if len(unknown) > 0 && !mayBelongToOverride {
 		log.Warn("the data directory has counts of durable limits that no policy has", "limits", len(unknown),
 			"fix", "if a limit was renamed, add `counter: FORMER_NAME` to it; the counts stay stored until their period ends")
 	}

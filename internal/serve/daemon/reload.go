@@ -60,7 +60,8 @@ func (f *reloader) run() {
 		case <-f.stopping:
 			return
 		case <-tick.After(pollInterval):
-			if rules := f.hasRuleFiles() && f.rules.Changed(); f.watch.Changed() || rules {
+			rulesChanged := f.hasRuleFiles() && f.rules.Changed()
+			if f.watch.Changed() || rulesChanged {
 				_ = f.reload("a file has changed") // logged, and shown in /readyz
 			}
 		case r := <-f.reloadRequests:
@@ -78,7 +79,8 @@ func (f *reloader) reload(cause string) error {
 	next, err := f.watch.Reload(f.inForce)
 	applyRules, rulesErr := f.loadRules() // also after an error, so that this change counts as seen
 	var diff configdiff.Diff
-	if err = cmp.Or(err, rulesErr); err == nil {
+	err = cmp.Or(err, rulesErr)
+	if err == nil {
 		diff, err = f.compareAndApply(next)
 	}
 	if err != nil {
@@ -123,7 +125,8 @@ func (f *reloader) compareAndApply(next *config.Config) (configdiff.Diff, error)
 	if err := f.apply(next, set); err != nil {
 		return diff, err
 	}
-	f.settings.Store(new(configdiff.Reloaded(*f.settings.Load(), settings)))
+	inEffect := configdiff.Reloaded(*f.settings.Load(), settings)
+	f.settings.Store(&inEffect)
 	return diff, nil
 }
 
