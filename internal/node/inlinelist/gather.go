@@ -102,6 +102,7 @@ func merge(rows []row) (policies []policy.Inline) {
 			p.Limits = slices.Insert(p.Limits, at, limit)
 		}
 
+		// The rows of a name begin with the latest, so a row that differs from those before it is occasional.
 		periods = cmp.Or(periods, r.Periods)
 		otherPeriods := r.Periods != 0 && r.Periods != periods
 		otherCount := found && !sameRate(&p.Limits[at], &limit)
@@ -111,6 +112,11 @@ func merge(rows []row) (policies []policy.Inline) {
 		}
 	}
 
+	return busiest(policies, checks)
+}
+
+// busiest returns as many policies as one node can list, sorted by name. It prefers those with the most checks.
+func busiest(policies []policy.Inline, checks map[string]uint64) []policy.Inline {
 	slices.SortStableFunc(policies, func(a, b policy.Inline) int { return cmp.Compare(checks[b.Name], checks[a.Name]) })
 	policies = policies[:min(len(policies), maxKept+maxRecent)]
 	slices.SortFunc(policies, func(a, b policy.Inline) int { return cmp.Compare(a.Name, b.Name) })

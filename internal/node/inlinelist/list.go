@@ -86,7 +86,8 @@ func (l *List) Note(r *policy.Request, keySource, result string) {
 		}
 	}
 	if keySource != "" && keySource != *e.keySource.Load() {
-		e.keySource.Store(new(strings.Clone(keySource)))
+		copied := strings.Clone(keySource)
+		e.keySource.Store(&copied)
 	}
 
 	decisions := &l.other
@@ -142,14 +143,21 @@ func (l *List) placeLocked(e *entry) {
 	case len(l.recent) < maxRecent:
 		l.recent = append(l.recent, e)
 	default:
-		for range maxRecent {
-			l.hand = (l.hand + 1) % maxRecent
-			if !l.recent[l.hand].repeated.Swap(false) {
-				break
-			}
-		}
+		l.advanceHandLocked()
 		l.byName.Delete(l.recent[l.hand].name)
 		l.recent[l.hand] = e
+	}
+}
+
+// advanceHandLocked moves hand to the recent name to replace, by the clock (second chance) algorithm. That
+// is the next one that was not used again since the hand last passed it, or the last one of a full round.
+func (l *List) advanceHandLocked() {
+	for range maxRecent {
+		l.hand = (l.hand + 1) % maxRecent
+		wasRepeated := l.recent[l.hand].repeated.Swap(false)
+		if !wasRepeated {
+			return
+		}
 	}
 }
 
@@ -167,9 +175,10 @@ func (l *List) noteLimit(e *entry, limit *limiter.Limit, periods uint64) {
 	d.used.Store(true)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	limits := append(slices.Clone(*e.limits.Load()), d)
+	limits := slices.Clone(*e.limits.Load()) // checks read the stored slice without the lock
+	limits = append(limits, d)
 	if len(limits) > maxForms {
-		limits = limits[1:]
+		limits = limits[1:] // drop the oldest
 	}
 	e.limits.Store(&limits)
 }
@@ -189,7 +198,8 @@ func (l *List) Sweep(now time.Time) {
 
 	var active, idle []*entry
 	for _, e := range slices.Concat(l.kept, l.recent) {
-		switch seen, listed := e.sweepLocked(now); {
+		seen, listed := e.sweepLocked(now)
+		switch {
 		case !listed:
 			l.byName.Delete(e.name)
 		case now.Sub(seen) < idleTime:
