@@ -68,7 +68,8 @@ func (r *reporter) serveUpdate(ctx context.Context, _ string, request []byte) ([
 func (r *reporter) health(ctx context.Context) activity.Health {
 	const recheckAfter = 200 * time.Millisecond // well within the time that a member waits for an update
 	h := r.node.Health(activity.Reloads{})
-	if _, cutOff := h.Faults[activity.FaultNoMajority]; cutOff { // a throttled node often loses its lease for a moment
+	// A throttled node often loses its ownership lease for a moment, which should not show as a network split.
+	if _, lacksMajority := h.Faults[activity.FaultNoMajority]; lacksMajority {
 		select {
 		case <-ctx.Done():
 		case <-time.After(recheckAfter):

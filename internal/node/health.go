@@ -12,15 +12,17 @@ func (n *Node) Health(reloads activity.Reloads) activity.Health {
 	}
 	fullest := max(s.OwnedKeys, s.ReplicaKeys, s.ShareKeys)
 	full := fullest >= s.MaxKeys-s.MaxKeys/100 // a table that forgets stays just below its bound
-	for f, present := range map[activity.Fault]bool{
+	almostFull := !full && fullest > s.MaxKeys/10*9
+	hasFault := map[activity.Fault]bool{
 		activity.FaultNoMajority: !s.Majority,
 		activity.FaultDisk:       s.DiskFailing,
 		activity.FaultFull:       full,
-		activity.FaultAlmostFull: !full && fullest > s.MaxKeys/10*9,
+		activity.FaultAlmostFull: almostFull,
 		activity.FaultNotJoined:  r.Alone,
 		activity.FaultOnShare:    s.OnShare && s.Majority,
 		activity.FaultPolicies:   s.ConfigMismatches > 0,
-	} {
+	}
+	for f, present := range hasFault {
 		if present {
 			h.Faults[f] = ""
 		}

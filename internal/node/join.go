@@ -112,7 +112,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	n.teardown = append(n.teardown, release{name: "vote", end: n.driver.Resign, resigns: true})
 	n.onClose("counters", n.Drain)
 	if o.Role == base.RoleClient {
-		n.onClose("questions for news", pollOwners(n.view, n.queue.Meter(), n.overridesChanged))
+		n.onClose("polling of owners", pollOwners(n.view, n.queue.Meter(), n.overridesChanged))
 	}
 	select {
 	case <-n.members.OwnersKnown():

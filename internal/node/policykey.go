@@ -68,7 +68,7 @@ func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []po
 // readingsOf returns t, and the key of its address if the policy takes a bare address for another value,
 // as "header:X-Api-Key | ip" does. Under "header:X-Tenant | global", it adds the key of a tenant named "global".
 func readingsOf(set *policy.Set, t policy.Target) []policy.Target {
-	if tenant, is := keyOfValueGlobal(set, t); is {
+	if tenant, found := keyOfValueGlobal(set, t); found {
 		return []policy.Target{t, tenant}
 	}
 	_, needs := set.TargetHint(&t)
@@ -82,17 +82,23 @@ func readingsOf(set *policy.Set, t policy.Target) []policy.Target {
 
 // keyOfValueGlobal returns the target of requests with the value "global", if t names the counter that
 // those without a value share.
-func keyOfValueGlobal(set *policy.Set, t policy.Target) (_ policy.Target, is bool) {
+func keyOfValueGlobal(set *policy.Set, t policy.Target) (_ policy.Target, found bool) {
 	const global, sample = string(policy.KeyGlobal), "value"
 	if t.Key != global {
 		return t, false
 	}
-	own, _ := set.LookupKeys(t.Policy, global)
+
+	// LookupKeys returns the given text, and then its spellings as SOURCE=VALUE. It takes "global" for the
+	// shared counter, so the prefix of the source has to come from the spelling of another value.
+	ofGlobal, _ := set.LookupKeys(t.Policy, global)
 	ofSample, _ := set.LookupKeys(t.Policy, sample)
-	if len(own) != 1 || len(ofSample) < 2 {
+	namesSharedCounter := len(ofGlobal) == 1
+	valuesHavePrefix := len(ofSample) > 1
+	if !namesSharedCounter || !valuesHavePrefix {
 		return t, false
 	}
-	t.Key = strings.TrimSuffix(ofSample[1], sample) + global
+	prefix := strings.TrimSuffix(ofSample[1], sample)
+	t.Key = prefix + global
 	return t, true
 }
 

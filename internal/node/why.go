@@ -111,9 +111,10 @@ func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Repo
 // A key does not show its address, so the peek has not applied that block.
 func (n *Node) doubtUnseenBlock(k *policyKey, s *policy.KeyStatus) {
 	const address = "attributes.ip"
-	wasBlocked := len(s.Denials) > 0 && s.Denials[0].Reason == "blocked"
+	wasBlocked := len(s.Denials) > 0 && s.Denials[0].Reason == denials.Blocked.String()
 	hasOwnOverride := len(s.Overrides) > 0 || s.Configured != nil
-	if !wasBlocked || hasOwnOverride || k.address.IsValid() || slices.Contains(s.Counters.DependsOn, address) {
+	coversAddress := k.address.IsValid() || slices.Contains(s.Counters.DependsOn, address)
+	if !wasBlocked || hasOwnOverride || coversAddress {
 		return
 	}
 	p, _ := k.set.Policy(s.Policy) // keyIn has found it

@@ -34,34 +34,48 @@ type evidence struct {
 
 // obstacles returns the limits of c that deny the key or, without a verdict, that probably do.
 func (e *evidence) obstacles(c *policy.Counters) (found []obstacle) {
+	hasVerdict := len(c.DependsOn) == 0
 	for i := range c.Decision.Limits {
-		// A ban or a pause applies in every tier.
-		if l := &c.Decision.Limits[i]; !l.Allowed && (len(c.DependsOn) == 0 || l.Cooling) {
+		l := &c.Decision.Limits[i]
+		isCertain := hasVerdict || l.Cooling // a ban or a pause applies in every tier
+		if !l.Allowed && isCertain {
 			found = append(found, newObstacle(l))
 		}
 	}
-	if len(c.DependsOn) == 0 {
+	if hasVerdict {
 		return found
 	}
+	found = append(found, e.spentLimits(c)...)
+	return append(found, e.closedLimits(c)...)
+}
 
+// spentLimits returns the limits of c that the key has used up, in the tiers that it appears to have.
+func (e *evidence) spentLimits(c *policy.Counters) (found []obstacle) {
 	tiers, denied := e.deniedTiers(c)
-	mayApply := func(l *policy.ConditionalResult) bool {
-		return len(tiers) == 0 || len(l.Tiers) == 0 || slices.ContainsFunc(l.Tiers, func(tier string) bool { return slices.Contains(tiers, tier) })
+	if !denied {
+		return nil
 	}
+	isDeniedTier := func(tier string) bool { return slices.Contains(tiers, tier) }
+	mayApply := func(l *policy.ConditionalResult) bool {
+		return len(tiers) == 0 || len(l.Tiers) == 0 || slices.ContainsFunc(l.Tiers, isDeniedTier)
+	}
+
 	for i := range c.InUse {
 		l := &c.InUse[i]
-		if !denied || l.Allowed || !mayApply(l) {
+		if l.Allowed || !mayApply(l) {
 			continue
 		}
 		o := newObstacle(&l.LimitResult)
 		for j := range c.InUse {
-			if other := &c.InUse[j]; other.Name == l.Name && other.CountFrom == "" && mayApply(other) {
+			other := &c.InUse[j]
+			isConfiguredCount := other.Name == l.Name && other.CountFrom == ""
+			if isConfiguredCount && mayApply(other) {
 				o.highest = max(o.highest, other.Limit)
 			}
 		}
 		found = append(found, o)
 	}
-	return append(found, e.closedLimits(c)...)
+	return found
 }
 
 // deniedTiers returns the tiers in which a limit of c appears to deny the key. It is empty if they may be any.

@@ -53,7 +53,8 @@ func isBlocked(l policy.LimitResult) bool {
 func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (remedies []policy.Remedy) {
 	exempt := []policy.Remedy{{Action: actionExempt}}
 	add := func(r policy.Remedy) {
-		if !slices.ContainsFunc(remedies, func(other policy.Remedy) bool { return other.Action == r.Action && other.Limit == r.Limit }) {
+		isSame := func(other policy.Remedy) bool { return other.Action == r.Action && other.Limit == r.Limit }
+		if !slices.ContainsFunc(remedies, isSame) {
 			remedies = append(remedies, r)
 		}
 	}
@@ -66,7 +67,7 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 		name := cmp.Or(limit.Name, p.Name)
 		reset := policy.Remedy{Action: actionReset, Limit: name}
 		if len(p.Limits) == 1 && !hasKeptUsage(p, c) {
-			reset.Limit = ""
+			reset.Limit = "" // a reset of the whole key does the same, and is the simpler command
 		}
 
 		resettable := !decide.KeepsUsage(limit)
@@ -90,13 +91,14 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 	}
 
 	resets := slices.ContainsFunc(remedies, func(r policy.Remedy) bool { return r.Action == actionReset })
-	if paused && !resets && endsPause == nil {
-		return exempt
+	switch {
+	case !paused, resets:
+		return remedies
+	case endsPause == nil:
+		return exempt // only a reset ends the pause, and that would delete usage that must be kept
+	default:
+		return append(remedies, endsPause...)
 	}
-	if !resets {
-		remedies = append(remedies, endsPause...)
-	}
-	return remedies
 }
 
 // hasKeptUsage reports whether a reset of the whole key might delete durable or billed usage.

@@ -21,16 +21,17 @@ type coveredChecks struct {
 
 // add queues a peek for each covering policy of c.
 func (cc *coveredChecks) add(e *Engine, c *check, r *policy.Request) {
-	before := len(cc.peeks)
+	isCovered := false
 	for i := range c.applied {
 		if a := &c.applied[i]; a.CooldownOnly {
 			p := newPart(limiter.Peek, a, e.counterSubject(r, a, c.byFingerprint))
 			p.call.Unpooled = false // without an answer the request passes, so any copy of a ban is better
 			// The router overwrites Err, unless the node has closed.
 			cc.peeks = append(cc.peeks, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed})
+			isCovered = true
 		}
 	}
-	if len(cc.peeks) > before {
+	if isCovered {
 		cc.checks = append(cc.checks, c)
 	}
 }
@@ -100,7 +101,8 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		if peek.Err != nil {
 			p := newPart(limiter.Peek, &a, limiter.Subject{})
 			action, cause := e.judge(ctx, peek.Err, p.priority())
-			if action == load.Refuse && !e.options.Queue.Meter().Load().Idle() {
+			nodesAreBusy := !e.options.Queue.Meter().Load().Idle()
+			if action == load.Refuse && nodesAreBusy {
 				// A caller must not be able to lift its ban by keeping the nodes busy.
 				c.applied = append(c.applied, a)
 				c.bans = append(c.bans, assumedBan(&a, cause))

@@ -21,10 +21,10 @@ func (e *Engine) Limit(ctx context.Context, p *Pass, deadline time.Time, asks []
 	}
 	e.DoAll(ctx, deadline, asks, func(i int) {
 		a := &asks[i]
-		p := &part{call: *a.Call, results: a.Results, err: a.Err, mode: policy.Local}
-		e.fallBack(ctx, p)
-		if !endsHold(p.call.Op) {
-			e.observeCause(p.cause, p.results[0].Source)
+		failed := &part{call: *a.Call, results: a.Results, err: a.Err, mode: policy.Local}
+		e.fallBack(ctx, failed)
+		if !endsHold(failed.call.Op) {
+			e.observeCause(failed.cause, failed.results[0].Source)
 		}
 	})
 	if slices.ContainsFunc(asks, func(a route.Ask) bool { return unanswered(a.Err) }) {

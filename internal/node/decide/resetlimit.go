@@ -21,12 +21,13 @@ func (e *Engine) resetLimit(ctx context.Context, set *policy.Set, t *policy.Targ
 		return policy.Decision{}, &policy.InputError{Field: "limit", Detail: fmt.Sprintf("must name a limit of policy %q: murmurate peek shows them", t.Policy)}
 	}
 
+	mustStay := func(form limiter.Limit) bool { return p.LimitNamed(form.Name) != named || KeepsUsage(form) }
 	var parts []*part
 	for i := range lookups {
 		l := &lookups[i]
 		// A tier or an override can give the limit another counter, and can make that one durable.
 		forms := slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))
-		forms = slices.DeleteFunc(forms, func(form limiter.Limit) bool { return p.LimitNamed(form.Name) != named || KeepsUsage(form) })
+		forms = slices.DeleteFunc(forms, mustStay)
 		parts = append(parts, e.partsFor(limiter.Reset, l, forms)...)
 	}
 	if len(parts) == 0 {

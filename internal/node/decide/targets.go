@@ -135,7 +135,7 @@ func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target
 func (e *Engine) peekEach(ctx context.Context, policyName string, applied []policy.Applied) (_ []policy.Decision, lacksRoom bool, _ error) {
 	deadline := e.useFormerKeys(ctx, applied)
 	decisions := make([]policy.Decision, len(applied))
-	refused := make([]bool, len(applied))
+	mayFit := make([]bool, len(applied))
 	errs := make([]error, len(applied))
 	InParallel(len(applied), func(i int) {
 		r := &policy.Request{Policy: policyName, Peek: true}
@@ -145,10 +145,11 @@ func (e *Engine) peekEach(ctx context.Context, policyName string, applied []poli
 		c.parts[0].lookup = true
 		e.route(ctx, c)
 		errs[i] = e.finish(c, r, &decisions[i])
-		refused[i] = errs[i] == nil && e.refusedAsFull(ctx, &c.parts[0])
+		mayFit[i] = errs[i] != nil || !e.refusedAsFull(ctx, &c.parts[0])
 		e.addExcess(ctx, &lookup{request: *r, applied: applied[i]}, &decisions[i])
 	})
-	return decisions, !slices.Contains(refused, false), cmp.Or(errs...)
+	lacksRoom = !slices.Contains(mayFit, true)
+	return decisions, lacksRoom, cmp.Or(errs...)
 }
 
 // ResetTarget implements murmurate.Node.ResetTarget.
