@@ -34,6 +34,7 @@ func (r *Recorder) Record(end Tick, totals map[Key]uint64) {
 		return
 	}
 	for key, n := range totals {
+		// A total that has fallen was started again, so all of it is new.
 		if before := r.totals[key]; n >= before {
 			n -= before
 		}
@@ -57,11 +58,12 @@ func (r *Recorder) SetHealth(h Health) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.table
+	first := t.end - 2 // the rate is that of the last two ticks
 	var checks uint64
 	for _, outcome := range Outcomes {
-		checks += t.Sum(t.Columns[Key{Kind: Checks, Name: outcome}], t.end-2, t.end)
+		checks += t.Sum(t.Columns[Key{Kind: Checks, Name: outcome}], first, t.end)
 	}
-	if n := t.Sum(t.Columns[Recorded], t.end-2, t.end); n > 0 {
+	if n := t.Sum(t.Columns[Recorded], first, t.end); n > 0 {
 		h.ChecksPerSecond = float64(checks) / (float64(n) * TickLength.Seconds())
 	}
 	r.health = h

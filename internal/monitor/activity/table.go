@@ -18,7 +18,7 @@ const (
 // Recorded counts the nodes that recorded a tick. It tells no traffic from no data.
 var Recorded = Key{Kind: "recorded"}
 
-// Tick numbers the intervals of tickLength on one node's timeline. It can be negative.
+// Tick numbers the intervals of TickLength on one node's timeline. It can be negative.
 type Tick int64
 
 // Ticks returns the whole ticks in d.
@@ -46,6 +46,7 @@ func NewTable(length Tick) *Table {
 	return &Table{length: length, Columns: make(map[Key]*Column)}
 }
 
+// index returns the place of a tick in a column's ring, also for a negative tick.
 func (t *Table) index(at Tick) Tick { return (at%t.length + t.length) % t.length }
 
 // Advance makes room for the ticks before end, and drops the columns that become empty.
@@ -80,7 +81,8 @@ func (t *Table) Add(key Key, at Tick, n uint64) {
 		t.Columns[key] = c
 	}
 	count := &c.counts[t.index(at)]
-	*count += uint32(min(n, uint64(math.MaxUint32-*count)))
+	room := uint64(math.MaxUint32 - *count)
+	*count += uint32(min(n, room)) // the count saturates
 	c.last = max(c.last, at)
 }
 

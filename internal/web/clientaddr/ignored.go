@@ -38,7 +38,12 @@ func (c *Finder) SeemsDirect(r *http.Request) bool {
 	}
 	// The peer of a Unix socket is a path, "@" or empty.
 	peer := r.RemoteAddr
-	return peer != "" && (peer[0] == '[' || ('0' <= peer[0] && peer[0] <= '9'))
+	if peer == "" {
+		return false
+	}
+	isIPv4 := '0' <= peer[0] && peer[0] <= '9'
+	isIPv6 := peer[0] == '['
+	return isIPv4 || isIPv6
 }
 
 // MayBeProxy reports whether the peer that a middleware has named may be a proxy, and not the

@@ -134,7 +134,8 @@ func serveUnchecked(w http.ResponseWriter, r *http.Request, next http.Handler, p
 		next.ServeHTTP(w, r)
 		return
 	}
-	inner := r.WithContext(context.WithValue(r.Context(), routescope.PassedKey{}, new(passed)))
+	ctx := context.WithValue(r.Context(), routescope.PassedKey{}, new(passed))
+	inner := r.WithContext(ctx)
 	defer finishCopy(r, inner)
 	next.ServeHTTP(w, inner)
 }

@@ -36,27 +36,36 @@ func (p *Pool) afterTimeout(d time.Duration, parts int, expire func()) *timeout 
 	return t
 }
 
+// extendOrExpire runs when the timer fires.
 func (t *timeout) extendOrExpire() {
 	t.mu.Lock()
 	late := time.Since(t.due)
 	t.mu.Unlock()
-	slack := t.pool.options.Meter.Probe(late).Slack() / time.Duration(t.parts)
 
-	t.mu.Lock()
-	more := slack - t.granted
-	expires := !t.ended && more <= 0
-	if expires {
-		t.ended = true
-	} else if !t.ended {
-		t.granted = slack
-		t.due = time.Now().Add(more)
-		t.timer.Reset(more)
-	}
-	t.mu.Unlock()
-
-	if expires {
+	// The probe waits for a processor, so it must not hold the lock that stop needs.
+	slack := t.pool.options.Meter.Probe(late).Slack()
+	if expired := t.grant(slack / time.Duration(t.parts)); expired {
 		t.expire()
 	}
+}
+
+// grant restarts the timer if slack is more than has been added so far. Otherwise it ends the timeout, and
+// reports that the caller must call expire.
+func (t *timeout) grant(slack time.Duration) (expired bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return false // stop was called after the timer had fired
+	}
+	more := slack - t.granted
+	if more <= 0 {
+		t.ended = true
+		return true
+	}
+	t.granted = slack
+	t.due = time.Now().Add(more)
+	t.timer.Reset(more)
+	return false
 }
 
 // stop reports whether it has kept the timeout from expiring.

@@ -5,5 +5,6 @@
 // changing it keeps what has been used.
 //
 // The limit is a sliding log, which never admits more than its count in any interval of one
-// period. With a burst it is a token bucket. Callers check it as an isolated inline limit, so that no name reaches a policy's counters.
+// period. With a burst it is a token bucket. Callers check it as an isolated inline limit, so that no
+// name reaches a policy's counters.
 package routelimit

@@ -63,8 +63,9 @@ func (m *Mount) Name(r Route) (name, warning string) {
 	name = fmt.Sprintf("%s\n%s\n%s\n%s\n%d", cmp.Or(pattern, "limit"), program(), m.kind, m.handler, r.Depth)
 	unrouted := pattern == "" || pattern == "/"
 	ambiguous := unrouted || r.Stripped || m.byChi || isSubtree(r.Pattern)
-	if m.scope.Private || m.serial == 0 {
-		if m.serial == 0 && ambiguous {
+	createdInRequest := m.serial == 0
+	if m.scope.Private || createdInRequest {
+		if createdInRequest && ambiguous {
 			warning = inRequestWarning
 		}
 		return fmt.Sprintf("%s\n%s\n%d", name, m.function, m.serial), warning

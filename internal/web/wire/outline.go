@@ -79,7 +79,9 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	}
 	policies := make([]policy.Policy, len(public))
 	for i := range public {
-		policies[i] = *cmp.Or(public[i].Trimmed, public[i].Full, public[i].Exact, &public[i].Policy)
+		// The form for a release is left out if it equals that for the release before.
+		newest := cmp.Or(public[i].Trimmed, public[i].Full, public[i].Exact, &public[i].Policy)
+		policies[i] = *newest
 		policies[i].Anchors = append(policies[i].Anchors, public[i].Cycles...)
 		if public[i].Share {
 			policies[i].OnUnreachable = policy.Share
