@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -103,13 +104,7 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 
 // hasKeptUsage reports whether a reset of the whole key might delete durable or billed usage.
 func hasKeptUsage(p *policy.Policy, c *policy.Counters) bool {
-	limits := slices.Clone(p.Limits)
-	for i := range p.Tiers.Sets {
-		limits = append(limits, p.Tiers.Sets[i].Limits...)
-	}
-	for i := range p.Overrides {
-		limits = append(limits, p.Overrides[i].Limits...)
-	}
+	limits := policyset.AllLimits(p)
 	for i := range c.Decision.Limits {
 		inForce, _ := c.Decision.Limits[i].Definition()
 		limits = append(limits, inForce)

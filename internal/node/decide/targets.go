@@ -311,14 +311,7 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 		}
 	}
 
-	add(p.Limits)
-	for i := range p.Tiers.Sets {
-		add(p.Tiers.Sets[i].Limits)
-	}
-	for i := range p.Overrides {
-		add(p.Overrides[i].Limits)
-	}
-
+	add(policyset.AllLimits(p))
 	add(e.options.Overrides.Limits(l.request.Policy, e.fingerprint(&l.applied, true)))
 	return others
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -15,26 +16,17 @@ import (
 // or an override has another counter if it changes a limit's algorithm or period.
 func durableLimits(p *policy.Policy) (all []limiter.Limit) {
 	seen := make(map[uint64]bool)
-	add := func(limits []limiter.Limit) {
-		for _, l := range limits {
-			own := p.LimitNamed(l.Name)
-			if own == nil || !l.Durable {
-				continue
-			}
-			l.Name = cmp.Or(own.Name, p.Name)
-			l.Counter = own.Counter
-			if tag := l.Tag(); !seen[tag] {
-				seen[tag] = true
-				all = append(all, l)
-			}
+	for _, l := range policyset.AllLimits(p) {
+		own := p.LimitNamed(l.Name)
+		if own == nil || !l.Durable {
+			continue
 		}
-	}
-	add(p.Limits)
-	for i := range p.Tiers.Sets {
-		add(p.Tiers.Sets[i].Limits)
-	}
-	for i := range p.Overrides {
-		add(p.Overrides[i].Limits)
+		l.Name = cmp.Or(own.Name, p.Name)
+		l.Counter = own.Counter
+		if tag := l.Tag(); !seen[tag] {
+			seen[tag] = true
+			all = append(all, l)
+		}
 	}
 	return all
 }

@@ -23,6 +23,18 @@ func TakesSlots(applied []policy.Applied) bool {
 	return slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Concurrency() })
 }
 
+// AllLimits returns the limits of p, then those of its tiers, and then those of its overrides.
+func AllLimits(p *policy.Policy) []limiter.Limit {
+	all := slices.Clone(p.Limits)
+	for i := range p.Tiers.Sets {
+		all = append(all, p.Tiers.Sets[i].Limits...)
+	}
+	for i := range p.Overrides {
+		all = append(all, p.Overrides[i].Limits...)
+	}
+	return all
+}
+
 // AnyLimit reports whether a limit of p, of its tiers or of its overrides satisfies f.
 func AnyLimit(p *policy.Policy, f func(limiter.Limit) bool) bool {
 	found := slices.ContainsFunc(p.Limits, f)
