@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 )
 
 const (
@@ -36,15 +35,4 @@ func (s *Service) exchange(ctx context.Context, name string, q *request) (*respo
 	}
 	r := new(response)
 	return r, json.Unmarshal(body, r)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

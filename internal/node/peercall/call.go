@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 // The pause between polls doubles from firstPoll to lastPoll.
@@ -109,7 +110,7 @@ func call(ctx context.Context, peer base.Peer, service string, request []byte) (
 		body := answer[1:]
 		switch status {
 		case statusRunning:
-			if err := sleep(ctx, pause); err != nil {
+			if err := delay.Wait(ctx, pause); err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 			}
 			// The peer has the request now, so later messages only ask for its result.
@@ -122,16 +123,5 @@ func call(ctx context.Context, peer base.Peer, service string, request []byte) (
 		default:
 			return nil, errors.New(string(body))
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

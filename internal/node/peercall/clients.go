@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 const (
@@ -33,7 +34,7 @@ func (x *Exchange) client(ctx context.Context, name string) base.Peer {
 		return nil
 	}
 	for !s.peer.Reachable() && time.Since(s.opened) < connectWithin {
-		if sleep(ctx, lastPoll) != nil {
+		if delay.Wait(ctx, lastPoll) != nil {
 			break
 		}
 	}

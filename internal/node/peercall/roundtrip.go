@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 const (
@@ -56,7 +58,7 @@ func (x *Exchange) probe(ctx context.Context, member string, near, timeout time.
 		if took <= near {
 			break
 		}
-		if sleep(ctx, probePause) != nil {
+		if delay.Wait(ctx, probePause) != nil {
 			return nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -92,7 +93,7 @@ func (s *Service) scrubFiles(ctx context.Context) {
 				continue
 			}
 		}
-		if !sleep(ctx, scrubDelay) {
+		if delay.Wait(ctx, scrubDelay) != nil {
 			return
 		}
 		s.node.Directory.CompactSoon()

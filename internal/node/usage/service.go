@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -97,19 +98,9 @@ func retry(ctx context.Context, step func() error) error {
 		if err == nil || time.Now().After(giveUp) {
 			return err
 		}
-		if !sleep(ctx, retryPause) {
+		if delay.Wait(ctx, retryPause) != nil {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
-	}
-}
-
-// sleep reports false if ctx has ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

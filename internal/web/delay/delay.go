@@ -14,13 +14,19 @@ func Sleep(ctx context.Context, delay time.Duration) bool {
 	if PastDeadline(ctx, delay) > 0 {
 		return false
 	}
+	return Wait(ctx, delay) == nil
+}
+
+// Wait waits for delay, or returns the error of ctx if that ends first. Unlike [Sleep], it does not
+// give up early.
+func Wait(ctx context.Context, delay time.Duration) error {
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		return true
+		return nil
 	case <-ctx.Done():
-		return false
+		return ctx.Err()
 	}
 }
 
