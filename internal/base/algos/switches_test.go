@@ -7,7 +7,6 @@ import (
 	"go/types"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,23 +15,16 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// unchecked has the folders whose switches may lack an algorithm, each with its reason.
-var unchecked = map[string]string{
-	"internal/cluster/ledger": "refundCall leaves the windowed algorithms to its default",
-}
-
 // The linter accepts any switch that has a default, and cannot be stricter for one type alone. This test
 // needs no type information, because a switch over algorithms names their constants.
 func TestCodeTreatsEveryAlgorithm(t *testing.T) {
 	t.Parallel()
 	constants := algorithmConstants(t)
 	files := token.NewFileSet()
-	excused := make(map[string]bool)
 	switches := 0
 
 	for _, file := range parseSources(t, files, constants) {
 		s := source{constants: constants, inLimiter: file.Name.Name == "limiter"}
-		dir := path.Dir(files.Position(file.Pos()).Filename)
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.SwitchStmt:
@@ -41,9 +33,7 @@ func TestCodeTreatsEveryAlgorithm(t *testing.T) {
 					break // it switches over something else
 				}
 				switches++
-				if len(missing) > 0 && unchecked[dir] != "" {
-					excused[dir] = true
-				} else if len(missing) > 0 {
+				if len(missing) > 0 {
 					t.Errorf("%v: the switch lacks %s: add a case, or ask package algos for a property",
 						files.Position(n.Pos()), strings.Join(missing, ", "))
 				}
@@ -59,11 +49,6 @@ func TestCodeTreatsEveryAlgorithm(t *testing.T) {
 
 	if switches == 0 {
 		t.Error("found no switch over algorithms")
-	}
-	for dir := range unchecked {
-		if !excused[dir] {
-			t.Errorf("the switches in %s are complete: remove it from unchecked", dir)
-		}
 	}
 }
 
