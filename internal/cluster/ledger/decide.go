@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -44,6 +45,9 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 		err = d.run(d.tableCall(), durable.Anonymous)
 	}
 	if err != nil {
+		if invariants.Enabled {
+			invariants.Check(len(d.changed) == 0, "draft: a call that fails has changed nothing")
+		}
 		return nil, err
 	}
 	d.recordEvents()

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -161,4 +162,23 @@ func TestRollbackSparesALaterCallThatHadToStay(t *testing.T) {
 	d.write(nil)
 	d.do(d.void(first), d.void(second))
 	d.wantUsed(50)
+}
+
+func TestFailedSettlementLeavesNoTombstone(t *testing.T) {
+	d := newDesk(t)
+	delayed, shared := d.delayedCheck()
+	d.pass(31 * time.Minute)
+	d.do(delayed)
+	p := d.partitionOf(delayed.Subject)
+	testkit.Value(d.NoteBackup(d.now, p))
+	d.write(nil)
+
+	d.options.Table.Close(p) // a handoff begins after the ledger has checked its ownership
+	_, err := d.Decide(d.now, d.settlement(shared, 2), make([]limiter.Result, 1))
+	if !errors.Is(err, limiter.ErrElsewhere) {
+		t.Fatal(err)
+	}
+	if batch := d.TakeBatch(); len(batch) > 0 {
+		t.Errorf("the failed call has changed entries: %v", batch)
+	}
 }

@@ -63,12 +63,14 @@ func (d *draft) applySettlement(r receipt) error {
 		// receipt keeps only that period from being final, so the check must stay there.
 		d.stamp.CheckedAt = max(d.stamp.CheckedAt, r.checkedAt)
 	}
+	var voided []voidedCost
 	for chain := range d.chains {
-		d.settleChain(chain, r.charges, overtakes)
+		voided = append(voided, d.settleChain(chain, r.charges, overtakes)...)
 	}
 	if err := d.runChanges(*d.call); err != nil {
 		return err
 	}
+	d.addVoided(voided) // not before, because a handoff can make the table refuse the call
 
 	var buf [4]charge
 	corrections := d.appendCorrections(buf[:0])
@@ -77,7 +79,8 @@ func (d *draft) applySettlement(r receipt) error {
 }
 
 // settleChain enters the settlement in the rows of a chain. charges are those of the check.
-func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes bool) {
+// It returns the costs that need a tombstone, because the check has been moved out of their periods.
+func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes bool) (voided []voidedCost) {
 	for _, i := range chain {
 		d.loadRowOfCheck(i, charges)
 	}
@@ -85,7 +88,7 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 	case overtakes:
 		charges = d.enterEstimate(chain, d.stamp.Estimates[chain[0]])
 	case slices.ContainsFunc(chain, d.isMisplaced):
-		charges = d.moveCheck(chain, charges)
+		charges, voided = d.moveCheck(chain, charges)
 	}
 	difference := d.call.Charges[chain[0]].Cost - d.call.Charged
 	d.enterSettlement(chain, charges, difference)
@@ -94,6 +97,7 @@ func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes boo
 		// Only a recorded estimate is refunded, but a restore may still bring this one.
 		d.rows[chain[0]].charge.units = difference
 	}
+	return voided
 }
 
 // isMisplaced reports whether a share has admitted the check, and a delayed attempt has charged a later
@@ -103,12 +107,12 @@ func (d *draft) isMisplaced(i int) bool {
 }
 
 // moveCheck takes a misplaced check out of the period that it was charged to, and enters it in that of its
-// time. It returns the new charges.
-func (d *draft) moveCheck(chain durable.Chain, charges []charge) []charge {
+// time. It returns the new charges, and the costs that need a tombstone.
+func (d *draft) moveCheck(chain durable.Chain, charges []charge) (moved []charge, voided []voidedCost) {
 	estimate := d.chargedTo(chain, charges)
 	d.giveBack(chain, charges, estimate)
 	if d.lastExportedTicket() > d.now.Wall {
-		d.addVoided(chain, estimate) // a backup may have it in the wrong period
+		voided = d.voidedCosts(chain, estimate) // a backup may have it in the wrong period
 	}
 	for _, i := range chain {
 		if !d.isMisplaced(i) {
@@ -119,7 +123,7 @@ func (d *draft) moveCheck(chain durable.Chain, charges []charge) []charge {
 		d.rows[i] = row{}
 		d.loadRowOfCheck(i, nil)
 	}
-	return d.enterEstimate(chain, estimate)
+	return d.enterEstimate(chain, estimate), voided
 }
 
 // enterEstimate enters the check of a settlement, and returns its charges. They are no part of the corrections.

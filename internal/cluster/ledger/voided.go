@@ -66,13 +66,19 @@ func (d *draft) leaveTombstones(earlier earlierCall, charges []charge) {
 		d.set(voidedKey(earlier.receipt.key), callTombstone(earlier.receipt.end))
 	}
 	for chain := range d.chains {
-		d.addVoided(chain, d.chargedTo(chain, charges))
+		d.addVoided(d.voidedCosts(chain, d.chargedTo(chain, charges)))
 	}
 }
 
-// addVoided adds a check's cost to the tombstones of its periods. With the check, other calls may have
+// voidedCost is what a voided check adds to the tombstone of one period, which then lasts until end.
+type voidedCost struct {
+	key       Key
+	cost, end int64
+}
+
+// voidedCosts returns a check's cost for each of its periods. With the check, other calls may have
 // spilled. So any limit of its chain can differ by the whole cost.
-func (d *draft) addVoided(chain durable.Chain, cost int64) {
+func (d *draft) voidedCosts(chain durable.Chain, cost int64) (costs []voidedCost) {
 	for _, i := range chain {
 		r := &d.rows[i]
 		if r.state == rowDiscarded {
@@ -81,8 +87,16 @@ func (d *draft) addVoided(chain durable.Chain, cost int64) {
 		key := voidedPeriodKey(periodID{keyLimit{d.call.Subject.Lo, r.charge.tag}, r.End})
 		keptUntil := d.m.options.Retention.periodKeptUntil(d.stamp.Scope.Policy, r.UsagePeriod, "")
 		end := min(keptUntil, d.now.Wall+maxResetMemory)
-		total := voidedCostOf(d.get(key)) + cost
-		d.set(key, periodTombstone(total, end))
+		costs = append(costs, voidedCost{key: key, cost: cost, end: end})
+	}
+	return costs
+}
+
+// addVoided adds costs to the tombstones of their periods.
+func (d *draft) addVoided(costs []voidedCost) {
+	for _, c := range costs {
+		total := voidedCostOf(d.get(c.key)) + c.cost
+		d.set(c.key, periodTombstone(total, c.end))
 	}
 }
 
