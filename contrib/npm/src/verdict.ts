@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 
-import type { LocalCharge } from './local/limit.js';
+import type { LocalCharge } from './local/types.js';
 import { isObject } from './transport.js';
 import type { Decision } from './types.js';
 

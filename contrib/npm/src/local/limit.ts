@@ -3,30 +3,13 @@ import { isKeylessPreflight, type Call } from '../call.js';
 import { isCount } from '../charge.js';
 import type { Incoming } from '../description.js';
 import { RefusedError } from '../errors.js';
-import type { Rate } from '../limit/rate.js';
 import type { Rates } from '../limit/rates.js';
 import { isObject } from '../transport.js';
 import { UNLIMITED, type Verdict } from '../verdict.js';
 import { answer, NEVER, type Result } from './answer.js';
 import { limitName, periodName } from './names.js';
-import type { Entry, SlidingLog } from './slidinglog.js';
 import { Table } from './table.js';
-
-interface NamedRate extends Rate {
-  /** As in a node's decision. */
-  name: string;
-  /** Keeps the logs of different periods apart in their table. */
-  keyPrefix: string;
-}
-
-/** The part of one rate in one request. */
-export interface LocalCharge {
-  rate: NamedRate;
-  log: SlidingLog;
-  units: number;
-  /** Set once the units have been charged. */
-  entry: Entry | undefined;
-}
+import type { LocalCharge, NamedRate } from './types.js';
 
 /**
  * The counters of `failureMode: 'local'`. They also follow the decisions of the nodes,
