@@ -12,6 +12,7 @@ snapshot:
 before:
   hooks:
     - deploy/licenses bin/THIRD_PARTY_LICENSES
+    - deploy/manual bin/.manual # hidden, so that Go and the tests do not take its copies for sources
     - node deploy/packages/npm.mjs client bin/packages
     - '{{ envOrDefault "PYTHON" "python3" }} deploy/packages/wheels.py client bin/packages'
 
@@ -33,11 +34,8 @@ archives:
     format_overrides:
       - {goos: windows, formats: [zip]}
     files:
-      - LICENSE
-      - README.md
-      - CHANGELOG.md
-      - config.example.yaml
-      - config.schema.json
+      - {src: bin/.manual/doc, dst: .}
+      - {src: bin/.manual/man, dst: man}
       - {src: bin/THIRD_PARTY_LICENSES, strip_parent: true}
 
 nfpms:
@@ -59,8 +57,8 @@ nfpms:
       - {src: deploy/systemd/murmurate.service, dst: /usr/lib/systemd/system/murmurate.service}
       - {dst: /etc/murmurate, type: dir, file_info: {mode: 0o750}}
       - {src: deploy/systemd/murmurate.yaml, dst: /etc/murmurate/murmurate.yaml, type: config, file_info: {mode: 0o640}}
-      - {src: config.example.yaml, dst: /usr/share/doc/murmurate/config.example.yaml}
-      - {src: config.schema.json, dst: /usr/share/doc/murmurate/config.schema.json}
+      - {src: bin/.manual/man/man1/*, dst: /usr/share/man/man1/}
+      - {src: bin/.manual/doc, dst: /usr/share/doc/murmurate, type: tree}
       - {src: LICENSE, dst: /usr/share/doc/murmurate/copyright}
       - {src: bin/THIRD_PARTY_LICENSES, dst: /usr/share/doc/murmurate/THIRD_PARTY_LICENSES}
     scripts:

@@ -120,8 +120,13 @@ func TestDeployDeb(t *testing.T) {
 	harness.Find(t, "dpkg")
 	harness.Find(t, "systemd-analyze")
 	r := releaseSnapshot(t)
-	o := newOverlayRoot(t, r.deb())
 
+	// The files are extracted, because minimal systems tell dpkg not to install documentation.
+	files := t.TempDir()
+	harness.Run(t, "", "dpkg", "--extract", r.deb(), files)
+	wantManual(t, files+"/usr/bin/murmurate", files+"/usr/share/doc/murmurate", files+"/usr/share/man")
+
+	o := newOverlayRoot(t, r.deb())
 	o.run("dpkg", "--no-triggers", "--install", "/first.deb")
 	wantVersion(t, o.as("nobody", "murmurate", "version"), "v"+r.Version)
 	if o.as("nobody", "cat", debConfig).Run() == nil {

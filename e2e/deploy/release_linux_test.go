@@ -78,7 +78,7 @@ func TestDeployReleaseFilesLint(t *testing.T) {
 	harness.Run(t, "", "actionlint", workflows...)
 	harness.Run(t, "", "goreleaser", "check", "../../.goreleaser.yaml")
 	harness.Find(t, "shellcheck")
-	const scripts = "deploy/licenses deploy/image/build deploy/image/manifest deploy/packages/build " +
+	const scripts = "deploy/licenses deploy/manual deploy/image/build deploy/image/manifest deploy/packages/build " +
 		"deploy/deb/postinst deploy/deb/prerm deploy/deb/postrm contrib/check contrib/pin " +
 		".ci/install .ci/nightly .ci/path .ci/run .ci/scheduled .ci/lanes/* e2e/long/*"
 	harness.Run(t, "", "sh", "-c", "cd ../.. && shellcheck "+scripts)
@@ -129,6 +129,7 @@ func TestDeployArchives(t *testing.T) {
 				t.Errorf("%s lacks the license of %s", archive, module.Path)
 			}
 		}
+		wantManual(t, binary, dir, filepath.Join(dir, "man"))
 		if goos == "linux" {
 			wantStatic(t, binary)
 		}
