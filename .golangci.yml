@@ -27,6 +27,8 @@ linters:
       # This cannot be set for each type. The tests of internal/base/algos require every case
       # in a switch over limiter.Algorithm, even if it has a default.
       default-signifies-exhaustive: true
+      ignore-constants: # these have the type limiter.Algorithm, but are kinds of records and slots
+        - /limiter\.(recordOf\w+|cooldownBit|markerAlgorithm|pauseAlgorithm)$
     forbidigo:
       analyze-types: true
       forbid:
