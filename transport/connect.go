@@ -160,7 +160,7 @@ func (c *Client) checkResponse(k kind, body []byte) (*hello, error) {
 	}
 	known := c.options.PeerIncarnation
 	if known != 0 && peer.Incarnation > known {
-		return nil, &refusal{reason: reasonOtherPeer, detail: fmt.Sprintf("the address of %q belongs to a later process of that name now", peer.ID)}
+		return nil, &refusal{reason: reasonOtherPeer, detail: fmt.Sprintf("node %q has restarted; this node reconnects once gossip reports the new process", peer.ID)}
 	}
 	return peer, nil
 }

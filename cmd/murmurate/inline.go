@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 )
 
 // inlineCounters returns the counters of t under one-line limits, those that deny first. It returns none
@@ -15,7 +15,7 @@ func (c *client) inlineCounters(ctx context.Context, t target) (found []counters
 	t.Policy = ""
 	report, _ := c.why(ctx, t)
 	for _, s := range report.Policies {
-		if !strings.HasPrefix(s.Policy, policy.InlinePrefix) || s.Counters == nil {
+		if !policyset.IsInline(s.Policy) || s.Counters == nil {
 			continue
 		}
 		if !s.Counters.notFound() || len(s.Overrides) > 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -30,7 +31,7 @@ func parseLimit(text, policyName string) (policy.LimitSpec, error) {
 			return s, fmt.Errorf("the name %s", policy.NameRule)
 		}
 	}
-	if strings.HasPrefix(policyName, policy.InlinePrefix) {
+	if policyset.IsInline(policyName) {
 		s.Rate = routelimit.SpellMinute(s.Rate)
 	}
 	if err := s.Set("rate", s.Rate); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -113,7 +114,7 @@ func (r remedy) keyIn(s *keyStatus) string {
 	key := r.key
 	canBeTyped := key != "" && key == printable(key) && !strings.HasPrefix(key, "-")
 	address, _ := netip.ParseAddr(key)
-	isAmbiguous := address.IsValid() && !strings.HasPrefix(s.Policy, policy.InlinePrefix) // the policy may take it for a header's value
+	isAmbiguous := address.IsValid() && !policyset.IsInline(s.Policy) // the policy may take it for a header's value
 	mayMeanAll := key == string(policy.KeyGlobal)
 	if !canBeTyped || isAmbiguous || mayMeanAll || s.Shared {
 		return s.Fingerprint
