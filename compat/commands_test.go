@@ -15,7 +15,7 @@ func TestCommandLine(t *testing.T) {
 }
 
 var (
-	helpFlag    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \S+)?  .*?(?:\(default ("\S*"|\d\S*)\))?$`)
+	helpFlag    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( '[^']*'| \S+)?  .*?(?:\(default ("\S*"|\d\S*)\))?$`)
 	commandName = regexp.MustCompile(`(?m)^([a-z]+)\t`)
 )
 
