@@ -13,7 +13,7 @@ import (
 var (
 	errNotPeer     = errors.New("the other side does not speak the peer protocol")
 	errPeerClosed  = errors.New("the peer closed the connection")
-	errPeerPlain   = errors.New("the peer does not speak TLS: it has no cluster secret or certificate, and this node has one")
+	errPeerPlain   = errors.New("the peer does not speak TLS: it has no cluster secret or certificate, and this node has one; or its cluster.join names this peer port instead of the gossip port")
 	errPeerTLS     = errors.New("the peer speaks TLS: it has a cluster secret or certificate, and this node has none")
 	errPeerSecret  = trustError("the peer's certificate was not accepted: it has another cluster secret or authority")
 	errOurSecret   = trustError("the peer did not accept our certificate: it has another cluster secret or authority")

@@ -30,7 +30,7 @@ func newAdjust(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adjust (KEY | request flags) (--cost N | --costs NAME=N,... | --amounts CURRENCY=AMOUNT,...)",
 		Short: "Add to the usage of KEY, or subtract from it",
-		Long: `Adjust changes what KEY has used in the current period, without a check or a receipt.
+		Long: `Adjust changes what KEY has used in the current period, without checking a request.
 Use it for a goodwill credit, a cost that arrives late, or usage from another
 system. It is never denied. A negative number subtracts, but not below zero.
 

@@ -277,7 +277,7 @@ func (p *explainedPolicy) text(w *strings.Builder) {
 	from := cmp.Or(strings.Join(p.KeyFrom, ", "), "the client's address, because the policy has no key")
 	rows := [][]string{{"  key", printable(p.Key)}, {"  key from", printable(from)}}
 	if slices.ContainsFunc(strings.Split(p.Key, "&"), func(part string) bool { return !strings.Contains(part, "=") && part != "global" }) {
-		rows = append(rows, []string{"  note", "a part of the key has no value, or several that differ; such requests share a counter"})
+		rows = append(rows, []string{"  note", "the request has no value for a part of the key, or several that differ; such requests share a counter"})
 	}
 	if p.Tier != "" {
 		rows = append(rows, []string{"  tier", printable(p.Tier)})

@@ -16,7 +16,7 @@ func newPurge(sh *shell) *cobra.Command {
 	var node client
 	cmd := &cobra.Command{
 		Use:   "purge (inline | redis | envoy)",
-		Short: "Delete all counters of inline limits, Redis or Envoy",
+		Short: "Delete all counters of limits written in code, of Redis clients or of Envoy",
 		Long: `Purge deletes all counters of one origin in the whole cluster, and frees their
 memory. The origin is inline (one-line limits, which callers send with a check),
 redis (Redis commands) or envoy (Envoy descriptors). The keys start from zero. That

@@ -14,7 +14,7 @@ func (c *charge) signedFlags(cmd *cobra.Command) {
 	c.Cost = new(int64)
 	flags := cmd.Flags()
 	flags.Var((*signedCostFlag)(c.Cost), "cost", "add `N` units, or subtract them if N is negative")
-	flags.Var(signedCostsFlag{&c.Costs}, "costs", "add these costs by limit name or unit, as `NAME=N,...`; only those limits and the ones they spill to change")
+	flags.Var(signedCostsFlag{&c.Costs}, "costs", "add these costs by limit name or unit, as `NAME=N,...`; only those limits change, and those that take their overflow (spill_to)")
 	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "add these amounts to money limits, as `CURRENCY=AMOUNT,...`")
 }
 

@@ -134,7 +134,8 @@ func (r keyReport) MarshalJSON() ([]byte, error) { return r.raw, nil } //nolint:
 func (r keyReport) text(w *strings.Builder) {
 	if len(r.Policies) == 0 {
 		w.WriteString("No counter, override or denial was found for this key.\n")
-		w.WriteString("If a policy's key has several parts, describe the request with --ip, -H and --attr.\n\n")
+		w.WriteString("If a policy's key has several parts, describe the request with --ip, -H and --attr.\n")
+		w.WriteString("If the request lacks a part of the key, it shares one counter with others; murmurate top shows that.\n\n")
 	}
 	for i := range r.Policies {
 		s := &r.Policies[i]

@@ -23,7 +23,7 @@ const (
 	otherSecret      = "has another cluster.secret"
 	onlyPeerEncrypts = "has a cluster.secret, which this node has not"
 	// A peer port also answers in plain text.
-	onlyNodeEncrypts = "has no cluster.secret, which this node has, or is not a gossip port"
+	onlyNodeEncrypts = "has no cluster.secret, or is a peer port instead of a gossip port"
 	closedUnanswered = "hangs up without an answer: it has another cluster.label, or is not a gossip port"
 )
 
