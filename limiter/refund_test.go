@@ -9,7 +9,10 @@ import (
 
 func TestRefund(t *testing.T) {
 	t.Parallel()
-	for _, a := range []Algorithm{TokenBucket, LeakyBucket, FixedWindow, SlidingWindow, SlidingLog} {
+	for _, a := range Algorithms() {
+		if a == Concurrency {
+			continue // its slots are released instead
+		}
 		t.Run(a.String(), func(t *testing.T) {
 			limit := Limit{Name: "l", Algorithm: a, Count: 20, Period: 24 * time.Hour}
 			if a == LeakyBucket {

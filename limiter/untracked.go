@@ -52,7 +52,7 @@ func (s *shard) estimateFromSketch(now Instant, subject Subject, c *Charge) stat
 			debt := mul128(uint64(drainedAt-now.Mono), p.count)
 			return bucketWithDebt(debt, now.Mono, p).state()
 		}
-	case id.algorithm == SlidingWindow:
+	case algos.Of(id.algorithm).Fades:
 		previousID := id
 		previousID.start -= int64(p.period)
 		previous := s.sketches.find(previousID).estimate(key)

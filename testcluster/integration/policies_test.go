@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -43,9 +44,10 @@ var changes = []struct {
 	{count: 100, cost: 1, allowed: true, remaining: 38},
 }
 
-var everyAlgorithm = []limiter.Algorithm{
-	limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog,
-}
+// everyAlgorithm has the algorithms of rate limits. Concurrency limits and quotas have their own tests.
+var everyAlgorithm = slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool {
+	return a == limiter.Concurrency || a == limiter.Quota
+})
 
 func TestDecisionsFollowAChangedLimitAtOnce(t *testing.T) {
 	testkit.FullOnly(t)

@@ -43,8 +43,8 @@ func TestRowsMatchTheAlgorithms(t *testing.T) {
 			KeepsList: in(limiter.SlidingLog, limiter.Concurrency),
 		}
 		if got != want {
-			t.Errorf("%s has %+v, want %+v. If it joins a group, add it here, and to the messages and pages "+
-				"that name the group's members, as in \"only fixed_window and quota can be soft\"", constant, got, want)
+			t.Errorf("%s has the row %+v, but this test expects %+v. If the row is right, correct the test. Also update the messages and pages "+
+				"that list the algorithms with a property, which `git grep 'fixed_window and quota'` finds for Windowed", constant, got, want)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func TestFilesListEveryAlgorithm(t *testing.T) {
 	}{
 		{file: "config/policyfields.go", pattern: `"LimitSpec\.algorithm":.*\b%s `, remedy: "describe it under LimitSpec.algorithm"},
 		{file: "config.schema.json", pattern: `"%s"`, remedy: "run go generate ./config"},
-		{file: "deploy/helm/murmurate/values.schema.json", pattern: `"%s"`, remedy: "refresh it as CONTRIBUTING.md says for a setting"},
+		{file: "deploy/helm/murmurate/values.schema.json", pattern: `"%s"`, remedy: "run E2E_DEPLOY=1 go test ./e2e/deploy -run TestDeployHelmSchema -update"},
 		{file: "config.example.yaml", pattern: `algorithm: %s\b`, remedy: "give an example"},
 		{file: "docs/reference/policies.md", pattern: "(?m)^\\| `%s` \\|", remedy: "add a row to the table of algorithms"},
 		{file: "httpapi/openapi.json", pattern: `"%s"`, remedy: "add it to the schemas Limit, LimitFields and LimitResult"},

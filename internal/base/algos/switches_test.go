@@ -34,12 +34,12 @@ func TestCodeTreatsEveryAlgorithm(t *testing.T) {
 				}
 				switches++
 				if len(missing) > 0 {
-					t.Errorf("%v: the switch lacks %s: add a case, or ask package algos for a property",
+					t.Errorf("%v: the switch lacks %s: add a case, or use a field of algos.Of",
 						files.Position(n.Pos()), strings.Join(missing, ", "))
 				}
 			case *ast.BinaryExpr:
 				if value := s.comparedTwice(n); value != "" {
-					t.Errorf("%v: %s is compared with several algorithms: ask package algos for a property", files.Position(n.Pos()), value)
+					t.Errorf("%v: %s is compared with several algorithms: use a field of algos.Of", files.Position(n.Pos()), value)
 					return false
 				}
 			}

@@ -20,7 +20,7 @@
 //   - escrow knows whether the node has conserved usage that the owners have yet to be charged.
 //   - clockSync keeps the time of windows equal on all nodes.
 //   - rings builds the hash rings, and ownerFollower gets the ring for a node in the client role.
-//   - peers knows which owners are reachable. probes and exitWatch find out which have ended.
+//   - peers knows which owners are reachable. probes (probe.go) and exitWatch (exits.go) find out which have ended.
 //   - streamSet delivers items to each peer, once and in order.
 //   - handoffSender paces the copying and moving of partitions.
 //   - replicator sends and applies changed counters and the ledger's records.
@@ -41,6 +41,11 @@
 //
 //   - The machine is the node's [ownership.Machine]. It is created from the first membership
 //     view. A node in the client role has none.
+//   - The authority is the machine's immutable account of which partitions this node may decide. The
+//     driver publishes it, so that checks can read it without the lock.
+//   - A replica is a copy that follows the owner's. Usually a partition has one, at its standby. During
+//     a handoff it can have more.
+//   - A conserved call has a limit that must hold across a network split (on_cut: conserve).
 //   - A copy is the counters of a partition that a node holds as its owner or replica.
 //   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
 //     down. It is kept until it is merged into the owner's copy or discarded.
@@ -48,7 +53,7 @@
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
 //   - A scope is one of the two groups that a node can be in: the cluster itself (primary), or the
 //     provisional group that one side of a long network split forms. Each has its own tables.
-//   - A scope is apart while it counts on copies from a cluster that may still be working elsewhere.
+//   - A scope is apart while it updates copied counters that the other side of a split may also update.
 //   - A partition header describes a copy or a stray. A book is the ledger's part of a partition.
 //   - A lease is the ownership lease that a quorum grants to a node, unless a comment says otherwise.
 //   - An ownership message is an [ownership.Message], which one machine sends to another.

@@ -2,6 +2,7 @@ package fallback
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -111,7 +112,7 @@ func TestWhatEndsADenial(t *testing.T) {
 // The share hears only some of a key's calls, and never denies one that the owner admits.
 func TestRememberedDenialsMatchTheOwner(t *testing.T) {
 	t.Parallel()
-	algorithms := []limiter.Algorithm{limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog}
+	algorithms := slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool { return a == limiter.Concurrency })
 	s := newShareFixture(t, "a", "b", "c").share
 	owner := nodetable.New(limiter.TableOptions{})
 	now := int64(time.Hour)

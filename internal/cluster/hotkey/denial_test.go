@@ -1,6 +1,7 @@
 package hotkey_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -67,7 +68,7 @@ func TestWhichDenialsAreCached(t *testing.T) {
 // A cached denial equals the owner's answer, including its wait.
 func TestCachedDenialsMatchTheOwner(t *testing.T) {
 	t.Parallel()
-	algorithms := []limiter.Algorithm{limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog}
+	algorithms := slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool { return a == limiter.Concurrency })
 	remembered := 0
 	rapid.Check(t, func(t *rapid.T) {
 		l := limiter.Limit{Algorithm: rapid.SampledFrom(algorithms).Draw(t, "algorithm"), Count: rapid.Int64Range(0, 9).Draw(t, "count"), Period: 3 * time.Second}

@@ -94,7 +94,7 @@ func (c *comparison) compareWhole(path string, sent, got reflect.Value) {
 	if !sent.IsZero() {
 		field.set = true
 		if !equal(sent, got) {
-			field.loss = fmt.Sprintf("sent %+v, got %+v", sent, got)
+			field.loss = fmt.Sprintf("sent `%+v`, got `%+v`", sent, got)
 		}
 	}
 	c.fields[path] = field
