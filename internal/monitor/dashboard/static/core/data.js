@@ -92,7 +92,7 @@ export const findings = new Feed(loadFindings, 5000);
 export const isInline = (name) => name.startsWith('inline:');
 
 /** @param {string} name */
-export const policyNamed = (name) => (policyset.IsInline(name) ? inlinePolicies : policies).data?.policies.find((policy) => policy.name === name);
+export const policyNamed = (name) => (isInline(name) ? inlinePolicies : policies).data?.policies.find((policy) => policy.name === name);
 
 /**
  * describeLabel explains a name that appears among the policies but is none. The keys under such

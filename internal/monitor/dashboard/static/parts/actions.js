@@ -164,7 +164,7 @@ class OverrideDialog extends Component {
       <${FormDialog} heading="Override this key's limits" verb=${effect === 'blocked' ? 'Block key' : 'Set override'}
         danger=${effect === 'blocked'} onConfirm=${this.save}>
         <${Watch} feed=${overrides} />
-        ${policyset.IsInline(target.policy) && html`<${Watch} feed=${inlinePolicies} />`}
+        ${isInline(target.policy) && html`<${Watch} feed=${inlinePolicies} />`}
         <${Subject} target=${target} overrides=${overridesOf(target)} />
         <${Choice} label="Effect" options=${effects} value=${effect}
           onPick=${(/** @type {keyof typeof effects} */ effect) => this.setState({ effect })} />

@@ -37,11 +37,11 @@ function adviceOn(field) {
 
 /** @param {{decision: Decision}} props */
 function Limits({ decision: { policy = '', limits, depends_on: unknown = [], in_use: inUse = [] } }) {
-  if (unknown.length === 0) return limits.length > 0 && html`<${LimitStates} limits=${limits} inline=${policyset.IsInline(policy)} />`;
+  if (unknown.length === 0) return limits.length > 0 && html`<${LimitStates} limits=${limits} inline=${isInline(policy)} />`;
   return html`
     <${Notice} tone="info">${unknown.map(adviceOn).join(' ')}<//>
     ${inUse.length === 0 && html`<p class="note">The key has no usage. These are the default limits.</p>`}
-    <${LimitStates} limits=${inUse.length > 0 ? inUse : limits} inline=${policyset.IsInline(policy)} verdict=${false} />`;
+    <${LimitStates} limits=${inUse.length > 0 ? inUse : limits} inline=${isInline(policy)} verdict=${false} />`;
 }
 
 /** @param {string} hint The API's advice to send an attribute is of no use in this form. */

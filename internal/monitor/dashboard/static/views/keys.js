@@ -72,7 +72,7 @@ function OverrideEntry({ override }) {
 }
 
 /** @param {string} policy */
-const isSelected = (policy) => (selected.policy === 'inline' ? policyset.IsInline(policy) : policy === selected.policy);
+const isSelected = (policy) => (selected.policy === 'inline' ? isInline(policy) : policy === selected.policy);
 
 /** @param {{overrides: Override[]}} data */
 function overrideList(data) {

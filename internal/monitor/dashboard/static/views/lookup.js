@@ -22,7 +22,7 @@ function keyFor(policy, text) {
   if (shortened) return shortened.fingerprint;
   const key = policyNamed(policy)?.key ?? [];
   const fallsBackToAddress = key.length === 1 && /\|\s*ip\b/.test(key[0]);
-  const needsSource = !policy || policyset.IsInline(policy) || fallsBackToAddress;
+  const needsSource = !policy || isInline(policy) || fallsBackToAddress;
   return needsSource && /^[0-9a-f]*[.:][0-9a-f.:]*\/\d+$/.test(text) ? `ip=${text}` : text;
 }
 

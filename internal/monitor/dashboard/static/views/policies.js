@@ -122,7 +122,7 @@ function Rules({ policy, use }) {
   const match = conditions(policy.match ?? {});
   /** @param {string} [name] */
   const denials = (name) => use?.limits.find((l) => l.name === name)?.denied;
-  const unconditional = policyset.IsInline(policy.name) ? 'Where the application declares it' : 'Every request';
+  const unconditional = isInline(policy.name) ? 'Where the application declares it' : 'Every request';
   const extras = [
     policy.cooldown && cooldownText(policy.cooldown),
     policy.exempt?.length && plural(policy.exempt.length, 'exemption'),
@@ -160,7 +160,7 @@ const PolicyEntry = ({ name, policy, use, first }) => html`
     ${policy
       ? html`<${Rules} policy=${policy} use=${use} />`
       : html`<p class="note">${describeLabel(name) || "Not in this node's configuration."}</p>`}
-    ${policyset.IsInline(name)
+    ${isInline(name)
       ? html`<p class="note use">Its checks are counted under inline.</p>`
       : html`<${Use} use=${use} first=${first} />`}
   </li>`;
