@@ -86,7 +86,7 @@ func (f *ownerFollower) askOwner(peer base.Peer) []string {
 	if !ok || a.Time.Established == 0 {
 		return nil
 	}
-	f.core.update(func() {
+	f.parent.update(func() {
 		var owner reading
 		f.clockSync.noteTime(&owner, sent, &a.Time)
 		f.clockSync.followOwner(&owner)

@@ -20,8 +20,8 @@ func (ps *peers) originalLocked() string {
 	}
 
 	// The original may only be out of reach. This node stays a copy until the cluster has given it that node's place.
-	if ps.original != "" && ps.core.hasMachineLocked() {
-		me := ps.core.authorityLocked().Config(ownership.Primary).Member(ps.self.ID)
+	if ps.original != "" && ps.parent.hasMachineLocked() {
+		me := ps.parent.authorityLocked().Config(ownership.Primary).Member(ps.self.ID)
 		if me != nil && me.Instance == ps.self.Instance {
 			ps.original = ""
 		}

@@ -103,7 +103,7 @@ func (c *confirmation) wait(within time.Duration) error {
 // requestLocked asks a partition's replicas to confirm everything that is queued for them so far.
 // It returns nil if there are no replicas, or if this node is not the owner.
 func (cf *confirmer) requestLocked(scope ownership.Scope, p int, class ownership.Class) *confirmation {
-	w, replicas, _ := cf.core.authorityLocked().Header(scope, p, class)
+	w, replicas, _ := cf.parent.authorityLocked().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (cf *confirmer) requestLocked(scope ownership.Scope, p int, class ownership
 
 // askLocked queues a request for one replica, after the partition's snapshot if that is still deferred.
 func (cf *confirmer) askLocked(replica ownership.ID, c *confirmation, request *requestItem) {
-	s := cf.streams.toReplicaLocked(cf.core.authorityLocked(), request.Scope, replica)
+	s := cf.streams.toReplicaLocked(cf.parent.authorityLocked(), request.Scope, replica)
 	if s == nil {
 		c.answer(false)
 		return
@@ -138,7 +138,7 @@ func (cf *confirmer) askLocked(replica ownership.ID, c *confirmation, request *r
 func (cf *confirmer) receiveRequestLocked(from ownership.Process, it *requestItem) {
 	it.From = from
 	cf.handoffs.noteCallLocked(from, it.Scope, it.Partition)
-	apply, reply := cf.core.authorityLocked().Replicate(it.Write, cf.escrow.isSpentLocked())
+	apply, reply := cf.parent.authorityLocked().Replicate(it.Write, cf.escrow.isSpentLocked())
 	if apply && it.Lowered {
 		cf.holdings.loweredIn[it.Partition].Store(it.Term)
 	}
@@ -164,23 +164,23 @@ func (cf *confirmer) receiveConfirmLocked(from ownership.Process, it *confirmIte
 	if it.Reply != ownership.Behind {
 		// A confirmation does not count if either node has been removed since the request. The replica
 		// may have spent escrow before the change reached it.
-		confirmed := it.Reply == ownership.Confirm && cf.core.authorityLocked().Continues(c.request.Write, from)
+		confirmed := it.Reply == ownership.Confirm && cf.parent.authorityLocked().Continues(c.request.Write, from)
 		c.answer(confirmed)
 		return
 	}
 
 	if c.giveUp == 0 {
-		c.giveUp = cf.now() + cf.core.authorityLocked().Config(ownership.Primary).Lease
+		c.giveUp = cf.now() + cf.parent.authorityLocked().Config(ownership.Primary).Lease
 	}
 	time.AfterFunc(askAgainAfter, func() {
-		cf.core.update(func() { cf.askAgainLocked(from, c) })
+		cf.parent.update(func() { cf.askAgainLocked(from, c) })
 	})
 }
 
 // askAgainLocked follows up on a replica that was behind. That happens in planned changes: it
 // has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
 func (cf *confirmer) askAgainLocked(replica ownership.Process, c *confirmation) {
-	r := cf.core.authorityLocked()
+	r := cf.parent.authorityLocked()
 	request := c.request
 	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
 	switch {

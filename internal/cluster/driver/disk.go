@@ -200,7 +200,7 @@ func (dk *disk) save() (err error) {
 		dk.keepUnsaved(&pending)
 	}
 
-	running := dk.core.update(func() { dk.savedLocked(&pending, &stored.State, err) })
+	running := dk.parent.update(func() { dk.savedLocked(&pending, &stored.State, err) })
 	if !running && err == nil {
 		// After Close nothing runs the backlog, so release the dropped books here.
 		dk.mu.Lock()
@@ -238,11 +238,11 @@ func (dk *disk) savedLocked(pending *pendingSave, s *ownership.State, err error)
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
 	if err == nil || noPeerNeedsVote {
-		dk.core.postLocked(ownership.Saved{Serial: s.Serial})
+		dk.parent.postLocked(ownership.Saved{Serial: s.Serial})
 	}
 
 	// An Ack is valid only in its own epoch, which may have ended during the write.
-	version := dk.core.authorityLocked().Config(ownership.Primary).Version
+	version := dk.parent.authorityLocked().Config(ownership.Primary).Version
 	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
 	if err != nil {
 		dk.saves.Failed++
@@ -275,7 +275,7 @@ func (dk *disk) releaseBooksLocked(p int) {
 // gatherLocked moves all counters into the primary table, from which the data directory saves them.
 func (dk *disk) gatherLocked() {
 	primary := dk.holdings.scopes[ownership.Primary]
-	config := dk.core.authorityLocked().Config(ownership.Primary)
+	config := dk.parent.authorityLocked().Config(ownership.Primary)
 	for p := range primary.partitions {
 		dk.holdings.catchUpLocked(p)
 		if dk.store == nil {

@@ -86,7 +86,7 @@ func (dk *disk) watch() {
 		lastCommits = commits
 		lastSaves = saves
 		if judge.state != known {
-			dk.core.update(func() { dk.setHealthLocked(judge.state) })
+			dk.parent.update(func() { dk.setHealthLocked(judge.state) })
 		}
 		if judge.state == ownership.DiskBroken {
 			dk.saveSoon() // a node that has stood down has no other writes to judge by
@@ -107,7 +107,7 @@ func (dk *disk) setHealthLocked(state ownership.DiskState) {
 		dk.log.Info("the data directory can be written again; this node resumes its duties")
 	}
 	dk.health = state
-	dk.core.postLocked(state)
+	dk.parent.postLocked(state)
 }
 
 // stoodDownLocked reports whether this node is no voter because its disk is broken, and forwards

@@ -13,7 +13,7 @@
 //
 // [Driver] steps the machine (update.go), publishes its authority (publish.go), and passes messages between
 // the machine, the network (send.go, receive.go) and these parts. Each part is a type that owns its state.
-// It uses only parts above it in this list, and reaches the Driver only through the interface core.
+// It uses only parts above it in this list, and reaches the Driver only through the interface parent.
 //
 //   - turbulence knows whether the cluster has just changed, so that calls should wait.
 //   - holdings are the counters: the tables of both scopes, and the backlog of work on them.

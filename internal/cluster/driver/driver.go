@@ -143,7 +143,7 @@ func New(o Options) *Driver {
 		remains:    slices.Clone(o.Ledger.Restored()),
 		unlisted:   make(map[string]bool),
 	}
-	d.core = d
+	d.parent = d
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.makeParts()
 	d.noteTimeoutLocked() // no other goroutine has d yet

@@ -14,7 +14,7 @@ import (
 type env struct {
 	o       Options
 	log     *slog.Logger
-	core    core
+	parent  parent
 	ctx     context.Context // ends with Close
 	running sync.WaitGroup
 
@@ -28,8 +28,8 @@ type env struct {
 	self ownership.Process
 }
 
-// core is all that a part may ask of its Driver. Only the Driver steps the machine.
-type core interface {
+// parent is all that a part may ask of its Driver. Only the Driver steps the machine.
+type parent interface {
 	update(change func()) bool
 	hasMachineLocked() bool
 	postLocked(ownership.Event)

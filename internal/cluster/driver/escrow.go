@@ -29,7 +29,7 @@ func (e *escrow) checkReconciledLocked() {
 	if e.reconcile == 0 || e.isSpentLocked() {
 		return
 	}
-	e.core.postLocked(ownership.Reconciled{Serial: e.reconcile})
+	e.parent.postLocked(ownership.Reconciled{Serial: e.reconcile})
 	e.reconcile = 0
 }
 

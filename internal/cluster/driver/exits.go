@@ -109,7 +109,7 @@ func (e *exitWatch) checkLocked() {
 func (e *exitWatch) confirmExit(id ownership.ID, s *idleSession) {
 	settings := e.view.Load().Settings
 	alive := settings != nil && settings.AnswersGossip(e.ctx, s.name, s.address)
-	e.core.update(func() {
+	e.parent.update(func() {
 		s.confirming = false
 		switch {
 		case e.sessions[id] != s:

@@ -116,7 +116,7 @@ func (ho *handoffSender) enqueueBatchLocked(s *stream, l *link, busy load.Load) 
 // enqueueDeferredLocked queues an ownership message with its counters. If the message's epoch has ended
 // while it waited, it drops the message and reports false.
 func (ho *handoffSender) enqueueDeferredLocked(s *stream, m *ownership.Message) bool {
-	c := ho.core.authorityLocked().Config(m.Scope)
+	c := ho.parent.authorityLocked().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
 		return false
 	}
@@ -152,7 +152,7 @@ func (ho *handoffSender) sendAckLocked(ack *ownership.Message) {
 // Ack of a Drop, which is either deferred or yet to be sent.
 func (ho *handoffSender) noteCallLocked(owner ownership.Process, scope ownership.Scope, p int) {
 	ho.callsUntil[p] = ho.now() + timing.Deadline
-	if s := ho.streams.outgoing[owner.ID]; s != nil && ho.core.authorityLocked().Role(scope, p) == ownership.None {
+	if s := ho.streams.outgoing[owner.ID]; s != nil && ho.parent.authorityLocked().Role(scope, p) == ownership.None {
 		ho.expediteLocked(s, scope, p)
 	}
 }
@@ -179,14 +179,14 @@ func (ho *handoffSender) noteCongestionLocked() (changed bool) {
 	}
 
 	ho.congested = congested
-	ho.core.postLocked(congested)
+	ho.parent.postLocked(congested)
 	return true
 }
 
 // enqueueCopyLocked queues the full copy that a replica has asked for. It reports false if either node
 // no longer has its role.
 func (ho *handoffSender) enqueueCopyLocked(s *stream, m missedItem) bool {
-	r := ho.core.authorityLocked()
+	r := ho.parent.authorityLocked()
 	w, replicas, _ := r.Header(m.Scope, m.Partition, ownership.Available)
 	if !slices.Contains(replicas, s.to.ID) || ho.streams.toReplicaLocked(r, m.Scope, s.to.ID) != s {
 		return false

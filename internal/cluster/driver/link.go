@@ -104,7 +104,7 @@ func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Dura
 		if err != nil || !decode(reply, a.code) {
 			a = nil
 		}
-		ps.core.update(func() { done(a) })
+		ps.parent.update(func() { done(a) })
 	})
 }
 

@@ -85,9 +85,9 @@ func (ps *peers) tellMachineLocked() {
 		slices.Equal(current.Dead, ps.told.Dead) &&
 		slices.Equal(current.Exited, ps.told.Exited) &&
 		current.Unidentified == ps.told.Unidentified
-	if ps.core.hasMachineLocked() && !same {
+	if ps.parent.hasMachineLocked() && !same {
 		ps.told = current
-		ps.core.postLocked(current)
+		ps.parent.postLocked(current)
 	}
 }
 
@@ -123,7 +123,7 @@ func (ps *peers) answeredLocked(l *link, a *answer) {
 		ps.noteEndedLocked(l.process)
 	}
 
-	for _, c := range ps.core.authorityLocked().configs() {
+	for _, c := range ps.parent.authorityLocked().configs() {
 		for _, m := range c.Members {
 			sameAddress := l.address != "" && m.Address == l.address
 			if sameAddress && m.ID != ps.self.ID && ps.byID[m.ID] == nil {

@@ -26,7 +26,7 @@ type probes struct {
 // unaccountedLocked returns the members that have no link and are not known to be dead.
 func (p *probes) unaccountedLocked() map[ownership.ID]*ownership.Member {
 	members := make(map[ownership.ID]*ownership.Member)
-	for _, c := range p.core.authorityLocked().configs() {
+	for _, c := range p.parent.authorityLocked().configs() {
 		for i := range c.Members {
 			m := &c.Members[i]
 			canProbe := m.Status != ownership.Left && m.Address != "" && m.ID != p.self.ID

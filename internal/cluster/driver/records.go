@@ -36,7 +36,7 @@ func (rp *replicator) sendLastRecordsLocked() {
 // receiveRecordsLocked passes a peer's records and acknowledgments to the ledger. It first runs the
 // backlog of their partitions, so that the records are applied to the current books.
 func (rp *replicator) receiveRecordsLocked(from ownership.Process, it *recordsItem) {
-	rp.core.authorityLocked() // publishes it, because the ledger must know of a snapshot or a handoff just before the records
+	rp.parent.authorityLocked() // publishes it, because the ledger must know of a snapshot or a handoff just before the records
 	for i := range it.Records {
 		rp.holdings.catchUpLocked(it.Records[i].Partition)
 		rp.handoffs.noteCallLocked(from, ownership.Primary, it.Records[i].Partition)

@@ -39,7 +39,7 @@ func (rp *replicator) flushIfDueLocked() bool {
 
 // flushLocked queues the changed counters of a scope for their replicas.
 func (rp *replicator) flushLocked(scope ownership.Scope) {
-	r := rp.core.authorityLocked() // publishing can drop the provisional tables, so it comes first
+	r := rp.parent.authorityLocked() // publishing can drop the provisional tables, so it comes first
 	t := rp.holdings.scopes[scope]
 	if t != nil && t.tracking {
 		rp.sendChangesLocked(r, scope, replication.Flush{})
@@ -126,7 +126,7 @@ const changesPerPrefetch = 32
 
 // receiveChangesLocked applies the changes of the partitions that this node replicates for their sender.
 func (rp *replicator) receiveChangesLocked(from ownership.Process, it *changesItem) {
-	r := rp.core.authorityLocked()
+	r := rp.parent.authorityLocked()
 	t := rp.holdings.scopes[it.Scope]
 	now := rp.o.Clock.Now()
 

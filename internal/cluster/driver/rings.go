@@ -50,7 +50,7 @@ func (rs *rings) placeWantedLocked() {
 			continue
 		}
 		rs.last = r
-		rs.core.postLocked(placed(request, r))
+		rs.parent.postLocked(placed(request, r))
 		if request.Scope == ownership.Primary {
 			rs.primary = r
 			rs.assign(r)
@@ -77,7 +77,7 @@ func (rs *rings) assign(r *ring.Ring) {
 
 // currentOwnersLocked returns answer.Owners. Without a lease, the node's configuration may be out of date.
 func (rs *rings) currentOwnersLocked() []string {
-	if rs.primary == nil || !rs.core.authorityLocked().HasLease(ownership.Primary, rs.now()) {
+	if rs.primary == nil || !rs.parent.authorityLocked().HasLease(ownership.Primary, rs.now()) {
 		return nil
 	}
 	return rs.primary.Members()
@@ -93,7 +93,7 @@ func (rs *rings) buildLaterLocked(request *ownership.Place) {
 	rs.building = true
 	rs.running.Go(func() {
 		r := rs.build(request.Names)
-		rs.core.update(func() {
+		rs.parent.update(func() {
 			rs.last = r
 			rs.building = false
 

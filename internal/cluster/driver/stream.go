@@ -219,12 +219,12 @@ func (ss *streamSet) breakIfFullLocked(s *stream) {
 
 	s.abandon()
 	for scope := range s.broken {
-		if c := ss.core.authorityLocked().Config(ownership.Scope(scope)); c != nil {
+		if c := ss.parent.authorityLocked().Config(ownership.Scope(scope)); c != nil {
 			s.broken[scope] = c.Version
 		}
 	}
 
 	s.carried = [2]ownership.Version{}
-	ss.log.Warn("a replica cannot keep up; it will get new snapshots", "member", ss.core.authorityLocked().name(s.to.ID))
-	ss.core.postLocked(ownership.StreamBroken{Peer: s.to.ID})
+	ss.log.Warn("a replica cannot keep up; it will get new snapshots", "member", ss.parent.authorityLocked().name(s.to.ID))
+	ss.parent.postLocked(ownership.StreamBroken{Peer: s.to.ID})
 }
