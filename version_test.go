@@ -26,6 +26,7 @@ var versionCopies = []struct{ files, before string }{
 	{"contrib/python/pyproject.toml", `^version = "`},
 	{"deploy/helm/murmurate/Chart.yaml", `^version: `},
 	{"deploy/helm/murmurate/Chart.yaml", `^appVersion: "`},
+	{"docs/guides/fleet.md", `example\.com/murmurate:`},
 	{"docs/guides/kubernetes.md", `example\.com/murmurate(:|, tag: | --set image\.tag=)`},
 	{"httpapi/openapi.json", `"title": "Murmurate",\s+"version": "`},
 }

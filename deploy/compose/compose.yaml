@@ -25,7 +25,7 @@ x-node: &node
     test: [CMD, /murmurate, healthcheck]
     interval: 5s
     timeout: 6s
-    start_period: 30s
+    start_period: 60s # a node can wait 45 s for its cluster
 
 services:
   node1:

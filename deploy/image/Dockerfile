@@ -20,6 +20,7 @@ ENV MURMURATE_CONFIG=/etc/murmurate/murmurate.yaml
 USER 65532:65532
 VOLUME /var/lib/murmurate
 EXPOSE 7380 7381 7381/udp 7382
-HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["/murmurate", "healthcheck"]
+# A node can wait 45 s for its cluster before it reports ready.
+HEALTHCHECK --interval=10s --timeout=6s --start-period=60s CMD ["/murmurate", "healthcheck"]
 ENTRYPOINT ["/murmurate"]
 CMD ["serve"]

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -21,11 +22,14 @@ type composeProject struct {
 	Services map[string]struct {
 		Command     []string
 		Environment map[string]string
-		Healthcheck struct{ Test []string }
-		ReadOnly    bool `json:"read_only"`
-		Secrets     []struct{ Source, Target string }
-		Volumes     []struct{ Type, Source, Target string }
-		Networks    map[string]struct {
+		Healthcheck struct {
+			Test        []string
+			StartPeriod string `json:"start_period"`
+		}
+		ReadOnly bool `json:"read_only"`
+		Secrets  []struct{ Source, Target string }
+		Volumes  []struct{ Type, Source, Target string }
+		Networks map[string]struct {
 			IP string `json:"ipv4_address"`
 		}
 	}
@@ -56,6 +60,9 @@ func TestDeployCompose(t *testing.T) {
 	var containers []*testContainer
 	var commands, healthchecks [][]string
 	for _, service := range project.Services {
+		if period, _ := time.ParseDuration(service.Healthcheck.StartPeriod); period < startPeriod {
+			t.Errorf("the start period is %v, want at least %v", period, startPeriod)
+		}
 		host := hosts[len(containers)]
 		host.ip = service.Networks["default"].IP
 		harness.Run(t, "", "ip", "-n", host.namespace, "address", "add", host.ip+"/24", "dev", "eth0")

@@ -233,6 +233,11 @@ func TestDeployHelmNames(t *testing.T) {
 			t.Errorf("release %s: the name %q is invalid or taken", release, name)
 		}
 		seen[name] = true
+		for _, service := range []string{name + "-peers", name + "-seed"} {
+			if _, found := objects["Service/"+service]; !found || len(service) > 63 {
+				t.Errorf("release %s: the Service %s is missing, or its name is too long", release, service)
+			}
+		}
 		if job := objects.podTemplate().at("metadata", "labels", "job").v; job != name {
 			t.Errorf("release %s: the job label is %v, want %s", release, job, name)
 		}

@@ -23,14 +23,27 @@ const chartDir = "../../deploy/helm/murmurate"
 type helmCLI struct {
 	t          *testing.T
 	program    string
+	major      int // of Helm's version
 	home       string
 	kubeconfig string
 }
 
 func newHelm(t *testing.T) *helmCLI {
 	t.Helper()
+	return findHelm(t, "helm", 4)
+}
+
+func findHelm(t *testing.T, program string, major int) *helmCLI {
+	t.Helper()
 	home := t.TempDir()
-	return &helmCLI{t: t, program: harness.Find(t, "helm"), home: home, kubeconfig: filepath.Join(home, "kubeconfig")}
+	return &helmCLI{t: t, program: harness.Find(t, program), major: major, home: home, kubeconfig: filepath.Join(home, "kubeconfig")}
+}
+
+// eachHelm runs a subtest with Helm 3, and one with Helm 4.
+func eachHelm(t *testing.T, name string, test func(*testing.T, *helmCLI)) {
+	t.Helper()
+	t.Run(name+"/helm3", func(t *testing.T) { test(t, findHelm(t, "helm3", 3)) })
+	t.Run(name+"/helm4", func(t *testing.T) { test(t, newHelm(t)) })
 }
 
 // try runs a command with a values file, unless values is empty. The error has Helm's message.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
@@ -26,7 +27,10 @@ type imageSettings struct {
 	Entrypoint  []string
 	Cmd         []string
 	Labels      map[string]string
-	Healthcheck struct{ Test []string }
+	Healthcheck struct {
+		Test        []string
+		StartPeriod time.Duration
+	}
 }
 
 // useImageStore gives Buildah an empty store for the rest of the test.
@@ -94,6 +98,9 @@ func TestDeployImage(t *testing.T) {
 	wantVersion(t, c.command(append(image.Entrypoint, "version")...), version)
 	if bundle := harness.ReadFile(t, c.root(t)+"/etc/ssl/certs/ca-certificates.crt"); !x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) {
 		t.Error("the image has no CA certificates")
+	}
+	if period := image.Healthcheck.StartPeriod; period < startPeriod {
+		t.Errorf("the start period is %v, want at least %v", period, startPeriod)
 	}
 	healthcheck := image.Healthcheck.Test[1:]
 	if c.command(healthcheck...).Run() == nil {

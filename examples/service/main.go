@@ -1,6 +1,7 @@
 // Service is an HTTP service that runs as several instances and limits each
 // API key over all of them. Every instance embeds a node; they find each
-// other by -join. On several hosts, they also need MURMURATE_CLUSTER_SECRET.
+// other by -join, which defaults to MURMURATE_CLUSTER_JOIN. On several hosts,
+// they also need MURMURATE_CLUSTER_SECRET.
 //
 //	go run ./examples/service -name a
 //	go run ./examples/service -name b -listen 127.0.0.1:8081 -gossip 127.0.0.1:7391 -peer 127.0.0.1:7392 -join 127.0.0.1:7381
@@ -36,7 +37,7 @@ func main() {
 	flag.StringVar(&f.name, "name", "", "name of this instance in the cluster")
 	flag.StringVar(&f.gossip, "gossip", "", "address for membership traffic")
 	flag.StringVar(&f.peer, "peer", "", "address for checks of other instances")
-	flag.StringVar(&f.join, "join", "", "gossip addresses of other instances, separated by commas")
+	flag.StringVar(&f.join, "join", os.Getenv("MURMURATE_CLUSTER_JOIN"), "gossip addresses of other instances, separated by commas")
 	flag.StringVar(&f.rate, "rate", "100/min", "requests per period that each API key may make")
 	flag.DurationVar(&f.deadline, "deadline", 0, "a hard bound on the wait for another instance; by default, a check waits up to 800ms for one that is alive")
 	flag.Parse()

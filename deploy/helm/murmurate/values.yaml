@@ -1,6 +1,7 @@
 # See docs/guides/kubernetes.md in the repository.
 
 # Three pods keep their majority if any one fails. At most 100.
+# null leaves the number to an autoscaler.
 replicaCount: 3
 
 image:
@@ -125,7 +126,8 @@ resources:
 podDisruptionBudget:
   enabled: true
 
-# The chart supplies the probes' requests.
+# The chart supplies the probes' requests. Only the readiness probe asks /readyz, which
+# can fail for 45 s while a new pod waits for its cluster.
 startupProbe:
   periodSeconds: 2
   timeoutSeconds: 2

@@ -47,7 +47,7 @@ env:
   - {name: MURMURATE_CLUSTER_PEER, value: "0.0.0.0:7382"}
   # The pod's DNS search path adds the cluster's domain.
   - name: MURMURATE_CLUSTER_JOIN
-    value: {{ printf "%s.%s.svc:7381" (include "murmurate.peersName" .) .Release.Namespace | quote }}
+    value: "{{ include "murmurate.peersName" . }}.{{ .Release.Namespace }}.svc:7381,{{ include "murmurate.seedName" . }}.{{ .Release.Namespace }}.svc:7381"
   {{- range $key, $variable := include "murmurate.secretVariables" . | fromYaml }}
   - {name: {{ $variable }}, value: /etc/murmurate/secret/{{ $key }}}
   {{- end }}

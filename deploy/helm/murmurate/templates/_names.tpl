@@ -19,6 +19,10 @@ for that ends in a hash, so that two releases never share it.
 {{ include "murmurate.fullname" . }}-peers
 {{- end -}}
 
+{{- define "murmurate.seedName" -}}
+{{ include "murmurate.fullname" . }}-seed
+{{- end -}}
+
 {{- define "murmurate.secretName" -}}
 {{ .Values.secret.existingSecret | default (include "murmurate.fullname" .) }}
 {{- end -}}

@@ -36,7 +36,8 @@ top are no obstacle: they are replaced first, and the controller waits for them.
 {{- $replaces := ne (dig "metadata" "annotations" "checksum/pod-template" "" $live) (include "murmurate.podChecksum" .) -}}
 {{- if and $replaces (lt (dig "status" "readyReplicas" 0 $live | int) $replicas) -}}
   {{- $down := "" -}}
-  {{- range until (min $replicas .Values.replicaCount | int) -}}
+  {{- $remaining := min $replicas (include "murmurate.replicas" . | default $replicas) -}}
+  {{- range until (int $remaining) -}}
     {{- $podName := printf "%s-%d" $name . -}}
     {{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName -}}
     {{- $ready := false -}}

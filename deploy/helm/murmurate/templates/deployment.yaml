@@ -1,10 +1,17 @@
 {{- if not .Values.persistence.enabled }}
+{{- $replicas := include "murmurate.replicas" . }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   {{- include "murmurate.metadata" . | nindent 2 }}
+  {{- if not $replicas }}
+  annotations:
+    murmurate/replicas: omitted
+  {{- end }}
 spec:
-  replicas: {{ int .Values.replicaCount }}
+  {{- with $replicas }}
+  replicas: {{ . }}
+  {{- end }}
   # Each new pod joins before an old one leaves.
   strategy:
     type: RollingUpdate

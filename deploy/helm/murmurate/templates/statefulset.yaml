@@ -1,16 +1,22 @@
 {{- if .Values.persistence.enabled }}
 {{- include "murmurate.checkRollout" . }}
+{{- $replicas := include "murmurate.replicas" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "murmurate.metadata" . | nindent 2 }}
   annotations:
     checksum/pod-template: {{ include "murmurate.podChecksum" . | quote }}
+    {{- if not $replicas }}
+    murmurate/replicas: omitted
+    {{- end }}
 spec:
-  replicas: {{ int .Values.replicaCount }}
+  {{- with $replicas }}
+  replicas: {{ . }}
+  {{- end }}
   serviceName: {{ include "murmurate.peersName" . }}
-  # After an outage, quotas need a majority of the volumes, so no pod may wait
-  # for another to start. _rollout.tpl guards updates.
+  # After an outage, a pod's readiness waits for the other volumes, and quotas need a
+  # majority of them. So no pod may wait for another to start. _rollout.tpl guards updates.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
