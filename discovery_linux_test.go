@@ -54,7 +54,7 @@ func TestNodeFindsItsAddress(t *testing.T) {
 			onHost(t, c.host, func() {
 				serveDNS(t, c.dns)
 				began := time.Now()
-				node := startReady(t, murmurate.Options{Join: []string{fleetName}, Secret: fleetSecret})
+				node := startDaily(t, murmurate.Options{Join: []string{fleetName}, Secret: fleetSecret})
 				if got := node.GossipAddr().String(); got != c.want {
 					t.Errorf("the node advertises %s, want %s", got, c.want)
 				}
@@ -62,6 +62,12 @@ func TestNodeFindsItsAddress(t *testing.T) {
 					t.Errorf("the node served alone after %v, as if a seed had answered", waited)
 				}
 				checkKeys(t, node, true)
+
+				if strings.Contains(c.dns.addresses, node.GossipAddr().Addr().String()) {
+					testkit.Eventually(t, "the listed node is ready", func() bool { return node.Readiness().Ready })
+				} else if node.Readiness().Ready {
+					t.Error("the node is ready, although DNS lists neither it nor a running node")
+				}
 			})
 		})
 	}

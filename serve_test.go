@@ -21,6 +21,14 @@ import (
 // startReady starts a node whose policy "api" allows each key one call a day.
 func startReady(t *testing.T, o murmurate.Options) *murmurate.Node {
 	t.Helper()
+	node := startDaily(t, o)
+	testkit.Eventually(t, "the node is ready", func() bool { return node.Readiness().Ready })
+	return node
+}
+
+// startDaily starts a node that admits each key once a day.
+func startDaily(t *testing.T, o murmurate.Options) *murmurate.Node {
+	t.Helper()
 	o.Policies = testkit.Value(policy.NewSet(policy.Policy{Name: "api", Limits: []limiter.Limit{limiter.PerDay(1)}}))
 	node, err := murmurate.Start(t.Context(), o)
 	testkit.Must(t, err)
@@ -29,7 +37,6 @@ func startReady(t *testing.T, o murmurate.Options) *murmurate.Node {
 		defer cancel()
 		testkit.Must(t, node.Close(ctx))
 	})
-	testkit.Eventually(t, "the node is ready", func() bool { return node.Readiness().Ready })
 	return node
 }
 

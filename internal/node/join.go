@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 
+	"github.com/murmurate/murmurate/internal/base/discovery"
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -88,6 +89,8 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == base.RoleClient),
 		Follow:        n.driver.Follow,
 		Settled:       n.driver.Settled,
+		Missing:       n.driver.Missing,
+		Resolve:       discovery.LookUpFrom(ctx),
 		Trouble:       n.driver.Trouble,
 		Keeps:         n.driver.Keeps,
 		Original:      n.driver.Original,

@@ -23,9 +23,18 @@ func ListensOnNetwork(seeds []string, secret string) bool {
 
 // mayBeRemote reports, without asking DNS, whether seed can name another host.
 func mayBeRemote(seed string) bool {
-	host := Host(seed)
-	if ip, err := netip.ParseAddr(host); err == nil {
+	if ip, err := netip.ParseAddr(Host(seed)); err == nil {
 		return !ip.IsLoopback() && !ip.IsUnspecified()
+	}
+	return MayBeStale(seed)
+}
+
+// MayBeStale reports whether DNS, which may have cached an old answer, gives the addresses of seed.
+// It does not for an IP address or for localhost.
+func MayBeStale(seed string) bool {
+	host := Host(seed)
+	if _, err := netip.ParseAddr(host); err == nil {
+		return false
 	}
 	name := strings.ToLower(strings.TrimSuffix(host, "."))
 	local := name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost")

@@ -11,8 +11,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// Settled reports whether this node is a voter with a lease, and owns all its partitions. A node that
-// expects no partitions is settled too: a client, a leaving node, or one that has stood down.
+// Settled reports whether this node is a voter with a lease, and has the counts of all its partitions. A node
+// that expects no partitions is settled too: a client, a leaving node, or one that has stood down.
 func (d *Driver) Settled() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -29,11 +29,21 @@ func (d *Driver) settledLocked() bool {
 		return true
 	}
 	p := d.machine.Progress()
-	return p.Recovered && p.Incoming == 0 && (r.leased(d.now()) || d.o.Replicas == nil)
+	return p.Recovered && p.Incoming == 0 && !p.Merging && (r.leased(d.now()) || d.o.Replicas == nil)
 }
 
 // Settle waits until the node is settled. The error is ctx's.
 func (d *Driver) Settle(ctx context.Context) error { return d.await(ctx, d.settledLocked) }
+
+// Missing names the absent members without which the cluster refuses quotas.
+func (d *Driver) Missing() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.machine == nil {
+		return nil
+	}
+	return d.machine.Progress().Missing
+}
 
 // joinWait is how long after its start a node without a lease counts as joining, not as cut off.
 const joinWait = 5 * time.Second

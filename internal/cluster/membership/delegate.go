@@ -25,7 +25,11 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 		d.m.log.Warn("ignoring a peer's member list", "error", err)
 		return
 	}
-	d.m.markContacted()
+	// memberlist has merged the peer's members by now. If there are none, a load balancer has led
+	// this node to itself.
+	if d.m.table.size() > 0 {
+		d.m.markContacted()
+	}
 }
 
 // NotifyMsg does nothing. User messages are not used, because memberlist may drop and reorder

@@ -18,14 +18,12 @@ const (
 	settledTicks = 3
 	// readyTick is the interval between ticks once the node is ready.
 	readyTick = time.Second
-	// aloneTimeout is how long a node whose seeds are unreachable waits before it serves
-	// alone.
+	// aloneTimeout is how long a node whose seeds are unreachable waits before it starts a
+	// cluster of its own, and answers checks.
 	aloneTimeout = 3 * time.Second
 	// viewTimeout bounds each wait for a settled view: before the node becomes active, and before
 	// it is ready. In a rollout the view keeps changing, and lists members that have exited.
 	viewTimeout = 750 * time.Millisecond
-	// settleTimeout bounds the wait for Options.Settled and for a first session.
-	settleTimeout = 10 * time.Second
 )
 
 // progress is the state of this node's join. Membership.mu guards it.
@@ -40,9 +38,11 @@ type progress struct {
 	admitted bool
 	// activated is when the node became active, or zero.
 	activated time.Time
-	ready     bool
-	failed    bool
-	closed    bool
+	// missedPeers is when the node last had evidence of missing peers before it was ready, or zero.
+	missedPeers time.Time
+	ready       bool
+	failed      bool
+	closed      bool
 	// viewHash is a hash of the ring and the boots at the last tick, and sameTicks the number
 	// of consecutive ticks with that hash.
 	viewHash  uint64
@@ -146,23 +146,7 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	m.evictAbsentLocked(now)
 	m.noteOwnersLocked()
 	m.noteOutsideLocked()
-	blocked := m.blockedPortLocked(now, boots)
-	if blocked != "" && m.refused.allow(blocked) {
-		m.log.Warn("cannot join the cluster yet", "reason", blocked)
-	}
-	mistake := m.mistakeLocked()
-	if mistake != "" {
-		p.ready = false
-		if m.refused.allow(mistake) {
-			m.log.Error("this node does not become ready", "reason", mistake)
-		}
-	}
-	if !p.activated.IsZero() && !p.ready && blocked == "" && mistake == "" {
-		p.ready = m.mayBeReadyLocked(now.Sub(p.activated), boots)
-		if p.ready {
-			m.log.Info("ready", "owners", len(m.ring.Members()), "alone", m.aloneLocked(boots))
-		}
-	}
+	m.updateReadyLocked(now, boots)
 	if p.ready {
 		return readyTick
 	}
@@ -195,21 +179,6 @@ func (m *Membership) mayActivateLocked(now time.Time) bool {
 		m.placement.records[m.self.ID].state == base.StateActive ||
 		m.progress.sameTicks >= settledTicks ||
 		now.Sub(m.progress.firstContact) >= viewTimeout
-}
-
-// mayBeReadyLocked reports whether a node that has been active for the given time can become ready.
-func (m *Membership) mayBeReadyLocked(active time.Duration, boots []boot) bool {
-	switch {
-	case active >= settleTimeout:
-		return true
-	case !m.o.Settled():
-		return false
-	case !m.progress.contacted:
-		return true
-	case active >= viewTimeout && slices.ContainsFunc(m.ring.Members(), m.reachesLocked):
-		return true
-	}
-	return m.progress.sameTicks >= settledTicks && m.reachesAllLocked(boots)
 }
 
 // activateLocked makes this node active. An owner adds its entry to the placement, at an incarnation

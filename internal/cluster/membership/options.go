@@ -70,6 +70,9 @@ type Options struct {
 	// Settled reports whether this node has the counters of its keys, which readiness waits
 	// for. Nil means true.
 	Settled func() bool
+	// Missing names the absent members without which the cluster refuses quotas. A node with a Placement
+	// waits for them before it is ready. Nil means none.
+	Missing func() []string
 	// Trouble describes why some keys are not counted on the right node, or returns "" if all
 	// are. Nil means "".
 	Trouble func() string
@@ -148,6 +151,9 @@ func (o *Options) withDefaults() Options {
 	}
 	if d.Settled == nil {
 		d.Settled = func() bool { return true }
+	}
+	if d.Missing == nil {
+		d.Missing = func() []string { return nil }
 	}
 	if d.Keeps == nil {
 		d.Keeps = func() bool { return false }

@@ -17,8 +17,8 @@ const OtherIdentityKey = "has another identity key"
 // stays ready until it leaves, because slow or missing peers are no reason to take more nodes
 // out of service. The exception is a node that finds out that it runs on a copied data directory.
 type Readiness struct {
-	// Ready is set once the node is active and its view of the cluster has settled, or when it
-	// serves alone.
+	// Ready is set once the node is active and knows its cluster, or has waited for missing peers
+	// for peerTimeout. See startFacts.waitsFor.
 	Ready bool
 	// Alone is set if the node is active and has seeds, but knows no other owner.
 	Alone bool
@@ -49,6 +49,86 @@ func (m *Membership) Readiness() Readiness {
 		r.Conditions = append(r.Conditions, Condition{Name: "setup", Detail: mistake})
 	}
 	return r
+}
+
+// updateReadyLocked decides whether this node is ready, and logs what keeps it from that.
+func (m *Membership) updateReadyLocked(now time.Time, boots []boot) {
+	p := &m.progress
+	if blocked := m.blockedPortLocked(now, boots); blocked != "" && m.refused.allow(blocked) {
+		m.log.Warn("cannot join the cluster yet", "reason", blocked)
+	}
+	if mistake := m.mistakeLocked(); mistake != "" {
+		p.ready = false
+		if m.refused.allow(mistake) {
+			m.log.Error("this node does not become ready", "reason", mistake)
+		}
+		return
+	}
+	if p.ready {
+		return
+	}
+
+	facts := m.startFactsLocked(now)
+	missing := facts.missingPeers()
+	p.ready = facts.waitsFor() == ""
+	switch {
+	case p.ready && missing != "":
+		m.log.Warn("giving up the wait for missing peers", "reason", missing)
+	case missing != "":
+		p.missedPeers = now
+		// Most starts miss their peers for a moment, which is not worth a line.
+		if facts.running >= aloneTimeout && m.refused.allow(missing) {
+			m.log.Warn("not ready yet", "reason", missing)
+		}
+	}
+	if p.ready {
+		m.log.Info("ready", "owners", len(m.ring.Members()), "alone", m.aloneLocked(boots))
+	}
+}
+
+// startFactsLocked collects the facts from which a node decides that it is ready.
+func (m *Membership) startFactsLocked(now time.Time) startFacts {
+	// An answer that lists this node may list others too. A round adds those to gossip before it clears the
+	// doubt, so reading in the opposite order could show neither the doubt nor the others.
+	doubtfulNames := m.seeds.doubtfulNames()
+	boots := m.table.boots()
+
+	p := &m.progress
+	activeFor := now.Sub(p.activated)
+	seesOwner := slices.ContainsFunc(boots, func(b boot) bool { return b.Role == base.RoleOwner && b.State < base.StateLeft })
+	return startFacts{
+		running:   now.Sub(p.started),
+		active:    !p.activated.IsZero(),
+		activeFor: activeFor,
+		fault:     cmp.Or(m.mistakeLocked(), m.blockedPortLocked(now, boots)),
+
+		doubtfulNames:  doubtfulNames,
+		seesOwner:      seesOwner,
+		missingMembers: m.missingMembersLocked(),
+		foundFor:       min(activeFor, now.Sub(p.missedPeers)),
+
+		// A node that has started a cluster of its own is settled in it, but has yet to join the others.
+		settled:     m.o.Settled() && (!seesOwner || !m.hasOwnClusterLocked()),
+		contacted:   p.contacted,
+		steadyView:  p.sameTicks >= settledTicks,
+		reachesSome: slices.ContainsFunc(m.ring.Members(), m.reachesLocked),
+		reachesAll:  m.reachesAllLocked(boots),
+	}
+}
+
+// missingMembersLocked returns startFacts.missingMembers. A new node has no evidence of its own, and
+// one without seeds can only wait to be found.
+func (m *Membership) missingMembersLocked() []string {
+	if len(m.o.Placement) == 0 || len(m.o.Join) == 0 {
+		return nil
+	}
+	return m.o.Missing()
+}
+
+// hasOwnClusterLocked reports whether the core's configuration gives every key to this node.
+func (m *Membership) hasOwnClusterLocked() bool {
+	r := m.assigned.Load()
+	return r != nil && slices.Equal(r.Members(), []string{m.self.ID})
 }
 
 // mistakeLocked describes the operator's mistake that keeps this node from being ready, or returns "". It needs
@@ -102,14 +182,20 @@ func (m *Membership) joinedConditionLocked(alone bool) Condition {
 func (m *Membership) settledConditionLocked(boots []boot) Condition {
 	trouble := cmp.Or(m.blockedPortLocked(time.Now(), boots), m.o.Trouble())
 	c := Condition{Name: "settled", OK: m.progress.ready && trouble == ""}
-	switch {
-	case c.OK || m.self.State != base.StateActive:
-	case trouble != "":
-		c.Detail = trouble
-	case !m.reachesAllLocked(boots):
-		c.Detail = "waiting for connections to the other owners"
-	default:
-		c.Detail = "waiting for the view of the cluster to stay the same"
+	if c.OK || m.self.State != base.StateActive {
+		return c
+	}
+
+	c.Detail = trouble
+	if m.progress.ready {
+		return c
+	}
+	facts := m.startFactsLocked(time.Now())
+	if missing := facts.missingPeers(); missing != "" {
+		c.Detail = strings.TrimSuffix(missing+"; "+trouble, "; ")
+	}
+	if c.Detail == "" && facts.fault == "" { // a mistake has a condition of its own
+		c.Detail = facts.waitsFor()
 	}
 	return c
 }

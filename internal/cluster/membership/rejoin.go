@@ -15,7 +15,7 @@ import (
 // Timing of the attempts to reach seeds and lost members.
 const (
 	// aloneInterval is the interval between rounds on a node that has seeds but knows no
-	// member.
+	// member, or that is not ready.
 	aloneInterval = time.Second
 	// rejoinInterval and rejoinJitter space the rounds otherwise. Together with streamTimeout,
 	// they reconnect the cluster within 10 s after a network split ends.
@@ -29,6 +29,8 @@ const (
 	maxTargets = 16
 	// maxConnectedSeeds bounds the seeds of one round that are known members anyway.
 	maxConnectedSeeds = 3
+	// balancerSamples is how many more exchanges a starting node has with a seed that is a load balancer.
+	balancerSamples = 8
 	// A changed placement is relayed to relayTargets random owners, after relayDelay to batch
 	// simultaneous changes. If every receiver does the same, all but one node in
 	// e^relayTargets get it. The rest learn it from the next push/pull or call.
@@ -41,6 +43,8 @@ type target struct {
 	addr string
 	// seed is the entry of Options.Join that resolved to addr, if any.
 	seed string
+	// only is set if that entry has no other address of the same IP version.
+	only bool
 	// recipient is the name of the boot that is expected there. If it is empty, any node may answer.
 	recipient string
 }
@@ -63,6 +67,7 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 			targets = append(targets, m.sample(m.liveTargets(), 1)...)
 		}
 		m.exchangeUntilContact(ctx, targets)
+		m.seeds.endRound()
 		m.seedsTried.Store(true)
 		m.pauseRejoin(ctx, began)
 	}
@@ -159,10 +164,22 @@ func (m *Membership) pauseRejoin(ctx context.Context, began time.Time) {
 // rejoinPause returns the time between two rounds of rejoinLoop.
 func (m *Membership) rejoinPause() time.Duration {
 	alone := len(m.seeds.list) > 0 && m.table.size() == 0
-	if alone || m.Rejected() {
+	if alone || m.Rejected() || m.awaitsPeers() {
 		return aloneInterval
 	}
 	return rejoinInterval + m.jitter(rejoinJitter)
+}
+
+// awaitsPeers reports whether this node is not ready because peers are missing.
+func (m *Membership) awaitsPeers() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.isStartingLocked() && m.startFactsLocked(time.Now()).missingPeers() != ""
+}
+
+// isStartingLocked reports whether this node has yet to become ready.
+func (m *Membership) isStartingLocked() bool {
+	return !m.progress.ready && m.self.State < base.StateLeaving
 }
 
 // needsRelayLocked reports whether the ring differs from before by more than new owners that are alive
@@ -231,9 +248,8 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	switch {
 	case t.seed == "" || ctx.Err() != nil:
 	case err == nil:
-		m.seedAnswered.Store(true)
-		m.seeds.noteAnswer(t.seed)
-		m.seeds.setError(t.seed, "")
+		m.sampleBalancer(t)
+		m.noteSeedAnswer(t.seed)
 	default:
 		reason := explainJoin(err)
 		m.seeds.setError(t.seed, reason)
@@ -241,6 +257,36 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 			m.log.Warn("cannot join a seed yet", "seed", t.seed, "reason", reason)
 		}
 	}
+}
+
+// noteSeedAnswer records a successful exchange with a seed.
+func (m *Membership) noteSeedAnswer(seed string) {
+	m.seeds.setError(seed, "")
+	if m.table.size() == 0 {
+		m.seeds.noteSelf(seed) // it is a load balancer
+		return
+	}
+	m.seedAnswered.Store(true)
+	m.seeds.noteAnswer(seed)
+}
+
+// sampleBalancer repeats the exchange with a seed that has answered, if this node is starting and the seed's
+// address is no member's own. Such a seed, like a Kubernetes Service with a cluster IP, leads to a random
+// node. With one exchange each, two new nodes could meet only each other, and take that for the cluster.
+func (m *Membership) sampleBalancer(t target) {
+	m.mu.Lock()
+	starting := m.isStartingLocked()
+	m.mu.Unlock()
+	isMember := slices.ContainsFunc(m.table.boots(), func(b boot) bool { return b.gossip == t.addr })
+	if !starting || isMember || !t.only {
+		return
+	}
+
+	var exchanges sync.WaitGroup
+	for range balancerSamples {
+		exchanges.Go(func() { _ = m.pushPull(t) }) // the seed may list nodes that do not listen yet
+	}
+	exchanges.Wait()
 }
 
 // pushPull has memberlist exchange state with t.

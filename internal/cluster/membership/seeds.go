@@ -23,6 +23,10 @@ type seeds struct {
 	errs map[string]string
 	// answered has the seeds that have led to a running node, which may be this one.
 	answered map[string]bool
+	// ledHere has the seeds that have led to this node in the current round.
+	ledHere map[string]bool
+	// doubtful are the host names that did not lead to this node in the last complete round.
+	doubtful []string
 }
 
 func newSeeds(o *Options, self netip.AddrPort) *seeds {
@@ -32,10 +36,12 @@ func newSeeds(o *Options, self netip.AddrPort) *seeds {
 	}
 	bind, _ := netip.ParseAddrPort(o.GossipAddress) // checkAddresses has validated it
 	wildcard := bind.Addr().IsUnspecified()
-	return &seeds{
+	s := &seeds{
 		list: o.Join, self: self, resolver: resolver, wildcard: wildcard,
-		errs: make(map[string]string), answered: make(map[string]bool),
+		errs: make(map[string]string), answered: make(map[string]bool), ledHere: make(map[string]bool),
 	}
+	s.endRound() // every name is doubtful until it has been looked up
+	return s
 }
 
 // addresses resolves every seed again, and omits this node's own address. It calls unusable
@@ -56,15 +62,22 @@ func (s *seeds) addresses(ctx context.Context, unusable func(seed, reason string
 		for _, ap := range result.Addresses {
 			switch {
 			case slices.Contains(own, ap):
-				s.noteAnswer(seed)
+				s.noteSelf(seed)
 			case s.self.Addr().IsLoopback() && !ap.Addr().IsLoopback():
 				fail(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.secret and leave cluster.gossip and cluster.peer unset, or set cluster.advertise and listen on that address", ap, s.self))
 			default:
-				targets = append(targets, target{addr: ap.String(), seed: seed})
+				targets = append(targets, target{addr: ap.String(), seed: seed, only: isOnlyOfItsVersion(ap, result.Addresses)})
 			}
 		}
 	}
 	return targets
+}
+
+// isOnlyOfItsVersion reports whether all has no address of ap's IP version besides ap.
+func isOnlyOfItsVersion(ap netip.AddrPort, all []netip.AddrPort) bool {
+	return !slices.ContainsFunc(all, func(other netip.AddrPort) bool {
+		return other != ap && other.Addr().Is4() == ap.Addr().Is4()
+	})
 }
 
 // ownAddresses returns the addresses at which this node would reach itself. A name can list
@@ -96,6 +109,34 @@ func (s *seeds) noteAnswer(seed string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answered[seed] = true
+}
+
+// noteSelf records that a seed has led to this node.
+func (s *seeds) noteSelf(seed string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.answered[seed] = true
+	s.ledHere[seed] = true
+}
+
+// endRound updates the doubtful names, once every address of the round has been tried.
+func (s *seeds) endRound() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.doubtful = nil
+	for _, seed := range s.list {
+		if discovery.MayBeStale(seed) && !s.ledHere[seed] {
+			s.doubtful = append(s.doubtful, seed)
+		}
+	}
+	clear(s.ledHere)
+}
+
+// doubtfulNames returns startFacts.doubtfulNames. The caller must not change the slice.
+func (s *seeds) doubtfulNames() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.doubtful
 }
 
 // noneAnswered reports whether there are seeds, and none has ever led to a running node.

@@ -3,10 +3,15 @@ package membership
 import (
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 func TestSeedsAreResolvedEachTime(t *testing.T) {
@@ -72,4 +77,49 @@ func TestExplainJoin(t *testing.T) {
 			t.Errorf("%q is explained as %q, want %q", text, got, want)
 		}
 	}
+}
+
+// balancer leads the streams for one address to its backends in turn.
+type balancer struct {
+	memberlist.Transport
+	addr     string
+	backends []string
+	dials    atomic.Int64
+}
+
+func (b *balancer) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	if addr == b.addr {
+		addr = b.backends[int(b.dials.Add(1)-1)%len(b.backends)]
+	}
+	return b.Transport.DialTimeout(addr, timeout)
+}
+
+// behindBalancer makes host 100 a load balancer for the given hosts.
+func behindBalancer(backends ...int) func(*Options) {
+	return func(o *Options) {
+		o.Transport = &balancer{Transport: o.Transport, addr: seedsOn(100)[0], backends: seedsOn(backends...)}
+	}
+}
+
+func TestALoadBalancerHidesNoOlderNode(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		old := c.start("old", 1, nil)
+		a := c.start("a", 2, nil)
+		b := c.start("b", 3, seedsOn(100), behindBalancer(2, 3, 2, 1))
+		c.await(3*time.Second, "b is ready", func() bool { return b.Readiness().Ready })
+		if got := b.owners(); got != "a b old" {
+			t.Errorf("b is ready with the owners %q", got)
+		}
+		c.await(time.Second, "all agree", formed("a b old", old, a, b))
+	})
+}
+
+func TestAnExchangeWithItselfIsNoContact(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		n := c.start("n1", 1, seedsOn(100), behindBalancer(1))
+		took := c.await(4*time.Second, "the node is ready", func() bool { return n.Readiness().Ready })
+		if took < aloneTimeout-joiningTick {
+			t.Errorf("the node was ready after %v, as if it had found its cluster", took)
+		}
+	})
 }

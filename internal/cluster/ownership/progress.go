@@ -17,6 +17,12 @@ type Progress struct {
 	Returning bool
 	// Unreachable names the voters of the primary group that the node does not reach.
 	Unreachable []string
+	// Missing names the members without which quotas are refused: the voters that the node needs for a
+	// quorum, or else the down members that may have the only copy of a partition.
+	Missing []string
+	// Merging is set while no member is missing, but counts have yet to reach their owners: those of
+	// a peer in another chain, or those that a member has brought back to a partition that was lost.
+	Merging bool
 }
 
 // Progress describes the provisional group if there is one, and otherwise the primary.
@@ -31,6 +37,12 @@ func (m *Machine) Progress() Progress {
 	}
 	slices.Sort(s.Unreachable)
 	s.Returning = g.config.returning()
+	if g.hasLease() {
+		s.Missing = g.holdersOfLostCounts()
+	} else {
+		s.Missing = s.Unreachable
+	}
+	s.Merging = len(s.Missing) == 0 && (g.seesOtherChain() || g.refillsLostCounts())
 
 	if m.provisional != nil {
 		g = m.provisional
@@ -53,4 +65,32 @@ func (m *Machine) Progress() Progress {
 		}
 	}
 	return s
+}
+
+// holdersOfLostCounts returns the sorted names of the down members that a partition without a copy waits for.
+func (g *group) holdersOfLostCounts() (names []string) {
+	for _, m := range g.config.Members {
+		if m.Status == Down && m.Removed <= g.latestLoss {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// refillsLostCounts reports whether a partition that had no copy is still collecting strays. A node does
+// not see the gaps of other owners, but a member counts as returning until its strays have been merged.
+func (g *group) refillsLostCounts() bool {
+	if g.latestLoss == 0 {
+		return false
+	}
+	isLost := func(p partition) bool { return p.Role == Owner && p.Gap == AllLost }
+	return g.config.returning() || slices.ContainsFunc(g.partitions, isLost)
+}
+
+// seesOtherChain reports whether a reachable peer is in another chain than this node.
+func (g *group) seesOtherChain() bool {
+	return slices.ContainsFunc(g.peers, func(p *peer) bool {
+		return p.reachable && p.version.Epoch > 0 && p.version.Chain != g.config.Chain
+	})
 }
