@@ -32,6 +32,8 @@ jobs:
           - e2e/long/fleet -skip '/^(start-together|clients-together|client-joins|idle-clients-97)$'
           - e2e/long/flood
           - e2e/long/fuzz
+          # These runners have cgroup v2. The script has steps for it, but has only ever run with v1.
+          - e2e/long/kubernetes
           - e2e/long/million
           - e2e/long/mutations
           - e2e/long/overload
