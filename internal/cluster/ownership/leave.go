@@ -58,11 +58,17 @@ func (g *group) announced() bool {
 // mayForgetCluster reports whether a node that has left may start its next run as a newcomer. Otherwise
 // it keeps its configuration, for voters with failing disks that restart with an earlier one.
 func (g *group) mayForgetCluster() bool {
+	if g.config.Epoch == 0 {
+		// The node stops without having found a cluster. A save would erase the members that
+		// its disk remembers from an earlier run.
+		return false
+	}
+
 	hasSaved := func(m *Member) bool {
 		h := g.currentHealth(m)
 		return h != nil && h.Disk == DiskWorks && !g.peer(m.ID).beat.Unsaved
 	}
-	return g.config.Epoch == 0 || g.config.quorum(hasSaved)
+	return g.config.quorum(hasSaved)
 }
 
 // peerWaitsToStop reports whether a peer that is leaving has no vote any more.
