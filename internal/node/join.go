@@ -13,6 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/discovery"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -57,7 +58,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	places, err := n.data.LastPlacement(self.Cluster)
+	places, err := n.data.RestoreMembers(datadir.Hashes{Current: self.Cluster, Recorded: recordedHash(last.Settings)})
 	if err != nil {
 		return err
 	}

@@ -167,7 +167,12 @@ func (o *Options) defaultName(peer net.Addr) string {
 
 // clusterHash returns a hash of what all members must have in common.
 func (o *Options) clusterHash(identity cluster.Identity) uint64 {
-	b := binary.LittleEndian.AppendUint64(nil, identity.Check())
+	return hashSettings(o.Label, identity.Check())
+}
+
+// hashSettings returns the cluster hash for a label and the check value of an identity key.
+func hashSettings(label string, identity uint64) uint64 {
+	b := binary.LittleEndian.AppendUint64(nil, identity)
 	b = binary.LittleEndian.AppendUint64(b, ring.Parameters())
-	return xxhash.Sum64(append(b, o.Label...))
+	return xxhash.Sum64(append(b, label...))
 }

@@ -39,3 +39,11 @@ func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, e
 	}
 	return change, nil
 }
+
+// recordedHash returns the cluster hash of the recorded settings, or 0 if there are none.
+func recordedHash(recorded datadir.Settings) uint64 {
+	if recorded == (datadir.Settings{}) {
+		return 0
+	}
+	return hashSettings(recorded.Label, recorded.Identity)
+}

@@ -61,8 +61,8 @@ type pendingSave struct {
 }
 
 // loadLocked returns the stored state, or that of a new member, with a new instance number for this run.
-// The state is stored under the hash of the cluster's shared settings, so a run with another label or
-// identity key does not overwrite it.
+// Its key has the hash of the cluster's shared settings, because earlier releases look for it there. A data
+// directory carries the state over when those settings change.
 func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)
 	dk.dirty = make(chan struct{}, 1)

@@ -106,3 +106,9 @@ func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
 	}
 	return s, true
 }
+
+// KnowsMembers reports whether the parts of a member record are well formed, and list the members of a cluster.
+func KnowsMembers(parts map[string][]byte) bool {
+	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
+	return s.State.Config != nil
+}

@@ -13,8 +13,7 @@ func (m *Membership) restorePlacement(state []byte) {
 		defer m.mu.Unlock()
 		err = m.applyLocked(entries)
 	}
-	// After a change of the settings, the list is expected not to fit, and a rejection names the real cause.
-	if err != nil && m.o.Change == nil {
+	if err != nil {
 		m.log.Warn("cannot use the stored member list; this node owns all keys until it finds its peers", "error", err)
 	}
 }

@@ -3,13 +3,12 @@ package datadir
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"github.com/murmurate/murmurate/journal"
 )
 
-// clusterBucket has what a node needs to recognize and find its cluster. Unlike the placement, it does
-// not depend on the label or the identity key. Release 0.5 and earlier keep it without reading it.
+// clusterBucket has what a node needs to recognize and find its cluster.
+// Release 0.5 and earlier keep it without reading it.
 const (
 	clusterBucket journal.Bucket = "cluster"
 	settingsKey   string         = "settings"
@@ -58,29 +57,13 @@ func (d *Dir) SaveSettings(s Settings) {
 	d.journal.Bucket(clusterBucket).PutSoon(map[string][]byte{settingsKey: value})
 }
 
-// AcceptSettings is SaveSettings for changed settings with which the node has joined other nodes. Counters will
-// now move without an update of the partition headers for the former label or key. So it deletes those member
-// records, or a change back would trust them. Call it after [Dir.LastPlacement].
+// AcceptSettings is SaveSettings for changed settings with which the node has joined other nodes.
 func (d *Dir) AcceptSettings(s Settings) {
-	outdated := make(map[string][]byte)
-	for _, key := range d.otherMembers {
-		outdated[key] = nil
+	if d.journal == nil {
+		return
 	}
-	if len(outdated) > 0 {
-		d.places.PutSoon(outdated)
-	}
+	d.members.dropFormer()
 	d.SaveSettings(s)
-}
-
-// memberKeysExcept returns the keys of the member records that are not for the given cluster hash.
-func memberKeysExcept(records map[string][]byte, shared uint64) (keys []string) {
-	own := fmt.Sprintf("%s%016x", memberPrefix, shared)
-	for key := range records {
-		if strings.HasPrefix(key, memberPrefix) && !strings.HasPrefix(key, own) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
 }
 
 // MembersSaver returns a function that records the members' addresses without waiting for the

@@ -1,13 +1,10 @@
 package datadir
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -28,27 +25,15 @@ type Dir struct {
 	ledger    *ledger.Runner // loaded, once StartLedger has started it
 	stored    int            // durable counters at the start
 	places    *journal.Records
+	members   *memberStore
 	tags      map[uint64]bool // of the restored counters, where they are known
 	limits    []byte          // the durable limits of the last CheckLimits, as they are stored
 	wrongKey  error           // set if the records were written with another identity key
-
-	// otherMembers are the keys of the member records for other cluster hashes than LastPlacement was given.
-	otherMembers []string
 
 	table    *limiter.Table // what Close saves; nil before LoadSnapshot
 	identity uint64         // the cluster.Identity.Check of its fingerprints
 	stale    bool           // whether the journal has the record staleKey
 }
-
-// placesKey names the latest placement in journal.Placement.
-const placesKey = "state"
-
-// placesCopyKey names a copy of that placement. Release 475bc80 does not update the copy,
-// so the two differ after it has run on the directory.
-const placesCopyKey = "copy-of-state"
-
-// memberPrefix begins the keys of the member records, which the cluster's driver writes.
-const memberPrefix = "member-"
 
 // Open opens the directory at path, and creates it if needed. With an empty path
 // it returns a Dir that keeps nothing.
@@ -61,7 +46,9 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 		return nil, err
 	}
 	entries := j.Entries(ledger.DirectoryOptions{Logger: log, Now: func() int64 { return clock.Now().Wall }})
-	books, err := ledger.Load(entries, clock)
+	places := j.Bucket(journal.Placement)
+	members := &memberStore{Store: entries, bucket: places, formerKeys: make(map[string]bool)}
+	books, err := ledger.Load(members, clock)
 	if err != nil {
 		entries.Close()
 		_ = j.Close() // the error that matters is err
@@ -69,7 +56,7 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	}
 	return &Dir{
 		path: path, log: log, clock: clock,
-		journal: j, overrides: j.Bucket(journal.Overrides), places: j.Bucket(journal.Placement),
+		journal: j, overrides: j.Bucket(journal.Overrides), places: places, members: members,
 		entries: entries, loaded: books, stored: books.Stored(),
 	}, nil
 }
@@ -183,68 +170,4 @@ func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (*ledger.Runner, 
 	})
 	delete(d.tags, 0) // of counters that a backup had without a tag
 	return d.ledger, nil
-}
-
-// LastPlacement returns the placement of the last run with the same cluster hash. A
-// placement with another hash moves to a record of its own, so that a run with
-// the wrong identity key or label does not make the node forget its peers.
-func (d *Dir) LastPlacement(shared uint64) ([]byte, error) {
-	if d.places == nil {
-		return nil, nil
-	}
-	all, err := d.places.All()
-	if err == nil {
-		err = d.dropOutdatedMembers(all)
-	}
-	d.otherMembers = memberKeysExcept(all, shared)
-	last := all[placesKey]
-	if last == nil || sharedOf(last) == shared {
-		return last, err
-	}
-	recordKey := func(shared uint64) string { return fmt.Sprintf("%s-%016x", placesKey, shared) }
-	d.places.PutSoon(map[string][]byte{recordKey(sharedOf(last)): last})
-	if own := all[recordKey(shared)]; own != nil {
-		return own, err
-	}
-	return last, err // the membership rejects it and logs why
-}
-
-// dropOutdatedMembers removes the member records if release 475bc80 has run since they were
-// written. It moves counters without updating the partition headers in those records.
-func (d *Dir) dropOutdatedMembers(all map[string][]byte) error {
-	if all[placesCopyKey] == nil || bytes.Equal(all[placesKey], all[placesCopyKey]) {
-		return nil
-	}
-	changes := map[string][]byte{placesCopyKey: all[placesKey]}
-	for key := range all {
-		if strings.HasPrefix(key, memberPrefix) {
-			changes[key] = nil
-		}
-	}
-	d.log.Info("an older release has used the data directory; joining as a new member with the stored counters")
-	return d.places.Put(changes)
-}
-
-// sharedOf returns the cluster hash that follows the version
-// byte of a stored placement, or 0 if there is none.
-func sharedOf(placement []byte) uint64 {
-	if len(placement) < 1+8 {
-		return 0
-	}
-	return binary.BigEndian.Uint64(placement[1:])
-}
-
-// PlacementSaver returns what keeps the placement, nil if there is nothing.
-func (d *Dir) PlacementSaver() func(state []byte) {
-	if d.places == nil {
-		return nil
-	}
-	return func(state []byte) {
-		records := map[string][]byte{placesKey: state, placesCopyKey: state}
-		if err := d.places.Put(records); err != nil {
-			d.places.PutSoon(records)
-			d.log.Error("cannot save the member list; retrying every second",
-				"error", err)
-		}
-	}
 }

@@ -1,6 +1,6 @@
 // Package datadir manages a node's data directory.
 //
-// [Open] opens the journal. [Dir.Restore] loads the durable counters, [Dir.LastPlacement]
+// [Open] opens the journal. [Dir.Restore] loads the durable counters, [Dir.RestoreMembers]
 // returns the members of the last run, and [Dir.CheckIdentity] refuses a directory that
 // was written with another identity key. [Dir.LastCluster] returns the settings and
 // addresses of the node's cluster. Package journal defines the file format.
