@@ -102,11 +102,16 @@ func TestMissingMembersOutlastAChangeOfSettings(t *testing.T) {
 				if name != "label/stop" {
 					testkit.FullOnly(t)
 				}
-				withFiveNodes(t, func(_ *testing.T, r *rollout) {
+				withFiveNodes(t, func(t *testing.T, r *rollout) {
 					for _, o := range runs {
 						end(r)
 						r.startEach(rolloutNames, o)
 						r.wantWaitingFor("n5")
+
+						// A crash hands nothing off, so the three nodes still have complete copies of most counts.
+						if refused := refusedQuotas(t, r.Node("n1")); how == "crash" && refused > rolloutCustomers/2 {
+							t.Errorf("%d of %d customers are refused", refused, rolloutCustomers)
+						}
 					}
 
 					r.startEach([]string{"n4", "n5"}, runs[len(runs)-1])
@@ -262,6 +267,29 @@ func TestRejectedRunKeepsTheMembers(t *testing.T) {
 					t.Errorf("n1 has lost its member record: %q", lost)
 				}
 				r.startEach([]string{"n2", "n3"}, pinnedKey)
+				r.wantExactQuotas()
+			})
+		})
+	}
+}
+
+// The members that a directory remembers must not make the quotas of a working cluster wait.
+func TestDirectoryJoinsAClusterWithAnotherLabel(t *testing.T) {
+	t.Parallel()
+	for how, end := range map[string]ending{"stop": stopInTurn, "crash": killTogether} {
+		t.Run(how, func(t *testing.T) {
+			testkit.FullOnly(t)
+			withUnusedRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
+				end(r)
+				other := changedSettings["label"].options
+				other.Join = []string{"b1", "b2", "b3"}
+				for _, name := range other.Join {
+					r.dirs[name] = t.TempDir()
+				}
+				r.startEach(other.Join, other)
+				spendBeforeRollout(t, r.Node("b1").Node)
+
+				r.startEach([]string{"n1"}, other)
 				r.wantExactQuotas()
 			})
 		})
