@@ -63,7 +63,8 @@ func TestNodeFindsItsAddress(t *testing.T) {
 				}
 				checkKeys(t, node, true)
 
-				if strings.Contains(c.dns.addresses, node.GossipAddr().Addr().String()) {
+				own := netip.MustParseAddrPort(c.want).Addr().String()
+				if strings.Contains(c.dns.addresses, own) {
 					testkit.Eventually(t, "the listed node is ready", func() bool { return node.Readiness().Ready })
 				} else if node.Readiness().Ready {
 					t.Error("the node is ready, although DNS lists neither it nor a running node")

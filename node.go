@@ -14,8 +14,8 @@ func (n *Node) impl() *node.Node { return (*node.Node)(n) }
 
 // Start starts a node and joins the cluster. It returns when the node knows who owns the keys:
 // at once without Options.Join, within a second if a seed answers, and after three seconds if
-// none does. The node then serves alone and keeps trying to join; see [Node.Readiness]. ctx
-// bounds only the start.
+// none does. The node then counts alone and keeps trying to join, so send it traffic only once
+// [Node.Readiness] reports it ready. ctx bounds only the start.
 //
 // The error names every invalid option, an address that could not be listened on, or another
 // node with the same name ([cluster.ErrDuplicate]).

@@ -94,6 +94,10 @@ func (n *Node) Members() []cluster.MemberStatus {
 
 // Readiness reports whether the node should receive traffic, and if not, why.
 //
+// A node with Options.Join is ready when it knows its cluster. It waits for at most 45 s while DNS
+// may have given it an old answer, or while members that have its data directory's quotas are missing.
+// The condition "settled" says what it waits for. The node answers checks meanwhile.
+//
 // The condition "setup" is present while a node with Options.DataDir is not ready because its peers
 // reject its changed Label or Secret, or because it runs on a copy of a running node's directory.
 //

@@ -70,8 +70,8 @@ type MemberStatus struct {
 // Readiness reports whether a node should receive traffic, and if not, why. A ready node stays
 // ready until it leaves, so that slow or lost peers do not take more nodes out of service.
 type Readiness struct {
-	// Ready is set when the node has taken its place and its view of the
-	// cluster has settled, or when it serves alone.
+	// Ready is set when the node has taken its place and knows its cluster, or has
+	// waited 45 s for missing peers.
 	Ready bool
 	// Alone is set if the node serves although it has seeds and knows no other owner.
 	Alone bool

@@ -24,7 +24,7 @@ const (
 	rolloutAttempts  = 5
 )
 
-// rolloutPatience is well beyond the time after which a node that waits for its peers becomes ready anyway.
+// rolloutPatience is well beyond the time that a node takes to join peers that run.
 const rolloutPatience = 15 * time.Second
 
 var rolloutNames = []string{"n1", "n2", "n3"}
@@ -181,10 +181,10 @@ func failedCondition(n *murmurate.Node, name string) string {
 	return ""
 }
 
-// wantNeverReady checks that n is not ready at any time in the next rolloutPatience.
+// wantNeverReady checks that n is not ready at any time until well after its wait for missing peers has ended.
 func wantNeverReady(t *testing.T, n *testcluster.Node) {
 	t.Helper()
-	for end := time.Now().Add(rolloutPatience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(readinessBound + rolloutPatience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if n.Readiness().Ready || n.Status().Ready {
 			t.Fatalf("%s is ready: %+v", n.Name(), n.Readiness())
 		}

@@ -88,6 +88,8 @@ type Membership struct {
 	outside bool
 	// searches holds the running searches, by gossip address.
 	searches map[string]search
+	// balancers says which entries of Options.Join were load balancers at their last exchange.
+	balancers map[string]bool
 	// built holds the inputs of the current View.
 	built viewParts
 }
@@ -105,7 +107,7 @@ type viewParts struct {
 
 // Start listens for gossip and joins the cluster in the background. A node without seeds forms
 // a cluster of one immediately. A node whose seeds are unreachable does so after three
-// seconds, and keeps trying to join.
+// seconds, and keeps trying to join; [Membership.Readiness] says whether it still expects peers.
 //
 // An error names the setting that caused it, and wraps a *net.OpError if a port cannot be
 // bound. Later failures are reported by [Membership.Failed]. ctx bounds only the start; the
@@ -199,6 +201,8 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		conflict: nameConflict{dead: make(map[string]bool)},
 		searches: make(map[string]search),
 		known:    restoreKnown(o.Known, o.Join),
+
+		balancers: make(map[string]bool),
 	}
 	if o.Change != nil {
 		m.trial = new(trial)

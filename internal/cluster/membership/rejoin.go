@@ -29,8 +29,6 @@ const (
 	maxTargets = 16
 	// maxConnectedSeeds bounds the seeds of one round that are known members anyway.
 	maxConnectedSeeds = 3
-	// balancerSamples is how many more exchanges a starting node has with a seed that is a load balancer.
-	balancerSamples = 8
 	// A changed placement is relayed to relayTargets random owners, after relayDelay to batch
 	// simultaneous changes. If every receiver does the same, all but one node in
 	// e^relayTargets get it. The rest learn it from the next push/pull or call.
@@ -101,7 +99,7 @@ func (m *Membership) roundTargets(seeds []target) []target {
 	}
 }
 
-// splitSeeds separates the seeds that are reachable members from the others.
+// splitSeeds separates the seeds that lead to reachable members from the others.
 func (m *Membership) splitSeeds(seeds []target) (connected, others []target) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,7 +111,7 @@ func (m *Membership) splitSeeds(seeds []target) (connected, others []target) {
 		}
 	}
 	for _, t := range seeds {
-		if reached[t.addr] {
+		if reached[t.addr] || m.balancers[t.seed] {
 			m.seeds.noteAnswer(t.seed)
 			connected = append(connected, t)
 		} else {
@@ -245,10 +243,10 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	}
 	err := m.pushPull(t)
 	m.judgeChange(t, err)
+	m.checkForBalancer(t, err)
 	switch {
 	case t.seed == "" || ctx.Err() != nil:
 	case err == nil:
-		m.sampleBalancer(t)
 		m.noteSeedAnswer(t.seed)
 	default:
 		reason := explainJoin(err)
@@ -268,25 +266,6 @@ func (m *Membership) noteSeedAnswer(seed string) {
 	}
 	m.seedAnswered.Store(true)
 	m.seeds.noteAnswer(seed)
-}
-
-// sampleBalancer repeats the exchange with a seed that has answered, if this node is starting and the seed's
-// address is no member's own. Such a seed, like a Kubernetes Service with a cluster IP, leads to a random
-// node. With one exchange each, two new nodes could meet only each other, and take that for the cluster.
-func (m *Membership) sampleBalancer(t target) {
-	m.mu.Lock()
-	starting := m.isStartingLocked()
-	m.mu.Unlock()
-	isMember := slices.ContainsFunc(m.table.boots(), func(b boot) bool { return b.gossip == t.addr })
-	if !starting || isMember || !t.only {
-		return
-	}
-
-	var exchanges sync.WaitGroup
-	for range balancerSamples {
-		exchanges.Go(func() { _ = m.pushPull(t) }) // the seed may list nodes that do not listen yet
-	}
-	exchanges.Wait()
 }
 
 // pushPull has memberlist exchange state with t.

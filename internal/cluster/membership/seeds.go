@@ -73,13 +73,6 @@ func (s *seeds) addresses(ctx context.Context, unusable func(seed, reason string
 	return targets
 }
 
-// isOnlyOfItsVersion reports whether all has no address of ap's IP version besides ap.
-func isOnlyOfItsVersion(ap netip.AddrPort, all []netip.AddrPort) bool {
-	return !slices.ContainsFunc(all, func(other netip.AddrPort) bool {
-		return other != ap && other.Addr().Is4() == ap.Addr().Is4()
-	})
-}
-
 // ownAddresses returns the addresses at which this node would reach itself. A name can list
 // it under both IPv4 and IPv6, and an exchange with itself would pass for contact with the cluster.
 func (s *seeds) ownAddresses() []netip.AddrPort {
