@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -42,6 +43,7 @@ type client struct {
 	server    string         // base URLs, separated by commas
 	tokenFile string         // file that holds a check or admin token, or empty
 	token     string         // from tokenFile, once it has been read
+	tls       *tls.Config    // nil: the system's authorities and the name in the URL
 	shared    *remote.Client // nil: each call opens its own
 }
 
@@ -113,7 +115,7 @@ func (c *client) open() (*remote.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := remote.Options{Token: c.token, Timeout: clientTimeout, Logger: slog.New(slog.DiscardHandler)}
+	o := remote.Options{Token: c.token, TLS: c.tls, Timeout: clientTimeout, Logger: slog.New(slog.DiscardHandler)}
 	for _, u := range urls {
 		o.Addresses = append(o.Addresses, u.String())
 	}

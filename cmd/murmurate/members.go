@@ -30,7 +30,7 @@ node is marked with a star.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.AddCommand(newEvict(sh))
+	cmd.AddCommand(newEvict(sh), newVerify(sh))
 	return cmd
 }
 
