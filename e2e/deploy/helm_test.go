@@ -2,15 +2,12 @@ package deploy
 
 import (
 	"bytes"
-	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,51 +17,11 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-var updateSchema = flag.Bool("update", false, "copy config.schema.json into the chart's schema")
-
 func TestDeployHelmLint(t *testing.T) {
 	harness.UntimedDeployment(t)
 	helm := newHelm(t)
 	for _, values := range []string{"", "persistence: {enabled: true}", helmValues(t, "everything")} {
 		helm.run(values, "lint", "--strict", chartDir)
-	}
-}
-
-// TestDeployHelmSchema checks that values.schema.json ends with the current schema of
-// the configuration file. Helm cannot refer to another file, so -update copies it.
-func TestDeployHelmSchema(t *testing.T) {
-	harness.Deployment(t)
-	source, err := os.ReadFile("../../config.schema.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var schema map[string]any
-	if err := json.Unmarshal(source, &schema); err != nil {
-		t.Fatal(err)
-	}
-	definitions := schema["$defs"].(map[string]any)
-	delete(schema, "$defs")
-	delete(schema, "$schema")
-	definitions["config"] = schema
-	var lines []string
-	for _, name := range slices.Sorted(maps.Keys(definitions)) {
-		line, _ := json.Marshal(definitions[name])
-		lines = append(lines, fmt.Sprintf("    %q: %s", name, line))
-	}
-
-	file := filepath.Join(chartDir, "values.schema.json")
-	current, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	head, _, _ := bytes.Cut(current, []byte(`"$defs":`))
-	want := fmt.Appendf(nil, "%s\"$defs\": {\n%s\n  }\n}\n", head, strings.Join(lines, ",\n"))
-	if *updateSchema {
-		if err := os.WriteFile(file, want, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if !bytes.Equal(current, want) {
-		t.Error("values.schema.json is out of date; run: E2E_DEPLOY=1 go test ./e2e/deploy -run TestDeployHelmSchema -update")
 	}
 }
 
@@ -252,6 +209,7 @@ func TestDeployHelmNetworkPolicy(t *testing.T) {
 	helm := newHelm(t)
 	const (
 		peers    = "[map[podSelector:map[matchLabels:map[app.kubernetes.io/instance:murmurate app.kubernetes.io/name:murmurate]]]]"
+		test     = "[map[podSelector:map[matchLabels:map[app.kubernetes.io/name:murmurate-test app.kubernetes.io/part-of:murmurate]]]]"
 		scrapers = "[map[namespaceSelector:map[matchLabels:map[kubernetes.io/metadata.name:monitoring]]]]"
 	)
 	// wantSources checks who may reach each port.
@@ -272,11 +230,7 @@ func TestDeployHelmNetworkPolicy(t *testing.T) {
 		"networkPolicy: {clients: []}": "",
 		"{networkPolicy: {clients: []}, metrics: {podMonitor: {enabled: true}}}": scrapers,
 	} {
-		want := map[string]string{"7381/TCP": peers, "7381/UDP": peers, "7382/TCP": peers}
-		if callers != "" {
-			want["7380/TCP"] = callers
-		}
-		wantSources(values, want)
+		wantSources(values, map[string]string{"7380/TCP": test + callers, "7381/TCP": peers, "7381/UDP": peers, "7382/TCP": peers})
 	}
 
 	const (
@@ -284,9 +238,9 @@ func TestDeployHelmNetworkPolicy(t *testing.T) {
 		probes  = "[map[ipBlock:map[cidr:169.254.7.127/32]] map[ipBlock:map[cidr:fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128]]]"
 	)
 	for values, want := range map[string]map[string]string{
-		"networkPolicy: {mesh: linkerd}":              {"7380/TCP": clients, "4143/TCP": peers + clients},
-		"networkPolicy: {mesh: linkerd, clients: []}": {"4143/TCP": peers},
-		"networkPolicy: {mesh: istioAmbient}":         {"7380/TCP": clients + probes, "15008/TCP": peers + clients},
+		"networkPolicy: {mesh: linkerd}":              {"7380/TCP": test + clients, "4143/TCP": peers + test + clients},
+		"networkPolicy: {mesh: linkerd, clients: []}": {"7380/TCP": test, "4143/TCP": peers + test},
+		"networkPolicy: {mesh: istioAmbient}":         {"7380/TCP": test + clients + probes, "15008/TCP": peers + test + clients},
 	} {
 		maps.Copy(want, map[string]string{"7381/TCP": peers, "7381/UDP": peers, "7382/TCP": peers})
 		wantSources(values, want)

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,5 +48,33 @@ func TestDeployHelmLetsPodsWait(t *testing.T) {
 	failures := testkit.Value(strconv.Atoi(container.at("startupProbe", "failureThreshold").String()))
 	if allowed := time.Duration(period*failures) * time.Second; allowed < startPeriod {
 		t.Errorf("the startup probe allows %v, want at least %v", allowed, startPeriod)
+	}
+}
+
+// TestDeployHelmTestPod checks that the pod of helm test is not taken for a node, and gets no
+// more of the secrets than it needs.
+func TestDeployHelmTestPod(t *testing.T) {
+	harness.UntimedDeployment(t)
+	objects := newHelm(t).render("{replicaCount: 5, tls: {existingSecret: certificate}}")
+	pod := objects["Pod/murmurate-test"]
+	for name, value := range objects["Service/murmurate"].at("spec", "selector").fields() {
+		if pod.at("metadata", "labels", name).v == value {
+			t.Errorf("the pod has the nodes' label %s", name)
+		}
+	}
+	container := pod.at("spec", "containers", "0")
+	if got, want := container.at("image").v, objects.podTemplate().at("spec", "containers", "0", "image").v; got != want {
+		t.Errorf("the image is %v, want %v", got, want)
+	}
+	for _, want := range []string{"--server=https://murmurate-peers.shop.svc:7380", "--min-nodes=5", "--cert-file="} {
+		if args := container.at("args").String(); !strings.Contains(args, want) {
+			t.Errorf("the arguments %s lack %s", args, want)
+		}
+	}
+	for volume, key := range map[string]string{"secret": "admin-token", "tls": "tls.crt"} {
+		items := pod.at("spec", "volumes").named(volume).at("secret", "items").list()
+		if len(items) != 1 || items[0].at("key").v != key {
+			t.Errorf("the volume %s has %v, want only %s", volume, items, key)
+		}
 	}
 }

@@ -16,15 +16,19 @@ secondary-secret: MURMURATE_CLUSTER_SECONDARY_SECRET_FILE
 {{- int (.Values.shutdownTimeoutSeconds | default 20) -}}
 {{- end -}}
 
-{{- define "murmurate.container" -}}
+{{- define "murmurate.image" -}}
 {{- $image := .Values.image -}}
+{{- if $image.digest -}}
+  {{- printf "%s@%s" $image.repository $image.digest -}}
+{{- else -}}
+  {{- printf "%s:%s" $image.repository ($image.tag | default .Chart.AppVersion) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "murmurate.container" -}}
 name: murmurate
-{{- if $image.digest }}
-image: {{ printf "%s@%s" $image.repository $image.digest | quote }}
-{{- else }}
-image: {{ printf "%s:%s" $image.repository ($image.tag | default .Chart.AppVersion) | quote }}
-{{- end }}
-imagePullPolicy: {{ $image.pullPolicy }}
+image: {{ include "murmurate.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 command: [/murmurate]
 args: [serve]
 env:

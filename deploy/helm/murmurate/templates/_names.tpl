@@ -64,6 +64,12 @@ app.kubernetes.io/name: murmurate
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
+{{/* The pod of helm test has neither selector label, so that nothing takes it for a node. */}}
+{{- define "murmurate.testLabels" -}}
+app.kubernetes.io/name: murmurate-test
+app.kubernetes.io/part-of: {{ .Release.Name | quote }}
+{{- end -}}
+
 {{- define "murmurate.labels" -}}
 {{ include "murmurate.selectorLabels" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | replace "+" "_" | quote }}

@@ -27,6 +27,16 @@ spec:
         {{- with $tunnel }}
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
+    # For helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "murmurate.testLabels" . | nindent 14 }}
+      ports:
+        - {port: 7380, protocol: TCP}
+        {{- with $tunnel }}
+        - {port: {{ . }}, protocol: TCP}
+        {{- end }}
     {{- /* A rule with an empty list would admit everyone. */}}
     {{- with $callers }}
     - from:
