@@ -173,7 +173,11 @@ func TestNodeWithoutEvidenceBecomesReady(t *testing.T) {
 			withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
 				r.Stop("n3")
 				n3 := start(r)
-				r.Await(rolloutPatience, "n3 to be ready", func() bool { return n3.Readiness().Ready })
+				within := readinessBound // a disk names the missing members, so the node waits for them
+				if name == "no disk" {
+					within = rolloutPatience
+				}
+				r.Await(within, "n3 to be ready", func() bool { return n3.Readiness().Ready })
 				for _, m := range n3.Members() {
 					if m.ID != "n3" && m.Reachable {
 						t.Errorf("n3 is not alone, but reaches %s", m.ID)
