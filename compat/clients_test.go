@@ -5,11 +5,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
+
+// nightlyClients are the releases whose clients only e2e/long/upgrade tests, so that a new release does not
+// make CI slower. The first release of each client and the latest two are always tested.
+var nightlyClients = []string{"d468645"}
+
+// clientRecordings returns the named recording of each release whose clients this run tests.
+func clientRecordings(t *testing.T, name string) []string {
+	t.Helper()
+	files := recordings(t, name)
+	if os.Getenv("E2E_LONG") != "" {
+		return files
+	}
+	return slices.DeleteFunc(files, func(file string) bool {
+		return slices.Contains(nightlyClients, filepath.Base(filepath.Dir(file)))
+	})
+}
 
 // Each program in testdata, built with a release's Go client, must print for today's node
 // what it printed for that release's node.
@@ -33,7 +50,7 @@ func testGoClient(t *testing.T, name, config string) {
 		runClient("..").compare(t, name+".txt")
 		return
 	}
-	for _, file := range recordings(t, name+".txt") {
+	for _, file := range clientRecordings(t, name+".txt") {
 		runClient(releasedSourceWith(t, file, name)).compareFile(t, file)
 	}
 }
@@ -46,7 +63,7 @@ func TestGoClientsKeepNewerPolicies(t *testing.T) {
 	}
 	t.Parallel()
 	url := serve(t, "testdata/policyclient/policies.yaml", t.TempDir()).url
-	for _, file := range recordings(t, "client.txt") {
+	for _, file := range clientRecordings(t, "client.txt") {
 		got := execute(t, releasedSourceWith(t, file, "policyclient"), nil, "go", "run", "./compat/testdata/policyclient", url)
 		if got != "[quarter unlimited spill priced]\n" {
 			t.Errorf("the client of %s knows only %s", filepath.Dir(file), got)
@@ -80,7 +97,7 @@ func TestNPMClients(t *testing.T) {
 	testkit.Must(t, err)
 	_, err = os.Stat(tools)
 	need(t, "`npm ci --prefix contrib/npm`", err)
-	for _, file := range recordings(t, "client.txt") { // both clients were first released together
+	for _, file := range clientRecordings(t, "client.txt") { // both clients were first released together
 		release := filepath.Base(filepath.Dir(file))
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -125,7 +142,7 @@ func TestPythonClients(t *testing.T) {
 	err = exec.CommandContext(t.Context(), python, "-c", "import aiohttp, fastapi, flask, urllib3, uvicorn, wsproto").Run()
 	need(t, "the Python packages in .ci/install", err)
 
-	for _, file := range recordings(t, "plans.txt") { // plans and the package were first released together
+	for _, file := range clientRecordings(t, "plans.txt") { // plans and the package were first released together
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(releasedSource(t, file), "contrib/python")

@@ -57,6 +57,7 @@ func TestSettings(t *testing.T) {
 	addLoaded("plans.yaml", variables("NODE_DATA_DIR=data"), "--config", "testdata/plans.yaml")
 	addLoaded("billing.yaml", variables("NODE_DATA_DIR=data"), "--config", "testdata/billing.yaml")
 	addLoaded("invoices.yaml", variables("NODE_DATA_DIR=data"), "--config", invoicePolicies)
+	addLoaded("protect.yaml", variables("NODE_DATA_DIR=data"), "--config", protectPolicies)
 
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("a secret from a file\n"), 0o600); err != nil {
