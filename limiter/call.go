@@ -173,8 +173,8 @@ type Call struct {
 	// to report. It is not sent to peers; any Purpose but ForCheck implies it.
 	Quiet bool
 	// Recheck makes a Confirm or Occupy check the limits again if its hold is unknown or has
-	// expired. A denial charges nothing and starts no cooldown. Release 0.3 ignores it in a
-	// forwarded call. It makes a Peek at a table that forgets fail with ErrFull if a check would.
+	// expired. A denial charges nothing and starts no cooldown. It makes a Peek at a table
+	// that forgets fail with ErrFull if a check would.
 	Recheck bool
 	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
 	// the same Hold may take back within its Lapse. Such a call is charged only if its counters are

@@ -23,11 +23,8 @@ const (
 	minSettledBytes    = 4 << 20
 	maxSettledBytes    = 256 << 20
 
-	// A table keeps whole IDs, which release 0.3 can use too, until it has used wholeIDsUpTo
-	// bytes. From then on it keeps digests.
-	wholeIDsUpTo = 2 << 20
-	wholeIDBytes = 48
-	digestBytes  = 12
+	// digestBytes is the size of a digest, which is all that a table keeps of a settled receipt.
+	digestBytes = 12
 
 	// maxGenerationBytes divides a flood into generations, so that its oldest receipts can be found.
 	maxGenerationBytes = digestBytes << 16
@@ -40,22 +37,16 @@ const (
 
 // generation is a set of settled receipts that expire together.
 type generation struct {
-	ends    int64                // expiry as Instant.Mono, a multiple of generationSpan
-	ids     map[ReceiptID]uint64 // the values are Subject.Lo
+	ends    int64 // expiry as Instant.Mono, a multiple of generationSpan
 	digests digestSet
 	inline  bool // the limits have OriginInline rather than OriginPolicy
 }
 
-func (g *generation) bytes() int { return len(g.ids)*wholeIDBytes + g.digests.len*digestBytes }
+func (g *generation) bytes() int { return g.digests.len * digestBytes }
 
 // discard forgets the receipts of the subjects that match selects, and returns the bytes that this frees.
 func (g *generation) discard(match func(lo uint64) bool) (freed int) {
 	before := g.bytes()
-	whole := len(g.ids)
-	maps.DeleteFunc(g.ids, func(_ ReceiptID, lo uint64) bool { return match(lo) })
-	if len(g.ids) < whole/2 {
-		g.ids = maps.Collect(maps.All(g.ids)) // a map does not shrink
-	}
 	g.digests.discard(match)
 	return before - g.bytes()
 }
@@ -67,10 +58,7 @@ func (s *shard) isSettled(call *Call) bool {
 
 func (b *receiptStore) hasSettled(id ReceiptID, lo uint64) bool {
 	d := digestOf(id, lo)
-	return slices.ContainsFunc(b.settled, func(g *generation) bool {
-		_, whole := g.ids[id]
-		return whole || g.digests.contains(d)
-	})
+	return slices.ContainsFunc(b.settled, func(g *generation) bool { return g.digests.contains(d) })
 }
 
 // addSettled remembers a receipt that the shard does not have yet.
@@ -79,18 +67,9 @@ func (s *shard) addSettled(c settledCharge) {
 		s.shedSettled()
 	}
 
-	// A receipt that another table has sent as a digest has no whole ID to keep.
 	g := s.receipts.generationFor(c)
-	keepWhole := false
-	if c.id.Hi != digestMarker {
-		keepWhole = s.budget.settled.reserveUpTo(wholeIDBytes, wholeIDsUpTo)
-	}
-	if keepWhole {
-		g.ids[c.id] = c.lo
-	} else {
-		g.digests.add(digestOf(c.id, c.lo))
-		s.budget.settled.add(digestBytes)
-	}
+	g.digests.add(digestOf(c.id, c.lo))
+	s.budget.settled.add(digestBytes)
 	s.changes.addSettled(c)
 }
 
@@ -115,7 +94,7 @@ func (b *receiptStore) generationFor(c settledCharge) *generation {
 		break
 	}
 
-	g := &generation{ends: ends, ids: make(map[ReceiptID]uint64), inline: c.inline}
+	g := &generation{ends: ends, inline: c.inline}
 	b.settled = slices.Insert(b.settled, at, g)
 	return g
 }
@@ -134,9 +113,6 @@ func (s *shard) hasTooManySettled() bool {
 func (s *shard) shedSettled() {
 	counts := make(map[keyPrefix]int)
 	for _, g := range s.receipts.settled {
-		for _, lo := range g.ids {
-			counts[prefixOf(lo)]++
-		}
 		for key, run := range g.digests.runs {
 			counts[key] += len(run)
 		}
@@ -182,11 +158,6 @@ func (s *shard) packSettled(now Instant, match func(lo uint64) bool, p *snapshot
 	for _, g := range slices.Backward(s.receipts.settled) {
 		if g.ends <= now.Mono {
 			break
-		}
-		for id, lo := range g.ids {
-			if match(lo) {
-				p.settled = append(p.settled, settledCharge{id: id, lo: lo, ends: g.ends, inline: g.inline})
-			}
 		}
 		for key, run := range g.digests.runs {
 			if !match(key.lo()) || packed[key]+len(run) > maxPackedDigests {

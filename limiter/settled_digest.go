@@ -26,7 +26,7 @@ func (k keyPrefix) lo() uint64 {
 }
 
 // digestMarker is the Hi of a ReceiptID whose Lo is the hash of a digest. An encoded state has digests
-// in that form. Release 0.3 keeps them and passes them on, but does not recognize their receipts.
+// in that form. It can also have whole IDs: those of recent changes, and those that release 0.6 or earlier has stored.
 const digestMarker = 0x9d1f_6c0b_52e7_a843
 
 func digestOf(id ReceiptID, lo uint64) digest {

@@ -164,7 +164,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 // labelPlain updates the label of a plain counter that call has set to value.
 func (s *shard) labelPlain(e *slot, call *Call, value int64) {
 	switch {
-	case call.origin() > e.origin(): // an older node forwards Envoy's calls as Redis calls
+	case call.origin() > e.origin(): // an earlier release has stored Envoy's counter as a Redis key
 		s.relabel(e, call.origin(), call.plainLabel())
 	case call.origin() == OriginEnvoy && (s.unlabeled > 0 || call.Conserve):
 		s.correctLabel(e, call, call.plainLabel())

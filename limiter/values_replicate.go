@@ -83,7 +83,7 @@ func (p *snapshot) addDeltas(key Subject, bases []storedValue, current storedVal
 }
 
 // takeTurnToSendWhole reports whether this flush may send all of v. If so, it sets the time before
-// which v is not sent whole again. A value that release 0.3 could hold never waits.
+// which v is not sent whole again. A value of at most keyspace.MaxValueBytes never waits.
 func (s *shard) takeTurnToSendWhole(now Instant, key Subject, v *storedValue) bool {
 	if v.Tree == nil || v.Size() <= keyspace.MaxValueBytes {
 		return true
