@@ -28,6 +28,9 @@ func (a *peerAdapter) Refused() bool {
 // Incompatible is always false, because a Peer does not say why it is unreachable.
 func (*peerAdapter) Incompatible() bool { return false }
 
+// NoteTooOld does nothing, for the same reason.
+func (*peerAdapter) NoteTooOld() {}
+
 // Distrusted is always false, for the same reason.
 func (*peerAdapter) Distrusted() bool { return false }
 

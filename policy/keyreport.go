@@ -64,7 +64,7 @@ type DenialSeries struct {
 	Reason string
 	// Source says who decided. A cached denial counts as the owner's.
 	Source limiter.Source
-	// Cause is why the key's owner did not decide. It is zero if it did, or if a node of release 0.5 reports the series.
+	// Cause is why the key's owner did not decide. It is zero if it did.
 	Cause limiter.Cause
 	// Shadow is set if the policy was in shadow mode, and so did not stop the requests.
 	Shadow bool

@@ -106,7 +106,7 @@ func (a *Applied) Charges(buf []limiter.Charge) []limiter.Charge {
 }
 
 // freeCharge returns a charge of nothing in place of c, which passes even if c's budget is spent.
-// Its limit is soft, so it still obeys a pause, also at an owner of release 0.3.
+// Its limit is soft, so it still obeys a pause.
 func freeCharge(c *limiter.Charge) limiter.Charge {
 	l := *c.Limit
 	if !l.Algorithm.Windowed() {

@@ -13,7 +13,7 @@ import (
 
 // The protocol versions that this package speaks. Both ends use the highest that they share.
 const (
-	// minProtocol is the version of release 0.5, the oldest release from which a rolling upgrade
+	// minProtocol is the version of release 0.6, the oldest release from which a rolling upgrade
 	// is supported. A peer that speaks only earlier versions is refused.
 	minProtocol = 11
 	maxProtocol = 11

@@ -37,7 +37,7 @@ type refusal struct {
 }
 
 // upgradeAdvice is for the operator of a node that speaks only protocols before minProtocol.
-const upgradeAdvice = "upgrade all older nodes to 0.5 first, or stop them all and then upgrade them; see docs/upgrading-older.md"
+const upgradeAdvice = "upgrade all older nodes through the releases up to 0.6 first, or stop them all and then upgrade them; see docs/upgrading-older.md"
 
 func (r *refusal) Error() string {
 	if !r.remote {

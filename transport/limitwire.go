@@ -16,7 +16,6 @@ import (
 const durableBit = 0x80
 
 // billingBit is set in the alignment byte if the output of appendBilling follows the burst.
-// Earlier releases reject it as an unknown alignment.
 const billingBit = 0x40
 
 // spillBit is set in the alignment byte if SpillTo comes next, after any output of appendBilling.

@@ -46,7 +46,7 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 
 // Whichever end dials, a peer below minProtocol is refused with advice for the operator.
 func TestTooOldPeerIsRefused(t *testing.T) {
-	const advice = "upgrade all older nodes to 0.5 first, or stop them all"
+	const advice = "upgrade all older nodes through the releases up to 0.6 first, or stop them all"
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol < minProtocol; protocol++ {
 			old := newHello(node("old"), "")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -17,15 +18,16 @@ import (
 type session struct {
 	client *transport.Client
 	idle   func() base.Peer
+	tooOld atomic.Bool // see NoteTooOld
 }
 
 // Do implements base.Peer.
-func (s session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+func (s *session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	return peerError(s.client.Do(ctx, deadline, call, results))
 }
 
 // DoEach implements base.Peer.
-func (s session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+func (s *session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s.client.DoEach(ctx, deadline, jobs)
 	for _, j := range jobs {
 		j.Err = peerError(j.Err)
@@ -68,7 +70,7 @@ func (e classifiedError) Unwrap() error { return e.error }
 func (e classifiedError) Is(target error) bool { return target == e.class }
 
 // Post implements base.Peer.
-func (s session) Post(ctx context.Context, deadline time.Time, message []byte) ([]byte, error) {
+func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) ([]byte, error) {
 	answer, err := s.client.Post(ctx, deadline, message)
 	if transport.NotReceived(err) {
 		err = fmt.Errorf("%w: %w", cluster.ErrNotSent, err)
@@ -77,54 +79,60 @@ func (s session) Post(ctx context.Context, deadline time.Time, message []byte) (
 }
 
 // Send implements base.Peer.
-func (s session) Send(message []byte, within time.Duration) bool {
+func (s *session) Send(message []byte, within time.Duration) bool {
 	return s.client.Send(message, within)
 }
 
 // NoteEcho implements base.Peer.
-func (s session) NoteEcho(age time.Duration) { s.client.NoteEcho(age) }
+func (s *session) NoteEcho(age time.Duration) { s.client.NoteEcho(age) }
+
+// NoteTooOld implements base.Peer.
+func (s *session) NoteTooOld() { s.tooOld.Store(true) }
 
 // Reachable implements base.Peer.
-func (s session) Reachable() bool { return s.client.Reachable() }
+func (s *session) Reachable() bool { return s.client.Reachable() && !s.tooOld.Load() }
 
 // Lasts implements base.Peer.
-func (s session) Lasts() time.Duration { return s.client.Lasts() }
+func (s *session) Lasts() time.Duration { return s.client.Lasts() }
 
 // Refused implements base.Peer.
-func (s session) Refused() bool { return s.client.Refused() }
+func (s *session) Refused() bool { return s.client.Refused() }
 
 // Exited implements base.Peer.
-func (s session) Exited() bool { return s.client.Exited() }
+func (s *session) Exited() bool { return s.client.Exited() }
 
 // Idle implements base.Peer.
-func (s session) Idle() base.Peer { return s.idle() }
+func (s *session) Idle() base.Peer { return s.idle() }
 
 // BrokeWithin implements base.Peer.
-func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
+func (s *session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
 
 // Answered implements base.Peer.
-func (s session) Answered(d time.Duration) bool { return s.client.Answered(d) }
+func (s *session) Answered(d time.Duration) bool { return s.client.Answered(d) }
 
 // Alive implements base.Peer.
-func (s session) Alive() bool { return s.client.Alive() }
+func (s *session) Alive() bool { return s.client.Alive() }
 
 // Incompatible implements base.Peer.
-func (s session) Incompatible() bool {
+func (s *session) Incompatible() bool {
+	if s.tooOld.Load() {
+		return true
+	}
 	var refusal interface{ Incompatible() bool }
 	return errors.As(s.client.LastError(), &refusal) && refusal.Incompatible()
 }
 
 // Distrusted implements base.Peer.
-func (s session) Distrusted() bool {
+func (s *session) Distrusted() bool {
 	var failure interface{ Distrusted() bool }
 	return !s.client.Reachable() && errors.As(s.client.LastError(), &failure) && failure.Distrusted()
 }
 
 // TakesTentative implements base.Peer.
-func (session) TakesTentative() bool { return true }
+func (*session) TakesTentative() bool { return true }
 
 // Close implements base.Peer.
-func (s session) Close() { s.client.Close() }
+func (s *session) Close() { s.client.Close() }
 
 // lazyPlacement gives the transport access to a membership that is still starting. The
 // membership opens sessions before membership.Start has returned it.

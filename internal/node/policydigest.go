@@ -22,7 +22,7 @@ func announcedDigest(set *policy.Set) uint64 {
 func policyDigest(set *policy.Set) uint64 {
 	hash := sha256.New()
 	for _, p := range set.Policies() {
-		// Protection changes no decision, and a node of an earlier release cannot have it.
+		// Protection changes no decision.
 		p.Protect = false
 		valuehash.Write(hash, &p)
 	}

@@ -35,8 +35,11 @@ type Peer interface {
 	NoteEcho(age time.Duration)
 	// TakesTentative reports whether the session can carry [limiter.Call.Tentative].
 	TakesTentative() bool
-	// Incompatible reports whether the session is down because the peer shares no protocol version with this node.
+	// Incompatible reports whether the session is down because the peer runs a release too far from this node's.
 	Incompatible() bool
+	// NoteTooOld says that the peer runs such a release, although it has passed the handshake. The session
+	// is then down and incompatible for good. A peer that restarts gets a new session.
+	NoteTooOld()
 	// Distrusted reports whether the session is down because one end does not accept the other's certificate.
 	Distrusted() bool
 	// Idle opens another session to the same member, which sends nothing. The caller closes it. Idle

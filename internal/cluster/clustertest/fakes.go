@@ -99,6 +99,9 @@ func (p *Peer) Exited() bool { return false }
 // Incompatible is always false.
 func (p *Peer) Incompatible() bool { return false }
 
+// NoteTooOld does nothing.
+func (p *Peer) NoteTooOld() {}
+
 // Distrusted is always false.
 func (p *Peer) Distrusted() bool { return false }
 

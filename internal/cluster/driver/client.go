@@ -90,7 +90,7 @@ func (f *ownerFollower) askOwner(peer base.Peer) []string {
 		var owner reading
 		f.clockSync.noteTime(&owner, sent, &a.Time)
 		f.clockSync.followOwner(&owner)
-		if len(a.Owners) > 0 && a.Cluster != 0 {
+		if len(a.Owners) > 0 {
 			f.o.Enter(a.Cluster, false) // a client has no counts
 		}
 	})

@@ -43,9 +43,6 @@ func (c *coder) require(ok bool) {
 	}
 }
 
-// hasMore reports whether a record has further fields. That of an earlier release may lack them.
-func (c *coder) hasMore() bool { return !c.reading || len(c.in.Rest) > 0 }
-
 // retired codes a zero in place of a field that is no longer used, so that later fields keep their position.
 func (c *coder) retired() { upTo(c, new(uint8), 0) }
 

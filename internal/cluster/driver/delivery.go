@@ -39,7 +39,7 @@ func (ss *streamSet) pumpLocked(s *stream, l *link) {
 
 		// The answers to the second half of the window make room long before the next heartbeat would.
 		windowFills := i >= window/2 || size >= windowBytes/2
-		needsAnswer := windowFills || m.state == failed || s.pacesHandoff(m) || l.capabilities&acknowledgesStreams == 0
+		needsAnswer := windowFills || m.state == failed || s.pacesHandoff(m)
 		if !needsAnswer && l.peer.Send(message, answerTimeout) {
 			m.state = sentOneWay
 			m.sentAt = ss.now()

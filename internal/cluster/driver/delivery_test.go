@@ -133,25 +133,6 @@ func TestAnAcknowledgmentCountsOnlyBetweenItsProcesses(t *testing.T) {
 	})
 }
 
-func TestAPeerOfRelease05AnswersEveryMessage(t *testing.T) {
-	inPair(t, func(m *mesh, _, b *meshNode) {
-		m.network.Store(new(func(deliver func() []byte) ([]byte, error) {
-			var a answer
-			decode(deliver(), a.code)
-			a.Capabilities &^= acknowledgesStreams
-			a.Delivered = 0
-			return encode(nil, a.code), nil
-		}))
-		time.Sleep(2 * readingInterval)
-
-		lost := m.loseNext()
-		b.mustTake(m.t, b.counter(m.t, ownership.Conserved), 1)
-		if lost.Load() {
-			m.t.Error("a message of a stream was sent one way")
-		}
-	})
-}
-
 func TestChangesLeaveWithinATickWhateverTheLease(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		a.owner.SetDeadline(time.Second)

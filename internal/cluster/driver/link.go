@@ -23,8 +23,6 @@ type link struct {
 	refused   bool // whether the address refuses connections
 	clone     bool // whether the process has this node's ID
 	original  bool // whether it also started before this node
-	// capabilities are those of the latest answer.
-	capabilities uint64
 
 	greeting  bool           // whether a greeting is in flight
 	greetedUp bool           // whether the session was up at the last one
@@ -99,13 +97,28 @@ const answerTimeout = 10 * time.Second
 func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
 	deadline := time.Now().Add(within)
 	ps.running.Go(func() {
-		a := new(answer)
-		reply, err := peer.Post(ps.ctx, deadline, message)
-		if err != nil || !decode(reply, a.code) {
-			a = nil
-		}
+		a := post(ps.ctx, peer, deadline, message)
 		ps.parent.update(func() { done(a) })
 	})
+}
+
+// post sends a transport message, and waits for the answer. It returns nil after a failure.
+func post(ctx context.Context, peer base.Peer, deadline time.Time, message []byte) *answer {
+	reply, err := peer.Post(ctx, deadline, message)
+	if err != nil {
+		return nil
+	}
+	a := new(answer)
+	if decode(reply, a.code) {
+		return a
+	}
+
+	// Release 0.5 speaks the same transport protocol, so the handshake cannot refuse it. Its answers
+	// end too early, and have only retired capabilities.
+	if a.Capabilities != 0 && a.Capabilities&capabilities == 0 {
+		peer.NoteTooOld()
+	}
+	return nil
 }
 
 // transmitLocked is exchangeLocked on a link, which learns from the outcome.
@@ -137,12 +150,11 @@ const queryTimeout = time.Second
 // query posts a transport message without items, and waits for the answer. The caller must not hold
 // the lock.
 func query(ctx context.Context, peer base.Peer, h *header) (a answer, ok bool) {
-	reply, err := peer.Post(ctx, time.Now().Add(queryTimeout), encode(nil, h.code))
-	if err != nil {
+	answered := post(ctx, peer, time.Now().Add(queryTimeout), encode(nil, h.code))
+	if answered == nil {
 		return a, false
 	}
-	ok = decode(reply, a.code)
-	return a, ok
+	return *answered, true
 }
 
 // noteHeartbeatLocked tells the meter how busy a heartbeat's sender is. It also tells the session which of

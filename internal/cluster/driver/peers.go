@@ -105,7 +105,6 @@ func (ps *peers) awaitedLinksLocked() (n int) {
 func (ps *peers) answeredLocked(l *link, a *answer) {
 	l.refused = false
 	l.inCluster = a.InCluster
-	l.capabilities = a.Capabilities
 	l.clone = a.Process.ID == ps.self.ID
 	l.original = l.clone && a.Process.Instance < ps.self.Instance
 	if l.clone {

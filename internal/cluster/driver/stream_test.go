@@ -24,9 +24,8 @@ var errLost = errors.New("lost")
 // loses answers. The fate of an attempt depends only on the seed and the transport message's number.
 type lossyPeer struct {
 	clustertest.Peer
-	seed         uint64
-	capabilities uint64
-	duplicates   sync.WaitGroup
+	seed       uint64
+	duplicates sync.WaitGroup
 
 	mu        sync.Mutex
 	inbox     inbox
@@ -64,10 +63,8 @@ func (p *lossyPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte
 	if fate.IntN(5) == 0 {
 		return nil, errLost
 	}
-	a := answer{Accepted: p.arrive(&h, items), Capabilities: p.capabilities}
-	if p.capabilities&acknowledgesStreams != 0 {
-		a.Delivered = p.next()
-	}
+	a := answer{Accepted: p.arrive(&h, items)}
+	a.Delivered = p.next()
 	if fate.IntN(5) == 0 {
 		return nil, errLost
 	}
@@ -90,9 +87,6 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
-				if seed%4 != 0 { // the others are like release 0.5
-					peer.capabilities = capabilities
-				}
 				d := New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
 				defer d.Close()
 				s := d.streams.toLocked(ownership.Process{ID: 2, Instance: 1})
@@ -110,7 +104,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 						if tick%5 == 0 { // as heartbeats do
 							s.retry(d.now(), l, 300*time.Millisecond)
 						}
-						if tick%50 == 0 && peer.capabilities != 0 {
+						if tick%50 == 0 {
 							s.acknowledgeBefore(peer.next())
 						}
 						d.streams.pumpLocked(s, l)

@@ -15,14 +15,9 @@ import (
 // skip kinds that they do not know, and unknown fields at the end of a record. A new feature that a peer
 // must understand gets a capability bit, and is used only on links where both ends have that bit.
 
-const (
-	// acknowledgesStreams is the capability of a node that sets Delivered in its headers and answers.
-	// Release 0.5 lacks it.
-	acknowledgesStreams uint64 = 1 << 5
-	// capabilities are the bits of this node. Every supported peer has the first three: for pieceItems,
-	// recordsItems and edits. The next free bit is 6.
-	capabilities = 1<<0 | 1<<3 | 1<<4 | acknowledgesStreams
-)
+// capabilities are the bits of this node. The only one says that it sets Delivered in its headers and
+// answers, as every node has since release 0.6. Bits 0 to 4 are retired, and the next free bit is 6.
+const capabilities uint64 = 1 << 5
 
 // usualHeaderBytes is enough for most headers and answers.
 const usualHeaderBytes = 64
@@ -52,9 +47,7 @@ func (h *header) code(c *coder) {
 			c.flag(&e.Force)
 		})
 		c.retired()
-		if c.hasMore() { // release 0.5 ends here
-			number(c, &h.Delivered)
-		}
+		number(c, &h.Delivered)
 	})
 }
 
@@ -75,7 +68,7 @@ type answer struct {
 	Time    timestamp
 	// Owners tells a client the sorted members of the configuration's ring. It is empty if they are not known.
 	Owners []string
-	// Cluster is the clusterID of those owners. It is 0 from release 0.5.
+	// Cluster is the clusterID of those owners.
 	Cluster uint64
 	// Delivered is like header.Delivered. It is set in the answer to a message of a stream.
 	Delivered uint64
@@ -90,10 +83,8 @@ func (a *answer) code(c *coder) {
 	c.record(a.Time.code)
 	c.retired()
 	list(c, &a.Owners, (*coder).text)
-	if c.hasMore() { // release 0.5 ends here
-		number(c, &a.Cluster)
-		number(c, &a.Delivered)
-	}
+	number(c, &a.Cluster)
+	number(c, &a.Delivered)
 }
 
 // item is one element of a transport message.

@@ -157,7 +157,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	}
 
 	number(c, &b.Watch)
-	c.flag(new(true)) // no longer used, but release 0.5 sends true, which retired would reject
+	c.flag(new(false)) // no longer used, but release 0.6 sends true, which retired would reject
 	list(c, &h.Suspects, number)
 	list(c, &h.Fenced, number)
 	list(c, &h.Slow, number)
@@ -165,10 +165,8 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	upTo(c, &h.Disk, ownership.DiskBroken)
 	number(c, &h.GapEpoch)
 	c.flag(&b.Unsaved)
-	if c.hasMore() { // release 0.5 ends here
-		number(c, &h.Delay)
-		c.flag(&h.StoppedLast)
-	}
+	number(c, &h.Delay)
+	c.flag(&h.StoppedLast)
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {
@@ -205,12 +203,7 @@ func codeCopies(c *coder, copies *[]ownership.Copy) {
 func codeReport(c *coder, r *ownership.Report) {
 	list(c, &r.Copies, codeReportedCopy)
 	list(c, &r.Strays, codeStray)
-	if !c.hasMore() { // release 0.5 ends here
-		r.LacksRecords = true
-		return
-	}
-
-	c.flag(&r.LacksRecords) // also shows that a report without copies has not ended above
+	c.retired()
 	for i := range r.Copies {
 		number(c, &r.Copies[i].Records)
 	}

@@ -198,25 +198,25 @@ func TestRefusesANodeOfRelease03(t *testing.T) {
 		}
 		defer old.Shutdown()
 		_, _ = old.Join(seedsOn(1)) // memberlist does not tell the caller of a refusal
-		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all nodes to 0.4 and then to 0.5 first") })
+		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all nodes through the releases up to 0.6") })
 		c.always(time.Minute, "n1 stays alone", formed("n1", n1))
 	})
 }
 
-// incompatibleSession is a session to a node of release 0.4.
+// incompatibleSession is a session to a node of release 0.4 or 0.5.
 type incompatibleSession struct{ base.Peer }
 
 func (incompatibleSession) Reachable() bool    { return false }
 func (incompatibleSession) Incompatible() bool { return true }
 
-func TestReadinessNamesANodeOfRelease04(t *testing.T) {
+func TestReadinessNamesANodeOfAnOldRelease(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		c.start("old", 1, nil)
 		n := c.start("new", 2, seedsOn(1), func(o *Options) {
 			connect := o.Connect
 			o.Connect = func(m base.Member) base.Peer { return incompatibleSession{connect(m)} }
 		})
-		const advice = "old runs a release too far from this node's: if that is 0.4, upgrade all nodes to 0.5 first"
+		const advice = "old runs a release too far from this node's: if that is 0.5 or earlier, upgrade all nodes through the releases up to 0.6 first"
 		c.await(time.Second, "the new node says how to upgrade", func() bool {
 			peers := n.Readiness().Conditions[2]
 			return !peers.OK && strings.Contains(peers.Detail, advice)

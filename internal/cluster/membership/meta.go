@@ -80,10 +80,11 @@ func (m *meta) encode() []byte {
 	return b
 }
 
-// orStopAll ends the advice on how to upgrade from a release that cannot join.
-const orStopAll = "or stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
+// upgradeAdvice says how to upgrade from a release that cannot join.
+const upgradeAdvice = "upgrade all nodes through the releases up to 0.6 first, " +
+	"or stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
 
-var errOldProtocol = errors.New("runs release 0.3 or earlier: upgrade all nodes to 0.4 and then to 0.5 first, " + orStopAll)
+var errOldProtocol = errors.New("runs release 0.3 or earlier: " + upgradeAdvice)
 
 var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
 
@@ -124,8 +125,8 @@ func decodeMeta(b []byte) (meta, error) {
 // compatibleWith returns an error if a node with this meta and gossip name cannot be in a cluster
 // with this program and the given Options.Shared.
 func (m *meta) compatibleWith(name string, shared uint64) error {
-	// Releases 0.2 to 0.5 all announce protocol 3. Up to 0.3, their gossip names differ. Release 0.4
-	// passes, and its sessions are refused instead; see sessions.versionConflict.
+	// Releases 0.2 to 0.6 all announce protocol 3. Up to 0.3, their gossip names differ. Releases 0.4
+	// and 0.5 pass, and their sessions are refused instead; see sessions.versionConflict.
 	tooOld := m.protocols[1] < protocolMin || !strings.Contains(name, bootSeparator)
 	switch {
 	case tooOld:

@@ -69,7 +69,7 @@ func (s *sessions) reaches(b boot) bool {
 	return ok && session.boot.name == b.name && b.State < base.StateLeaving && session.peer.Reachable()
 }
 
-// versionConflict names an owner that shares no peer protocol with this node, and says what to do.
+// versionConflict names an owner whose release cannot run beside this node's, and says what to do.
 // It returns "" if there is none.
 func (s *sessions) versionConflict() string {
 	var ids []string
@@ -81,7 +81,7 @@ func (s *sessions) versionConflict() string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return slices.Min(ids) + " runs a release too far from this node's: if that is 0.4, upgrade all nodes to 0.5 first, " + orStopAll
+	return slices.Min(ids) + " runs a release too far from this node's: if that is 0.5 or earlier, " + upgradeAdvice
 }
 
 // trustConflict names an owner with which this node's TLS handshake fails, and says what to do. It

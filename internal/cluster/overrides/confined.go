@@ -21,8 +21,6 @@ type confinement struct {
 	// byCluster has the confined records of the other clusters that this node has met. Under noCluster it
 	// has those that it has made itself before its first Enter.
 	byCluster map[uint64]latestUpdates
-	// fromOldNodes has the confined records from nodes of release 0.5, which do not name their cluster.
-	fromOldNodes latestUpdates
 }
 
 // latestUpdates has the highest version of each subject.
@@ -46,7 +44,7 @@ func (c *confinement) of(cluster uint64) latestUpdates {
 func (m *Overrides) isConfined(value []byte) bool { return m.o.Confined != nil && m.o.Confined(value) }
 
 // appendHeaderLocked appends the update that begins a message and names this node's cluster. It has the form of a
-// tombstone that is too old to keep, so release 0.5 ignores it.
+// tombstone that is too old to keep, so a node without Options.Confined ignores it.
 func (m *Overrides) appendHeaderLocked(b []byte) []byte {
 	if m.o.Confined == nil {
 		return b
@@ -55,12 +53,13 @@ func (m *Overrides) appendHeaderLocked(b []byte) []byte {
 	return appendUpdate(b, &header)
 }
 
-// cutHeader returns the sender's cluster and the other updates of a message, if it begins with a header.
-func cutHeader(updates []update) (cluster uint64, rest []update, found bool) {
+// cutHeader returns the sender's cluster and the other updates of a message. Without a header, the
+// cluster is noCluster.
+func cutHeader(updates []update) (cluster uint64, rest []update) {
 	if len(updates) == 0 || !updates[0].isHeader() {
-		return 0, updates, false
+		return noCluster, updates
 	}
-	return updates[0].subject.Lo, updates[1:], true
+	return updates[0].subject.Lo, updates[1:]
 }
 
 // isHeader reports whether u comes from appendHeaderLocked. No real change has the version counter 0.
@@ -69,14 +68,12 @@ func (u *update) isHeader() bool { return u.ended && u.counter == 0 }
 // screenLocked returns the updates of a peer's message that apply on this node. It keeps the confined records
 // that a later Enter may need.
 func (m *Overrides) screenLocked(message []update) (accepted []update) {
-	sender, updates, hasHeader := cutHeader(message)
+	sender, updates := cutHeader(message)
 	for i := range updates {
 		u := &updates[i]
 		switch {
 		case !m.isConfined(u.value):
 			// An ordinary override applies in every cluster.
-		case !hasHeader:
-			m.fromOldNodes.add(u) // its cluster is unknown, so it applies in whichever this node enters
 		case sender == noCluster:
 			continue // the sender repeats it when it enters a cluster, if it still holds then
 		case sender == m.cluster:
@@ -126,7 +123,7 @@ func (m *Overrides) Enter(cluster uint64, continues bool) (withdrawn bool) {
 
 	// Even the records that stay are applied again, which sends them to the peers under the new header.
 	previous := m.removeConfinedLocked(now)
-	next := []latestUpdates{m.of(cluster), m.of(noCluster), m.fromOldNodes}
+	next := []latestUpdates{m.of(cluster), m.of(noCluster)}
 	if continues {
 		next = append(next, previous)
 	}

@@ -32,6 +32,19 @@ func wantValue(t *testing.T, subject int, want string, nodes ...*Overrides) {
 	}
 }
 
+// Release 0.5 cannot join, but its records still arrive. They do not say in which cluster they were made.
+func TestAConfinedRecordWithoutAHeaderIsIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		member := confinedOf(t, "member", 1, nil)
+		old := overridesOf(t, "old", nil)
+		set(t, old, 1, "reset", 0)
+		set(t, old, 2, "blocked", 0)
+		replicate(t, old, member)
+		wantValue(t, 1, "", member)
+		wantValue(t, 2, "blocked", member)
+	})
+}
+
 func TestAStrangerGivesUpItsConfinedRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := new(disk)
@@ -88,23 +101,18 @@ func TestAnAwaitedNodeBringsItsConfinedRecords(t *testing.T) {
 func TestANewNodeHasConfinedRecordsBeforeItJoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := confinedOf(t, "member", 1, nil)
-		earlierRelease := overridesOf(t, "old", nil)
 		newcomer := confinedOf(t, "newcomer", noCluster, nil)
 		set(t, member, 1, "reset 1", 0)
-		set(t, earlierRelease, 2, "reset 2", 0)
-		set(t, newcomer, 3, "reset 3", 0)
+		set(t, newcomer, 2, "reset 2", 0)
 		replicate(t, member, newcomer)
-		replicate(t, earlierRelease, newcomer)
 		wantValue(t, 1, "reset 1", newcomer)
-		wantValue(t, 2, "reset 2", newcomer)
 
 		if newcomer.Enter(1, false) {
 			t.Error("the node has withdrawn a record")
 		}
-		replicate(t, newcomer, member, earlierRelease)
-		for i, want := range []string{"reset 1", "reset 2", "reset 3"} {
-			wantValue(t, i+1, want, member, earlierRelease, newcomer)
-		}
+		replicate(t, newcomer, member)
+		wantValue(t, 1, "reset 1", member, newcomer)
+		wantValue(t, 2, "reset 2", member, newcomer)
 	})
 }
 
@@ -140,26 +148,5 @@ func TestAStrangersFloorEndsNoConfinedRecord(t *testing.T) {
 		stranger.Enter(1, false)
 		replicate(t, stranger, member)
 		wantValue(t, 1, "reset", member, stranger)
-	})
-}
-
-func TestAHeaderIsNoRecord(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		member := confinedOf(t, "member", 1, nil)
-		set(t, member, 1, "reset", 0)
-		message, _ := member.Since(nil, 0, 200)
-		updates, err := decodeUpdates(message)
-		if err != nil || len(updates) != 2 {
-			t.Fatalf("%d updates, %v", len(updates), err)
-		}
-
-		// Release 0.5 applies a whole message, without looking for a header.
-		earlierRelease := overridesOf(t, "old", nil)
-		earlierRelease.mu.Lock()
-		earlierRelease.applyLocked(updates, time.Now())
-		earlierRelease.mu.Unlock()
-		if kept := earlierRelease.kept(); len(kept) != 1 {
-			t.Errorf("it keeps %d records, want 1", len(kept))
-		}
 	})
 }

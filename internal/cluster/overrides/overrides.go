@@ -144,7 +144,6 @@ func New(o Options) *Overrides {
 		reschedule: make(chan struct{}, 1),
 	}
 	m.byCluster = make(map[uint64]latestUpdates)
-	m.fromOldNodes = make(latestUpdates)
 	m.load()
 	return m
 }

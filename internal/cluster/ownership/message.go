@@ -161,8 +161,6 @@ type (
 type Report struct {
 	Copies []ReportedCopy
 	Strays []Stray
-	// LacksRecords is set if the sender runs release 0.5, which does not report ReportedCopy.Records.
-	LacksRecords bool
 }
 
 // ReportedCopy is a [Copy] without its Span, which is always current in a report. It is small, because

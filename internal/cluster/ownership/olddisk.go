@@ -6,12 +6,6 @@ import "math"
 // them. It shows only in a comparison with another disk. But after a crash a sound disk can be behind too,
 // by the calls that were in flight. So being behind is a reason to wait for a while, and no proof.
 
-// comparesRecords reports whether all reports of this epoch have ReportedCopy.Records. All voters must
-// choose alike, so none compares them otherwise.
-func (g *group) comparesRecords() bool {
-	return g.config.count(func(m *Member) bool { return g.reports[m.ID].LacksRecords }) == 0
-}
-
 // freshnessOf returns claim.freshness.
 func freshnessOf(c *ReportedCopy) uint64 {
 	if c.fromDisk() {
@@ -23,9 +17,6 @@ func freshnessOf(c *ReportedCopy) uint64 {
 // doubtOldDisks gives a gap to each best claim that is the only copy, if its holder is behind in another
 // partition and a down member may have a better one.
 func (g *group) doubtOldDisks(best []claim) {
-	if !g.comparesRecords() {
-		return
-	}
 	outdated := make(map[ID]int)
 	copies := make([]int, len(best))
 	for id, report := range g.reports {

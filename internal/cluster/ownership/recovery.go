@@ -201,15 +201,11 @@ func (g *group) bestClaims() []claim {
 			best[c.Partition] = c
 		}
 	}
-	comparesRecords := g.comparesRecords()
 	for _, m := range g.config.Members {
 		report := g.reports[m.ID]
 		for i := range report.Copies {
-			c := claim{ReportedCopy: &report.Copies[i], holder: m.ID}
-			if comparesRecords {
-				c.freshness = freshnessOf(c.ReportedCopy)
-			}
-			consider(c)
+			c := &report.Copies[i]
+			consider(claim{ReportedCopy: c, holder: m.ID, freshness: freshnessOf(c)})
 		}
 		for _, s := range report.Strays {
 			consider(claim{ReportedCopy: &ReportedCopy{Partition: s.Partition, Term: s.Term}, holder: m.ID})

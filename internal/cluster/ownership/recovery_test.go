@@ -40,7 +40,7 @@ func storedCopy(records uint64) Report {
 	return Report{Copies: []ReportedCopy{{Role: Replica, Gap: MemoryLost, Term: 2, Records: records}}}
 }
 
-func TestRecordsDecideOnlyIfAllVotersReportThem(t *testing.T) {
+func TestTheFreshestCopyBecomesTheOwner(t *testing.T) {
 	t.Parallel()
 	inMemory := storedCopy(0)
 	inMemory.Copies[0].GapEpoch = 1
@@ -49,11 +49,10 @@ func TestRecordsDecideOnlyIfAllVotersReportThem(t *testing.T) {
 		reports []Report
 		want    ID
 	}{
-		"equal copies":               {[]Report{{}, storedCopy(5), storedCopy(5)}, 2},
-		"an old disk":                {[]Report{{}, storedCopy(5), storedCopy(6)}, 3},
-		"a copy that is in memory":   {[]Report{{}, storedCopy(5), inMemory}, 3},
-		"a complete copy":            {[]Report{{}, inMemory, complete}, 3},
-		"a voter of the old release": {[]Report{{LacksRecords: true}, storedCopy(5), storedCopy(6)}, 2},
+		"equal copies":             {[]Report{{}, storedCopy(5), storedCopy(5)}, 2},
+		"an old disk":              {[]Report{{}, storedCopy(5), storedCopy(6)}, 3},
+		"a copy that is in memory": {[]Report{{}, storedCopy(5), inMemory}, 3},
+		"a complete copy":          {[]Report{{}, inMemory, complete}, 3},
 	} {
 		g := newDriver(t, options()).primary
 		g.install(configOf(Active, Active, Active))

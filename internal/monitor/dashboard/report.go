@@ -79,7 +79,7 @@ type Member struct {
 	// Owned is its share of all keys, 0 to 1.
 	Owned float64 `json:"owned"`
 	// ServedBy has, for a member that is down, the shares of all keys that others report to
-	// have taken over from it, by their ID. Nodes of an earlier release report none.
+	// have taken over from it, by their ID.
 	ServedBy map[string]float64 `json:"served_by,omitempty"`
 	// Reporting is false if the fields below are unknown.
 	Reporting       bool    `json:"reporting"`

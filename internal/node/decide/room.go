@@ -11,7 +11,7 @@ import (
 )
 
 // refusedAsFull reports whether a check would be refused because its owner has no room for the counters.
-// p is a peek that the owner has answered. An owner of an earlier release never says that it is full.
+// p is a peek that the owner has answered.
 func (e *Engine) refusedAsFull(ctx context.Context, p *part) bool {
 	if !p.counts || p.applied.Plan.Policy().Shadow {
 		return false

@@ -25,7 +25,7 @@ type row struct {
 	KeySource string `json:",omitempty"`
 	// Limit has one element. Only the list type keeps all settings in JSON.
 	Limit policy.LimitSpecs
-	// Periods is the periodsOf the checks that brought it. It is 0 from a member of an earlier release.
+	// Periods is the periodsOf the checks that brought it.
 	Periods uint64 `json:",omitempty"`
 	// Idle is about how long ago a check last declared it.
 	Idle time.Duration
@@ -104,7 +104,7 @@ func merge(rows []row) (policies []policy.Inline) {
 
 		// The rows of a name begin with the latest, so a row that differs from those before it is occasional.
 		periods = cmp.Or(periods, r.Periods)
-		otherPeriods := r.Periods != 0 && r.Periods != periods
+		otherPeriods := r.Periods != periods
 		otherCount := found && !sameRate(&p.Limits[at], &limit)
 		isNew := !slices.ContainsFunc(p.Occasional, func(l limiter.Limit) bool { return sameRate(&l, &limit) })
 		if (otherPeriods || otherCount) && isNew && len(p.Occasional) < maxForms {

@@ -61,7 +61,7 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	defer memory.release()
 
 	// One further row shows whether there is another page.
-	request := &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1, ReadsExcess: true}
+	request := &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1}
 	rows, unread, err := s.readRows(ctx, request, selected.partitionsFrom(int(at.Partition)), memory)
 	if err != nil {
 		return policy.UsagePage{}, err

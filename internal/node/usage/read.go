@@ -28,8 +28,6 @@ type readRequest struct {
 	// Only the first Most rows of a partition after After are needed.
 	After place
 	Most  int
-	// ReadsExcess is always set. Without it, an owner of release 0.5 would raise a row's count to match its excess.
-	ReadsExcess bool
 }
 
 // serveRead answers a readRequest.
