@@ -19,7 +19,7 @@ func TestDeployRedisUpgrade(t *testing.T) {
 	testTaggedCountersInSnapshot(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), true))
 }
 
-// TestLongRedisUpgrade goes from release 0.2 through 0.4 and 0.5, one node at a time.
+// TestLongRedisUpgrade goes from release 0.2 through 0.4, 0.5 and 0.6, one node at a time.
 func TestLongRedisUpgrade(t *testing.T) {
 	harness.Long(t)
 	testTaggedCountersRoll(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), false))
@@ -75,7 +75,7 @@ func (u *redisUpgrade) leaveIdle() (check func()) {
 	}
 }
 
-// Busy counters are used through old and new nodes. Idle ones are first used after two further rounds
+// Busy counters are used through old and new nodes. Idle ones are first used after three further rounds
 // of restarts, when no node that has met the old release is left.
 func testTaggedCountersRoll(u *redisUpgrade) {
 	ctx := u.T.Context()
@@ -85,9 +85,12 @@ func testTaggedCountersRoll(u *redisUpgrade) {
 		count int
 	}
 	key := func(i int) string { return fmt.Sprintf("busy:{%d}", i%len(busy)) }
-	fourth := harness.BuildCommit(u.T, harness.FourthRelease)
-	last := harness.BuildCommit(u.T, harness.LastRelease)
-	for _, binary := range []string{fourth, fourth, fourth, last, last, last, harness.Program(u.T), harness.Program(u.T), harness.Program(u.T)} {
+	var restarts []string // the binary of each
+	for _, commit := range []string{harness.FourthRelease, harness.FifthRelease, harness.LastRelease} {
+		restarts = append(restarts, slices.Repeat([]string{harness.BuildCommit(u.T, commit)}, len(u.Nodes))...)
+	}
+	restarts = append(restarts, slices.Repeat([]string{harness.Program(u.T)}, len(u.Nodes))...)
+	for _, binary := range restarts {
 		u.binary = binary
 		leaving := u.Nodes[0]
 		staying := u.RedisClients()[1:]

@@ -26,7 +26,7 @@ func TestUpgrade(t *testing.T) {
 	first := harness.BuildCommit(t, harness.FirstRelease)
 	second := harness.BuildCommit(t, harness.SecondRelease)
 	third := harness.BuildCommit(t, harness.ThirdRelease)
-	fourth := harness.BuildCommit(t, harness.FourthRelease)
+	fifth := harness.BuildCommit(t, harness.FifthRelease)
 	last := harness.BuildCommit(t, harness.LastRelease)
 
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
@@ -57,12 +57,21 @@ func TestUpgrade(t *testing.T) {
 	run("0.3_refused", third, true, testNewNodeRefusesOldCluster)
 	run("0.3_rolling", third, true, testRollingByMistake)
 	run("0.3_downgrade", third, true, testDowngrade)
-	run("0.4_refused", fourth, true, testNewNodeRefusesOldCluster)
-	run("0.4_joins", fourth, true, testOldNodeIsToldHowToUpgrade)
-	run("0.4_rolling", fourth, true, testRollingByMistake)
-	run("0.4_one_node_too_far", fourth, true, func(u *upgrade) { testOneNodeTooFar(u, last) })
+	run("0.5_refused", fifth, true, testNewNodeRefusesOldCluster)
+	run("0.5_joins", fifth, true, func(u *upgrade) { leaveOldNodeBehind(u) })
+	run("0.5_rolling", fifth, true, testRollingByMistake)
+	run("0.5_one_node_too_far", fifth, true, func(u *upgrade) { testOneNodeTooFar(u, last) })
 	all := os.Getenv("E2E_LONG") != "" // see long/upgrade
-	for release, old := range map[string]string{"0.1": first, "0.2": second, "0.3": third, "0.4": fourth} {
+	releases := map[string]string{"0.1": first, "0.2": second, "0.3": third, "0.5": fifth}
+	if all {
+		fourth := harness.BuildCommit(t, harness.FourthRelease)
+		releases["0.4"] = fourth
+		run("0.4_refused", fourth, true, testNewNodeRefusesOldCluster)
+		run("0.4_joins", fourth, true, testOldNodeIsToldHowToUpgrade)
+		run("0.4_rolling", fourth, true, testRollingByMistake)
+		run("0.4_one_node_too_far", fourth, true, func(u *upgrade) { testOneNodeTooFar(u, fifth) })
+	}
+	for release, old := range releases {
 		run(release+"_stop_together_start_together", old, true, fullStop((*upgrade).stopTogether, (*upgrade).startTogether))
 		if all || old == first {
 			run(release+"_stop_in_turn_start_in_turn", old, true, fullStop((*upgrade).stopInTurn, (*upgrade).startInTurn))
@@ -103,29 +112,35 @@ func testRollingByMistake(u *upgrade) {
 	u.checkData("after the rolling upgrade")
 }
 
-// A node of 0.4 is left behind. Its own log says how to upgrade, and the new cluster goes on counting exactly.
-func testOldNodeIsToldHowToUpgrade(u *upgrade) {
+// leaveOldNodeBehind has an old node join the upgraded cluster, which names it and goes on counting exactly.
+func leaveOldNodeBehind(u *upgrade) (old *harness.Node) {
 	u.stopTogether()
 	u.startTogether(harness.Program(u.T))
 	n1 := u.Node("n1")
-	old := harness.Spawn(u.T, harness.Setup{Name: "old", Program: u.old, Args: []string{"--join", n1.Gossip}})
-	old.AwaitLog(handshakeRefusesOld)
-	n1.AwaitLog(handshakeRefusesOld)
+	old = harness.Spawn(u.T, harness.Setup{Name: "old", Program: u.old, Args: []string{"--join", n1.Gossip}})
 	awaitReadiness(n1, newRefusesOld)
 	u.charge(1)
 	u.checkData("beside the refused node")
+	return old
 }
 
-// An operator replaces one node of 0.4, reads the refusal, and starts the last release on its directory.
-func testOneNodeTooFar(u *upgrade, last string) {
+// The handshake refuses a node of 0.4, so its own log says how to upgrade too.
+func testOldNodeIsToldHowToUpgrade(u *upgrade) {
+	old := leaveOldNodeBehind(u)
+	old.AwaitLog(handshakeRefusesOld)
+	u.Node("n1").AwaitLog(handshakeRefusesOld)
+}
+
+// An operator replaces one old node, reads the refusal, and starts the next release on its directory.
+func testOneNodeTooFar(u *upgrade, next string) {
 	u.stop("n3")
 	u.start(harness.Program(u.T), "n3")
 	awaitReadiness(u.Node("n3"), newRefusesOld)
 	u.charge(1)
 	u.stop("n3")
-	u.start(last, "n3")
+	u.start(next, "n3")
 	u.settle()
-	u.checkData("with one node of the last release")
+	u.checkData("with one node of the next release")
 }
 
 // The old release stored no member IDs, so the cluster waits for the old names.
@@ -265,7 +280,7 @@ const (
 	newRefusesOld = "stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
 	oldRefusesNew = "the versions are too far apart"
 
-	handshakeRefusesOld = "upgrade all older nodes to 0.5 first"
+	handshakeRefusesOld = "upgrade all older nodes through the releases up to 0.6 first"
 )
 
 func awaitReadiness(n *harness.Node, text string) {

@@ -70,16 +70,17 @@ func TestDeployUsageUpgrade(t *testing.T) {
 	restartAs(old)
 }
 
-// TestDeployCreditsUpgrade sells credits as the manual of 0.4 says, while the nodes go from that release
-// through the last one. It settles the receipts of all three versions after the upgrade.
-func TestDeployCreditsUpgrade(t *testing.T) {
-	harness.Deployment(t)
+// TestLongCreditsUpgrade sells credits as the manual of 0.4 says, while the nodes go from that release
+// through each later one. It settles the receipts of all versions after the upgrade.
+func TestLongCreditsUpgrade(t *testing.T) {
+	harness.Long(t)
 	const config = `policies:
   - name: plan
     limits:
       - {name: yearly, algorithm: quota, rate: 20/year, spill_to: credits}
       - {name: credits, algorithm: quota, rate: 0/lifetime}
 `
+	fifth := harness.BuildCommit(t, harness.FifthRelease)
 	last := harness.BuildCommit(t, harness.LastRelease)
 	binary := harness.BuildCommit(t, harness.FourthRelease)
 	f := harness.StartCluster(t, harness.ClusterOptions{Size: 3, Config: config, Disks: true, Each: func(s *harness.Setup) { s.Program = binary }})
@@ -94,7 +95,7 @@ func TestDeployCreditsUpgrade(t *testing.T) {
 
 	var backups []string
 	round := 0
-	for _, next := range []string{last, harness.Program(t)} {
+	for _, next := range []string{fifth, last, harness.Program(t)} {
 		binary = next
 		backup := filepath.Join(t.TempDir(), "mixed.backup")
 		backups = append(backups, backup)

@@ -1,6 +1,6 @@
 package harness
 
-// The commits of releases 0.1 to 0.6. Only the last is supported in one cluster with this version, and only
+// The commits of releases 0.1 to 0.6. Only the last can run in one cluster with this version, and only
 // 0.4 and later can read today's data directories.
 const (
 	FirstRelease  = "475bc80"
