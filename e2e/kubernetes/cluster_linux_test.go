@@ -33,6 +33,7 @@ type job struct {
 	current  product
 	previous product
 	images   string // a folder of archives
+	nodeJS   string // a folder with the Node.js service, if a row needs it
 	path     string // the PATH with the programs of Kubernetes
 	plugins  string // the folder of the network plugins
 	logs     string // a folder that outlasts a failure

@@ -63,7 +63,7 @@ func (r *row) newClient(keepAlive bool, config *tls.Config) *http.Client {
 	return &http.Client{Transport: transport, Timeout: 10 * time.Second}
 }
 
-// serviceHost returns the address of the callers' Service, once it leads to a pod.
+// serviceHost returns the address of the callers' Service, once it leads only to pods that answer.
 func (f *front) serviceHost() string {
 	r := f.row
 	r.t.Helper()
@@ -73,7 +73,14 @@ func (f *front) serviceHost() string {
 	}
 	var service struct{ Spec struct{ ClusterIP string } }
 	testkit.Must(r.t, r.get("/api/v1/namespaces/"+r.namespace+"/services/"+name, &service))
-	r.await("kube-proxy to serve "+name, func() error { return f.get(service.Spec.ClusterIP, "/readyz").err })
+	r.await("kube-proxy to serve "+name, func() error {
+		for range 20 { // each connection goes to a random pod
+			if a := f.get(service.Spec.ClusterIP, "/readyz"); a.err != nil {
+				return a.err
+			}
+		}
+		return nil
+	})
 	return service.Spec.ClusterIP
 }
 

@@ -36,6 +36,12 @@ func (r *row) block(page string, texts ...string) string {
 	return ""
 }
 
+// commands is block for shell commands. As the guides tell their readers, it names the row's kind of workload.
+func (r *row) commands(page string, texts ...string) string {
+	r.t.Helper()
+	return strings.NewReplacer("deployment/murmurate", r.workload(), "statefulset/murmurate", r.workload()).Replace(r.block(page, texts...))
+}
+
 func containsAll(text string, parts ...string) bool {
 	for _, part := range parts {
 		if !strings.Contains(text, part) {

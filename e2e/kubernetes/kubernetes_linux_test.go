@@ -37,12 +37,37 @@ func TestLongKubernetes(t *testing.T) {
 		{"restart", c.repeatedly, rowRestart(quotas)},
 		{"restart-shares", c.repeatedly, rowRestart(quotasWithShares)},
 		{"undo", c.repeatedly, rowUndo},
+		{"crash", c.once, rowCrash},
+		{"crash-all", c.once, rowCrashAll},
+		{"ipv6", c.overIPv6, rowRestart(quotas)},
+
+		{"day", c.once, rowChartDay(rateLimits)},
+		{"day-volumes", c.once, rowChartDay(quotas)},
+		{"day-embedded", c.once, rowEmbeddedDay},
+		{"sidecar", c.withNodeJS, rowSidecar},
+		{"scale", c.withEachHelm, rowScale},
+		{"autoscaler", c.withEachHelm, rowAutoscaler},
+
+		{"policies", c.withEachHelm, rowPolicies},
+		{"mistyped-rate", c.withEachHelm, rowMistypedRate},
+		{"quotas", c.withEachHelm, rowQuotas},
+		{"listeners", c.once, rowListeners},
+		{"own-files", c.once, rowOwnFiles},
+		{"envoy-gateway", c.once, rowEnvoyGateway},
+
+		{"tokens", c.once, rowTokens},
+		{"rotation", c.withEachHelm, rowRotation},
+		{"label", c.withEachHelm, rowLabel},
+		{"label-fewer-pods", c.once, rowFewerPods(newLabel)},
+		{"fewer-pods", c.once, rowFewerPods("")},
+		{"label-in-rollout", c.withEachHelm, rowLabelInRollout},
+
+		{"guard", c.withEachHelm, rowRolloutGuard},
+		{"upgrade", c.withEachHelm, rowUpgrade(rateLimits)},
+		{"upgrade-volumes", c.withEachHelm, rowUpgrade(quotas)},
 	}
 	for _, row := range rows {
-		t.Run(row.name, func(t *testing.T) {
-			t.Parallel()
-			row.runs(t, row.play)
-		})
+		t.Run(row.name, func(t *testing.T) { row.runs(t, row.play) })
 	}
 }
 
@@ -76,10 +101,38 @@ func prepareJob(t *testing.T) *job {
 	return j
 }
 
-func (c *cluster) once(t *testing.T, play func(*row)) { play(c.newRow(t)) }
+func (c *cluster) once(t *testing.T, play func(*row)) {
+	t.Parallel()
+	play(c.newRow(t))
+}
+
+// withNodeJS builds the Node.js service before any row starts, because that needs the CPU.
+func (c *cluster) withNodeJS(t *testing.T, play func(*row)) {
+	c.nodeJS = buildNodeJSService(t)
+	c.once(t, play)
+}
+
+func (c *cluster) withEachHelm(t *testing.T, play func(*row)) {
+	t.Parallel()
+	for _, helm := range []string{helm3, helm4} {
+		t.Run(helm, func(t *testing.T) {
+			t.Parallel()
+			r := c.newRow(t)
+			r.helm = helm
+			play(r)
+		})
+	}
+}
+
+// overIPv6 runs a row on a second Kubernetes, whose pods and Services have only IPv6 addresses.
+func (c *cluster) overIPv6(t *testing.T, play func(*row)) {
+	t.Parallel()
+	play(c.startCluster(t, "ipv6").newRow(t))
+}
 
 // repeatedly runs a row whose outcome depends on a race with DNS. Every try must pass.
 func (c *cluster) repeatedly(t *testing.T, play func(*row)) {
+	t.Parallel()
 	for try := 1; try <= *tries; try++ {
 		t.Run(fmt.Sprint(try), func(t *testing.T) {
 			t.Parallel()

@@ -18,13 +18,16 @@ import (
 type pod struct {
 	Metadata struct {
 		Name, UID, DeletionTimestamp string
-		OwnerReferences              []struct{ Kind string }
+		Annotations                  map[string]string
 	}
 	Spec   struct{ Containers []struct{ Image string } }
 	Status struct {
 		PodIP                                    string
 		Conditions                               conditions
-		ContainerStatuses, InitContainerStatuses []struct{ RestartCount int }
+		ContainerStatuses, InitContainerStatuses []struct {
+			ContainerID  string
+			RestartCount int
+		}
 	}
 }
 
@@ -84,7 +87,7 @@ func (r *row) followPods(events *json.Decoder) error {
 		}
 		p := event.Object
 		r.keepLogsOf(p)
-		if len(p.Metadata.OwnerReferences) == 0 {
+		if p.Metadata.Annotations["helm.sh/hook"] != "" {
 			continue // the pod of helm test is no node
 		}
 		r.mu.Lock()

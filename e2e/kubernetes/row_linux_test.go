@@ -19,18 +19,25 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
+// These are the names that .ci/install gives to the two versions of Helm.
+const (
+	helm3 = "helm3"
+	helm4 = "helm4"
+)
+
 // row is one scenario. It has a Kubernetes namespace, and a folder in which it runs an operator's commands.
 type row struct {
 	*cluster
-	t         *testing.T
-	namespace string
-	try       int    // counts from 1 in a row that is repeated
-	helm      string // the program that the command helm runs
-	work      string // the folder of the commands, which has the chart and my-values.yaml
-	kept      string // the folder of the logs
-	steps     *log.Logger
-	front     front
-	keys      atomic.Int64 // how many are used up
+	t          *testing.T
+	namespace  string
+	try        int    // counts from 1 in a row that is repeated
+	helm       string // the program that the command helm runs
+	work       string // the folder of the commands, which has the chart and my-values.yaml
+	kept       string // the folder of the logs
+	steps      *log.Logger
+	front      front
+	hasVolumes bool
+	keys       atomic.Int64 // how many are used up
 
 	mu      sync.Mutex
 	watched map[string]pod // by name
@@ -44,7 +51,7 @@ func (c *cluster) newRow(t *testing.T) *row {
 	}
 	_, name, _ := strings.Cut(t.Name(), "/")
 	name = strings.ReplaceAll(name, "/", "-")
-	r := &row{cluster: c, t: t, namespace: name, helm: "helm", work: t.TempDir(), kept: filepath.Join(c.logs, name), watched: map[string]pod{}}
+	r := &row{cluster: c, t: t, namespace: name, helm: helm4, work: t.TempDir(), kept: filepath.Join(c.logs, name), watched: map[string]pod{}}
 	testkit.Must(t, os.Mkdir(r.kept, 0o755))
 	steps := testkit.Value(os.Create(filepath.Join(r.kept, "steps.log")))
 	t.Cleanup(func() { steps.Close() })

@@ -74,9 +74,10 @@ func rowRestart(values string) func(*row) {
 	return func(r *row) {
 		old := r.install(values)
 		b := r.openBooks()
+		// The tries take turns at two ways to stop.
 		stop, start := "helm uninstall murmurate", helmInstall
 		if r.try%2 == 0 {
-			stop, start = "kubectl scale statefulset/murmurate --replicas=0", "kubectl scale statefulset/murmurate --replicas=3"
+			stop, start = helmUpgrade+" --set replicaCount=0", helmUpgrade
 		}
 		r.run(stop)
 		r.awaitGone(old...)

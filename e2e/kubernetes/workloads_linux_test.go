@@ -35,6 +35,9 @@ const (
 	helmInstall = "helm install murmurate deploy/helm/murmurate -f my-values.yaml"
 	helmUpgrade = "helm upgrade murmurate deploy/helm/murmurate -f my-values.yaml"
 
+	// ownSecret has the chart use the Secret of createOwnSecret.
+	ownSecret = "secret: {existingSecret: murmurate-keys}"
+
 	// mostPods is the largest size to which a row scales.
 	mostPods = 5
 )
@@ -42,16 +45,19 @@ const (
 // setValues writes my-values.yaml. It names the image under test, unless a document names another.
 func (r *row) setValues(documents ...string) {
 	r.t.Helper()
-	image := fmt.Sprintf("image: {repository: %s, tag: %q}", productImage, r.current.tag)
+	image := fmt.Sprintf("image: {repository: %s, tag: %q, pullPolicy: Never}", productImage, r.current.tag)
 	r.write("my-values.yaml", toYAML(r.merge(append([]string{image}, documents...)...)))
 }
 
-// prepareChart writes the values, and provides the volumes that they need.
+// prepareChart writes the values, and provides the volumes that they need. The namespace
+// then admits only pods that meet the restricted Pod Security Standard.
 func (r *row) prepareChart(documents ...string) {
 	r.t.Helper()
 	r.front = r.newFront(daemons)
+	r.run("kubectl label namespace " + r.namespace + " pod-security.kubernetes.io/enforce=restricted")
 	r.setValues(documents...)
-	if r.merge(documents...)["persistence"] != nil {
+	r.hasVolumes = r.merge(documents...)["persistence"] != nil
+	if r.hasVolumes {
 		r.provideVolumes()
 	}
 }
@@ -89,10 +95,26 @@ spec:
 	r.apply(strings.Join(volumes, "---"))
 }
 
+func (r *row) createOwnSecret() {
+	r.t.Helper()
+	r.run(r.block(chartGuide, "kubectl create secret generic murmurate-keys"))
+}
+
+// workload returns the name of the row's Deployment or StatefulSet, as kubectl takes it.
+func (r *row) workload() string {
+	switch {
+	case r.front.shape != daemons:
+		return "deployment/api"
+	case r.hasVolumes:
+		return "statefulset/murmurate"
+	default:
+		return "deployment/murmurate"
+	}
+}
+
 // deployService applies the fleet guide's Services, and a Deployment of three pods with this spec.
 func (r *row) deployService(spec object) {
 	r.t.Helper()
-	r.run(r.block(chartGuide, "kubectl create secret generic murmurate-keys"))
 	r.apply(r.block(fleetGuide, "kind: Service", "clusterIP: None") + fmt.Sprintf(`---
 apiVersion: v1
 kind: Service
@@ -115,6 +137,7 @@ spec:
 func (r *row) deployEmbedded() {
 	r.t.Helper()
 	r.front = r.newFront(embedded)
+	r.createOwnSecret()
 	container := r.merge(
 		// Without a request, a pod gets almost no CPU while others are busy.
 		"{name: api, image: '"+serviceImage+"', resources: {requests: {cpu: 20m}}}",
