@@ -158,6 +158,9 @@ func TestRestartOfAllPodsWithStaleDNS(t *testing.T) {
 		"killed, slow starts":  {killAll, 35 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "stopped" {
+				testkit.FullOnly(t)
+			}
 			eachSeeding(t, sharedQuotaPolicy(), func(t *testing.T, ns *namespace, _ bool) {
 				ns.giveVolumes(rolloutNames...)
 				first := ns.install(rolloutNames...)[0]
@@ -168,7 +171,6 @@ func TestRestartOfAllPodsWithStaleDNS(t *testing.T) {
 				time.Sleep(ns.between(0, dnsCacheLife))
 				c.end(ns)
 
-				// The last pod may find an answer that was cached just before it started.
 				ns.createWithin(c.spread, rolloutNames...)
 				ns.awaitReady(3, c.spread+readinessBound, books.call)
 				books.keepCalling(ns, 3*time.Second)
@@ -210,7 +212,7 @@ func TestOnlyReadinessWaitsForDNS(t *testing.T) {
 }
 
 func TestFirstPodIsReadyOnceDNSListsIt(t *testing.T) {
-	eachSeeding(t, dailyPolicy(), func(t *testing.T, ns *namespace, _ bool) {
+	eachSeeding(t, dailyPolicy(), func(_ *testing.T, ns *namespace, _ bool) {
 		ns.create("a")
 		time.Sleep(1500 * time.Millisecond)
 		ns.refreshDNS()
