@@ -191,7 +191,7 @@ func clusterFault(views []clusterStatus, minNodes int) string {
 // trustOnly returns TLS settings that trust the first certificate in file, and no authority.
 // A certificate seldom covers the addresses of single nodes, so they ask for a name that it does cover.
 func trustOnly(file string) (*tls.Config, error) {
-	text, err := os.ReadFile(file)
+	text, err := os.ReadFile(file) //nolint:gosec // the operator names the file
 	if err != nil {
 		return nil, fmt.Errorf("--cert-file: %w", err)
 	}

@@ -58,7 +58,7 @@ func TestDeployHelmExplainsMistakes(t *testing.T) {
 		{limit("rate: 1/day, anchor: 32"), "/anchor", "a whole number from 1 to 31 or a weekday"},
 		{limit("rate: 1/day, soft: maybe"), "/soft", "true or false"},
 		{policy("key: [ip, 'heder:X-Key']"), "/key/1", "a source such as ip"},
-		{policy("key: adress"), "/key", "a source such as ip"},
+		{policy("key: client"), "/key", "a source such as ip"},
 		{policy("cooldown: 5"), "/cooldown", "a duration such as"},
 		{policy("match: {path: login}"), "/match/path", "a path without a query"},
 		{policy("match: {cidr: []}"), "/match/cidr", "a network such as"},

@@ -116,6 +116,9 @@ func TestDeployHelmRolloutGuard(t *testing.T) {
 	if err := r.try("upgrade", "--set", "image.tag=v2"); err == nil || !strings.Contains(err.Error(), "murmurate-0 is not ready") {
 		t.Fatalf("an upgrade while the first pod is down: got %v, and the pods %s", err, r.versions())
 	}
+	if err := r.try("upgrade", "--set", "image.tag=v2,replicaCount=null"); err == nil || !strings.Contains(err.Error(), "murmurate-0 is not ready") {
+		t.Fatalf("the same upgrade without a replicaCount: got %v, and the pods %s", err, r.versions())
+	}
 	r.must("upgrade", "--set", "image.tag=v1,config.log.level=debug") // replaces no pod
 
 	// A version that does not start stops at the last pod, and can be replaced.
