@@ -81,12 +81,12 @@ func HostAddress(name string) string { return "10.77.0." + strings.TrimPrefix(na
 // made in, whoever uses it.
 func DialInside(namespace string) Dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		return OpenInside(namespace, func() (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, network, addr) })
+		return openInside(namespace, func() (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, network, addr) })
 	}
 }
 
-// OpenInside opens a socket in a namespace.
-func OpenInside[Socket any](namespace string, open func() (Socket, error)) (none Socket, err error) {
+// openInside opens a socket in a namespace.
+func openInside[Socket any](namespace string, open func() (Socket, error)) (none Socket, err error) {
 	runtime.LockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
