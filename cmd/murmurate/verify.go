@@ -30,9 +30,10 @@ func newVerify(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check that several nodes are ready and form one cluster",
-		Long: `Verify asks every node in --server, where a host name stands for all of its
-addresses. So it also finds a node that never joined, which "members" and "doctor"
-cannot see. Do not give it the address of a load balancer.
+		Long: `Verify asks every node in --server. If a host name has several addresses, it asks
+each. So it also finds a node that never joined, which "members" and "doctor"
+cannot see. Do not give it the address of a load balancer. One node passes as a
+cluster of one, so set --min-nodes to the number that you expect.
 
 The exit code is 0 if every node is ready, lists all the others, and reaches every
 owner. Otherwise it is 5, and the message names the first fault.`,
@@ -40,8 +41,11 @@ owner. Otherwise it is 5, and the message names the first fault.`,
   murmurate members verify --server http://api-peers:7380 --min-nodes 3 --wait 1m`,
 		Args: arguments(),
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
-			if v.minNodes < 1 || wait < 0 {
-				return usagef("--min-nodes must be at least 1, and --wait must not be negative")
+			if v.minNodes < 1 {
+				return usagef("--min-nodes must be at least 1")
+			}
+			if wait < 0 {
+				return usagef("--wait must not be negative")
 			}
 			err := v.nodes.readToken()
 			if err == nil && certFile != "" {
@@ -125,7 +129,7 @@ func (v *verifier) resolve(ctx context.Context) ([]*client, error) {
 		}
 		addresses, err := v.lookup(ctx, "ip", u.Hostname())
 		if err != nil {
-			return nil, &unreachableError{err.Error()}
+			return nil, &unreachableError{"cannot resolve --server: " + err.Error()}
 		}
 		for _, address := range addresses {
 			node := v.nodes

@@ -105,6 +105,7 @@ func rowLabel(r *row) {
 	r.setValues(quotas, ownSecret, five, newLabel)
 	r.run(r.commands(chartGuide, helmUpgrade+" --wait"))
 	r.auditEachWhenReady(b, 5)
+	r.run("helm test murmurate")
 	if config := r.run("kubectl exec statefulset/murmurate -- /murmurate config print"); !strings.Contains(config, "renamed") {
 		r.t.Errorf("the label has not changed:\n%s", config)
 	}

@@ -91,6 +91,8 @@ func inNamespace(t *testing.T, seed uint64, list []policy.Policy, test func(t *t
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // memberlist's last probes run out
 		ns := &namespace{t: t, network: memnet.New(seed), random: rand.New(rand.NewPCG(seed, 0))}
+		// Without a delay, a node would join between two probes of a test.
+		ns.network.Delay(5*time.Millisecond, 5*time.Millisecond)
 		ns.options = murmurate.Options{Join: []string{peersName}, Insecure: true, Policies: policies(t, list...)}
 		for i := range ns.servers {
 			ns.servers[i] = &cachingDNS{records: ns.endpoints}

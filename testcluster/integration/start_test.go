@@ -195,7 +195,7 @@ func TestOnlyReadinessWaitsForDNS(t *testing.T) {
 					t.Errorf("a check gets %+v, %v", d, err)
 				}
 				const reason = "waiting at most 45s for DNS to list this node or a running one: peers"
-				if got := failedCondition(p.Node, "settled"); !strings.Contains(got, reason) {
+				if got := failedCondition(p.Node, "settled"); !strings.Contains(got, reason+"; the seed peers cannot be resolved") {
 					t.Errorf("readiness says %q", got)
 				}
 

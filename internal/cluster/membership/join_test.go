@@ -223,3 +223,30 @@ func TestReadinessNamesANodeOfAnOldRelease(t *testing.T) {
 		})
 	})
 }
+
+// lateDNS makes every name resolve to the n-th host, but only after half a minute.
+func lateDNS(n int) func(*Options) {
+	published := time.Now().Add(30 * time.Second)
+	return func(o *Options) {
+		o.Resolve = func(context.Context, string) ([]netip.Addr, error) {
+			if time.Now().Before(published) {
+				return nil, errors.New("no such host")
+			}
+			return []netip.Addr{host(n)}, nil
+		}
+	}
+}
+
+func TestPeersThatAreFoundLateMustStillBeJoined(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		c.start("old", 1, nil)
+		n := c.start("new", 2, []string{"peers"}, lateDNS(1))
+		// The core has started a cluster of its own, in which the node is settled.
+		n.settings.Assign(n.rings.lone)
+		c.await(35*time.Second, "the node finds its peer", func() bool { return n.reaches("old") })
+		c.always(5*time.Second, "the node is not ready", func() bool { return !n.Readiness().Ready })
+
+		n.settings.Assign(n.View().Placement)
+		c.await(time.Second, "the node is ready", func() bool { return n.Readiness().Ready })
+	})
+}

@@ -13,6 +13,7 @@ var joinExplanations = []struct{ fragment, explanation string }{
 	{"remote state is not encrypted", onlyNodeEncrypts},
 	{"connection refused", "refuses the connection: nothing listens there"},
 	{"timeout", "does not answer"},
+	{"no route to host", "does not answer"},
 	{"eof", closedUnanswered},
 	{"connection reset", closedUnanswered},
 	{"broken pipe", closedUnanswered},

@@ -73,7 +73,7 @@ func (m *Membership) updateReadyLocked(now time.Time, boots []boot) {
 	p.ready = facts.waitsFor() == ""
 	switch {
 	case p.ready && missing != "":
-		m.log.Warn("giving up the wait for missing peers", "reason", missing)
+		m.log.Warn("peers are still missing, but this node now reports ready; see docs/troubleshooting.md#nodes-do-not-join", "reason", missing)
 	case missing != "":
 		p.missedPeers = now
 		// Most starts miss their peers for a moment, which is not worth a line.
@@ -192,7 +192,7 @@ func (m *Membership) settledConditionLocked(boots []boot) Condition {
 	}
 	facts := m.startFactsLocked(time.Now())
 	if missing := facts.missingPeers(); missing != "" {
-		c.Detail = strings.TrimSuffix(missing+"; "+trouble, "; ")
+		c.Detail = strings.TrimSuffix(missing+"; "+cmp.Or(trouble, m.seeds.errorSummary()), "; ")
 	}
 	if c.Detail == "" && facts.fault == "" { // a mistake has a condition of its own
 		c.Detail = facts.waitsFor()

@@ -67,6 +67,7 @@ func TestExplainJoin(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"dial tcp 10.0.0.1:7381: i/o timeout":                       "does not answer",
+		"dial tcp 10.0.0.1:7381: connect: no route to host":         "does not answer",
 		"dial tcp 10.0.0.1:7381: connect: connection refused":       "nothing listens there",
 		"read tcp ...: connection reset by peer":                    "another cluster.label",
 		"failed to join 10.0.0.1:7381: EOF":                         "another cluster.label",
