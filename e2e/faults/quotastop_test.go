@@ -27,11 +27,25 @@ func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
 	for len(f.Nodes) > 0 {
 		f.Stop(f.Nodes[0])
 	}
-	for _, name := range []string{"n1", "n2", "n3"} {
-		n := f.Start(name)
+
+	// n3 stopped last, and so has the quotas.
+	for _, name := range []string{"n1", "n2"} {
+		n := f.Launch(name)
+		n.AwaitLog("murmurate started")
 		for _, key := range keys {
-			if status := statusOfSpent(n, key); status != 403 && (name == "n3" || status != 503) {
+			if status := statusOfSpent(n, key); status != 403 && status != 503 {
 				t.Errorf("with %s back, a quota that is used up is answered with %d", name, status)
+			}
+		}
+	}
+	f.Node("n2").AwaitLog("members that may have counts on their disks: n3")
+
+	f.Launch("n3")
+	for _, n := range []*harness.Node{f.Node("n2"), f.Node("n3")} {
+		n.AwaitReady()
+		for _, key := range keys {
+			if status := statusOfSpent(n, key); status != 403 {
+				t.Errorf("%s is ready, and answers a quota that is used up with %d", n.Name, status)
 			}
 		}
 	}
@@ -39,12 +53,6 @@ func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
 
 // statusOfSpent is the status of a check of a key whose quota is used up.
 func statusOfSpent(n *harness.Node, key string) int {
-	n.T.Helper()
-	status := 0
-	testkit.Eventually(n.T, "a quota to be counted again", func() bool {
-		a, _ := harness.Check(n.HTTP, fmt.Sprintf(`{"policy":"plan","key":%q}`, key))
-		status = a.Status
-		return status != 503 || n.Name != "n3"
-	})
-	return status
+	a, _ := harness.Check(n.HTTP, fmt.Sprintf(`{"policy":"plan","key":%q}`, key))
+	return a.Status
 }

@@ -152,7 +152,7 @@ func testNewNames(u *upgrade) {
 	u.start(harness.Program(u.T), "new-n1", "new-n2", "new-n3")
 	n := u.Node("new-n1")
 	for _, other := range u.Nodes {
-		other.AwaitReady()
+		other.AwaitLog("members that may have counts on their disks") // which keep it unready
 		other.Eventually("reach the others", func() bool { return other.Active() == len(u.Nodes) })
 	}
 	u.checkRefused(n)
@@ -191,7 +191,7 @@ func testRolling(u *upgrade) {
 		u.stop(name)
 		u.start(harness.Program(u.T), name)
 		n := u.Node(name)
-		n.AwaitReady()
+		n.AwaitLog("members that may have counts on their disks") // which keep it unready
 		n.AwaitLog(newRefusesOld)
 		awaitReadiness(n, newRefusesOld)
 		u.checkRefused(n)
@@ -403,14 +403,14 @@ func (u *upgrade) startTogether(binary string) {
 	u.settle()
 }
 
-// startInTurn starts each node once the one before is ready. After stopInTurn, only the
-// last one has the quotas.
+// startInTurn starts each node once the one before answers checks, although its readiness may
+// still wait for the later ones. After stopInTurn, only the last one has the quotas.
 func (u *upgrade) startInTurn(binary string) {
 	u.T.Helper()
 	for _, name := range upgradeNames {
 		u.start(binary, name)
 		n := u.Node(name)
-		n.AwaitReady()
+		n.AwaitLog("murmurate started")
 		for _, key := range u.keys {
 			if u.take(n, "plan", key, upgradeLimit-u.used+1).Allowed {
 				u.T.Errorf("%s admitted %s beyond its quota", name, key)
