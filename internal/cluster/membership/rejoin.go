@@ -15,7 +15,7 @@ import (
 // Timing of the attempts to reach seeds and lost members.
 const (
 	// aloneInterval is the interval between rounds on a node that has seeds but knows no
-	// member, or that is not ready.
+	// member, or that waits for missing peers.
 	aloneInterval = time.Second
 	// rejoinInterval and rejoinJitter space the rounds otherwise. Together with streamTimeout,
 	// they reconnect the cluster within 10 s after a network split ends.
