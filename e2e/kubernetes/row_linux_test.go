@@ -47,7 +47,7 @@ type row struct {
 func (c *cluster) newRow(t *testing.T) *row {
 	t.Helper()
 	if c.ctx.Err() != nil {
-		t.Skip("interrupted")
+		t.Fatal("interrupted") // a skip would let an incomplete run pass
 	}
 	_, name, _ := strings.Cut(t.Name(), "/")
 	name = strings.ReplaceAll(name, "/", "-")
