@@ -8,7 +8,7 @@ from frameworks import FastAPISite, FlaskSite
 from harness import STRICT, Blocking, start_node, start_proxy
 
 import murmurate
-from murmurate import AsyncClient, Client
+from murmurate import AsyncClient, Client, _names
 
 
 def hourly(count, **more):
@@ -74,6 +74,14 @@ def echo_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 def daemon(monkeypatch):
     """Has start_node run the program under test."""
     monkeypatch.setenv("MURMURATE_BINARY", os.environ["E2E_PROGRAM"])
+
+
+@pytest.fixture
+def forget_names():
+    """Has limits warn about their names as they would in a new process."""
+    for cache in (_names.name_from_code, _names.name_from_route, _names._warn_once):
+        cache.cache_clear()
+    _names._first_places.clear()
 
 
 @pytest.fixture

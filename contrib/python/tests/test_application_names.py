@@ -9,22 +9,24 @@ import pytest
 from django.test import Client, override_settings
 from django.urls import path
 from fastapi.testclient import TestClient
+from harness import start_node
 from test_readme import README, snippet
 
-from murmurate._application import check_application_name
-from murmurate._limit import _counter_name
+from murmurate._application import is_stock_name
 
+pytestmark = pytest.mark.usefixtures("forget_names")
 FRAMEWORKS = ["fastapi", "flask", "django"]
 
 
-@pytest.fixture(autouse=True)
-def forget_warnings():
-    check_application_name.cache_clear()
-    _counter_name.cache_clear()
+@pytest.fixture
+def shared_node(tmp_path, monkeypatch):
+    with start_node(tmp_path, {}) as address:
+        monkeypatch.setenv("MURMURATE_SERVER", address)
+        yield
 
 
 @pytest.fixture
-def log_in(private, tmp_path, monkeypatch):
+def log_in(tmp_path, monkeypatch):
     """Returns a function that starts the README's application in a directory, and says how many logins remain."""
 
     def log_in(framework, directory, name=None, edit=lambda code: code):
@@ -52,41 +54,43 @@ def log_in(private, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
-def test_the_readme_needs_no_warning(log_in, caplog, framework):
-    setting = re.search(r'Django, with `MURMURATE_APPLICATION = "(\w+)"`', README)[1]
-    assert log_in(framework, "shop", setting if framework == "django" else None) == 4
+def test_the_readme_needs_no_warning(shared_node, log_in, monkeypatch, caplog, framework):
+    monkeypatch.setenv("MURMURATE_APPLICATION", re.search(r"export MURMURATE_APPLICATION=(\w+)", README)[1])
+    assert log_in(framework, "shop") == 4
     assert not caplog.text
 
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
-def test_unnamed_copies_share_with_a_warning(log_in, caplog, framework):
-    def remove_name(code):
-        return code.replace('title="shop"', "").replace('app.name = "shop"', "")
-
-    assert [log_in(framework, directory, edit=remove_name) for directory in ("shop", "blog")] == [4, 3]
+def test_unnamed_copies_share_with_a_warning(shared_node, log_in, caplog, framework):
+    assert [log_in(framework, directory) for directory in ("shop", "blog")] == [4, 3]
+    assert "set the environment variable MURMURATE_APPLICATION" in caplog.text
+    assert "restarts the counts once, and overrides must be set again" in caplog.text
     assert caplog.text.count("common name") == 1
 
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
-def test_named_copies_count_apart_and_their_deploys_share(log_in, caplog, framework):
+def test_named_copies_count_apart_and_their_deploys_share(shared_node, log_in, caplog, framework):
     assert log_in(framework, "first", "shop") == 4
     assert log_in(framework, "other", "blog") == 4
     assert log_in(framework, "second", "shop", lambda code: "\n\n" + code.replace("welcome", "hello")) == 3
     assert not caplog.text
 
 
-def test_a_named_limit_needs_no_warning(log_in, caplog):
+def test_a_private_node_needs_no_warning(private, log_in, caplog):
+    assert log_in("flask", "shop", "app") == 4
+    assert not caplog.text
+
+
+def test_a_named_limit_needs_no_warning(shared_node, log_in, caplog):
     assert log_in("flask", "shop", "app", edit=lambda code: code.replace('"5/min"', '"5/min", name="login"')) == 4
     assert not caplog.text
 
 
 @pytest.mark.parametrize("name", ["", "__main__", "app.main", "flask_app", "My API", "mysite.urls", "config.urls"])
-def test_common_names(name, caplog):
-    check_application_name(name)
-    assert "common name" in caplog.text
+def test_common_names(name):
+    assert is_stock_name(name)
 
 
 @pytest.mark.parametrize("name", ["shop.urls", "Billing API", "happy", "商店"])
-def test_distinctive_names(name, caplog):
-    check_application_name(name)
-    assert not caplog.text
+def test_distinctive_names(name):
+    assert not is_stock_name(name)

@@ -125,10 +125,14 @@ def test_every_failure_of_a_limited_method_is_charged(
 
 @pytest.mark.parametrize("mode", ["deny", "local"])
 @pytest.mark.parametrize("number", range(SPELLINGS // 8))
-def test_nested_routers_count_as_documented(node: str, no_node: str, number: int, mode: str, caplog) -> None:
+@pytest.mark.parametrize("is_named", [False, True])
+def test_nested_routers_count_as_documented(
+    node: str, no_node: str, number: int, mode: str, is_named: bool, caplog
+) -> None:
     seed = f"{SEED} {number}"
     client = AsyncClient(no_node if mode == "local" else node, **STRICT)
-    tree, twin = (Tree(seed, client=client, failure_mode=mode) for _ in range(2))
+    application = f"tree {seed}" if is_named else None
+    tree, twin = (Tree(seed, client=client, failure_mode=mode, application=application) for _ in range(2))
     random = Random(seed)
     seen = set()
     with TestClient(tree.app) as first, TestClient(twin.app) as second:

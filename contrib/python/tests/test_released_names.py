@@ -1,4 +1,7 @@
-"""Counters keep the names that release 0.4 derives, so that old and new instances share them during a deploy."""
+"""Counters keep the names that releases 0.4 to 0.6 derive without the variable MURMURATE_APPLICATION.
+
+Old and new instances must share them during a deploy.
+"""
 
 import json
 
@@ -9,6 +12,10 @@ from django.test import Client, override_settings
 from django.urls import path
 from django_project import MIDDLEWARE
 from fastapi import APIRouter, FastAPI
+from starlette.applications import Starlette
+from starlette.middleware import Middleware
+from starlette.responses import Response
+from starlette.routing import Mount, Route
 from test_fastapi import codes, limits, ok
 
 import murmurate.django
@@ -30,6 +37,7 @@ urlpatterns = [path("login", view)]
 def names(proxy, monkeypatch):
     """Returns a function that lists the names which the node has received."""
     monkeypatch.setenv("MURMURATE_SERVER", proxy.address)
+    monkeypatch.delenv("MURMURATE_APPLICATION", raising=False)
     return lambda: list(dict.fromkeys(json.loads(body)["name"] for body in proxy.bodies if body))
 
 
@@ -76,3 +84,31 @@ def test_django(names):
     with override_settings(ROOT_URLCONF=__name__, MIDDLEWARE=[MIDDLEWARE], MURMURATE={"limit": RATE}):
         assert Client().get("/login").status_code == 200
     assert names() == ["app\nd58e3972f428001e", "/login\nb60f718707f8ed07"]
+
+
+@pytest.mark.parametrize("variable", ["", "blog"])
+def test_the_django_setting_keeps_its_names_beside_the_variable(names, monkeypatch, variable):
+    monkeypatch.setenv("MURMURATE_APPLICATION", variable)
+    limited = murmurate.django.limit(RATE)(lambda request: HttpResponse())
+    urls = type("urls", (), {"urlpatterns": (path("login", limited),)})
+    settings = {"MIDDLEWARE": [MIDDLEWARE], "MURMURATE": {"limit": RATE}, "MURMURATE_APPLICATION": "shop"}
+    with override_settings(ROOT_URLCONF=urls, **settings):
+        assert Client().get("/login").status_code == 200
+    assert names() == ["app\nd783339d1972f154", "/login\n90e55931408633e8"]
+
+
+def test_starlette(names):
+    middleware = [Middleware(ASGIMiddleware, limit=RATE)]
+    route = Route("/users/{user}", lambda request: Response(), middleware=middleware)
+    app = Starlette(routes=[Mount("/v1", routes=[route], middleware=middleware)], middleware=middleware)
+    assert codes(app, "/v1/users/1") == [200]
+    assert names() == ["app\n1d7868a460161e9f", "app\nde864005660db2e1", "app\n221a2ce9297e3b23"]
+
+
+def test_rates_that_a_function_chooses_and_a_mounted_router(names):
+    router = APIRouter(dependencies=limits(RATE))
+    router.get("/search", dependencies=limits(lambda _: RATE, lambda _: RATE, key=lambda _: "ann"))(ok)
+    app = FastAPI(title="shop")
+    app.mount("/v1", router)
+    assert codes(app, "/v1/search") == [200]
+    assert names() == ["router\n5635b0259485e90a", "GET /search\nac3182c30abb98fe", "GET /search\nab5fbaaa069de7e2"]

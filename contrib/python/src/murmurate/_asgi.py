@@ -16,10 +16,10 @@ from ._caller import Caller
 from ._failures import ResponseHead
 from ._gate import Gate
 from ._incoming import COMMON_HEADERS, UNIX_PEER, Headers, Incoming, PeekBody
-from ._limit import APPLICATION
+from ._names import APPLICATION
 from ._options import MiddlewareOptions
 from ._paths import describe_paths
-from ._routing import application_place
+from ._routing import application_place, mounts_of
 from ._verdict import Pass, Refusal
 
 Scope = MutableMapping[str, Any]
@@ -55,7 +55,7 @@ class ASGIMiddleware:
             return await self.app(scope, receive, self._closing(send))
         if self._place is None:
             application = self._application or scope.get("app")
-            self._place = application_place(scope, application, self)
+            self._place = application_place(application, mounts_of(scope, self))
         caller = Caller(receive) if self._only_failures and scope["type"] == "http" else None
         inbox = _Inbox(scope, caller.receive if caller else receive)
         try:

@@ -16,8 +16,9 @@ from ._failures import Refund
 from ._fields import JSON
 from ._incoming import Describer, Headers, Incoming, describe_body
 from ._keys import address_text, key_text
-from ._limit import Limit, Place
+from ._limit import Limit
 from ._local import LocalCheck, Paid
+from ._names import Name, Place, Traits
 from ._options import (
     LimitOptions,
     MiddlewareOptions,
@@ -27,6 +28,7 @@ from ._options import (
     check_values,
     limited_methods,
 )
+from ._private import is_private
 from ._verdict import Pass, Refusal, problem, with_tightest
 from ._warnings import Warnings
 
@@ -78,7 +80,10 @@ class Gate(Generic[R]):
         rate = options.get("limit")
         self._kind = kind
         self._client = client
-        self._limit = None if rate is None else Limit(rate, options.get("name"))
+        self._limit = None
+        if rate is not None:
+            has_key = options.get("key") is not None
+            self._limit = Limit(rate, options.get("name"), options.get("application"), has_key=has_key)
         self._options: JSON = {name: value for name, value in options.items() if value is not None}
         self._methods = limited_methods(options.get("methods"))
         self._settles = bool(options.get("settle"))
@@ -92,6 +97,10 @@ class Gate(Generic[R]):
         """Returns the calls of the given client, or else of the current default one."""
         client = self._client or default_client(self._kind)
         return client._calls
+
+    def traits(self) -> Traits | None:
+        """Returns what another limit on the same route must share with this one to tie with it."""
+        return self._limit.traits if self._limit else None
 
     async def enter(self, request: R, state: State, incoming: Incoming, place: Place) -> Pass | Refusal:
         """Decides a request, and stores its admission in `state`. The options' functions get `request`."""
@@ -114,7 +123,7 @@ class Gate(Generic[R]):
 
         where = options.get("name", place.label)
         try:
-            answer = await self._decide(calls, incoming, ip, call, local, where)
+            answer = await self._decide(calls, incoming, ip, call, local, name, where)
         except (BrokenBodyError, OverBudgetError, RefusedError) as error:
             return _refusal_for(error, calls, call)
         outcome = answer.outcome
@@ -138,7 +147,7 @@ class Gate(Generic[R]):
             return None
         return await call_option(self._options["on_denied"], request, refusal.decision)
 
-    async def _build_call(self, request: R, name: str | None) -> dict[str, Any]:
+    async def _build_call(self, request: R, name: Name | None) -> dict[str, Any]:
         """Returns the fields of /v1/admit that come from the options."""
         options = self._options
         call: dict[str, Any] = {}
@@ -147,9 +156,9 @@ class Gate(Generic[R]):
             if charge is not None and not isinstance(charge, Mapping):
                 raise TypeError("charge: expected it to return a mapping such as {'cost': 3}")
             call.update(charge or {})
-        if self._limit:
+        if self._limit and name:
             call["rate"] = await self._limit.rate_for(request)
-            call["name"] = name
+            call["name"] = name.text
         if "policy" in options:
             call["policy"] = options["policy"]
         if "key" in options:
@@ -161,7 +170,14 @@ class Gate(Generic[R]):
         return call
 
     async def _decide(
-        self, calls: Calls, incoming: Incoming, ip: str, call: JSON, local: LocalCheck | None, where: str
+        self,
+        calls: Calls,
+        incoming: Incoming,
+        ip: str,
+        call: JSON,
+        local: LocalCheck | None,
+        name: Name | None,
+        where: str,
     ) -> _Answer:
         """Has a node decide, or else the failure mode."""
         try:
@@ -175,6 +191,9 @@ class Gate(Generic[R]):
             return _parse_decided(local.decide())
 
         self._has_logged_outage = False
+        # A name can harm nobody while this process counts alone, in its memory or on a private node.
+        if name and name.warnings and not is_private(calls.transport.urls):
+            name.log_warnings()
         if answer.untrusted_proxy:
             self._warnings.untrusted_proxy(where, incoming)
         if local:

@@ -1,37 +1,21 @@
 """A limit that the application states itself, and the name of its counter."""
 
-import hashlib
-from collections.abc import MutableMapping, Sequence
-from functools import lru_cache
-from typing import Any, NamedTuple
+from collections.abc import Hashable, MutableMapping, Sequence
+from functools import cached_property, lru_cache
+from typing import Any
 
-from ._application import check_application_name
-from ._calls import log
+from ._application import application_from_environment
+from ._names import Name, Place, Traits, name_from_code, name_from_route
 from ._options import RateOption, call_option, takes
 from ._rate import parse_rates
 
 _MAX_NAME_BYTES = 1024
-_MAX_LABEL_LENGTH = 200
-# Where a request keeps the limits that it has met, by their place and period.
+# Where a request keeps the limits that it has met, by what they have in common.
 _MET_KEY = "murmurate.limits"
 
 
-class Place(NamedTuple):
-    """What a limit is attached to. It must be the same in every process, and hold nothing that a caller chooses."""
-
-    label: str
-    """The route's pattern, or the like. Callers see it in the response's headers."""
-    details: tuple[str, ...] = ()
-    """What else tells places apart. The first is the application's name."""
-    doubt: str = ""
-    """What the framework did not reveal, if the place is a guess. It completes "cannot tell ..."."""
-
-
-APPLICATION = Place("app")
-
-
 class Limit:
-    def __init__(self, rate: RateOption[Any], name: str | None) -> None:
+    def __init__(self, rate: RateOption[Any], name: str | None, application: str | None, *, has_key: bool) -> None:
         self._rate = rate if callable(rate) and takes(rate, 1) else _rate_text(rate)
         # None if each request has its own.
         self._period = _shortest_period(self._rate) if isinstance(self._rate, str) else None
@@ -39,7 +23,23 @@ class Limit:
             raise TypeError(f'name: expected a string such as "login", got {name!r}')
         if name is not None and not 1 <= len(name.encode()) <= _MAX_NAME_BYTES:
             raise ValueError(f"name: expected 1 to {_MAX_NAME_BYTES:,} bytes")
-        self._name = name
+        if application is not None and not isinstance(application, str):
+            raise TypeError(f'application: expected a string such as "shop", got {application!r}')
+        self._name = Name(name) if name else None
+        self._application_option = (application or "").strip()
+        self._has_key = has_key
+
+    @cached_property
+    def traits(self) -> Traits | None:
+        """Is None for a limit with a name, which ties with no other.
+
+        It reads the variable at the first request, because a program may load its .env file after its views.
+        """
+        if self._name:
+            return None
+        application = self._application_option or application_from_environment()
+        period = "any" if self._period is None else str(int(self._period))
+        return Traits(application, period, "key" if self._has_key else "address")
 
     async def rate_for(self, request: object) -> str:
         if isinstance(self._rate, str):
@@ -49,21 +49,28 @@ class Limit:
             raise TypeError('limit: expected the function to return a rate such as "5/min"; to apply none, use skip')
         return _rate_text(chosen)
 
-    def name_at(self, state: MutableMapping[str, Any], place: Place) -> str:
+    def name_at(self, state: MutableMapping[str, Any], place: Place) -> Name:
         """Returns the name of the counter for the request that has this scope or environ."""
         if self._name:
             return self._name
-        position = self._position(state, place)
-        # Functions are numbered apart, from -1 down, so that what one returns cannot move another limit's counter.
-        return _counter_name(place, -1 - position if self._period is None else position)
+        traits = self.traits
+        assert traits is not None
+        application = self._application_option if place.has_django_setting else traits.application
+        route = place.route
+        if not application or route is None or place.doubt:
+            position = self._position(state, (place.label, place.details, self._period))
+            return name_from_code(place, application, position, self._period is not None)
 
-    def _position(self, state: MutableMapping[str, Any], place: Place) -> int:
-        """Numbers the limits of one place and period, which a node could not tell apart otherwise.
+        if route.earlier is not None:
+            return name_from_route(place, traits, route.earlier.count(traits))
+        return name_from_route(place, traits, self._position(state, (route, traits)))
+
+    def _position(self, state: MutableMapping[str, Any], slot: Hashable) -> int:
+        """Numbers the limits that have the same `slot`, which a node could not tell apart otherwise.
 
         Every request meets them in the same order, whatever the order in which they were created.
         """
         met = state.get(_MET_KEY, {})
-        slot = (place.label, place.details, self._period)
         limits: tuple[Limit, ...] = met.get(slot, ())
         if self in limits:
             return limits.index(self)
@@ -84,20 +91,3 @@ def _rate_text(rates: object) -> str:
 @lru_cache(maxsize=1024)
 def _shortest_period(text: str) -> float:
     return parse_rates(text)[0].period_ms
-
-
-@lru_cache(maxsize=4096)
-def _counter_name(place: Place, position: int) -> str:
-    if place.details:
-        check_application_name(place.details[0])
-    if place.doubt:
-        _ask_for_name(place.doubt)
-    identity = "\n".join([place.label, *place.details, str(position)])
-    digest = hashlib.sha256(identity.encode()).hexdigest()
-    # A node shows only the first line.
-    return f"{place.label[:_MAX_LABEL_LENGTH]}\n{digest[:16]}"
-
-
-@lru_cache(maxsize=256)  # so that it warns once
-def _ask_for_name(doubt: str) -> None:
-    log.warning('cannot tell %s, so limits may share a counter; give each a name, such as name="login"', doubt)

@@ -32,6 +32,8 @@ class LimitOptions(TypedDict, Generic[R], total=False):
 
     name: str | None
     """Limits with the same name and period share their counters. Default: a counter for each route."""
+    application: str | None
+    """The service's name. With it, a limit is known by its route and not its code. Default: MURMURATE_APPLICATION."""
     key: Callback[R, object]
     """Whose counter to charge, unless a policy defines its own key. Default: the caller's address."""
     ip: Callback[R, object]
@@ -104,6 +106,8 @@ def check_values(options: JSON) -> None:
         raise TypeError('failure_mode: add a limit, such as limit="100/min"; for policies, set it on the client')
     if "name" in given and "limit" not in given:
         raise TypeError('name: it names the counter of a limit; add one, such as limit="100/min"')
+    if "application" in given and "limit" not in given:
+        raise TypeError('application: it names the counter of a limit; add one, such as limit="100/min"')
     if "policy" in given and "limit" in given:
         raise TypeError("limit: expected either a limit or a policy; to apply both, add the middleware twice")
 

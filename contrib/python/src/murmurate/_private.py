@@ -97,6 +97,11 @@ def start_node(config: str | os.PathLike[str] | None = None) -> PrivateNode:
     return node
 
 
+def is_private(urls: frozenset[str]) -> bool:
+    """Returns whether these are the URLs of a node that this process has started for itself."""
+    return any(node.client._calls.transport.urls == urls for node in _running)
+
+
 def _launch(command: list[str]) -> PrivateNode:
     # The log goes to a file, because a pipe that nobody reads would fill up and block the node.
     with tempfile.TemporaryFile() as log:

@@ -15,7 +15,7 @@ from ._client import Client
 from ._failures import ResponseHead
 from ._gate import Gate
 from ._incoming import COMMON_HEADERS, UNIX_PEER, Headers, Incoming
-from ._limit import APPLICATION
+from ._names import APPLICATION, Place
 from ._options import MiddlewareOptions
 from ._paths import describe_paths
 from ._threads import run
@@ -45,7 +45,7 @@ class WSGIMiddleware:
     ) -> None:
         self.app = app
         self._gate: Gate[WSGIEnvironment] = Gate(Client, client, options)
-        self._place = APPLICATION._replace(details=(_application_name(app),))
+        self._place = _application_place(app)
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         verdict = run(self._gate.enter(environ, environ, WSGIRequest(environ), self._place))
@@ -126,19 +126,20 @@ class _Response:
             run(self._verdict.admission._end(aborted=self._raised or self._unsent > 0))
 
 
-def _application_name(app: object) -> str:
-    """Names the application inside layers of middleware. SCRIPT_NAME cannot serve, since a header may set it."""
+def _application_place(app: object) -> Place:
+    """Finds the application inside layers of middleware. SCRIPT_NAME cannot serve, since a header may set it."""
     for _ in range(_MAX_WRAPPERS):
         app = getattr(app, "__self__", app)  # Flask's wsgi_app is a method
         if hasattr(app, "url_map") and hasattr(app, "name"):
-            return str(app.name)
+            return APPLICATION._replace(details=(str(app.name),))
         if not hasattr(app, "app"):
             break
         app = app.app
     if type(app).__module__.startswith("django."):
         chosen = getattr(sys.modules["django.conf"].settings, "MURMURATE_APPLICATION", None)
-        return str(chosen or os.environ.get("DJANGO_SETTINGS_MODULE", ""))
-    return getattr(app, "__qualname__", type(app).__qualname__)
+        project = str(chosen or os.environ.get("DJANGO_SETTINGS_MODULE", ""))
+        return APPLICATION._replace(details=(project,), has_django_setting=bool(chosen))
+    return APPLICATION._replace(details=(getattr(app, "__qualname__", type(app).__qualname__),))
 
 
 class WSGIRequest(Incoming):

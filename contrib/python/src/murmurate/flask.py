@@ -15,8 +15,9 @@ from flask.views import View
 from werkzeug.exceptions import HTTPException, TooManyRequests
 
 from ._client import Client
+from ._flask_places import group_place, record_blueprint, view_place
 from ._gate import Gate, route_gate
-from ._limit import APPLICATION, Place
+from ._names import Place
 from ._options import LimitOptions, RateOption, check_limit_call
 from ._threads import run
 from ._verdict import Pass, Refusal, stacked_headers
@@ -48,6 +49,8 @@ def limit(
     def decorate(target: _Target) -> _Target:
         if isinstance(target, Flask | Blueprint):
             target.before_request(partial(_limit_group, gate, target))
+            if isinstance(target, Blueprint):
+                target.record(partial(record_blueprint, gate))
         elif isinstance(target, type) and issubclass(target, View):
             target.decorators = [*target.decorators, partial(_limited, gate)]
         elif callable(target):
@@ -61,7 +64,7 @@ def limit(
 
 
 def _limit_group(gate: Gate[Request], group: Flask | Blueprint) -> Response | None:
-    verdict = run(_enter(gate, _group_place(group)))
+    verdict = run(_enter(gate, group_place(gate, group)))
     return _refuse(verdict) if isinstance(verdict, Refusal) else None
 
 
@@ -69,7 +72,7 @@ def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any
     name = getattr(view, "__qualname__", "")
 
     def limited(*args: Any, **kwargs: Any) -> Any:
-        verdict = run(_enter(gate, _view_place(name)))
+        verdict = run(_enter(gate, view_place(gate, name)))
         if isinstance(verdict, Refusal):
             return _refuse(verdict)
         try:
@@ -80,7 +83,7 @@ def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any
 
     async def limited_async(*args: Any, **kwargs: Any) -> Any:
         # The client may block, because Flask gives each request an event loop of its own.
-        verdict = await _enter(gate, _view_place(name))
+        verdict = await _enter(gate, view_place(gate, name))
         if isinstance(verdict, Refusal):
             return await asyncio.to_thread(_refuse, verdict)  # Flask cannot call an async handler from a loop
         try:
@@ -135,22 +138,6 @@ def _handles_429() -> bool:
     """A handler for all exceptions does not count, since many of those answer 500."""
     scopes = [current_app.error_handler_spec.get(name, {}) for name in (*request.blueprints, None)]
     return any(TooManyRequests in handlers.get(HTTPStatus.TOO_MANY_REQUESTS, ()) for handlers in scopes)
-
-
-def _view_place(view_name: str) -> Place:
-    rule = request.url_rule
-    if rule is None:  # the view is an error handler
-        return Place("unrouted", (current_app.name, view_name))
-    # A view that is registered both with and without a final slash has one route.
-    return Place(rule.rule.rstrip("/") or "/", (current_app.name, rule.endpoint, view_name))
-
-
-def _group_place(group: Flask | Blueprint) -> Place:
-    if isinstance(group, Flask):
-        return APPLICATION._replace(details=(group.name,))
-    # A blueprint has another name each time it is registered.
-    name = next(name for name in request.blueprints if current_app.blueprints.get(name) is group)
-    return Place(name, (current_app.name, "blueprint"))
 
 
 def _check_order(view: Callable[..., Any], caller: FrameType) -> None:

@@ -4,21 +4,18 @@
 # mypy: disable-error-code="import-untyped"
 
 from collections.abc import Callable
-from functools import lru_cache, wraps
+from functools import wraps
 from typing import Any, Never, TypeVar, Unpack, cast
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.http import HttpRequest
-from django.urls import LocalePrefixPattern, ResolverMatch
-from django.utils import translation
 
 from .._client import Client
 from .._gate import Gate, route_gate
-from .._limit import Place
 from .._options import DenialOptions, RateOption, check_limit_call
 from .._verdict import Pass
 from ._http import PASSES_KEY, add_headers, all_blocking, blocking, enter, judge
-from ._project import project_name
+from ._places import view_place
 
 _View = TypeVar("_View", bound=Callable[..., Any])
 
@@ -59,7 +56,7 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
         if name.endswith(".dispatch") and _is_async_class(request, args):
             return limited_async(*args, **kwargs)
         is_outermost = PASSES_KEY not in request.META
-        verdict = enter(gate, request, _place(request, name))
+        verdict = enter(gate, request, view_place(gate, request, name))
         if not isinstance(verdict, Pass):
             return verdict
         response = view(*args, **kwargs)
@@ -71,7 +68,7 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
     async def limited_async(*args: Any, **kwargs: Any) -> Any:
         request = _find_request(args, kwargs)
         is_outermost = PASSES_KEY not in request.META
-        verdict = await sync_to_async(enter)(gate, request, _place(request, name))
+        verdict = await sync_to_async(enter)(gate, request, view_place(gate, request, name))
         if not isinstance(verdict, Pass):
             return verdict
         response = await view(*args, **kwargs)
@@ -98,29 +95,3 @@ def _find_request(args: tuple[Any, ...], kwargs: dict[str, Any]) -> HttpRequest:
         if hasattr(candidate, "META"):
             return candidate
     raise TypeError("limit: expected to decorate a view, or a method that takes the request, such as post")
-
-
-def _place(request: HttpRequest, view_name: str) -> Place:
-    project = project_name()
-    match = request.resolver_match
-    if match is None or not match.tried:  # an error handler, or a test that calls the view itself
-        return Place("unrouted", (project, view_name))
-    return Place(_route(_matched_patterns(match)), (project, view_name))
-
-
-def _matched_patterns(match: ResolverMatch) -> tuple[Any, ...]:
-    """Returns the includes that lead to the view, followed by its own pattern."""
-    if "format" in match.kwargs and len(match.tried) > 1:
-        # REST framework follows each pattern with a copy for /login.json, which must not be a fresh counter.
-        original = match.tried[-2]
-        if original[-1].callback is match.func:
-            return tuple(original)
-    return tuple(match.tried[-1])
-
-
-@lru_cache(maxsize=4096)
-def _route(patterns: tuple[Any, ...]) -> str:
-    """Joins patterns. Unlike ResolverMatch.route, the result does not depend on the caller's language."""
-    with translation.override(None):
-        parts = [str(entry.pattern) for entry in patterns if not isinstance(entry.pattern, LocalePrefixPattern)]
-    return "/" + "".join(part.removeprefix("^") for part in parts).rstrip("/$")

@@ -15,7 +15,7 @@ from .._body.buffer import Allowance, UnreadableBodyError
 from .._fields import JSON
 from .._gate import Gate
 from .._incoming import Headers
-from .._limit import Place
+from .._names import Place
 from .._threads import run
 from .._verdict import Pass, Refusal, stacked_headers
 

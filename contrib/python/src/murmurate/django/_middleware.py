@@ -21,12 +21,11 @@ from .._admission import Admission
 from .._body.buffer import parse_length
 from .._client import Client
 from .._gate import Gate
-from .._limit import APPLICATION
 from .._options import FUNCTION_OPTIONS
 from .._threads import run
 from .._verdict import Pass
 from ._http import add_headers, all_blocking, enter, judge
-from ._project import project_name
+from ._places import project_place
 
 _PASS_KEY = "murmurate.middleware_pass"
 
@@ -43,7 +42,7 @@ class RateLimitMiddleware(MiddlewareMixin):  # type: ignore[misc]
             self._gate = _gate_from(getattr(settings, "MURMURATE", {}))
         except (ImportError, TypeError, ValueError) as error:
             raise ImproperlyConfigured(f"settings.MURMURATE: {error}") from error
-        self._place = APPLICATION._replace(details=(project_name(),))
+        self._place = project_place()
         request_finished.connect(_end_admissions)
 
     def process_request(self, request: HttpRequest) -> HttpResponseBase | None:

@@ -54,6 +54,7 @@ def limit(
 
     dependency = Dependency(enforce)
     dependency.__signature__ = signature
+    dependency.gate = gate
     caller = sys._getframe(1)
     dependency.origin = f"{caller.f_globals.get('__name__')}:{caller.f_lineno}"
     return dependency

@@ -5,6 +5,8 @@ from functools import partial
 from inspect import Signature
 from typing import Any, NoReturn
 
+from .._gate import Gate
+
 _USAGE = 'write @app.post("/login", dependencies=[Depends(limit("5/min"))])'
 
 
@@ -13,6 +15,7 @@ class Dependency(partial[Awaitable[None]]):
 
     __signature__: Signature
     """The parameters that FastAPI supplies."""
+    gate: Gate[Any]
     origin = ""
     """The module and line that created the limit, such as "shop.users:12"."""
     is_on_router = False

@@ -1,16 +1,19 @@
 """Finds out whether a limit belongs to a route, a router or the application."""
 
+from functools import cached_property
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from fastapi import APIRouter
 from starlette.applications import Starlette
 from starlette.routing import Route, WebSocketRoute
 
+from .. import _names
 from .._asgi import Scope
-from .._limit import Place
-from .._routing import application_place, route_label, walk
+from .._names import Place
+from .._routing import NO_MOUNTS, Mounts, application_place, mounts_of, route_label, walk
 from ._dependency import Dependency
-from ._routers import IncludedRoute, as_included, flatten, router_of
+from ._routers import IncludedRoute, Router, as_included, flatten, router_of
 
 # The attribute of an application that holds its _Places. A limit that held them would keep alive every application
 # that a factory has made.
@@ -22,6 +25,17 @@ class _Candidate(NamedTuple):
 
     route: IncludedRoute
     place: Place
+
+
+class _RouterLimit(NamedTuple):
+    """A limit that has one counter for all routes of an included router."""
+
+    mounts: Mounts
+    router: Router
+    limit: Dependency
+
+    def pattern(self) -> str:
+        return f"{self.mounts.prefix}{self.router.prefix}/*"
 
 
 def place_of(scope: Scope, limit: Dependency) -> Place:
@@ -41,7 +55,10 @@ class _Places:
         app = scope["app"]
         self.route_count = len(app.routes)
         self._router = app.router
-        self._application = application_place(scope, app, app.router, flatten)
+        self._outermost_router = scope.get("router", app.router)
+        mounts = mounts_of(scope, app.router, flatten)
+        self._mounts = mounts or NO_MOUNTS
+        self._application = application_place(app, mounts)
         # Routes are not hashable. Each value holds its route, so that no other can get the same id.
         self._found: dict[tuple[int, Dependency], tuple[object, Place | list[_Candidate]]] = {}
 
@@ -66,32 +83,56 @@ class _Places:
         if _declaration(self._router, limit):
             return self._application
         # A mounted application may include the same router, and has places of its own.
-        parts = list(walk(self._router, flatten, skip=lambda part: isinstance(part, Starlette)))
+        parts = list(walk(self._router, flatten, skip=lambda part: isinstance(part, Starlette), start=self._mounts))
         # The mounts of routers that have this limit, and that are mounted instead of included.
         shared = {mounts for mounts, part in parts if isinstance(part, APIRouter) and _declaration(part, limit)}
         candidates = []
         for mounts, part in parts:
             if _may_serve(part, route, limit):
                 included = as_included(part)
-                router = "mounted" if mounts in shared else router_of(_declaration(included, limit))
-                candidates.append(_Candidate(included, self._place(mounts, router, included, limit)))
+                if mounts in shared:
+                    place = self._router_place(mounts, "mounted", mounts.route)
+                else:
+                    place = self._place(mounts, included, limit)
+                candidates.append(_Candidate(included, place))
         return candidates[0].place if len(candidates) == 1 else candidates
 
-    def _place(self, mounts: str, router: str | None, route: IncludedRoute, limit: Dependency) -> Place:
-        title, outer_mounts = self._application.details
-        details = (title, outer_mounts + mounts)
-        if router:
-            return self._application._replace(label="router", details=(*details, router))
+    def _place(self, mounts: Mounts, route: IncludedRoute, limit: Dependency) -> Place:
+        if router := router_of(_declaration(route, limit)):
+            return self._router_place(mounts, router.name, self._router_route(_RouterLimit(mounts, router, limit)))
         if limit.is_on_router and not route.is_observed:
             return self._place_of_creation(route.original, limit)
-        return self._application._replace(label=route_label(route), details=details)
+        details = (self._application.details[0], mounts.label)
+        return self._application._replace(label=route_label(route), details=details, route=mounts.enter(route).route)
+
+    def _router_place(self, mounts: Mounts, name: str, route: _names.Route) -> Place:
+        details = (self._application.details[0], mounts.label, name)
+        return self._application._replace(label="router", details=details, route=route)
+
+    def _router_route(self, own: _RouterLimit) -> _names.Route:
+        """Routers may have equal prefixes. No request meets them all, so the order of their inclusion numbers them."""
+        earlier = takewhile(lambda other: other != own, self._router_limits)
+        traits = [other.limit.gate.traits() for other in earlier if other.pattern() == own.pattern()]
+        return _names.Route("", own.pattern(), tuple(traits))
+
+    @cached_property
+    def _router_limits(self) -> list[_RouterLimit]:
+        """The limits of all included routers, also those of other applications in the same tree of mounts."""
+        found = [
+            _RouterLimit(mounts, router, depends.dependency)
+            for mounts, part in walk(self._outermost_router, flatten)
+            if isinstance(part, IncludedRoute | Route | WebSocketRoute)
+            for depends in as_included(part).dependencies
+            if (router := router_of(depends))
+        ]
+        return list(dict.fromkeys(found))
 
     def _place_of_creation(self, route: object, limit: Dependency) -> Place:
         """Is the last resort. Routes that should count apart may share this counter, but it never admits too much."""
         is_shared = limit.is_on_router or _is_frontend(route)
         label = "router" if is_shared else route_label(route)
         doubt = f"which routes share the limit that is created at {limit.origin}"
-        return Place(label, (*self._application.details, limit.origin), doubt)
+        return Place(label, (*self._application.details, limit.origin), doubt=doubt)
 
 
 def _is_frontend(route: object) -> bool:

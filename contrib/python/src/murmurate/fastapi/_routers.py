@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from copy import copy
 from dataclasses import dataclass
 from functools import cache, cached_property, wraps
-from typing import Any
+from typing import Any, NamedTuple
 
 import fastapi.routing
 from fastapi import APIRouter
@@ -22,11 +22,20 @@ from .._asgi import Scope
 from .._routing import pattern_of, route_label
 from ._dependency import Dependency
 
-# The attribute of a Depends object that names the router which has given it to a route.
+# The attribute of a Depends object that holds the Router which has given it to a route.
 _ROUTER = "_murmurate_router"
 # The attribute of an opaque entry that holds its _Inclusion.
 _INCLUSION = "_murmurate_inclusion"
 _ENDPOINTS = (Route, WebSocketRoute)
+
+
+class Router(NamedTuple):
+    """A router at one of the places where it is included."""
+
+    name: str
+    """Tells it from other routers by one of its routes."""
+    prefix: str
+    """Its own prefix, after those of the routers around it."""
 
 
 @dataclass
@@ -94,9 +103,9 @@ class _Inclusion:
             listed = getattr(route, "dependencies", [])
             for index, depends in enumerate(listed):
                 if id(depends) in limits:
-                    listed[index] = _marked(depends, self.name)
+                    listed[index] = _marked(depends, Router(self.name, self.prefix + self.router.prefix))
                 elif inner := router_of(depends):
-                    listed[index] = _marked(depends, f"{self.prefix} {inner}")
+                    listed[index] = _marked(depends, Router(f"{self.prefix} {inner.name}", self.prefix + inner.prefix))
 
 
 @cache
@@ -138,8 +147,8 @@ def as_included(route: Any) -> IncludedRoute:
     return IncludedRoute(route, pattern_of(route), getattr(route, "dependencies", []))
 
 
-def router_of(depends: object) -> str | None:
-    """Returns the name of the router that has given a limit's Depends object to a route, if one has."""
+def router_of(depends: object) -> Router | None:
+    """Returns the router that has given a limit's Depends object to a route, if one has."""
     return getattr(depends, _ROUTER, None)
 
 
@@ -160,7 +169,7 @@ def _unobserved_routes(entry: object) -> Iterator[Any]:
         yield IncludedRoute(context.original_route, pattern_of(effective), dependencies, is_observed=False)
 
 
-def _marked(depends: object, router: str) -> object:
+def _marked(depends: object, router: Router) -> object:
     marked = copy(depends)
     marked.__dict__[_ROUTER] = router  # the class is frozen
     return marked
