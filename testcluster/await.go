@@ -82,6 +82,13 @@ func (c *Cluster) reachesAll(n *Node) bool {
 	}
 	return !slices.ContainsFunc(c.running, func(other *Node) bool {
 		return !other.paused && other.options.Label == n.options.Label &&
-			other.options.Role != cluster.RoleClient && !reached[other.Name()]
+			!reached[other.Name()] && !other.isClient()
+	})
+}
+
+// isClient reports whether n has the client role now. A node without a disk takes it beside owners with quotas.
+func (n *Node) isClient() bool {
+	return slices.ContainsFunc(n.Members(), func(m cluster.MemberStatus) bool {
+		return m.ID == n.Name() && m.Role == cluster.RoleClient
 	})
 }

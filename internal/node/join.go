@@ -70,6 +70,14 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A node without a data directory can take the client role at any time.
+	isClient := make(chan struct{}, 1)
+	follow := func(v *base.View) {
+		n.driver.Follow(v)
+		if v.Role == base.RoleClient {
+			base.Signal(isClient)
+		}
+	}
 	var sessions sync.WaitGroup
 	n.onClose("sessions", func(ctx context.Context) error { return waitFor(ctx, &sessions) })
 	n.onClose("custody", func(context.Context) error { n.driver.Close(); return nil })
@@ -88,7 +96,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		ConfigDigest:  announcedDigest(n.Policies()),
 		Notes:         n.layout.Exchange,
 		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == base.RoleClient),
-		Follow:        n.driver.Follow,
+		Follow:        follow,
 		Settled:       n.driver.Settled,
 		Missing:       n.driver.Missing,
 		Resolve:       discovery.LookUpFrom(ctx),
@@ -115,9 +123,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	n.onClose("membership", n.members.Leave)
 	n.teardown = append(n.teardown, release{name: "vote", end: n.driver.Resign, resigns: true})
 	n.onClose("counters", n.Drain)
-	if o.Role == base.RoleClient {
-		n.onClose("polling of owners", pollOwners(n.view, n.queue.Meter(), n.overridesChanged))
-	}
+	n.onClose("polling of owners", pollOwners(isClient, n.view, n.queue.Meter(), n.overridesChanged))
 	select {
 	case <-n.members.OwnersKnown():
 		n.awaitOwnVote(ctx)

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/configdiff"
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -31,6 +33,7 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	if err := n.data.GuardLimits(set); err != nil {
 		return err
 	}
+	n.prepareForQuotas(set)
 	n.policies.Store(set)
 	n.index.Compile(n.Policies)
 	n.tables.ReserveFor(set)
@@ -41,6 +44,22 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	}
 	n.ledger.ReviewDescriptions()
 	return nil
+}
+
+// yieldWithin bounds the wait in prepareForQuotas.
+const yieldWithin = 10 * time.Second
+
+// prepareForQuotas waits until the members without a data directory have handed off their keys, if set has
+// this node's first durable limits. The first checks of those would otherwise be refused.
+func (n *Node) prepareForQuotas(set *policy.Set) {
+	isFirst := len(set.Durable()) > 0 && len(n.Policies().Durable()) == 0
+	if n.driver == nil || !isFirst {
+		return
+	}
+	n.driver.SetDurableLimits(true)
+	ctx, cancel := context.WithTimeout(context.Background(), yieldWithin)
+	defer cancel()
+	_ = n.driver.AwaitYield(ctx) // the policies apply anyway, and the handoff goes on
 }
 
 // Orphans returns configdiff.Outline.Orphans.

@@ -14,12 +14,18 @@ const pollInterval = 500 * time.Millisecond
 
 // pollOwners exchanges overrides and placement with one owner after another, at intervals and
 // whenever overridesChanged delivers. It also keeps the meter measuring, as an owner's heartbeats do.
-// It runs until the returned function is called.
-func pollOwners(view func() *base.View, meter *load.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
+// It runs from when begin delivers until the returned function is called.
+func pollOwners(begin <-chan struct{}, view func() *base.View, meter *load.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		select {
+		case <-stop:
+			return
+		case <-begin:
+		}
+
 		ticker := time.NewTicker(pollInterval)
 		defer ticker.Stop()
 		for turn := 0; ; turn++ {

@@ -35,6 +35,8 @@ type Settings struct {
 	Attach func(Core)
 	// Assign supplies View.Ring for the next views, or nil if the core knows none. It does not block.
 	Assign func(*ring.Ring)
+	// SetRole changes the role of a node that started as an owner. It does not block.
+	SetRole func(Role)
 	// AnswersGossip pings the owner with that ID and peer address, and waits for the outcome.
 	AnswersGossip func(ctx context.Context, id, peerAddress string) bool
 }

@@ -36,6 +36,7 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 	case decision.Mode == ownership.Share && decision.Pooled:
 		// This node counts the partition for its side of a network split.
 	case decision.Mode == ownership.Redirect,
+		!r.inCluster(),
 		class == ownership.Available,               // the calling node spends its own share
 		class == ownership.Escrowed,                // the usage stays pending and is sent again
 		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner

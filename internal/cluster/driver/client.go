@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// A node in the client role runs no ownership machine. It asks the owners for their ring, to route its
+// A node in the client role takes no part in the ownership protocol. It asks the owners for their ring, to route its
 // calls, and for their time, to date its receipts. A ring that is out of date costs only a redirect.
 
 const (
@@ -31,11 +31,16 @@ type ownerFollower struct {
 // notePlacement makes the follower ask the owners at once.
 func (f *ownerFollower) notePlacement() { base.Signal(f.placementChanged) }
 
-// run asks the owners again and again, until Close.
-func (f *ownerFollower) run() {
+// run asks the owners again and again, until Close. wait is nil unless the node has yielded. In that case
+// run also ends, and reports true, when the node is to own keys again.
+func (f *ownerFollower) run(wait *vacancy) (vacant bool) {
 	retry := pollInterval
 	for {
-		r := f.askOwners()
+		wait.beginRound(f.now())
+		r := f.askOwners(wait.noteAnswer)
+		if wait.isOpen(f.now(), f.view.Load().Announced()) {
+			return true
+		}
 		f.rings.assign(r)
 
 		// The configuration usually follows a change of the placement within moments.
@@ -46,7 +51,7 @@ func (f *ownerFollower) run() {
 		}
 		select {
 		case <-f.ctx.Done():
-			return
+			return false
 		case <-f.placementChanged:
 			retry = pollInterval
 		case <-time.After(pause):
@@ -55,10 +60,11 @@ func (f *ownerFollower) run() {
 }
 
 // askOwners asks reachable owners in random order, and returns the first ring that it gets, or nil.
-func (f *ownerFollower) askOwners() *ring.Ring {
+// It shows each answer to note.
+func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring {
 	v := f.view.Load()
 	asked := 0
-	for _, peer := range v.Sessions {
+	for name, peer := range v.Sessions {
 		if asked == maxAsked {
 			break
 		}
@@ -67,8 +73,13 @@ func (f *ownerFollower) askOwners() *ring.Ring {
 		}
 
 		asked++
-		names := f.askOwner(peer)
-		if len(names) == 0 {
+		a, ok := f.askOwner(peer)
+		if !ok {
+			continue
+		}
+		note(name, &a)
+		names := a.Owners
+		if len(names) == 0 || a.Time.Established == 0 {
 			continue
 		}
 		if r := ringOf(names, v.Ring, f.view.Load().Placement); r != nil {
@@ -79,12 +90,12 @@ func (f *ownerFollower) askOwners() *ring.Ring {
 	return nil
 }
 
-// askOwner adopts an owner's time and cluster if that owner is established, and returns the members of its ring.
-func (f *ownerFollower) askOwner(peer base.Peer) []string {
+// askOwner returns an owner's answer, and adopts its time and cluster if that owner is established.
+func (f *ownerFollower) askOwner(peer base.Peer) (a answer, ok bool) {
 	sent := f.now()
-	a, ok := query(f.ctx, peer, new(header))
+	a, ok = query(f.ctx, peer, new(header))
 	if !ok || a.Time.Established == 0 {
-		return nil
+		return a, ok
 	}
 	f.parent.update(func() {
 		var owner reading
@@ -94,5 +105,5 @@ func (f *ownerFollower) askOwner(peer base.Peer) []string {
 			f.o.Enter(a.Cluster, false) // a client has no counts
 		}
 	})
-	return a.Owners
+	return a, true
 }

@@ -89,10 +89,7 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 		dk.unsaved.pages[page] = true
 	}
 
-	s.ID = cmp.Or(s.ID, ownership.ID(newID))
-	for s.ID == 0 {
-		s.ID = ownership.ID(rand.Uint64()) //nolint:gosec // an ID is no secret
-	}
+	s.ID = cmp.Or(s.ID, ownership.ID(newID), newMemberID())
 
 	// Peers take the higher instance for the newer process, so it must grow even if the clock steps back.
 	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
@@ -104,6 +101,11 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	dk.hadState = s.State.Config != nil
 	dk.state.Serial = 0
 	return s
+}
+
+// newMemberID returns a random ID, which is not 0.
+func newMemberID() ownership.ID {
+	return ownership.ID(max(rand.Uint64(), 1)) //nolint:gosec // an ID is no secret
 }
 
 // saveSoon wakes the saver.

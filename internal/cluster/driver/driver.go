@@ -86,7 +86,7 @@ type Driver struct {
 	// remains are the partitions of Options.Table with counters of the last run.
 	remains []int
 	timing  ownership.Timing
-	machine *ownership.Machine // nil before the first view, and on a client
+	machine *ownership.Machine // nil before the first view, and on a node that started as a client
 	events  []input            // for the machine, in order
 	stale   bool               // whether it has stepped since the last publication
 	wake    ownership.Time     // when the machine wants its next tick
@@ -102,7 +102,9 @@ type Driver struct {
 	// hasDurableLimits is the argument of the latest SetDurableLimits.
 	hasDurableLimits bool
 
-	// activeSince is when the membership first gave this node a place, or 0.
+	// yielded is set while the node has the client role because it has no disk.
+	yielded bool
+	// activeSince is when the membership gave this node a place. It is 0 before that, and once it has yielded.
 	activeSince ownership.Time
 	// progressAt is when a partition last changed its role or counters.
 	progressAt ownership.Time
@@ -202,7 +204,7 @@ func (d *Driver) Follow(v *base.View) {
 		} else if previous.Placement != v.Placement {
 			d.follower.notePlacement()
 		}
-		if d.machine != nil && d.activeSince == 0 && v.Placed() {
+		if d.machine != nil && d.activeSince == 0 && v.Placed() && !d.yielded {
 			d.activeSince = d.now()
 		}
 		d.peers.followSessionsLocked(v)
@@ -224,7 +226,7 @@ func (d *Driver) startLocked(v *base.View) {
 	}
 
 	if v.Role == base.RoleClient {
-		d.running.Go(d.follower.run)
+		d.running.Go(func() { d.follower.run(nil) })
 		return
 	}
 

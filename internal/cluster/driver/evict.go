@@ -21,8 +21,9 @@ func refusalCode(err error) int { return slices.Index(evictionErrors, err) }
 func (d *Driver) Evict(name string, force bool) error {
 	e := ownership.Evict{Name: name, Force: force}
 	err := ownership.ErrNoQuorum
-	local := false
+	local, yielded := false, false
 	d.update(func() {
+		yielded = d.yielded
 		local = d.activeLocked() && d.authorityLocked().Departure() == ownership.Staying
 		if local {
 			err = d.evictLocked(e)
@@ -31,6 +32,10 @@ func (d *Driver) Evict(name string, force bool) error {
 
 	if !local {
 		err = d.forwardEviction(e)
+	}
+	if yielded && force && errors.Is(err, ownership.ErrNoQuorum) {
+		// No owner is left to ask. Only the placement lists the member, and this node is waiting for it.
+		err = ownership.ErrNoMember
 	}
 	switch {
 	case errors.Is(err, ownership.ErrNoMember):
@@ -75,8 +80,8 @@ func (d *Driver) SetDurableLimits(has bool) {
 	})
 }
 
-// noteDurableLocked tells the machine whether an eviction could lose durable counts. Neither sign is enough
-// alone: a node that has left has no counters, and an override can make a limit durable.
+// noteDurableLocked tells the machine whether this node has durable limits or counts. Neither sign is enough
+// alone: a node that has left has no counters, and a check can bring a limit that only its sender knows.
 func (d *Driver) noteDurableLocked() {
 	if d.machine == nil {
 		return

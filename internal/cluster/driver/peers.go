@@ -186,6 +186,15 @@ func (ps *peers) forgetUnknownLocked(r *routing) {
 	ps.tellMachineLocked()
 }
 
+// forgetAllLocked drops all that is known of the peers, for a new machine.
+func (ps *peers) forgetAllLocked() {
+	clear(ps.links)
+	clear(ps.dead)
+	clear(ps.exited)
+	ps.told = ownership.Peers{}
+	ps.followSessionsLocked(ps.view.Load())
+}
+
 // othersMayRunLocked reports whether c has another member that is not known to have ended.
 func (ps *peers) othersMayRunLocked(c *ownership.Config) bool {
 	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {

@@ -27,6 +27,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 		case h.From.ID == 0:
 			// The sender is a client.
 			a.Owners = d.rings.currentOwnersLocked()
+			a.Vacant = d.machine.Vacant()
 			a.Cluster = clusterID(d.authorityLocked().Config(ownership.Primary).Chain)
 		case h.From.ID == d.self.ID || d.peers.isCloneLocked(from, h.From):
 			// The sender runs on a copy of a member's data directory, and must not vote in its place.

@@ -28,7 +28,7 @@ func (rep *reporter) reportConfigLocked(previous, next *routing, evictAfter time
 	}
 	before := previous.Config(ownership.Primary)
 	after := next.Config(ownership.Primary)
-	if before == after {
+	if before == after || !next.inCluster() {
 		return
 	}
 	rep.log.Debug("members agreed on a new epoch", "epoch", after.Epoch, "lease", after.Lease)
@@ -61,7 +61,7 @@ func (rep *reporter) reportStatusesLocked(before *ownership.Config, next *routin
 			rep.log.Warn("member is down; the others take over its keys, and reserve its share of `on_cut: conserve` limits until it returns or is evicted",
 				"member", m.Name, "evict_after", evictAfter)
 		case m.Status == ownership.Leaving:
-			rep.log.Info("member hands off its keys, because it is stopping or much slower than the others", "member", m.Name)
+			rep.log.Info("member hands off its keys, because it is stopping, is much slower than the others, or has no data directory for their quotas", "member", m.Name)
 		case m.Status == ownership.Active && old != nil && old.Status == ownership.Leaving:
 			rep.log.Info("member takes its keys back", "member", m.Name)
 		case m.Status == ownership.Active:
@@ -118,6 +118,8 @@ func (rep *reporter) reportLeaseLocked(r *routing) {
 	switch {
 	case has:
 		rep.leaseLost = false
+	case !r.inCluster() || r.Yields():
+		rep.leaseLost = false // it has given its lease up
 	case rep.hadLease && r.Departure() == ownership.Staying:
 		rep.leaseLost = true
 	}

@@ -20,7 +20,7 @@ func (d *Driver) Settled() bool {
 }
 
 func (d *Driver) settledLocked() bool {
-	if d.machine == nil {
+	if d.machine == nil || d.yielded {
 		v := d.view.Load()
 		return v != nil && v.Role == base.RoleClient
 	}

@@ -30,6 +30,7 @@ func (d *Driver) update(change func()) bool {
 
 	d.collectEventsLocked()
 	d.advanceLocked()
+	d.yieldIfDueLocked()
 	d.scheduleBacklogLocked()
 
 	d.replicator.sendRecordsLocked()
@@ -86,7 +87,9 @@ func (d *Driver) advanceLocked() {
 		d.runLocked()
 	}
 
-	d.clockSync.sync(d.authorityLocked(), d.peers.links)
+	if !d.yielded { // a client follows an owner's clock
+		d.clockSync.sync(d.authorityLocked(), d.peers.links)
+	}
 	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.

@@ -72,6 +72,8 @@ type answer struct {
 	Cluster uint64
 	// Delivered is like header.Delivered. It is set in the answer to a message of a stream.
 	Delivered uint64
+	// Vacant tells a client that members without a disk may own keys; see ownership.Machine.Vacant.
+	Vacant bool
 }
 
 func (a *answer) code(c *coder) {
@@ -85,6 +87,9 @@ func (a *answer) code(c *coder) {
 	list(c, &a.Owners, (*coder).text)
 	number(c, &a.Cluster)
 	number(c, &a.Delivered)
+	if c.more() {
+		c.flag(&a.Vacant)
+	}
 }
 
 // item is one element of a transport message.

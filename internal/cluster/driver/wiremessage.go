@@ -167,6 +167,9 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	c.flag(&b.Unsaved)
 	number(c, &h.Delay)
 	c.flag(&h.StoppedLast)
+	if c.more() {
+		upTo(c, &h.Storage, ownership.Yields)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

@@ -116,6 +116,7 @@ func (m *Membership) refresh(ctx context.Context) {
 // refreshLocked is the part of refresh that needs mu. It returns the sessions that it opened
 // and those that the caller must close.
 func (m *Membership) refreshLocked() (opened, ended []*session) {
+	m.followRoleLocked()
 	boots := m.table.ownerBoots()
 	var entries []wireEntry
 	for _, b := range boots {
@@ -162,7 +163,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 	parts := viewParts{
 		ring: m.owningRingLocked(), placement: m.visibleRingLocked(), epoch: m.placement.epoch(),
 		sessions: m.sessions.generation, clients: m.countClientsLocked(), ended: m.progress.closed,
-		awaits: len(m.awaitedOwnersLocked(boots)) > 0,
+		awaits: len(m.awaitedOwnersLocked(boots)) > 0, role: m.self.Role,
 	}
 	if parts == m.built {
 		return

@@ -67,6 +67,8 @@ type Membership struct {
 	core atomic.Pointer[base.Core]
 	// assigned is the ring of the core's configuration, or nil.
 	assigned atomic.Pointer[ring.Ring]
+	// wantedRole is the role that the core has asked for, until this node takes it.
+	wantedRole atomic.Pointer[base.Role]
 	// rings are the fixed rings with no member and with only this node.
 	rings struct{ empty, lone *ring.Ring }
 
@@ -96,6 +98,7 @@ type Membership struct {
 
 // viewParts are the inputs of a View. A new View is built when they change.
 type viewParts struct {
+	role      base.Role
 	ring      *ring.Ring
 	placement *ring.Ring
 	epoch     uint64
@@ -211,6 +214,7 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		Shared: o.Shared, EvictAfter: evictAfterSet, Address: o.PeerAddress, Connect: o.Connect,
 		Attach:        func(c base.Core) { m.core.Store(&c) },
 		Assign:        m.assign,
+		SetRole:       m.setRole,
 		AnswersGossip: m.answersGossip,
 	}
 	m.rings.empty = empty

@@ -90,7 +90,7 @@ func (m *Membership) roundTargets(seeds []target) []target {
 	switch {
 	case hasTurn:
 		return append(missing, m.sample(connected, maxConnectedSeeds)...)
-	case m.o.Role == base.RoleClient:
+	case m.View().Role == base.RoleClient:
 		// A missing owner may only be overloaded, and hundreds of clients would keep it so.
 		// Gossip spreads what the others find.
 		return nil

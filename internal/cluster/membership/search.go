@@ -100,7 +100,7 @@ func (m *Membership) wasOnlySlow(addr string) bool {
 // silent. That owner may be short of CPU. Each exchange carries the whole member list, so the searches of
 // a large fleet would keep it from recovering. rejoinLoop still contacts it, at a far lower rate.
 func (m *Membership) mustSpare(addr string) bool {
-	if m.o.Role != base.RoleClient || m.slowdown() == 1 {
+	if m.View().Role != base.RoleClient || m.slowdown() == 1 {
 		return false
 	}
 	m.mu.Lock()

@@ -15,6 +15,8 @@ type Authority struct {
 	exactUntil   Time
 	// stoodDown is set while the node is no voter and its disk is broken.
 	stoodDown bool
+	// yields is set while the node hands its partitions to members with a disk.
+	yields bool
 	// parted is Apart(Primary).
 	parted bool
 }
@@ -47,6 +49,7 @@ func (m *Machine) Authority() *Authority {
 		escrow:       m.escrow,
 		departure:    m.primary.departure(),
 		unreplicated: m.unreplicated,
+		yields:       m.primary.yields(),
 		parted:       m.primary.config.Chain.Follows(m.partedAt.Chain),
 	}
 	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
@@ -89,6 +92,9 @@ func (a *Authority) CutOffAt() Time { return cmp.Or(a.provisional, &a.primary).c
 func (a *Authority) IsVoter() bool {
 	return a.primary.joined || (a.provisional != nil && a.provisional.joined)
 }
+
+// Yields reports whether the node is leaving its partitions and its vote to members with a disk.
+func (a *Authority) Yields() bool { return a.yields }
 
 // Votes reports whether exactly that process is a voter in one of the scopes.
 func (a *Authority) Votes(p Process) bool {

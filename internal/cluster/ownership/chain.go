@@ -72,8 +72,13 @@ func (g *group) adopts(m *Message) bool {
 		return theirs.after(mine.Version)
 	}
 
-	// Two primary chains have met. A working cluster never gives way to one that may be dead.
+	// Two primary chains have met.
 	beat, _ := m.Body.(Heartbeat)
+	if adopt, decided := g.chooseByDisks(m, beat.Health); decided {
+		return adopt
+	}
+
+	// A working cluster never gives way to one that may be dead.
 	working := beat.Health.is(HasLease)
 
 	// A new chain cannot work until its founding voters have adopted it.

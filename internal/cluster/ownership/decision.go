@@ -178,6 +178,9 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 			d.UsesShare = true
 			d.GapSince = r.gapSince
 		}
+	case class == Durable && a.yields:
+		// A member with a disk is about to own the partition.
+		return Decision{Mode: Redirect}
 	case len(r.replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:
 		// A standby is about to be chosen. A write confirmed now would exist only on this node.
 		return Decision{Mode: Redirect}

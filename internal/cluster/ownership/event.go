@@ -67,7 +67,7 @@ type MaxTransfers int
 type Deadline time.Duration
 
 // KeepsDurable says whether the node knows of durable limits or counts. If it does, only an operator may evict
-// a member whose disk may have their only copy.
+// a member whose disk may have their only copy. If it also has a disk, the members without one yield.
 type KeepsDurable bool
 
 // Leave starts an orderly departure. [Authority.Departure] reports its progress.

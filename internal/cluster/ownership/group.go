@@ -215,7 +215,7 @@ func (g *group) mayLackConfig(id ID) bool {
 
 func (g *group) receive(m *Message) {
 	if m.Config != nil && g.startedWithoutCounts(m.Config) {
-		// A cluster that waits for the real counts outranks that node, which then joins it.
+		// A cluster that waits for the real counts outranks that one, whose nodes then join it.
 		g.bootstrap(Bootstrap{Wall: m.Config.Chain.Founded + int64(time.Millisecond)})
 	}
 	if m.Config != nil && g.adopts(m) {
@@ -244,6 +244,7 @@ func (g *group) advance() {
 	g.advanceEscrow()
 	g.resumeTransfers()
 	g.endDoubt()
+	g.hasYielded = g.hasYielded || g.yields()
 	g.updateHealth()
 	g.advanceAgreement()
 
@@ -272,6 +273,7 @@ func (g *group) updateHealth() {
 		Delay:      g.load.Delay,
 		Slow:       g.slowPeers(),
 		GapEpoch:   g.latestGap(),
+		Storage:    g.storage(),
 	}
 	if g.needsDisk() {
 		h.Disk = g.disk
@@ -309,7 +311,7 @@ func (g *group) updateHealth() {
 	set(HasLease, g.hasLease())
 	set(Withdrawn, g.resigned || g.abstains() || g.withdraws() || standsDown)
 	set(Abstains, g.abstains())
-	set(WantsLeave, g.leaving)
+	set(WantsLeave, g.wantsLeave())
 	set(Drained, drained)
 	set(CaughtUp, g.caughtUp())
 	set(WantsEpoch, g.wantsEpoch)

@@ -91,6 +91,7 @@ type Health struct {
 	// GapEpoch is when the latest gap of this owner's partitions began. It is 0 without a gap, and
 	// while all peers can write, because only a peer that has stood down needs it.
 	GapEpoch uint64
+	Storage  Storage
 }
 
 func (h *Health) identity(p Process) Identity {
@@ -105,7 +106,7 @@ const (
 	HasLease   Flags = 1 << iota
 	Withdrawn        // it requests no lease, so that it is removed
 	Abstains         // it is listed as a voter but has forgotten its vote
-	WantsLeave       // it was told to leave
+	WantsLeave       // it was told to leave, or yields
 	Drained          // it wants to leave and has nothing left to hand off
 	CaughtUp         // it is reserved, and has reconciled its escrow and handed in its strays
 	WantsEpoch       // it needs the reports to be repeated
@@ -127,6 +128,7 @@ func (h *Health) equal(o *Health) bool {
 		h.Delay == o.Delay &&
 		h.Disk == o.Disk &&
 		h.GapEpoch == o.GapEpoch &&
+		h.Storage == o.Storage &&
 		slices.Equal(h.Silent, o.Silent) &&
 		slices.Equal(h.Candidates, o.Candidates) &&
 		slices.Equal(h.Suspects, o.Suspects) &&

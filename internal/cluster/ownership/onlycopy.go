@@ -10,7 +10,7 @@ import "slices"
 // known to have one.
 func (m *Machine) mayStoreCounts(i Identity) bool {
 	isPlaceholder := i.Instance == 0
-	return m.keepsDurable && !i.Diskless() && !isPlaceholder
+	return (m.keepsDurable || m.hasYielded) && !i.Diskless() && !isPlaceholder
 }
 
 // mayHaveOnlyCopy reports whether a gap may need the disk of m, which is down or about to be.
@@ -21,7 +21,9 @@ func (g *group) mayHaveOnlyCopy(m *Member) bool {
 	if g.config.Member(m.ID).votes() || !g.recovered {
 		return true // only the reports of an epoch without it show what is missing
 	}
-	return m.Removed <= g.latestLoss
+	// The copies that are left may be complete, but only in the memory of members that had yet to yield.
+	onlyInMemory := g.config.count(func(v *Member) bool { return v.votes() && !v.Diskless() }) == 0
+	return onlyInMemory || m.Removed <= g.latestLoss
 }
 
 // hasEveryPartition reports whether this node has all durable counts, provided that its copies are current.
@@ -44,10 +46,14 @@ func (m *Machine) await(c *Config, members []Identity) {
 	}
 }
 
-// startedWithoutCounts reports whether c is the cluster of a lone newcomer, while this node remembers
-// other members that have the durable counts. Joining it would count every quota from zero.
+// startedWithoutCounts reports whether c is the cluster of a lone newcomer or of nodes without
+// disks, while this node remembers other members that have the durable counts. Joining that cluster would
+// count every quota from zero.
 func (g *group) startedWithoutCounts(c *Config) bool {
-	if g.scope != Primary || g.config.Epoch > 0 || !c.Lone() {
+	if g.scope != Primary || g.config.Epoch > 0 {
+		return false
+	}
+	if !c.Lone() && !prevailsByDisks(false, c) {
 		return false
 	}
 	isListed := func(i Identity) bool { return c.Member(i.ID) != nil }

@@ -21,7 +21,8 @@ type Progress struct {
 	// quorum, or else the down members that may have the only copy of a partition.
 	Missing []string
 	// Merging is set while no member is missing, but counts have yet to reach their owners: those of
-	// a peer in another chain, or those that a member has brought back to a partition that was lost.
+	// a peer in another chain, those of a member that yields, or those that a member has brought back
+	// to a partition that was lost.
 	Merging bool
 }
 
@@ -42,7 +43,7 @@ func (m *Machine) Progress() Progress {
 	} else {
 		s.Missing = s.Unreachable
 	}
-	s.Merging = len(s.Missing) == 0 && (g.seesOtherChain() || g.refillsLostCounts())
+	s.Merging = len(s.Missing) == 0 && (g.seesOtherChain() || m.AwaitsYield() || g.refillsLostCounts())
 
 	if m.provisional != nil {
 		g = m.provisional

@@ -53,6 +53,7 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 
 	g.admit(next, o)
 	g.reviewPace(next, o)
+	g.keepDiskActive(next)
 	divideEscrow(next, o)
 	next.Lease = g.nextLease(next, o)
 	next.Holdoff = max(c.Lease, next.Lease, g.holdoffEnd-g.now)
@@ -122,6 +123,9 @@ func (g *group) admit(next *Config, o opinions) {
 		process, h := g.reach(id)
 		applies := h.is(Connected) && g.peer(id).version == g.config.Version
 		if !applies || !g.endorsedByAll(id, next, o) || g.tooBusyToJoin(h, next) {
+			continue
+		}
+		if h.Storage == Yields && g.needsDisks() && !g.hasRoomForYielder(next) {
 			continue
 		}
 

@@ -49,7 +49,12 @@ func (m *Machine) advanceSuccession() {
 
 	// The wait of one lease duration lets all leases of the old chain end, and all exits become known.
 	afterExits := g.quorumChanged + g.lease().granted() + turn
-	afterSilence := g.quorumChanged + m.timing.EvictAfter + g.turn(anyPeer)
+	patience := m.timing.EvictAfter
+	if m.storage() == StoresDurable {
+		// Members without a disk have fallen silent before they could yield. Quotas must not wait for them.
+		patience = m.timing.DeadAfter
+	}
+	afterSilence := g.quorumChanged + patience + g.turn(anyPeer)
 	switch {
 	case !g.leaseless():
 		// The old chain is still deciding calls.

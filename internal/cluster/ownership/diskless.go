@@ -1,0 +1,157 @@
+package ownership
+
+import "slices"
+
+// A member without a disk cannot store a durable count, and its vote ends with its process. So while a
+// voter with a disk has durable limits or counts, such a member yields: it leaves as if it had been told
+// to, and its driver then goes on in the client role. Peers of release 0.6 see an ordinary departure.
+
+// Storage is what a node says about itself and durable counts.
+type Storage uint8
+
+const (
+	// Unconcerned is said by a node with a disk but nothing durable, and stands for release 0.6 too.
+	Unconcerned Storage = iota
+	// StoresDurable means that the node has a disk, and durable limits or counts.
+	StoresDurable
+	// Yields means that the node has no disk, and leaves while a voter stores durable counts.
+	Yields
+)
+
+// storage returns Health.Storage.
+func (m *Machine) storage() Storage {
+	switch {
+	case !m.hasDisk:
+		return Yields
+	case m.keepsDurable:
+		return StoresDurable
+	}
+	return Unconcerned
+}
+
+// storageOf returns what a node has said last. That holds while it is unreachable too: a member that
+// stopped yielding at each lost heartbeat would be given partitions again.
+func (g *group) storageOf(id ID) Storage {
+	if id == g.self.ID {
+		return g.storage()
+	}
+	if p := g.peer(id); p != nil && p.beat.Health != nil {
+		return p.beat.Health.Storage
+	}
+	return Unconcerned
+}
+
+// hasVoterThat reports whether a voter of c is known to have said s.
+func (g *group) hasVoterThat(s Storage, c *Config) bool {
+	return c.count(func(m *Member) bool { return m.votes() && g.storageOf(m.ID) == s }) > 0
+}
+
+// needsDisks reports whether only members with a disk should own this group's partitions.
+func (g *group) needsDisks() bool {
+	return g.scope == Primary && g.hasVoterThat(StoresDurable, g.config)
+}
+
+// yields reports whether this node is to hand off its partitions and its vote, because it has no disk.
+func (g *group) yields() bool { return !g.hasDisk && g.needsDisks() }
+
+// wantsLeave reports whether this node asks to leave the group, for either reason.
+func (g *group) wantsLeave() bool { return g.leaving || g.yields() }
+
+// Yielded reports whether this node has no disk, and has left the partitions and the votes to members
+// that have one. The machine is of no further use then, and the node should take the client role.
+func (m *Machine) Yielded() bool {
+	g := m.primary
+	if m.leaving || m.provisional != nil || !g.yields() || g.applied || !g.drained() {
+		return false
+	}
+	me := g.config.Member(m.self.ID)
+	return me == nil || (me.Status == Left && g.announced())
+}
+
+// Anew returns the machine of a new member with the given ID, in place of one that has yielded. It keeps
+// what the driver has said about the node, and nothing about the cluster.
+func (m *Machine) Anew(now Time, id ID) *Machine {
+	next := &Machine{
+		self:         m.self,
+		timing:       m.timing,
+		unreplicated: m.unreplicated,
+		maxTransfers: m.maxTransfers,
+		load:         m.load,
+		keepsDurable: m.keepsDurable,
+		now:          now,
+	}
+	next.self.ID = id
+	next.primary = newGroup(next, Primary, len(m.primary.partitions))
+	return next
+}
+
+// AwaitsYield reports whether a member without a disk is still a voter, although it is to yield.
+func (m *Machine) AwaitsYield() bool {
+	g := m.primary
+	return g.needsDisks() && g.hasVoterThat(Yields, g.config)
+}
+
+// Vacant reports whether this node is sure that members without a disk may own partitions again. A
+// member with a disk that is down or silent may be the one with the durable counts.
+func (m *Machine) Vacant() bool {
+	g := m.primary
+	unheard := func(o *Member) bool { return o.remains() && !o.Diskless() && !g.reachesVoter(o) }
+	return g.hasLease() && !g.needsDisks() && g.config.count(unheard) == 0
+}
+
+// keepDiskActive makes sure that next gives the partitions to a member that does not yield. Otherwise
+// the last member with a disk would hand its counts to those without one when it stops.
+func (g *group) keepDiskActive(next *Config) {
+	if !g.needsDisks() || !g.hasVoterThat(Yields, next) {
+		return
+	}
+
+	var chosen *Member
+	for i := range next.Members {
+		m := &next.Members[i]
+		if !m.votes() || g.storageOf(m.ID) == Yields {
+			continue
+		}
+		if m.isActive() {
+			return
+		}
+		// One that is active now is preferred, so that the choice does not alternate.
+		if before := g.config.Member(m.ID); chosen == nil || (before != nil && before.isActive()) {
+			chosen = m
+		}
+	}
+	if chosen != nil {
+		chosen.Status = Active
+	}
+}
+
+// hasRoomForYielder reports whether next can admit one more node that only hands in its strays. The
+// others should stay a majority, so that quotas do not wait for such nodes if they fall silent.
+func (g *group) hasRoomForYielder(next *Config) bool {
+	yielders := next.count(func(m *Member) bool { return m.votes() && g.storageOf(m.ID) == Yields })
+	others := next.voters() - yielders
+	return yielders == 0 || yielders+1 < others
+}
+
+// prevailsByDisks reports whether a chain that stores durable counts wins over other, whatever their age
+// and size. If its nodes joined a chain without disks, quotas would count from zero there.
+// A chain that does not work may be out of date, so it does not win over one that waits for a disk.
+func prevailsByDisks(working bool, other *Config) bool {
+	matters := func(m Member) bool { return !m.Diskless() && (m.votes() || (m.remains() && !working)) }
+	return !slices.ContainsFunc(other.Members, matters)
+}
+
+// chooseByDisks decides between this node's chain and that of m, if only one stores durable counts.
+func (g *group) chooseByDisks(m *Message, sender *Health) (adopt, decided bool) {
+	if sender == nil {
+		return false, false
+	}
+	if sender.Storage == Yields && g.needsDisks() && prevailsByDisks(g.hasQuorum, m.Config) {
+		return false, true
+	}
+	storesDurable := sender.Storage == StoresDurable && m.Config.Member(m.From.ID).votes()
+	if storesDurable && !g.hasDisk && prevailsByDisks(sender.is(HasLease), g.config) {
+		return true, true
+	}
+	return false, false
+}
