@@ -6,8 +6,10 @@ import { test } from 'node:test';
 
 import { runNode, writeFiles } from './harness.mjs';
 
-test('an application that was written for release 0.4 keeps its counters', async () => {
-  const directory = writeFiles({ 'package.json': '{ "name": "shop" }', 'main.mjs': readFileSync('released/app.mjs') });
-  const output = await runNode([join(directory, 'main.mjs')]);
-  assert.deepEqual(output, { stdout: readFileSync('released/0.4.txt', 'utf8'), stderr: '' });
-});
+for (const [release, program] of [['0.4', 'app.mjs'], ['0.5', 'adapters.mjs']]) {
+  test(`an application that was written for release ${release} keeps its counters`, async () => {
+    const directory = writeFiles({ 'package.json': '{ "name": "shop" }', 'main.mjs': readFileSync(`released/${program}`) });
+    const output = await runNode([join(directory, 'main.mjs')]);
+    assert.deepEqual(output, { stdout: readFileSync(`released/${release}.txt`, 'utf8'), stderr: '' });
+  });
+}
