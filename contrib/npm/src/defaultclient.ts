@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 
 import { Client } from './client.js';
 import { MurmurateError } from './errors.js';
+import { variable } from './variable.js';
 
 const HOW_TO_START = 'Start a node with "npx murmurate serve" or startNode(), or set MURMURATE_SERVER to the addresses of your nodes';
 
@@ -10,7 +11,7 @@ const clients = new Map<string, Client>();
 
 /** Returns the client of middleware that was given none. It follows MURMURATE_SERVER, which `startNode` changes. */
 export function defaultClient(): Client {
-  const server = process.env.MURMURATE_SERVER ?? '';
+  const server = variable('MURMURATE_SERVER') ?? '';
   let client = clients.get(server);
   if (!client) {
     client = createClient(server);
@@ -38,7 +39,7 @@ function createClient(server: string): Client {
 }
 
 function readToken(): string | undefined {
-  const file = process.env.MURMURATE_TOKEN_FILE;
+  const file = variable('MURMURATE_TOKEN_FILE');
   if (!file) return undefined;
   try {
     return readFileSync(file, 'utf8');

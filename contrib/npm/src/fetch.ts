@@ -4,6 +4,7 @@ import { describeBriefly, type Incoming } from './description.js';
 import { isAlreadySent, watchDirectResponse } from './directresponse.js';
 import { Gate, type Arrival } from './gate.js';
 import { joinHeaders } from './headers.js';
+import { handlerCounter } from './limit/handler.js';
 import { UnnamedLimit } from './limit/unnamed.js';
 import { throttledLog } from './log.js';
 import { statusOfDenial } from './ondenied.js';
@@ -46,14 +47,14 @@ export function fetchHandler<R extends Request, Rest extends unknown[]>(
   const { peer, ...options } = fetchOptions;
   const gate = new Gate(options, PROXIES);
   const subject = subjects.get(handler) ?? `${handler.name} ${handler.toString().replace(/\s+/g, '')}`;
-  const limit = UnnamedLimit.of(options, fetchHandler, subject);
+  const limit = UnnamedLimit.of(options, fetchHandler, 'handler', subject);
   const knowsCaller = Boolean(options.key ?? options.ip ?? peer);
   if (options.limit !== undefined && !knowsCaller) {
     warn('a Request has no address, so all callers of a fetchHandler share its limit; give it key, ip or peer');
   }
 
   const wrapper = async (...args: [R, ...Rest]): Promise<Response> => {
-    const placed = limit ? gate.named(limit.nameByOrigin('handler')) : gate;
+    const placed = limit ? gate.named(handlerCounter(limit)) : gate;
     return limitFetch(placed, args, {
       request: args[0],
       bindings: args[1],

@@ -7,6 +7,7 @@ import type { Client } from './client.js';
 import { defaultClient } from './defaultclient.js';
 import { Description, type Disclosed, type Incoming } from './description.js';
 import { RefusedError } from './errors.js';
+import { warnIfShared } from './limit/doubt.js';
 import type { Rates } from './limit/rates.js';
 import { LocalLimit } from './local/limit.js';
 import { throttledLog } from './log.js';
@@ -53,6 +54,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
   readonly #log = throttledLog();
   readonly #named = new Map<string, Gate<Args>>();
   readonly #localLimits = new WeakMap<Rates, LocalLimit>();
+  #hasReachedNode = false;
 
   constructor(options: GateOptions<Args>, proxies: Proxies<Args[0]>) {
     checkOptions(options);
@@ -111,6 +113,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
           await description.add(answer.needs);
           continue;
         }
+        if (!this.#hasReachedNode) this.#noteAnswer(answer, client);
         const verdict = this.#countLocally(answer, client, arrival, call, incoming);
         this.#warnings.observe(args[0], call, incoming, verdict);
         return { verdict: withByteHeaders(verdict), sentAt };
@@ -121,6 +124,14 @@ export class Gate<Args extends [object, ...unknown[]]> {
     } finally {
       buffer.release();
     }
+  }
+
+  /** A name matters to deploys and to other services only once a node has counted under it. */
+  #noteAnswer(answer: Verdict | undefined, client: Client): void {
+    // The answers of the failure modes have no decision.
+    if (!answer?.decision) return;
+    this.#hasReachedNode = true;
+    warnIfShared(this.#options.name ?? '', client);
   }
 
   /** In the local failure mode, records a node's answer, or decides if there is none. */

@@ -6,6 +6,7 @@ import type { StatusCode } from 'hono/utils/http-status';
 import { encodeForm } from './body/urlencoded.js';
 import { limitFetch } from './fetch.js';
 import { Gate } from './gate.js';
+import { honoCounter, limits } from './limit/hono.js';
 import { UnnamedLimit } from './limit/unnamed.js';
 import { throttledLog } from './log.js';
 import type { MiddlewareOptions } from './options.js';
@@ -25,12 +26,12 @@ export function honoMiddleware(options: HonoOptions = {}): MiddlewareHandler {
   const limit = UnnamedLimit.of(options, honoMiddleware);
   const needsPeer = options.limit !== undefined && !options.key && !options.ip;
 
-  return async (context: Context, next) => {
+  const middleware: MiddlewareHandler = async (context: Context, next) => {
     // This is the binding of @hono/node-server.
     const { incoming } = (context.env ?? {}) as { incoming?: IncomingMessage };
     if (needsPeer && !incoming) warn('this server gives Hono no address, so all callers share a limit; give honoMiddleware key or ip');
 
-    const placed = limit ? gate.named(limit.nameByOrigin(routeLabel(context))) : gate;
+    const placed = limit ? gate.named(honoCounter(limit, context.req)) : gate;
     const response = await limitFetch(placed, [context], {
       request: context.req.raw,
       bindings: context.env,
@@ -44,13 +45,8 @@ export function honoMiddleware(options: HonoOptions = {}): MiddlewareHandler {
     });
     replaceResponse(context, response);
   };
-}
-
-/** Returns the method and the pattern for which the running middleware was registered, with the prefixes of `route`. */
-function routeLabel({ req }: Context): string {
-  // eslint-disable-next-line @typescript-eslint/no-deprecated -- hono/route fails if it is required and the application imports Hono
-  const route = req.matchedRoutes[req.routeIndex];
-  return route ? `${route.method} ${route.path}` : 'not found';
+  if (limit) limits.set(middleware, limit);
+  return middleware;
 }
 
 async function handle(context: Context, next: () => Promise<void>): Promise<Response> {

@@ -4,7 +4,7 @@ import type { ParameterizedContext as Context, Next } from 'koa';
 
 import { Gate } from './gate.js';
 import { setHeaders } from './headers.js';
-import { expectOnePlace } from './limit/doubt.js';
+import { koaCounter, limits } from './limit/koa.js';
 import { UnnamedLimit } from './limit/unnamed.js';
 import { NodeArrival } from './nodehttp.js';
 import type { MiddlewareOptions } from './options.js';
@@ -27,10 +27,10 @@ export function koaMiddleware<C extends Context = Context>(options: KoaOptions<C
   const gate = new Gate(options, PROXIES);
   const limit = UnnamedLimit.of(options, koaMiddleware);
 
-  return async (context, next) => {
+  const middleware = async (context: C, next: Next): Promise<void> => {
     const { request, req, res } = context;
     if (options.limit === undefined) warnOfUpgrades(req.socket);
-    const placed = limit ? gate.named(counterOf(limit, context)) : gate;
+    const placed = limit ? gate.named(koaCounter(limit, context)) : gate;
     const arrival = new NodeArrival(request, req, res, () => pathsOf(context), context);
     const { verdict } = await placed.enter(arrival, [context]);
     if (res.headersSent) return; // by another middleware, such as a timeout
@@ -46,13 +46,8 @@ export function koaMiddleware<C extends Context = Context>(options: KoaOptions<C
       throw error;
     }
   };
-}
-
-/** The `routerPath` of @koa/router stays set after a route has passed the request on, so it cannot choose the counter. */
-function counterOf(limit: UnnamedLimit, { routerPath }: Context): string {
-  const counter = limit.nameByOrigin('app');
-  expectOnePlace(limit, counter, String(routerPath), 'Koa does not say where middleware was added');
-  return counter;
+  if (limit) limits.set(middleware, limit);
+  return middleware;
 }
 
 /** Koa's error handler removes all headers, except those in the error's `headers`. */

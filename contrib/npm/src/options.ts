@@ -22,6 +22,8 @@ export interface MiddlewareOptions<Args extends unknown[], Reply = unknown> {
   onlyFailures?: boolean | ((response: Reply) => boolean | Promise<boolean>) | undefined;
   /** Limits with the same name and period share a counter. Default: a counter for each route or mount. */
   name?: string | undefined;
+  /** The name of this service, which keeps the counters of limits without a `name` through deploys. Default: MURMURATE_APPLICATION. */
+  application?: string | undefined;
   /** Default: a client of the nodes in MURMURATE_SERVER, or else of 127.0.0.1:7380. */
   client?: Client | undefined;
   /** The only policy to apply. Default: every policy that matches. */
@@ -50,6 +52,7 @@ const OPTION_TYPES: Record<string, string[]> = {
   onlyFailures: ['boolean', 'function'],
   onDenied: ['function'],
   name: ['string'],
+  application: ['string'],
   client: ['object'],
   policy: ['string'],
   key: ['function'],

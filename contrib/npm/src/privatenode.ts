@@ -8,6 +8,7 @@ import { closeDefaultClient } from './defaultclient.js';
 import { MurmurateError } from './errors.js';
 import { NodeProcess } from './nodeprocess.js';
 import { isObject } from './transport.js';
+import { variable } from './variable.js';
 
 export interface NodeOptions {
   /** A configuration file with policies. Its listeners, cluster, tokens, webhook and data directory are ignored. */
@@ -55,6 +56,12 @@ export async function startNode(options: NodeOptions = {}): Promise<PrivateNode>
     await withdraw();
     await daemon.stop();
   });
+}
+
+/** @internal Reports whether a client uses a node that this process or its parent has started with `startNode`. */
+export function isPrivate(client: Client): boolean {
+  const addresses = [variable(PRIVATE_VARIABLE), ...running.map((variables) => variables[PRIVATE_VARIABLE])];
+  return addresses.includes(client.cluster);
 }
 
 function configFileOf(options: unknown): string | undefined {

@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import type { Client } from './client.js';
 import { Counters, MAX_HITS, type Count } from './counter.js';
 import { MurmurateError, UnavailableError } from './errors.js';
+import { chosenApplication } from './limit/application.js';
+import { doubtApplication, warnIfShared } from './limit/doubt.js';
 import { RecentCounts } from './recent.js';
 
 const MAX_WINDOW_MS = 366 * 24 * 60 * 60 * 1000;
@@ -14,6 +16,8 @@ export interface StoreOptions {
    * Default: derived from the limiter's `limit` and `windowMs`.
    */
   prefix?: string | undefined;
+  /** The name of this service, which keeps a store without a `prefix` apart from those of others. Default: MURMURATE_APPLICATION. */
+  application?: string | undefined;
 }
 
 export interface HitCount {
@@ -34,6 +38,9 @@ export class MurmurateStore {
   prefix: string;
   private readonly client: Client;
   private readonly recent = new RecentCounts();
+  private readonly applicationOption: string | undefined;
+  private hasOwnPrefix = true;
+  private application: string | undefined;
   private windowMs = NaN;
   private logger: Logger = console;
 
@@ -42,6 +49,7 @@ export class MurmurateStore {
       throw new TypeError('client: expected a Client, as in new MurmurateStore({ client: new Client() })');
     }
     this.client = options.client;
+    this.applicationOption = options.application;
     this.prefix = options.prefix ?? '';
   }
 
@@ -49,7 +57,10 @@ export class MurmurateStore {
   init({ windowMs, limit, logger }: { windowMs: number; limit?: unknown; logger?: Logger | undefined }): void {
     this.logger = logger ?? console;
     this.windowMs = Math.ceil(windowMs);
-    this.prefix ||= `${typeof limit === 'number' ? limit : 'any'}-in-${this.windowMs}:`;
+    if (!this.prefix) {
+      this.prefix = `${typeof limit === 'number' ? limit : 'any'}-in-${this.windowMs}:`;
+      this.hasOwnPrefix = false;
+    }
     this.counters(); // reports a bad window at startup
   }
 
@@ -57,6 +68,7 @@ export class MurmurateStore {
     const id = this.id(key);
     const saturated = (this.recent.get(id)?.hits ?? 0) >= MAX_HITS;
     const count = this.remember(id, await this.counters().add(id, saturated ? 0 : 1), 1);
+    warnIfShared(this.prefix, this.client);
     return { totalHits: Math.max(count.hits, 1), resetTime: new Date(count.resetAt) };
   }
 
@@ -109,9 +121,19 @@ export class MurmurateStore {
 
   /** Hashing admits keys of any length and content, and keeps prefixes from running into keys. */
   private id(key: unknown): string {
+    this.application ??= this.findApplication();
+    const scope = this.application === '' ? [this.prefix] : [this.application, this.prefix];
     return createHash('sha256')
-      .update(JSON.stringify([this.prefix, String(key)]))
+      .update(JSON.stringify([...scope, String(key)]))
       .digest('base64url');
+  }
+
+  /** Returns "" if the application has given a prefix, because that is how services share their counts. */
+  private findApplication(): string {
+    if (this.hasOwnPrefix) return '';
+    const application = chosenApplication(this.applicationOption);
+    doubtApplication(application, this.prefix);
+    return application;
   }
 
   /** Records the cluster's count. Without one, this process continues from the last that it saw. */

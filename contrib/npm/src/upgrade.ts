@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { Incoming } from './description.js';
 import { EXPRESS_PROXIES } from './express.js';
 import { Gate } from './gate.js';
+import { NOWHERE } from './limit/lasting.js';
 import { UnnamedLimit } from './limit/unnamed.js';
 import { throttledLog } from './log.js';
 import { describe } from './noderequest.js';
@@ -26,7 +27,7 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
   if (options.onlyFailures || 'onDenied' in options) {
     throw new TypeError('an upgrade has no response, so limitUpgrades takes neither onlyFailures nor onDenied: remove them');
   }
-  const limit = UnnamedLimit.of(options, limitUpgrades, 'upgrades');
+  const limit = UnnamedLimit.of(options, limitUpgrades, 'upgrades', 'upgrades');
   const log = throttledLog();
   const fail = (error: unknown): Verdict => {
     log(`an upgrade is answered with 500: ${String(error)}`);
@@ -45,7 +46,7 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
     const app = expressOf(server);
     if (app) Object.setPrototypeOf(request, app.request);
 
-    const placed = limit ? gate.named(limit.nameByOrigin('upgrades')) : gate;
+    const placed = limit ? gate.named(counterOf(limit)) : gate;
     void decide(placed, request, socket)
       .catch(fail)
       .then((verdict) => {
@@ -55,6 +56,10 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
       });
     return true;
   };
+}
+
+function counterOf(limit: UnnamedLimit): string {
+  return limit.application ? limit.nameByCreation(NOWHERE) : limit.nameByOrigin('upgrades');
 }
 
 async function decide<R extends IncomingMessage>(gate: Gate<[R]>, request: R, socket: Duplex): Promise<Verdict> {

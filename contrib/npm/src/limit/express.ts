@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { expressOf, serverOf } from '../upgradewarning.js';
 import { askForName, expectOnePlace } from './doubt.js';
 import { limits, Tree, type Handle, type Layer, type Place, type Route } from './expresstree.js';
+import { NOWHERE, routeAddress, type Address } from './lasting.js';
 import type { UnnamedLimit } from './unnamed.js';
 
 /** Bounds the search for the part of a path that enclosing applications have taken. */
@@ -35,7 +36,7 @@ interface RoutedRequest extends IncomingMessage {
 /** Names the counter of the route or mount at which Express has called a limit's middleware with `next`. */
 export function expressCounter(limit: UnnamedLimit, request: RoutedRequest, next: unknown): string {
   const { app } = request;
-  const router = app?._router ?? app?.router;
+  const router = routerOf(app);
   if (!app || !router) return hiddenCounter(limit, request);
 
   const tree = Tree.of(router);
@@ -51,11 +52,11 @@ export function expressCounter(limit: UnnamedLimit, request: RoutedRequest, next
     if (!route) return counter;
     const routePlaces = tree.placesOfRoute(route);
     const routePlace = choose(routePlaces, request, nested)?.place ?? routePlaces[0];
-    return limit.nameByOrigin(routePlace?.label ?? String(route.path), `${app.path()} ${routePlace?.ordinal ?? 0}`);
+    if (limit.application) return nameByCreation(limit, request, hiddenRouteAddress(app, route, routePlace, request));
+    return limit.nameByOrigin(routePlace?.label ?? String(route.path), `${app.path()} ${routePlace?.rank.ordinal ?? 0}`);
   }
 
-  place.counter ??= limit.nameAt(place.label, place.ordinal);
-  const counter = nested ? nestedCounter(limit, app, place, onRoute.length > 0) : place.counter;
+  const counter = nested ? nestedCounter(limit, request, app, place, onRoute.length > 0) : counterAt(limit, place);
   // Unwrapped middleware in `use` gets the router's `next`, so this call comes from a function on the route.
   const isAlsoHidden = route !== undefined && onRoute.length === 0 && place.mounts.some(({ handle }) => limits.has(handle));
   if (isAlsoHidden) askForName(limit, counter, HIDDEN);
@@ -64,14 +65,63 @@ export function expressCounter(limit: UnnamedLimit, request: RoutedRequest, next
   return counter;
 }
 
+function counterAt(limit: UnnamedLimit, place: Place): string {
+  place.counter ??= limit.application ? limit.nameByAddress(place.address, place.rank) : limit.nameAt(place.label, place.rank);
+  return place.counter;
+}
+
 /**
  * A nested application cannot see its siblings, which may have the same prefix.
  * One that is mounted on a router does not even know its own.
  */
-function nestedCounter(limit: UnnamedLimit, app: Application, place: Place, isOnRoute: boolean): string {
+function nestedCounter(limit: UnnamedLimit, request: RoutedRequest, app: Application, place: Place, isOnRoute: boolean): string {
   const hasFullPattern = app.parent !== undefined && isOnRoute;
-  const detail = `${app.path()} ${place.ordinal}`;
-  return hasFullPattern ? limit.nameAt(place.label, detail) : limit.nameByOrigin(place.label, detail);
+  const { label, address, rank } = place;
+  if (!limit.application) {
+    const detail = `${app.path()} ${rank.ordinal}`;
+    return hasFullPattern ? limit.nameAt(label, rank, detail) : limit.nameByOrigin(label, detail);
+  }
+
+  if (hasFullPattern) {
+    place.nestedCounter ??= limit.nameByAddress(routeAddress(address.method, prefixOf(app) + address.pattern), rank);
+    return place.nestedCounter;
+  }
+  // The order of creation cannot tell apart two uses of one middleware.
+  const use = rank.ordinal === 0 ? '' : ` ${rank.ordinal + 1}`;
+  return nameByCreation(limit, request, { method: address.method, pattern: prefixOf(app) + address.pattern + use });
+}
+
+/** Returns the address of the route whose handler has called a limit's middleware. */
+function hiddenRouteAddress(app: Application, route: Route, place: Place | undefined, request: RoutedRequest): Address {
+  // The handler may serve several of the route's methods, and a caller must not get a counter for each.
+  const hasOneMethod = !route.methods._all && Object.keys(route.methods).length === 1;
+  const method = hasOneMethod ? routedMethod(route, request).toUpperCase() : '';
+  return routeAddress(method, prefixOf(app) + (place?.address.pattern ?? String(route.path)));
+}
+
+/** The limits that the outermost application shows have addresses, so adding one must not renumber a hidden limit. */
+function nameByCreation(limit: UnnamedLimit, request: RoutedRequest, address: Address): string {
+  return limit.nameByCreation(address, ({ id }) => {
+    const router = routerOf(outermostOf(request));
+    return !router || !Tree.of(router).shown.has(id);
+  });
+}
+
+function outermostOf(request: RoutedRequest): Application | undefined {
+  const server = serverOf(request.socket);
+  const served = server && (expressOf(server) as Application | undefined);
+  let app = served ?? request.app;
+  while (app?.parent) app = app.parent;
+  return app;
+}
+
+function routerOf(app: Application | undefined): Handle | undefined {
+  return app?._router ?? app?.router;
+}
+
+/** Express joins the mounts as they are, so each one at "/" adds a slash. */
+function prefixOf(app: Application): string {
+  return app.path().replace(/\/+(?=\/|$)/g, '');
 }
 
 /**
@@ -79,7 +129,7 @@ function nestedCounter(limit: UnnamedLimit, app: Application, place: Place, isOn
  * value. A second route may have the middleware too, or may only have passed the request on to it.
  */
 function hiddenCounter(limit: UnnamedLimit, request: RoutedRequest, route?: Route): string {
-  const counter = limit.nameByOrigin('app');
+  const counter = limit.application ? nameByCreation(limit, request, NOWHERE) : limit.nameByOrigin('app');
   const prefix = request.baseUrl?.toLowerCase() ?? '';
   const place = route ? `${routedMethod(route, request)} ${prefix} ${String(route.path)}` : prefix;
   expectOnePlace(limit, counter, place, HIDDEN);

@@ -1,7 +1,9 @@
 // Express does not tell middleware where it is mounted, so this file reads that from the routers' stacks.
 import { METHODS } from 'node:http';
 
-import { nextOrdinal } from './origin.js';
+import { mountPattern, type Compiled, type Pattern } from './expresspattern.js';
+import { routeAddress, subtreeAddress, type Address } from './lasting.js';
+import { nextRank, type Rank } from './rank.js';
 import type { UnnamedLimit } from './unnamed.js';
 
 /** Middleware, which has a stack if it is a router. */
@@ -11,15 +13,11 @@ export interface Handle {
   __original?: Handle;
 }
 
-export interface Layer {
+export interface Layer extends Compiled {
   handle: Handle;
   route?: Route;
   /** Within a route. It is undefined for `all`. */
   method?: string;
-  /** Express 4 keeps only the compiled pattern. */
-  regexp?: RegExp;
-  /** The pattern, which the routers of early Express 5 releases do not keep. */
-  rawPath?: Pattern;
   /** Routers without `rawPath` return true, and leave the matched text in `path`. */
   match(path: string): boolean | { path: string };
   path?: string;
@@ -31,21 +29,24 @@ export interface Route {
   methods: Record<string, boolean | undefined>;
 }
 
-type Pattern = string | RegExp | Pattern[];
-
 /** A route, or a use of a limit. */
 export interface Place {
   /** The layers that each take a prefix off the path, outermost first. */
   mounts: Layer[];
   /** The method in lower case, if the place has only one. */
   method: string | undefined;
+  /** What names the place if the application has chosen a name. */
+  address: Address;
+  /** What names it otherwise. It differs between Express 4 and 5. */
   label: string;
-  /** Tells apart places with the same label. */
-  ordinal: number;
+  /** Tells apart places with the same address, or else with the same label. */
+  rank: Rank;
   /** The last `baseUrl` that has led here, if there was no other place to choose. */
   matchedBase?: string;
   /** The name of the counter, unless the application is nested. It is set by the first request. */
   counter?: string;
+  /** The same for a route of a nested application, if the application has chosen a name. */
+  nestedCounter?: string;
 }
 
 /** The limit of each middleware that needs default names. */
@@ -55,8 +56,10 @@ const trees = new WeakMap<Handle, Tree>();
 
 /** The places under one application's router. */
 export class Tree {
+  /** The ids of the limits' origins. */
+  readonly shown = new Set<string>();
   readonly #places = new Map<UnnamedLimit | undefined, Map<Route | undefined, Place[]>>();
-  readonly #ordinals = new Map<string, number>();
+  readonly #counts = new Map<string, number>();
   readonly #stacks: { stack: Layer[]; length: number }[] = [];
 
   /** Reads the router again only if something has been added to it or to a nested one. */
@@ -112,13 +115,20 @@ export class Tree {
   #add(limit: UnnamedLimit | undefined, route: Route | undefined, mounts: Layer[], method?: string): void {
     const prefix = mounts.map(patternOf).join('');
     const label = route ? `${method?.toUpperCase() ?? 'ALL'} ${prefix}${String(route.path)}` : `app ${prefix}`;
-    const ordinal = nextOrdinal(this.#ordinals, [label, limit?.kind].join('\n'));
+    const address = addressOf(route, mounts, method);
+    const rank = nextRank(this.#counts, limit?.application ? limit.identityAt(address) : [label, limit?.kind].join('\n'));
+    if (limit) this.shown.add(limit.origin.id);
     const byRoute = this.#places.get(limit) ?? new Map<Route | undefined, Place[]>();
     const places = byRoute.get(route) ?? [];
-    places.push({ mounts, method, label, ordinal });
+    places.push({ mounts, method, address, label, rank });
     byRoute.set(route, places);
     this.#places.set(limit, byRoute);
   }
+}
+
+function addressOf(route: Route | undefined, mounts: Layer[], method = ''): Address {
+  const prefix = mounts.map(mountPattern).join('');
+  return route ? routeAddress(method.toUpperCase(), prefix + String(route.path)) : subtreeAddress(prefix);
 }
 
 function unwrap(handle: Handle): Handle {

@@ -1,22 +1,28 @@
 import { isObject } from '../transport.js';
 import { askForName, expectOnePlace } from './doubt.js';
-import { addedLimits, limits, PHASES, routeLimits } from './fastifyuses.js';
-import { nextOrdinal } from './origin.js';
+import { addedLimits, declaredRoutes, limits, PHASES, routeLimits } from './fastifyuses.js';
+import { NOWHERE, routeAddress, subtreeAddress, type Address } from './lasting.js';
+import { nextOrdinal, nextRank, rankOf, type Rank } from './rank.js';
 import type { UnnamedLimit } from './unnamed.js';
 
 /** A Fastify instance. That of a plugin has its parent as its prototype. */
 interface Instance {
   prefix?: string;
+  server?: object;
 }
 
 interface RoutedRequest {
+  server?: Instance;
   routeOptions?: { url?: string | undefined; method?: string | string[] | undefined };
 }
 
 /** A call of `addHook` with a limit. */
 interface Scope {
   limit: UnnamedLimit;
-  name: string;
+  prefix: string;
+  rank: Rank;
+  /** It is set by the first request. */
+  counter?: string;
 }
 
 /** The `this` of a hook that Fastify calls with no function in between. */
@@ -32,6 +38,9 @@ const scopesByInstance = new WeakMap<Instance, Scope[]>();
 
 /** How often each request has met each limit, and each kind of limit on its route. */
 const visitsByRequest = new WeakMap<RoutedRequest, Map<UnnamedLimit | string, number>>();
+
+/** The counters of each instance's routes, by the limit and then by its place, if the application has chosen a name. */
+const routeCounters = new WeakMap<Instance, Map<UnnamedLimit, Map<string, string>>>();
 
 /** Makes a limit's hook recognizable. */
 export function trackHook(hook: (...args: never[]) => void, limit: UnnamedLimit): void {
@@ -58,29 +67,91 @@ export function fastifyCounter(limit: UnnamedLimit, request: RoutedRequest, rece
   const scopes = scopesOf(instance).filter((scope) => scope.limit === limit);
   const visit = nextOrdinal(visits, limit);
   const scope = scopes[visit];
-  if (scope) return scope.name;
+  if (scope) return scopeCounter(scope);
 
   const isOnRoute = isDirect || routeLimits.get(instance)?.has(limit);
-  if (isOnRoute) return limit.nameAt(routeLabel(request, instance), nextOrdinal(visits, limit.kind));
+  if (isOnRoute) return routeCounter(limit, request, instance, nextOrdinal(visits, limit.kind));
 
   const counter = hiddenCounter(limit, request, WRAPPED);
   if (visit > 0) askForName(limit, counter, WRAPPED);
   return counter;
 }
 
+function scopeCounter(scope: Scope): string {
+  const { limit, prefix, rank } = scope;
+  scope.counter ??= limit.application ? limit.nameByAddress(subtreeAddress(prefix), rank) : limit.nameAt(`app ${prefix}`, rank);
+  return scope.counter;
+}
+
+/** `visit` is the number of limits of this kind that the request has already met on its route. */
+function routeCounter(limit: UnnamedLimit, request: RoutedRequest, instance: Instance, visit: number): string {
+  const label = routeLabel(request, instance);
+  if (!limit.application) return limit.nameAt(label, rankOf(visit, visit + 1));
+
+  const place = `${label}\n${visit}`;
+  const known = routeCounters.get(instance)?.get(limit)?.get(place);
+  if (known !== undefined) return known;
+
+  const address = requestedAddress(request, instance);
+  const counter = limit.nameByAddress(address, routeRank(limit, address, instance, visit));
+  const byLimit = routeCounters.get(instance) ?? new Map<UnnamedLimit, Map<string, string>>();
+  const byPlace = byLimit.get(limit) ?? new Map<string, string>();
+  routeCounters.set(instance, byLimit.set(limit, byPlace.set(place, counter)));
+  return counter;
+}
+
+/** Routes that differ only in their constraints or a final slash have one address, so their limits are numbered together. */
+function routeRank(limit: UnnamedLimit, address: Address, { server }: Instance, visit: number): Rank {
+  const identity = limit.identityAt(address);
+  const routes = (server && declaredRoutes.get(server)) ?? [];
+  const tiedByRoute = routes.map(({ methods, url, limits: used }) => {
+    const declared = routeAddress(methodOf(methods), url);
+    return used.filter((other) => other.identityAt(declared) === identity);
+  });
+  // No route is recorded if the application is not watched.
+  const index = Math.max(tiedByRoute.findIndex((tied) => tied.includes(limit)), 0);
+  const ordinal = tiedByRoute.slice(0, index).flat().length + visit;
+  return rankOf(ordinal, Math.max(tiedByRoute.flat().length, ordinal + 1));
+}
+
 /** Nothing says where the hook was added. One counter for all its routes cannot admit too much. */
 function hiddenCounter(limit: UnnamedLimit, request: RoutedRequest, reason: string): string {
-  const counter = limit.nameByOrigin('app');
+  const counter = limit.application ? limit.nameByCreation(NOWHERE, ({ id }) => !isShown(id, request)) : limit.nameByOrigin('app');
   expectOnePlace(limit, counter, routeLabel(request, {}), reason);
   return counter;
 }
 
 function routeLabel({ routeOptions }: RoutedRequest, { prefix = '' }: Instance): string {
   if (routeOptions?.url === undefined) return `not found ${prefix}`;
-  // Fastify adds routes of its own for one handler: HEAD beside GET, and a plugin's "/" with and without the slash.
-  const methods = [routeOptions.method].flat();
-  const method = methods.includes('GET') || methods.includes('HEAD') ? 'GET' : methods.sort().join(',');
-  return `${method} ${routeOptions.url.replace(/\/+$/, '')}`;
+  // Fastify adds a plugin's "/" both with and without the slash.
+  return `${methodOf([routeOptions.method].flat())} ${routeOptions.url.replace(/\/+$/, '')}`;
+}
+
+function requestedAddress({ routeOptions }: RoutedRequest, { prefix = '' }: Instance): Address {
+  if (routeOptions?.url === undefined) return { method: '', pattern: `${prefix} not found`.trimStart() };
+  return routeAddress(methodOf([routeOptions.method].flat()), routeOptions.url);
+}
+
+/** Beside a route with GET, Fastify adds one for HEAD, which does not show the other methods. Both must have one counter. */
+function methodOf(methods: (string | undefined)[]): string {
+  return methods.includes('GET') || methods.includes('HEAD') ? 'GET' : methods.toSorted().join(',');
+}
+
+/** Reports whether the limit with this origin is on a route or a plugin of the request's application. */
+function isShown(id: string, { server: instance }: RoutedRequest): boolean {
+  if (!isInstance(instance)) return false;
+  const routes = (instance.server && declaredRoutes.get(instance.server)) ?? [];
+  const shown = [...routes.flatMap((route) => route.limits), ...scopeLimits(rootOf(instance))];
+  return shown.some(({ origin }) => origin.id === id);
+}
+
+function scopeLimits(instance: Instance): UnnamedLimit[] {
+  const own = scopesOf(instance).map(({ limit }) => limit);
+  return [...own, ...childrenOf(instance).flatMap(scopeLimits)];
+}
+
+function childrenOf(instance: Instance): Instance[] {
+  return internal(instance, 'fastify.children') as Instance[];
 }
 
 /** Hooks cannot be added once Fastify serves, so all plugins are read at the first request. */
@@ -89,15 +160,15 @@ function scopesOf(instance: Instance): Scope[] {
   return scopesByInstance.get(instance) ?? [];
 }
 
-function readPlugin(instance: Instance, inherited: Scope[], ordinals: Map<string, number>): void {
+function readPlugin(instance: Instance, inherited: Scope[], counts: Map<string, number>): void {
   const scopes = [...inherited];
-  const label = `app ${instance.prefix ?? ''}`;
+  const { prefix = '' } = instance;
   for (const limit of ownLimits(instance, inherited)) {
-    const ordinal = nextOrdinal(ordinals, `${label}\n${limit.kind}`);
-    scopes.push({ limit, name: limit.nameAt(label, ordinal) });
+    const identity = limit.application ? limit.identityAt(subtreeAddress(prefix)) : `${prefix}\n${limit.kind}`;
+    scopes.push({ limit, prefix, rank: nextRank(counts, identity) });
   }
   scopesByInstance.set(instance, scopes);
-  for (const child of internal(instance, 'fastify.children') as Instance[]) readPlugin(child, scopes, ordinals);
+  for (const child of childrenOf(instance)) readPlugin(child, scopes, counts);
 }
 
 /** Returns the limits that a plugin itself has added, in the order in which they run. */

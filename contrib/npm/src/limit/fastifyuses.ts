@@ -6,7 +6,7 @@ import { isObject } from '../transport.js';
 import type { UnnamedLimit } from './unnamed.js';
 
 type Method = (this: object, ...args: unknown[]) => unknown;
-type Recorder = (instance: object, args: unknown[]) => void;
+type Recorder = (instance: object, args: unknown[], name: string) => void;
 
 /** The hooks that can refuse a request, in the order in which they run. */
 export const PHASES = ['onRequest', 'preValidation', 'preHandler'];
@@ -20,6 +20,17 @@ export const addedLimits = new WeakMap<object, { phase: unknown; limit: UnnamedL
 
 /** The limits that were in the options of each instance's routes. */
 export const routeLimits = new WeakMap<object, Set<UnnamedLimit>>();
+
+/** A route with limits, as the application has declared it. */
+export interface DeclaredRoute {
+  methods: string[];
+  /** With the prefixes of its plugins. */
+  url: string;
+  limits: UnnamedLimit[];
+}
+
+/** The routes of each application, by the server that all its plugins have, in the order in which they were added. */
+export const declaredRoutes = new WeakMap<object, DeclaredRoute[]>();
 
 // An application that was created before this module was loaded is not watched.
 subscribe('fastify.initialization', (message) => {
@@ -35,14 +46,25 @@ function recordHook(instance: object, [phase, hook]: unknown[]): void {
   addedLimits.set(instance, [...earlier, { phase, limit }]);
 }
 
-function recordRoute(instance: object, args: unknown[]): void {
-  const options = args.find(isObject);
-  for (const hook of PHASES.flatMap((phase) => options?.[phase])) {
-    const limit = limits.get(hook as object);
-    if (!limit) continue;
-    const known = routeLimits.get(instance) ?? new Set();
-    routeLimits.set(instance, known.add(limit));
-  }
+function recordRoute(instance: object, args: unknown[], name: string): void {
+  const options = args.find(isObject) ?? {};
+  const hooks = PHASES.flatMap((phase) => options[phase]);
+  const used = hooks.flatMap((hook) => limits.get(hook as object) ?? []);
+  if (used.length === 0) return;
+  routeLimits.set(instance, new Set([...(routeLimits.get(instance) ?? []), ...used]));
+
+  const { server, prefix } = instance as { server: object; prefix: string };
+  const isShorthand = name !== 'route';
+  const url = isShorthand ? args[0] : (options.url ?? options.path);
+  if (typeof url !== 'string') return; // the handler of requests that have no route
+  const declared = isShorthand ? [name === 'all' ? 'GET' : name] : [options.method].flat();
+  const routes = declaredRoutes.get(server) ?? [];
+  routes.push({
+    methods: declared.map((method) => String(method).toUpperCase()),
+    url: (url.startsWith('/') ? prefix.replace(/\/$/, '') : prefix) + url,
+    limits: used,
+  });
+  declaredRoutes.set(server, routes);
 }
 
 /** The methods that are running. A replacement calls the method that it has replaced, which is the same use. */
@@ -55,7 +77,7 @@ function watch(instance: object, name: string, record: Recorder, method: unknown
   const watched = new Proxy(method as Method, {
     apply(target, receiver: object | undefined, args: unknown[]): unknown {
       if (running.has(name)) return Reflect.apply(target, receiver, args);
-      record(receiver ?? instance, args);
+      record(receiver ?? instance, args, name);
       running.add(name);
       try {
         return Reflect.apply(target, receiver, args);

@@ -2,6 +2,8 @@ import { readFileSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { nextOrdinal, type Rank } from './rank.js';
+
 /** The exported function that the application has called. */
 export type Factory = (...args: never[]) => unknown;
 
@@ -34,12 +36,18 @@ const createdByGroup = new Map<string, number>();
  * The identity consists of the calling files and a number among similar limits from those files. It has
  * no line numbers or absolute paths, and does not depend on the order in which modules are loaded.
  */
-export class Origin {
+export class Origin implements Rank {
   /** The name in the application's package.json, or "". */
   readonly application: string;
   /** The file, line and column that created the limit, for the log. */
   readonly location: string;
-  readonly #identity: string;
+  /** The calling files. */
+  readonly files: string;
+  /** The number among similar limits from those files. */
+  readonly ordinal: number;
+  /** The identity. It is the same again when code that has served creates its limit again. */
+  readonly id: string;
+  readonly #group: string;
   readonly #site: Site;
 
   /** Limits whose `traits` differ are numbered separately. */
@@ -56,27 +64,27 @@ export class Origin {
     // Code that runs again after its limit has served is being reloaded, or creates the middleware
     // for each request. It gets its earlier numbers again, because new ones would be fresh counters.
     if (!site.hasServed) site.ordinals.push(nextOrdinal(createdByGroup, group));
-    const ordinal = site.ordinals[site.created % site.ordinals.length];
+    const ordinal = site.ordinals[site.created % site.ordinals.length] ?? 0;
     site.created++;
 
     this.application = project.name;
     this.location = frames[0] ? `${portablePath(frames[0].file, project)}:${frames[0].position}` : 'an unknown place';
-    this.#identity = [group, ordinal].join('\n');
+    this.files = [...files].join('\n');
+    this.ordinal = ordinal;
+    this.id = [group, ordinal].join('\n');
+    this.#group = group;
     this.#site = site;
   }
 
-  /** Returns the identity for a request, and records that the limit is in use. */
-  serve(): string {
+  /** Records that the limit is in use. */
+  serve(): void {
     this.#site.hasServed = true;
-    return this.#identity;
   }
-}
 
-/** Returns 0 the first time that it is called for a key, then 1, and so on. */
-export function nextOrdinal<K>(counts: Map<K, number>, key: K): number {
-  const ordinal = counts.get(key) ?? 0;
-  counts.set(key, ordinal + 1);
-  return ordinal;
+  /** Reports whether the same files have created a similar limit. */
+  isTied(): boolean {
+    return createdByGroup.get(this.#group) !== 1;
+  }
 }
 
 /** Returns the application's part of the call stack, innermost first. */

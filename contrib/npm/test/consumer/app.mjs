@@ -11,7 +11,7 @@ const limiter = (prefix, options) =>
     windowMs: 3_600_000,
     standardHeaders: 'draft-7',
     keyGenerator: (request) => request.query.key,
-    store: new MurmurateStore({ client, prefix }),
+    store: new MurmurateStore({ client, prefix, application: 'shop' }),
     ...options,
   });
 

@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 
 import { build } from 'esbuild';
-import { startNode } from 'murmurate';
 
 import { send } from './frameworks.mjs';
-import { eventually, readmeExample, runNode, writeFiles } from './harness.mjs';
+import { eventually, readmeExample, runNode, startCluster, writeFiles } from './harness.mjs';
+import { lastingName } from './node_modules/murmurate/dist/limit/lasting.js';
 
 const route = readmeExample('x-real-ip');
 
@@ -62,16 +62,16 @@ function createNextProject(t, files) {
 }
 
 const NEXT = 'node_modules/next/dist/bin/next';
-const nextOptions = (cwd) => ({ cwd, env: { ...process.env, NEXT_TELEMETRY_DISABLED: '1', NO_COLOR: '1' } });
+const nextOptions = (cwd, variables) => ({ cwd, env: { ...process.env, NEXT_TELEMETRY_DISABLED: '1', NO_COLOR: '1', ...variables } });
 
-async function startNext(t, project) {
-  const child = spawn(process.execPath, [NEXT, 'start', '--hostname', '127.0.0.1', '--port', '0'], nextOptions(project));
+async function startNext(t, project, variables) {
+  const child = spawn(process.execPath, [NEXT, 'start', '--hostname', '127.0.0.1', '--port', '0'], nextOptions(project, variables));
   t.after(() => child.kill('SIGKILL'));
-  child.stderr.pipe(process.stderr);
   let output = '';
+  child.stderr.on('data', (chunk) => (output += chunk));
   child.stdout.on('data', (chunk) => (output += chunk));
   await eventually('Next.js to be ready', () => output.includes('Ready'));
-  return { address: output.match(/127\.0\.0\.1:\d+/)[0] };
+  return { address: output.match(/127\.0\.0\.1:\d+/)[0], output: () => output };
 }
 
 const needsNext = process.env.CI === 'true' || existsSync(join(process.env.NEXT_PROJECT, NEXT));
@@ -80,21 +80,47 @@ test('two instances of a Next.js build share a counter for each route', { skip: 
   const project = createNextProject(t, {
     'app/login/route.js': route,
     'app/users/[id]/route.js': route,
-    'app/named/route.js': readmeExample('app/login/route.js'),
+    'app/(shop)/named/route.js': readmeExample('app/login/route.js'),
+    'app/methods/route.js': `${route}
+      export const PUT = fetchHandler(() => new Response(), { limit: '9/min', ip: () => '192.0.2.1' });
+      export const DELETE = PUT;`,
   });
   const { stdout, stderr } = await promisify(execFile)(process.execPath, [NEXT, 'build'], nextOptions(project));
   assert.doesNotMatch(stdout + stderr, /node_modules\/@?murmurate/, `the build warns of the package:\n${stdout}${stderr}`);
 
-  const node = await startNode();
-  t.after(node.close);
-  const servers = await Promise.all([startNext(t, project), startNext(t, project)]);
   const post = async (server, target, ip) => (await send(server, { method: 'POST', target, headers: [['x-real-ip', ip]] })).status;
-  // The instances meet their routes in different orders.
-  await post(servers[1], '/users/0', '192.0.2.2');
-  for (const path of ['/login?', '/users/', '/named?']) {
-    const statuses = [];
-    for (let i = 0; i < 6; i++) statuses.push(await post(servers[i % 2], path + i, '192.0.2.1'));
-    assert.deepEqual(statuses, [200, 200, 200, 200, 200, 429], path);
-    assert.equal(await post(servers[0], `${path}0`, '192.0.2.2'), 200);
+  for (const application of [undefined, 'shop']) {
+    await t.test(application ? 'with MURMURATE_APPLICATION' : 'without it', async (t) => {
+      const [node] = await startCluster(t, 1);
+      const variables = { MURMURATE_SERVER: `http://${node.address}`, MURMURATE_APPLICATION: application };
+      const servers = await Promise.all([startNext(t, project, variables), startNext(t, project, variables)]);
+      // The instances meet their routes in different orders.
+      await post(servers[1], '/users/0', '192.0.2.2');
+      for (const path of ['/login?', '/users/', '/named?']) {
+        const statuses = [];
+        for (let i = 0; i < 6; i++) statuses.push(await post(servers[i % 2], path + i, '192.0.2.1'));
+        assert.deepEqual(statuses, [200, 200, 200, 200, 200, 429], path);
+        assert.equal(await post(servers[0], `${path}0`, '192.0.2.2'), 200);
+      }
+      if (application) await assertLastingNames(servers[0]);
+    });
   }
 });
+
+/** These names contain nothing of the build, so the next one has them too. */
+async function assertLastingNames(server) {
+  assert.doesNotMatch(server.output(), /murmurate:/);
+  const routes = [
+    ['POST', '/users/7', '/users/[id]', 1],
+    ['POST', '/named', '/named', 1],
+    ['PUT', '/methods', '/methods', 2],
+    ['DELETE', '/methods', '/methods', 2],
+    ['POST', '/methods', '/methods', 1],
+  ];
+  for (const [method, target, route, number] of routes) {
+    const { headers } = await send(server, { method, target, headers: [['x-real-ip', '192.0.2.3'], ['content-length', '0']] });
+    const name = lastingName({ application: 'shop', method: '', pattern: `${route} handler`, period: '60000', key: 'address' }, number);
+    assert.equal(headers['ratelimit-policy'].split(';')[0], `"${name}"`);
+  }
+  await eventually('the warning of the two handlers in one file', () => server.output().includes('only its order'));
+}

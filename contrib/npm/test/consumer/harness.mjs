@@ -24,8 +24,8 @@ export async function eventually(what, holds) {
 }
 
 /** Starts a process and returns it with its output up to the line "ready". `t` needs only `after`. */
-export async function startProcess(t, command, args) {
-  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+export async function startProcess(t, command, args, variables = {}) {
+  const child = spawn(command, args, { env: { ...process.env, ...variables }, stdio: ['ignore', 'pipe', 'pipe'] });
   const exited = once(child, 'close');
   const kill = () => (child.kill('SIGKILL'), exited);
   t.after(kill);

@@ -60,7 +60,34 @@ test('instances of the Express example share their limit through a cluster', asy
   let output = '';
   for (const { address } of await startCluster(t, 2)) {
     const directory = writeFiles({ 'app.mjs': expressApp, 'main.mjs': main });
-    output += (await runNode([join(directory, 'main.mjs')], { MURMURATE_SERVER: `http://${address}` })).stdout;
+    const variables = { MURMURATE_SERVER: `http://${address}`, MURMURATE_APPLICATION: 'shop' };
+    const { stdout, stderr } = await runNode([join(directory, 'main.mjs')], variables);
+    assert.equal(stderr, '');
+    output += stdout;
   }
   assert.deepEqual(output.trim().split('\n').map(Number), FIVE_OF_SIX);
+});
+
+test('the examples log no warning on a shared node', async (t) => {
+  const [{ address }] = await startCluster(t, 1);
+  const serve = "const server = app.listen(0, '127.0.0.1'); await once(server, 'listening');";
+  const post = (path) => `show(await fetch('http://127.0.0.1:' + server.address().port + '${path}', { method: 'POST' }));`;
+  const stubs = 'function authenticate(req, res, next) { req.user = { id: 7 }; next(); } const sendMail = (req, res) => res.end();';
+  const snippets = ["name: 'mail'", "'/reports'", "'5/15min'", "'/search'"].map(readmeExample);
+  const paths = ['/login', '/api/invite', '/reports', '/search'];
+  const programs = [
+    [expressApp, stubs, ...snippets, serve, ...paths.map(post), 'server.close();'],
+    [readmeExample('new Koa()'), serve, post('/login'), 'server.close();'],
+    [readmeExample('Fastify()'), "await app.listen({ port: 0, host: '127.0.0.1' }); const { server } = app;", post('/login'), 'await app.close();'],
+    [readmeExample('new Hono()'), "show(await app.request('/login', { method: 'POST' }, { incoming: { socket: { remoteAddress: '::1' } } }));"],
+    [readmeExample('x-real-ip'), "show(await POST(new Request('http://app.test/', { headers: { 'x-real-ip': '192.0.2.1' } })));"],
+  ];
+  const prelude = "import { once } from 'node:events'; const show = (response) => console.log(response.headers.get('ratelimit-policy'));";
+  for (const parts of programs) {
+    const directory = writeFiles({ 'main.mjs': [prelude, ...parts].join('\n') });
+    const variables = { MURMURATE_SERVER: `http://${address}`, MURMURATE_APPLICATION: 'shop' };
+    const { stdout, stderr } = await runNode([join(directory, 'main.mjs')], variables);
+    assert.match(stdout, /^("(shop-|minute).*\n)+$/);
+    assert.equal(stderr, '');
+  }
 });
