@@ -30,6 +30,7 @@ func Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler 
 
 // Limit is like the function [Limit], but counts across the node's cluster. It logs a warning if the
 // node reaches no other member, even without Options.Logger, unless Options.Alone is set.
+// Name your service with [httpapi.WithApplication] or the environment variable MURMURATE_APPLICATION.
 func (n *Node) Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
 	return httpapi.Limit(n, rate, opts...)
 }
@@ -54,6 +55,7 @@ func (n *Node) prepareLimits(o *Options) {
 	scope := routescope.Of(n)
 	scope.Logger = weak.Make(o.Logger)
 	scope.Reset = resetInline
+	scope.Alone = o.Alone
 	if !o.Alone {
 		scope.WhyAlone = whyNodeIsAlone
 		joinsCluster.Store(true)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
@@ -13,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // Limit returns middleware that admits each client at a rate such as "5/min", "100/15min" or
@@ -29,12 +31,14 @@ import (
 // are those of [Middleware].
 //
 // Each wrapped handler has its own counters, so a limit around a router counts all its routes
-// together. Instances of a program find the same counter by the route's pattern and the handler's
-// name. If the router gives no complete pattern, they also rely on the order in which the limits
-// were created. [WithName] replaces all of that.
+// together. In a cluster, name your service with [WithApplication] or the environment variable
+// MURMURATE_APPLICATION. Its instances then find the same counter by the route's method and pattern.
+// Without that name they also rely on the names of functions, and sometimes on the order of the
+// limits, which a deploy can change. [WithName] replaces all of that.
 //
-// Limit logs a warning if clients seem to share the address of a proxy, or if the node counts
-// without its cluster. It uses the logger of [WithLogger], or the node's, or [slog.Default].
+// Limit logs a warning if clients seem to share the address of a proxy, if the node counts without
+// its cluster, or if a counter could be confused with another.
+// It uses the logger of [WithLogger], or the node's, or [slog.Default].
 //
 // Like [http.Handle], Limit panics if an argument is invalid.
 func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Handler {
@@ -46,8 +50,32 @@ func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Ha
 	if l.limit.hasName {
 		return l.wrapNamed
 	}
-	l.mounts = l.scope.NewLimit(l.inline.Period.String() + " " + l.Key.Describe())
+	id := l.identity()
+	if name, warning := l.scope.CheckApplication(id.Application); warning != "" {
+		l.warn(warning, "application", name)
+	}
+	l.mounts = l.scope.NewLimit(l.inline.Period.String()+" "+l.Key.Describe(), id)
 	return l.wrapRoute
+}
+
+// identity returns what all routes of l are known by. It is zero unless the application has a name.
+func (l *rateLimit) identity() routelimit.Identity {
+	application := l.scope.Application(l.limit.application)
+	if application == "" {
+		return routelimit.Identity{}
+	}
+	period := strconv.FormatInt(l.rate.Period().Milliseconds(), 10)
+	if l.limit.rate != nil {
+		period = routelimit.AnyPeriod
+	}
+	kind := l.Key.Describe()
+	if l.Key.Kind() == policy.KeyIP {
+		kind = routelimit.AddressKind
+	}
+	if l.Key.Kind() == policy.KeyFunc {
+		kind = routelimit.FunctionKind
+	}
+	return routelimit.Identity{Application: application, Period: period, Kind: kind}
 }
 
 // rateLimit is the state that the handlers of one Limit share.
@@ -62,7 +90,7 @@ type rateLimit struct {
 	// These fields are unused with WithName.
 	rate   routelimit.Rate
 	mounts *routescope.Limit
-	routes sync.Map // from a mountedRoute to its *routelimit.Limit
+	routes sync.Map // from a mountedRoute to its *routeLimit
 }
 
 // newRateLimit returns the limit, or describes the first invalid argument.

@@ -17,11 +17,13 @@ type limitSettings struct {
 	route    func(*http.Request) string
 	rate     func(*http.Request) string
 	burst    *int64
+
+	application string // from WithApplication
 }
 
 // misplaced reports whether any of them was given to another function, which would ignore it.
 func (s *limitSettings) misplaced() bool {
-	given := s.key != nil || s.hasName || s.route != nil || s.rate != nil || s.burst != nil
+	given := s.key != nil || s.hasName || s.route != nil || s.rate != nil || s.burst != nil || s.application != ""
 	return given && !s.accepted
 }
 
@@ -30,9 +32,21 @@ func WithKey(key Key) Option {
 	return func(s *settings) { s.limit.key = &key }
 }
 
+// WithApplication names the service that a [Limit] belongs to, in place of the environment variable
+// MURMURATE_APPLICATION. The limit is then known by that name, its route's method and pattern, its
+// shortest period and its kind of key. So its counts and overrides outlast changes to the code, and
+// other services on the cluster do not share them.
+//
+// Setting or changing the name restarts the counts once, and overrides must be set again. It has no
+// effect on a limit with [WithName], or on one that counts only in its process. Empty: the variable.
+func WithApplication(name string) Option {
+	return func(s *settings) { s.limit.application = name }
+}
+
 // WithName names the counters of a [Limit], in 1 to 1,024 bytes. Limits with the same name, period
 // and key share a counter, on any route and in any program that uses the same cluster. The name
-// appears in the rate limit headers.
+// appears in the rate limit headers. To share with Node.js or Python, count by address or with
+// [ByFunc], because other keys include their source, as in "header:x-api-key=k1".
 func WithName(name string) Option {
 	return func(s *settings) {
 		s.limit.hasName = true

@@ -37,7 +37,7 @@ func (l *rateLimit) wrapRoute(next http.Handler) http.Handler {
 }
 
 func (h *limitedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	route := routescope.Route{Pattern: h.patternOf(r), Stripped: lostPrefix(r)}
+	route := h.routeOf(w, r)
 	passed := routescope.Pass(r.Context(), h.mount, route.Pattern)
 	route.Depth = passed.Depth()
 	if r.Pattern == "" && !h.aroundRouter.Load() {
@@ -54,6 +54,31 @@ func (h *limitedRoute) noteRouter(r *http.Request) {
 	}
 }
 
+// routeDeclarer is the ResponseWriter of the adapters for gin and Echo. They are modules with versions
+// of their own, so the method must stay as it is.
+type routeDeclarer interface {
+	// LimitedRoute returns the route or subtree that the limit was added to, such as "POST /login"
+	// or "/api/*". It returns "/" for the whole application, and "" if it cannot tell.
+	LimitedRoute() string
+}
+
+// routeOf returns how r has reached h, apart from the depth.
+func (h *limitedRoute) routeOf(w http.ResponseWriter, r *http.Request) routescope.Route {
+	pattern := h.patternOf(r)
+	if !h.mount.InApplication() {
+		return routescope.Route{Pattern: pattern, Stripped: lostPrefix(r)}
+	}
+	if h.limit.limit.route == nil {
+		return routescope.Route{Pattern: pattern, Method: h.mount.MethodOf(r)}
+	}
+	// The adapters cannot give this route through WithRoute, whose result is also part of the names
+	// that are derived from code.
+	if adapter, ok := w.(routeDeclarer); ok && pattern == "" {
+		pattern = adapter.LimitedRoute()
+	}
+	return routescope.Route{Pattern: pattern, Given: true}
+}
+
 func (h *limitedRoute) patternOf(r *http.Request) string {
 	switch {
 	case h.limit.limit.route != nil:
@@ -68,20 +93,21 @@ func (h *limitedRoute) patternOf(r *http.Request) string {
 // routeLimit is a route and its limit.
 type routeLimit struct {
 	route routescope.Route
-	limit *routelimit.Limit
+	name  *routescope.Name
+	limit routelimit.Limit
 }
 
 // limitOf returns the limit of a route to h.
 func (h *limitedRoute) limitOf(route routescope.Route) *routelimit.Limit {
 	first := h.first.Load()
-	if first != nil && first.route == route {
-		return first.limit
+	if first != nil && first.route == route && !first.name.Stale() {
+		return &first.limit
 	}
-	limit := h.limit.limitOf(h.mount, route)
-	if first == nil {
-		h.first.Store(&routeLimit{route, limit})
+	found := h.limit.limitOf(h.mount, route)
+	if first == nil || first.route == route {
+		h.first.Store(found)
 	}
-	return limit
+	return &found.limit
 }
 
 // mountedRoute identifies the counters of a [Limit] without a name.
@@ -91,18 +117,18 @@ type mountedRoute struct {
 }
 
 // limitOf returns the limit of a route, which it names at the first request.
-func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *routelimit.Limit {
+func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *routeLimit {
 	key := mountedRoute{mount, route}
-	if limit, known := l.routes.Load(key); known {
-		return limit.(*routelimit.Limit)
+	if stored, known := l.routes.Load(key); known && !stored.(*routeLimit).name.Stale() {
+		return stored.(*routeLimit)
 	}
-	name, warning := mount.Name(route)
-	if warning != "" {
-		l.warn(warning, "pattern", route.Pattern)
+	name := mount.Name(route)
+	if name.Warning != "" {
+		l.warn(name.Warning, "pattern", route.Pattern)
 	}
-	limit := l.rate.Limit(name)
-	l.routes.Store(key, &limit)
-	return &limit
+	named := &routeLimit{route: route, name: name, limit: l.rate.Limit(name.Text)}
+	l.routes.Store(key, named)
+	return named
 }
 
 // lostPrefix reports whether a handler such as http.StripPrefix has removed segments from r's path.

@@ -56,7 +56,7 @@ func newSettings(opts []Option) settings {
 func (s *settings) misuse() string {
 	switch {
 	case s.limit.misplaced():
-		return "WithKey, WithName, WithRoute, WithRate and WithBurst are options of Limit: a Middleware takes those from its policies"
+		return "WithApplication, WithKey, WithName, WithRoute, WithRate and WithBurst are options of Limit: a Middleware takes those from its policies"
 	case s.limit.accepted && s.hasPolicy:
 		return "WithPolicy cannot be combined with a rate; use httpapi.Middleware for policies"
 	case s.proxiesErr != nil:

@@ -153,6 +153,9 @@ func (k *Key) Validate() string {
 	return k.misuse
 }
 
+// Kind returns the kind of a Key that has one part, and "" for one that is made of other keys.
+func (k *Key) Kind() policy.KeyKind { return k.kind }
+
 // Describe returns a text that tells keys with different parts apart. It is part of the names of
 // counters, so it must not change.
 func (k *Key) Describe() string {

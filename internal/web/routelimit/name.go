@@ -37,11 +37,16 @@ func limitName(name string, period time.Duration) string {
 // readablePart joins the words of the first line of name into the beginning of a valid name.
 func readablePart(name string) string {
 	firstLine, _, _ := strings.Cut(name, "\n")
-	text := strings.Join(word.FindAllString(firstLine, -1), "-")
+	return joinWords(word.FindAllString(firstLine, -1), maxReadable)
+}
+
+// joinWords returns the beginning of a valid name, of at most maxBytes.
+func joinWords(words []string, maxBytes int) string {
+	text := strings.Join(words, "-")
 	beginsWithLetter := text != "" && policy.ValidName(text[:1])
 	if !beginsWithLetter {
 		text = "limit-" + text
 	}
-	text = text[:min(len(text), maxReadable)]
+	text = text[:min(len(text), maxBytes)]
 	return strings.TrimSuffix(text, "-")
 }

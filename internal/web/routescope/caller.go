@@ -5,16 +5,22 @@ import (
 	"reflect"
 	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 )
 
 // caller describes the code that creates a limit, or wraps a handler in one.
 type caller struct {
 	function  string // the innermost one, apart from the Limit functions themselves
+	line      string // the position in that function
+	wrapper   string // the innermost position outside package httpapi
 	stack     uint64 // a hash of the call stack, which means nothing to another process
 	inRequest bool   // it serves a request, so it runs again for the next one
-	byChi     bool   // the chi router is among the callers
+
+	chiFunctions []string // those of the chi router that are among the callers, innermost first
 }
+
+const httpapiPrefix = "github.com/murmurate/murmurate/httpapi."
 
 var stackSeed = maphash.MakeSeed()
 
@@ -32,6 +38,10 @@ func findCaller() caller {
 		isLimit := strings.HasSuffix(name, ".Limit") || strings.HasSuffix(name, ".LimitOn")
 		if c.function == "" && !isLimit {
 			c.function = name
+			c.line = frame.File + ":" + strconv.Itoa(frame.Line)
+		}
+		if c.wrapper == "" && !strings.HasPrefix(name, httpapiPrefix) {
+			c.wrapper = frame.File + ":" + strconv.Itoa(frame.Line)
 		}
 		switch {
 		case strings.HasPrefix(name, "sync.(*Once)"):
@@ -39,8 +49,8 @@ func findCaller() caller {
 		case servesRequest(name):
 			c.inRequest = true
 			return c
-		case strings.HasPrefix(name, "github.com/go-chi/chi"):
-			c.byChi = true
+		case strings.HasPrefix(name, chiPackage):
+			c.chiFunctions = append(c.chiFunctions, name)
 		}
 	}
 	return c

@@ -3,6 +3,8 @@ package routescope
 import (
 	"net/http"
 	"sync"
+
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 )
 
 // Limit is one call of httpapi.Limit. It is safe for concurrent use.
@@ -10,9 +12,13 @@ type Limit struct {
 	// whole is the mount of all handlers that are wrapped during a request. Routers such as
 	// gorilla/mux do that for every request, and a new mount each time would limit nothing.
 	whole *Mount
+	// createdAt is the position in the source that called httpapi.Limit.
+	createdAt string
 
 	mu     sync.Mutex
 	latest map[wrapping]*Mount
+	// chiSubtree is the order that the mounts from chi's Mount share, or nil.
+	chiSubtree *order
 }
 
 // wrapping is a call stack that wraps a handler, and that handler's name.
@@ -21,23 +27,28 @@ type wrapping struct {
 	handler string
 }
 
-// NewLimit adds a limit to s. kind describes its period and key.
-func (s *Scope) NewLimit(kind string) *Limit {
+// NewLimit adds a limit to s. kind describes its period and key for a name that is derived from code.
+// id lacks the method and the pattern, and is zero unless the application has a name.
+func (s *Scope) NewLimit(kind string, id routelimit.Identity) *Limit {
 	from := findCaller()
-	whole := &Mount{scope: s, group: group{function: from.function, kind: kind}}
+	whole := &Mount{scope: s, group: group{function: from.function, kind: kind}, identity: id, wrapsInRequest: true}
 	// A limit that is created for each request is never numbered, so that it finds its counter again.
 	if !from.inRequest {
 		whole.function = withoutNumbers(from.function)
 		s.place(whole, from.stack)
+		if whole.InApplication() {
+			whole.order = s.newOrder(lineKey{sequence: sequence{identity: id, wrapsInRequest: true}, createdAt: from.line})
+		}
 	}
-	return &Limit{whole: whole, latest: make(map[wrapping]*Mount)}
+	return &Limit{whole: whole, createdAt: from.line, latest: make(map[wrapping]*Mount)}
 }
 
 // Mount returns the mount of l around a handler.
 func (l *Limit) Mount(handler http.Handler) *Mount {
 	from := findCaller()
+	chi := findChiCall(from.chiFunctions)
 	if from.inRequest {
-		return l.whole
+		return l.mountInRequest(chi)
 	}
 	at := wrapping{stack: from.stack, handler: nameOf(handler)}
 
@@ -49,9 +60,39 @@ func (l *Limit) Mount(handler http.Handler) *Mount {
 	if previous != nil && previous.used.Load() {
 		return previous
 	}
-	m := &Mount{scope: l.whole.scope, group: l.whole.group, byChi: from.byChi}
+	m := &Mount{scope: l.whole.scope, group: l.whole.group, identity: l.whole.identity, byChi: len(from.chiFunctions) > 0, chi: chi}
 	m.handler = at.handler
 	m.scope.place(m, from.stack)
+	if m.InApplication() {
+		m.order = l.orderLocked(chi, from.wrapper)
+	}
 	l.latest[at] = m
 	return m
+}
+
+// orderLocked returns the order of a new mount.
+func (l *Limit) orderLocked(chi chiCall, wrappedAt string) *order {
+	if chi == chiMount && l.chiSubtree != nil {
+		return l.chiSubtree
+	}
+	o := l.whole.scope.newOrder(lineKey{sequence: sequence{identity: l.whole.identity}, createdAt: l.createdAt, wrappedAt: wrappedAt})
+	if chi == chiMount {
+		l.chiSubtree = o
+	}
+	return o
+}
+
+// mountInRequest returns the mount for a handler that is wrapped during a request.
+func (l *Limit) mountInRequest(chi chiCall) *Mount {
+	if !l.whole.InApplication() || !chi.isRoute() {
+		return l.whole
+	}
+	// A handler is rebuilding a chi router. The route must keep the method that is in its name.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at := wrapping{handler: string(chi)}
+	if l.latest[at] == nil {
+		l.latest[at] = &Mount{scope: l.whole.scope, group: l.whole.group, identity: l.whole.identity, chi: chi}
+	}
+	return l.latest[at]
 }

@@ -10,6 +10,7 @@ import (
 	"weak"
 
 	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -19,6 +20,9 @@ type Scope struct {
 	// Private is set if no other process uses the counters. Names then need not be stable, so each
 	// mount gets a new one, and a test that builds its own router starts with unused counters.
 	Private bool
+	// Alone is set if the node joins no cluster. Its counts end with the process, and it shares them with
+	// no other service, so its limits do not warn of what a deploy would do to their names.
+	Alone bool
 	// Logger is the node's logger, or nil. It is weak because the user's handler may refer to the node,
 	// which would then never be freed. The node keeps the logger alive.
 	Logger weak.Pointer[slog.Logger]
@@ -37,6 +41,7 @@ type Scope struct {
 	mounts int                        // how many have been placed
 	sites  map[group]map[uint64]*site // by the hash of the call stack
 	owners map[string]int             // the serial of the first mount that used each name
+	ties   ties
 }
 
 // group is what mounts have in common that only their order tells apart.
@@ -69,7 +74,15 @@ func Of(node any) *Scope {
 }
 
 func newScope() *Scope {
-	return &Scope{sites: make(map[group]map[uint64]*site), owners: make(map[string]int)}
+	return &Scope{
+		sites:  make(map[group]map[uint64]*site),
+		owners: make(map[string]int),
+		ties: ties{
+			lines:     make(map[lineKey]*line),
+			sequences: make(map[sequence]int),
+			claims:    make(map[routelimit.Identity][]*claim),
+		},
+	}
 }
 
 // place numbers a new mount that the given call stack has created.
@@ -93,6 +106,13 @@ func (s *Scope) place(m *Mount, stack uint64) {
 	m.round = at.rounds
 	m.late = len(s.owners) > 0
 	at.rounds++
+}
+
+// hasRivals reports whether several places in the program create mounts of g.
+func (s *Scope) hasRivals(g group) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.sites[g]) > 1
 }
 
 // claim reports whether m is the first mount to use name.
