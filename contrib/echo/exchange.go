@@ -19,7 +19,13 @@ type exchange struct {
 	// finished is set once the response to err is complete. Later writes are dropped, or
 	// an error handler that does not check Committed would send its body twice.
 	finished bool
+
+	placement *placement
 }
+
+// LimitedRoute tells httpapi.Limit the subtree of a limit that is not on a single route: "/api/*"
+// for a group, "/" for the application, or "" if it is unknown.
+func (x *exchange) LimitedRoute() string { return x.placement.subtree(x.echo) }
 
 func (x *exchange) Write(p []byte) (int, error) {
 	if x.finished {

@@ -24,15 +24,15 @@ import (
 // error. Echo then calls the error handler again, with a committed response.
 func Middleware(node httpapi.Checker, key httpapi.Key, opts ...httpapi.Option) echo.MiddlewareFunc {
 	opts = append([]httpapi.Option{httpapi.WithAttributes(Value)}, opts...)
-	return adapt(httpapi.Middleware(node, key, opts...))
+	return adapt(httpapi.Middleware(node, key, opts...), nil)
 }
 
-// adapt converts middleware of package httpapi.
-func adapt(middleware func(http.Handler) http.Handler) echo.MiddlewareFunc {
+// adapt converts middleware of package httpapi. p is nil unless that is a limit.
+func adapt(middleware func(http.Handler) http.Handler, p *placement) echo.MiddlewareFunc {
 	limited := middleware(http.HandlerFunc(serveAdmitted))
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
-			x := &exchange{ResponseWriter: c.Response(), echo: c, next: next}
+			x := &exchange{ResponseWriter: c.Response(), echo: c, next: next, placement: p}
 			original := c.Request()
 			r := original.WithContext(context.WithValue(original.Context(), exchangeKey{}, x))
 			c.SetRequest(r)

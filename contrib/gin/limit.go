@@ -14,15 +14,16 @@ import (
 //
 //	router.POST("/login", murmurategin.Limit("5/min"), login)
 //
-// Gin does not tell middleware whether it belongs to a route or a group. So each call of Limit has
-// one counter per client, for all the routes that use its result.
+// Each call of Limit has one counter per client, for all the routes that use its result.
 func Limit(rate string, opts ...httpapi.Option) gin.HandlerFunc {
 	return adapt(murmurate.Limit(rate, forAllRoutes(opts)...))
 }
 
 // LimitOn is like [Limit], but counts in the cluster of a *murmurate.Node or a *client.Client.
-// Instances match their limits by the function that creates them and their order in it. Use
-// [httpapi.WithName] if that order can differ.
+//
+// Name your service with [httpapi.WithApplication] or the environment variable MURMURATE_APPLICATION.
+// Its instances then match their limits by the routes that have them. Otherwise they rely on the
+// function that creates the limits and their order in it, which a deploy can change.
 func LimitOn(node httpapi.Checker, rate string, opts ...httpapi.Option) gin.HandlerFunc {
 	return adapt(httpapi.Limit(node, rate, forAllRoutes(opts)...))
 }

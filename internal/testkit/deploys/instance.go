@@ -1,0 +1,92 @@
+package deploys
+
+import (
+	"bufio"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+// build runs "go build" with args, and returns the path of the binary.
+func build(t *testing.T, args ...string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "service.exe")
+	args = slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary}, args)
+	output, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("go %v: %v\n%s", args, err, output)
+	}
+	return binary
+}
+
+// instance is a running program.
+type instance struct {
+	t   *testing.T
+	url string
+	// stop ends the program and returns all that it has logged.
+	stop func() *testkit.Log
+}
+
+func start(t *testing.T, binary, nodeURL, application string, args []string) *instance {
+	t.Helper()
+	log := new(testkit.Log)
+	cmd := exec.Command(binary, args...)
+	cmd.Env = append(cmd.Environ(), "NODE="+nodeURL, "MURMURATE_APPLICATION="+application)
+	cmd.Stderr = log
+	stdout := testkit.Value(cmd.StdoutPipe())
+	testkit.Must(t, cmd.Start())
+	stop := sync.OnceValue(func() *testkit.Log {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		return log
+	})
+	t.Cleanup(func() { stop() })
+
+	address, err := bufio.NewReader(stdout).ReadString('\n')
+	if err != nil {
+		t.Fatalf("the program has not started: %v\n%s", err, stop())
+	}
+	return &instance{t: t, url: "http://" + strings.TrimSpace(address), stop: stop}
+}
+
+// send sends a request that is written as "POST /login".
+func (in *instance) send(request string) (status int, header http.Header) {
+	in.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r := testkit.Value(http.NewRequestWithContext(in.t.Context(), method, in.url+path, nil))
+	r.Close = true
+	response, err := http.DefaultClient.Do(r)
+	testkit.Must(in.t, err)
+	defer response.Body.Close()
+	return response.StatusCode, response.Header
+}
+
+// want sends a request once for each status.
+func (in *instance) want(request string, statuses ...int) {
+	in.t.Helper()
+	for i, want := range statuses {
+		got, header := in.send(request)
+		if got != want {
+			in.t.Errorf("%s, request %d: got %d, want %d, under %s", request, i+1, got, want, header.Get("Ratelimit-Policy"))
+		}
+	}
+}
+
+// limitName sends a request, and returns the name of its limit that has this readable part and no number.
+func (in *instance) limitName(request, readable string) string {
+	in.t.Helper()
+	_, header := in.send(request)
+	limits := header.Get("Ratelimit-Policy")
+	match := regexp.MustCompile(`"(` + readable + `\.[0-9a-f]{10})"`).FindStringSubmatch(limits)
+	if match == nil {
+		in.t.Fatalf("%s: no limit is called %s in %s", request, readable, limits)
+	}
+	return match[1]
+}
