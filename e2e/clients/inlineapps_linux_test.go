@@ -34,20 +34,27 @@ func goInlineApp(checker httpapi.Checker) inlineApp {
 // expressInlineApp calls n with the npm package of the source tree at root.
 func expressInlineApp(root string, n *harness.Node) inlineApp {
 	return func(t *testing.T, rate string) string {
-		nodeJS := harness.Find(t, "node")
-		modules := testkit.Value(filepath.Abs("../../contrib/npm/node_modules"))
-		if _, err := os.Stat(modules); err != nil {
-			harness.NotInstalled(t, "contrib/npm/node_modules (npm ci --prefix contrib/npm)")
-		}
-
-		// Other tests check the types and the packaging, which take much longer.
-		dir := t.TempDir()
-		harness.Run(t, "", nodeJS, modules+"/typescript/bin/tsc", "--project", root+"/contrib/npm", "--noCheck", "--declaration", "false",
-			"--typeRoots", modules+"/@types", "--outDir", dir+"/node_modules/murmurate")
-		testkit.Must(t, os.Symlink(modules+"/express", dir+"/node_modules/express"))
-		harness.WriteFile(t, dir+"/app.mjs", harness.ReadFile(t, "../testdata/packages/inline_app.mjs"))
-		return serveInlineApp(t, exec.Command(nodeJS, dir+"/app.mjs"), n, rate)
+		source := harness.ReadFile(t, "../testdata/packages/inline_app.mjs")
+		return serveInlineApp(t, expressCommand(t, root, source), n, rate)
 	}
+}
+
+// expressCommand returns the command that runs source with the npm package of the source tree at root.
+func expressCommand(t *testing.T, root, source string) *exec.Cmd {
+	t.Helper()
+	nodeJS := harness.Find(t, "node")
+	modules := testkit.Value(filepath.Abs("../../contrib/npm/node_modules"))
+	if _, err := os.Stat(modules); err != nil {
+		harness.NotInstalled(t, "contrib/npm/node_modules (npm ci --prefix contrib/npm)")
+	}
+
+	// Other tests check the types and the packaging, which take much longer.
+	dir := t.TempDir()
+	harness.Run(t, "", nodeJS, modules+"/typescript/bin/tsc", "--project", root+"/contrib/npm", "--noCheck", "--declaration", "false",
+		"--typeRoots", modules+"/@types", "--outDir", dir+"/node_modules/murmurate")
+	testkit.Must(t, os.Symlink(modules+"/express", dir+"/node_modules/express"))
+	harness.WriteFile(t, dir+"/app.mjs", source)
+	return exec.Command(nodeJS, dir+"/app.mjs")
 }
 
 // fastAPIInlineApp calls n with the Python package of the source tree at root.

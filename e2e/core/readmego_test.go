@@ -2,6 +2,7 @@ package core
 
 import (
 	"go/format"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -49,17 +50,18 @@ func TestReadmeGoInstancesShareALimit(t *testing.T) {
 		// The instances share a host, so each needs ports of its own.
 		`[]string{"api-peers"}`: `[]string{os.Getenv("JOIN")}, Gossip: os.Getenv("GOSSIP"), Peer: "127.0.0.1:0"`,
 	})
+	application := regexp.MustCompile(`MURMURATE_APPLICATION=\w+`).FindString(harness.ReadFile(t, "../../README.md"))
 	seed := testkit.FreeAddr(t)
 	startInstance := func(gossip, secret string) *harness.GoSnippet {
-		return harness.StartGoSnippet(t, binary, "JOIN="+seed, "GOSSIP="+gossip, "CLUSTER_SECRET="+strings.Repeat(secret, 8))
+		return harness.StartGoSnippet(t, binary, application, "JOIN="+seed, "GOSSIP="+gossip, "CLUSTER_SECRET="+strings.Repeat(secret, 8))
 	}
 	first := startInstance(seed, "correct-")
 	second := startInstance("127.0.0.1:0", "correct-")
 	first.WantLogins(t, 200, 200, 200)
 	second.WantLogins(t, 200, 200, 429)
 	first.WantLogins(t, 429)
-	if second.Log.Contains("counts alone") {
-		t.Error("the second instance warns although it has joined")
+	if second.Log.Contains("WARN murmurate:") {
+		t.Error("the limit of the second instance warns although it has joined")
 	}
 
 	startInstance("127.0.0.1:0", "mistyped").AwaitLog(t, "counts alone")
