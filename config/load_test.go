@@ -61,7 +61,7 @@ func TestNothingGivenIsTheDefault(t *testing.T) {
 		"empty policies":    {File: write(t, "c.yaml", "policies: []")},
 		"empty variables":   {Env: []string{"MURMURATE_HTTP_LISTEN=", "MURMURATE_CLUSTER_SECRET_FILE=", "MURMURATE_X="}},
 		"other variables":   {Env: []string{"PATH=/bin", "HTTP_LISTEN=x", "NO_EQUALS_SIGN", "murmurate_http_listen=x"}},
-		"client variables":  {Env: []string{"MURMURATE_SERVER=http://10.0.0.1:7380", "MURMURATE_TOKEN_FILE=/run/token"}},
+		"client variables":  {Env: []string{"MURMURATE_APPLICATION=shop", "MURMURATE_SERVER=http://10.0.0.1:7380", "MURMURATE_TOKEN_FILE=/run/token"}},
 		"default spelt out": {Env: []string{"MURMURATE_LIMITER_MAX_KEYS=10M"}, Flags: map[string]any{"cluster.deadline": time.Duration(0)}},
 	} {
 		if got := mustLoad(t, s); !reflect.DeepEqual(got, Default()) {
