@@ -19,7 +19,7 @@ func build(t *testing.T, args ...string) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "service.exe")
 	args = slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary}, args)
-	output, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+	output, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput() //nolint:gosec // the test chooses the arguments
 	if err != nil {
 		t.Fatalf("go %v: %v\n%s", args, err, output)
 	}
@@ -37,7 +37,7 @@ type instance struct {
 func start(t *testing.T, binary, nodeURL, application string, args []string) *instance {
 	t.Helper()
 	log := new(testkit.Log)
-	cmd := exec.Command(binary, args...)
+	cmd := exec.CommandContext(t.Context(), binary, args...) //nolint:gosec // the test has built it
 	cmd.Env = append(cmd.Environ(), "NODE="+nodeURL, "MURMURATE_APPLICATION="+application)
 	cmd.Stderr = log
 	stdout := testkit.Value(cmd.StdoutPipe())
@@ -64,7 +64,7 @@ func (in *instance) send(request string) (status int, header http.Header) {
 	r.Close = true
 	response, err := http.DefaultClient.Do(r)
 	testkit.Must(in.t, err)
-	defer response.Body.Close()
+	testkit.Must(in.t, response.Body.Close())
 	return response.StatusCode, response.Header
 }
 

@@ -2,6 +2,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"log"
 	"net"
@@ -23,7 +24,7 @@ func Client() *client.Client {
 
 // Serve prints the address at which it serves app, and never returns.
 func Serve(app http.Handler) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		log.Fatal(err)
 	}
