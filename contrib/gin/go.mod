@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/gin-gonic/gin v1.12.0
-	github.com/murmurate/murmurate v0.0.0-20270103032101-356b41e6e646
+	github.com/murmurate/murmurate v0.0.0-20270104225255-9b28c9232f20
 )
 
 require (

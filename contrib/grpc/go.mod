@@ -3,7 +3,7 @@ module github.com/murmurate/murmurate/contrib/grpc
 go 1.26.0
 
 require (
-	github.com/murmurate/murmurate v0.0.0-20270103032101-356b41e6e646
+	github.com/murmurate/murmurate v0.0.0-20270104225255-9b28c9232f20
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260928230214-8a89bd6388cc
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
