@@ -9,6 +9,15 @@ import (
 // Policies returns the policies in force.
 func (n *Node) Policies() *policy.Set { return n.impl().Policies() }
 
+// ClusterPolicies returns the policies of this node, followed by those that only other members have. Why,
+// PeekTarget, the resets, the overrides and ListUsage work for all of them, but checks use only the node's own.
+//
+// It also returns the members that have other policies which it could not read, for example because they
+// run an earlier release. It asks no member if all have the same policies.
+func (n *Node) ClusterPolicies(ctx context.Context) (*policy.Set, []policy.MissingMember) {
+	return n.impl().ClusterPolicies(ctx)
+}
+
 // SetPolicies replaces all policies of this node, without a pause. Checks in progress finish under
 // the old policies. A waiting caller uses the new ones at its next attempt.
 //
@@ -37,6 +46,12 @@ func (n *Node) Explain(r policy.Request) []policy.Explanation {
 // declared. Their names work as policy names in PeekTarget, the resets and the overrides. It returns at most 1,000.
 func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline {
 	return n.impl().InlinePolicies(ctx)
+}
+
+// OverrideSilences says for how long each one-line limit that has overrides has had no check. It returns
+// nothing while a member does not answer, or runs a release that cannot tell.
+func (n *Node) OverrideSilences(ctx context.Context) []policy.Silence {
+	return n.impl().OverrideSilences(ctx)
 }
 
 // InlineDecisions returns how many checks of such limits this node has answered, by the limit's name and

@@ -27,6 +27,19 @@ type Inline struct {
 	KeySource string
 }
 
+// Silence says for how long an inline policy has had no check in the whole cluster.
+type Silence struct {
+	// Policy begins with InlinePrefix.
+	Policy string
+	// For is a time in which it has had none. The last check may be older: a member knows nothing of the time
+	// before it started.
+	For time.Duration
+	// Abandoned is set if that is so long that a deploy may have renamed or removed the limit.
+	Abandoned bool
+	// Successor is an inline policy that seems to have taken the place of an abandoned one. It may be empty.
+	Successor string
+}
+
 // Set returns a set of only this policy, for looking up its counters and overrides. Each limit is named after
 // its period, such as "minute" or "per-15m". The error is an [InputError].
 func (p *Inline) Set() (*Set, error) {

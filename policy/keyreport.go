@@ -18,6 +18,9 @@ type KeyReport struct {
 	// Unread is the number of policies whose counters no owner has reported. They may be
 	// missing from Policies.
 	Unread int
+	// Unsearched lists members that have other policies than this node, and whose policies could not be
+	// read. The key may have counters, overrides and denials in those.
+	Unsearched []MissingMember
 }
 
 // KeyStatus is the part of a [KeyReport] about one policy.

@@ -22,8 +22,8 @@ func newDoctor(sh *shell) *cobra.Command {
 		Long: `Doctor asks one node to examine every member of its cluster, including embedded
 nodes. It reports a missing or weak secret, open ports without tokens, trusted
 proxies such as 0.0.0.0/0, too few nodes, missing disks, too little memory,
-differing versions or policies, and failed readiness conditions. It changes
-nothing, and prints no secret.
+differing versions or policies, failed readiness conditions, and overrides whose
+one-line limit gets no checks. It changes nothing, and prints no secret.
 
 It exits with code 4 if there are warnings, or else with code 5 if a member could
 not be examined. A note describes something that may be intended, and never

@@ -9,13 +9,17 @@ import (
 	"github.com/murmurate/murmurate/internal/web/policyset"
 )
 
-// inlineCounters returns the counters of t under one-line limits, those that deny first. It returns none
-// if the node does not tell, because it is older or the caller is no administrator.
-func (c *client) inlineCounters(ctx context.Context, t target) (found []counters) {
+// countersElsewhere returns the counters of t under one-line limits and under policies that only other members
+// have, those that deny first. It returns none if the node does not tell, because it is older or the caller
+// is no administrator.
+func (c *client) countersElsewhere(ctx context.Context, t target) (found []counters) {
 	t.Policy = ""
 	report, _ := c.why(ctx, t)
+	own, err := c.policyNames(ctx)
 	for _, s := range report.Policies {
-		if !policyset.IsInline(s.Policy) || s.Counters == nil {
+		isForeign := err == nil && !slices.Contains(own, s.Policy)
+		isElsewhere := isForeign || policyset.IsInline(s.Policy)
+		if !isElsewhere || s.Counters == nil {
 			continue
 		}
 		if !s.Counters.notFound() || len(s.Overrides) > 0 {
@@ -32,6 +36,11 @@ func findsNothing(c *counters, err error) bool {
 		return errors.Is(err, errPolicyNeeded)
 	}
 	return c.notFound() && c.Allowed
+}
+
+// allInline reports whether all are the counters of one-line limits.
+func allInline(all []counters) bool {
+	return !slices.ContainsFunc(all, func(c counters) bool { return !policyset.IsInline(c.Policy) })
 }
 
 // policyFlags lists the flags that select the policies of all.

@@ -81,7 +81,8 @@ The rate and burst of a money limit are amounts in its currency. The count of a
 lifetime quota is its new total, not an amount to add.
 
 ` + targetHelp + `
-The command warns on standard error if no request can match KEY.
+The command warns on standard error if no request can match KEY, or if the name of
+a one-line limit may not outlast a deploy.
 
 With --cidr the override applies to each request from that network whose key has
 no override of its own. The smallest network wins. Limits apply to each key
@@ -175,7 +176,10 @@ A temporary layer (see "override set") is listed directly above the override tha
 modifies. The list omits overrides in the configuration.
 
 An override whose policy or limit has been removed is inactive until that policy or
-limit is restored.`,
+limit is restored.
+
+For a one-line limit, the list shows how long it has had no check. It marks the
+override as unused if a deploy may have renamed or removed the limit.`,
 		Example: `  murmurate override list
   murmurate override list --policy api -o json`,
 		Args: arguments(),

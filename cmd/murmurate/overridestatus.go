@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -30,6 +32,10 @@ type overrideStatus struct {
 	Beneath     *overrideStatus   `json:"beneath"`
 	Replaced    []overrideStatus  `json:"replaced"`
 	Warnings    []string          `json:"warnings"`
+
+	InForceUnknown bool   `json:"in_force_unknown"`
+	IdleMS         *int64 `json:"idle_ms"` // nil: not known, or not a one-line limit
+	Abandoned      bool   `json:"abandoned"`
 }
 
 // summary describes o in one line.
@@ -66,6 +72,25 @@ func (o *overrideStatus) effect() string {
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// inForce says whether it has an effect.
+func (o *overrideStatus) inForce() string {
+	switch {
+	case o.InForceUnknown:
+		return "unknown"
+	case o.Abandoned:
+		return "unused"
+	}
+	return yesNo(o.InForce)
+}
+
+// idle says for how long its one-line limit has had no check.
+func (o *overrideStatus) idle() string {
+	if o.IdleMS == nil {
+		return "-"
+	}
+	return millis(*o.IdleMS).Truncate(time.Second).String()
 }
 
 // created says when it was set.
@@ -111,9 +136,35 @@ func (l overrideList) text(w *strings.Builder) {
 	for i := range l.Overrides {
 		o := &l.Overrides[i]
 		rows = append(rows, []string{
-			printable(o.Policy), o.subject(), o.effect(), yesNo(o.InForce), o.expires(),
+			printable(o.Policy), o.subject(), o.effect(), o.inForce(), o.expires(),
 			cmp.Or(printable(o.SetOn), "-"), o.created(), cmp.Or(printable(o.Note), "-"),
 		})
 	}
+	if slices.ContainsFunc(l.Overrides, func(o overrideStatus) bool { return o.IdleMS != nil }) {
+		const beforeNote = 7
+		rows[0] = slices.Insert(rows[0], beforeNote, "NO CHECK FOR")
+		for i := range l.Overrides {
+			rows[i+1] = slices.Insert(rows[i+1], beforeNote, l.Overrides[i].idle())
+		}
+	}
 	table(w, rows)
+	l.notesText(w)
+}
+
+// notesText explains the overrides that may not be in force.
+func (l overrideList) notesText(w *strings.Builder) {
+	var warnings []string
+	for i := range l.Overrides {
+		warnings = append(warnings, l.Overrides[i].Warnings...)
+	}
+	if len(warnings) > 0 {
+		w.WriteString("\n")
+		for _, warning := range slices.Compact(warnings) { // the list is sorted by policy
+			fmt.Fprintf(w, "unused: %s\n", printable(warning))
+		}
+		fmt.Fprintf(w, "fix: %s\n", policyset.SilenceFix)
+	}
+	if slices.ContainsFunc(l.Overrides, func(o overrideStatus) bool { return o.InForceUnknown }) {
+		w.WriteString("\nunknown: this node cannot read the policies of some members; murmurate why KEY names them\n")
+	}
 }

@@ -40,12 +40,16 @@ allow. In scripts, give --tier and --counts.`,
 			meansAnyPolicy := flags.policyName == "" && flags.tier == "" && flags.counts == nil
 			if meansAnyPolicy && findsNothing(&c, err) {
 				t, _ := flags.target(cmd, args) // the peek has checked it
-				inline := node.inlineCounters(cmd.Context(), t)
-				if len(inline) > 0 {
-					c, err = inline[0], nil
+				elsewhere := node.countersElsewhere(cmd.Context(), t)
+				if len(elsewhere) > 0 {
+					c, err = elsewhere[0], nil
 				}
-				if len(inline) > 1 {
-					sh.note("other one-line limits count this key too: give " + policyFlags(inline[1:]))
+				if len(elsewhere) > 1 {
+					others := "policies"
+					if allInline(elsewhere[1:]) {
+						others = "one-line limits"
+					}
+					sh.note("other " + others + " count this key too: give " + policyFlags(elsewhere[1:]))
 				}
 			}
 			if err != nil {

@@ -59,8 +59,12 @@ Other nodes may keep denying for up to a second.`,
 			}
 			done, err := node.reset(cmd.Context(), &t, limit)
 			if after, _ := done.(resetKey); flags.policyName == "" && findsNothing(&after.counters, err) {
-				if inline := node.inlineCounters(cmd.Context(), t); len(inline) > 0 {
-					sh.note("nothing was reset, but a one-line limit counts this key: give " + policyFlags(inline))
+				if elsewhere := node.countersElsewhere(cmd.Context(), t); len(elsewhere) > 0 {
+					other := "another policy"
+					if allInline(elsewhere) {
+						other = "a one-line limit"
+					}
+					sh.note("nothing was reset, but " + other + " counts this key: give " + policyFlags(elsewhere))
 				}
 			}
 			if err != nil {
@@ -120,9 +124,25 @@ var errPolicyNeeded = usagef("--policy NAME is needed")
 // impliedPolicy returns the policy to use when none is named. A reset cannot be
 // undone, so it does not guess among several.
 func impliedPolicy(ctx context.Context, node *client) (string, error) {
-	a, err := node.get(ctx, "/v1/policies")
+	names, err := node.policyNames(ctx)
 	if err != nil {
 		return "", err
+	}
+	var quoted []string
+	for _, name := range names {
+		if name == policy.DefaultName || len(names) == 1 {
+			return name, nil
+		}
+		quoted = append(quoted, strconv.Quote(name))
+	}
+	return "", fmt.Errorf("%w: choose one of %s", errPolicyNeeded, strings.Join(quoted, ", "))
+}
+
+// policyNames returns the names of the node's own policies.
+func (c *client) policyNames(ctx context.Context) ([]string, error) {
+	a, err := c.get(ctx, "/v1/policies")
+	if err != nil {
+		return nil, err
 	}
 	var list struct {
 		Policies []struct {
@@ -130,16 +150,13 @@ func impliedPolicy(ctx context.Context, node *client) (string, error) {
 		} `json:"policies"`
 	}
 	if err := json.Unmarshal(a.body, &list); err != nil {
-		return "", fmt.Errorf("the answer is not a list of policies: %w", err)
+		return nil, fmt.Errorf("the answer is not a list of policies: %w", err)
 	}
 	var names []string
 	for _, p := range list.Policies {
-		if p.Name == policy.DefaultName || len(list.Policies) == 1 {
-			return p.Name, nil
-		}
-		names = append(names, strconv.Quote(p.Name))
+		names = append(names, p.Name)
 	}
-	return "", fmt.Errorf("%w: choose one of %s", errPolicyNeeded, strings.Join(names, ", "))
+	return names, nil
 }
 
 // resetKey is the decision that a check would meet after the reset.

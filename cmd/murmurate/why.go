@@ -60,13 +60,11 @@ The exit code is 0 whether or not KEY is denied.`,
 
 // keyReport is the answer to POST /v1/why.
 type keyReport struct {
-	Policies     []keyStatus `json:"policies"`
-	HistorySince time.Time   `json:"history_since"`
-	Missing      []struct {
-		Member string `json:"member"`
-		Reason string `json:"reason"`
-	} `json:"missing"`
-	Unread int `json:"unread"`
+	Policies     []keyStatus            `json:"policies"`
+	HistorySince time.Time              `json:"history_since"`
+	Missing      []policy.MissingMember `json:"missing"`
+	Unsearched   []policy.MissingMember `json:"unsearched"`
+	Unread       int                    `json:"unread"`
 
 	now    time.Time
 	remedy remedy
@@ -132,7 +130,14 @@ func (c *client) why(ctx context.Context, t target) (keyReport, error) {
 func (r keyReport) MarshalJSON() ([]byte, error) { return r.raw, nil } //nolint:unparam // as json.Marshaler has it
 
 func (r keyReport) text(w *strings.Builder) {
-	if len(r.Policies) == 0 {
+	for _, m := range r.Unsearched {
+		fmt.Fprintf(w, "This node cannot search the policies of %s (%s). Ask that member too.\n", printable(m.Member), printable(m.Reason))
+	}
+	switch {
+	case len(r.Policies) > 0:
+	case len(r.Unsearched) > 0:
+		w.WriteString("The policies that it could search have nothing for this key.\n\n")
+	default:
 		w.WriteString("No counter, override or denial was found for this key.\n")
 		w.WriteString("If a policy's key has several parts, describe the request with --ip, -H and --attr.\n")
 		w.WriteString("If the request lacks a part of the key, it shares one counter with others; murmurate top shows that.\n\n")

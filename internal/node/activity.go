@@ -40,6 +40,9 @@ func (n *Node) startReporting() (*activity.Counts, *topkeys.Recorder) {
 	return &r.counts, r.top
 }
 
+// AddInlineTotals adds the decisions of each one-line limit to the totals that the node records.
+func (n *Node) AddInlineTotals(totals map[activity.Key]uint64) { n.inline.AddTotals(totals) }
+
 func (r *reporter) recordEachTick(ctx context.Context) {
 	ticker := time.NewTicker(activity.TickLength)
 	defer ticker.Stop()
@@ -48,7 +51,9 @@ func (r *reporter) recordEachTick(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			r.records.Record(activity.Ticks(time.Since(r.origin)), r.counts.Totals())
+			totals := r.counts.Totals()
+			r.node.AddInlineTotals(totals)
+			r.records.Record(activity.Ticks(time.Since(r.origin)), totals)
 		}
 	}
 }

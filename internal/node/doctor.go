@@ -28,6 +28,8 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 	var distances map[string]time.Duration
 	var probing sync.WaitGroup
 	probing.Go(func() { distances = n.calls.Distant(ctx, doctor.NearRoundTrip, doctorTimeout) })
+	var abandoned []doctor.Finding
+	probing.Go(func() { abandoned = n.abandonedOverrides(ctx) })
 	replies := n.calls.CallAll(ctx, doctorService, nil, doctorTimeout)
 	probing.Wait()
 
@@ -35,10 +37,7 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 	for _, m := range n.Members() {
 		gossiped[m.ID] = m
 	}
-	var digests map[string]uint64
-	if n.members != nil {
-		digests = n.members.ConfigDigests()
-	}
+	digests := n.policyDigests()
 
 	var members []doctor.Member
 	for _, r := range replies {
@@ -51,7 +50,9 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 		m.Examination, m.NotExamined = readExamination(r)
 		members = append(members, m)
 	}
-	return doctor.NewReport(members)
+	report := doctor.NewReport(members)
+	report.Findings = append(report.Findings, abandoned...) // notes come last
+	return report
 }
 
 // readExamination decodes a member's reply, or says why there is none and what to do instead.
@@ -80,7 +81,7 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	o := &n.options
 	hasDisk := o.DataDir != ""
 	settings := doctor.Node{
-		Alone: o.Alone, Owner: o.Role == base.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
+		Alone: o.Alone, Owner: n.hasOwnerRole(), NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
 		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}
 	ceiling, limited := resources.Ceiling()
@@ -92,8 +93,33 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	}
 	if find := n.serverFindings.Load(); find != nil {
 		found = append(found, (*find)()...)
+		found = append(found, n.serverWithoutPolicies()...)
 	}
 	return json.Marshal(doctor.Examination{Findings: found, HasDisk: hasDisk})
+}
+
+// hasOwnerRole reports the role that the node has now, as the other members see it.
+func (n *Node) hasOwnerRole() bool {
+	for _, m := range n.Members() {
+		if m.ID == n.Name() {
+			return m.Role == base.RoleOwner
+		}
+	}
+	return n.options.Role == base.RoleOwner
+}
+
+// serverWithoutPolicies returns a note if this server has no policies although other members have. An
+// application with only one-line limits is often like that, but a server may have lost its configuration.
+func (n *Node) serverWithoutPolicies() []doctor.Finding {
+	digests := n.policyDigests()
+	if _, hasPolicies := digests[n.Name()]; hasPolicies || len(digests) == 0 {
+		return nil
+	}
+	return []doctor.Finding{{
+		Level: doctor.Note, Check: "policies", Setting: "policies",
+		Problem: "the server has only the built-in policy, so it does not apply the other members' policies to its checks",
+		Fix:     "if applications or gateways check those policies here, give it the same policies",
+	}}
 }
 
 // outdatedSeeds returns a finding if the node is in a cluster that its seeds did not lead to.

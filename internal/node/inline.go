@@ -6,10 +6,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -45,25 +47,20 @@ func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, e
 	return set, err
 }
 
-// setWithOverrides is like setWithCounters, but an inline policy need not be listed.
-func (n *Node) setWithOverrides(name string) (*policy.Set, error) {
-	if !policyset.IsInline(name) {
-		return n.setWithConfigured(context.Background(), name)
+// setWithOverrides is like setWithCounters, but an inline policy need not be listed. A configured one need
+// not exist if t has an override, so that the overrides of a removed policy can be read and removed.
+func (n *Node) setWithOverrides(t *policy.Target) (*policy.Set, error) {
+	if policyset.IsInline(t.Policy) {
+		return n.findInline(context.Background(), t.Policy).Set()
 	}
-	return n.findInline(context.Background(), name).Set()
-}
-
-// setWithConfigured returns the node's policies, or a policy.ErrInput if name lacks only the prefix of an inline policy.
-func (n *Node) setWithConfigured(ctx context.Context, name string) (*policy.Set, error) {
-	set := n.Policies()
-	if _, err := set.Policy(name); err == nil {
+	set, err := n.setWithConfigured(context.Background(), t.Policy)
+	if err == nil {
 		return set, nil
 	}
-	if p := n.findInline(ctx, policy.InlinePrefix+name); len(p.Limits) > 0 {
-		detail := fmt.Sprintf("there is no policy %q; for the one-line limit of that name, write %s", name, p.Name)
-		return nil, &policy.InputError{Field: "policy", Detail: detail, Unknown: true}
+	if found, _ := n.index.Lookup(set, t); len(found) > 0 {
+		return set, nil
 	}
-	return set, nil
+	return nil, err
 }
 
 func notListed(name string) string {
@@ -85,6 +82,9 @@ func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *polic
 		warnings = append(warnings, "the key looks like a network, but matches only that text: give a network as cidr")
 	}
 	p := n.findInline(context.Background(), t.Policy)
+	if warning := deployWarning(p); warning != "" {
+		warnings = append(warnings, warning)
+	}
 	p.Occasional = nil // an override is validated against the latest limits
 	if len(p.Limits) == 0 {
 		warnings = append(warnings, notListed(t.Policy))
@@ -113,6 +113,15 @@ func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *polic
 		o.Inherited = withSettings(o.Inherited, own, given.Inherited[l.Name])
 	}
 	return set, warnings, nil
+}
+
+// deployWarning says why the name of p may not outlast a deploy, or returns "".
+func deployWarning(p *policy.Inline) string {
+	var periods []time.Duration
+	for _, l := range p.Limits {
+		periods = append(periods, l.Period)
+	}
+	return routelimit.DeployWarning(strings.TrimPrefix(p.Name, policy.InlinePrefix), periods)
 }
 
 // replacedName returns the name of the limit of an inline policy that l replaces.

@@ -32,6 +32,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/node/peerpolicies"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -44,6 +45,7 @@ type Node struct {
 	options  Options
 	policies atomic.Pointer[policy.Set] // in force; never nil
 	setMu    sync.Mutex                 // serializes SetPolicies
+	known    *peerpolicies.Finder       // adds the policies that only other members have
 	identity cluster.Identity
 	clock    *base.Clock
 	data     *datadir.Dir
@@ -109,8 +111,11 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.policies.Store(o.Policies)
 	n.options.Policies = nil // or the first set would stay in memory after SetPolicies
+	n.known = n.newPolicyFinder()
+	n.calls.Handle(peerpolicies.Service, n.known.Serve)
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
 	n.calls.Handle(inlinelist.Service, n.inline.Serve)
+	n.calls.Handle(inlinelist.UseService, n.inline.ServeUse)
 	n.calls.Handle(denials.Service, n.history.Serve)
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()
@@ -153,7 +158,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
-		Inline: &n.inline, SetWith: n.setWithCounters, History: n.history, Activity: counts, TopKeys: top,
+		Inline: &n.inline, SetWith: n.setWithCounters, Known: n.known.Latest, History: n.history, Activity: counts, TopKeys: top,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -161,10 +166,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.onClose("settlements", n.engine.Close) // while there are still sessions
 	n.backups.Start(backup.Node{
 		Name: o.Name, Release: o.Version, DataDir: o.DataDir, Identity: n.identity, Clock: n.clock, View: n.view,
-		Calls: n.calls, Policies: n.Policies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: decide.ErrClosed,
+		Calls: n.calls, Policies: n.clusterPolicies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: decide.ErrClosed,
 	})
 	n.onClose("backups", n.backups.Close)
 	n.startUsage()
+	n.inline.Sweep(time.Now()) // from now on, the list has every check
 	floods := &floodLog{node: n}
 	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, func() {
 		floods.report()

@@ -87,6 +87,9 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 
 // ResetPolicy stores a record that starts all counters of the named policy from zero.
 func (n *Node) ResetPolicy(policyName string) error {
+	if !n.configures(policyName) {
+		n.known.FindAgain(context.Background()) // the policy may have become protected
+	}
 	set, err := n.setWithCounters(context.Background(), policyName)
 	if err != nil {
 		return err
@@ -121,7 +124,7 @@ func (n *Node) BaseOverride(t policy.Target) (policy.Override, bool, error) {
 }
 
 func (n *Node) overridesOf(t *policy.Target) ([]*overrideindex.Entry, error) {
-	set, err := n.setWithOverrides(t.Policy)
+	set, err := n.setWithOverrides(t)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +150,7 @@ func (n *Node) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, er
 
 // RemoveOverrides removes the run-time overrides of t, and reports whether there were any.
 func (n *Node) RemoveOverrides(t *policy.Target, onlyLayers bool) (bool, error) {
-	set, err := n.setWithOverrides(t.Policy)
+	set, err := n.setWithOverrides(t)
 	if err != nil {
 		return false, err
 	}

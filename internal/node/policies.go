@@ -35,7 +35,7 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	}
 	n.prepareForQuotas(set)
 	n.policies.Store(set)
-	n.index.Compile(n.Policies)
+	n.index.Compile(n.known.Latest)
 	n.tables.ReserveFor(set)
 	n.configureLedger(set)
 	n.data.CheckLimits(set, n.options.Logger)

@@ -38,9 +38,10 @@ func (n *Node) keyInNamedPolicy(ctx context.Context, t policy.Target) (policyKey
 	return n.keyIn(set, t)
 }
 
-// keyInAllPolicies resolves t in each policy that can build a key from it.
-func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []policyKey) {
-	set := n.Policies()
+// keyInAllPolicies resolves t in each policy of the cluster that can build a key from it. It also returns
+// the members whose policies it could not read.
+func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []policyKey, unread []policy.MissingMember) {
+	set, unread := n.known.Find(ctx)
 	for _, p := range set.Policies() {
 		t.Policy = p.Name
 		for _, reading := range readingsOf(set, t) {
@@ -62,7 +63,7 @@ func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []po
 			keys = append(keys, k)
 		}
 	}
-	return keys
+	return keys, unread
 }
 
 // readingsOf returns t, and the key of its address if the policy takes a bare address for another value,

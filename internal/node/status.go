@@ -67,7 +67,7 @@ func (n *Node) Status() Status {
 	}
 	s.UnreachableMembers = m.Unreachable
 	s.MembersLost = m.Lost
-	s.ConfigMismatches = m.ConfigMismatches
+	s.ConfigMismatches = n.policyMismatches()
 	s.ClockSkew = c.ClockSkew
 	s.ReplicationLag = c.ReplicationLag
 	s.UnsyncedPartitions = c.Unsynced

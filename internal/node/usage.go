@@ -13,7 +13,7 @@ import (
 
 func (n *Node) startUsage() {
 	n.usage = usage.Start(usage.Node{
-		Name: n.options.Name, Identity: n.identity, Clock: n.clock, Policies: n.Policies, Overrides: n.index, Calls: n.calls,
+		Name: n.options.Name, Identity: n.identity, Clock: n.clock, Policies: n.known.Latest, Overrides: n.index, Calls: n.calls,
 		Owner: n.owner, Ledger: n.ledger, Share: n.durableShare, Directory: n.data.Entries(), Deadline: n.options.Deadline,
 		MayMissCluster: n.mayMissCluster,
 	})
@@ -24,6 +24,9 @@ func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.Usage
 	if err := n.speaksForCluster(); err != nil {
 		return policy.UsagePage{}, err
 	}
+	if _, err := n.setWithConfigured(ctx, q.Policy); err != nil {
+		return policy.UsagePage{}, err
+	}
 	return n.usage.List(ctx, q)
 }
 
@@ -32,6 +35,9 @@ func (n *Node) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decisio
 	if a.Subtracts() && n.isolated() && n.mayMissCluster() {
 		// The subtraction would stop at this node's own usage, and its ID would be spent.
 		return policy.Decision{}, errNotJoined
+	}
+	if err := n.lacksPolicy(ctx, a.Target.Policy); err != nil {
+		return policy.Decision{}, err
 	}
 	return n.engine.Adjust(ctx, a)
 }

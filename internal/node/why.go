@@ -23,7 +23,7 @@ func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, erro
 	if err := n.speaksForCluster(); err != nil {
 		return policy.KeyReport{}, err
 	}
-	keys, err := n.keysToReport(ctx, t)
+	keys, unsearched, err := n.keysToReport(ctx, t)
 	if err != nil {
 		return policy.KeyReport{}, err
 	}
@@ -55,23 +55,30 @@ func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, erro
 	slices.SortFunc(statuses, func(a, b policy.KeyStatus) int {
 		return cmp.Or(cmp.Compare(urgency(&b), urgency(&a)), cmp.Compare(a.Policy, b.Policy))
 	})
-	return policy.KeyReport{Policies: statuses, HistorySince: history.Since, Missing: history.Missing, Unread: int(unread.Load())}, ctx.Err()
+	return policy.KeyReport{
+		Policies: statuses, HistorySince: history.Since, Missing: history.Missing, Unread: int(unread.Load()), Unsearched: unsearched,
+	}, ctx.Err()
 }
 
-// keysToReport validates t, and resolves it in the policies to search.
-func (n *Node) keysToReport(ctx context.Context, t policy.Target) ([]policyKey, error) {
+// keysToReport validates t, and resolves it in the policies to search. It also returns policy.KeyReport.Unsearched.
+func (n *Node) keysToReport(ctx context.Context, t policy.Target) ([]policyKey, []policy.MissingMember, error) {
 	if t.Network.IsValid() || t.Tier != "" || t.Counts != nil {
-		return nil, &policy.InputError{Field: "target", Detail: "cannot have a network, a tier or counts: give a key or attributes"}
+		return nil, nil, &policy.InputError{Field: "target", Detail: "cannot have a network, a tier or counts: give a key or attributes"}
 	}
 	if t.Policy != "" {
 		k, err := n.keyInNamedPolicy(ctx, t)
-		return []policyKey{k}, err
+		if err != nil || policyset.IsInline(t.Policy) || n.configures(t.Policy) {
+			return []policyKey{k}, nil, err
+		}
+		_, unsearched := n.known.Find(ctx) // they may have another policy of this name
+		return []policyKey{k}, unsearched, nil
 	}
 	// The search skips the policies that reject t. This one rejects only what all would.
 	if _, err := n.keyInInline(&policy.Inline{Name: policy.InlinePrefix + policy.InlineName}, t); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return n.keyInAllPolicies(ctx, t), nil
+	keys, unsearched := n.keyInAllPolicies(ctx, t)
+	return keys, unsearched, nil
 }
 
 // narrowToFingerprint leaves out the policies to which a fingerprint is known not to belong. A peek

@@ -68,7 +68,7 @@ func TestDoctorComparesMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const secret = "hunter2"
 		c := testcluster.New(t, testcluster.Options{})
-		n1 := c.Start("n1", testcluster.NodeOptions{Secret: secret, DataDir: t.TempDir()})
+		n1 := c.Start("n1", testcluster.NodeOptions{Secret: secret, DataDir: t.TempDir(), Policies: []policy.Policy{apiWith(limiter.PerMinute(6))}})
 		c.Start("n2", testcluster.NodeOptions{Secret: secret, Policies: []policy.Policy{apiWith(limiter.PerMinute(5))}})
 		stray := c.Start("stray", testcluster.NodeOptions{})
 		time.Sleep(5 * time.Second)

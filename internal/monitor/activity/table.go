@@ -33,6 +33,9 @@ type Table struct {
 	end    Tick
 	// Columns is only for reading.
 	Columns map[Key]*Column
+	// inline counts the columns of each one-line limit, and inlineColumns those of all.
+	inline        map[string]int
+	inlineColumns int
 }
 
 // Column has the counts of one counter.
@@ -43,7 +46,7 @@ type Column struct {
 
 // NewTable returns an empty table that keeps length ticks.
 func NewTable(length Tick) *Table {
-	return &Table{length: length, Columns: make(map[Key]*Column)}
+	return &Table{length: length, Columns: make(map[Key]*Column), inline: make(map[string]int)}
 }
 
 // index returns the place of a tick in a column's ring, also for a negative tick.
@@ -56,7 +59,7 @@ func (t *Table) Advance(end Tick) {
 	}
 	for key, c := range t.Columns {
 		if c.last < end-t.length {
-			delete(t.Columns, key)
+			t.drop(key)
 			continue
 		}
 		for at := t.end; at < end; at++ {
@@ -74,8 +77,12 @@ func (t *Table) Add(key Key, at Tick, n uint64) {
 	}
 	c := t.Columns[key]
 	if c == nil {
-		if key.Policy != "" && len(t.Columns) >= MaxColumns {
+		if !t.hasRoomFor(key) {
 			return
+		}
+		if key.IsInline() {
+			t.inline[key.Name]++
+			t.inlineColumns++
 		}
 		c = &Column{counts: make([]uint32, t.length), last: at}
 		t.Columns[key] = c
@@ -84,6 +91,26 @@ func (t *Table) Add(key Key, at Tick, n uint64) {
 	room := uint64(math.MaxUint32 - *count)
 	*count += uint32(min(n, room)) // the count saturates
 	c.last = max(c.last, at)
+}
+
+func (t *Table) hasRoomFor(key Key) bool {
+	if key.IsInline() {
+		// A limit that has a row must get all its columns, or the row would hide its first denials.
+		return t.inline[key.Name] > 0 || len(t.inline) < MaxInlineNames
+	}
+	return key.Policy == "" || len(t.Columns)-t.inlineColumns < MaxColumns
+}
+
+func (t *Table) drop(key Key) {
+	delete(t.Columns, key)
+	if !key.IsInline() {
+		return
+	}
+	t.inlineColumns--
+	t.inline[key.Name]--
+	if t.inline[key.Name] == 0 {
+		delete(t.inline, key.Name)
+	}
 }
 
 // Sum adds up the ticks from first up to end. c may be nil.

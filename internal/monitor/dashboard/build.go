@@ -30,16 +30,22 @@ func (s *Service) Report(ctx context.Context, w Window) *Report {
 	// This is s.origin, unless the wall clock has been set since.
 	origin := wall.Round(0).Add(-now).Round(time.Second)
 
-	step := activity.Ticks(w.step)
-	end := max(s.completeUntilLocked(now), 0)
-	c := chart{table: s.history.table, first: end - end%step - activity.Ticks(w.length), step: step, steps: int(w.length / w.step)}
-	c.findGaps()
+	c := s.chartLocked(w, now)
 	return &Report{
 		Now: wall.UnixMilli(), Self: s.options.Node.Name(), Problems: problems(s.contacts, now),
 		Start: origin.Add(c.first.Duration()).UnixMilli(), StepMillis: w.step.Milliseconds(),
 		Total: c.total(), Latency: c.latency(), Policies: c.policies(s.options.Node.Policies().Policies()),
 		Members: s.listMembersLocked(now, origin), Events: s.listEventsLocked(origin),
 	}
+}
+
+// chartLocked returns the chart of the window that ends with the last complete step.
+func (s *Service) chartLocked(w Window, now time.Duration) *chart {
+	step := activity.Ticks(w.step)
+	end := max(s.completeUntilLocked(now), 0)
+	c := &chart{table: s.history.table, first: end - end%step - activity.Ticks(w.length), step: step, steps: int(w.length / w.step)}
+	c.findGaps()
+	return c
 }
 
 // completeUntilLocked returns the first tick for which a working member has yet to send its record.

@@ -38,12 +38,19 @@ func (c *chart) counts(key activity.Key) []uint64 {
 	return counts
 }
 
+// sum returns the growth of a counter in the whole window.
+func (c *chart) sum(column *activity.Column) uint64 {
+	return c.table.Sum(column, c.first, c.first+activity.Tick(c.steps)*c.step)
+}
+
 func (c *chart) total() Series { return c.series(activity.Checks, "") }
 
 func (c *chart) series(kind activity.Kind, policyName string) Series {
-	of := func(outcome string) []uint64 {
-		return c.counts(activity.Key{Kind: kind, Policy: policyName, Name: outcome})
-	}
+	return c.seriesOf(func(outcome string) activity.Key { return activity.Key{Kind: kind, Policy: policyName, Name: outcome} })
+}
+
+func (c *chart) seriesOf(keyOf func(outcome string) activity.Key) Series {
+	of := func(outcome string) []uint64 { return c.counts(keyOf(outcome)) }
 	admitted := of(metrics.ResultAllowed)
 	shadow := of(metrics.ResultShadowDenied)
 	for i, n := range shadow {
@@ -70,8 +77,11 @@ func (c *chart) withGaps(counts []uint64) []*uint64 {
 func (c *chart) policies(configured []policy.Policy) []Policy {
 	denials := make(map[string]map[string]uint64) // by policy and limit
 	for key, column := range c.table.Columns {
-		n := c.table.Sum(column, c.first, c.first+activity.Tick(c.steps)*c.step)
-		if key.Policy == "" || n == 0 {
+		if key.Policy == "" || key.IsInline() {
+			continue
+		}
+		n := c.sum(column)
+		if n == 0 {
 			continue
 		}
 		if denials[key.Policy] == nil {

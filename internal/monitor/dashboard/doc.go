@@ -33,6 +33,7 @@
 //
 // Memory depends on the counters that have grown in the last hour, not on the number of nodes.
 // Each takes about 9 KB, which is 3 MB for 100 policies that admit and deny, and 15 MB at most.
+// One-line limits have room of their own, for 500 names, which is at most 14 MB more.
 // Nothing is stored on disk. After a network split of more than ten minutes, each side lacks the
 // older part of the other's traffic.
 package dashboard

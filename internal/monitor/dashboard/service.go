@@ -84,9 +84,16 @@ func (s *Service) Stop(ctx context.Context) {
 	s.stop()
 	s.running.Wait()
 	if ctx.Err() == nil {
-		s.own.Record(activity.Ticks(s.now())+1, s.options.Tap.Counters())
+		s.own.Record(activity.Ticks(s.now())+1, s.totals())
 		s.sayGoodbye(ctx)
 	}
+}
+
+// totals returns the node's counters.
+func (s *Service) totals() map[activity.Key]uint64 {
+	totals := s.options.Tap.Counters()
+	(*node.Node)(s.options.Node).AddInlineTotals(totals)
+	return totals
 }
 
 // now returns the time on this node's timeline, which is monotonic.
@@ -116,7 +123,7 @@ func (s *Service) sampleEverySecond(ctx context.Context) {
 // sample closes the ticks that have ended, and looks for events.
 func (s *Service) sample() {
 	if end := activity.Ticks(s.now()); end > s.own.End() {
-		s.own.Record(end, s.options.Tap.Counters())
+		s.own.Record(end, s.totals())
 	}
 	h := (*node.Node)(s.options.Node).Health(s.options.Reloads())
 	h.Zone = s.options.Zone

@@ -191,7 +191,11 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 		}
 	}
 	if c.op != limiter.Take && c.isLookup(r) {
-		c.applied, err = e.lookUp(c.applied[:0], r, c.byFingerprint)
+		set := e.policies()
+		if c.op == limiter.Reset {
+			set = e.knownPolicies()
+		}
+		c.applied, err = e.lookUp(set, c.applied[:0], r, c.byFingerprint)
 	} else {
 		c.applied, err = e.policies().Apply(c.applied[:0], r, *e.options.Overrides.MatchOptions(c.byFingerprint))
 		if err != nil {

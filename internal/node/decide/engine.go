@@ -40,6 +40,8 @@ type Options struct {
 	Inline *inlinelist.List
 	// SetWith returns the set in which to look up a policy, which may be an inline one.
 	SetWith func(ctx context.Context, policyName string) (*policy.Set, error)
+	// Known returns Policies and those that SetWith has found at other members. It may be nil.
+	Known func() *policy.Set
 	// Overrides are those that were set at run time.
 	Overrides *overrideindex.Index
 	// Identity turns keys into subjects.
@@ -137,18 +139,26 @@ func (e *Engine) Now() time.Time { return time.Unix(0, e.options.Clock.Now().Wal
 
 func (e *Engine) policies() *policy.Set { return e.options.Policies.Load() }
 
+// knownPolicies returns the policies that an operator can name. They must not decide a check.
+func (e *Engine) knownPolicies() *policy.Set {
+	if e.options.Known == nil {
+		return e.policies()
+	}
+	return e.options.Known()
+}
+
 // Apply returns the policies that match r, with the run-time overrides in force. r needs no price.
 // If byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
 func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
-	applied, err := e.lookUp(nil, r, byFingerprint)
+	applied, err := e.lookUp(e.policies(), nil, r, byFingerprint)
 	return withoutCovering(applied), err
 }
 
-// lookUp is like Apply, but appends to buf and includes the policies that only cover r.
-func (e *Engine) lookUp(buf []policy.Applied, r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
+// lookUp is like Apply, but searches set, appends to buf and includes the policies that only cover r.
+func (e *Engine) lookUp(set *policy.Set, buf []policy.Applied, r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
 	o := *e.options.Overrides.MatchOptions(byFingerprint)
 	o.Lookup = true
-	applied, err := e.policies().Apply(buf, r, o)
+	applied, err := set.Apply(buf, r, o)
 	if err != nil {
 		e.noteRefusal(r, err)
 	}

@@ -47,7 +47,7 @@ func (e *Engine) resolveFingerprint(r *policy.Request) error {
 // configuredOverrideKeys returns the keys of the configured overrides, by fingerprint. It
 // rebuilds the map if the policies have changed.
 func (e *Engine) configuredOverrideKeys() map[limiter.Subject]overrideKey {
-	set := e.policies()
+	set := e.knownPolicies()
 	if index := e.overrideKeys.Load(); index != nil && index.set == set {
 		return index.keys
 	}
@@ -120,7 +120,7 @@ func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.
 	if err := e.resolveFingerprint(&r); err != nil {
 		return fingerprint, stored, err
 	}
-	set := e.policies()
+	set := e.knownPolicies()
 	if policyset.IsInline(policyName) { // its limits make no difference
 		set, err = (&policy.Inline{Name: policyName}).Set()
 		if err != nil {
@@ -141,5 +141,5 @@ func (e *Engine) ConfiguredOverride(t policy.Target) (policy.Override, bool) {
 	if err := e.resolveFingerprint(&r); err == nil {
 		t.Key = r.Key
 	}
-	return e.policies().ConfiguredOverride(&t)
+	return e.knownPolicies().ConfiguredOverride(&t)
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -45,6 +46,8 @@ type List struct {
 	// hand is the place in recent at which the search for an unused name goes on.
 	hand    int
 	sweptAt time.Time
+	// completeSince is the first Sweep since the list began, or since it last dropped a name for lack of room.
+	completeSince time.Time
 }
 
 type entry struct {
@@ -56,6 +59,13 @@ type entry struct {
 	keySource atomic.Pointer[string]
 	// limits has each form that checks have declared, the newest last. It is replaced under List.mu.
 	limits atomic.Pointer[[]*declared]
+
+	// first is the time of its first check.
+	first time.Time
+	// last is the time of its last check, and pause the longest time between two. Sweep sets them, so last
+	// is late by up to the time between sweeps.
+	last  time.Time
+	pause time.Duration
 }
 
 // declared is one limit of an entry.
@@ -122,7 +132,7 @@ func (l *List) entry(name string) *entry {
 		return e
 	}
 
-	e := &entry{name: strings.Clone(name)}
+	e := &entry{name: strings.Clone(name), first: time.Now()}
 	e.keySource.Store(new(""))
 	e.limits.Store(new([]*declared))
 	l.mu.Lock()
@@ -146,6 +156,7 @@ func (l *List) placeLocked(e *entry) {
 		l.advanceHandLocked()
 		l.byName.Delete(l.recent[l.hand].name)
 		l.recent[l.hand] = e
+		l.completeSince = time.Time{}
 	}
 }
 
@@ -195,6 +206,9 @@ func (l *List) Sweep(now time.Time) {
 		return
 	}
 	l.sweptAt = now
+	if l.completeSince.IsZero() {
+		l.completeSince = now
+	}
 
 	var active, idle []*entry
 	for _, e := range slices.Concat(l.kept, l.recent) {
@@ -234,6 +248,11 @@ func (e *entry) sweepLocked(now time.Time) (seen time.Time, listed bool) {
 		}
 	}
 	e.limits.Store(&live)
+
+	if !e.last.IsZero() {
+		e.pause = max(e.pause, seen.Sub(e.last))
+	}
+	e.last = seen
 	return seen, len(live) > 0
 }
 
@@ -246,6 +265,20 @@ func (l *List) Decisions() map[string]map[string]uint64 {
 		byName[e.name] = e.decisions.byResult()
 	}
 	return byName
+}
+
+// AddTotals adds the node's counts to totals, for the dashboard. A name that is no longer kept has counts too,
+// or they would seem new when it is kept again.
+func (l *List) AddTotals(totals map[activity.Key]uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range slices.Concat(l.kept, l.recent) {
+		for i, result := range results {
+			if n := e.decisions[i].Load(); n > 0 {
+				totals[activity.InlineKey(e.name, result)] = n
+			}
+		}
+	}
 }
 
 func (c *counts) byResult() map[string]uint64 {

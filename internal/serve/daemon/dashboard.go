@@ -23,6 +23,8 @@ func (s *Server) dashboardHandler() http.Handler {
 		switch controls := s.demoControls.Load(); {
 		case name == "activity" && r.Method != http.MethodPost:
 			s.serveActivity(w, r)
+		case name == "inline" && r.Method == http.MethodPost: // a POST needs an admin token
+			s.serveInlineActivity(w, r)
 		case controls != nil && strings.HasPrefix(name+"/", "demo/"):
 			(*controls).ServeHTTP(w, r)
 		default:
@@ -31,10 +33,30 @@ func (s *Server) dashboardHandler() http.Handler {
 	})
 }
 
-func (s *Server) serveActivity(w http.ResponseWriter, r *http.Request) {
+// windowOf returns the window that r asks for. If there is no such window, it has answered.
+func windowOf(w http.ResponseWriter, r *http.Request) (dashboard.Window, bool) {
 	window, ok := dashboard.Windows[cmp.Or(r.URL.Query().Get("window"), "5m")]
 	if !ok {
 		dashboard.WriteError(w, http.StatusBadRequest, "window must be 5m, 15m or 1h")
+	}
+	return window, ok
+}
+
+func (s *Server) serveInlineActivity(w http.ResponseWriter, r *http.Request) {
+	window, ok := windowOf(w, r)
+	if !ok {
+		return
+	}
+	response := struct {
+		Policies []dashboard.Policy `json:"policies"`
+	}{s.activity.InlineReport(r.Context(), window)}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(response) // the browser has gone
+}
+
+func (s *Server) serveActivity(w http.ResponseWriter, r *http.Request) {
+	window, ok := windowOf(w, r)
+	if !ok {
 		return
 	}
 	report := s.activity.Report(r.Context(), window)

@@ -53,6 +53,11 @@ func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 			return ClusterStatus{}, err
 		}
 	}
+	if key != "" {
+		if err := a.policiesFor(name).mayLack(name); err != nil {
+			return ClusterStatus{}, err
+		}
+	}
 	status, err := a.cluster(name, key)
 	if err != nil || key == "" {
 		return status, err
@@ -64,7 +69,7 @@ func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 // derivedKeyOwner returns the owner of the key that the named policy derives from key, or ""
 // if it derives none.
 func (a *API) derivedKeyOwner(policyName, key string) (string, error) {
-	keys, err := a.node.Policies().LookupKeys(policyName, key)
+	keys, err := a.policiesFor(policyName).LookupKeys(policyName, key)
 	if err != nil || len(keys) < 2 {
 		return "", err
 	}

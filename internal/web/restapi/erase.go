@@ -38,7 +38,7 @@ func (a *API) erase(w http.ResponseWriter, r *http.Request) {
 		Hint  string `json:"hint,omitempty"`
 	}{Found: found}
 	if !found {
-		response.Hint, _ = a.node.Policies().TargetHint(&t)
+		response.Hint, _ = a.policiesFor(t.Policy).TargetHint(&t)
 	}
 	writeJSON(w, response)
 }

@@ -32,11 +32,40 @@ func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, response)
 }
 
+// silenceNode is a Node that knows which one-line limits get no checks, such as a *murmurate.Node.
+type silenceNode interface {
+	OverrideSilences(ctx context.Context) []policy.Silence
+}
+
+// addSilences tells each override of a one-line limit for how long that has had no check.
+func (a *API) addSilences(ctx context.Context, overrides []overrideJSON) {
+	node, ok := a.node.(silenceNode)
+	if !ok {
+		return
+	}
+	silences := make(map[string]policy.Silence)
+	for _, s := range node.OverrideSilences(ctx) {
+		silences[s.Policy] = s
+	}
+	for i := range overrides {
+		o := &overrides[i]
+		s, found := silences[o.Policy]
+		if !found {
+			continue
+		}
+		o.IdleMS = new(s.For.Milliseconds())
+		o.Abandoned = s.Abandoned
+		if s.Abandoned {
+			o.Warnings = []string{policyset.SilenceProblem(s)}
+		}
+	}
+}
+
 // setWith returns the set that has the named policy, if any has. An inline policy need not be listed.
 func (a *API) setWith(name string) (*policy.Set, error) {
 	node, listsInline := a.node.(inlineNode)
 	if !listsInline || !policyset.IsInline(name) {
-		return a.node.Policies(), nil
+		return a.policiesFor(name).Set, nil
 	}
 	listed := node.InlinePolicies(context.Background())
 	if i := slices.IndexFunc(listed, func(p policy.Inline) bool { return p.Name == name }); i >= 0 {

@@ -95,7 +95,7 @@ func (a *API) peekFields(policyName string, c *policy.Counters) []byte {
 // older node, which omits the field.
 func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters) []byte {
 	if len(c.DependsOn) == 0 {
-		if p, err := a.node.Policies().Policy(policyName); err == nil && len(p.Tiers.Sets) > 0 {
+		if p, err := a.policiesFor(policyName).Policy(policyName); err == nil && len(p.Tiers.Sets) > 0 {
 			b = append(b, `,"depends_on":[]`...)
 		}
 		return b
@@ -159,7 +159,7 @@ func (a *API) tierFields(policyName, tier string) []byte {
 	if tier != "" {
 		return httptext.AppendString(nil, `,"tier":`, tier)
 	}
-	p, err := a.node.Policies().Policy(policyName)
+	p, err := a.policiesFor(policyName).Policy(policyName)
 	if err != nil {
 		return nil
 	}

@@ -85,13 +85,18 @@ type overrideJSON struct {
 	Layer       bool              `json:"layer,omitempty"`
 	Beneath     *overrideJSON     `json:"beneath,omitempty"`
 	Configured  bool              `json:"configured,omitempty"` // only in the response of /v1/why
-	// The following fields appear only in the response that sets the override.
+	// InForceUnknown is set if the override may be in force at members whose policies could not be read.
+	InForceUnknown bool `json:"in_force_unknown,omitempty"`
+	// IdleMS and Abandoned describe the checks of a one-line limit. They appear only in lists.
+	IdleMS    *int64 `json:"idle_ms,omitempty"`
+	Abandoned bool   `json:"abandoned,omitempty"`
+	// Replaced appears only in the response that sets the override.
 	Replaced []overrideJSON `json:"replaced,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`
 }
 
 // newOverrideJSON converts o for a response.
-func newOverrideJSON(o *policy.RuntimeOverride, set *policy.Set) overrideJSON {
+func newOverrideJSON(o *policy.RuntimeOverride, set knownPolicies) overrideJSON {
 	out := overrideJSON{
 		Policy:      o.Policy,
 		Fingerprint: o.Subject.String(),
@@ -99,13 +104,14 @@ func newOverrideJSON(o *policy.RuntimeOverride, set *policy.Set) overrideJSON {
 		Limits:      overrideSpecs(&o.Override),
 		Unlimited:   o.Override.Unlimited,
 		Blocked:     o.Override.Blocked,
-		InForce:     inForce(o, set),
+		InForce:     inForce(o, set.Set),
 		ExpiresInMS: httptext.Ceil(o.Expires, time.Millisecond),
 		SetOn:       o.Node,
 		CreatedAt:   o.Created.UTC().Truncate(time.Second),
 		Note:        o.Override.Note,
 		Layer:       o.Override.Layer,
 	}
+	out.InForceUnknown = !out.InForce && len(set.unread) > 0
 	if o.Beneath != nil {
 		out.Beneath = new(newOverrideJSON(o.Beneath, set))
 	}
@@ -146,7 +152,7 @@ func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
 func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("policy")
 	all := a.overrides.Overrides()
-	set := a.node.Policies()
+	set := a.policiesFor(name)
 	response := struct {
 		Overrides []overrideJSON `json:"overrides"`
 	}{[]overrideJSON{}}
@@ -155,8 +161,9 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 			response.Overrides = append(response.Overrides, newOverrideJSON(&all[i], set))
 		}
 	}
+	a.addSilences(r.Context(), response.Overrides)
 	if name != "" && !policyset.IsInline(name) && len(response.Overrides) == 0 { // a removed policy may still have overrides
-		if _, err := set.Policy(name); err != nil {
+		if err := set.lacks(name); err != nil {
 			problem.Write(w, problem.Of(err))
 			return
 		}
@@ -196,7 +203,7 @@ func (a *API) getOverride(w http.ResponseWriter, _ *http.Request, t *policy.Targ
 		problem.Write(w, problem.Of(err))
 		return
 	}
-	writeJSON(w, newOverrideJSON(&o, a.node.Policies()))
+	writeJSON(w, newOverrideJSON(&o, a.policiesFor(o.Policy)))
 }
 
 // putOverride serves PUT /v1/overrides/{policy}/{key}.
@@ -240,6 +247,9 @@ func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (ove
 	if err != nil {
 		return overrideRequest{}, err
 	}
+	if err := a.policiesFor(t.Policy).mayLack(t.Policy); err != nil {
+		return overrideRequest{}, err
+	}
 	wanted, err := decodeOverride(body, names, set, t.Policy, &base)
 	if err == nil && wanted.Layer && !supported {
 		err = errNoLayers()
@@ -261,9 +271,9 @@ func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Targ
 		a.overrideFailed(w, r, t, "not set", err)
 		return
 	}
-	set := a.node.Policies()
+	set := a.policiesFor(t.Policy)
 	response := newOverrideJSON(&o, set)
-	response.Warnings = slices.Concat(overrideWarnings(set, t, &o), wanted.baseWarnings(), wanted.limitWarnings)
+	response.Warnings = slices.Concat(overrideWarnings(set.Set, t, &o), wanted.baseWarnings(), wanted.limitWarnings)
 	attrs := overrideLogAttrs(&o)
 	for _, warning := range response.Warnings {
 		a.log.Warn("override may not do what is meant", slices.Concat(attrs, []any{"warning", warning})...)
@@ -393,7 +403,7 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o
 		for each := o; each != nil; each = each.Beneath {
 			a.audit(r, slog.LevelInfo, "override removed", overrideLogAttrs(each)...)
 		}
-		writeJSON(w, newOverrideJSON(o, a.node.Policies()))
+		writeJSON(w, newOverrideJSON(o, a.policiesFor(o.Policy)))
 	}
 }
 
@@ -413,7 +423,7 @@ func (a *API) noOverride(t *policy.Target) *problem.Details {
 		what = "network"
 	}
 	detail := fmt.Sprintf("no override is set at run time for that %s in policy %q; GET %s lists all", what, problem.Clip(t.Policy), overridesPath)
-	if hint, _ := a.node.Policies().TargetHint(t); hint != "" {
+	if hint, _ := a.policiesFor(t.Policy).TargetHint(t); hint != "" {
 		detail += "; " + hint
 	}
 	return problem.New(http.StatusNotFound, detail)

@@ -101,14 +101,15 @@ func (a *API) decodeSelection(data []byte, names []string, needsPolicy bool) (ta
 	case selectors != 1:
 		return t, problem.Invalid("", "must have exactly one of "+selectorsIn(names))
 	}
+	set := a.policiesFor(t.Policy).Set
 	if counts != nil {
-		t.Counts, err = readCounts(counts, a.node.Policies(), t.Policy)
+		t.Counts, err = readCounts(counts, set, t.Policy)
 		if err != nil {
 			return t, err
 		}
 	}
 	c := checkRequest{Request: policy.Request{Policy: t.Policy, Attributes: t.Attributes}}
-	err = a.prepare(&c, a.node.Policies())
+	err = a.prepare(&c, set)
 	t.Attributes = c.Attributes
 	return t, err
 }

@@ -30,7 +30,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 	}
 	var unknown error
 	if q.Policy != "" && q.Policy != policy.InlineName && !policyset.IsInline(q.Policy) && !listenerlabel.Is(q.Policy) {
-		_, unknown = a.node.Policies().Policy(q.Policy)
+		unknown = a.policiesFor(q.Policy).lacks(q.Policy)
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)
 	if unknown != nil && len(report.Busiest.Keys) == 0 { // a removed policy may still have counts

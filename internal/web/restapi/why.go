@@ -25,6 +25,7 @@ type keyReportJSON struct {
 	HistorySince time.Time           `json:"history_since"`
 	Missing      []missingMemberJSON `json:"missing"`
 	Unread       int                 `json:"unread,omitempty"`
+	Unsearched   []missingMemberJSON `json:"unsearched,omitempty"`
 }
 
 type missingMemberJSON struct {
@@ -86,6 +87,9 @@ func (a *API) why(w http.ResponseWriter, r *http.Request) {
 	for _, m := range report.Missing {
 		response.Missing = append(response.Missing, missingMemberJSON(m))
 	}
+	for _, m := range report.Unsearched {
+		response.Unsearched = append(response.Unsearched, missingMemberJSON(m))
+	}
 	writeJSON(w, response)
 }
 
@@ -105,7 +109,7 @@ func (a *API) newKeyStatusJSON(s *policy.KeyStatus) keyStatusJSON {
 		})
 	}
 
-	set := a.node.Policies()
+	set := a.policiesFor(s.Policy)
 	for i := range s.Overrides {
 		out.Overrides = append(out.Overrides, newOverrideJSON(&s.Overrides[i], set))
 	}

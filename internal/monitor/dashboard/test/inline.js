@@ -182,10 +182,17 @@ export const inlineTests = (browser) => describe('one-line limits on three nodes
     await tab.view('Policies');
     await tab.sees('.policy:first-child h3', /^login$/);
     await tab.sees('.policy', /^inline:login.*hour: 2\/h.*day: 100\/24h/);
+    await tab.sees('.policy', /^inline:login.*Checks\s*\d+.*Denied\s*[1-9]/);
     await tab.sees('.policy h3', /^inline:WWW/);
     await tab.audit('policies-inline');
     await page.getByRole('link', { name: /^Top keys of inline:WWW/ }).click();
     await tab.sees('#top tbody tr:only-child', 'inline:WWW');
+  });
+
+  it('shows the denials of each one-line limit in a row of its own', async () => {
+    await tab.view('Overview');
+    await tab.sees('#denying-limits li', /^\s*inline:login\s*[1-9]/);
+    await tab.view('Keys');
   });
 
   it('names a member whose denials are missing', async () => {

@@ -1,5 +1,5 @@
 // What the user has selected, and the feeds that depend on it.
-/** @import { Assumptions, DemoNode, Findings, Override, Policy, Report, Target, Top, Why } from '../../types.js' */
+/** @import { Assumptions, DemoNode, Findings, Override, Policy, PolicyUse, Report, Target, Top, Why } from '../../types.js' */
 import { call, token } from './api.js';
 import { redraw } from './dom.js';
 import { Feed } from './feed.js';
@@ -47,6 +47,9 @@ export const policies = new Feed(() => call('../v1/policies'), 5000);
 
 /** @type {Feed<{policies: Policy[]}>} The node asks every member for these. */
 export const inlinePolicies = new Feed(() => call('../v1/policies/inline'), 15_000);
+
+/** @type {Feed<{policies: PolicyUse[]}>} The traffic of each one-line limit, the busiest first. Only administrators get it. */
+export const inlineActivity = new Feed(() => call(`api/inline?window=${selected.window}`, {}), 2000);
 
 /** @type {Feed<Top>} */
 export const topFew = new Feed(() => loadTop({ limit: '5' }), 2000);
@@ -111,7 +114,7 @@ export function describeLabel(name) {
 /** @param {keyof typeof windows} window */
 export function selectWindow(window) {
   selected.window = window;
-  for (const feed of [activity, top, topFew]) feed.refresh();
+  for (const feed of [activity, inlineActivity, top, topFew]) feed.refresh();
   redraw();
 }
 
@@ -151,7 +154,7 @@ export function useToken(value) {
     selected.usage.target = undefined;
     overriddenKeys.clear();
   }
-  for (const feed of [activity, demo, policies, inlinePolicies, topFew, top, overrides, findings]) {
+  for (const feed of [activity, demo, policies, inlinePolicies, inlineActivity, topFew, top, overrides, findings]) {
     if (!value || feed.error) feed.restart();
     else feed.refresh();
   }

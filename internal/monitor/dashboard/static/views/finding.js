@@ -5,6 +5,7 @@ import { html, valueOf } from '../core/dom.js';
 import { currencyOf, isMoney, sentence } from '../core/format.js';
 import { effectOf, expiryOf, KeyActions, RemoveOverride } from '../parts/actions.js';
 import { Denials } from '../parts/denials.js';
+import { ForceBadge } from '../parts/force.js';
 import { LimitStates } from '../parts/limits.js';
 import { Badge, Field, Notice } from '../parts/widgets.js';
 
@@ -102,7 +103,7 @@ function OverrideFact({ override, label }) {
   return html`
     <dt>${layer ? 'On top' : 'Override'}</dt>
     <dd>
-      ${effectOf(override)} ${!override.in_force && html`<${Badge} tone="warning">Not in force<//>`}
+      ${effectOf(override)} <${ForceBadge} override=${override} />
       ${note && html`<p><bdi>${note}</bdi></p>`}
       <p class="note">${network && `Network (${network}) · `}${configured ? 'In the configuration' : expiryOf(override)}</p>
       ${!configured && html`<${RemoveOverride} override=${override} label=${network ? `the network (${network}) of ${label}` : label} />`}

@@ -5,6 +5,7 @@ import { Watch } from '../core/feed.js';
 import { count, dateAndTime } from '../core/format.js';
 import { Loaded } from '../parts/access.js';
 import { effectOf, expiryOf, RemoveOverride } from '../parts/actions.js';
+import { ForceBadge } from '../parts/force.js';
 import { lookUp, TopTable } from '../parts/toptable.js';
 import { Badge, Card, Choice, Empty, Key, Paged } from '../parts/widgets.js';
 import { Lookup } from './lookup.js';
@@ -63,7 +64,7 @@ function OverrideEntry({ override }) {
     <li>
       <div>
         ${network ? key : html`<button class="link" onClick=${() => lookUp({ policy, key: fingerprint, label })}>${key}</button>`}
-        <p><b>${effectOf(override)}</b> in ${policy} ${layer && html`<${Badge} tone="info">On top<//>`} ${!override.in_force && html`<${Badge} tone="warning">Not in force<//>`}</p>
+        <p><b>${effectOf(override)}</b> in ${policy} ${layer && html`<${Badge} tone="info">On top<//>`} <${ForceBadge} override=${override} /></p>
         ${note && html`<p class="reason"><bdi>${note}</bdi></p>`}
         <p class="note">${network && `Network (${network}) · `}${expiryOf(override)} · Set on ${override.set_on}${created && html`, <time datetime=${created}>${dateAndTime(Date.parse(created))}</time>`}</p>
       </div>

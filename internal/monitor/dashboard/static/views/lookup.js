@@ -27,14 +27,18 @@ function keyFor(policy, text) {
 }
 
 /** @param {{target: Target, found: Findings}} props */
-function Result({ target, found: { policies: all, history_since: since, missing = [], unread = 0 } }) {
+function Result({ target, found: { policies: all, history_since: since, missing = [], unread = 0, unsearched = [] } }) {
   /** @param {Finding} finding */
   const entry = (finding) => html`<${PolicyFinding} key=${`${finding.policy} ${finding.fingerprint}`} searched=${target} finding=${finding} />`;
   /** @param {Finding[]} shown */
   const show = (shown) => html`<ul class="stack">${shown.map(entry)}</ul>`;
-  const absent = someOf(missing.map(({ member, reason }) => `${member} (${reason})`));
+  /** @param {typeof missing} members */
+  const withReasons = (members) => someOf(members.map(({ member, reason }) => `${member} (${reason})`));
+  const absent = withReasons(missing);
   return html`
     ${absent && html`<${Notice} tone="warning" heading="Denials may be missing.">Not included: ${absent}.<//>`}
+    ${unsearched.length > 0 && html`
+      <${Notice} tone="warning" heading="Policies may be missing.">This node cannot search those of ${withReasons(unsearched)}.<//>`}
     ${unread > 0 && html`<${Notice} tone="warning" heading="Counters may be missing.">No owner has reported those of ${unread} of the policies.<//>`}
     ${all.length === 0
       ? html`<${Empty} heading="Nothing found">No counter, override or recent denial was found. To override the key, choose a policy.<//>`

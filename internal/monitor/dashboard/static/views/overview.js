@@ -1,6 +1,6 @@
 /** @import { Report } from '../../types.js' */
 /** @import { Line } from '../parts/chart.js' */
-import { period, topFew } from '../core/data.js';
+import { inlineActivity, period, topFew } from '../core/data.js';
 import { html } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
 import { count, duration, latency, none, percent, plural, rate, short } from '../core/format.js';
@@ -50,10 +50,18 @@ function trafficLines(report) {
     .map((line) => ({ ...line, values: perSecond(report, line.values) }));
 }
 
+/** @param {Report} report Returns the denials of each limit. The row "inline" keeps those that have no row of their own. */
+function denialsByLimit(report) {
+  const configured = report.policies.flatMap(({ name: policy, shadow, limits }) => limits.map(({ name, denied }) => ({ policy, shadow, name, denied })));
+  const inline = (inlineActivity.data?.policies ?? []).map(({ name, series }) => ({ policy: name, shadow: false, name, denied: totals(series).denied }));
+  const named = sum(inline.map((limit) => limit.denied));
+  const others = configured.map((limit) => (limit.policy === 'inline' ? { ...limit, denied: limit.denied - named } : limit));
+  return [...others, ...inline];
+}
+
 /** @param {{report: Report}} props */
 function DenyingLimits({ report }) {
-  const limits = report.policies
-    .flatMap(({ name: policy, shadow, limits }) => limits.map(({ name, denied }) => ({ policy, shadow, name, denied })))
+  const limits = denialsByLimit(report)
     .filter((limit) => limit.denied > 0)
     .sort((a, b) => b.denied - a.denied);
   if (limits.length === 0) return html`<${Empty} heading="No denials">No limit was exceeded in ${period()}.<//>`;
@@ -81,6 +89,7 @@ export function Overview({ report }) {
   const legend = `The legend shows the last ${duration(recent(report, report.total.admitted).length * report.step_ms)}.`;
   return html`
     <${Watch} feed=${topFew} />
+    ${topFew.data && html`<${Watch} feed=${inlineActivity} />`}
     <${Problems} report=${report} />
     ${totals(report.total).checks === 0 && html`
       <${Notice} tone="info" heading="No checks in ${period()}.">

@@ -1,5 +1,5 @@
 /** @import { Limit, Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
-import { describeLabel, inlinePolicies, isInline, period, policies, selectPolicy, selectUsage } from '../core/data.js';
+import { describeLabel, inlineActivity, inlinePolicies, isInline, period, policies, selectPolicy, selectUsage } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
 import { count, currencyOf, inDays, isMoney, limitText, percent, plural, price, startText } from '../core/format.js';
@@ -144,6 +144,9 @@ function Rules({ policy, use }) {
     </dl>`;
 }
 
+/** @param {string} name That of a policy whose rules this node does not have. */
+const describeUnknown = (name) => (isInline(name) ? 'A one-line limit.' : "Not in this node's configuration.");
+
 /** @typedef {{name: string, policy?: Policy, use?: PolicyUse}} Entry */
 
 /** @param {Entry & {first: number}} props */
@@ -154,14 +157,14 @@ const PolicyEntry = ({ name, policy, use, first }) => html`
       ${policy?.shadow && html`<${Badge} tone="shadow">Shadow<//>`}
       ${policy && durableLimits(policy).length > 0 && html`
         <a href="#/usage" aria-label="Usage of ${name}" onClick=${() => selectUsage({ policy: name })}>Usage</a>`}
-      ${(policy || describeLabel(name)) && html`
+      ${(policy || isInline(name) || describeLabel(name)) && html`
         <a href="#/keys" aria-label="Top keys of ${name}" onClick=${() => selectPolicy(name)}>Top keys</a>`}
     </div>
     ${policy
       ? html`<${Rules} policy=${policy} use=${use} />`
-      : html`<p class="note">${describeLabel(name) || "Not in this node's configuration."}</p>`}
-    ${isInline(name)
-      ? html`<p class="note use">Its checks are counted under inline.</p>`
+      : html`<p class="note">${describeLabel(name) || describeUnknown(name)}</p>`}
+    ${isInline(name) && !use
+      ? html`<p class="note use">No checks under this name in ${period()}. The row inline counts those of all names.</p>`
       : html`<${Use} use=${use} first=${first} />`}
   </li>`;
 
@@ -176,7 +179,8 @@ export class Policies extends Component {
     const entries = new Map(configured.policies.map((policy) => [policy.name, { name: policy.name, policy }]));
     for (const use of report.policies) entries.set(use.name, { ...entries.get(use.name), name: use.name, use });
     // Callers can make up these names, so they come last and push no other policy off the page.
-    for (const policy of inlinePolicies.data?.policies ?? []) entries.set(policy.name, { name: policy.name, policy });
+    for (const use of inlineActivity.data?.policies ?? []) entries.set(use.name, { name: use.name, use });
+    for (const policy of inlinePolicies.data?.policies ?? []) entries.set(policy.name, { ...entries.get(policy.name), name: policy.name, policy });
     const filter = this.state.filter.trim().toLowerCase();
     const found = [...entries.values()].filter(({ name, policy }) =>
       [name, policy?.shadow ? 'shadow' : '', ...conditions(policy?.match ?? {})].join(' ').toLowerCase().includes(filter));
@@ -196,6 +200,7 @@ export class Policies extends Component {
       <div class="columns ragged">
         <${Card} id="policies" heading="Use and denials" note="In ${period()}. Shadow policies count, but never deny." tools=${tools}>
           <${Watch} feed=${inlinePolicies} />
+          ${inlinePolicies.data && html`<${Watch} feed=${inlineActivity} />`}
           <${Loaded} feed=${policies} show=${this.list} />
           ${inlinePolicies.error && html`
             <p class="note foot">${inlinePolicies.error.refused ? 'Administrators also see each one-line limit.' : 'The list of one-line limits is not up to date.'}</p>`}

@@ -57,8 +57,9 @@ class UsageCards extends Component {
 }
 
 const noDurableLimits = () => html`
-  <${Empty} heading="No policy has a durable limit">
+  <${Empty} heading="No policy has a durable limit on this node">
     Usage is recorded for limits that are kept on disk. Set <code>node.data_dir</code>, and give a policy a limit with <code>algorithm: quota</code>.
+    For a policy that only other members have, run <code>murmurate usage --policy NAME</code>.
   <//>`;
 
 export function Usage() {

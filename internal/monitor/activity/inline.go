@@ -1,0 +1,27 @@
+package activity
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// MaxInlineNames bounds the one-line limits in a table. Callers choose their names, so they have room of
+// their own, and cannot take that of the policies. A name keeps its place until its columns are empty.
+const MaxInlineNames = 500
+
+// inlineKindPrefix and an outcome make the Kind of a one-line limit's decisions, whose Key.Name is the limit's
+// name. An earlier release ignores these kinds, and so does not show the names to callers without an admin token.
+const inlineKindPrefix = "inline."
+
+// InlineKey returns the key that counts the decisions of the named one-line limit with one outcome.
+func InlineKey(name, outcome string) Key {
+	return Key{Kind: Kind(inlineKindPrefix + outcome), Policy: policy.InlineName, Name: name}
+}
+
+// IsInline reports whether k is a result of InlineKey.
+func (k Key) IsInline() bool {
+	outcome, found := strings.CutPrefix(string(k.Kind), inlineKindPrefix)
+	return found && slices.Contains(Outcomes[:], outcome)
+}
