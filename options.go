@@ -61,7 +61,8 @@ type Options struct {
 	Join []string
 	// Label keeps clusters apart that share a network. Empty: DefaultLabel.
 	Label string
-	// Role says whether the node owns keys. Empty: cluster.RoleOwner.
+	// Role says whether the node owns keys. Empty: cluster.RoleOwner. An owner without a DataDir takes
+	// the client role by itself while another owner keeps durable limits or counts.
 	Role cluster.Role
 	// Secret encrypts gossip and authenticates peers. It is required if Gossip or Peer is
 	// not on loopback, unless Insecure is set.
