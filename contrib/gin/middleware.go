@@ -27,16 +27,15 @@ func Middleware(node httpapi.Checker, key httpapi.Key, opts ...httpapi.Option) g
 // adapt converts middleware of package httpapi.
 func adapt(middleware func(http.Handler) http.Handler) gin.HandlerFunc {
 	limited := middleware(http.HandlerFunc(serveAdmitted))
-	p := new(placement)
-	p.limit = func(c *gin.Context) {
-		x := &exchange{ResponseWriter: c.Writer, gin: c, placement: p}
+	return func(c *gin.Context) {
+		x := &exchange{ResponseWriter: c.Writer, gin: c}
 		original := c.Request
 		c.Request = original.WithContext(context.WithValue(original.Context(), exchangeKey{}, x))
 		// net/http removes the temporary files of an upload only if its own request has the form.
 		defer func() { original.MultipartForm = c.Request.MultipartForm }()
 		c.Request.Pattern = c.FullPath()
-		for _, param := range c.Params {
-			c.Request.SetPathValue(param.Key, param.Value)
+		for _, p := range c.Params {
+			c.Request.SetPathValue(p.Key, p.Value)
 		}
 		limited.ServeHTTP(x, c.Request)
 		if !x.admitted {
@@ -44,7 +43,6 @@ func adapt(middleware func(http.Handler) http.Handler) gin.HandlerFunc {
 			c.Writer.WriteHeaderNow()
 		}
 	}
-	return p.limit
 }
 
 // Context returns the gin context of a request, for the functions given to
@@ -62,14 +60,9 @@ type exchangeKey struct{}
 // exchange is the state of one request, and the writer that httpapi.Middleware gets.
 type exchange struct {
 	gin.ResponseWriter
-	gin       *gin.Context
-	placement *placement
-	admitted  bool
+	gin      *gin.Context
+	admitted bool
 }
-
-// LimitedRoute tells httpapi.Limit where the limit was added: "POST /login" for one path, "/api/*" for
-// several, "/" for the engine, or "" if that is unknown.
-func (x *exchange) LimitedRoute() string { return x.placement.find(x.gin) }
 
 // Unwrap is for http.ResponseController.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }

@@ -10,8 +10,6 @@ export interface Creation {
   id: string;
   /** Equal for limits that can tie. */
   traits: string;
-  /** The files that have created it. */
-  files: string;
 }
 
 /** By traits, and then by id, in the order of creation. */

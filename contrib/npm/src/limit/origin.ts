@@ -41,9 +41,7 @@ export class Origin implements Rank {
   readonly application: string;
   /** The file, line and column that created the limit, for the log. */
   readonly location: string;
-  /** The calling files. */
-  readonly files: string;
-  /** The number among similar limits from those files. */
+  /** The number among similar limits from the calling files. */
   readonly ordinal: number;
   /** The identity. It is the same again when code that has served creates its limit again. */
   readonly id: string;
@@ -69,7 +67,6 @@ export class Origin implements Rank {
 
     this.application = project.name;
     this.location = frames[0] ? `${portablePath(frames[0].file, project)}:${frames[0].position}` : 'an unknown place';
-    this.files = [...files].join('\n');
     this.ordinal = ordinal;
     this.id = [group, ordinal].join('\n');
     this.#group = group;

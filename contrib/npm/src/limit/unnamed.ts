@@ -57,8 +57,7 @@ export class UnnamedLimit {
     this.kind = `${this.#period} ${hasFixedRate ? 'ms' : 'period'} by ${this.#key}`;
     this.origin = new Origin(factory, digest([this.kind, subject]));
 
-    const { id, files } = this.origin;
-    this.#creation = { id, files, traits: [form, this.kind, application].join('\n') };
+    this.#creation = { id: this.origin.id, traits: [form, this.kind, application].join('\n') };
     recordCreation(this.#creation);
   }
 

@@ -11,7 +11,6 @@ import { build } from 'esbuild';
 
 import { send } from './frameworks.mjs';
 import { eventually, readmeExample, runNode, startCluster, writeFiles } from './harness.mjs';
-import { lastingName } from './node_modules/murmurate/dist/limit/lasting.js';
 
 const route = readmeExample('x-real-ip');
 
@@ -81,9 +80,6 @@ test('two instances of a Next.js build share a counter for each route', { skip: 
     'app/login/route.js': route,
     'app/users/[id]/route.js': route,
     'app/(shop)/named/route.js': readmeExample('app/login/route.js'),
-    'app/methods/route.js': `${route}
-      export const PUT = fetchHandler(() => new Response(), { limit: '9/min', ip: () => '192.0.2.1' });
-      export const DELETE = PUT;`,
   });
   const { stdout, stderr } = await promisify(execFile)(process.execPath, [NEXT, 'build'], nextOptions(project));
   assert.doesNotMatch(stdout + stderr, /node_modules\/@?murmurate/, `the build warns of the package:\n${stdout}${stderr}`);
@@ -102,25 +98,7 @@ test('two instances of a Next.js build share a counter for each route', { skip: 
         assert.deepEqual(statuses, [200, 200, 200, 200, 200, 429], path);
         assert.equal(await post(servers[0], `${path}0`, '192.0.2.2'), 200);
       }
-      if (application) await assertLastingNames(servers[0]);
+      if (application) await eventually('the advice to give a name', () => servers[0].output().includes('has no route pattern'));
     });
   }
 });
-
-/** These names contain nothing of the build, so the next one has them too. */
-async function assertLastingNames(server) {
-  assert.doesNotMatch(server.output(), /murmurate:/);
-  const routes = [
-    ['POST', '/users/7', '/users/[id]', 1],
-    ['POST', '/named', '/named', 1],
-    ['PUT', '/methods', '/methods', 2],
-    ['DELETE', '/methods', '/methods', 2],
-    ['POST', '/methods', '/methods', 1],
-  ];
-  for (const [method, target, route, number] of routes) {
-    const { headers } = await send(server, { method, target, headers: [['x-real-ip', '192.0.2.3'], ['content-length', '0']] });
-    const name = lastingName({ application: 'shop', method: '', pattern: `${route} handler`, period: '60000', key: 'address' }, number);
-    assert.equal(headers['ratelimit-policy'].split(';')[0], `"${name}"`);
-  }
-  await eventually('the warning of the two handlers in one file', () => server.output().includes('only its order'));
-}

@@ -82,7 +82,7 @@ test('Koa without the variable warns before a new route moves its overrides', as
   assert.equal(await passed([edited], '/login', PARTNER, 10), 10);
 });
 
-test('where Next.js shows no route, handlers are known by their code, and the log asks for a name', async (t) => {
+test('in Next.js, handlers are known by their code, and the log asks for a name', async (t) => {
   const [node] = await startCluster(t, 1);
   const files = shop('fetchHandler');
   files['main.mjs'] += "process.env.NEXT_RUNTIME = 'nodejs';";
