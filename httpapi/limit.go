@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/middleware"
@@ -91,6 +92,9 @@ type rateLimit struct {
 	rate   routelimit.Rate
 	mounts *routescope.Limit
 	routes sync.Map // from a mountedRoute to its *routeLimit
+	// firstDeclared is the first result of a routeDeclarer, and warnedOfRoutes is set once another has differed.
+	firstDeclared  atomic.Pointer[string]
+	warnedOfRoutes atomic.Bool
 }
 
 // newRateLimit returns the limit, or describes the first invalid argument.

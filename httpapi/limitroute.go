@@ -57,8 +57,8 @@ func (h *limitedRoute) noteRouter(r *http.Request) {
 // routeDeclarer is the ResponseWriter of the adapters for gin and Echo. They are modules with versions
 // of their own, so the method must stay as it is.
 type routeDeclarer interface {
-	// LimitedRoute returns the route or subtree that the limit was added to, such as "POST /login"
-	// or "/api/*". It returns "/" for the whole application, and "" if it cannot tell.
+	// LimitedRoute returns the route or subtree through which the request has reached the limit, such as
+	// "POST /login" or "/api/*". It returns "/" for the whole application, and "" if it cannot tell.
 	LimitedRoute() string
 }
 
@@ -75,8 +75,21 @@ func (h *limitedRoute) routeOf(w http.ResponseWriter, r *http.Request) routescop
 	// that are derived from code.
 	if adapter, ok := w.(routeDeclarer); ok && pattern == "" {
 		pattern = adapter.LimitedRoute()
+		h.limit.noteDeclared(pattern)
 	}
 	return routescope.Route{Pattern: pattern, Given: true}
+}
+
+// noteDeclared warns if an adapter has declared another route before. Without the application's name,
+// that adapter counts all routes of a limit together, so the user may not expect a counter for each.
+func (l *rateLimit) noteDeclared(pattern string) {
+	first := l.firstDeclared.Load()
+	switch {
+	case first == nil:
+		l.firstDeclared.CompareAndSwap(nil, new(pattern))
+	case *first != pattern && !l.warnedOfRoutes.Load() && !l.warnedOfRoutes.Swap(true):
+		l.warn(routescope.SeveralRoutesWarning, "pattern", pattern, "other", *first)
+	}
 }
 
 func (h *limitedRoute) patternOf(r *http.Request) string {

@@ -30,37 +30,39 @@ func shopLimit(t *testing.T, node *murmurate.Node, log *testkit.Log) limitFunc {
 	}
 }
 
-func TestApplicationKeepsWhichRequestsShareACounter(t *testing.T) {
+func TestALimitOnSeveralRoutesAsksForAName(t *testing.T) {
 	t.Parallel()
-	node := testnode.Start(t, murmurate.Options{})
-	var log testkit.Log
-	instances := []http.Handler{limitedApp(shopLimit(t, node, &log)), limitedApp(shopLimit(t, node, &log))}
-	for i, request := range limitedRequests {
-		wantStatuses(t, instances[i%2], request)
-	}
-	if log.Contains("WARN") {
-		t.Errorf("the limits have logged:\n%s", &log)
+	for name, row := range map[string]struct {
+		opts     []httpapi.Option
+		second   []string
+		warnings int
+	}{
+		"without a name": {nil, []string{"GET /group/a 429", "GET /group/b 200", "GET /group/b 429", "PUT /group/b 200"}, 1},
+		"with a name":    {[]httpapi.Option{httpapi.WithName("group")}, []string{"GET /group/a 429", "GET /group/b 429", "PUT /group/b 429"}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := testnode.Start(t, murmurate.Options{})
+			var log testkit.Log
+			build := func() http.Handler {
+				e := gin.New()
+				group := e.Group("/group", shopLimit(t, node, &log)("1/h", row.opts...))
+				group.GET("/a", func(*gin.Context) {})
+				group.Any("/b", func(*gin.Context) {})
+				return e
+			}
+			wantStatuses(t, build(), "GET /group/a 200")
+			wantStatuses(t, build(), row.second...)
+			if got := len(log.Lines("WARN", "on several routes", "WithName")); got != row.warnings {
+				t.Errorf("got %d warnings, want %d:\n%s", got, row.warnings, &log)
+			}
+		})
 	}
 }
 
-func TestGroupsWithoutAPrefixAreNumberedAndWarn(t *testing.T) {
+func TestRequestsWithoutARouteShareACounter(t *testing.T) {
 	t.Parallel()
-	node := testnode.Start(t, murmurate.Options{})
 	var log testkit.Log
-	build := func() http.Handler {
-		limit := shopLimit(t, node, &log)
-		handler := func(*gin.Context) {}
-		e := gin.New()
-		for _, paths := range [][]string{{"/a", "/b"}, {"/c", "/d"}} {
-			group := e.Group("", limit("1/h"))
-			group.GET(paths[0], handler)
-			group.GET(paths[1], handler)
-		}
-		return e
-	}
-	wantStatuses(t, build(), "GET /a 200")
-	wantStatuses(t, build(), "GET /c 200", "GET /d 429", "GET /b 429")
-	if !log.Contains("only their order") {
-		t.Errorf("the limits have not warned:\n%s", &log)
-	}
+	e := gin.New()
+	e.Use(shopLimit(t, testnode.Start(t, murmurate.Options{}), &log)("1/h"))
+	wantStatuses(t, e, "GET /a 404", "BREW /b 429")
 }

@@ -64,6 +64,16 @@ type exchange struct {
 	admitted bool
 }
 
+// LimitedRoute tells httpapi.Limit the route, such as "POST /login", or "/" if none has matched.
+// Gin does not tell middleware whether it was added to that route, a group or the engine.
+func (x *exchange) LimitedRoute() string {
+	path := x.gin.FullPath()
+	if path == "" {
+		return "/"
+	}
+	return x.gin.Request.Method + " " + path
+}
+
 // Unwrap is for http.ResponseController.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 

@@ -80,11 +80,12 @@ func (in *instance) want(request string, statuses ...int) {
 }
 
 // limitName sends a request, and returns the name of its limit that has this readable part and no number.
+// In gin, the limits of several routes have names of their own, which have no hash.
 func (in *instance) limitName(request, readable string) string {
 	in.t.Helper()
 	_, header := in.send(request)
 	limits := header.Get("Ratelimit-Policy")
-	match := regexp.MustCompile(`"(` + readable + `\.[0-9a-f]{10})"`).FindStringSubmatch(limits)
+	match := regexp.MustCompile(`"(` + readable + `(?:\.[0-9a-f]{10})?)"`).FindStringSubmatch(limits)
 	if match == nil {
 		in.t.Fatalf("%s: no limit is called %s in %s", request, readable, limits)
 	}

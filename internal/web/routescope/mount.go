@@ -81,6 +81,10 @@ const (
 	adoptionCost = "; that restarts the counts once, and overrides must be set again"
 )
 
+// SeveralRoutesWarning is for a limit whose router does not say whether it was added to a route or a group.
+const SeveralRoutesWarning = "a rate limit is on several routes, and counts each of them apart: " +
+	"to count them together, name it with httpapi.WithName; otherwise create one limit for each route" + adoptionCost
+
 // resembles reports whether two mounts could get the same name if they are stacked on one route.
 func (m *Mount) resembles(other *Mount) bool {
 	if m.InApplication() || other.InApplication() {

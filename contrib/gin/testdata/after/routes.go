@@ -11,11 +11,13 @@ import (
 
 func newShop(limits httpapi.Checker) http.Handler {
 	gin.SetMode(gin.ReleaseMode)
-	limit := func(rate string) gin.HandlerFunc { return murmurategin.LimitOn(limits, rate) }
+	limit := func(rate string, opts ...httpapi.Option) gin.HandlerFunc {
+		return murmurategin.LimitOn(limits, rate, opts...)
+	}
 	router := gin.New()
-	router.Use(gin.Recovery(), limit("1000/h"))
+	router.Use(gin.Recovery(), limit("1000/h", httpapi.WithName("shop")))
 	router.GET("/search", limit("2/h"), render)
-	admin := router.Group("/admin", gin.Recovery(), limit("2/h"))
+	admin := router.Group("/admin", gin.Recovery(), limit("2/h", httpapi.WithName("shop-admin")))
 	admin.GET("/logs", render)
 	admin.GET("/users", render)
 	admin.POST("/users/:id", render)
