@@ -20,5 +20,5 @@ import (
 // length is not positive. Any other error means that the key's owner did not answer, so other nodes
 // may not know of the pause yet.
 func (n *Node) Pause(ctx context.Context, r policy.Request, length time.Duration) (policy.Decision, error) {
-	return n.impl().Engine().Pause(ctx, r, length)
+	return n.impl().Pause(ctx, r, length)
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -46,18 +47,18 @@ func joinFromGo(t *testing.T, seed *harness.Node, policies *policy.Set) (*murmur
 
 func TestGoNodeWithoutPoliciesIsNoMismatch(t *testing.T) {
 	t.Parallel()
-	c := harness.StartCluster(t, harness.ClusterOptions{Size: 2, Config: allowing(100), Env: withSecret})
+	c := harness.StartCluster(t, harness.ClusterOptions{Size: 3, Config: loginAndPlan, Env: withSecret, Disks: true})
 	daemon := c.Nodes[0]
 	app, log := joinFromGo(t, daemon, nil)
 	daemon.Eventually("find nothing unsafe", func() bool {
 		out, code := harness.Command(daemon, "doctor")
-		return code == 0 && strings.Contains(out, "examined 3 of 3")
+		return code == 0 && strings.Contains(out, "examined 4 of 4")
 	})
 
 	const noMismatch = "murmurate_cluster_config_mismatch_members 0"
 	const problem = "different policies"
 	hasProblem := func() bool { return strings.Contains(string(daemon.Get("/ui/api/activity")), problem) }
-	harness.WantOutput(t, daemon, []string{"doctor"}, "!policies")
+	harness.WantOutput(t, daemon, []string{"doctor"}, "!: policies")
 	if !strings.Contains(string(daemon.Get("/metrics")), noMismatch) || app.Status().ConfigMismatches != 0 || hasProblem() {
 		t.Error("the metric, the status or the dashboard shows a mismatch")
 	}
@@ -78,8 +79,7 @@ func TestCommandsAtANodeThatLacksThePolicy(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, harness.ClusterOptions{Size: 1, Config: loginAndPlan, Env: withSecret, Disks: true})
 	has := c.Nodes[0]
-	lacks := harness.Start(t, harness.Setup{Name: "bare", Env: withSecret, Args: []string{"--join", has.Gossip, "--data-dir", t.TempDir()}})
-	lacks.Eventually("agree", func() bool { return harness.Agreed([]*harness.Node{has, lacks}) })
+	lacks := harness.Start(t, harness.Setup{Name: "bare", Env: withSecret, Args: []string{"--join", has.Gossip}})
 	want := func(t *testing.T, command string, texts ...string) {
 		t.Helper()
 		harness.WantOutput(t, lacks, strings.Fields(command), texts...)
@@ -124,7 +124,14 @@ func TestCommandsAtANodeThatLacksThePolicy(t *testing.T) {
 		want(t, "peek acme --policy plan", "493")
 		want(t, "override rm 198.51.100.1 --policy login", "removed: blocked")
 	})
+	t.Run("backup", func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "backup")
+		want(t, "override set ana --policy inline:export --blocked", "set: blocked")
+		harness.WantOutput(t, lacks, []string{"backup", file}, "!murmurate:")
+		harness.WantOutput(t, lacks, []string{"restore", file}, "overrides", "!does not exist", "!was removed")
+	})
 	t.Run("checks do not use the policy", func(t *testing.T) {
+		want(t, "pause acme --policy plan --for 1s", "only other members have")
 		want(t, "adjust acme --policy plan --cost 1", "only other members have")
 		if status, _ := lacks.Post("/v1/check", `{"policy":"plan","key":"acme"}`); status != http.StatusNotFound {
 			t.Errorf("a check gets %d", status)

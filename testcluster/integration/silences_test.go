@@ -2,12 +2,15 @@ package integration
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/base/doctor"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -65,6 +68,17 @@ func (d deploys) wantNote(want string) {
 	}
 }
 
+// listOverrides returns the response of GET /v1/overrides at n1.
+func (d deploys) listOverrides() string {
+	const token = "the-operators-admin-token"
+	node := d.Node("n1").Node
+	request := httptest.NewRequest(http.MethodGet, "/v1/overrides", nil)
+	request.Header.Set("Authorization", "Bearer "+token)
+	response := httptest.NewRecorder()
+	httpapi.New(httpapi.Options{Node: node, Overrides: node, Tokens: []string{token}}).Handler().ServeHTTP(response, request)
+	return response.Body.String()
+}
+
 func TestDoctorFindsOverridesWhoseLimitGetsNoChecks(t *testing.T) {
 	t.Parallel()
 	const renamed = "inline:" + nameAfter + " gets checks"
@@ -74,6 +88,9 @@ func TestDoctorFindsOverridesWhoseLimitGetsNoChecks(t *testing.T) {
 		d.wantNote("")
 		d.check("n2", time.Minute, nameAfter)
 		d.wantNote(renamed)
+		if list := d.listOverrides(); !strings.Contains(list, `"abandoned":true`) || !strings.Contains(list, renamed) {
+			d.t.Errorf("the list is %s", list)
+		}
 		d.check("n2", 0, nameBefore) // it is rolled back
 		d.wantNote("")
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 )
 
 // restoreOverrides adds the overrides and policy resets that the cluster lacks.
@@ -90,7 +91,7 @@ func (r *restorer) missingOverrides() (records []overrides.Override) {
 		default:
 			records = append(records, overrides.Override{Subject: o.Subject, Value: o.Value, Expires: now.Add(time.Duration(o.Expires - wall))})
 		}
-		if _, err := set.Policy(policyName); err != nil {
+		if _, err := set.Policy(policyName); err != nil && !policyset.IsInline(policyName) {
 			unknown[policyName] = true
 		}
 	}

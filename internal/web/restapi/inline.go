@@ -40,7 +40,8 @@ type silenceNode interface {
 // addSilences tells each override of a one-line limit for how long that has had no check.
 func (a *API) addSilences(ctx context.Context, overrides []overrideJSON) {
 	node, ok := a.node.(silenceNode)
-	if !ok {
+	hasInline := slices.ContainsFunc(overrides, func(o overrideJSON) bool { return policyset.IsInline(o.Policy) })
+	if !ok || !hasInline {
 		return
 	}
 	silences := make(map[string]policy.Silence)
