@@ -81,7 +81,7 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	o := &n.options
 	hasDisk := o.DataDir != ""
 	settings := doctor.Node{
-		Alone: o.Alone, Owner: n.hasOwnerRole(), NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
+		Alone: o.Alone, Owner: n.View().Role == base.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
 		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}
 	ceiling, limited := resources.Ceiling()
@@ -96,16 +96,6 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 		found = append(found, n.serverWithoutPolicies()...)
 	}
 	return json.Marshal(doctor.Examination{Findings: found, HasDisk: hasDisk})
-}
-
-// hasOwnerRole reports the role that the node has now, as the other members see it.
-func (n *Node) hasOwnerRole() bool {
-	for _, m := range n.Members() {
-		if m.ID == n.Name() {
-			return m.Role == base.RoleOwner
-		}
-	}
-	return n.options.Role == base.RoleOwner
 }
 
 // serverWithoutPolicies returns a note if this server has no policies although other members have. An

@@ -176,7 +176,7 @@ func TestInstancesWithoutDisksLeaveQuotasAlone(t *testing.T) {
 }
 
 func TestInstancesHandTheirCountsToLaterDaemons(t *testing.T) {
-	withCompany(t, func(t *testing.T, c *company) {
+	withCompany(t, func(_ *testing.T, c *company) {
 		c.startInstances(nil, threeInstances...)
 		c.awaitSettled()
 		c.spendLogins("app1")

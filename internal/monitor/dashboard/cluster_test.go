@@ -76,13 +76,13 @@ func (f *fleet) run(t *testing.T, names string, test func(t *testing.T, f *fleet
 }
 
 func (f *fleet) add(name string, role cluster.Role) {
-	f.serve(f.Start(name, testcluster.NodeOptions{Role: role}), role)
+	f.serve(f.Start(name, testcluster.NodeOptions{Role: role}))
 }
 
 // serve starts a Service. No two have the same phase, as if their wall clocks all differed.
-func (f *fleet) serve(n *testcluster.Node, role cluster.Role) {
+func (f *fleet) serve(n *testcluster.Node) {
 	f.starts++
-	o := Options{Node: n.Node, Zone: "zone-" + n.Name(), Role: role, Tap: f.taps[n.Name()], Reloads: func() activity.Reloads { return activity.Reloads{} }}
+	o := Options{Node: n.Node, Zone: "zone-" + n.Name(), Tap: f.taps[n.Name()], Reloads: func() activity.Reloads { return activity.Reloads{} }}
 	f.services[n.Name()] = start(o, time.Now(), time.Duration(f.starts)*7310*time.Millisecond%time.Minute)
 }
 
@@ -252,7 +252,7 @@ func TestKilledNodeStaysInTheHistoryOfItsSuccessor(t *testing.T) {
 		f.crashService("b")
 		f.Kill("b")
 		time.Sleep(2 * time.Second)
-		f.serve(f.Restart("b"), cluster.RoleOwner)
+		f.serve(f.Restart("b"))
 		f.wantTotal(70)
 		f.wantEvents("b", joined, "is down.", "restarted.")
 	})
@@ -293,7 +293,7 @@ func TestFailureShowsWithinThreeSeconds(t *testing.T) {
 				}
 				f.wantProblems("a", "c is down.")
 				time.Sleep(2 * time.Second)
-				f.serve(f.Restart("c"), cluster.RoleOwner)
+				f.serve(f.Restart("c"))
 				time.Sleep(12 * time.Second)
 				f.wantProblems("a")
 				f.wantEvents("c", joined, "is down.", "restarted.")

@@ -126,7 +126,7 @@ func TestCollectorsFailTogether(t *testing.T) {
 			f.Kill(name)
 		}
 		for _, name := range failed {
-			f.serve(f.Restart(name), cluster.RoleOwner)
+			f.serve(f.Restart(name))
 		}
 		time.Sleep(3 * roundEvery)
 		for name, s := range f.services {

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -18,7 +18,6 @@ import (
 type Options struct {
 	Node    *murmurate.Node
 	Zone    string
-	Role    cluster.Role
 	Tap     *metrics.Tap
 	Reloads func() activity.Reloads
 	// Listeners names the optional listeners that are on.
@@ -38,6 +37,8 @@ type Service struct {
 	own     *activity.Recorder
 	// wasCutOff is set if the last sample found no majority. Only sample uses it.
 	wasCutOff bool
+	// wasClient is the result of isClient at the last sample. Only sample uses it.
+	wasClient bool
 
 	wake    chan struct{} // has room for one signal: a report waits for a round
 	stop    context.CancelFunc
@@ -99,7 +100,8 @@ func (s *Service) totals() map[activity.Key]uint64 {
 // now returns the time on this node's timeline, which is monotonic.
 func (s *Service) now() time.Duration { return time.Since(s.origin) }
 
-func (s *Service) isClient() bool { return s.options.Role == cluster.RoleClient }
+// isClient reports the node's present role, which can change if it has no data directory.
+func (s *Service) isClient() bool { return (*node.Node)(s.options.Node).View().Role == base.RoleClient }
 
 // setHistoryLocked replaces the history.
 func (s *Service) setHistoryLocked(h *history) {
@@ -125,6 +127,13 @@ func (s *Service) sample() {
 	if end := activity.Ticks(s.now()); end > s.own.End() {
 		s.own.Record(end, s.totals())
 	}
+	// An owner collects on schedule, but a client's loop sleeps until it is woken.
+	isClient := s.isClient()
+	if s.wasClient && !isClient {
+		base.Signal(s.wake)
+	}
+	s.wasClient = isClient
+
 	h := (*node.Node)(s.options.Node).Health(s.options.Reloads())
 	h.Zone = s.options.Zone
 	h.Listeners = s.options.Listeners

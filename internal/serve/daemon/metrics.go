@@ -42,7 +42,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		return err
 	}
 	s.activity = dashboard.Start(dashboard.Options{
-		Node: s.node, Zone: o.Zone, Role: o.Role, Tap: tap, Reloads: s.reloads.activity, Listeners: s.serviceNames(),
+		Node: s.node, Zone: o.Zone, Tap: tap, Reloads: s.reloads.activity, Listeners: s.serviceNames(),
 	})
 	return nil
 }
