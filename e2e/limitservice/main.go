@@ -1,5 +1,5 @@
-// Limitservice is the application that the tests of floods and spikes run. Like the program in the
-// README, it embeds a node with default settings, and limits each route with one line.
+// Limitservice is the application that the tests of floods, spikes and shared clusters run. Like the
+// program in the README, it embeds a node with default settings, and limits each route with one line.
 //
 // The tests can copy this file into the last release and build it there, so it may use only that
 // release's API.
@@ -28,6 +28,7 @@ import (
 var rates = map[string]string{
 	"login":  "4/h",
 	"signup": "4/h",
+	"search": "5/min",
 	"browse": "1000/min",
 }
 
@@ -48,6 +49,7 @@ func main() {
 	})
 	_ = flag.CommandLine.Parse(os.Args[2:])                                    // exits on an error
 	options.MaxKeys, _ = strconv.Atoi(os.Getenv("MURMURATE_LIMITER_MAX_KEYS")) // 0 is the default
+	options.Secret = os.Getenv("MURMURATE_CLUSTER_SECRET")
 
 	if err := serve(context.Background(), *listen, options); err != nil {
 		log.Fatal(err)
@@ -88,7 +90,7 @@ func serve(ctx context.Context, listen string, options murmurate.Options) error 
 func describeCluster(node *murmurate.Node) map[string]any {
 	var members []map[string]any
 	for _, m := range node.Members() {
-		member := map[string]any{"id": m.ID, "state": m.State.String(), "reachable": m.Reachable}
+		member := map[string]any{"id": m.ID, "role": m.Role, "state": m.State.String(), "reachable": m.Reachable}
 		if m.ID == node.Name() {
 			member["keys"] = node.Status().OwnedKeys
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strings"
 )
 
@@ -17,10 +18,32 @@ type ClusterStatus struct {
 	Members []struct {
 		ID        string  `json:"id"`
 		State     string  `json:"state"`
+		Role      string  `json:"role"`
 		Reachable bool    `json:"reachable"`
 		Owned     float64 `json:"owned"`
 		Keys      *int    `json:"keys"` // of Self alone
 	} `json:"members"`
+}
+
+// IsClient reports whether the named member is listed, and has the client role.
+func (s ClusterStatus) IsClient(name string) bool {
+	for _, m := range s.Members {
+		if m.ID == name {
+			return m.Role == "client"
+		}
+	}
+	return false
+}
+
+// reachedOwners returns the sorted names of the active owners that the node reaches.
+func (s ClusterStatus) reachedOwners() (names []string) {
+	for _, m := range s.Members {
+		if m.Role == "owner" && m.State == "active" && m.Reachable {
+			names = append(names, m.ID)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Status returns the node's view of the cluster.
