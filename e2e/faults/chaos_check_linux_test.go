@@ -28,7 +28,9 @@ const (
     match: {path: /conserve}
     on_cut: conserve
     limits: [{algorithm: fixed_window, rate: 20/2min, align: first}]
-  - name: durable
+`
+	// chaosQuotas follow chaosPolicies on the nodes that have a disk.
+	chaosQuotas = `  - name: durable
     match: {path: /durable}
     deny_status: 429
     limits: [{algorithm: quota, rate: 20/24h, align: first}]
@@ -71,6 +73,7 @@ type chaosCall struct {
 	policy, key, process string
 	first                bool // it is the key's only call
 	live                 bool // the process was neither stalled nor told to end
+	byClient             bool // the process has no disk
 	sent, done           time.Time
 	status               int
 	allowed              bool
@@ -127,9 +130,11 @@ type chaosFault struct {
 	factor               float64
 	killed               int
 	killedAll            bool
+	clientShare          int  // what a client may admit by itself: the limit divided by the number of all nodes
 	sides                int  // of a split, in its last shape; 0 for other faults
 	slow                 bool // all nodes stayed alive and connected
 	flood                bool // of keys or requests
+	disklessOnly         bool // it left the nodes with a disk alone
 	hashing              bool // applications used up the CPU of their nodes
 }
 
@@ -179,7 +184,7 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 // check adds the violations of these rules to r, and returns a summary:
 //
 //   - A live node answers every check of an ordinary limit, and admits a key's first.
-//   - No quota check fails because nodes are throttled or flooded.
+//   - No quota check fails because nodes are throttled or flooded, or because those without a disk fail.
 //   - In a busy application, a check may get 503 once it has waited, but few do.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
@@ -285,6 +290,8 @@ func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 				// checkRefusals bounds these.
 			case c.ordinary():
 				r.violate("ordinary check failed", "%v, during %v", c, faults)
+			case len(faults) == 1 && faults[0].disklessOnly && !c.byClient:
+				r.violate("check failed because of a node without a disk", "%v, during %v", c, faults)
 			case len(faults) == 1 && faults[0].slow && policy != "conserve":
 				r.violate("quota check failed on slow nodes", "%v, during %v", c, faults)
 			}
@@ -434,18 +441,41 @@ func availableBounds(admitted []chaosCall, faults []*chaosFault) (all, byCounter
 		if atOnset || lostInBusyTakeover(c, admitted, faults) {
 			unnoticed++
 		}
-		if c.fromShare() && (inFault || !mustWait) {
+		hasClientShare := c.byClient && slices.ContainsFunc(faults, func(f *chaosFault) bool { return f.during(c.sent, c.done) })
+		if c.fromShare() && (inFault || (!mustWait && !hasClientShare)) {
 			sharers[c.process] = true // each may admit a first call beyond its share
 			if !inFault {
 				factor = max(factor, sharesFactor) // the owner was late
 			}
 		}
 	}
-	all = int(factor*chaosLimit) + len(sharers) + unnoticed
+	byOwners := int(factor*chaosLimit) + len(sharers) + unnoticed
+	all = byOwners + withinClientShares(admitted, faults)
 	if split {
-		return all, all // a side without a copy opens a counter of its own
+		return all, byOwners // a side without a copy opens a counter of its own
 	}
 	return all, chaosLimit + unnoticed
+}
+
+// withinClientShares returns how many of the admissions came from the shares of clients during faults, up to
+// one share for each client and fault. The factors cover only owners, because clients do not pool their shares.
+func withinClientShares(admitted []chaosCall, faults []*chaosFault) (count int) {
+	type share struct {
+		process string
+		fault   *chaosFault
+	}
+	used := make(map[share]int)
+	for _, c := range admitted {
+		i := slices.IndexFunc(faults, func(f *chaosFault) bool { return f.during(c.sent, c.done) })
+		if i < 0 || !c.byClient || !c.fromShare() {
+			continue
+		}
+		if s := (share{c.process, faults[i]}); used[s] < s.fault.clientShare {
+			used[s]++
+			count++
+		}
+	}
+	return count
 }
 
 // lostInBusyTakeover reports whether c is one of the last admissions of an owner that hashing has silenced.
@@ -500,6 +530,16 @@ func TestChaosCheck(t *testing.T) {
 	longSplit[0].healed = at(30)
 	endedSplit := fault(twoWayFactor, 0)
 	endedSplit[0].ended = at(19)
+	isolated := fault(exactFactor, 0)
+	isolated[0].disklessOnly = true
+	isolated[0].clientShare = 3
+	byClient := func(n int) []chaosCall {
+		calls := admit("available", "share", 15, n)
+		for i := range calls {
+			calls[i].byClient = true
+		}
+		return calls
+	}
 	spent := func(policy string, more ...[]chaosCall) []chaosCall {
 		return slices.Concat(admit(policy, "owner", 1, chaosLimit), slices.Concat(more...))
 	}
@@ -508,43 +548,46 @@ func TestChaosCheck(t *testing.T) {
 		faults []*chaosFault
 		want   string
 	}{
-		"exact":                   {spent("available"), nil, ""},
-		"excess without a fault":  {spent("available", admit("available", "owner", 2, 1)), nil, "available limit exceeded"},
-		"excess before the fault": {spent("available", admit("available", "owner", 2, 1), admit("available", "share", 15, 1)), killTwo, "available limit exceeded"},
-		"share of a late owner":   {spent("available", admit("available", "share", 5, 1)), flood, ""},
-		"share in a flood":        {spent("available", admit("available", "share", 15, 1)), flood, "available limit exceeded"},
-		"share while hashing":     {spent("available", admit("available", "share", 15, 1)), hashing, "available limit exceeded"},
-		"quota while hashing":     {spent("shared", admit("shared", "share", 15, 1)), hashing, ""},
-		"takeover in hashing":     {slices.Concat(admit("available", "owner", 10, 1), admit("available", "standby", 11, chaosLimit)), hashing, ""},
-		"takeover forgets more":   {spent("available", admit("available", "standby", 11, 1)), hashing, "available limit exceeded"},
-		"excess of a busy owner":  {admit("available", "owner", 10, chaosLimit+1), hashing, "available limit exceeded"},
-		"late refusal in hashing": {spent("available", firstCalls, refuse(2)), hashing, ""},
-		"refusal without a wait":  {spent("available", firstCalls, refuse(0)), hashing, "ordinary check failed"},
-		"many late refusals":      {spent("available", refuse(2)), hashing, "many refusals in a busy application"},
-		"many refused quotas":     {spent("durable", refuseQuota), hashing, "many refusals in a busy application"},
-		"late refusal in a flood": {spent("available", firstCalls, refuse(2)), flood, "ordinary check failed"},
-		"split within the bound":  {spent("available", admit("available", "share", 15, 11)), split, ""},
-		"split beyond the bound":  {spent("available", admit("available", "share", 15, 12)), split, "available limit exceeded"},
-		"split not yet noticed":   {spent("available", admit("available", "share", 10, 3), admit("available", "share", 15, 11)), split, ""},
-		"whole on each side":      {spent("available", admit("available", "owner", 25, chaosLimit)), longSplit, ""},
-		"more than whole":         {spent("available", admit("available", "owner", 25, chaosLimit+1)), longSplit, "available limit exceeded"},
-		"whole too early":         {spent("available", admit("available", "owner", 23, chaosLimit)), longSplit, "available limit exceeded"},
-		"whole after healing":     {spent("available", admit("available", "owner", 25, chaosLimit)), split, "available limit exceeded"},
-		"quota in a long split":   {spent("shared", admit("shared", "share", 25, 12)), longSplit, "shared limit exceeded"},
-		"count lost in a crash":   {spent("available", admit("available", "owner", 30, 1)), kill, "available limit exceeded"},
-		"conserve in a split":     {spent("conserve", admit("conserve", "share", 15, 1)), split, "conserve limit exceeded"},
-		"conserve without copies": {spent("conserve", admit("conserve", "owner", 30, 1)), killTwo, ""},
-		"escrow lost":             {slices.Concat(admit("conserve", "share", 9, 1), admit("conserve", "owner", 30, chaosLimit)), kill, ""},
-		"durable after a crash":   {spent("durable", admit("durable", "owner", 30, 1)), killTwo, "durable limit exceeded"},
-		"shared quota in a split": {spent("shared", admit("shared", "share", 15, 11)), split, ""},
-		"shares beyond the bound": {spent("shared", admit("shared", "share", 15, 12)), split, "shared limit exceeded"},
-		"shared quota lost":       {spent("shared", admit("shared", "owner", 30, 1)), killTwo, "shared limit exceeded"},
-		"limit never reached":     {admit("conserve", "owner", 1, chaosLimit-1), nil, "bound not tested"},
-		"split that shows":        {spent("available", admit("available", "share", 15, 1)), endedSplit, ""},
-		"split without effect":    {admit("available", "owner", 15, chaosLimit), endedSplit, "fault had no effect"},
-		"first call denied":       {spent("available", []chaosCall{{policy: "available", first: true, live: true}}), killTwo, "first call denied"},
-		"failure on a live node":  {spent("available", []chaosCall{{policy: "available", key: "x", live: true, err: errors.New("EOF")}}), kill, "ordinary check failed"},
-		"failure on a dying node": {spent("available", []chaosCall{{policy: "available", first: true, err: errors.New("EOF")}}), kill, ""},
+		"exact":                    {spent("available"), nil, ""},
+		"excess without a fault":   {spent("available", admit("available", "owner", 2, 1)), nil, "available limit exceeded"},
+		"excess before the fault":  {spent("available", admit("available", "owner", 2, 1), admit("available", "share", 15, 1)), killTwo, "available limit exceeded"},
+		"share of a late owner":    {spent("available", admit("available", "share", 5, 1)), flood, ""},
+		"share in a flood":         {spent("available", admit("available", "share", 15, 1)), flood, "available limit exceeded"},
+		"share while hashing":      {spent("available", admit("available", "share", 15, 1)), hashing, "available limit exceeded"},
+		"quota while hashing":      {spent("shared", admit("shared", "share", 15, 1)), hashing, ""},
+		"takeover in hashing":      {slices.Concat(admit("available", "owner", 10, 1), admit("available", "standby", 11, chaosLimit)), hashing, ""},
+		"takeover forgets more":    {spent("available", admit("available", "standby", 11, 1)), hashing, "available limit exceeded"},
+		"excess of a busy owner":   {admit("available", "owner", 10, chaosLimit+1), hashing, "available limit exceeded"},
+		"late refusal in hashing":  {spent("available", firstCalls, refuse(2)), hashing, ""},
+		"refusal without a wait":   {spent("available", firstCalls, refuse(0)), hashing, "ordinary check failed"},
+		"many late refusals":       {spent("available", refuse(2)), hashing, "many refusals in a busy application"},
+		"many refused quotas":      {spent("durable", refuseQuota), hashing, "many refusals in a busy application"},
+		"late refusal in a flood":  {spent("available", firstCalls, refuse(2)), flood, "ordinary check failed"},
+		"split within the bound":   {spent("available", admit("available", "share", 15, 11)), split, ""},
+		"split beyond the bound":   {spent("available", admit("available", "share", 15, 12)), split, "available limit exceeded"},
+		"split not yet noticed":    {spent("available", admit("available", "share", 10, 3), admit("available", "share", 15, 11)), split, ""},
+		"whole on each side":       {spent("available", admit("available", "owner", 25, chaosLimit)), longSplit, ""},
+		"more than whole":          {spent("available", admit("available", "owner", 25, chaosLimit+1)), longSplit, "available limit exceeded"},
+		"whole too early":          {spent("available", admit("available", "owner", 23, chaosLimit)), longSplit, "available limit exceeded"},
+		"whole after healing":      {spent("available", admit("available", "owner", 25, chaosLimit)), split, "available limit exceeded"},
+		"quota in a long split":    {spent("shared", admit("shared", "share", 25, 12)), longSplit, "shared limit exceeded"},
+		"count lost in a crash":    {spent("available", admit("available", "owner", 30, 1)), kill, "available limit exceeded"},
+		"conserve in a split":      {spent("conserve", admit("conserve", "share", 15, 1)), split, "conserve limit exceeded"},
+		"conserve without copies":  {spent("conserve", admit("conserve", "owner", 30, 1)), killTwo, ""},
+		"escrow lost":              {slices.Concat(admit("conserve", "share", 9, 1), admit("conserve", "owner", 30, chaosLimit)), kill, ""},
+		"durable after a crash":    {spent("durable", admit("durable", "owner", 30, 1)), killTwo, "durable limit exceeded"},
+		"shared quota in a split":  {spent("shared", admit("shared", "share", 15, 11)), split, ""},
+		"shares beyond the bound":  {spent("shared", admit("shared", "share", 15, 12)), split, "shared limit exceeded"},
+		"shared quota lost":        {spent("shared", admit("shared", "owner", 30, 1)), killTwo, "shared limit exceeded"},
+		"share of a client":        {spent("available", byClient(3)), isolated, ""},
+		"beyond a client's share":  {spent("available", byClient(4)), isolated, "available limit exceeded"},
+		"quota fails for a client": {spent("durable", refuseQuota), isolated, "check failed because of a node without a disk"},
+		"limit never reached":      {admit("conserve", "owner", 1, chaosLimit-1), nil, "bound not tested"},
+		"split that shows":         {spent("available", admit("available", "share", 15, 1)), endedSplit, ""},
+		"split without effect":     {admit("available", "owner", 15, chaosLimit), endedSplit, "fault had no effect"},
+		"first call denied":        {spent("available", []chaosCall{{policy: "available", first: true, live: true}}), killTwo, "first call denied"},
+		"failure on a live node":   {spent("available", []chaosCall{{policy: "available", key: "x", live: true, err: errors.New("EOF")}}), kill, "ordinary check failed"},
+		"failure on a dying node":  {spent("available", []chaosCall{{policy: "available", first: true, err: errors.New("EOF")}}), kill, ""},
 	} {
 		r := chaosRecord{calls: tc.calls, faults: tc.faults}
 		r.check()

@@ -11,7 +11,7 @@ import (
 // chaosFaults are the faults by name. A run goes through all of them in random
 // order, again and again. Each begins in a cluster that has recovered from the
 // last, so a quorum survives or returns on its disks, and no node is killed
-// before it could reconcile.
+// before it could reconcile. Crashes, stalls, stops and splits also affect some of the processes without a disk.
 var chaosFaults = map[string]func(*chaos){
 	"restart":        func(c *chaos) { c.crash(1, keepDisk|keepName) },
 	"rename":         func(c *chaos) { c.crash(1, keepDisk) },
@@ -30,13 +30,19 @@ var chaosFaults = map[string]func(*chaos){
 	"split-two":      func(c *chaos) { c.split(twoWayFactor, 2) },
 	"split-three":    func(c *chaos) { c.split(sharesFactor, 3) },
 	"split-shifting": func(c *chaos) { c.split(shiftingFactor, 2, 2+c.rng.IntN(2), 2) },
+
+	"diskless-kill":  func(c *chaos) { c.replaceDiskless(syscall.SIGKILL) },
+	"diskless-scale": func(c *chaos) { c.replaceDiskless(syscall.SIGTERM) },
+	"diskless-stall": (*chaos).stallDiskless,
+	"diskless-split": (*chaos).isolateDiskless,
 }
 
 // inject runs one fault and waits until the cluster has recovered.
 func (c *chaos) inject(kind string) {
 	c.fault = &chaosFault{kind: kind, began: time.Now(), factor: sharesFactor}
 	c.record.faults = append(c.record.faults, c.fault)
-	c.note("fault %d: %s, with %d nodes", len(c.record.faults), kind, len(c.running))
+	c.fault.clientShare = chaosLimit / len(c.all())
+	c.note("fault %d: %s, with %d disks and %d nodes without", len(c.record.faults), kind, len(c.running), len(c.diskless))
 	besideLostMember := len(c.lost) > 0
 	chaosFaults[kind](c)
 	c.fault.ended = time.Now()
@@ -65,8 +71,10 @@ func (c *chaos) crash(count, keep int) {
 	victims := shuffled(c.rng, c.running)[:count]
 	c.fault.killed = count
 	c.markOnset()
-	c.terminate(syscall.SIGKILL, victims...)
-	c.fault.killedAll = len(c.running) == 0
+	diskless := c.someDiskless()
+	c.checkSteadyRoles(diskless)
+	c.terminate(syscall.SIGKILL, slices.Concat(victims, diskless)...)
+	c.fault.killedAll = len(c.all()) == 0
 	time.Sleep(c.between(0, 4*time.Second))
 	for _, p := range victims {
 		var name, disk string
@@ -80,22 +88,32 @@ func (c *chaos) crash(count, keep int) {
 		}
 		c.launch(name, disk)
 	}
+	c.launchDiskless(len(diskless))
 }
 
 func (c *chaos) stall(d time.Duration) {
 	p := c.running[c.rng.IntN(len(c.running))]
-	c.note("stall %s for %v", p.id, d)
-	c.mu.Lock()
-	p.stalled = true
-	c.mu.Unlock()
 	c.markOnset()
-	p.Signal(harness.SigStop)
+	c.suspend(d, append([]*chaosProcess{p}, c.someDiskless()...))
+}
+
+// suspend stops processes for d.
+func (c *chaos) suspend(d time.Duration, victims []*chaosProcess) {
+	for _, p := range victims {
+		c.note("stall %s for %v", p.id, d)
+		c.mu.Lock()
+		p.stalled = true
+		c.mu.Unlock()
+		p.Signal(harness.SigStop)
+	}
 	time.Sleep(d)
-	p.Signal(harness.SigCont)
-	c.mu.Lock()
-	p.stalled = false
-	p.resumed = time.Now()
-	c.mu.Unlock()
+	for _, p := range victims {
+		p.Signal(harness.SigCont)
+		c.mu.Lock()
+		p.stalled = false
+		p.resumed = time.Now()
+		c.mu.Unlock()
+	}
 }
 
 // throttle slows count processes down for a while. All stay alive, so limits stay exact.
@@ -118,8 +136,11 @@ func (c *chaos) throttle(count int) {
 func (c *chaos) stopMany() {
 	c.fault.factor = exactFactor
 	count := 2 + c.rng.IntN(len(c.running)-2)
-	c.terminate(syscall.SIGTERM, shuffled(c.rng, c.running)[:count]...)
+	diskless := c.someDiskless()
+	c.checkSteadyRoles(diskless)
+	c.terminate(syscall.SIGTERM, slices.Concat(shuffled(c.rng, c.running)[:count], diskless)...)
 	time.Sleep(c.between(0, 4*time.Second))
+	c.launchDiskless(len(diskless))
 	for range count {
 		c.launch("", "")
 	}
@@ -155,7 +176,8 @@ func (c *chaos) split(factor float64, shapes ...int) {
 	c.fault.factor = factor
 	c.fault.sides = shapes[len(shapes)-1]
 	for _, count := range shapes {
-		nodes := shuffled(c.rng, c.running)
+		// The processes with a disk come first, so that each side gets one.
+		nodes := slices.Concat(shuffled(c.rng, c.running), c.diskless)
 		side := make([]int, len(nodes))
 		sides := make([][]string, count)
 		for i, p := range nodes {

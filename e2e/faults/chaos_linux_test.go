@@ -32,7 +32,7 @@ var (
 
 const (
 	chaosMinNodes, chaosMaxNodes = 3, 6
-	chaosHosts                   = 8
+	chaosHosts                   = chaosMaxNodes + chaosMaxDiskless + 2
 	// chaosMaxSplit lets some splits outlast provisionalAfter, and stays far
 	// below cluster.evict_after.
 	chaosMaxSplit = 20 * time.Second
@@ -41,8 +41,9 @@ const (
 // chaosProcess is one run of the daemon, or of an application that embeds a server.
 type chaosProcess struct {
 	*harness.Node
-	id, host, disk string
-	embeds         bool
+	id, host string
+	disk     string // empty if it has no data directory
+	embeds   bool
 
 	// These are guarded by chaos.mu.
 	stalled, ending bool
@@ -54,8 +55,9 @@ type chaos struct {
 	t      *testing.T
 	rng    *rand.Rand
 	bridge *harness.Bridge
-	config harness.Setup
-	dir    string
+	// config is for the processes with a disk, and disklessConfig for the others.
+	config, disklessConfig harness.Setup
+	dir                    string
 	// started and keysMade number the processes and the keys.
 	started  int
 	keysMade atomic.Int64
@@ -65,8 +67,9 @@ type chaos struct {
 	bulk     bulkCounts // the batches of all spikes
 	lost     []string   // the members that have lost their disks, and are not evicted yet
 
-	mu      sync.Mutex // guards record.calls, and running against the load
-	running []*chaosProcess
+	mu       sync.Mutex      // guards record.calls, and the two lists against the load
+	running  []*chaosProcess // those with a disk
+	diskless []*chaosProcess
 }
 
 // TestLongChaos runs random faults against real processes under steady load. They have
@@ -98,6 +101,7 @@ func TestLongChaos(t *testing.T) {
 		first := c.running[0]
 		first.AwaitReady()
 	}
+	c.launchDiskless(chaosMaxDiskless)
 	if err := retryPatiently(c.healthy); err != nil {
 		t.Fatal("before any fault:", err)
 	}
@@ -130,6 +134,7 @@ func TestLongChaos(t *testing.T) {
 	}
 	stopLoad()
 	c.checkFreshKeys()
+	c.checkSteadyRoles(c.diskless)
 	c.auditAgain()
 }
 
@@ -159,44 +164,63 @@ func (c *chaos) prepare() {
 	for i := range chaosHosts {
 		seeds = append(seeds, harness.HostAddress(fmt.Sprint("n", i+1))+":7381")
 	}
-	config := fmt.Sprintf("limiter: {max_keys: %d}\n", chaosMaxKeys()) + chaosPolicies + chaosFloodPolicies + auditload.Policies
-	c.config.Args = slices.Concat(harness.Configured(c.t, config).Args, []string{"--join", strings.Join(seeds, ",")})
+	join := []string{"--join", strings.Join(seeds, ",")}
+	withoutQuotas := fmt.Sprintf("limiter: {max_keys: %d}\n", chaosMaxKeys()) + chaosPolicies
+	withQuotas := withoutQuotas + chaosQuotas + chaosFloodPolicies + auditload.Policies
+	c.config.Args = slices.Concat(harness.Configured(c.t, withQuotas).Args, join)
+	c.disklessConfig.Args = slices.Concat(harness.Configured(c.t, withoutQuotas).Args, join)
 }
 
-// launch starts a process on a free host. An empty name or disk is a new one.
-func (c *chaos) launch(name, disk string) *chaosProcess {
+// launch starts a process with a disk. An empty name or disk is a new one.
+func (c *chaos) launch(name, disk string) {
+	p := c.newProcess()
+	p.embeds = c.nextEmbeds()
+	p.disk = cmp.Or(disk, filepath.Join(c.dir, p.id+".disk"))
+	s := c.config
+	s.Args = slices.Concat(s.Args, []string{"--data-dir", p.disk})
+	c.start(p, name, s)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running = append(c.running, p)
+}
+
+// newProcess chooses an ID and a free host.
+func (c *chaos) newProcess() *chaosProcess {
 	c.started++
-	p := &chaosProcess{id: fmt.Sprint("p", c.started), embeds: c.nextEmbeds()}
-	for p.host == "" || slices.ContainsFunc(c.running, func(other *chaosProcess) bool { return other.host == p.host }) {
+	p := &chaosProcess{id: fmt.Sprint("p", c.started)}
+	for p.host == "" || slices.ContainsFunc(c.all(), func(other *chaosProcess) bool { return other.host == p.host }) {
 		p.host = fmt.Sprint("n", 1+c.rng.IntN(chaosHosts))
 	}
-	p.disk = cmp.Or(disk, filepath.Join(c.dir, p.id+".disk"))
+	return p
+}
+
+// start runs p, and waits until it listens.
+func (c *chaos) start(p *chaosProcess, name string, config harness.Setup) {
 	log, err := os.Create(c.logOf(p))
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = log.Close() })
-	s := c.bridge.On(p.host, c.config)
+	s := c.bridge.On(p.host, config)
 	s.Name = cmp.Or(name, p.id)
 	s.Log = log
-	s.Args = append(s.Args, "--data-dir", p.disk)
 	if p.embeds {
 		s.Program = busyService(c.t)
 		s.Args = append(s.Args, "--app-port", chaosAppPort)
 		s.Env = append(s.Env, "GOMAXPROCS=2") // so that hashes queue on a large machine too
 	}
-	c.note("start %s as %s at %s on %s, embedded: %t", p.id, s.Name, harness.HostAddress(p.host), filepath.Base(p.disk), p.embeds)
+	disk := filepath.Base(cmp.Or(p.disk, "no disk"))
+	c.note("start %s as %s at %s on %s, embedded: %t", p.id, s.Name, harness.HostAddress(p.host), disk, p.embeds)
 	p.Node = harness.Start(c.t, s)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.running = append(c.running, p)
-	return p
 }
 
 // terminate takes processes out of the load, signals them and waits for their end.
 func (c *chaos) terminate(sig syscall.Signal, victims ...*chaosProcess) {
 	c.mu.Lock()
-	c.running = slices.DeleteFunc(c.running, func(p *chaosProcess) bool { return slices.Contains(victims, p) })
+	isVictim := func(p *chaosProcess) bool { return slices.Contains(victims, p) }
+	c.running = slices.DeleteFunc(c.running, isVictim)
+	c.diskless = slices.DeleteFunc(c.diskless, isVictim)
 	for _, p := range victims {
 		p.ending = true
 	}
@@ -235,10 +259,10 @@ func (c *chaos) note(format string, args ...any) {
 }
 
 // healthy returns nil if all running nodes are ready, agree on the ring, and
-// reach each other as active members. Dead members may still be listed.
+// reach those with a disk as active members. The others must be clients. Dead members may still be listed.
 func (c *chaos) healthy() error {
 	var digest string
-	for _, p := range c.running {
+	for _, p := range c.all() {
 		if !harness.IsClosed(p.Ready) || harness.IsClosed(p.Done) {
 			return fmt.Errorf("%s is not ready, or has exited", p.id)
 		}
@@ -251,6 +275,9 @@ func (c *chaos) healthy() error {
 		_ = resp.Body.Close()
 		if err != nil {
 			return fmt.Errorf("%s: /v1/cluster: status %d: %w", p.id, resp.StatusCode, err)
+		}
+		if p.isDiskless() && !s.IsClient(p.Name) {
+			return fmt.Errorf("%s has no disk, and is not a client", p.id)
 		}
 		digest = cmp.Or(digest, s.Digest)
 		if s.Digest != digest {
@@ -272,12 +299,13 @@ func (c *chaos) healthy() error {
 // checkFreshKeys requires that new keys get exactly their limit.
 func (c *chaos) checkFreshKeys() {
 	for _, policy := range chaosLimited {
+		via := c.serving(policy)
 		var counts []int
 		for range 30 {
 			key := c.freshKey()
 			admitted := 0
 			for i := range 2 * chaosLimit {
-				if c.call(c.running[i%len(c.running)], chaosCall{policy: policy, key: key}).allowed {
+				if c.call(via[i%len(via)], chaosCall{policy: policy, key: key}).allowed {
 					admitted++
 				}
 			}

@@ -60,14 +60,15 @@ func (c *chaos) startLoad(rng *rand.Rand) (stop func()) {
 	next := func() (*chaosProcess, chaosCall) {
 		mu.Lock()
 		defer mu.Unlock()
-		p := c.pick(rng)
+		if rng.IntN(10) == 0 {
+			policy := []string{"login", "available"}[rng.IntN(2)]
+			return c.pick(rng, policy), chaosCall{policy: policy, key: c.freshKey(), first: true}
+		}
+		keys := streams[rng.IntN(len(streams))]
+		p := c.pick(rng, keys.policy)
 		if p == nil {
 			return nil, chaosCall{}
 		}
-		if rng.IntN(10) == 0 {
-			return p, chaosCall{policy: []string{"login", "available"}[rng.IntN(2)], key: c.freshKey(), first: true}
-		}
-		keys := streams[rng.IntN(len(streams))]
 		return p, chaosCall{policy: keys.policy, key: keys.next(rng, c.freshKey)}
 	}
 	return harness.Load{Interval: harness.PerSecond(*chaosRate)}.Start(c.t, func(int) {
@@ -77,12 +78,12 @@ func (c *chaos) startLoad(rng *rand.Rand) (stop func()) {
 	}).Stop
 }
 
-// pick returns a process that has become ready, or nil. A stalled process gets
-// fewer calls, which it decides when it resumes.
-func (c *chaos) pick(rng *rand.Rand) *chaosProcess {
+// pick returns a process that has the policy and has become ready, or nil. A stalled
+// process gets fewer calls, which it decides when it resumes.
+func (c *chaos) pick(rng *rand.Rand, policy string) *chaosProcess {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range shuffled(rng, c.running) {
+	for _, p := range shuffled(rng, c.serving(policy)) {
 		if harness.IsClosed(p.Ready) && (!p.stalled || rng.IntN(5) == 0) {
 			return p
 		}
@@ -93,6 +94,7 @@ func (c *chaos) pick(rng *rand.Rand) *chaosProcess {
 // call makes one check and records it.
 func (c *chaos) call(p *chaosProcess, call chaosCall) chaosCall {
 	call.process = p.id
+	call.byClient = p.isDiskless()
 	call.sent = time.Now()
 	a, err := harness.Check(p.HTTP, fmt.Sprintf(`{"policy":%q,"key":%q}`, call.policy, call.key))
 	call.done = time.Now()

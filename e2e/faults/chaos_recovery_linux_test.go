@@ -55,8 +55,9 @@ func (c *chaos) serves() error {
 		if policy == "conserve" && len(c.lost) > 0 {
 			cost = chaosLimit / 2 // the lost member's escrow is reserved
 		}
-		for i := range keysPerNode * len(c.running) {
-			p := c.running[i%len(c.running)]
+		via := c.serving(policy)
+		for i := range keysPerNode * len(via) {
+			p := via[i%len(via)]
 			a, err := harness.Check(p.HTTP, fmt.Sprintf(`{"policy":%q,"key":%q,"cost":%d}`, policy, c.freshKey(), cost))
 			if err != nil {
 				return fmt.Errorf("%s via %s: %w", policy, p.id, err)
