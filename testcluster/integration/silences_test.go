@@ -103,6 +103,13 @@ func TestDoctorFindsOverridesWhoseLimitGetsNoChecks(t *testing.T) {
 		time.Sleep(35 * time.Second)
 		d.wantNote("shop-POST-login.d5bc1558d8 gets checks")
 	})
+	runDeploys(t, "another service has the same words as the new name", 1, func(d deploys) {
+		d.check("n1", 90*time.Second, "POST-login-aaaaaaaaaa", nameAfter)
+		d.wantNote("has had no check")
+		if list := d.listOverrides(); strings.Contains(list, "new name") {
+			d.t.Errorf("the list guesses which service it is: %s", list)
+		}
+	})
 	runDeploys(t, "a quiet route", 1, func(d deploys) {
 		d.check("n1", 50*time.Minute, nameBefore)
 		d.wantNote("")

@@ -93,8 +93,8 @@ func silences(members []memberUse, names map[string]time.Duration) (found []poli
 		s := policy.Silence{Policy: policyName, For: silenceOf(members, name)}
 
 		patience := longSilence
-		successor := successorOf(name, all, inUse)
-		if successor != "" {
+		successors := successorsOf(name, all, inUse)
+		if len(successors) > 0 {
 			patience = shortSilence
 		}
 		waited := s.For
@@ -102,8 +102,9 @@ func silences(members []memberUse, names map[string]time.Duration) (found []poli
 			waited = min(waited, names[policyName])
 		}
 		s.Abandoned = waited >= max(patience, pauseFactor*u.Pause)
-		if s.Abandoned && successor != "" {
-			s.Successor = policy.InlinePrefix + successor
+		// Of several, all but one belong to other services, whose limits an operator must not be sent to.
+		if s.Abandoned && len(successors) == 1 {
+			s.Successor = policy.InlinePrefix + successors[0]
 		}
 		found = append(found, s)
 	}
@@ -151,12 +152,12 @@ func namesInUse(all map[string]use) (inUse []hashedName) {
 	return inUse
 }
 
-// successorOf returns the name that a deploy seems to have given to the limit with the old name, or "".
-// It has the same words, perhaps after those of an application, and its checks began as the old one's ended.
-func successorOf(old string, all map[string]use, inUse []hashedName) string {
+// successorsOf returns the names that a deploy may have given to the limit with the old name. Each has
+// the same words, perhaps after those of an application, and its checks began as the old one's ended.
+func successorsOf(old string, all map[string]use, inUse []hashedName) (successors []string) {
 	words, hashed := routelimit.Words(old)
 	if !hashed {
-		return ""
+		return nil
 	}
 	before, listed := all[old]
 	for _, candidate := range inUse {
@@ -165,8 +166,8 @@ func successorOf(old string, all map[string]use, inUse []hashedName) string {
 		// Two services can have the same route. Their limits get checks side by side.
 		tookOver := after.First < before.First && after.First < before.Last+rolloutTime && after.Last <= before.Last
 		if isAlike && (!listed || tookOver) {
-			return candidate.name
+			successors = append(successors, candidate.name)
 		}
 	}
-	return ""
+	return successors
 }

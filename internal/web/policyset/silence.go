@@ -19,7 +19,7 @@ func SilenceProblem(s policy.Silence) string {
 	}
 	text := fmt.Sprintf("%s has overrides, but has had no check for %s", s.Policy, length)
 	if s.Successor != "" {
-		text += fmt.Sprintf("; %s gets checks, and may be its new name", s.Successor)
+		text += fmt.Sprintf("; %s gets checks, and may be its new name unless it belongs to another service", s.Successor)
 	}
 	return text
 }
