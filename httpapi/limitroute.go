@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"path"
 	"strings"
@@ -43,7 +44,7 @@ func (h *limitedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Pattern == "" && !h.aroundRouter.Load() {
 		defer h.noteRouter(r)
 	}
-	h.limit.serveUnder(w, r, h.next, middleware.Inline{Limit: h.limitOf(route), Passed: passed})
+	h.limit.serveUnder(w, r, h.next, middleware.Inline{Limit: h.limitOf(route, r), Passed: passed})
 }
 
 // noteRouter runs after a request that came without a pattern. If a router inside the limit has set one,
@@ -111,12 +112,12 @@ type routeLimit struct {
 }
 
 // limitOf returns the limit of a route to h.
-func (h *limitedRoute) limitOf(route routescope.Route) *routelimit.Limit {
+func (h *limitedRoute) limitOf(route routescope.Route, r *http.Request) *routelimit.Limit {
 	first := h.first.Load()
 	if first != nil && first.route == route && !first.name.Stale() {
 		return &first.limit
 	}
-	found := h.limit.limitOf(h.mount, route)
+	found := h.limit.limitOf(h.mount, route, r)
 	if first == nil || first.route == route {
 		h.first.Store(found)
 	}
@@ -129,17 +130,18 @@ type mountedRoute struct {
 	route routescope.Route
 }
 
-// limitOf returns the limit of a route, which it names at the first request.
-func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route) *routeLimit {
+// limitOf returns the limit of a route, which it names at its first request, r.
+func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route, r *http.Request) *routeLimit {
 	key := mountedRoute{mount, route}
 	if stored, known := l.routes.Load(key); known && !stored.(*routeLimit).name.Stale() {
 		return stored.(*routeLimit)
 	}
 	name := mount.Name(route)
-	if name.Warning != "" {
-		l.warn(name.Warning, "pattern", route.Pattern)
-	}
 	named := &routeLimit{route: route, name: name, limit: l.rate.Limit(name.Text)}
+	if name.Warning != "" {
+		// A pattern that is no part of the name still helps the user to find the limit.
+		l.warn(name.Warning, "pattern", cmp.Or(route.Pattern, r.Pattern), "limit", named.limit.Name)
+	}
 	l.routes.Store(key, named)
 	return named
 }

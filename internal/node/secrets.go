@@ -91,7 +91,7 @@ func (o *Options) gossipKeys() (primary, secondary []byte, err error) {
 }
 
 var errClusterIdentity = errors.New("the nodes in cluster.join have another identity key, so this node would serve alone with empty counters: " +
-	"set cluster.identity_key to the output of `murmurate config identity-key` for a node that is running; " +
+	"set cluster.identity_key (Options.IdentityKey in Go) to the output of `murmurate config identity-key` for a node that is running; " +
 	"to change the key on purpose, stop all nodes first")
 
 // checkClusterIdentity returns an error if the node is alone because its seeds have

@@ -61,7 +61,7 @@ func (rep *reporter) reportStatusesLocked(before *ownership.Config, next *routin
 			rep.log.Warn("member is down; the others take over its keys, and reserve its share of `on_cut: conserve` limits until it returns or is evicted",
 				"member", m.Name, "evict_after", evictAfter)
 		case m.Status == ownership.Leaving:
-			rep.log.Info("member hands off its keys, because it is stopping, is much slower than the others, or has no data directory for their quotas", "member", m.Name)
+			rep.log.Info("member hands off its keys, because it is stopping, is much slower than the others, or is taking the client role", "member", m.Name)
 		case m.Status == ownership.Active && old != nil && old.Status == ownership.Leaving:
 			rep.log.Info("member takes its keys back", "member", m.Name)
 		case m.Status == ownership.Active:

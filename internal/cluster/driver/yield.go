@@ -116,7 +116,8 @@ func (d *Driver) replaceMachineLocked() {
 
 // resumeLocked takes the owner role again.
 func (d *Driver) resumeLocked() {
-	d.log.Info("no member with durable counts is left, so this node owns keys again; checks of their quotas are refused until one returns")
+	d.log.Warn("no member that stores durable counts is left, so this node owns keys again; " +
+		"if those members had quotas, their checks are refused until one returns")
 	d.yielded = false
 	d.rings.assign(nil)
 	d.view.Load().Settings.SetRole(base.RoleOwner)

@@ -105,7 +105,7 @@ func (m *Membership) refresh(ctx context.Context) {
 	}
 	m.mu.Unlock()
 	for _, s := range ended {
-		m.log.Info("peer left or restarted", "member", s.boot.ID, "address", s.boot.Address)
+		m.log.Info("peer left, restarted or took the client role", "member", s.boot.ID, "address", s.boot.Address)
 		s.peer.Close()
 	}
 	for _, s := range opened {
