@@ -52,6 +52,11 @@ func (m *Machine) Authority() *Authority {
 		yields:       m.primary.yields(),
 		parted:       m.primary.config.Chain.Follows(m.partedAt.Chain),
 	}
+	if m.primary.saidDrained {
+		// The voters may have let this node go without reserving its escrow. A snapshot that was
+		// under way can still bring it a copy, on which it would spend that escrow.
+		a.escrow.limit = 0
+	}
 	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
 
 	if g := m.provisional; g != nil {

@@ -84,6 +84,9 @@ func (m *Member) isActive() bool { return m.Status == Active }
 // remains reports whether m is a member that may have counters.
 func (m *Member) remains() bool { return m != nil && m.Status != Left }
 
+// remainsWithDisk reports whether m is a member that may have counters on a disk.
+func (m *Member) remainsWithDisk() bool { return m.remains() && !m.Diskless() }
+
 const (
 	// firstEpoch is the epoch of a chain's first configuration. Epoch 0 means that no cluster is known.
 	firstEpoch = 1
@@ -201,6 +204,11 @@ func (c *Config) count(match func(*Member) bool) (n int) {
 }
 
 func (c *Config) voters() int { return c.count((*Member).votes) }
+
+// hasDiskVoter reports whether a member with a disk has a vote.
+func (c *Config) hasDiskVoter() bool {
+	return c.count(func(m *Member) bool { return m.votes() && !m.Diskless() }) > 0
+}
 
 // returning reports whether a voter that was down has yet to catch up.
 func (c *Config) returning() bool {

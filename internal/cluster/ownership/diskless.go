@@ -1,7 +1,5 @@
 package ownership
 
-import "slices"
-
 // A member without a disk cannot store a durable count, and its vote ends with its process. So while a
 // voter with a disk has durable limits or counts, such a member yields: it leaves as if it had been told
 // to, and its driver then goes on in the client role. Peers of release 0.6 see an ordinary departure.
@@ -57,11 +55,15 @@ func (g *group) yields() bool { return !g.hasDisk && g.needsDisks() }
 // wantsLeave reports whether this node asks to leave the group, for either reason.
 func (g *group) wantsLeave() bool { return g.leaving || g.yields() }
 
+// mayEndYield reports whether this node yields, and has no counters in a provisional group. It can hand
+// those in only as a voter, because they become strays when it has a primary lease.
+func (g *group) mayEndYield() bool { return g.yields() && g.provisional == nil }
+
 // Yielded reports whether this node has no disk, and has left the partitions and the votes to members
 // that have one. The machine is of no further use then, and the node should take the client role.
 func (m *Machine) Yielded() bool {
 	g := m.primary
-	if m.leaving || m.provisional != nil || !g.yields() || g.applied || !g.drained() {
+	if m.leaving || !g.mayEndYield() || g.applied || !g.drained() {
 		return false
 	}
 	me := g.config.Member(m.self.ID)
@@ -95,7 +97,7 @@ func (m *Machine) AwaitsYield() bool {
 // member with a disk that is down or silent may be the one with the durable counts.
 func (m *Machine) Vacant() bool {
 	g := m.primary
-	unheard := func(o *Member) bool { return o.remains() && !o.Diskless() && !g.reachesVoter(o) }
+	unheard := func(o *Member) bool { return o.remainsWithDisk() && !g.reachesVoter(o) }
 	return g.hasLease() && !g.needsDisks() && g.config.count(unheard) == 0
 }
 
@@ -127,30 +129,53 @@ func (g *group) keepDiskActive(next *Config) {
 
 // hasRoomForYielder reports whether next can admit one more node that only hands in its strays. The
 // others should stay a majority, so that quotas do not wait for such nodes if they fall silent.
-func (g *group) hasRoomForYielder(next *Config) bool {
+func (g *group) hasRoomForYielder(next *Config, id ID) bool {
+	if next.Member(id) != nil && g.hasGaps {
+		// The gaps may wait for this down member, and those that were admitted before it cannot
+		// reconcile their escrow and leave until the gaps have closed.
+		return true
+	}
 	yielders := next.count(func(m *Member) bool { return m.votes() && g.storageOf(m.ID) == Yields })
 	others := next.voters() - yielders
 	return yielders == 0 || yielders+1 < others
 }
 
-// prevailsByDisks reports whether a chain that stores durable counts wins over other, whatever their age
+// prevailsByDisks reports whether c, which stores durable counts, wins over other whatever their age
 // and size. If its nodes joined a chain without disks, quotas would count from zero there.
-// A chain that does not work may be out of date, so it does not win over one that waits for a disk.
-func prevailsByDisks(working bool, other *Config) bool {
-	matters := func(m Member) bool { return !m.Diskless() && (m.votes() || (m.remains() && !working)) }
-	return !slices.ContainsFunc(other.Members, matters)
+func (c *Config) prevailsByDisks(working bool, other *Config) bool {
+	if !working {
+		// c may be out of date: the counts may have moved on to a disk that is down in other.
+		waitsForDisk := other.Chain.Follows(c.Chain) && other.count((*Member).remainsWithDisk) > 0
+		return !other.hasDiskVoter() && !waitsForDisk
+	}
+
+	// The chain that c has succeeded may still list disks that count in c now.
+	succeeds := c.Chain.Follows(other.Chain)
+	countsInOther := func(m *Member) bool {
+		hasMoved := succeeds && c.Member(m.ID).votes()
+		return m.votes() && !m.Diskless() && !hasMoved
+	}
+	return other.count(countsInOther) == 0
+}
+
+// storesDurable reports whether the chain of c has durable counts, going by what one of its nodes says.
+// That node need not be a member: it may have left, and be waiting for the disks that took its counts.
+func storesDurable(said Storage, c *Config) bool {
+	return said == StoresDurable && c.count((*Member).remainsWithDisk) > 0
 }
 
 // chooseByDisks decides between this node's chain and that of m, if only one stores durable counts.
+// sender is nil unless m is a heartbeat.
 func (g *group) chooseByDisks(m *Message, sender *Health) (adopt, decided bool) {
-	if sender == nil {
-		return false, false
-	}
-	if sender.Storage == Yields && g.needsDisks() && prevailsByDisks(g.hasQuorum, m.Config) {
+	// A node of release 0.6 does not know this rule, so the chains would never become one.
+	senderIgnoresDisks := sender != nil && m.From.Diskless() && sender.Storage != Yields
+	mineStores := g.needsDisks() || storesDurable(g.storage(), g.config)
+	if mineStores && !senderIgnoresDisks && g.config.prevailsByDisks(g.hasQuorum, m.Config) {
 		return false, true
 	}
-	storesDurable := sender.Storage == StoresDurable && m.Config.Member(m.From.ID).votes()
-	if storesDurable && !g.hasDisk && prevailsByDisks(sender.is(HasLease), g.config) {
+
+	theirsStores := sender != nil && storesDurable(sender.Storage, m.Config)
+	if theirsStores && m.Config.prevailsByDisks(sender.is(HasLease), g.config) {
 		return true, true
 	}
 	return false, false

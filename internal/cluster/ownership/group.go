@@ -26,6 +26,8 @@ type group struct {
 	absences map[ID]absence
 	// doubtEnd is until when gaps wait for the down members because a voter's disk may be old, or 0.
 	doubtEnd Time
+	// saidDrained is set once this node has told the voters in this epoch that it has nothing left.
+	saidDrained bool
 	detector
 	leases
 	watching
@@ -135,6 +137,7 @@ func (g *group) install(c *Config) {
 	old := g.config
 	g.config = c
 	g.agreement = agreement{}
+	g.saidDrained = false
 	if c.Chain != old.Chain {
 		g.quorumChanged = g.now // the wait for a quorum starts afresh
 		if g.scope == Primary && old.Epoch > 0 {
@@ -244,7 +247,7 @@ func (g *group) advance() {
 	g.advanceEscrow()
 	g.resumeTransfers()
 	g.endDoubt()
-	g.hasYielded = g.hasYielded || g.yields()
+	g.noteDurable()
 	g.updateHealth()
 	g.advanceAgreement()
 
@@ -308,6 +311,7 @@ func (g *group) updateHealth() {
 		}
 	}
 	connected, drained := g.updateApplication()
+	g.saidDrained = g.saidDrained || drained
 	set(HasLease, g.hasLease())
 	set(Withdrawn, g.resigned || g.abstains() || g.withdraws() || standsDown)
 	set(Abstains, g.abstains())

@@ -144,7 +144,7 @@ func (g *group) updateApplication() (connected, drained bool) {
 
 	// The voters do not count a drained newcomer as a candidate, so that flag would take back its request.
 	newcomerApplied := g.applied && !isMember
-	drained = g.wantsLeave() && g.drained() && !newcomerApplied
+	drained = (g.leaving || g.mayEndYield()) && g.drained() && !newcomerApplied
 
 	connected = !g.joined() && g.reachesAllVoters()
 	if connected && !g.applied {

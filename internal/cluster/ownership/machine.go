@@ -73,8 +73,8 @@ type Machine struct {
 
 	// leaving is set by Leave or Resign, and resigned by Resign. departed is State.Departed.
 	leaving, resigned, departed bool
-	// hasYielded is set once this node has begun to yield, which shows that the cluster has durable counts.
-	hasYielded bool
+	// heardDurable is set once a member has said that it stores durable counts, until it is sure that none does.
+	heardDurable bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
 	written, saved uint64

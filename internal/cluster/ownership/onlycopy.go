@@ -10,7 +10,19 @@ import "slices"
 // known to have one.
 func (m *Machine) mayStoreCounts(i Identity) bool {
 	isPlaceholder := i.Instance == 0
-	return (m.keepsDurable || m.hasYielded) && !i.Diskless() && !isPlaceholder
+	return (m.keepsDurable || m.heardDurable) && !i.Diskless() && !isPlaceholder
+}
+
+// noteDurable updates heardDurable. Without it, a voter that has no durable limits of its own would evict
+// the last disk with the counts.
+func (g *group) noteDurable() {
+	stores := func(m *Member) bool { return m.remains() && g.storageOf(m.ID) == StoresDurable }
+	switch {
+	case g.config.count(stores) > 0:
+		g.heardDurable = true
+	case g.heardDurable && g.Vacant():
+		g.heardDurable = false
+	}
 }
 
 // mayHaveOnlyCopy reports whether a gap may need the disk of m, which is down or about to be.
@@ -22,7 +34,7 @@ func (g *group) mayHaveOnlyCopy(m *Member) bool {
 		return true // only the reports of an epoch without it show what is missing
 	}
 	// The copies that are left may be complete, but only in the memory of members that had yet to yield.
-	onlyInMemory := g.config.count(func(v *Member) bool { return v.votes() && !v.Diskless() }) == 0
+	onlyInMemory := !g.config.hasDiskVoter()
 	return onlyInMemory || m.Removed <= g.latestLoss
 }
 
@@ -53,7 +65,7 @@ func (g *group) startedWithoutCounts(c *Config) bool {
 	if g.scope != Primary || g.config.Epoch > 0 {
 		return false
 	}
-	if !c.Lone() && !prevailsByDisks(false, c) {
+	if !c.Lone() && c.hasDiskVoter() {
 		return false
 	}
 	isListed := func(i Identity) bool { return c.Member(i.ID) != nil }

@@ -125,7 +125,7 @@ func (g *group) admit(next *Config, o opinions) {
 		if !applies || !g.endorsedByAll(id, next, o) || g.tooBusyToJoin(h, next) {
 			continue
 		}
-		if h.Storage == Yields && g.needsDisks() && !g.hasRoomForYielder(next) {
+		if h.Storage == Yields && g.needsDisks() && !g.hasRoomForYielder(next, id) {
 			continue
 		}
 

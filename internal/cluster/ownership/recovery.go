@@ -269,7 +269,7 @@ func (g *group) collectStrays(i int) {
 	if g.doubtEnd != 0 {
 		coverage = Coverage{} // an old disk claims writes that it does not have
 	}
-	if gap := p.remainingGap(g.config, coverage); gap < p.Gap {
+	if gap := g.remainingGap(p, coverage); gap < p.Gap {
 		g.setCopy(OpLabel, i, Owner, p.Term, gap)
 		p.resync()
 	}
@@ -278,12 +278,15 @@ func (g *group) collectStrays(i int) {
 // remainingGap returns the gap that down members could still fill. A member that went down
 // after the gap began has nothing for it, and neither has one that was already down when the
 // merged strays were current.
-func (p *partition) remainingGap(c *Config, coverage Coverage) Gap {
+func (g *group) remainingGap(p *partition, coverage Coverage) Gap {
 	for gap := range p.Gap {
 		couldFill := func(m *Member) bool {
+			if gap == MemoryLost && m.Diskless() && g.needsDisks() {
+				return false // only durable counts matter here, and quotas must not wait for this member
+			}
 			return m.Status == Down && m.Removed <= p.GapEpoch && !m.downBy(coverage[gap])
 		}
-		if c.count(couldFill) == 0 {
+		if g.config.count(couldFill) == 0 {
 			return gap
 		}
 	}

@@ -22,7 +22,7 @@ func TestRemainingGap(t *testing.T) {
 	} {
 		p := partition{Copy: Copy{Gap: AllLost, GapEpoch: 9}}
 		config := &Config{Members: []Member{{Status: Active}, {Status: Down, Since: c.since, Removed: c.removed}}}
-		if got := p.remainingGap(config, c.coverage); got != c.want {
+		if got := (&group{config: config}).remainingGap(&p, c.coverage); got != c.want {
 			t.Errorf("%s: gap %d, want %d", name, got, c.want)
 		}
 	}

@@ -102,9 +102,13 @@ func (g *group) quorumExited() bool {
 	return c.quorum(func(m *Member) bool { return g.reachesVoter(m) || slices.Contains(g.witnessed, m.ID) })
 }
 
-// missesOnlyDiskless reports whether every member with a disk is a reachable voter.
+// missesOnlyDiskless reports whether every member with a disk is reachable, and in this chain. It need not
+// have a vote: if it is down or abstains, and the other voters are gone, nobody can admit it again.
 func (g *group) missesOnlyDiskless() bool {
-	return g.config.count(func(m *Member) bool { return m.remains() && !m.Diskless() && !g.reachesVoter(m) }) == 0
+	isHere := func(m *Member) bool {
+		return m.ID == g.self.ID || (!g.missing(m.ID) && g.peer(m.ID).version.Chain == g.config.Chain)
+	}
+	return g.config.count(func(m *Member) bool { return m.remainsWithDisk() && !isHere(m) }) == 0
 }
 
 // succeed starts a chain without the members that are gone. The others keep their escrow, and it is
