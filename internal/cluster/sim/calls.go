@@ -51,6 +51,10 @@ func (n *node) call(partition, key int, units int64, deadline time.Duration) {
 		at = n
 		d = n.authority.Fallback(partition, class)
 	}
+	if w.Mixed && class == ownership.Durable {
+		at.chargeQuota(partition, &d, units)
+		return
+	}
 	w.checkCall(at, partition, key, &d)
 	var used int64
 	if d.HasCopy {

@@ -41,6 +41,13 @@ func (w *World) Healed() error {
 	if err := w.Whole(ownership.Available); err != nil || (w.Disks && !w.quorumRuns()) {
 		return err
 	}
+	return w.complete()
+}
+
+// complete returns nil if all limits are whole, all running hosts are active voters, and each
+// partition has exactly an owner and a standby.
+func (w *World) complete() error {
+	running := w.Running()
 	for _, class := range []ownership.Class{ownership.Conserved, ownership.Durable} {
 		if err := w.Whole(class); err != nil {
 			return err

@@ -11,9 +11,10 @@ import (
 // seedTimeout is how long a node looks for a cluster before it starts its own.
 const seedTimeout = 3 * time.Second
 
-// Host is a member: an ID, a disk if the World has disks, and at most one process.
+// Host is a member: an ID, perhaps a disk, and at most one process.
 type Host struct {
 	ownership.Identity
+	Kind
 	w    *World
 	node *node // nil while no process runs
 
@@ -30,11 +31,25 @@ type Host struct {
 	cutFrom map[*Host]bool
 	// evicted is set while the cluster has given up on the host's counters.
 	evicted bool
+	// givenUp is set once an operator has asked to evict the host.
+	givenUp bool
+	// lastConfig is the host's latest primary configuration. met has the members that it knew when it left a chain.
+	lastConfig *ownership.Config
+	met        map[ownership.ID]bool
+}
+
+// Kind is how a host is set up.
+type Kind struct {
+	// Disk gives it a data directory, and Quotas gives it durable limits.
+	Disk, Quotas bool
 }
 
 // Start adds a host and starts its process. An empty name is a fresh one.
-func (w *World) Start(name, zone string) *Host {
-	h := &Host{w: w, cutFrom: make(map[*Host]bool)}
+func (w *World) Start(name, zone string) *Host { return w.StartAs(Kind{Disk: w.Disks}, name, zone) }
+
+// StartAs is Start for a host of the given kind.
+func (w *World) StartAs(kind Kind, name, zone string) *Host {
+	h := &Host{Kind: kind, w: w, cutFrom: make(map[*Host]bool), met: make(map[ownership.ID]bool)}
 	w.hosts = append(w.hosts, h)
 	if name == "" {
 		name = fmt.Sprintf("%c%d", 'a'+w.rand.IntN(26), len(w.hosts))
@@ -63,10 +78,11 @@ func (w *World) Running() []*Host {
 func (h *Host) Restart() {
 	w := h.w
 	h.Instance++
-	if !w.Disks {
+	if !h.Disk {
 		h.Instance = ownership.OnlyInstance
 	}
-	w.trace("start %s", h.Name)
+	w.trace("start %s as member %d, %+v", h.Name, h.ID, h.Kind)
+	h.lastConfig = h.state.Config
 	n := newNode(h)
 	h.node = n
 	h.refuses = false
@@ -74,8 +90,18 @@ func (h *Host) Restart() {
 	if len(w.hosts) == 1 {
 		wait = 0
 	}
-	w.after(wait, n, func() { n.step(ownership.Bootstrap{Wall: int64(w.now)}, nil) })
+	n.noteDurable()
+	w.after(wait, n, n.bootstrap)
 	w.gossip()
+}
+
+// bootstrap founds a cluster, unless the node knows one.
+func (n *node) bootstrap() {
+	wall := n.w.now
+	if n.w.Mixed {
+		wall += time.Duration(n.ID) * time.Microsecond // so that no two clusters look like one
+	}
+	n.step(ownership.Bootstrap{Wall: int64(wall)}, nil)
 }
 
 // Kill ends the process. If refuses is false, its host falls silent too.
@@ -89,7 +115,7 @@ func (h *Host) Kill(refuses bool) {
 	h.endedAt = h.w.now
 	clear(h.tables[ownership.Provisional])
 	for i := range h.tables[ownership.Primary] {
-		h.tables[ownership.Primary][i].loseMemory(h.w.Disks)
+		h.tables[ownership.Primary][i].loseMemory(h.Disk)
 	}
 	h.w.forgiveLosses()
 	h.w.gossip()
@@ -99,7 +125,7 @@ func (h *Host) Kill(refuses bool) {
 func (h *Host) ReuseAddress() *Host {
 	h.refuses = true
 	h.reused = true
-	successor := h.w.Start("", h.Zone)
+	successor := h.w.StartAs(h.Kind, "", h.Zone)
 	h.w.sameSide(successor, h)
 	return successor
 }
@@ -107,7 +133,7 @@ func (h *Host) ReuseAddress() *Host {
 // provesExit reports whether n has proof that h has exited: it had a connection that h has closed,
 // or another process answers in its place.
 func (n *node) provesExit(h *Host) bool {
-	if n.w.Disks || h.node != nil || !h.refuses || !connected(n.Host, h) {
+	if h.Disk || h.node != nil || !h.refuses || !connected(n.Host, h) {
 		return false
 	}
 	return h.reused || n.startedAt < h.endedAt
@@ -118,12 +144,17 @@ func (h *Host) LoseDisk() {
 	h.w.trace("lose the disk of %s", h.Name)
 	clear(h.tables[ownership.Primary])
 	h.Instance = 0
+	if h.Disk {
+		h.w.forgiveQuotas()
+	}
 	h.w.forgiveLosses()
 }
 
 // canRestart reports whether the host has a disk, and its name is free.
-func (h *Host) canRestart() bool {
-	return h.w.Disks && h.Instance > 0 && !slices.ContainsFunc(h.w.Running(), func(o *Host) bool { return o.Name == h.Name })
+func (h *Host) canRestart() bool { return h.Disk && h.Instance > 0 && !h.nameInUse() }
+
+func (h *Host) nameInUse() bool {
+	return slices.ContainsFunc(h.w.Running(), func(o *Host) bool { return o.Name == h.Name })
 }
 
 // Leave tells the process to leave, and kills it if it has not within grace.
@@ -161,7 +192,11 @@ func (h *Host) Stall(d time.Duration) {
 func (h *Host) Evict(name string, force bool) error {
 	h.w.trace("%s evicts %s, force %t", h.Name, name, force)
 	n := h.node
+	before := n.authority.Config(ownership.Primary)
 	n.step(ownership.Evict{Name: name, Force: force}, nil)
+	if n.refusal == nil {
+		h.w.noteOperator(name, n.authority.Config(ownership.Primary).Chain != before.Chain)
+	}
 	return n.refusal
 }
 

@@ -22,13 +22,15 @@ type oracle struct {
 	recharged []counters
 	// asked counts the calls of light users.
 	asked []counters
+	quotas
 }
 
 func newOracle(partitions int) oracle {
 	return oracle{
 		configs:  [2]map[ownership.Version]*ownership.Config{{}, {}},
 		admitted: make([]counters, partitions), confirmed: make([]counters, partitions), recharged: make([]counters, partitions),
-		asked: make([]counters, partitions),
+		asked:  make([]counters, partitions),
+		quotas: quotas{counted: make([]int64, partitions)},
 	}
 }
 
@@ -40,6 +42,7 @@ func (w *World) checkStep(n *node) {
 			n.ready = n.ready || c.Member(n.ID) != nil
 		}
 	}
+	n.noteMembers()
 	for partition := range w.Partitions {
 		if n.owns(ownership.Primary, partition) || n.owns(ownership.Provisional, partition) {
 			w.checkOneOwner(n, partition)
@@ -75,6 +78,7 @@ func (w *World) checkAgreement(scope ownership.Scope, c *ownership.Config) {
 	}
 	if scope == ownership.Primary {
 		w.noteEvictions(c)
+		w.noteGivenUp(c)
 	}
 }
 

@@ -37,6 +37,9 @@ type node struct {
 	// While savesFail is set, unsaved is the latest state that the disk has refused.
 	savesFail bool
 	unsaved   *ownership.State
+	// keepsDurable is what the machine has last been told. heardDurable is set once a member has said that
+	// it stores durable counts.
+	keepsDurable, heardDurable bool
 	fallback
 }
 
@@ -85,11 +88,16 @@ func (n *node) receive(p *packet) {
 		n.replicate(p)
 		return
 	}
-	if _, heartbeat := p.message.Body.(ownership.Heartbeat); !heartbeat && n.w.Trace != nil {
+	beat, heartbeat := p.message.Body.(ownership.Heartbeat)
+	if !heartbeat && n.w.Trace != nil {
 		m := &p.message
 		n.w.trace("%s > %s scope %d epoch %d %s", p.from.Name, n.Name, m.Scope, m.Version.Epoch, describe(m.Body))
 	}
 	n.step(&p.message, p)
+	if heartbeat && beat.Health.Storage == ownership.StoresDurable {
+		sender := n.authority.Config(ownership.Primary).Member(p.from.ID)
+		n.heardDurable = n.heardDurable || (sender != nil && sender.Status != ownership.Left)
+	}
 }
 
 // step feeds the machine and carries out its output. p is the event's packet, if any.
@@ -138,6 +146,10 @@ func (n *node) step(e ownership.Event, p *packet) {
 			n.state = *out.Save
 		}
 		n.Kill(true)
+	}
+	if w.Mixed && n.alive() {
+		n.noteDurable()
+		n.yieldIfDue()
 	}
 }
 

@@ -65,8 +65,13 @@ func Random(seed uint64, trace io.Writer) *World {
 // stays as it is.
 func (w *World) Recover() {
 	w.Heal()
+	w.awaitStable(w.Healed)
+}
+
+// awaitStable requires that check comes to return nil, and that the configuration then stays as it is.
+func (w *World) awaitStable(check func() error) {
 	w.Await(2*w.Timing.EvictAfter+15*time.Second, func() error {
-		if err := w.Healed(); err != nil {
+		if err := check(); err != nil {
 			return err
 		}
 		before := len(w.configs[ownership.Primary]) + len(w.configs[ownership.Provisional])
@@ -74,7 +79,7 @@ func (w *World) Recover() {
 		if len(w.configs[ownership.Primary])+len(w.configs[ownership.Provisional]) != before {
 			return errUnstable
 		}
-		return w.Healed()
+		return check()
 	})
 }
 
@@ -84,7 +89,7 @@ func pick[T any](r *rand.Rand, choices []T) T { return choices[r.IntN(len(choice
 func (w *World) faults() []func(*Host) {
 	join := func(h *Host) {
 		if len(w.Running()) < maxNodes {
-			joiner := w.Start("", h.Zone)
+			joiner := w.StartAs(h.Kind, "", h.Zone)
 			w.sameSide(joiner, h)
 		}
 	}
@@ -152,14 +157,14 @@ func (w *World) reportLoad(h *Host) {
 // has and keeps one.
 func (w *World) restartAfter(h *Host, d time.Duration, keepDisk bool) {
 	h.Kill(true)
-	if !keepDisk || !w.Disks {
+	if !keepDisk || !h.Disk {
 		h.LoseDisk()
 	}
 	w.after(d, nil, func() {
 		if h.canRestart() {
 			h.Restart()
-		} else {
-			w.sameSide(w.Start(h.Name, h.Zone), h)
+		} else if !w.Mixed || !h.nameInUse() {
+			w.sameSide(w.StartAs(h.Kind, h.Name, h.Zone), h)
 		}
 	})
 }

@@ -103,9 +103,9 @@ func (h *Host) apply(op ownership.Op, attached *counters) {
 	}
 }
 
-// disk returns what a new process finds, or nil without disks.
+// disk returns what a new process finds, or nil without a disk.
 func (h *Host) disk() *ownership.Disk {
-	if !h.w.Disks {
+	if !h.Disk {
 		return nil
 	}
 	d := &ownership.Disk{State: h.state}

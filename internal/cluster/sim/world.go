@@ -19,7 +19,7 @@ type Options struct {
 	// an unordered message is lost, and also that it is repeated.
 	Latency, Jitter time.Duration
 	Loss            float64
-	// Disks gives every node a data directory. A write takes up to DiskLatency.
+	// Disks gives a data directory to the hosts that Start adds. A write takes up to DiskLatency.
 	Disks       bool
 	DiskLatency time.Duration
 	// Drift is the most by which a clock runs fast or slow, as a fraction.
@@ -27,6 +27,9 @@ type Options struct {
 	// Exact adds the invariant that no available call is decided by a share or
 	// forgotten. It is for runs without faults.
 	Exact bool
+	// Mixed is for hosts of several kinds. Only those with a disk then decide durable calls, and the
+	// others yield to them. Their counts are checked as quotas.go says.
+	Mixed bool
 	// Trace receives a line for each fault and each message but heartbeats.
 	Trace io.Writer
 }
@@ -41,6 +44,8 @@ type World struct {
 	scheduled uint64
 
 	hosts []*Host
+	// clients are the processes that have yielded.
+	clients []*client
 	// intercept sees each message but heartbeats on arrival, and may consume it.
 	intercept func(*packet) bool
 	oracle

@@ -84,15 +84,17 @@ func (n *node) load() {
 	n.state = stored.State
 	n.state.Serial = 0
 
+	options := ownership.Options{Self: n.Identity, Partitions: partitions, Timing: n.w.timing, Strays: strays}
+	if !n.Diskless() {
+		options.Disk = &stored.Disk
+	}
 	var err error
-	n.machine, err = ownership.New(n.clock(), ownership.Options{
-		Self: n.Identity, Partitions: partitions, Timing: n.w.timing, Disk: &stored.Disk, Strays: strays,
-	})
+	n.machine, err = ownership.New(n.clock(), options)
 	if err != nil {
 		panic(err)
 	}
 	n.authority = n.machine.Authority()
-	n.w.after(0, n, func() { n.step(ownership.KeepsDurable(true), nil) })
+	n.w.after(0, n, n.noteQuotas)
 }
 
 // write changes the disk whole or not at all. A crash can come before the change, or between it and done.

@@ -14,6 +14,7 @@
 // and package audit judges each invoice (statement.go). restraint.go lists the calls that are left out.
 //
 // [Mistakes] adds one mistake of an operator (mistakes.go) to the faults of [Random].
+// [Mixed] adds members without a disk (diskless.go).
 //
 //	go test ./internal/cluster/ledger/sim -run TestMistakes -seeds 20000 -v
 //	go test ./internal/cluster/ledger/sim -run TestInvoices -seeds 50000 -v

@@ -138,7 +138,7 @@ func (h *host) crashAll() {
 func (w *world) newName() string { return fmt.Sprintf("%c%d", 'q'+w.rand.IntN(10), len(w.hosts)+1) }
 
 func (h *host) addPeer() {
-	if w := h.w; len(w.hosts) < maxHosts {
+	if w := h.w; len(w.disks()) < maxHosts {
 		h.note("join")
 		w.addHost(w.newName()).start()
 	}
@@ -158,7 +158,7 @@ func (h *host) leave() {
 func (h *host) stays() bool {
 	m := h.w.latest.Member(h.ID)
 	active := m != nil && m.Status == ownership.Active
-	return active && h.node != nil && !h.expendable && h.node.authority.Departure() == ownership.Staying
+	return active && h.node != nil && !h.Diskless() && !h.expendable && h.node.authority.Departure() == ownership.Staying
 }
 
 // hasStoredCopy reports whether the headers promise that the host's disk has all confirmed records of a partition.

@@ -2,12 +2,13 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-// host is a member: an ID, a disk and at most one process.
+// host is a member: an ID, usually a disk, and at most one process.
 type host struct {
 	ownership.Identity
 	w    *world
@@ -15,6 +16,7 @@ type host struct {
 	disk disk
 	// refuses says whether peers can tell that the process has ended.
 	refuses bool
+	endedAt time.Duration
 	// side is the host's part of a split network.
 	side int
 	// lost is set once the member cannot return, and expendable once its copies may be given up.
@@ -52,7 +54,9 @@ func (h *host) start() {
 		return
 	}
 	h.w.tracef("%s starts as member %d", h.Name, h.ID)
-	h.Instance++
+	if !h.Diskless() {
+		h.Instance++
+	}
 	h.refuses = false
 	h.node = newNode(h)
 	h.w.gossip()
@@ -67,7 +71,9 @@ func (h *host) kill() {
 		h.w.count("crash before a commit")
 	}
 	h.node = nil
+	h.lost = h.lost || h.Diskless()
 	h.refuses = !h.w.oneIn(4)
+	h.endedAt = h.w.now
 	h.w.gossip()
 }
 
@@ -82,6 +88,9 @@ func (w *world) gossip() {
 					peers.Live = append(peers.Live, other.ID)
 				} else if other.refuses && other.side == h.side {
 					peers.Dead = append(peers.Dead, other.ID)
+					if other.Diskless() && n.startedAt < other.endedAt {
+						peers.Exited = append(peers.Exited, other.ID)
+					}
 				}
 			}
 			n.step(peers, nil)

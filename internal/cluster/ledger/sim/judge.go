@@ -61,7 +61,7 @@ func (n *node) checkStored(call *limiter.Call, d *ownership.Decision, decidedAt 
 	for _, h := range w.hosts {
 		// A replica that has dropped its copy since can only return with a snapshot, which has the call.
 		stayedReplica := slices.Contains(d.Replicas, h.ID) && n.holdings[p].released[h.ID] < decidedAt
-		needed := h == n.host || stayedReplica
+		needed := h == n.host || (stayedReplica && !h.Diskless())
 		if needed && h.disk.highest[ticket.Slot] < int64(ticket.Number) {
 			w.failf("%s confirms a call of p%d that is not on the disk of %s", n.Name, p, h.Name)
 		}

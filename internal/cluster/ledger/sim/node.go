@@ -41,6 +41,7 @@ type node struct {
 	// wake is when the machine wants a tick, and timer when the next one comes.
 	wake, timer ownership.Time
 
+	startedAt time.Duration
 	stalled   bool
 	postponed []func() // by a stall
 }
@@ -63,7 +64,7 @@ type holding struct {
 func newNode(h *host) *node {
 	w := h.w
 	n := &node{
-		host: h, self: h.Process, timer: ownership.Never,
+		host: h, self: h.Process, timer: ownership.Never, startedAt: w.now,
 		streams: make(map[*node]*stream), waiters: make(map[*ledger.Pending][]func(error)),
 		table:  nodetable.New(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true}),
 		offset: w.upTo(time.Hour), wallAhead: w.upTo(w.skew), rate: pick(w, []float64{0.97, 1, 1.03}),
@@ -109,6 +110,9 @@ func (n *node) update(change func()) {
 	}
 	if d := n.authority.Departure(); d != ownership.Staying && d != ownership.Draining {
 		n.stop()
+	}
+	if n.alive() && n.machine.Yielded() {
+		n.yield()
 	}
 }
 

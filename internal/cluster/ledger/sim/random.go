@@ -79,13 +79,18 @@ func (w *world) disturb(request func(*node)) {
 	for i := range chosen {
 		chosen[i] = pick(w, faults)
 	}
-	if len(w.hosts) == maxHosts {
+	if len(w.disks()) == maxHosts {
 		chosen[0] = (*host).isolateCopies // a smaller cluster would have no quorum left
 	}
 	pause := w.milliseconds(250, 500, 800)
 	for w.run(w.upTo(pause)); w.now < end; w.run(min(w.upTo(pause), end-w.now)) {
 		if running := w.running(); len(running) > 0 {
-			pick(w, chosen)(pick(w, running))
+			fault := pick(w, chosen)
+			h := pick(w, running)
+			if h.Diskless() {
+				fault = pick(w, instanceFaults)
+			}
+			fault(h)
 		}
 	}
 	w.loss = 0
@@ -126,7 +131,7 @@ func (w *world) evictLost() {
 	if w.now < w.quietAt+operatorWaits {
 		return
 	}
-	h := pick(w, w.hosts)
+	h := pick(w, w.disks())
 	w.atAnyNode(func(n *node) {
 		// The operator sees what the node lists. A later chain may have ended before any disk had it.
 		if h.lost && n.config().Member(h.ID) != nil {
@@ -151,6 +156,9 @@ func (w *world) evictReplaced() {
 func (w *world) settled() bool {
 	for _, h := range w.running() {
 		n := h.node
+		if h.Diskless() && !w.beforeQuotas {
+			return false // it has yet to yield
+		}
 		if n.config().Version != w.latest.Version || !n.authority.HasLease(ownership.Primary, n.clock()) {
 			return false
 		}

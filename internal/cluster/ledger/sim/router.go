@@ -159,6 +159,11 @@ func (n *node) carry(to *node, arrive func()) {
 
 // decide is the owner's part of a try, as in [ledger.Runner.Do].
 func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Result, error)) {
+	if n.Diskless() {
+		n.w.count("call at an owner without a disk")
+		reply(nil, base.ErrNotKept)
+		return
+	}
 	p := partitionOf(call.Subject)
 	decision := n.authority.Decide(p, ownership.Durable, n.clock())
 	if decision.Mode == ownership.Full {

@@ -34,6 +34,8 @@ type world struct {
 	conditions
 
 	timing ownership.Timing
+	// beforeQuotas is set while no node has durable limits.
+	beforeQuotas bool
 
 	hosts []*host
 	// latest is the newest configuration that any node has.
