@@ -177,6 +177,12 @@ func (g *group) keepsReplica(p *partition, id ID) bool {
 		return true // durable calls wait for a Drop, and this node's handoff has no time limit
 	}
 
+	if p.Gap != Complete {
+		// A replica that has spent escrow answers a Drop only once it has reconciled. That waits
+		// for the gap, which only the target can close.
+		return true
+	}
+
 	// A new owner must send each replica a snapshot before it can drop it. When several members stop at
 	// once, that would double the work of those that remain. So leaving members are dropped before the
 	// transfer, unless all copies would then be in one zone.

@@ -65,12 +65,17 @@ func (m *Machine) advanceSuccession() {
 	}
 }
 
-// Follows reports whether l has succeeded o, directly or through other chains. Each succession
-// adds a nanosecond, and unrelated chains are never founded that close together.
+// Follows reports whether l has succeeded o, directly or through other chains.
 func (l Chain) Follows(o Chain) bool {
+	return l.Rank == o.Rank && l.Founded > o.Founded && l.isRelated(o)
+}
+
+// isRelated reports whether l and o stem from the same first chain. Each succession adds a
+// nanosecond, and unrelated chains are never founded that close together.
+func (l Chain) isRelated(o Chain) bool {
 	const maxSteps = 100
 	steps := l.Founded - o.Founded
-	return l.Rank == o.Rank && steps > 0 && steps <= maxSteps
+	return -maxSteps <= steps && steps <= maxSteps
 }
 
 func anyPeer(*peer) bool { return true }
@@ -102,11 +107,12 @@ func (g *group) quorumExited() bool {
 	return c.quorum(func(m *Member) bool { return g.reachesVoter(m) || slices.Contains(g.witnessed, m.ID) })
 }
 
-// missesOnlyDiskless reports whether every member with a disk is reachable, and in this chain. It need not
-// have a vote: if it is down or abstains, and the other voters are gone, nobody can admit it again.
+// missesOnlyDiskless reports whether every member with a disk is reachable, and in a chain of this cluster.
+// It need not have a vote: if it is down, abstains or has followed a successor that never worked, and the
+// other voters are gone, nobody can admit it again.
 func (g *group) missesOnlyDiskless() bool {
 	isHere := func(m *Member) bool {
-		return m.ID == g.self.ID || (!g.missing(m.ID) && g.peer(m.ID).version.Chain == g.config.Chain)
+		return m.ID == g.self.ID || (!g.missing(m.ID) && g.peer(m.ID).version.Chain.isRelated(g.config.Chain))
 	}
 	return g.config.count(func(m *Member) bool { return m.remainsWithDisk() && !isHere(m) }) == 0
 }

@@ -26,7 +26,8 @@ func (n *node) yieldIfDue() {
 	w := n.w
 	w.trace("%s has yielded", n.Name)
 	holds := func(e entry) bool { return e.copyHeader != nil || e.strayHeader != nil }
-	if n.spentEscrow() || slices.ContainsFunc(n.tables[ownership.Primary], holds) {
+	hasProvisional := n.authority.Config(ownership.Provisional) != nil
+	if n.spentEscrow() || hasProvisional || slices.ContainsFunc(n.tables[ownership.Primary], holds) {
 		w.fail("%s yields with counters that it has not handed in", n.Name)
 	}
 

@@ -38,7 +38,16 @@ func awaitStatus(w *World, h *Host, want ownership.Status) {
 	}
 }
 
-// holdHandoffs holds back all transfers, so that members which yield stay voters.
+// awaitYielding runs until the host has heard of the quotas, and not a moment longer.
+func awaitYielding(w *World, h *Host) {
+	for end := w.now + time.Second; w.err == nil && !h.node.authority.Yields(); w.Run(100 * time.Microsecond) {
+		if w.now > end {
+			w.fail("%s does not yield", h.Name)
+		}
+	}
+}
+
+// holdHandoffs holds back all transfers, so that members which leave stay voters.
 func holdHandoffs(w *World) {
 	w.intercept = func(p *packet) bool {
 		_, isTransfer := p.message.Body.(ownership.Transfer)
@@ -82,9 +91,7 @@ func TestAnInstanceThatYieldsHasDurableCallsWait(t *testing.T) {
 	w, disks, instances := formMixed(t, 2, 2)
 	disks[0].AddQuotas()
 	n := instances[0].node
-	for end := w.now + time.Second; !n.authority.Yields() && w.now < end; {
-		w.Run(100 * time.Microsecond)
-	}
+	awaitYielding(w, instances[0])
 
 	owned := 0
 	for partition := range w.Partitions {
@@ -105,9 +112,13 @@ func TestTheLastDiskKeepsItsCountsWhenItStops(t *testing.T) {
 	t.Parallel()
 	w, disks, _ := formMixed(t, 1, 3)
 	daemon := disks[0]
-	daemon.AddQuotas()
-	w.Take(ownership.Durable, 0, 1, daemon)
+	holdHandoffs(w)
 	daemon.Leave(10 * time.Second)
+	awaitStatus(w, daemon, ownership.Leaving)
+	daemon.AddQuotas()
+	w.Run(100 * time.Millisecond)
+	w.Take(ownership.Durable, 0, 1, daemon)
+	w.intercept = nil
 	w.Run(2 * time.Second)
 	if daemon.node != nil {
 		t.Fatal("the daemon has not stopped")
@@ -147,13 +158,10 @@ func countAtTheOnlyDisk(t *testing.T) (w *World, daemon *Host, instances []*Host
 	t.Helper()
 	w, disks, instances := formMixed(t, 1, 3)
 	daemon = disks[0]
-	holdHandoffs(w)
 	daemon.AddQuotas()
-	awaitStatus(w, instances[0], ownership.Leaving)
 	w.Take(ownership.Durable, 0, 1, daemon)
-	w.Run(20 * time.Millisecond)
+	awaitYielding(w, instances[0])
 	daemon.Kill(true)
-	w.intercept = nil
 	awaitStatus(w, daemon, ownership.Down)
 	w.Run(time.Second)
 	return w, daemon, instances
