@@ -149,10 +149,12 @@ func (c *Config) prevailsByDisks(working bool, other *Config) bool {
 		return !other.hasDiskVoter() && !waitsForDisk
 	}
 
-	// The chain that c has succeeded may still list disks that count in c now.
-	succeeds := c.Chain.Follows(other.Chain)
+	// The chain that c has succeeded may still list disks that count in c now. So may another
+	// successor of that chain, which a stalled node has started late.
+	isSibling := c.Chain.Rank == other.Chain.Rank && c.Chain.Founded == other.Chain.Founded
+	mayBeStale := c.Chain.Follows(other.Chain) || isSibling
 	countsInOther := func(m *Member) bool {
-		hasMoved := succeeds && c.Member(m.ID).votes()
+		hasMoved := mayBeStale && c.Member(m.ID).votes()
 		return m.votes() && !m.Diskless() && !hasMoved
 	}
 	return other.count(countsInOther) == 0

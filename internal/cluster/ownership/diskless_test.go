@@ -28,14 +28,15 @@ func TestWhichChainPrevailsByDisks(t *testing.T) {
 		other   *Config
 		want    bool
 	}{
-		"no disks":                           {false, mixedConfig(unrelated, withoutDisk(7)), true},
-		"another disk votes":                 {true, mixedConfig(unrelated, withDisk(3, Active)), false},
-		"a stranger's disk is down":          {false, mixedConfig(unrelated, withDisk(3, Down), withoutDisk(7)), true},
-		"a successor waits for a disk":       {false, mixedConfig(after, withDisk(3, Down), withoutDisk(7)), false},
-		"a successor waits, but this works":  {true, mixedConfig(after, withDisk(3, Down), withoutDisk(7)), true},
-		"the old chain lists a disk of this": {true, mixedConfig(before, withDisk(1, Active), withoutDisk(7)), true},
-		"the old chain has found a new disk": {true, mixedConfig(before, withDisk(1, Active), withDisk(3, Active)), false},
-		"a disk of this has gone to another": {true, mixedConfig(unrelated, withDisk(1, Active), withoutDisk(7)), false},
+		"no disks":                               {false, mixedConfig(unrelated, withoutDisk(7)), true},
+		"another disk votes":                     {true, mixedConfig(unrelated, withDisk(3, Active)), false},
+		"a stranger's disk is down":              {false, mixedConfig(unrelated, withDisk(3, Down), withoutDisk(7)), true},
+		"a successor waits for a disk":           {false, mixedConfig(after, withDisk(3, Down), withoutDisk(7)), false},
+		"a successor waits, but this works":      {true, mixedConfig(after, withDisk(3, Down), withoutDisk(7)), true},
+		"the old chain lists a disk of this":     {true, mixedConfig(before, withDisk(1, Active), withoutDisk(7)), true},
+		"a rival successor lists a disk of this": {true, mixedConfig(founded, withDisk(1, Active), withoutDisk(7)), true},
+		"the old chain has found a new disk":     {true, mixedConfig(before, withDisk(1, Active), withDisk(3, Active)), false},
+		"a disk of this has gone to another":     {true, mixedConfig(unrelated, withDisk(1, Active), withoutDisk(7)), false},
 	} {
 		if got := mine.prevailsByDisks(c.working, c.other); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

@@ -31,7 +31,7 @@ func TestMixedSeedsThatFailed(t *testing.T) {
 	for fault, seeds := range map[string][]uint64{
 		"a gap waits for an instance, which waits for its turn":   {2177, 2369},
 		"a disk joins a cluster without disks":                    {424, 1759, 1927},
-		"a successor gives way to the instances that it left":     {2673},
+		"a successor gives way to the instances that it left":     {2673, 34477},
 		"every disk abstains":                                     {37, 222, 268, 12347, 13890},
 		"the disks are in two chains that do not work":            {20800, 21125, 22876},
 		"a handoff waits for a Drop, which waits for the handoff": {25531},
