@@ -65,17 +65,12 @@ func (m *Machine) advanceSuccession() {
 	}
 }
 
-// Follows reports whether l has succeeded o, directly or through other chains.
+// Follows reports whether l has succeeded o, directly or through other chains. Each succession
+// adds a nanosecond, and unrelated chains are never founded that close together.
 func (l Chain) Follows(o Chain) bool {
-	return l.Rank == o.Rank && l.Founded > o.Founded && l.isRelated(o)
-}
-
-// isRelated reports whether l and o stem from the same first chain. Each succession adds a
-// nanosecond, and unrelated chains are never founded that close together.
-func (l Chain) isRelated(o Chain) bool {
 	const maxSteps = 100
 	steps := l.Founded - o.Founded
-	return -maxSteps <= steps && steps <= maxSteps
+	return l.Rank == o.Rank && steps > 0 && steps <= maxSteps
 }
 
 func anyPeer(*peer) bool { return true }
@@ -107,12 +102,16 @@ func (g *group) quorumExited() bool {
 	return c.quorum(func(m *Member) bool { return g.reachesVoter(m) || slices.Contains(g.witnessed, m.ID) })
 }
 
-// missesOnlyDiskless reports whether every member with a disk is reachable, and in a chain of this cluster.
-// It need not have a vote: if it is down, abstains or has followed a successor that never worked, and the
-// other voters are gone, nobody can admit it again.
+// missesOnlyDiskless reports whether every member with a disk is reachable. It need not have a vote: if it is
+// down, abstains or has followed a chain that does not work, and the other voters are gone, nobody can admit
+// it again. Without any diskless member, the disks must all be in this chain.
 func (g *group) missesOnlyDiskless() bool {
+	hasDiskless := slices.ContainsFunc(g.config.Members, func(m Member) bool { return m.Diskless() })
 	isHere := func(m *Member) bool {
-		return m.ID == g.self.ID || (!g.missing(m.ID) && g.peer(m.ID).version.Chain.isRelated(g.config.Chain))
+		if g.missing(m.ID) {
+			return false
+		}
+		return hasDiskless || m.ID == g.self.ID || g.peer(m.ID).version.Chain == g.config.Chain
 	}
 	return g.config.count(func(m *Member) bool { return m.remainsWithDisk() && !isHere(m) }) == 0
 }

@@ -33,7 +33,7 @@ func TestMixedSeedsThatFailed(t *testing.T) {
 		"a disk joins a cluster without disks":                    {424, 1759, 1927},
 		"a successor gives way to the instances that it left":     {2673, 34477},
 		"every disk abstains":                                     {37, 222, 268, 12347, 13890},
-		"the disks are in two chains that do not work":            {20800, 21125, 22876},
+		"the disks are in two chains that do not work":            {1009, 2436, 20800, 21125, 22876, 23851},
 		"a handoff waits for a Drop, which waits for the handoff": {25531},
 		"an instance spends escrow after it has drained":          {10998},
 	} {
