@@ -41,7 +41,9 @@ func (g *group) storageOf(id ID) Storage {
 
 // hasVoterThat reports whether a voter of c is known to have said s.
 func (g *group) hasVoterThat(s Storage, c *Config) bool {
-	return c.count(func(m *Member) bool { return m.votes() && g.storageOf(m.ID) == s }) > 0
+	// This runs at every step. The test of the disk saves a large fleet the search for each peer.
+	said := func(m *Member) bool { return m.votes() && m.Diskless() == (s == Yields) && g.storageOf(m.ID) == s }
+	return c.count(said) > 0
 }
 
 // needsDisks reports whether only members with a disk should own this group's partitions.
@@ -58,6 +60,12 @@ func (g *group) wantsLeave() bool { return g.leaving || g.yields() }
 // mayEndYield reports whether this node yields, and has no counters in a provisional group. It can hand
 // those in only as a voter, because they become strays when it has a primary lease.
 func (g *group) mayEndYield() bool { return g.yields() && g.provisional == nil }
+
+// keepsCountsFrom reports whether this node must not rely on a member to keep its counters. That member
+// is about to yield, and until then could pass them on until they are on no disk.
+func (g *group) keepsCountsFrom(id ID) bool {
+	return g.scope == Primary && g.storage() == StoresDurable && g.storageOf(id) == Yields
+}
 
 // Yielded reports whether this node has no disk, and has left the partitions and the votes to members
 // that have one. The machine is of no further use then, and the node should take the client role.

@@ -321,7 +321,11 @@ func (g *group) releaseStrays(i int) {
 	}
 }
 
-func (g *group) receiveDiscard(i int) {
+func (g *group) receiveDiscard(from ID, i int) {
+	if g.keepsCountsFrom(from) {
+		return // the next epoch offers the stray to a member with a disk
+	}
+
 	// If this node wants a new epoch, the stray may have gained counters since the owner fetched it.
 	if p := &g.partitions[i]; p.stray != nil && !g.wantsEpoch {
 		g.discardStray(i)

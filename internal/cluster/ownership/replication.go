@@ -198,6 +198,9 @@ func (g *group) transfer(i int) {
 	if target := g.peer(p.target); target == nil || !target.serving {
 		return // without a lease, the target could not decide the partition
 	}
+	if g.keepsCountsFrom(p.target) {
+		return // the next epoch has another target
+	}
 	if g.batchFull || slices.Contains(g.congested, p.target) {
 		return // fillBatch tries again
 	}
@@ -319,7 +322,7 @@ func (g *group) receiveOrdered(from ID, body Body) {
 	case Merge:
 		at(b.Partition, func(*partition) { g.receiveMerge(from, b) })
 	case Discard:
-		at(b.Partition, func(*partition) { g.receiveDiscard(b.Partition) })
+		at(b.Partition, func(*partition) { g.receiveDiscard(from, b.Partition) })
 	}
 }
 

@@ -50,8 +50,9 @@ func (m *Machine) advanceSuccession() {
 	// The wait of one lease duration lets all leases of the old chain end, and all exits become known.
 	afterExits := g.quorumChanged + g.lease().granted() + turn
 	patience := m.timing.EvictAfter
-	if m.storage() == StoresDurable {
+	if m.storage() == StoresDurable && !slices.ContainsFunc(g.endorsed, g.missing) {
 		// Members without a disk have fallen silent before they could yield. Quotas must not wait for them.
+		// But a candidate that is missing too may have a disk, and may be counting with them.
 		patience = m.timing.DeadAfter
 	}
 	afterSilence := g.quorumChanged + patience + g.turn(anyPeer)

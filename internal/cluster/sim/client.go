@@ -27,7 +27,9 @@ func (n *node) yieldIfDue() {
 	w.trace("%s has yielded", n.Name)
 	holds := func(e entry) bool { return e.copyHeader != nil || e.strayHeader != nil }
 	hasProvisional := n.authority.Config(ownership.Provisional) != nil
-	if n.spentEscrow() || hasProvisional || slices.ContainsFunc(n.tables[ownership.Primary], holds) {
+	// Escrow from a chain that the node has left is pending usage like any other, which a client reports too.
+	owesEscrow := n.spentEscrow() && n.authority.Config(ownership.Primary).Member(n.ID) != nil
+	if owesEscrow || hasProvisional || slices.ContainsFunc(n.tables[ownership.Primary], holds) {
 		w.fail("%s yields with counters that it has not handed in", n.Name)
 	}
 
