@@ -7,7 +7,7 @@ require (
 	github.com/go-chi/httprate v0.16.1
 	github.com/go-redis/redis_rate/v10 v10.0.1
 	github.com/google/pprof v0.0.0-20251114195745-4902fdda35c8
-	github.com/murmurate/murmurate v0.0.0-20270104225255-9b28c9232f20
+	github.com/murmurate/murmurate v0.0.0-20270104233911-d9316c664096
 	github.com/redis/go-redis/v9 v9.24.1
 	golang.org/x/net v0.62.0
 	golang.org/x/sys v0.50.0

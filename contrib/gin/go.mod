@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/gin-gonic/gin v1.12.0
-	github.com/murmurate/murmurate v0.0.0-20270104225255-9b28c9232f20
+	github.com/murmurate/murmurate v0.0.0-20270104233911-d9316c664096
 )
 
 require (

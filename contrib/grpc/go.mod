@@ -3,7 +3,7 @@ module github.com/murmurate/murmurate/contrib/grpc
 go 1.26.0
 
 require (
-	github.com/murmurate/murmurate v0.0.0-20270104225255-9b28c9232f20
+	github.com/murmurate/murmurate v0.0.0-20270104233911-d9316c664096
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260928230214-8a89bd6388cc
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
