@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
@@ -79,9 +80,15 @@ func (c *conn) serve() {
 	c.feeder = feeder{feed: s.options.Feed}
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
-	if err := c.readFrames(); !errors.Is(err, io.EOF) && !s.isClosing() {
+	if err := c.readFrames(); !endedByPeer(err) && !s.isClosing() {
 		s.log.write(slog.LevelWarn, "connection from peer lost", peer.ID, err, remote)
 	}
+}
+
+// endedByPeer reports whether err only says that the peer has closed its end, as it does when this node
+// takes the client role. If a reply was still on its way or unread, the peer's system resets the connection.
+func endedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // readFrames handles frames until an error occurs. It writes buffered replies when they fill the
