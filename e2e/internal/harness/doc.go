@@ -13,7 +13,8 @@
 //	load.Stop()
 //
 // [Traffic] is a ready-made load that sends checks to the ready nodes, and counts the answers for each
-// key. On Linux, a Bridge puts nodes into network namespaces, so that a test can split the network.
+// key. On Linux, a Bridge puts nodes into network namespaces, so that a test can split the network,
+// and Clocks gives each node a wall clock and a monotonic clock that the test controls.
 // Everything that a test has started ends with the test.
 //
 // The package of the test must be a folder directly below e2e, and its TestMain must call [Main].
