@@ -89,10 +89,12 @@ func (c *Certificates) TLS() *tls.Config {
 	}
 }
 
+var errNoCertificate = errors.New("the peer showed no certificate")
+
 // verifyServer verifies the certificate chain of the peer that was dialed.
 func verifyServer(s tls.ConnectionState, trusted *x509.CertPool) error {
 	if len(s.PeerCertificates) == 0 {
-		return errors.New("the peer showed no certificate")
+		return errNoCertificate
 	}
 	between := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {

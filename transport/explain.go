@@ -17,7 +17,7 @@ var (
 	errPeerTLS     = errors.New("the peer speaks TLS: it has a cluster secret or certificate, and this node has none")
 	errPeerSecret  = trustError("the peer's certificate was not accepted: it has another cluster secret or authority")
 	errOurSecret   = trustError("the peer did not accept our certificate: it has another cluster secret or authority")
-	errPeerExpired = trustError("the peer's certificate is not valid now: compare the clocks of both nodes")
+	errPeerExpired = trustError("the peer's certificate is not valid now: renew it, or compare the clocks of both nodes")
 )
 
 // trustError says that one end of a connection does not accept the other's certificate.

@@ -11,7 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"sync"
+	"slices"
 	"time"
 )
 
@@ -19,13 +19,12 @@ import (
 // anyone who holds the secret is a member.
 const certificateName = "peer.murmurate.invalid"
 
-// The validity of a node's own certificate. Any holder of the secret can issue one, so a short
-// life adds no protection; it only keeps a certificate from outliving its cluster. A peer's
-// clock may be behind by backdated, or ahead by lifetime minus renewAfter.
-const (
-	backdated  = 24 * time.Hour
-	lifetime   = 72 * time.Hour
-	renewAfter = 24 * time.Hour
+// The validity of every certificate that derives from a secret. Any holder of the secret can issue
+// a new one, so dates would add no protection, and would cut off a node whose clock is wrong.
+// Release 0.6 checks them, so they cover every date that its clock can show.
+var (
+	validFrom  = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
+	validUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // RFC 5280, section 4.1.2.5: no expiry
 )
 
 // DeriveKey derives n bytes (at most 8,160) for one purpose from the cluster secret, by HKDF
@@ -42,13 +41,15 @@ func DeriveKey(secret, purpose string, n int) ([]byte, error) {
 
 // SecretTLS returns a configuration for both ends of mutual TLS 1.3 (RFC 8446) between the
 // holders of one secret. It derives the key of an Ed25519 certificate authority from the secret.
-// The node issues its own certificate with that key, and renews it long before it expires.
+// The node issues its own certificate with that key. The handshake does not depend on the clock
+// of either node.
 func SecretTLS(secret string) (*tls.Config, error) {
 	a, err := secretAuthority(secret)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.current(); err != nil {
+	own, err := a.issue()
+	if err != nil {
 		return nil, fmt.Errorf("make the peer certificate: %w", err)
 	}
 	trusted := x509.NewCertPool()
@@ -58,11 +59,43 @@ func SecretTLS(secret string) (*tls.Config, error) {
 		ServerName:             certificateName,
 		RootCAs:                trusted,
 		ClientCAs:              trusted,
-		ClientAuth:             tls.RequireAndVerifyClientCert,
-		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return a.current() },
-		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return a.current() },
+		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own, nil },
+		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil },
 		SessionTicketsDisabled: true,
+
+		// crypto/tls would compare the peer's certificate with the clock, so both ends verify it in
+		// VerifyConnection instead. crypto/tls still checks that the peer has the certificate's key.
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies
+		ClientAuth:         tls.RequireAnyClientCert,
+		VerifyConnection:   func(s tls.ConnectionState) error { return verifySecretHolder(s, trusted) },
 	}, nil
+}
+
+// verifySecretHolder verifies that one of the trusted authorities has issued the peer's certificate
+// for use between peers, at whatever date.
+func verifySecretHolder(s tls.ConnectionState, trusted *x509.CertPool) error {
+	if len(s.PeerCertificates) == 0 {
+		return errNoCertificate
+	}
+	peer := s.PeerCertificates[0]
+	_, err := peer.Verify(x509.VerifyOptions{
+		Roots:     trusted,
+		DNSName:   certificateName,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+
+		// Release 0.6 issues certificates for a few days around its own clock. Their last moment is
+		// within the authority's validity even if that clock shows 1970, unlike their first.
+		CurrentTime: peer.NotAfter,
+	})
+	if err != nil {
+		return err
+	}
+
+	// The peer may be either end of the connection, and Verify would be content with one of two usages.
+	if !slices.Contains(peer.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
+		return x509.CertificateInvalidError{Cert: peer, Reason: x509.IncompatibleUsage}
+	}
+	return nil
 }
 
 // RotatingSecretTLS is like [SecretTLS], but also accepts peers whose certificates
@@ -76,7 +109,7 @@ func RotatingSecretTLS(secret, secondary string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.RootCAs.AddCert(other.certificate) // ClientCAs is the same pool
+	config.RootCAs.AddCert(other.certificate) // ClientCAs and VerifyConnection use the same pool
 	return config, nil
 }
 
@@ -100,10 +133,6 @@ func secretAuthority(secret string) (*authority, error) {
 type authority struct {
 	key         ed25519.PrivateKey
 	certificate *x509.Certificate
-
-	mu    sync.Mutex
-	own   *tls.Certificate
-	renew time.Time
 }
 
 // newAuthority returns the authority for key. Its certificate is the same on every node.
@@ -111,8 +140,8 @@ func newAuthority(key ed25519.PrivateKey) (*authority, error) {
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "murmurate cluster authority"},
-		NotBefore:             time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC),
-		NotAfter:              time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, section 4.1.2.5: no expiry
+		NotBefore:             validFrom,
+		NotAfter:              validUntil,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		MaxPathLenZero:        true,
@@ -126,25 +155,8 @@ func newAuthority(key ed25519.PrivateKey) (*authority, error) {
 	return &authority{key: key, certificate: certificate}, err
 }
 
-// current returns the node's certificate, after renewing it if that is due.
-func (a *authority) current() (*tls.Certificate, error) {
-	now := time.Now()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.own != nil && now.Before(a.renew) {
-		return a.own, nil
-	}
-	own, err := a.issue(now)
-	if err != nil {
-		return nil, err
-	}
-	a.own = own
-	a.renew = now.Add(renewAfter)
-	return own, nil
-}
-
 // issue creates a new key and certificate for this node.
-func (a *authority) issue(now time.Time) (*tls.Certificate, error) {
+func (a *authority) issue() (*tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -156,8 +168,8 @@ func (a *authority) issue(now time.Time) (*tls.Certificate, error) {
 	template := &x509.Certificate{
 		SerialNumber: serial,
 		DNSNames:     []string{certificateName},
-		NotBefore:    now.Add(-backdated),
-		NotAfter:     now.Add(lifetime),
+		NotBefore:    validFrom,
+		NotAfter:     validUntil,
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -59,56 +58,6 @@ func TestClientWithoutCertificateIsRefused(t *testing.T) {
 	if _, err := ask(c, time.Minute, call(1, 1)); !errors.Is(err, ErrDown) || c.Stats().Sessions != 0 || count.total() != 0 {
 		t.Errorf("%v, %+v, %d charged", err, c.Stats(), count.total())
 	}
-}
-
-// TestCertificatesAreRenewed: two nodes that never restart still accept each
-// other after a year, and with clocks a day apart.
-func TestCertificatesAreRenewed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		a := secretTLS(t, "secret")
-		b := secretTLS(t, "secret")
-		m := newMemory()
-		startServer(t, ServerOptions{Listener: m, TLS: a})
-		first, err := a.GetCertificate(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, later := range []time.Duration{0, renewAfter - time.Second, renewAfter, lifetime, 365 * 24 * time.Hour} {
-			time.Sleep(later)
-			c := startClient(t, ClientOptions{DialContext: m.dial, TLS: b})
-			synctest.Wait()
-			if !c.Reachable() {
-				t.Errorf("%v later: %v", later, c.LastError())
-			}
-			c.Close()
-			<-c.Done()
-		}
-		last, err := a.GetCertificate(nil)
-		if err != nil || first == last {
-			t.Errorf("the certificate was not renewed: %v", err)
-		}
-		b.Time = func() time.Time { return time.Now().Add(backdated - time.Minute) }
-		c := startClient(t, ClientOptions{DialContext: m.dial, TLS: b})
-		synctest.Wait()
-		if !c.Reachable() {
-			t.Errorf("clocks nearly a day apart: %v", c.LastError())
-		}
-	})
-}
-
-func TestCertificateFromAnotherTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		config := secretTLS(t, "secret")
-		config.Time = func() time.Time { return time.Now().Add(-2 * backdated) }
-		m := newMemory()
-		startServer(t, ServerOptions{Listener: m, TLS: secretTLS(t, "secret")})
-		c := startClient(t, ClientOptions{DialContext: m.dial, TLS: config})
-		time.Sleep(handshakeTimeout) // both ends of a pipe may be writing when one gives up
-		synctest.Wait()
-		if err := c.LastError(); err == nil || !bytes.Contains([]byte(err.Error()), []byte("compare the clocks")) {
-			t.Errorf("got %v", err)
-		}
-	})
 }
 
 // pki writes an authority and a certificate of it, and returns the paths.

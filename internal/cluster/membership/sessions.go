@@ -90,7 +90,7 @@ func (s *sessions) trustConflict() string {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
 		if s.byID[id].peer.Distrusted() {
 			return id + " and this node do not accept each other's certificates: check on both that cluster.tls.cert is current " +
-				"and from an authority in the other's cluster.tls.ca, or without those, that cluster.secret and the clocks agree"
+				"and from an authority in the other's cluster.tls.ca, or without those, that they have the same cluster.secret"
 		}
 	}
 	return ""
