@@ -14,12 +14,12 @@ import (
 // publishes a new View if anything changed. On an error nothing has changed.
 func (m *Membership) applyLocked(entries []wireEntry) error {
 	now := time.Now()
-	next, changed := m.placement.merge(entries, now, m.knownAlive)
+	next, changed := m.placement.merge(entries, now)
 	self := m.self
 	if own, ok := next.records[self.ID]; ok && m.mustReclaimLocked(own.entry) {
 		self.Incarnation = own.incarnation + 1
 		claim := wireEntry{id: self.ID, entry: entry{self.Incarnation, base.StateActive}}
-		next, changed = next.merge([]wireEntry{claim}, now, m.knownAlive)
+		next, changed = next.merge([]wireEntry{claim}, now)
 	}
 	if !changed {
 		return nil
@@ -58,12 +58,6 @@ func onlyIn(r, other *ring.Ring) []string {
 	return slices.DeleteFunc(slices.Clone(r.Members()), func(id string) bool { return other.Index(id) >= 0 })
 }
 
-// knownAlive reports whether id is this node, or is alive in gossip at this incarnation or a
-// higher one.
-func (m *Membership) knownAlive(id string, incarnation uint64) bool {
-	return id == m.o.ID || m.table.alive(id, incarnation)
-}
-
 // mustReclaimLocked reports whether this active owner must publish its entry again at a higher
 // incarnation, because own, the entry in the placement, supersedes it. That happens after the
 // clock was set back, or after an eviction during a network split. If the entry belongs to
@@ -72,7 +66,10 @@ func (m *Membership) mustReclaimLocked(own entry) bool {
 	if !m.isActiveOwnerLocked() || !own.supersedes(entry{m.self.Incarnation, base.StateActive}) {
 		return false
 	}
-	return own.state != base.StateActive || !m.table.alive(m.self.ID, own.incarnation)
+	mayHoldEntry := func(b boot) bool {
+		return b.ID == m.self.ID && b.Incarnation >= own.incarnation && !m.isPreviousRun(b)
+	}
+	return own.state != base.StateActive || !slices.ContainsFunc(m.table.ownerBoots(), mayHoldEntry)
 }
 
 // Renew publishes this node's entry at a higher incarnation, which makes the other members

@@ -75,7 +75,12 @@ func (m *Membership) applyCoreEvictionsLocked(core base.Core, now time.Time) {
 			continue
 		}
 		since[id] = cmp.Or(m.absences.since[id], now)
-		if omits, listedBefore := core.Omits(id); omits && (listedBefore || now.Sub(since[id]) >= m.o.EvictAfter) {
+		omits, listedBefore := core.Omits(id)
+
+		// A node that has left starts again without a configuration. If it returns after the other members have
+		// been replaced, only the stored placement shows that they were listed.
+		listedBefore = listedBefore || m.leftBehind.records[id].entry == m.placement.records[id].entry
+		if omits && (listedBefore || now.Sub(since[id]) >= m.o.EvictAfter) {
 			if err := m.evictLocked(id); err != nil {
 				m.log.Error("cannot remove an evicted member from the ring", "member", id, "error", err)
 			}

@@ -86,6 +86,8 @@ type Membership struct {
 	trial     *trial // nil unless Options.Change waits for a peer to accept it
 	config    uint64 // see Options.ConfigDigest
 	note      string // see Options.Notes
+	// leftBehind is the stored placement, if this node's previous run left its cluster in good order.
+	leftBehind placement
 	// outside is set while this node is an owner whose core is in no cluster.
 	outside bool
 	// searches holds the running searches, by gossip address.

@@ -23,7 +23,7 @@ func (m *Membership) Merge(state []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, changes := m.published.Load().merge(entries, time.Now(), m.knownAlive); !changes {
+	if _, changes := m.published.Load().merge(entries, time.Now()); !changes {
 		return nil
 	}
 	m.waiting.add(entries)

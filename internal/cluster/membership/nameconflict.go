@@ -32,8 +32,6 @@ type nameConflict struct {
 	probe  base.Peer
 	// dead holds the names of the boots that did not answer a probe.
 	dead map[string]bool
-	// superseded is when a newer boot was first seen to hold this node's entry, or zero.
-	superseded time.Time
 }
 
 // checkNameConflictLocked looks for other live nodes with this node's ID, and reports whether this
@@ -54,12 +52,7 @@ func (m *Membership) checkNameConflictLocked(now time.Time, boots []boot) bool {
 		return true
 	}
 	r := &m.conflict
-	if r.probed != rival.name {
-		r.endProbe()
-		r.probed = rival.name
-		r.since = now
-		r.probe = m.o.Connect(rival.Member)
-	}
+	m.probeLocked(rival, now)
 	switch {
 	case r.probe.Reachable():
 		m.failLocked(fmt.Errorf("%w: %q is running at %s; give this node another with node.name or --name", ErrDuplicate, m.self.ID, rival.Address))
@@ -70,13 +63,29 @@ func (m *Membership) checkNameConflictLocked(now time.Time, boots []boot) bool {
 	return false
 }
 
+// probeLocked starts to test whether b is alive, unless that test is running.
+func (m *Membership) probeLocked(b boot, now time.Time) {
+	r := &m.conflict
+	if r.probed == b.name {
+		return
+	}
+	r.endProbe()
+	r.probed = b.name
+	r.since = now
+	r.probe = m.o.Connect(b.Member)
+}
+
+// isPreviousRun reports whether b, a boot with this node's ID, has ended although gossip lists it:
+// two processes cannot listen at one gossip address.
+func (m *Membership) isPreviousRun(b boot) bool { return b.gossip == m.addresses.advertise.String() }
+
 // findRivalLocked returns a live boot that had this node's ID first. A boot at this node's own
 // address is its previous run, since two processes cannot listen there.
 func (m *Membership) findRivalLocked(boots []boot) (boot, bool) {
 	for _, b := range boots {
 		switch {
 		case b.ID != m.self.ID || m.conflict.dead[b.name]:
-		case b.Address == m.self.Address || b.gossip == m.addresses.advertise.String():
+		case b.Address == m.self.Address || m.isPreviousRun(b):
 		case b.State >= base.StateLeaving:
 		case b.State == base.StateJoining && m.self.State == base.StateActive:
 		case b.State == m.self.State && m.olderThanLocked(b):
@@ -96,25 +105,29 @@ func (m *Membership) olderThanLocked(b boot) bool {
 	return m.table.self < b.name
 }
 
-// checkSupersededLocked fails this node if a newer boot has held its entry for supersededTimeout. It
-// reports whether this node may continue.
+// checkSupersededLocked fails this node if a newer boot has held its entry for supersededTimeout,
+// and answers. It reports whether this node may continue.
 func (m *Membership) checkSupersededLocked(now time.Time, boots []boot) bool {
 	own := m.placement.records[m.self.ID]
+	r := &m.conflict
 	for _, b := range boots {
 		if b.ID != m.self.ID || b.State != base.StateActive || b.Incarnation <= m.self.Incarnation || b.Incarnation < own.incarnation {
 			continue
 		}
-		if m.conflict.superseded.IsZero() {
-			m.conflict.superseded = now
+		if r.probed != b.name {
 			m.log.Warn("another node claims this node's name", "name", m.self.ID, "address", b.Address)
 		}
-		if now.Sub(m.conflict.superseded) >= supersededTimeout {
+
+		// A higher incarnation does not prove that b started later. It may be this node's crashed run,
+		// whose clock was ahead. This node then reclaims its entry when gossip declares that run dead.
+		m.probeLocked(b, now)
+		if now.Sub(r.since) >= supersededTimeout && r.probe.Reachable() {
 			m.failLocked(fmt.Errorf("%w: %q has been replaced by the node at %s; give one of them another with node.name or --name", ErrDuplicate, m.self.ID, b.Address))
 			return false
 		}
 		return true
 	}
-	m.conflict.superseded = time.Time{}
+	r.endProbe()
 	return true
 }
 

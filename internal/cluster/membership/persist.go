@@ -1,6 +1,10 @@
 package membership
 
-import "context"
+import (
+	"context"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
 
 // restorePlacement merges the placement that an earlier run has saved.
 func (m *Membership) restorePlacement(state []byte) {
@@ -12,6 +16,9 @@ func (m *Membership) restorePlacement(state []byte) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		err = m.applyLocked(entries)
+		if m.placement.records[m.self.ID].state == base.StateLeft {
+			m.leftBehind = m.placement
+		}
 	}
 	if err != nil {
 		m.log.Warn("cannot use the stored member list; this node owns all keys until it finds its peers", "error", err)

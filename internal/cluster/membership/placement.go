@@ -51,20 +51,18 @@ type record struct {
 // in any order agree.
 //
 // Members that are gone stay as tombstones for tombstoneLife. A tombstone's age is sent with
-// it and only grows, so exchanging it does not extend its life. floor is the highest
-// incarnation of a deleted tombstone. An unknown member at or below the floor that is not
-// alive in gossip must come from a node that missed its departure, and is treated as gone.
+// it and only grows, so exchanging it does not extend its life. A node that was away for longer
+// can bring a name back, which is then evicted like any other member that does not answer. That
+// a node lacks a name proves nothing, and nor does an incarnation: it comes from its member's clock.
 //
 // The map of records never changes, so copies of a placement can share it. The zero value is empty.
 type placement struct {
 	records map[string]record
-	floor   uint64
 }
 
 // merge returns p with the given entries merged in, and whether any record
-// differs from p's. alive reports whether gossip knows a live member with
-// this id at this incarnation or above.
-func (p placement) merge(entries []wireEntry, now time.Time, alive func(id string, incarnation uint64) bool) (placement, bool) {
+// differs from p's.
+func (p placement) merge(entries []wireEntry, now time.Time) (placement, bool) {
 	next := p
 	cloned := false
 	for _, e := range entries {
@@ -73,8 +71,6 @@ func (p placement) merge(entries []wireEntry, now time.Time, alive func(id strin
 		switch {
 		case !known && e.state.Gone() && e.age >= tombstoneLife:
 			continue
-		case !known && !e.state.Gone() && e.incarnation <= p.floor && !alive(e.id, e.incarnation):
-			r = record{entry: entry{e.incarnation, base.StateLeft}, since: now}
 		case known && e.entry == old.entry:
 			if !e.state.Gone() || !r.since.Before(old.since) {
 				continue
@@ -99,7 +95,6 @@ func (p *placement) sweep(now time.Time) {
 	p.records = maps.Clone(p.records)
 	for id, r := range p.records {
 		if r.state.Gone() && now.Sub(r.since) >= tombstoneLife {
-			p.floor = max(p.floor, r.incarnation)
 			delete(p.records, id)
 		}
 	}

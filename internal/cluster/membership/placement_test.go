@@ -14,8 +14,6 @@ import (
 
 var testEpoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func nobodyAlive(string, uint64) bool { return false }
-
 func newEntry(id string, incarnation uint64, state base.State, age time.Duration) wireEntry {
 	return wireEntry{id: id, entry: entry{incarnation, state}, age: age}
 }
@@ -64,7 +62,7 @@ func TestPlacementMerge(t *testing.T) {
 		{"left is not over evicted", 20 * time.Minute, newEntry("b", 6, base.StateLeft, 0), false, []string{"a"}},
 	} {
 		var changed bool
-		p, changed = p.merge([]wireEntry{step.word}, testEpoch.Add(step.at), nobodyAlive)
+		p, changed = p.merge([]wireEntry{step.word}, testEpoch.Add(step.at))
 		if owners := p.owners(); changed != step.changed || !slices.Equal(owners, step.owners) {
 			t.Errorf("%s: changed %v, owners %q; want %v, %q", step.name, changed, owners, step.changed, step.owners)
 		}
@@ -73,9 +71,9 @@ func TestPlacementMerge(t *testing.T) {
 
 func TestMergeLeavesTheOldPlacementAlone(t *testing.T) {
 	t.Parallel()
-	before, _ := placement{}.merge([]wireEntry{newEntry("a", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
+	before, _ := placement{}.merge([]wireEntry{newEntry("a", 1, base.StateActive, 0)}, testEpoch)
 	kept := maps.Clone(before.records)
-	before.merge([]wireEntry{newEntry("a", 1, base.StateLeft, 0), newEntry("b", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
+	before.merge([]wireEntry{newEntry("a", 1, base.StateLeft, 0), newEntry("b", 1, base.StateActive, 0)}, testEpoch)
 	if !maps.Equal(before.records, kept) {
 		t.Errorf("merging changed %v to %v", kept, before.records)
 	}
@@ -84,14 +82,14 @@ func TestMergeLeavesTheOldPlacementAlone(t *testing.T) {
 // Two nodes that keep telling each other of a tombstone do not keep it alive.
 func TestTombstonesExpire(t *testing.T) {
 	t.Parallel()
-	a, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
+	a, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch)
 	b := placement{}
 	for at := time.Duration(0); at < tombstoneLife; at += time.Minute {
 		now := testEpoch.Add(at)
 		a.sweep(now)
 		b.sweep(now)
-		b, _ = b.merge(a.entries(now), now, nobodyAlive)
-		a, _ = a.merge(b.entries(now), now, nobodyAlive)
+		b, _ = b.merge(a.entries(now), now)
+		a, _ = a.merge(b.entries(now), now)
 		if len(a.records) != 1 || len(b.records) != 1 {
 			t.Fatalf("after %v: %v, %v", at, a.records, b.records)
 		}
@@ -101,33 +99,9 @@ func TestTombstonesExpire(t *testing.T) {
 		t.Errorf("not forgotten: %v", a.records)
 	}
 	now := testEpoch.Add(tombstoneLife)
-	a, changed := a.merge(b.entries(now), now, nobodyAlive)
+	a, changed := a.merge(b.entries(now), now)
 	if changed {
 		t.Errorf("brought back by a slower node: %v", a.records)
-	}
-}
-
-// A node that missed a departure for longer than the tombstone lives does not
-// bring the member back.
-func TestForgottenMemberIsNotResurrected(t *testing.T) {
-	t.Parallel()
-	stale, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateActive, 0), newEntry("stayed", 2, base.StateActive, 0)}, testEpoch, nobodyAlive)
-	p, _ := stale.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
-	now := testEpoch.Add(2 * tombstoneLife)
-	p.sweep(now)
-	p, _ = p.merge(stale.entries(now), now, nobodyAlive)
-	if got := p.owners(); !slices.Equal(got, []string{"stayed"}) {
-		t.Errorf("owners %q", got)
-	}
-	stale, _ = stale.merge(p.entries(now), now, nobodyAlive)
-	if got := stale.owners(); !slices.Equal(got, []string{"stayed"}) {
-		t.Errorf("owners of the node that was out of touch: %q", got)
-	}
-
-	alive := func(id string, incarnation uint64) bool { return id == "old-boot" && incarnation <= 1 }
-	p, _ = p.merge([]wireEntry{newEntry("old-boot", 1, base.StateActive, 0), newEntry("new-boot", 9, base.StateActive, 0)}, now, alive)
-	if got := p.owners(); !slices.Equal(got, []string{"new-boot", "old-boot", "stayed"}) {
-		t.Errorf("owners %q: live members and newer boots are believed", got)
 	}
 }
 
@@ -151,10 +125,10 @@ func TestMergeIsALattice(t *testing.T) {
 		order := rapid.Permutation([]int{0, 1, 2, 0, 1, 2}).Draw(t, "order")
 		var inTurn, shuffled placement
 		for _, w := range words {
-			inTurn, _ = inTurn.merge(w, testEpoch, nobodyAlive)
+			inTurn, _ = inTurn.merge(w, testEpoch)
 		}
 		for _, i := range order {
-			shuffled, _ = shuffled.merge(words[i], testEpoch, nobodyAlive)
+			shuffled, _ = shuffled.merge(words[i], testEpoch)
 		}
 		if !maps.Equal(inTurn.records, shuffled.records) {
 			t.Fatalf("%v against %v", inTurn.records, shuffled.records)
