@@ -1,9 +1,14 @@
 package overrides
 
 import (
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // A node whose clock is ahead at its start ends no override on its peers, and
@@ -30,6 +35,32 @@ func TestWrongClockEndsNoOverrideOfPeers(t *testing.T) {
 	}
 }
 
+func TestOverridesExpireWhileTheMachineSleeps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var slept, changes atomic.Int64
+		a := New(Options{Node: "a", Changed: func(s []limiter.Subject) {
+			if slices.Contains(s, numbered(2)) {
+				changes.Add(1)
+			}
+		}})
+		a.clock = newClock(func() time.Duration { return time.Duration(slept.Load()) })
+		a.Start()
+		t.Cleanup(a.shut)
+		set(t, a, 1, "ends in the sleep", time.Hour)
+		set(t, a, 2, "outlasts it", 10*time.Hour)
+		synctest.Wait()
+
+		slept.Store(int64(8 * time.Hour))
+		set(t, a, 3, "after it", time.Hour)
+		time.Sleep(time.Minute)
+		wantOverrides(t, "awake", "2=outlasts it 3=after it", a)
+		if o, _ := a.Get(numbered(2)); o.Left() != 2*time.Hour-time.Minute || changes.Load() != 2 {
+			t.Errorf("%v are left, and %d changes were reported", o.Left(), changes.Load())
+		}
+	})
+}
+
 func TestOverrideThatExpiredWhileDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -46,9 +77,9 @@ func TestOverrideThatExpiredWhileDown(t *testing.T) {
 		replicate(t, away, a)
 		replicate(t, a, away)
 		wantOverrides(t, "it still replaces an older one", "", a, away)
-		time.Sleep(tombstoneLife + 2*maxSweepInterval)
-		if n := len(d.saved()); n != 1 {
-			t.Errorf("%d records are saved, want only the floor", n)
+		time.Sleep(replica.TombstoneLife + 2*replica.SweepInterval)
+		if n := d.subjects(); n != 0 {
+			t.Errorf("%d records are saved", n)
 		}
 	})
 }
@@ -66,7 +97,7 @@ func TestPermanentOverridesSurviveALongStop(t *testing.T) {
 			remove(t, a, n, true)
 		}
 		a.shut()
-		time.Sleep(2 * tombstoneLife)
+		time.Sleep(2 * replica.TombstoneLife)
 		if n := overridesOf(t, "a", d).Len(); n != 50 {
 			t.Errorf("%d overrides are in force, want 50", n)
 		}

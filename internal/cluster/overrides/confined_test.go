@@ -5,9 +5,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 )
 
-// confinedOf starts a node in a cluster, or in none. Values that begin with "reset" are confined.
+// confinedOf starts a node in a cluster, or in none if that is 0. Values that begin with "reset" are confined.
 func confinedOf(t *testing.T, node string, cluster uint64, d *disk) *Overrides {
 	t.Helper()
 	o := Options{Node: node, Confined: func(value []byte) bool { return bytes.HasPrefix(value, []byte("reset")) }}
@@ -16,7 +18,7 @@ func confinedOf(t *testing.T, node string, cluster uint64, d *disk) *Overrides {
 		o.Saved = d.saved()
 	}
 	m := startOverrides(t, o)
-	if cluster != noCluster {
+	if cluster != 0 {
 		m.Enter(cluster, true)
 	}
 	return m
@@ -101,7 +103,7 @@ func TestAnAwaitedNodeBringsItsConfinedRecords(t *testing.T) {
 func TestANewNodeHasConfinedRecordsBeforeItJoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := confinedOf(t, "member", 1, nil)
-		newcomer := confinedOf(t, "newcomer", noCluster, nil)
+		newcomer := confinedOf(t, "newcomer", 0, nil)
 		set(t, member, 1, "reset 1", 0)
 		set(t, newcomer, 2, "reset 2", 0)
 		replicate(t, member, newcomer)
@@ -133,16 +135,34 @@ func TestConfinedRecordsReturnWithTheirCluster(t *testing.T) {
 	})
 }
 
+// A new node can hear from two clusters. That the reset of one replaces the other's there means nothing to them.
+func TestANewNodeEndsNoConfinedRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		member := confinedOf(t, "member", 1, nil)
+		stranger := confinedOf(t, "stranger", 2, nil)
+		newcomer := confinedOf(t, "newcomer", 0, nil)
+		set(t, member, 1, "reset of the cluster", 0)
+		time.Sleep(time.Second)
+		set(t, stranger, 1, "reset of the stranger", 0)
+		replicate(t, member, newcomer)
+		replicate(t, stranger, newcomer)
+
+		newcomer.Enter(1, false)
+		replicate(t, newcomer, member)
+		wantValue(t, 1, "reset of the cluster", member, newcomer)
+	})
+}
+
 // The stranger has forgotten a removal that is later than the cluster's record. It must not take that
 // record for a removed one, and tell the cluster so.
-func TestAStrangersFloorEndsNoConfinedRecord(t *testing.T) {
+func TestAStrangerEndsNoConfinedRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := confinedOf(t, "member", 1, nil)
 		stranger := confinedOf(t, "stranger", 2, nil)
 		set(t, member, 1, "reset", 0)
 		time.Sleep(time.Second)
 		set(t, stranger, 2, "blocked", time.Second)
-		time.Sleep(tombstoneLife + time.Hour)
+		time.Sleep(replica.TombstoneLife + time.Hour)
 
 		replicate(t, member, stranger)
 		stranger.Enter(1, false)

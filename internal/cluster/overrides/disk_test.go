@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 )
 
 // What is set is on disk when Set returns, whatever happens next.
@@ -28,7 +30,7 @@ func TestOverridesSurviveARestart(t *testing.T) {
 		b := overridesOf(t, "b", nil)
 		replicate(t, a, b)
 		wantOverrides(t, "at another node", "1=lasting 2=an hour", b)
-		if b.kept()[numbered(4)] == nil {
+		if b.stats().Tombstones != 1 {
 			t.Error("the removal is forgotten")
 		}
 	})
@@ -41,19 +43,19 @@ func TestOverridesFromPeersAreSaved(t *testing.T) {
 		d := &disk{}
 		a := overridesOf(t, "a", nil)
 		b := overridesOf(t, "b", d)
-		for n := range 3 * saveBatch {
+		for n := range 3 * replica.SaveBatch {
 			set(t, a, n, "x", 0)
 		}
 		replicate(t, a, b)
 		synctest.Wait()
-		if n := len(d.saved()); n != 3*saveBatch+1 {
+		if n := len(d.saved()); n != 3*replica.SaveBatch {
 			t.Errorf("%d are saved", n)
 		}
 		remove(t, a, 0, true)
 		replicate(t, a, b)
 		b.shut()
 		b = overridesOf(t, "b", d)
-		if b.Len() < 3*saveBatch-1 {
+		if b.Len() < 3*replica.SaveBatch-1 {
 			t.Errorf("%d are left", b.Len())
 		}
 	})
@@ -106,8 +108,8 @@ func TestDiskThatFails(t *testing.T) {
 	})
 }
 
-// The floor survives a restart, and deleted tombstones leave the store.
-func TestFloorIsSaved(t *testing.T) {
+// The knowledge that an override has ended survives a restart, and deleted tombstones leave the store.
+func TestEndsAreSaved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
@@ -117,16 +119,16 @@ func TestFloorIsSaved(t *testing.T) {
 		set(t, a, 2, "y", 0)
 		replicate(t, a, away)
 		remove(t, a, 1, true)
-		time.Sleep(tombstoneLife + 2*maxSweepInterval)
+		time.Sleep(replica.TombstoneLife + 2*replica.SweepInterval)
 		remove(t, a, 2, true)
 		a.shut()
-		time.Sleep(tombstoneLife + time.Second)
+		time.Sleep(replica.TombstoneLife + time.Second)
 		a = overridesOf(t, "a", d)
 		replicate(t, away, a)
 		wantOverrides(t, "long removed", "", a)
-		time.Sleep(tombstoneLife + 2*maxSweepInterval)
+		time.Sleep(replica.TombstoneLife + 2*replica.SweepInterval)
 		if n := len(d.saved()); n != 1 {
-			t.Errorf("%d records are saved, want the floor", n)
+			t.Errorf("%d records are saved, want one range", n)
 		}
 	})
 }
@@ -140,7 +142,7 @@ func TestMalformedStoredRecords(t *testing.T) {
 		set(t, a, 1, "x", 0)
 		a.shut()
 		if err := d.Put(map[string][]byte{
-			"short": {1}, "empty": {}, "format": append(make([]byte, 8), overrideFormat+1), floorKey: {1, 2},
+			"short": {1}, "empty": {}, "format": append(make([]byte, 8), 2), "floor": {1, 2},
 		}); err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -26,7 +27,7 @@ func TestChangeThatWaitedForTheDiskYieldsToALaterOne(t *testing.T) {
 	counter := func(m *Overrides) int64 {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		return int64(m.counter)
+		return int64(m.replica.Stats().Counter)
 	}
 	for _, c := range []struct{ before, earlier, later string }{
 		{"", "earlier", "later"}, {"old", "earlier", "later"}, {"old", "", "later"}, {"old", "earlier", ""}, {"", "earlier", ""},
@@ -89,11 +90,10 @@ func TestRemovalOfNothingSparesAnOverrideSetJustAfterIt(t *testing.T) {
 
 func TestRemovalsOfNothingDisplaceNoTombstone(t *testing.T) {
 	m := New(Options{Node: "a"})
-	for i := range maxTombstones + 1 {
+	for i := range replica.MaxTombstones + 1 {
 		testkit.Value(m.Remove(numbered(i)))
 	}
-	m.sweep()
-	if m.floor != 0 {
-		t.Error("tombstones were forgotten early")
+	if m.replica.Stats().Tombstones > replica.MaxTombstones/2 {
+		t.Error("no room is left for the tombstones of real removals")
 	}
 }

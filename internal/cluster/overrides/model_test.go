@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -56,7 +57,7 @@ func converge(t *rapid.T) {
 	t.Repeat(map[string]func(*rapid.T){
 		"set": func(t *rapid.T) {
 			i := anybody.Draw(t, "node")
-			left := rapid.SampledFrom([]time.Duration{0, 10 * time.Second, time.Hour, 3 * tombstoneLife}).Draw(t, "left")
+			left := rapid.SampledFrom([]time.Duration{0, 10 * time.Second, time.Hour, 3 * replica.TombstoneLife}).Draw(t, "left")
 			value := fmt.Sprint(g.nodes[i].Head(), " by ", i)
 			if _, err := g.nodes[i].Set(numbered(anything.Draw(t, "subject")), []byte(value), left); err != nil {
 				t.Fatal(err)
@@ -94,7 +95,7 @@ func converge(t *rapid.T) {
 		},
 		"wait": func(t *rapid.T) {
 			g.messages = nil // which last milliseconds
-			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, tombstoneLife / 2, tombstoneLife + time.Hour}).Draw(t, "time"))
+			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, replica.TombstoneLife / 2, replica.TombstoneLife + time.Hour}).Draw(t, "time"))
 		},
 	})
 	time.Sleep(500 * time.Millisecond) // away from the instants at which something expires

@@ -6,18 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/base/suspend"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // MaxOverrides is the maximum number of overrides in force. It can be exceeded when the two
 // sides of a network split merge.
 const MaxOverrides = 10_000
+
+// MaxOverrideBytes bounds the value of an override.
+const MaxOverrideBytes = replica.MaxValueBytes
 
 // Errors returned when an override cannot be set.
 var (
@@ -45,7 +51,7 @@ type Override struct {
 // Over reports whether o has a higher version than other. Versions of different subjects are
 // comparable.
 func (o *Override) Over(other *Override) bool {
-	return version{o.Counter, o.Node}.newerThan(version{other.Counter, other.Node})
+	return cmp.Or(cmp.Compare(o.Counter, other.Counter), cmp.Compare(o.Node, other.Node)) > 0
 }
 
 // Left returns how long o stays in force, at least 1 ns, or 0 if it is permanent.
@@ -101,23 +107,14 @@ type Overrides struct {
 	// one. It is locked before mu.
 	saving sync.Mutex
 
-	mu         sync.Mutex
-	closed     bool
-	records    map[limiter.Subject]*record
-	changes    changeLog
-	tombstones int    // number of tombstones: records that were removed or have expired
-	counter    uint64 // highest version counter seen
-	floor      uint64 // highest version counter of a deleted tombstone
-	// dormant are stored overrides that expired while the node was down, going by
-	// a wall clock that may be wrong. They do not apply, but they stay on disk as
-	// they are, and peers are not told that they have ended.
-	dormant map[limiter.Subject]version
-	loaded  time.Time // when the store was read
-	// unsaved holds the subjects whose stored record is out of date.
-	unsaved map[limiter.Subject]struct{}
-	// nextExpiry is the earliest time at which an override expires, or zero if none does.
-	nextExpiry time.Time
-	confinement
+	mu      sync.Mutex
+	closed  bool
+	clock   clock
+	replica *replica.Replica
+	// sweepDue is the replica's SweepDue after the latest step.
+	sweepDue time.Duration
+	// reportedSleep is the part of clock.slept that Options.Changed has heard of.
+	reportedSleep time.Duration
 
 	dirty      chan struct{} // signals that there are unsaved records; capacity 1
 	reschedule chan struct{} // signals that the next sweep is due earlier; capacity 1
@@ -134,17 +131,21 @@ func New(o Options) *Overrides {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	process := rand.Uint64() //nolint:gosec // it must be unique, not secret
 	m := &Overrides{
 		o:          o,
+		clock:      newClock(suspend.Total),
 		closing:    make(chan struct{}),
-		records:    make(map[limiter.Subject]*record),
-		dormant:    make(map[limiter.Subject]version),
-		unsaved:    make(map[limiter.Subject]struct{}),
+		replica:    replica.New(replica.Config{Node: o.Node, Process: process, Stored: o.Store != nil, Confined: o.Confined}),
 		dirty:      make(chan struct{}, 1),
 		reschedule: make(chan struct{}, 1),
 	}
-	m.byCluster = make(map[uint64]latestUpdates)
-	m.load()
+	m.step(func(now time.Duration) {
+		for _, err := range m.replica.Load(now, time.Now(), o.Saved) {
+			o.Logger.Warn("ignoring a stored override that cannot be read", "error", err)
+		}
+	})
+	m.o.Saved = nil
 	return m
 }
 
@@ -164,6 +165,7 @@ func (m *Overrides) Close(ctx context.Context) error {
 	m.running.Wait()
 	m.mu.Lock()
 	m.closed = true
+	m.replica.MarkDormantUnsaved()
 	m.mu.Unlock()
 	for ctx.Err() == nil && m.o.Store != nil {
 		if more, err := m.flush(); !more || err != nil {
@@ -173,43 +175,74 @@ func (m *Overrides) Close(ctx context.Context) error {
 	return nil
 }
 
-// notify calls Options.Changed if anything changed. The caller must not hold mu.
-func (m *Overrides) notify(changed []limiter.Subject) {
-	if len(changed) > 0 {
-		m.o.Changed(changed)
+// step runs change, which changes the replica, and then acts on what has changed.
+func (m *Overrides) step(change func(now time.Duration)) {
+	output := m.stepUnderLock(change)
+	for _, node := range output.PutAside {
+		m.o.Logger.Warn("a node of another cluster has reset a policy; that applies here only if this node joins that cluster", "reset_on", node)
 	}
+	if len(output.Changed) > 0 {
+		m.o.Changed(output.Changed)
+	}
+}
+
+func (m *Overrides) stepUnderLock(change func(now time.Duration)) replica.Output {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.clock.now()
+	change(now)
+
+	m.head.Store(m.replica.Head())
+	m.count.Store(int64(m.replica.Stats().InForce))
+	if m.replica.HasUnsaved() {
+		base.Signal(m.dirty)
+	}
+	due := m.replica.SweepDue(now)
+	if due < m.sweepDue {
+		base.Signal(m.reschedule)
+	}
+	m.sweepDue = due
+
+	output := m.replica.TakeOutput()
+	if m.reportedSleep != m.clock.slept {
+		m.reportedSleep = m.clock.slept
+		for _, o := range m.replica.All() {
+			output.Changed = append(output.Changed, o.Subject) // its Expires may be earlier
+		}
+	}
+	return output
 }
 
 // Get returns the override for subject, if one is in force.
 func (m *Overrides) Get(subject limiter.Subject) (Override, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := m.records[subject]
-	if r == nil || !r.inForce() {
+	o, found := m.replica.Get(subject)
+	if !found {
 		return Override{}, false
 	}
-	return r.override(subject), true
+	return m.overrideLocked(&o), true
 }
 
 // All returns the overrides in force, sorted by subject.
 func (m *Overrides) All() []Override {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := make([]Override, 0, m.count.Load())
-	for subject, r := range m.records {
-		if r.inForce() {
-			all = append(all, r.override(subject))
-		}
+	held := m.replica.All()
+	all := make([]Override, len(held))
+	for i := range held {
+		all[i] = m.overrideLocked(&held[i])
 	}
-	slices.SortFunc(all, func(a, b Override) int {
-		return cmp.Or(cmp.Compare(a.Subject.Hi, b.Subject.Hi), cmp.Compare(a.Subject.Lo, b.Subject.Lo))
-	})
 	return all
 }
 
 // Len returns the number of overrides in force.
 func (m *Overrides) Len() int { return int(m.count.Load()) }
 
-func (r *record) override(subject limiter.Subject) Override {
-	return Override{Subject: subject, Value: r.value, Node: r.node, Expires: r.expires, Counter: r.counter}
+func (m *Overrides) overrideLocked(held *replica.Override) Override {
+	o := Override{Subject: held.Subject, Value: held.Value, Node: held.Node, Counter: held.Counter}
+	if held.Expires != replica.Never {
+		o.Expires = m.clock.timeAt(held.Expires)
+	}
+	return o
 }

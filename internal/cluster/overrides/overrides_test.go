@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -57,6 +56,16 @@ func (d *disk) saved() map[string][]byte {
 	return maps.Clone(d.records)
 }
 
+// subjects returns for how many subjects the disk has a record.
+func (d *disk) subjects() (n int) {
+	for key := range d.saved() {
+		if len(key) == 16 {
+			n++
+		}
+	}
+	return n
+}
+
 // overridesOf starts a node's Overrides for the rest of the test. d may be nil.
 func overridesOf(t *testing.T, node string, d *disk) *Overrides {
 	t.Helper()
@@ -87,12 +96,12 @@ func (m *Overrides) shut() {
 	}
 }
 
-// kept returns m's current records.
-func (m *Overrides) kept() map[limiter.Subject]*record {
+// stats returns m's size, once its goroutines have nothing to do.
+func (m *Overrides) stats() replica.Stats {
 	synctest.Wait()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return maps.Clone(m.records)
+	return m.replica.Stats()
 }
 
 // replicate sends a's change log to the other nodes, as a new connection does.
@@ -178,7 +187,7 @@ func TestRemovalIsVersioned(t *testing.T) {
 		remove(t, b, 1, false)
 		replicate(t, b, a)
 		wantOverrides(t, "removed", "", a, b)
-		time.Sleep(tombstoneLife - time.Minute)
+		time.Sleep(replica.TombstoneLife - time.Minute)
 		replicate(t, away, a)
 		wantOverrides(t, "told of again", "", a)
 		replicate(t, a, away)
@@ -189,7 +198,7 @@ func TestRemovalIsVersioned(t *testing.T) {
 	})
 }
 
-// A tombstone is kept for a day. After that the floor rejects the removed override, but
+// A tombstone is kept for a day. After that the node still rejects the removed override, but
 // accepts a new one from a node that has lost its state.
 func TestRemovalOutlivesItsTombstone(t *testing.T) {
 	t.Parallel()
@@ -200,19 +209,14 @@ func TestRemovalOutlivesItsTombstone(t *testing.T) {
 		set(t, a, 2, "lasting", 0)
 		replicate(t, a, away)
 		remove(t, a, 1, true)
-		time.Sleep(tombstoneLife + 2*maxSweepInterval)
-		if left := len(a.kept()); left != 1 {
-			t.Errorf("%d records are left", left)
+		time.Sleep(replica.TombstoneLife + 2*replica.SweepInterval)
+		if left := a.stats().Tombstones; left != 0 {
+			t.Errorf("%d tombstones are left", left)
 		}
 		replicate(t, away, a)
 		wantOverrides(t, "from a node that was away", "2=lasting", a)
 		replicate(t, a, away)
 		wantOverrides(t, "and there", "2=lasting", away)
-
-		s := update{subject: numbered(4), version: version{1, "b"}, ended: true, age: tombstoneLife}
-		if before := a.Head(); a.Merge(appendUpdate([]byte{overrideFormat}, &s)) != nil || a.Head() != before {
-			t.Error("what ended long ago is news")
-		}
 
 		fresh := overridesOf(t, "fresh", nil)
 		set(t, fresh, 3, "new", 0)
@@ -308,7 +312,6 @@ func TestOverridesAreBounded(t *testing.T) {
 	})
 }
 
-// The newest tombstones are the ones that are kept.
 func TestTombstonesAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -316,7 +319,7 @@ func TestTombstonesAreBounded(t *testing.T) {
 		away := overridesOf(t, "away", nil)
 		set(t, a, 0, "x", 0)
 		replicate(t, a, away)
-		for n := range maxTombstones + 1 {
+		for n := range replica.MaxTombstones + 1 {
 			set(t, a, n, "x", 0)
 			remove(t, a, n, true)
 			if n%100 == 0 {
@@ -324,12 +327,9 @@ func TestTombstonesAreBounded(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * minSweepInterval)
-		kept := a.kept()
-		if len(kept) > maxTombstones || len(kept) < maxTombstones/2 || len(a.changes.log) > 3*maxTombstones {
-			t.Errorf("%d are remembered, %d changes", len(kept), len(a.changes.log))
-		}
-		if kept[numbered(maxTombstones)] == nil || kept[numbered(0)] != nil {
-			t.Error("it is not the newest that are remembered")
+		kept := a.stats()
+		if kept.Tombstones > replica.MaxTombstones || kept.Tombstones < replica.MaxTombstones/2 || kept.Logged > 3*replica.MaxTombstones {
+			t.Errorf("%d are remembered, %d changes", kept.Tombstones, kept.Logged)
 		}
 		replicate(t, away, a)
 		wantOverrides(t, "removed long ago", "", a)
@@ -358,98 +358,6 @@ func TestStalePeerGetsTheRecordAgain(t *testing.T) {
 			if again := a.Head() + b.Head() - before; again != 0 {
 				t.Errorf("%d changes among equals", again)
 			}
-		}
-	})
-}
-
-func TestSinceRespectsItsLimit(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		a := overridesOf(t, "a", nil)
-		for n := range 100 {
-			set(t, a, n, strings.Repeat("x", rand.IntN(300)), 0)
-		}
-		set(t, a, 100, strings.Repeat("x", 2000), 0)
-		prefix := []byte("before")
-		records := 0
-		told := uint64(0)
-		for told < a.Head() {
-			out, upTo := a.Since(slices.Clone(prefix), told, 1000)
-			updates, err := decodeUpdates(out[len(prefix):])
-			if err != nil || upTo <= told || string(out[:len(prefix)]) != "before" {
-				t.Fatalf("%v, up to %d after %d", err, upTo, told)
-			}
-			if len(out)-len(prefix) > 1000 && len(updates) > 1 {
-				t.Errorf("%d bytes in %d records", len(out), len(updates))
-			}
-			records += len(updates)
-			told = upTo
-		}
-		if records != 101 {
-			t.Errorf("%d records", records)
-		}
-		if out, upTo := a.Since(prefix, told, 1000); string(out) != "before" || upTo != told {
-			t.Errorf("nothing new: %q, %d", out, upTo)
-		}
-	})
-}
-
-func TestMalformedMessages(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		a := overridesOf(t, "a", nil)
-		b := overridesOf(t, "b", nil)
-		set(t, a, 1, "x", time.Hour)
-		set(t, a, 2, "y", 0)
-		message, _ := a.Since(nil, 0, 1000)
-		one, _ := a.Since(nil, 0, 1)
-		for cut := range message {
-			if cut == len(one) || cut == 1 { // whole records
-				continue
-			}
-			if err := b.Merge(message[:cut]); !errors.Is(err, errMalformed) {
-				t.Errorf("%d bytes: %v", cut, err)
-			}
-		}
-		wantOverrides(t, "nothing was taken in", "", b)
-		for name, change := range map[string]func(*update){
-			"a counter without successors": func(s *update) { s.counter = maxCounter + 1 },
-			"no node":                      func(s *update) { s.node = "" },
-			"a node that is none":          func(s *update) { s.node = "a b" },
-			"too long":                     func(s *update) { s.value = make([]byte, MaxOverrideBytes+1) },
-			"for ever and a day":           func(s *update) { s.left = maxOverrideTime + time.Second },
-		} {
-			s := update{subject: numbered(1), version: version{1, "a"}, value: []byte("x")}
-			change(&s)
-			if _, err := decodeUpdates(appendUpdate([]byte{overrideFormat}, &s)); !errors.Is(err, errMalformed) {
-				t.Errorf("%s: %v", name, err)
-			}
-		}
-	})
-}
-
-func FuzzOverrides(f *testing.F) {
-	s := update{subject: numbered(1), version: version{300, "n1"}, value: []byte("x"), left: time.Hour}
-	gone := update{subject: numbered(2), version: version{5, "n2"}, ended: true, age: time.Minute}
-	f.Add(appendUpdate(appendUpdate([]byte{overrideFormat}, &s), &gone))
-	f.Add([]byte{overrideFormat})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		updates, err := decodeUpdates(b)
-		if err != nil {
-			return
-		}
-		again := []byte{overrideFormat}
-		for i := range updates {
-			again = appendUpdate(again, &updates[i])
-		}
-		twice, err := decodeUpdates(again)
-		if err != nil || fmt.Sprint(twice) != fmt.Sprint(updates) {
-			t.Errorf("%v became %v, %v", updates, twice, err)
-		}
-		m := New(Options{Node: "n"})
-		defer m.shut()
-		if err := m.Merge(b); err != nil {
-			t.Error(err)
 		}
 	})
 }

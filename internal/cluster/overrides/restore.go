@@ -2,21 +2,20 @@ package overrides
 
 import (
 	"fmt"
-	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 )
 
 // SetAll is like Set for several overrides, and uses only their Subject, Value and Expires. It
 // sets all or none, in one write. Each gets a higher version than the one before.
 func (m *Overrides) SetAll(list []Override) error {
-	now := time.Now()
-	updates := make([]update, len(list))
+	stamps := make([]replica.Stamp, len(list))
 	for i := range list {
-		o := &list[i]
-		if len(o.Value) > MaxOverrideBytes {
+		if len(list[i].Value) > MaxOverrideBytes {
 			return errValueTooLong
 		}
-		updates[i] = update{subject: o.Subject, version: m.arrive().version, value: slices.Clone(o.Value), left: min(o.Left(), maxOverrideTime)}
+		stamps[i] = m.arrive()
 	}
 	m.saving.Lock()
 	defer m.saving.Unlock()
@@ -30,7 +29,11 @@ func (m *Overrides) SetAll(list []Override) error {
 	if added > 0 && m.Len()+added > MaxOverrides {
 		return fullError{m.Len(), added}
 	}
-	return m.commit(updates, now)
+	return m.commit(func(c *replica.Change, _ time.Duration) {
+		for i := range list {
+			m.replica.PrepareSet(c, stamps[i], list[i].Subject, list[i].Value, list[i].Left())
+		}
+	})
 }
 
 // fullError is the ErrOverridesFull of SetAll.
@@ -42,13 +45,3 @@ func (e fullError) Error() string {
 }
 
 func (fullError) Unwrap() error { return ErrOverridesFull }
-
-// Flush writes all unsaved records to the store, if there is one.
-func (m *Overrides) Flush() error {
-	for m.o.Store != nil {
-		if more, err := m.flush(); !more || err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -1,4 +1,4 @@
-package overrides
+package replica
 
 import (
 	"encoding/binary"
@@ -13,10 +13,10 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Overrides on the wire and on disk:
+// A message, on the wire and on disk:
 //
-//	version      1 byte, overrideFormat
-//	then, until the end:
+//	version      1 byte, format
+//	then entries, until the end:
 //	  subject    16 bytes
 //	  counter    uvarint
 //	  node       uvarint length, bytes
@@ -24,22 +24,22 @@ import (
 //	  time       uvarint, milliseconds: since it ended, or until it expires (0 for never)
 //	  value      uvarint length, bytes; absent if it has ended
 //
-// Integers are big-endian.
+// Integers are big-endian. An entry is an update, the header (see appendHeader) or a note (see notes.go).
 const (
-	overrideFormat = 1
-	// MaxOverrideBytes bounds the value of an override.
-	MaxOverrideBytes = 8 << 10
+	format = 1
+	// MaxValueBytes bounds the value of an override.
+	MaxValueBytes = 8 << 10
 	// maxCounter is the highest counter accepted from a peer. It leaves room for later
 	// versions.
 	maxCounter = math.MaxUint64 / 2
-	// maxOverrideTime bounds an update's left and age, so that their sums do not overflow.
-	maxOverrideTime = 100 * 365 * 24 * time.Hour
+	// MaxLife bounds an update's left and age, so that their sums do not overflow.
+	MaxLife = 100 * 365 * 24 * time.Hour
 )
 
 // errMalformed is wrapped by every error from decoding a message.
 var errMalformed = errors.New("invalid overrides")
 
-func appendUpdate(b []byte, s *update) []byte {
+func appendEntry(b []byte, s *update) []byte {
 	b = appendSubject(b, s.subject)
 	b = binary.AppendUvarint(b, s.counter)
 	b = binary.AppendUvarint(b, uint64(len(s.node)))
@@ -62,27 +62,42 @@ func appendMilliseconds(b []byte, d time.Duration) []byte {
 	return binary.AppendUvarint(b, uint64((d+time.Millisecond-1)/time.Millisecond))
 }
 
-// decodeUpdates decodes a message.
-func decodeUpdates(b []byte) ([]update, error) {
-	d := codec.Reader{Rest: b}
-	if v := d.Uint8(); d.Bad || v != overrideFormat {
-		return nil, fmt.Errorf("%w: format %d, this node speaks %d", errMalformed, v, overrideFormat)
-	}
-	var all []update
-	for len(d.Rest) > 0 {
-		s := readUpdate(&d)
-		switch {
-		case d.Bad:
-			return nil, fmt.Errorf("%w: cut short, or a field out of range", errMalformed)
-		case !base.ValidID(s.node):
-			return nil, fmt.Errorf("%w: node %q", errMalformed, s.node)
-		}
-		all = append(all, s)
-	}
-	return all, nil
+// message is the decoded form of a message.
+type message struct {
+	// cluster is the sender's, or noCluster if there is no header.
+	cluster uint64
+	updates []update
+	ended   []serialRange
+	waits   []dormantWait
 }
 
-func readUpdate(d *codec.Reader) update {
+func decodeMessage(b []byte) (message, error) {
+	d := codec.Reader{Rest: b}
+	if v := d.Uint8(); d.Bad || v != format {
+		return message{}, fmt.Errorf("%w: format %d, this node speaks %d", errMalformed, v, format)
+	}
+	var m message
+	for len(d.Rest) > 0 {
+		s := readEntry(&d)
+		switch {
+		case d.Bad:
+			return message{}, fmt.Errorf("%w: cut short, or a field out of range", errMalformed)
+		case !base.ValidID(s.node):
+			return message{}, fmt.Errorf("%w: node %q", errMalformed, s.node)
+		case s.isNote():
+			if !m.addNote(&s) {
+				return message{}, fmt.Errorf("%w: note %q", errMalformed, s.node)
+			}
+		case s.isHeader():
+			m.cluster = s.subject.Lo
+		default:
+			m.updates = append(m.updates, s)
+		}
+	}
+	return m, nil
+}
+
+func readEntry(d *codec.Reader) update {
 	s := update{subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}}
 	s.counter = d.Uvarint()
 	s.node = string(d.Bytes(base.MaxIDBytes))
@@ -91,7 +106,7 @@ func readUpdate(d *codec.Reader) update {
 		d.Fail()
 	}
 	ms := d.Uvarint()
-	if ms > uint64(maxOverrideTime/time.Millisecond) {
+	if ms > uint64(MaxLife/time.Millisecond) {
 		d.Fail()
 	}
 	s.ended = ended == 1
@@ -100,6 +115,6 @@ func readUpdate(d *codec.Reader) update {
 		return s
 	}
 	s.left = time.Duration(ms) * time.Millisecond
-	s.value = slices.Clone(d.Bytes(MaxOverrideBytes))
+	s.value = slices.Clone(d.Bytes(MaxValueBytes))
 	return s
 }
