@@ -53,10 +53,10 @@ func (r *Replica) apply(now time.Duration, u *update) {
 		r.passOnCounter(u.counter) // the sender is about to delete the tombstone
 	case old == nil:
 		r.put(u.subject, next)
-	case u.newerThan(old.version):
+	case next.supersedes(old):
 		r.retire(u.subject, u.counter)
 		r.put(u.subject, next)
-	case u.version == old.version:
+	case u.version == old.version && !old.supersedes(next):
 		r.reconcile(u.subject, old, next)
 	case old.state == dormant && !u.ended:
 		// The sender would never hear of the dormant record, and the two would differ for good.

@@ -54,6 +54,17 @@ type record struct {
 	change uint64
 }
 
+// supersedes reports whether r wins against another record of its subject.
+func (r *record) supersedes(o *record) bool {
+	if r.version != o.version {
+		return r.newerThan(o.version)
+	}
+	// A node that has lost its latest data can give a second override the same version, if its clock is
+	// behind the counter. That happens in another run, so the serial numbers tell the two apart.
+	bothNumbered := r.serial != (serial{}) && o.serial != (serial{})
+	return bothNumbered && r.serial.process > o.serial.process
+}
+
 // update is a record as it is sent to peers or stored. It has durations instead of times,
 // because clocks differ between nodes and runs.
 type update struct {

@@ -224,6 +224,24 @@ func TestAProcessThatIsSetBackIssuesNoSerialNumberAgain(t *testing.T) {
 	}
 }
 
+func TestNodesAgreeOnTwoOverridesWithOneVersion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(1)
+	diskless := w.add(false, 0)
+	w.add(true, 0)
+	diskless.clockError = -100 * year
+	w.set(diskless, 1, "first run", 0)
+	w.exchange()
+	w.crash(diskless)
+	w.start(diskless)
+	w.set(diskless, 1, "second run", 0)
+	w.exchange()
+	if diskless.replica.Stats().InForce != 1 {
+		t.Error("both overrides are lost")
+	}
+	wantShown(t, w, strings.TrimSpace(diskless.shows()))
+}
+
 func TestAPeerCorrectsAnEstimate(t *testing.T) {
 	t.Parallel()
 	for _, clockError := range []time.Duration{year, time.Hour, -time.Hour, -year} {
