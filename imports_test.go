@@ -83,7 +83,10 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/overrides/replica", "internal/cluster/ownership", "internal/cluster/sim", "internal/node/durableshare/share"}
+var pure = []string{
+	"limiter", "ring", "policy", "internal/counter", "internal/cluster/clustertime", "internal/cluster/hotkey", "internal/cluster/ownership",
+	"internal/cluster/overrides/replica", "internal/cluster/sim", "internal/node/durableshare/share",
+}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ type Status struct {
 	// node's. Members of versions that do not report their policies are left out.
 	ConfigMismatches int
 	// ClockSkew is the largest difference between this node's wall clock and a peer's,
-	// less the error of measuring it.
+	// less the error of measuring it, or between its wall clock and its time for windows.
 	ClockSkew time.Duration
 
 	// OnShare is set while the node is cut off from the majority, and for ten seconds

@@ -81,8 +81,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The nodes' clocks differ.
-          description: The clocks of two nodes of {{ $labels.job }} are {{ $value | humanizeDuration }} apart.
+          summary: A clock or the time for windows is wrong.
+          description: The clock of a node of {{ $labels.job }} is {{ $value | humanizeDuration }} from another node's, or from the time for windows.
           runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew
 
   - name: murmurate-decisions

@@ -172,8 +172,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.startUsage()
 	n.inline.Sweep(time.Now()) // from now on, the list has every check
 	floods := &floodLog{node: n}
+	skews := newSkewLog(n)
 	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index, func() {
 		floods.report()
+		skews.report()
 		n.history.Sweep(time.Now())
 		n.inline.Sweep(time.Now())
 	}))

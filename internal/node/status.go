@@ -40,7 +40,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		Ready: true, Majority: true,
 		OwnedKeys: n.tables.Owned.Len(), ShareKeys: n.tables.Shares.Len(), MaxKeys: n.tables.MaxKeys,
-		NonPolicyRoom: n.tables.NonPolicyRoom(),
+		NonPolicyRoom: n.tables.NonPolicyRoom(), ClockSkew: n.clock.Offset().Abs(),
 	}
 	if n.tables.Replicas != nil {
 		s.ReplicaKeys = n.tables.Replicas.Len()
@@ -68,7 +68,7 @@ func (n *Node) Status() Status {
 	s.UnreachableMembers = m.Unreachable
 	s.MembersLost = m.Lost
 	s.ConfigMismatches = n.policyMismatches()
-	s.ClockSkew = c.ClockSkew
+	s.ClockSkew = max(s.ClockSkew, c.ClockSkew)
 	s.ReplicationLag = c.ReplicationLag
 	s.UnsyncedPartitions = c.Unsynced
 	s.HandoffsIn = c.HandoffsIn
@@ -113,10 +113,8 @@ func (n *Node) Readiness() membership.Readiness {
 			"checks forwarded to %s take longer than %s: give those nodes more CPU, or fix the network",
 			strings.Join(slow, ", "), bound)})
 	}
-	if n.driver != nil {
-		if skew := n.driver.ClockSkew(); skew != "" {
-			r.Conditions = append(r.Conditions, membership.Condition{Name: "clock", Detail: skew})
-		}
+	if skew := cmp.Or(n.clusterSkew(), n.ownSkew()); skew != "" {
+		r.Conditions = append(r.Conditions, membership.Condition{Name: "clock", Detail: skew})
 	}
 	if full := n.tableTrouble(); full != "" {
 		r.Conditions = append(r.Conditions, membership.Condition{Name: "table", Detail: full})

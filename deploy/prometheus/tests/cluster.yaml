@@ -156,6 +156,22 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: limits}
             exp_annotations:
-              summary: The nodes' clocks differ.
-              description: The clocks of two nodes of limits are 3s apart.
+              summary: A clock or the time for windows is wrong.
+              description: The clock of a node of limits is 3s from another node's, or from the time for windows.
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew
+
+  - name: a single node has been suspended
+    interval: 1m
+    input_series:
+      - series: murmurate_clock_skew_seconds{job="limits", instance="a"}
+        values: 0x4 28800x5
+    alert_rule_test:
+      - {alertname: MurmurateClockSkew, eval_time: 6m, exp_alerts: []}
+      - alertname: MurmurateClockSkew
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: limits}
+            exp_annotations:
+              summary: A clock or the time for windows is wrong.
+              description: The clock of a node of limits is 8h 0m 0s from another node's, or from the time for windows.
               runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew

@@ -29,7 +29,9 @@ func (d *Driver) FoundedWithin(age time.Duration) bool {
 		return false
 	}
 	chain := r.Config(ownership.Primary).Chain
-	return !chain.Forced() && d.o.Clock.Now().Wall-chain.Founded < int64(age)
+	// A date far in the future comes from a wrong clock. It must not keep the cluster young for years.
+	sinceFounded := time.Duration(d.o.Clock.Now().Wall - chain.Founded)
+	return !chain.Forced() && sinceFounded.Abs() < age
 }
 
 // clusterID identifies a cluster by the microsecond in which it was founded. That is usually the same for

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -13,7 +14,9 @@ import (
 
 const (
 	// askInterval is the time between a client's questions while it expects no change.
-	askInterval = readingLife / 2
+	askInterval = clustertime.ReadingLife / 2
+	// settleInterval replaces it while the client's time differs from an owner's.
+	settleInterval = 500 * time.Millisecond
 	// maxAsked bounds the owners that it asks in a row for a ring.
 	maxAsked = 3
 )
@@ -48,6 +51,8 @@ func (f *ownerFollower) run(wait *vacancy) (vacant bool) {
 		if r == nil || !slices.Equal(r.Members(), f.view.Load().Announced()) {
 			pause = retry
 			retry = min(2*retry, syncInterval)
+		} else if f.timesDisagree() {
+			pause = settleInterval
 		}
 		select {
 		case <-f.ctx.Done():
@@ -57,6 +62,12 @@ func (f *ownerFollower) run(wait *vacancy) (vacant bool) {
 		case <-time.After(pause):
 		}
 	}
+}
+
+func (f *ownerFollower) timesDisagree() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.clockSync.machine.Disagrees()
 }
 
 // askOwners asks reachable owners in random order, and returns the first ring that it gets, or nil.
@@ -73,7 +84,7 @@ func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring 
 		}
 
 		asked++
-		a, ok := f.askOwner(peer)
+		a, ok := f.askOwner(name, peer)
 		if !ok {
 			continue
 		}
@@ -91,16 +102,17 @@ func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring 
 }
 
 // askOwner returns an owner's answer, and adopts its time and cluster if that owner is established.
-func (f *ownerFollower) askOwner(peer base.Peer) (a answer, ok bool) {
+func (f *ownerFollower) askOwner(name string, peer base.Peer) (a answer, ok bool) {
+	var question header
+	f.parent.update(func() { question.Time = new(f.clockSync.stamp()) })
 	sent := f.now()
-	a, ok = query(f.ctx, peer, new(header))
+	a, ok = query(f.ctx, peer, &question)
 	if !ok || a.Time.Established == 0 {
 		return a, ok
 	}
 	f.parent.update(func() {
-		var owner reading
-		f.clockSync.noteTime(&owner, sent, &a.Time)
-		f.clockSync.followOwner(&owner)
+		f.clockSync.noteAnswer(name, sent, a.Time)
+		f.clockSync.syncClient()
 		if len(a.Owners) > 0 {
 			f.o.Enter(a.Cluster, false) // a client has no counts
 		}

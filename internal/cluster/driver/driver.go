@@ -199,7 +199,7 @@ func (d *Driver) Follow(v *base.View) {
 	d.update(func() {
 		previous := d.view.Swap(v)
 		if previous == nil {
-			d.clockSync.self = v.Self
+			d.clockSync.machine.Name = v.Self
 			d.startLocked(v)
 		} else if previous.Placement != v.Placement {
 			d.follower.notePlacement()

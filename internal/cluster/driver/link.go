@@ -33,7 +33,6 @@ type link struct {
 	heartbeats [2]*ownershipItem
 	// unanswered counts the transport messages in flight that carry heartbeats or Paxos messages.
 	unanswered int
-	clock      reading
 }
 
 // supersedes chooses between two links whose processes have the same member ID, and reports whether l
@@ -62,8 +61,7 @@ func (l *link) takeUnsent() (items []byte) {
 // needsAnswerLocked reports whether the next heartbeat on a link must be answered. The grant comes with
 // the peer's own heartbeat, so an answer only says which process runs there, and what its clocks show.
 func (ps *peers) needsAnswerLocked(l *link) bool {
-	inOneCluster := l.clock.established != 0 && l.clock.established == ps.clockSync.established
-	return !inOneCluster || l.refused || ps.now()-l.clock.at >= readingInterval
+	return l.refused || ps.clockSync.machine.WantsAnswer(l.name, ps.now())
 }
 
 // greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
@@ -139,7 +137,7 @@ func (ps *peers) transmitLocked(l *link, message []byte, within time.Duration, d
 			l.roundTrip = took
 		}
 		ps.answeredLocked(l, a)
-		ps.clockSync.noteTime(&l.clock, sent, &a.Time)
+		ps.clockSync.noteAnswer(l.name, sent, a.Time)
 		done(a)
 	})
 }

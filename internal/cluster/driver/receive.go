@@ -17,7 +17,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 
 		a.Process = d.self
 		a.InCluster = d.authorityLocked().inCluster()
-		a.Time = d.clockSync.timestamp()
+		a.Time = d.clockSync.stamp()
 
 		switch {
 		case h.Evict != nil:
@@ -26,6 +26,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 			a.Refusal = refusalCode(err)
 		case h.From.ID == 0:
 			// The sender is a client.
+			d.clockSync.noteClient(from, h.Time)
 			a.Owners = d.rings.currentOwnersLocked()
 			a.Vacant = d.machine.Vacant()
 			a.Cluster = clusterID(d.authorityLocked().Config(ownership.Primary).Chain)

@@ -21,7 +21,7 @@ func (d *Driver) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	s := Stats{HandoffsIn: d.holdings.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.clockSync.largestSkew(d.peers.links)}
+	s := Stats{HandoffsIn: d.holdings.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.clockSync.largestSkew()}
 	if !d.activeLocked() {
 		return s
 	}

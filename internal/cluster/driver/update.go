@@ -88,7 +88,7 @@ func (d *Driver) advanceLocked() {
 	}
 
 	if !d.yielded { // a client follows an owner's clock
-		d.clockSync.sync(d.authorityLocked(), d.peers.links)
+		d.clockSync.sync(d.authorityLocked(), d.self, d.peers.links)
 	}
 	d.bootstrapLocked()
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -34,6 +35,8 @@ type header struct {
 	// Delivered acknowledges the stream in the other direction, from To: all of its messages before
 	// this number have been delivered.
 	Delivered uint64
+	// Time is set in a client's question.
+	Time *clustertime.Stamp
 }
 
 func (h *header) code(c *coder) {
@@ -48,6 +51,9 @@ func (h *header) code(c *coder) {
 		})
 		c.retired()
 		number(c, &h.Delivered)
+		if c.more() {
+			optional(c, &h.Time, codeStamp)
+		}
 	})
 }
 
@@ -65,7 +71,7 @@ type answer struct {
 	Accepted     bool
 	// Refusal answers header.Evict: an index of evictionErrors.
 	Refusal int
-	Time    timestamp
+	Time    clustertime.Stamp
 	// Owners tells a client the sorted members of the configuration's ring. It is empty if they are not known.
 	Owners []string
 	// Cluster is the clusterID of those owners.
@@ -82,7 +88,7 @@ func (a *answer) code(c *coder) {
 	c.flag(&a.InCluster)
 	c.flag(&a.Accepted)
 	upTo(c, &a.Refusal, len(evictionErrors)-1)
-	c.record(a.Time.code)
+	codeStamp(c, &a.Time)
 	c.retired()
 	list(c, &a.Owners, (*coder).text)
 	number(c, &a.Cluster)

@@ -104,7 +104,7 @@ func (d *Driver) replaceMachineLocked() {
 	d.probes.closeLocked()
 	d.exits.closeLocked()
 	d.events = nil
-	d.clockSync.established = 0
+	d.clockSync.syncClient()
 
 	d.self.ID = newMemberID()
 	d.machine = d.machine.Anew(d.now(), d.self.ID)

@@ -18,7 +18,7 @@ var (
 	lostDesc = statusDescs.add("murmurate_cluster_members_lost_total",
 		"Times that an owner became unreachable, or restarted without leaving.")
 	mismatchDesc = statusDescs.add("murmurate_cluster_config_mismatch_members", "Other live members whose policies differ from this node's.")
-	skewDesc     = statusDescs.add("murmurate_clock_skew_seconds", "Largest difference between this node's wall clock and a peer's.")
+	skewDesc     = statusDescs.add("murmurate_clock_skew_seconds", "Largest difference between this node's wall clock and a peer's, or its time for windows.")
 	onShareDesc  = statusDescs.add("murmurate_running_on_share",
 		"1 while this node is cut off from the majority, or has decided a check from its share of a limit in the last 10 seconds.")
 	pendingUsageDesc = statusDescs.add("murmurate_pending_usage_keys",
