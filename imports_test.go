@@ -61,6 +61,7 @@ ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 internal/cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
+internal/base/suspend < golang.org/x/sys
 journal/internal/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
