@@ -3,7 +3,7 @@
 //
 // The folders core, clients, deploy, upgrade and faults each belong to the lane of .ci/run with
 // that name, and share internal/harness. The scripts in long run the tests that take too long
-// for a lane, including all those in the folders kubernetes and years.
+// for a lane, including all those in the folders clocks, kubernetes and years.
 // The module in routers tests the middleware in other projects' routers.
 // CONTRIBUTING.md has the commands.
 package e2e

@@ -23,6 +23,7 @@ jobs:
           - e2e/long/chaos
           - e2e/long/churn
           - e2e/long/clients
+          - e2e/long/clocks
           - e2e/long/core
           - e2e/long/crashes
           - e2e/long/cuts
