@@ -139,17 +139,25 @@ func TestReturnsToTheTimeThatTheClocksConfirm(t *testing.T) {
 	requireError(t, w, 0, time.Second)
 }
 
+// A client's receipts must have the owners' time, whether that is right or not.
 func TestClientFollowsOwnersThatRestarted(t *testing.T) {
 	t.Parallel()
-	w := newWorld(1)
-	old := w.form(0, year)[0]
-	client := w.join(old, year, true)
-	w.stop(old)
-	w.pass(time.Minute)
-	w.admit(old.founded, w.start(0, 0))
-	w.settle()
-	requireError(t, w, 0, time.Second)
-	requireReport(t, client, "the clock of n2 is 8760h0m0s ahead")
+	for name, c := range map[string]struct{ before, after time.Duration }{
+		"with the right time": {before: year},
+		"in 1970":             {after: time.Hour - today},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(1)
+			old := w.form(0, c.before)[0]
+			client := w.join(old, c.before, true)
+			w.stop(old)
+			w.pass(time.Minute)
+			w.admit(old.founded, w.start(0, c.after))
+			w.settle()
+			requireError(t, w, c.after, time.Second)
+			requireReport(t, client, "the clock of n2 is "+aheadOrBehind(c.before-c.after))
+		})
+	}
 }
 
 func TestSlowAnswerDoesNotPutANodeAhead(t *testing.T) {
