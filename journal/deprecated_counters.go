@@ -19,6 +19,7 @@ type Counters struct {
 	records *Records
 	log     *slog.Logger
 	now     func() int64 // Unix ns; if it steps back, the user of c calls Reopen
+	running *runningTime
 	// wentBack is set at the start if the history shows that the clock was once ahead.
 	wentBack bool
 
@@ -274,6 +275,7 @@ func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(
 		future:    make(map[limiter.CounterID][]counter),
 		handedOff: make(map[limiter.CounterID]limiter.Window),
 		versions:  make(map[int][]limiter.CounterID),
+		running:   &runningTime{journal: j, now: now},
 		next:      newBatch(j),
 		wake:      make(chan struct{}, 1),
 		closed:    make(chan struct{}),
@@ -289,11 +291,10 @@ func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(
 // load reads the counters. It succeeds on a disk that cannot be written.
 func (c *Counters) load(now int64) error {
 	j := c.records.journal
-	history, err := j.Bucket(historyBucket).All()
+	history, err := c.readOpenHistory(now)
 	if err != nil {
 		return err
 	}
-	j.loadUptime(history[uptimeKey])
 
 	// No other goroutine has c yet, so the methods that need its lock are safe to call.
 	ended, err := c.replayLocked(now)

@@ -36,13 +36,15 @@ func (c *Counters) runFlusher() {
 			c.records.journal.checkDisk(c.log)
 			c.lowerRefunds()
 			c.retryStale()
+			c.running.maintain()
 			c.sweep(c.now())
 		case <-hours.C:
-			c.ageHistory(c.now())
+			c.forgetLapsed()
 		case <-c.closed:
 			c.lowerRefunds()
 			c.releaseChunks()
 			c.writeNext()
+			c.running.stop()
 			return
 		}
 	}

@@ -1,11 +1,13 @@
 package journal
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/journal/internal/wal"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,6 +30,34 @@ func (c *Counters) retireEndedLocked(edits changes, id limiter.CounterID, m *mar
 	}
 }
 
+// readOpenHistory returns the records of the history whose windows end after now.
+func (c *Counters) readOpenHistory(now int64) (map[string][]byte, error) {
+	j := c.records.journal
+	open := make(map[string][]byte)
+	hasData := false
+	buckets := []string{string(counterBucket), string(historyBucket), string(runningBucket)}
+	err := j.log.ReplayAll(buckets, func(r wal.Record) {
+		if Bucket(r.Bucket) == runningBucket {
+			if string(r.Key) == runningKey {
+				c.running.load(r.Value)
+			}
+			return
+		}
+		hasData = true
+		if Bucket(r.Bucket) != historyBucket {
+			return
+		}
+		if string(r.Key) == uptimeKey {
+			j.loadUptime(r.Value)
+		}
+		if end, ok := endOfPeriod(r.Key); ok && end > now {
+			open[string(r.Key)] = bytes.Clone(r.Value) // a deletion stays nil, which decodeRetired rejects
+		}
+	})
+	c.running.start(hasData)
+	return open, err
+}
+
 // loadHistoryLocked retires the stored windows that have ended, brings back the retired
 // ones that are open at now, and adds the records that say so to edits.
 func (c *Counters) loadHistoryLocked(history map[string][]byte, ended map[limiter.CounterID]counter, now int64, edits changes) {
@@ -39,7 +69,7 @@ func (c *Counters) loadHistoryLocked(history map[string][]byte, ended map[limite
 	open := make(map[limiter.CounterID][]ledger.Period)
 	for key, value := range history {
 		r, ok := decodeRetired(key, value)
-		if ok && r.end > now && !ledger.IsPrivate(r.id) {
+		if ok && !ledger.IsPrivate(r.id) {
 			open[r.id] = append(open[r.id], r.period())
 		}
 	}
@@ -196,10 +226,9 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	table.Rewind(id, limiter.Window{Used: m.counted, End: m.end})
 }
 
-// ageHistory is called once an hour.
-func (c *Counters) ageHistory(now int64) {
+// forgetLapsed frees the windows that Reopen could bring back. The history still has them.
+func (c *Counters) forgetLapsed() {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.lapsed = nil
-	c.mu.Unlock()
-	c.records.journal.ageHistory(now, c.log)
 }

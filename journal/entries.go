@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"encoding/binary"
 	"log/slog"
 	"strings"
 	"sync"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
@@ -23,7 +23,10 @@ type entryStore struct {
 	log     *slog.Logger
 	now     func() int64
 	syncs   atomic.Int64
+	running runningTime
 	loss    atomic.Pointer[error]
+	// lossFoundAt is the stored value of lossKey, or nil.
+	lossFoundAt atomic.Pointer[time.Duration]
 	// repaired is set while the log has the record repairKey.
 	repaired bool
 
@@ -35,30 +38,33 @@ type entryStore struct {
 // same time as [Counters].
 func (j *Journal) Entries(o ledger.DirectoryOptions) ledger.Directory {
 	s := &entryStore{journal: j, log: o.Logger, now: o.Now, closed: make(chan struct{})}
+	s.running = runningTime{journal: j, now: o.Now}
 	s.readLoss()
 	s.upkeep.Go(s.maintain)
 	return s
 }
 
-// maintain writes the journal's backlog, watches the disk and ages the history, until Close.
+// maintain calls maintainOnce regularly, until Close.
 func (s *entryStore) maintain() {
-	hours := time.Tick(time.Hour)
-	lossExpired := time.After(lossReportedFor)
 	for {
 		select {
 		case <-tick.After(maintainEvery):
-			_ = s.journal.writeBacklog() // checkDisk logs the error
-			s.journal.checkDisk(s.log)
-			if s.Loss() != nil {
-				s.readLoss() // the operator may have deleted the file
-			}
-		case <-hours:
-			s.journal.ageHistory(s.now(), s.log)
-		case <-lossExpired:
-			s.ClearLoss()
+			s.maintainOnce()
 		case <-s.closed:
 			return
 		}
+	}
+}
+
+// maintainOnce counts the running time, writes the journal's backlog and watches the disk.
+func (s *entryStore) maintainOnce() {
+	if s.running.maintain() {
+		s.ageLoss(s.running.saved().Total())
+	}
+	_ = s.journal.writeBacklog() // checkDisk logs the error
+	s.journal.checkDisk(s.log)
+	if s.Loss() != nil {
+		s.readLoss() // the operator may have deleted the file
 	}
 }
 
@@ -66,27 +72,50 @@ func (s *entryStore) maintain() {
 func (s *entryStore) Close() {
 	close(s.closed)
 	s.upkeep.Wait()
+	s.running.stop()
 }
+
+// Uptime implements ledger.Directory.
+func (s *entryStore) Uptime() uptime.Log { return s.running.saved() }
 
 // Load implements ledger.Store.
 func (s *entryStore) Load(visit func(ledger.Entry)) (damaged bool, err error) {
 	unknown := 0
+	hasData := false
 	now := s.now()
-	buckets := []string{string(counterBucket), string(historyBucket), string(repairBucket)}
+	buckets := []string{string(counterBucket), string(historyBucket), string(repairBucket), string(runningBucket)}
 	err = s.journal.log.ReplayAll(buckets, func(r wal.Record) {
 		switch Bucket(r.Bucket) {
 		case repairBucket:
 			s.repaired = r.Value != nil
+		case runningBucket:
+			s.loadRunningTime(r)
 		case historyBucket:
+			hasData = true
 			s.loadPeriod(r, now, visit)
 		default:
+			hasData = true
 			if !loadEntry(r, visit) {
 				unknown++
 			}
 		}
 	})
+	if err != nil {
+		return false, err
+	}
 	logUnknown(s.log, unknown)
-	return s.repaired, err
+	s.running.start(hasData)
+	return s.repaired, nil
+}
+
+// loadRunningTime reads a record of runningBucket.
+func (s *entryStore) loadRunningTime(r wal.Record) {
+	switch string(r.Key) {
+	case runningKey:
+		s.running.load(r.Value)
+	case lossKey:
+		s.lossFoundAt.Store(decodeLossTime(r.Value))
+	}
 }
 
 // loadEntry passes a record of counterBucket to visit, and reports whether its format is known.
@@ -105,11 +134,8 @@ func (s *entryStore) loadPeriod(r wal.Record, now int64, visit func(ledger.Entry
 	if string(r.Key) == uptimeKey {
 		s.journal.loadUptime(r.Value)
 	}
-	if len(r.Key) != historyKeyBytes {
-		return
-	}
-	end := int64(binary.BigEndian.Uint64(r.Key[counterKeyBytes:]))
-	if end <= now {
+	end, ok := endOfPeriod(r.Key)
+	if !ok || end <= now {
 		return
 	}
 

@@ -2,17 +2,19 @@ package journal
 
 import (
 	"encoding/binary"
-	"log/slog"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/journal/internal/wal"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // A process cannot tell whether its clock was right when it started. So a
 // window that another process opened is not deleted when it seems to have
 // ended: it moves to the history bucket, where a later start finds it if the
-// clock is then inside that window again. Retention is measured in running
-// time, which no clock step changes.
+// clock is then inside that window again. Nothing holds the history in memory.
+// Compactions leave out the windows that have ended for certain.
 //
 // ledger.ChoosePeriod decides which window a counter then has.
 //
@@ -21,10 +23,13 @@ import (
 const (
 	historyBucket   Bucket = "history"
 	historyKeyBytes        = counterKeyBytes + 8
-	// uptimeKey holds the hours for which nodes have run with a non-empty history.
+	// uptimeKey holds the hours by which releases up to 0.6 age the history. Only they advance it.
 	uptimeKey = "uptime"
-	// historyHours is the running time for which an ended window is kept.
-	historyHours = 7 * 24
+	// historyPatience is the running time for which an operator can correct a wrong start.
+	historyPatience = uptime.MaxPatience
+	// historyMargin is how long after its end a window is kept in any case. It covers a clock that
+	// has always been off by a time zone.
+	historyMargin = 24 * time.Hour
 )
 
 // retired is a window in the history.
@@ -34,7 +39,7 @@ type retired struct {
 }
 
 type historyFields struct {
-	// Uptime is the value of uptimeKey when the record was written.
+	// Uptime is the value of uptimeKey when the record was written, in case of a rollback.
 	Uptime uint64
 	ledger.Retirement
 }
@@ -84,28 +89,19 @@ func (j *Journal) loadUptime(hours []byte) {
 	}
 }
 
-// ageHistory counts one hour of running time and deletes the records that have
-// been kept long enough.
-func (j *Journal) ageHistory(now int64, log *slog.Logger) {
-	history := j.Bucket(historyBucket)
-	all, err := history.All()
-	if err != nil {
-		log.Warn("cannot read ended quota periods to delete them", "error", err)
-		return
+// endOfPeriod returns the end of the window that a key of historyBucket names. ok is false for other keys.
+func endOfPeriod(key []byte) (end int64, ok bool) {
+	if len(key) != historyKeyBytes {
+		return 0, false
 	}
-	delete(all, uptimeKey)
-	if len(all) == 0 {
-		return
-	}
+	return int64(binary.BigEndian.Uint64(key[counterKeyBytes:])), true
+}
 
-	uptime := j.uptime.Add(1)
-	edits := map[string][]byte{uptimeKey: binary.BigEndian.AppendUint64(nil, uptime)}
-	for key, value := range all {
-		r, ok := decodeRetired(key, value)
-		keptLongEnough := ok && r.Uptime+historyHours < uptime
-		if keptLongEnough && r.end <= now {
-			edits[key] = nil
-		}
+// isExpiredPeriod reports whether r is a window of the history that no correction of the clock will reopen.
+func isExpiredPeriod(r wal.Record, log uptime.Log, now int64) bool {
+	if Bucket(r.Bucket) != historyBucket {
+		return false
 	}
-	history.PutSoon(edits)
+	end, ok := endOfPeriod(r.Key)
+	return ok && end <= now-int64(historyMargin) && log.Wait(end, historyPatience) == 0
 }

@@ -33,23 +33,25 @@ func TestHistoryIsBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		spend := func(c *Counters, n uint64) {
-			mustKeep(t, c.Keep(idOf(n), limiter.Window{Used: 1, End: time.Now().Add(time.Minute).UnixNano()}, 5))
+		spend := func(c *Counters, n uint64, period time.Duration) {
+			mustKeep(t, c.Keep(idOf(n), limiter.Window{Used: 1, End: time.Now().Add(period).UnixNano()}, 5))
 		}
 		j, c := openCounters(t, dir)
-		spend(c, 1)
+		spend(c, 1, 30*oneDay)
+		time.Sleep(time.Second)
 		closeCounters(t, j, c)
 		for run, want := range []int{1, 0} {
 			time.Sleep(365 * 24 * time.Hour)
 			j, c = openCounters(t, dir)
-			spend(c, 2)
-			for range historyHours / 2 {
-				c.ageHistory(c.now())
-			}
+			spend(c, 2, time.Minute)
+
+			// It would take seconds to run for half a week.
+			c.running.mu.Lock()
+			c.running.savedAt = c.running.savedAt.Add(-historyPatience / 2)
+			c.running.mu.Unlock()
+
 			time.Sleep(time.Hour + time.Minute)
-			history := all(t, j.Bucket("history"))
-			delete(history, "uptime")
-			if len(history) != want {
+			if history := all(t, j.Bucket(historyBucket)); len(history) != want {
 				t.Errorf("run %d: %d windows are retained, want %d", run, len(history), want)
 			}
 			closeCounters(t, j, c)

@@ -85,7 +85,8 @@ func (j *Journal) repair(damage error) error {
 
 	drop := func(r wal.Record) bool {
 		isMember := Bucket(r.Bucket) == Placement && strings.HasPrefix(string(r.Key), memberPrefix)
-		return isMember || Bucket(r.Bucket) == repairBucket
+		isEarlierLoss := Bucket(r.Bucket) == runningBucket && string(r.Key) == lossKey // the report begins anew
+		return isMember || isEarlierLoss || Bucket(r.Bucket) == repairBucket
 	}
 	marker := wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey), Value: []byte{1}}
 	return j.log.Compact(drop, marker)

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,8 @@ const (
 	lossName = "murmurate.lost"
 	// lossReportedFor is the running time after which a node deletes that file.
 	lossReportedFor = 24 * time.Hour
+	// lossKey, in runningBucket, holds the running time at which that report began.
+	lossKey = "loss"
 
 	// A repair adds the record repairKey to repairBucket. It stays until the ledger has marked its own
 	// data as damaged, so that a crash in between does not hide the repair.
@@ -55,6 +58,34 @@ func (s *entryStore) readLoss() {
 	loss := fmt.Errorf("counts and overrides may be missing or outdated: %s; restore a backup, or delete %s to accept the loss",
 		oneLine, s.lossPath())
 	s.loss.Store(&loss)
+}
+
+// ageLoss ends the report once it has lasted for lossReportedFor. total is the running time.
+func (s *entryStore) ageLoss(total time.Duration) {
+	foundAt := s.lossFoundAt.Load()
+	if foundAt != nil && total-*foundAt >= lossReportedFor {
+		s.ClearLoss()
+	}
+
+	var value []byte
+	switch reported := s.Loss() != nil; {
+	case reported && foundAt == nil:
+		value = binary.AppendVarint(nil, int64(total))
+	case !reported && foundAt != nil: // the nil value deletes the record
+	default:
+		return
+	}
+	s.lossFoundAt.Store(decodeLossTime(value))
+	s.journal.Bucket(runningBucket).PutSoon(map[string][]byte{lossKey: value})
+}
+
+// decodeLossTime reads the value of lossKey. It returns nil for a deletion.
+func decodeLossTime(value []byte) *time.Duration {
+	at, length := binary.Varint(value)
+	if length <= 0 {
+		return nil
+	}
+	return new(time.Duration(at))
 }
 
 // Loss implements ledger.Directory.

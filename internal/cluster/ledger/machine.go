@@ -4,6 +4,7 @@ import (
 	"iter"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -28,6 +29,8 @@ type Options struct {
 	MaxCalls int
 	// Retention may be zero.
 	Retention Retention
+	// Uptime is the running time of the disk before this start. It may be zero.
+	Uptime uptime.Log
 }
 
 // Machine is the ledger of one node. Each method is one step: it takes an event and the time, and

@@ -114,23 +114,35 @@ func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
 		return value.End
 	}
 	until := m.keptUntil(b, Entry{key, value})
-	started := m.history.started.Wall
-	hasRetention := until != value.End
-	expiredWhileDown := until <= started
-	if hasRetention && expiredWhileDown {
-		return started + day // the clock may be wrong, and the operator needs time to notice that
+	switch {
+	case kindOf(key) == kindUsage:
+		return m.deletableAt(oldestPeriod(value).End, until)
+	case until == value.End:
+		return m.sweptAt(until)
+	default:
+		return m.deletableAt(value.End, until)
 	}
-	return until
+}
+
+// deletableAt returns when to delete a period that has the given end, and must be kept until a time.
+func (m *Machine) deletableAt(end, until int64) int64 {
+	if min(end, until) > m.history.started.Wall {
+		return until // this run has seen all of that time pass
+	}
+	return m.history.certainAt(until)
 }
 
 // withoutExpired returns a usage entry without the periods that need not be kept any more.
 func (m *Machine) withoutExpired(b *storedBook, value Value, now int64) Value {
-	if emptiedKeptUntil(value) <= now {
+	if m.deletableAt(never, emptiedKeptUntil(value)) <= now {
 		return Value{}
 	}
 	u := usageOf(value, nil)
 	stored := m.descriptionsIn(b, u.policy)
-	isExpired := func(p UsagePeriod) bool { return m.options.Retention.periodKeptUntil(u.policy, p, stored) <= now }
+	isExpired := func(p UsagePeriod) bool {
+		until := m.options.Retention.periodKeptUntil(u.policy, p, stored)
+		return m.deletableAt(p.End, until) <= now
+	}
 	u.periods = slices.DeleteFunc(u.periods, isExpired)
 	return u.value()
 }

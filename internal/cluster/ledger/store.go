@@ -1,6 +1,10 @@
 package ledger
 
-import "log/slog"
+import (
+	"log/slog"
+
+	"github.com/murmurate/murmurate/internal/base/uptime"
+)
 
 // Store is a node's disk.
 type Store interface {
@@ -25,6 +29,8 @@ type Directory interface {
 	Store
 	// Syncs returns the number of writes so far.
 	Syncs() int64
+	// Uptime returns the running time of the directory. It is called after Load.
+	Uptime() uptime.Log
 	// Loss describes the data that a recent start found damaged or missing, or returns nil.
 	Loss() error
 	// ClearLoss ends that report.

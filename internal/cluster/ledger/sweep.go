@@ -145,7 +145,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 		expiredFor := now - expiry
 		lingers := expiredFor < lingerFor && shareMayRepeat(kindOf(key), value)
 		awaited := keepsReceipts && shareMaySettle(kindOf(key), value, now)
-		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
+		if expiredFor >= 0 && !lingers && !awaited {
 			m.set(b, key, Value{})
 		} else {
 			pause := max(sweepPause, expiredFor) // so it doubles for an entry that outlives its expiry

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -16,12 +17,20 @@ import (
 // record, because only an owner is sure to have the cluster's time. The later period then stays in the
 // book as a future Period, until the clock reaches it.
 
-// joinTime is how long after its start a node expects that a cluster may still correct its clock.
-const joinTime = int64(time.Hour)
+const (
+	// joinTime is how long after its start a node expects that a cluster may still correct its clock.
+	joinTime = int64(time.Hour)
+	// noticeTime is the running time in which an operator can notice a wrong start, and lose no closed period.
+	noticeTime = 24 * time.Hour
+)
 
 // history is what a Machine knows about the clocks of earlier runs.
 type history struct {
 	started limiter.Instant
+	// uptime is the running time until started.
+	uptime uptime.Log
+	// runningSince is the Wall of started, corrected by the steps of the clock since then.
+	runningSince int64
 	// now is the Instant.Wall of a recent step.
 	now int64
 	// awaitsLease is set from a start with stored entries until the node has its cluster's time.
@@ -70,6 +79,8 @@ func (h *history) indexFuture(key Key, old, value Value) {
 // loadHistory gives the stored periods that are open to their holdings.
 func (m *Machine) loadHistory(now limiter.Instant) {
 	m.history.started = now
+	m.history.uptime = m.options.Uptime.Add(0, now.Wall)
+	m.history.runningSince = now.Wall
 	m.history.now = now.Wall
 	for key, value := range m.history.loaded {
 		if value.End > now.Wall {
@@ -211,6 +222,7 @@ func (h *holding) keepReopenedCounters(merged *Book) *Book {
 func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 	h := &m.history
 	h.now = now.Wall
+	m.followSteps(now)
 	if h.awaitsLease && !m.hasLease(now) {
 		return false
 	}
@@ -222,17 +234,52 @@ func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 	return true
 }
 
+// followSteps keeps the waits for running time right when the node takes another time from its cluster.
+func (m *Machine) followSteps(now limiter.Instant) {
+	ran := now.Mono - m.history.started.Mono
+	before := m.history.runningSince
+	m.history.runningSince = now.Wall - ran
+	if before-m.history.runningSince < sweepPause {
+		return
+	}
+
+	// The sweeps were scheduled by a clock that was ahead, perhaps by years.
+	for _, h := range m.holdings {
+		if h == nil {
+			continue
+		}
+		for b := range h.books {
+			m.sweepBy(b, atOnce)
+		}
+	}
+}
+
+// certainAt returns when to believe that a deadline has passed, if the data is from before this start.
+// That is the deadline itself, unless a recent downtime, which a wrong clock may have made up, has brought it closer.
+func (h *history) certainAt(deadline int64) int64 {
+	wait := h.uptime.Wait(deadline, noticeTime)
+	if wait == 0 {
+		return deadline
+	}
+	return max(deadline, h.runningSince+int64(wait))
+}
+
 // hasLease reports whether the node has the lease of a member, and with it the time of its cluster.
 func (m *Machine) hasLease(now limiter.Instant) bool {
 	return m.authority != nil && m.authority.HasLease(ownership.Primary, ownership.Time(now.Mono))
 }
 
-// mayReopen reports whether an entry had ended at the start, by a clock that a cluster may yet set back.
-// A node can hold a lease on its own before it meets the others.
-func (m *Machine) mayReopen(key Key, value Value) bool {
-	started := m.history.started.Wall
-	clockMayGoBack := !m.options.Alone && m.history.now < started+joinTime
-	return clockMayGoBack && isCounter(key) && value.End <= started
+// sweptAt returns when to remove a counter that has ended, and leaves no closed period.
+func (m *Machine) sweptAt(end int64) int64 {
+	h := &m.history
+	if m.options.Alone || end > h.started.Wall {
+		return end
+	}
+
+	// A node can hold a lease on its own before it meets the others, who may yet set its clock back.
+	// If it never runs for joinTime, its runs add up.
+	joinedBy := max(end, h.runningSince+joinTime)
+	return min(joinedBy, h.certainAt(end))
 }
 
 // choosePeriods moves the counters with reopened periods into the right one, if this node owns them.

@@ -152,6 +152,7 @@ func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (*ledger.Runner, 
 		d.log.Warn("the data directory has more durable counters than limiter.max_keys, so new keys may be refused",
 			"counters", d.stored, "max_keys", maxKeys)
 	}
+	o.Uptime = d.entries.Uptime()
 	d.loaded.Start(o)
 	d.ledger = d.loaded
 	d.tags = make(map[uint64]bool)

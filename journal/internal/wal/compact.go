@@ -34,6 +34,8 @@ type compaction struct {
 	previousBase int64
 	// failedAt is the size of the segments when the last compaction failed, or 0.
 	failedAt int64
+	// expired is the argument of SetExpired, or nil.
+	expired func(Record) bool
 }
 
 // sizesLocked returns the bytes of the base and of the segments.
@@ -75,11 +77,12 @@ func (l *Log) compactIfDueLocked() {
 	l.running = true
 	l.begunAt = time.Now()
 	l.previousBase = base
-	l.compactors.Go(func() { l.compactInBackground(spread) })
+	expired := l.expired
+	l.compactors.Go(func() { l.compactInBackground(spread, expired) })
 }
 
-func (l *Log) compactInBackground(spread time.Duration) {
-	err := l.compact(spread, nil)
+func (l *Log) compactInBackground(spread time.Duration, expired func(Record) bool) {
+	err := l.compact(spread, expired)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,6 +93,14 @@ func (l *Log) compactInBackground(spread time.Duration) {
 		l.logger.Warn("cannot compact the data directory, so it grows; free some space or repair the disk", "dir", l.dir.Name(), "error", err)
 	}
 	l.compactIfDueLocked() // another may have become due meanwhile
+}
+
+// SetExpired makes later background compactions omit the records for which expired returns true. Unlike
+// a deletion, that takes neither memory nor a write for each record.
+func (l *Log) SetExpired(expired func(Record) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expired = expired
 }
 
 // CompactSoon starts a background compaction, after any that is running, unless the log has not changed.
