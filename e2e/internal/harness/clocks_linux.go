@@ -34,7 +34,7 @@ type Clocks struct {
 
 	t        *testing.T
 	dir      string
-	passed   *atomic.Int64 // the sum of all calls of Pass
+	passed   *atomic.Int64 // all that Pass and Hurry have added
 	machines map[string]*Machine
 }
 
@@ -58,7 +58,7 @@ func (c *Clocks) Place(s *Setup) {
 	s.Env = append(s.Env, "E2E_CLOCK_PASSED="+c.passedFile(), "E2E_CLOCK_MACHINE="+c.Machine(s.Name).file)
 }
 
-// Now returns the true time: that of the host, plus all that has passed with Pass.
+// Now returns the true time: that of the host, plus all that Pass and Hurry have added.
 func (c *Clocks) Now() time.Time {
 	return time.Now().Add(time.Duration(c.passed.Load()))
 }
@@ -72,6 +72,19 @@ func (c *Clocks) Pass(d time.Duration) {
 		c.t.Fatalf("true time cannot pass by %v; use Machine.Jump", d)
 	}
 	c.passed.Add(int64(d))
+}
+
+// Hurry makes true time pass up to speed times as fast, until the test ends. To the nodes, their
+// machines then seem that much slower. A process that is asleep is not woken early.
+func (c *Clocks) Hurry(speed int) {
+	const step = 2 * time.Millisecond
+	last := time.Now()
+	Load{Interval: step, Callers: 1}.Start(c.t, func(int) {
+		// If the host has stalled, the nodes have too. Multiplying that would run them into timeouts.
+		elapsed := min(time.Since(last), 2*step)
+		last = time.Now()
+		c.passed.Add(int64(speed-1) * int64(elapsed))
+	})
 }
 
 // Suspend stops a node and both clocks of its machine, until Resume, ResumeCorrected or Wake.
