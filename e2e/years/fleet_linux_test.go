@@ -105,7 +105,6 @@ func (f *fleet) deploy() (joins []time.Duration) {
 	// The application is replaced at the same time, as by another team.
 	oldInstance := f.instance()
 	oldInstance.Signal(syscall.SIGTERM)
-	f.Nodes = harness.Without(f.Nodes, oldInstance)
 	newInstance := f.Launch(fmt.Sprint("app", f.today))
 
 	replaced := f.daemons()[:1]
@@ -131,6 +130,7 @@ func (f *fleet) deploy() (joins []time.Duration) {
 	if code := oldInstance.Wait(); code != 0 {
 		f.T.Errorf("%s exited with %d", oldInstance.Name, code)
 	}
+	f.Nodes = harness.Without(f.Nodes, oldInstance) // only now are its addresses free
 	newInstance.AwaitReady()
 	f.awaitHealth()
 	return joins

@@ -31,12 +31,14 @@ type overrides struct {
 	fleet   *fleet
 	random  *rand.Rand
 	inForce map[string]override // by key
+	// spreading has the keys whose last change may not have reached all daemons.
+	spreading map[string]bool
 
 	set, removed, expired int
 }
 
 func newOverrides(f *fleet, random *rand.Rand) *overrides {
-	o := &overrides{fleet: f, random: random, inForce: map[string]override{}}
+	o := &overrides{fleet: f, random: random, inForce: map[string]override{}, spreading: map[string]bool{}}
 	for i := range lastingBlocks {
 		o.put(fmt.Sprint("abuser", i), override{expiresBefore: never, removeOn: never})
 	}
@@ -68,7 +70,11 @@ func (o *overrides) change() {
 		o.put(o.anyCustomer(), override{limit: limit, expiresBefore: never, removeOn: today + 1 + o.random.IntN(40)})
 	}
 	o.put(o.anyCustomer(), override{expiresBefore: today + 60, removeOn: today + 3})
+	o.awaitAll()
+}
 
+// awaitAll waits until all daemons have the changes so far.
+func (o *overrides) awaitAll() {
 	for _, n := range o.fleet.daemons() {
 		deadline := time.Now().Add(harness.Patience)
 		for len(o.differences(n)) > 0 && time.Now().Before(deadline) {
@@ -76,6 +82,7 @@ func (o *overrides) change() {
 		}
 	}
 	o.verify()
+	clear(o.spreading)
 }
 
 func (o *overrides) anyCustomer() string { return customerOf(o.fleet.today, o.random.IntN(customers)) }
@@ -83,6 +90,11 @@ func (o *overrides) anyCustomer() string { return customerOf(o.fleet.today, o.ra
 func (o *overrides) anyDaemon() *harness.Node { return o.fleet.daemons()[o.random.IntN(daemons)] }
 
 func (o *overrides) put(key string, next override) {
+	// Two daemons that have not heard of each other's change order them by their clocks. Those can
+	// differ by more than the millisecond between two of these calls, and then the earlier change wins.
+	if o.spreading[key] {
+		o.awaitAll()
+	}
 	effect := `"blocked":true`
 	if next.limit > 0 {
 		effect = fmt.Sprintf(`"limits":[{"rate":"%d/day"}]`, next.limit)
@@ -94,12 +106,14 @@ func (o *overrides) put(key string, next override) {
 	body := fmt.Sprintf(`{%s,"note":%q}`, effect, key)
 	testkit.Must(o.fleet.T, o.fleet.call(o.anyDaemon(), http.MethodPut, "/v1/overrides/daily/"+key, body, new(any)))
 	o.inForce[key] = next
+	o.spreading[key] = true
 	o.set++
 }
 
 func (o *overrides) remove(key string) {
 	testkit.Must(o.fleet.T, o.fleet.call(o.anyDaemon(), http.MethodDelete, "/v1/overrides/daily/"+key, "", new(any)))
 	delete(o.inForce, key)
+	o.spreading[key] = true
 	o.removed++
 }
 
