@@ -29,7 +29,7 @@ func TestRandomMixedClusters(t *testing.T) {
 func TestMixedSeedsThatFailed(t *testing.T) {
 	t.Parallel()
 	for fault, seeds := range map[string][]uint64{
-		"a gap waits for an instance, which waits for its turn":   {2177, 2369},
+		"a gap waits for an instance, which waits for its turn":   {2177, 2369, 2708, 3464},
 		"a disk joins a cluster without disks":                    {424, 1759, 1927},
 		"a successor gives way to the instances that it left":     {2673, 34477},
 		"every disk abstains":                                     {37, 222, 268, 12347, 13890},
