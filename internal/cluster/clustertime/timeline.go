@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
+const year = 8766 * time.Hour
+
 // era ranks a date by how likely it is to be the real one. A clock that has lost its setting starts
 // at a date before this code was written. Among those dates, the ones near 1970 rank lowest, because
 // tests in virtual time take 2000 for the real date.
 func era(date time.Duration) int {
-	const year = 8766 * time.Hour
 	switch {
 	case date >= (2026-1970)*year:
 		return 2
@@ -19,6 +20,12 @@ func era(date time.Duration) int {
 	default:
 		return 0
 	}
+}
+
+// WasUnset reports whether a clock that showed then had never been set, judging by the time that it shows now.
+func WasUnset(then, now time.Time) bool {
+	epoch := time.Unix(0, 0)
+	return era(then.Sub(epoch)) < era(now.Sub(epoch))
 }
 
 // credibleClocks returns the readings whose system clocks count: those of the owners, without the

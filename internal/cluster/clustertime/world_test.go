@@ -8,8 +8,7 @@ import (
 )
 
 const (
-	day  = 24 * time.Hour
-	year = 365 * day
+	day = 24 * time.Hour
 	// today is the true time at which a world begins.
 	today = 57 * year
 )

@@ -242,6 +242,21 @@ func TestNodesAgreeOnTwoOverridesWithOneVersion(t *testing.T) {
 	wantShown(t, w, strings.TrimSpace(diskless.shows()))
 }
 
+func TestAnOverrideFrom1970OutlastsTheCorrection(t *testing.T) {
+	t.Parallel()
+	w := newWorld(1)
+	m := w.add(true, 0)
+	m.clockError = time.Unix(0, 0).Sub(epoch)
+	w.set(m, 1, "block", 30*day)
+	m.clockError = 0
+	for _, want := range []string{"1=block", "1=block", ""} {
+		w.stop(m)
+		w.start(m)
+		wantShown(t, w, want)
+		w.live(20 * day)
+	}
+}
+
 func TestAPeerCorrectsAnEstimate(t *testing.T) {
 	t.Parallel()
 	for _, clockError := range []time.Duration{year, time.Hour, -time.Hour, -year} {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -49,13 +50,12 @@ func encodeRecord(wall time.Time, u *update) []byte { return appendUpdate(beginS
 
 func encodeRange(s *serialRange) []byte { return appendRange(beginStored(time.Time{}), s) }
 
-// decodeStored decodes a value of the store, and returns how long ago it was written. If
-// the system clock was set back, elapsed is 0.
-func decodeStored(wall time.Time, value []byte) (m message, elapsed time.Duration, err error) {
+// decodeStored decodes a value of the store.
+func decodeStored(value []byte) (m message, written time.Time, err error) {
 	d := codec.Reader{Rest: value}
-	written := time.UnixMilli(int64(d.BigUint64() & (1<<62 - 1)))
+	written = time.UnixMilli(int64(d.BigUint64() & (1<<62 - 1)))
 	m, err = decodeMessage(d.Rest)
-	return m, min(max(0, wall.Sub(written)), MaxLife), err
+	return m, written, err
 }
 
 // Load fills a new Replica with the contents of its store. It skips values that it cannot read, and returns
@@ -70,13 +70,13 @@ func (r *Replica) Load(now time.Duration, wall time.Time, saved map[string][]byt
 			r.counter = max(r.counter, min(floor.BigUint64(), maxCounter))
 			continue
 		}
-		m, elapsed, err := decodeStored(wall, saved[key])
+		m, written, err := decodeStored(saved[key])
 		if err != nil {
 			skipped = append(skipped, err)
 			continue
 		}
 		for i := range m.updates {
-			r.loadRecord(now-elapsed, &m.updates[i])
+			r.loadRecord(now, wall, written, &m.updates[i])
 		}
 		ranges = append(ranges, m.ended...)
 		waits = append(waits, m.waits...)
@@ -92,11 +92,18 @@ func (r *Replica) Load(now time.Duration, wall time.Time, saved map[string][]byt
 	return skipped
 }
 
-// loadRecord takes in an update that was stored at the time written, as far as the system clock tells.
-func (r *Replica) loadRecord(written time.Duration, u *update) {
+// loadRecord takes in an update that was stored when the system clock showed written.
+func (r *Replica) loadRecord(now time.Duration, wall, written time.Time, u *update) {
+	elapsed := min(max(0, wall.Sub(written)), MaxLife)
+	if clustertime.WasUnset(written, wall) {
+		// The decades since 1970 have not passed. The lifetime starts again, and is stored with today's date.
+		elapsed = 0
+		r.markUnsaved(u.subject)
+	}
+
 	u.estimated = true
 	r.counter = max(r.counter, u.counter)
-	r.hold(u.subject, u.toRecord(written))
+	r.hold(u.subject, u.toRecord(now-elapsed))
 	r.logRecord(u.subject)
 }
 
