@@ -17,7 +17,9 @@ func (n *Node) clusterSkew() string {
 
 // ownSkew says how the time for windows differs from this node's system clock. That is all that a
 // node knows if it is alone, or cut off from the majority.
-func (n *Node) ownSkew() string { return clustertime.DescribeOffset(n.clock.Offset()) }
+func (n *Node) ownSkew() string {
+	return clustertime.DescribeOwn(time.Duration(n.clock.Now().Wall), n.clock.Offset())
+}
 
 // skewLog warns of a difference from the system clock that the driver does not report.
 type skewLog struct {

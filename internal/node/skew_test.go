@@ -79,7 +79,9 @@ func TestSuspendedNodesTakeTheClustersTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			testcluster.Run(t, test.owners, func(t *testing.T, c *testcluster.Cluster) {
+			var log testkit.Log
+			o := testcluster.Options{Policies: []policy.Policy{short}, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+			testcluster.RunWith(t, test.owners, o, func(t *testing.T, c *testcluster.Cluster) {
 				c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 				time.Sleep(6 * time.Second)
 				requireLeft(t, c.Node("n1"), short, 4)
@@ -108,7 +110,12 @@ func TestSuspendedNodesTakeTheClustersTime(t *testing.T) {
 						t.Errorf("%s still reports: %s", n.Name(), detail)
 					}
 				}
-			}, short)
+				for _, n := range running {
+					if log.Contains("the clock of " + n.Name() + " is") {
+						t.Errorf("the log blames the right clock of %s:\n%s", n.Name(), log.String())
+					}
+				}
+			})
 		})
 	}
 }

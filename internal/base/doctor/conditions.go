@@ -9,7 +9,7 @@ var conditionFixes = map[string]string{
 	"peers":       "start those nodes or repair the network; if one is gone for good, run `murmurate members evict NAME`",
 	"setup":       "correct the node and restart it before you go on with a rollout; see docs/runbook.md#murmuratenodenotready",
 	"deadline":    "check the CPU limits of those nodes; see docs/runbook.md#murmurateslowdecisions",
-	"clock":       "synchronize the clock of every machine with NTP; if the time for windows is still off then, see docs/runbook.md#murmurateclockskew",
+	"clock":       "if a system clock is wrong, synchronize it with NTP; if all are right, stop all nodes and then start them; see docs/runbook.md#murmurateclockskew",
 	"table":       "give the node more memory, or add nodes; see docs/runbook.md#murmuratetablealmostfull",
 	"data_dir":    "free space or repair the disk; see docs/runbook.md#murmuratediskfailing",
 	"config":      "run `murmurate config validate` and `murmurate config diff` on the node, and correct the errors before it restarts",

@@ -256,6 +256,9 @@ func (m *Machine) compare(c Cluster, all []reading) (out Output) {
 	case inMinority:
 		m.aimAt(m.own, m.target) // as before, even if the node's own clock jumps
 	default:
+		// A node that has yet to catch up was suspended, and its system clock probably was too.
+		clocks = prefer(clocks, func(r reading) bool { return r.timeline != window.timeline || !window.leads(r) })
+
 		// If the system clocks are evenly split, the cluster stays with those that it is closer to.
 		system := medianNear(clocks, bySystem, window.window)
 		m.aimAt(system, system.system)

@@ -15,7 +15,7 @@ const adviceSynchronize = ", compared with the rest of the cluster: synchronize 
 // one, system, and says whether the agreed window time differs from that too.
 func describe(all []reading, window, system reading) string {
 	if len(all) < 2 {
-		return "" // see DescribeOffset
+		return "" // see DescribeOwn
 	}
 
 	var wrong, parts []string
@@ -59,14 +59,19 @@ func describeDissent(all []reading, window reading) (parts []string) {
 	return parts
 }
 
-// DescribeOffset returns the report of a node that has no other clocks to compare with, and whose
-// window time is ahead of its system clock by offset. It is empty if the two agree.
-func DescribeOffset(offset time.Duration) string {
-	if offset.Abs() <= timing.MaxSkew {
+// DescribeOwn returns the report of a node that has no other clocks to compare with, and whose window
+// time is ahead of its system clock by offset. It is empty if the two agree on a possible date.
+func DescribeOwn(window, offset time.Duration) string {
+	const restart = "restart the node, or in a cluster stop all nodes and then start them"
+	switch {
+	case offset.Abs() > timing.MaxSkew:
+		return fmt.Sprintf("the time for windows is %s, compared with this node's system clock: if that clock is wrong, correct it; "+
+			"if it is right, %s", aheadOrBehind(offset), restart)
+	case era(window) == 0:
+		return fmt.Sprintf("the clock shows the year %d: set it, and then %s", time.Unix(0, int64(window)).UTC().Year(), restart)
+	default:
 		return ""
 	}
-	return fmt.Sprintf("the time for windows is %s, compared with this node's system clock: if that clock is wrong, correct it; "+
-		"if it is right, restart the node, or in a cluster stop all nodes and then start them", aheadOrBehind(offset))
 }
 
 func describeClock(name string, offset time.Duration) string {
@@ -75,7 +80,19 @@ func describeClock(name string, offset time.Duration) string {
 
 func aheadOrBehind(offset time.Duration) string {
 	if offset < 0 {
-		return fmt.Sprint(offset.Abs().Round(time.Second), " behind")
+		return describeLength(offset.Abs()) + " behind"
 	}
-	return fmt.Sprint(offset.Round(time.Second), " ahead")
+	return describeLength(offset) + " ahead"
+}
+
+func describeLength(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*year:
+		return fmt.Sprintf("%.0f years", float64(d)/float64(year))
+	case d >= 10*day:
+		return fmt.Sprintf("%.0f days", float64(d)/float64(day))
+	default:
+		return d.Round(time.Second).String()
+	}
 }

@@ -42,7 +42,9 @@ type clockSync struct {
 	compared  ownership.Version // the configuration at the last comparison
 	compareAt ownership.Time
 	report    string // see ClockSkew
-	warnings  logsample.Sampler[struct{}]
+	// reportedSince is the monotonic time since which there has been a report.
+	reportedSince time.Duration
+	warnings      logsample.Sampler[struct{}]
 }
 
 func (s *clockSync) now() ownership.Time { return ownership.Time(s.clock.Now().Mono) }
@@ -107,8 +109,12 @@ func (s *clockSync) step(c clustertime.Cluster) {
 		s.clock.Follow(int64(out.Target))
 	}
 
+	// For a moment after a suspension, a node has old and new readings, and can blame the wrong clock.
+	if s.report == "" || out.Jump {
+		s.reportedSince = now.Mono
+	}
 	s.report = out.Report
-	if s.report == "" {
+	if s.report == "" || now.Mono-s.reportedSince < syncInterval {
 		return
 	}
 	if _, due := s.warnings.Due(struct{}{}, time.Now()); due {
@@ -119,7 +125,7 @@ func (s *clockSync) step(c clustertime.Cluster) {
 // jump changes the offset of the window time.
 func (s *clockSync) jump(to, from time.Duration) {
 	now := s.clock.Step(int64(to))
-	s.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
+	s.log.Info("adjusted the time for windows to the cluster's", "step", (to - from).Round(time.Millisecond).String())
 	if to <= from {
 		s.setBack(now)
 	}
