@@ -37,6 +37,8 @@ const (
 	newCustomers = 3
 	// visitors is how many of the customers make calls on one day.
 	visitors = 60
+	// trials is how many customers try the service on its first day, and never return.
+	trials = 20_000
 )
 
 // customerOf returns the name of one of a day's customers. Number 0 is the oldest.
@@ -86,6 +88,16 @@ func (b *billing) serveCustomers() {
 			}
 		}
 		return nil
+	}))
+}
+
+// serveTrials gives nearly every partition a counter. A partition keeps two small records from then on.
+// The few other customers would take years to reach all 4,093, which would look like a growth with age.
+func (b *billing) serveTrials() {
+	seed := b.random.Uint64()
+	harness.InParallel(trials, 64, harness.MustSucceed(b.fleet.T, func(i int) error {
+		v := &visit{billing: b, customer: fmt.Sprint("trial", i), random: rand.New(rand.NewPCG(seed, uint64(i)))}
+		return v.checkDaily()
 	}))
 }
 

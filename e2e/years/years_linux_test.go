@@ -36,6 +36,7 @@ func TestLongTwoYears(t *testing.T) {
 	bills := newBilling(f, random, blocksAndRaises, hooks)
 	values := &redisValues{fleet: f}
 	costs := &costs{t: t}
+	bills.serveTrials()
 	clocks.Hurry(setting(t, "E2E_SPEED", defaultSpeed))
 
 	began := time.Now()
