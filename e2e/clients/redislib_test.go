@@ -197,7 +197,8 @@ func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *harne
 				excess += k.admitted - 100
 				unexplained += max(k.admitted-100-recent, 0)
 				if !k.library.plain && k.admitted > 100+recent {
-					t.Errorf("%s exceeds the bound for scripts and values", k.name)
+					t.Errorf("%s exceeds the bound for scripts and values; from the kill, the node was gone after %v, and the calls took %s",
+						k.name, dead.Sub(killed), k.describeCallsNear(killed))
 				}
 			}
 		}
@@ -206,6 +207,17 @@ func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *harne
 	if unexplained > local {
 		t.Errorf("%d admissions exceed the bound", unexplained-local)
 	}
+}
+
+// describeCallsNear lists when the calls around a moment began and ended, counted from that moment.
+func (k *libraryKey) describeCallsNear(moment time.Time) string {
+	var spans []string
+	for _, b := range k.batches {
+		if began := b.began.Sub(moment); began.Abs() < 200*time.Millisecond {
+			spans = append(spans, fmt.Sprintf("%v to %v", began.Round(time.Microsecond), b.ended.Sub(moment).Round(time.Microsecond)))
+		}
+	}
+	return strings.Join(spans, ", ")
 }
 
 // localAnswers counts the calls that the node answered without their owner or its standby.
