@@ -53,9 +53,9 @@ func TestOverridesExpireWhileTheMachineSleeps(t *testing.T) {
 
 		slept.Store(int64(8 * time.Hour))
 		set(t, a, 3, "after it", time.Hour)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Second)
 		wantOverrides(t, "awake", "2=outlasts it 3=after it", a)
-		if o, _ := a.Get(numbered(2)); o.Left() != 2*time.Hour-time.Minute || changes.Load() != 2 {
+		if o, _ := a.Get(numbered(2)); o.Left() != 2*time.Hour-time.Second || changes.Load() != 2 {
 			t.Errorf("%v are left, and %d changes were reported", o.Left(), changes.Load())
 		}
 	})

@@ -206,6 +206,7 @@ func (m *Overrides) stepUnderLock(change func(now time.Duration)) replica.Output
 	output := m.replica.TakeOutput()
 	if m.reportedSleep != m.clock.slept {
 		m.reportedSleep = m.clock.slept
+		base.Signal(m.reschedule) // the timer has not counted the sleep
 		for _, o := range m.replica.All() {
 			output.Changed = append(output.Changed, o.Subject) // its Expires may be earlier
 		}
