@@ -338,8 +338,16 @@ func (m *Machine) aimAt(r reading, offset time.Duration) {
 // LargestSkew returns the largest difference between this node's system clock and an owner's, less the
 // error of measuring it.
 func (m *Machine) LargestSkew(now Clocks) (largest time.Duration) {
+	// A client asks one owner at a time. Its readings of the others would outlast a correction of their clocks.
+	var since time.Duration
+	if m.own.client {
+		for _, r := range m.peers {
+			since = max(since, r.at)
+		}
+	}
+
 	for _, r := range m.peers {
-		if !r.expired(now.Mono) && !r.client {
+		if r.at >= since && !r.expired(now.Mono) && !r.client {
 			largest = max(largest, (r.system-(now.System-now.Mono)).Abs()-r.margin)
 		}
 	}

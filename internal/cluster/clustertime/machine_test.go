@@ -160,6 +160,23 @@ func TestClientFollowsOwnersThatRestarted(t *testing.T) {
 	}
 }
 
+func TestClientsSkewIsThatOfItsLatestAnswer(t *testing.T) {
+	t.Parallel()
+	var client Machine
+	answer := func(owner string, at, wrong time.Duration) time.Duration {
+		now := Clocks{Mono: today + at, Window: today + at, System: today + at}
+		client.NoteAnswer(owner, Stamp{Window: now.Window, System: now.System + wrong, Established: 1, Timeline: 1}, now.Mono, now.Mono)
+		client.Step(now, Cluster{Client: true})
+		return client.LargestSkew(now)
+	}
+	if got := answer("n1", 0, -7*time.Second); got != 7*time.Second {
+		t.Errorf("the skew is %v after an answer with a wrong clock, want 7s", got)
+	}
+	if got := answer("n2", 5*time.Second, 0); got != 0 {
+		t.Errorf("the skew is %v after an answer with the right clock, want 0", got)
+	}
+}
+
 func TestSlowAnswerDoesNotPutANodeAhead(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1)
