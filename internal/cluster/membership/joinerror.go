@@ -7,6 +7,10 @@ import "strings"
 var joinExplanations = []struct{ fragment, explanation string }{
 	{strings.ToLower(otherShared), otherShared},
 	{errOldProtocol.Error(), errOldProtocol.Error()},
+	{strings.ToLower(errHTTPPort.Error()), errHTTPPort.Error()},
+	{strings.ToLower(errRedisPort.Error()), errRedisPort.Error()},
+	{strings.ToLower(errGRPCPort.Error()), errGRPCPort.Error()},
+	{strings.ToLower(errSilentPort.Error()), errSilentPort.Error()},
 	{"versions are too far apart", "runs a version too far from this node's"},
 	{"could decrypt the message", otherSecret},
 	{"is encrypted and encryption is not configured", onlyPeerEncrypts},

@@ -111,7 +111,7 @@ func (t *netTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 	}
 	life, cancel := context.WithTimeout(t.ctx, outboundLife)
 	context.AfterFunc(life, func() { _ = conn.Close() })
-	return &gossipStream{Conn: conn, release: cancel}, nil
+	return &gossipStream{Conn: &outboundStream{Conn: conn}, release: cancel}, nil
 }
 
 // DialAddressTimeout opens a stream.
