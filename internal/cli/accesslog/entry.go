@@ -32,6 +32,7 @@ type entry struct {
 	unit   time.Duration     // of a duration whose name does not tell
 
 	cloudFront bool // the values are percent-encoded
+	inList     bool // the parser is in an object in a JSON array
 
 	// headerNames has the names of record.Headers[:indexed]. It is nil for an ordinary line.
 	headerNames map[string]bool
@@ -44,6 +45,7 @@ func (e *entry) reset() {
 	e.unit = 0
 	e.times.location = e.location
 	e.cloudFront = false
+	e.inList = false
 	e.headerNames = nil // clearing a large map would slow every later line
 	e.indexed = 0
 }
@@ -56,6 +58,9 @@ func (e *entry) set(f *field, value string) {
 	r := &e.record
 	for i := range f.uses {
 		u := &f.uses[i]
+		if e.inList && u.depth > 0 {
+			continue // the list may hold several requests, which must not be read as one
+		}
 		if u.seen != nil {
 			*u.seen = true
 		}
@@ -74,7 +79,7 @@ func (e *entry) set(f *field, value string) {
 		case roleCloudFront:
 			e.cloudFront = true
 		default:
-			if e.values[u.role] == "" || u.rank > e.chosen[u.role].rank {
+			if e.values[u.role] == "" || u.outranks(e.chosen[u.role]) {
 				e.values[u.role] = value
 				e.chosen[u.role] = u
 			}

@@ -40,6 +40,10 @@ func (p *parser) finishEvent() error {
 			return errNoRequest
 		}
 	}
+	p.dropVagueValues()
+	if !p.has(roleTime) && !p.has(roleDate) {
+		p.set(p.names.time, p.prefixTime)
+	}
 	what := p.has(rolePath) || p.has(roleRequest)
 	isRequest := what || p.has(roleIP) || len(p.record.Attrs) > 0 ||
 		(!p.has(roleLevel) && (len(p.record.Headers) > 0 || p.has(roleUser)))
@@ -159,7 +163,7 @@ func (p *parser) jsonValue(s string, i int, f *field, depth int) (int, bool) {
 	case '[':
 		for { // an empty array is read as one empty value
 			var ok bool
-			i, ok = p.jsonValue(s, skipJSONSpace(s, i+1), f, depth+1)
+			i, ok = p.jsonElement(s, skipJSONSpace(s, i+1), f, depth+1)
 			if !ok {
 				return i, false
 			}
@@ -178,6 +182,14 @@ func (p *parser) jsonValue(s string, i int, f *field, depth int) (int, bool) {
 		p.set(f, word)
 	}
 	return i, true
+}
+
+func (p *parser) jsonElement(s string, i int, f *field, depth int) (int, bool) {
+	outer := p.inList
+	p.inList = outer || strings.HasPrefix(s[i:], "{")
+	i, ok := p.jsonValue(s, i, f, depth)
+	p.inList = outer
+	return i, ok
 }
 
 // jsonEnd consumes the character c at s[i].

@@ -47,9 +47,6 @@ func (p *parser) parseLogfmt(s string) error {
 	case hasDyno: // elsewhere than on Heroku, "service" is a name
 		p.set(p.names.milliseconds, strings.TrimSuffix(service, "ms"))
 	}
-	if !p.has(roleTime) && !p.has(roleDate) {
-		p.set(p.names.time, p.prefixTime)
-	}
 	return p.finishEvent()
 }
 

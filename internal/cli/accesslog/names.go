@@ -68,7 +68,7 @@ var usualNames = [singleRoles][]string{
 	roleQuery:   strings.Fields(`csuriquery querystring args query urlquery uriquery requestquery`),
 	roleRequest: {"request", "requestline", "httprequest"},
 	roleStatus: strings.Fields(`downstreamstatus statuscode responsecode scstatus httpstatus httpstatuscode responsestatus
-		responsestatuscode httpresponsestatuscode httprequeststatus resstatuscode edgeresponsestatus elbstatuscode status code`),
+		responsestatuscode httpresponsestatuscode httprequeststatus resstatuscode resstatus edgeresponsestatus elbstatuscode status code`),
 	roleDuration: strings.Fields(`requesttime rt duration timetaken latency responsetime elapsed requestduration httprequestlatency`),
 	roleUser:     strings.Fields(`remoteuser clientusername csusername userid user username auth`),
 	roleMessage:  {"log", "message", "msg", "textpayload"},
@@ -111,11 +111,19 @@ const mappedRank = math.MaxUint8
 
 // use is one meaning of a field.
 type use struct {
-	role role
-	rank uint8         // the value with the highest rank wins
-	name string        // of a header, cookie or attribute
-	unit time.Duration // of a duration, or 0 if the name does not tell
-	seen *bool         // for a mapping, set when a line has a value
+	role  role
+	depth uint8         // objects around the usual name
+	rank  uint8         // of the values with the lowest depth, the one with the highest rank wins
+	name  string        // of a header, cookie or attribute
+	unit  time.Duration // of a duration, or 0 if the name does not tell
+	seen  *bool         // for a mapping, set when a line has a value
+}
+
+func (u *use) outranks(other *use) bool {
+	if u.depth != other.depth {
+		return u.depth < other.depth
+	}
+	return u.rank > other.rank
 }
 
 // field is a name in a log, with its meanings. Nested JSON keys form a tree.
@@ -200,7 +208,7 @@ func (n *names) child(parent *field, key string) *field {
 
 // meanings returns the usual meanings of a field and those that mappings give it.
 func (n *names) meanings(path string) []use {
-	uses := usualMeanings(path)
+	uses := nestedMeanings(path)
 	for i, m := range n.mappings {
 		u := use{role: roleAttr, rank: mappedRank, seen: &n.seen[i]}
 		kind, name, _ := strings.Cut(m.Name, ":")
