@@ -13,7 +13,7 @@ func onlyCommands(parent *cobra.Command) {
 		if len(args) == 0 {
 			return nil
 		}
-		near := cmd.SuggestionsFor(args[0])
+		near := suggestions(cmd, args[0])
 		if len(near) == 0 {
 			return usagef("unknown command %q", args[0])
 		}
