@@ -124,13 +124,14 @@ The policy "plan" records what its customers spend.
 Watch it, and kill a node, in the dashboard:
   %s
 
-Try in another shell, with any server of the table that follows:
+Try these in another shell:
   %s
   murmurate members --server %s
   murmurate ring --key me --server %s
+Any node answers: %s
 Ctrl-C ends the demo.
 
-`, len(d.Servers), demoRate, demoHeavy, demoLight, demoPolicy, demoPerKey, d.Dashboard, curlHint(first), first, first)
+`, len(d.Servers), demoRate, demoHeavy, demoLight, demoPolicy, demoPerKey, d.Dashboard, curlHint(first), first, first, strings.Join(d.Servers, " "))
 }
 
 // curlHint is a command line that asks server.
