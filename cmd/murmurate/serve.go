@@ -48,8 +48,9 @@ runs alone on loopback, with a policy named default that allows 100 requests a
 minute for each key.
 
 Settings come from flags, then environment variables (such as MURMURATE_LOG_LEVEL
-for log.level), then the --config FILE. "murmurate config print" shows the result,
-and docs/reference/configuration.md lists the settings. Port 0 picks a free port.
+for log.level), then the --config FILE. No file is read unless you name it.
+"murmurate config print" shows the result, and docs/reference/configuration.md lists
+the settings. Port 0 picks a free port.
 
 Serve prints one line for each listener, and "ready" when it can take requests.
 It logs to standard error. On SIGTERM the node reports not ready and keeps serving

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"os"
+
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
@@ -25,6 +28,26 @@ func (sh *shell) completeSource(cmd *cobra.Command, s *config.Source, args []str
 		s.File = args[0]
 	case !cmd.Flags().Changed("config"):
 		s.File = sh.getenv(envConfig)
+		if s.File == "" {
+			sh.warnOfUnusedFile()
+		}
 	}
 	return nil
+}
+
+// usualFiles are the names that users expect a configuration to be found under.
+var usualFiles = []string{"murmurate.yaml", "murmurate.yml", "murmurate.json", "murmurate.toml"}
+
+// warnOfUnusedFile says how to use a configuration in the current directory. The file is not read
+// by itself, because that would change the policies of nodes that run without it today.
+func (sh *shell) warnOfUnusedFile() {
+	for _, name := range usualFiles {
+		// An empty file may be where the shell is sending this command's output.
+		if info, err := os.Stat(name); err != nil || info.IsDir() || info.Size() == 0 {
+			continue
+		}
+		_, _ = fmt.Fprintf(sh.stderr, "warning: %s is in the current directory, but is not used: to use it, add --config %[1]s or set %[2]s=%[1]s\n",
+			name, envConfig)
+		return
+	}
 }
