@@ -138,6 +138,8 @@ func TestPythonClients(t *testing.T) {
 	need(t, "openssl", err)
 	pytest, err := exec.LookPath("pytest")
 	need(t, "pytest", err)
+	pytest, err = filepath.EvalSymlinks(pytest) // .ci/path has only a link to it
+	need(t, "pytest", err)
 	python := filepath.Join(filepath.Dir(pytest), "python3")
 	err = exec.CommandContext(t.Context(), python, "-c", "import aiohttp, fastapi, flask, urllib3, uvicorn, wsproto").Run()
 	need(t, "the Python packages in .ci/install", err)

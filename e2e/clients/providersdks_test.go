@@ -3,7 +3,6 @@ package clients
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
@@ -20,7 +19,7 @@ func nodeSDKs(t *testing.T) string {
 
 // pythonWithSDKs returns an interpreter that has the SDKs, and what our package needs.
 func pythonWithSDKs(t *testing.T) string {
-	python := filepath.Join(filepath.Dir(harness.Find(t, "uvicorn")), "python3")
+	python := harness.PythonOf(t, "uvicorn")
 	// Importing the SDKs would take seconds.
 	const probe = "import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"
 	if exec.CommandContext(t.Context(), python, "-c", probe, "openai", "anthropic").Run() != nil {

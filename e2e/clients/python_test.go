@@ -3,7 +3,6 @@ package clients
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
@@ -14,7 +13,7 @@ func TestDeployPythonPackage(t *testing.T) {
 	harness.Deployment(t)
 	t.Parallel()
 	harness.Find(t, "openssl")
-	python := filepath.Join(filepath.Dir(harness.Find(t, "pytest")), "python3")
+	python := harness.PythonOf(t, "pytest")
 	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, django, fastapi, flask, flit_core, gevent, gunicorn, httpx, openai, pip, python_multipart, rest_framework, uvicorn, wsproto").Run() != nil {
 		harness.NotInstalled(t, "one of the Python packages in .ci/install")
 	}

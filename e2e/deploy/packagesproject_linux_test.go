@@ -66,7 +66,7 @@ func (p userProject) npmInstall(t *testing.T, registry, options string) {
 // addVirtualEnv creates the directory venv. It inherits pip and the frameworks from the Python of .ci/install.
 func (p userProject) addVirtualEnv(t *testing.T) {
 	t.Helper()
-	python := filepath.Join(filepath.Dir(harness.Find(t, "pytest")), "python3")
+	python := harness.PythonOf(t, "pytest")
 	harness.StdoutOf(t, p.shell(python+" -m venv --system-site-packages --without-pip venv"))
 }
 

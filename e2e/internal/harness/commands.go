@@ -23,6 +23,17 @@ func Find(t *testing.T, name string) string {
 	return ""
 }
 
+// PythonOf returns the Python that has the packages of the named program, such as pytest.
+func PythonOf(t *testing.T, name string) string {
+	t.Helper()
+	// PATH may have only a link to the program, in a folder with another Python.
+	program, err := filepath.EvalSymlinks(Find(t, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(filepath.Dir(program), "python3")
+}
+
 // Run runs a command to its end.
 func Run(t *testing.T, input, name string, args ...string) {
 	t.Helper()
