@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/filesync"
 )
 
 const (
@@ -47,7 +49,7 @@ func linkOrCopy(from, to string) error {
 		return err
 	}
 	_, err = io.Copy(dst, src)
-	err = errors.Join(err, dst.Sync(), dst.Close())
+	err = errors.Join(err, filesync.File(dst), dst.Close())
 	if err != nil {
 		return errors.Join(err, os.Remove(to))
 	}

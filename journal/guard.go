@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/murmurate/murmurate/internal/base/atomicfile"
+	"github.com/murmurate/murmurate/internal/base/filesync"
 	"github.com/murmurate/murmurate/journal/internal/boltfile"
 )
 
@@ -77,5 +78,5 @@ func writeSynced(path string, content []byte) error {
 		return err
 	}
 	_, err = f.WriteAt(content, 0)
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, filesync.File(f), f.Close())
 }

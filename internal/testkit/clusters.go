@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 
+	"github.com/murmurate/murmurate/internal/base/filesync"
 	"github.com/murmurate/murmurate/internal/base/race"
 )
 
@@ -13,9 +14,9 @@ const clusterGCPercent = 300
 
 // TuneForClusters makes it cheaper to run many clusters on virtual time. Call it from TestMain.
 //
-// It collects garbage less often, unless GOGC is set. It also puts t.TempDir in memory where it
-// can, unless GOTMPDIR is set. Syncing a real disk takes no virtual time, and does not affect
-// what a simulated crash leaves behind.
+// It collects garbage less often, unless GOGC is set. Unless GOTMPDIR is set, it also puts t.TempDir
+// in memory, or turns syncs off where it cannot. Syncing a real disk takes no virtual time, and does
+// not affect what a simulated crash leaves behind.
 //
 // It does nothing for benchmarks, which must measure real costs, or under the race detector, for
 // which a slow disk gives more interleavings.
@@ -30,9 +31,18 @@ func TuneForClusters() {
 		debug.SetGCPercent(clusterGCPercent)
 	}
 
-	dir := memoryDir()
-	if dir != "" && os.Getenv("GOTMPDIR") == "" {
-		if err := os.Setenv("GOTMPDIR", dir); err != nil {
+	avoidDiskWaits(memoryDir())
+}
+
+// avoidDiskWaits takes a directory in memory, or "" if there is none.
+func avoidDiskWaits(inMemory string) {
+	switch {
+	case os.Getenv("GOTMPDIR") != "":
+		// The caller has chosen a disk, and gets its real behavior.
+	case inMemory == "":
+		filesync.SkipForTests(true)
+	default:
+		if err := os.Setenv("GOTMPDIR", inMemory); err != nil {
 			panic(err)
 		}
 	}

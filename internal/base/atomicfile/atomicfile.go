@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"github.com/murmurate/murmurate/internal/base/filesync"
 )
 
 // File is an open draft. The caller writes to it, and then calls Commit or Discard instead of Close.
@@ -66,7 +68,7 @@ func create(fs fileSystem, target, draft string) (*File, error) {
 func (f *File) Commit() error {
 	defer f.Discard()
 
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(filesync.File(f.File), f.Close()); err != nil {
 		return err
 	}
 	if err := f.fs.Rename(f.draft, f.target); err != nil {

@@ -6,6 +6,8 @@ import (
 	"os"
 	"runtime"
 	"syscall"
+
+	"github.com/murmurate/murmurate/internal/base/filesync"
 )
 
 // Sync syncs a directory. open is os.Open, or the Open method of an os.Root. It is no error if the
@@ -24,7 +26,7 @@ func Try(open func(name string) (*os.File, error), name string) (refusal, err er
 	if err != nil {
 		return nil, err
 	}
-	err = dir.Sync()
+	err = filesync.File(dir)
 	for _, refused := range []error{errors.ErrUnsupported, fs.ErrPermission, syscall.EINVAL, syscall.EBADF} {
 		if errors.Is(err, refused) {
 			return err, dir.Close()

@@ -14,6 +14,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/murmurate/murmurate/internal/base/filesync"
 )
 
 // Op is a system call that is about to run.
@@ -51,6 +53,7 @@ func Test(t *testing.T, body func(t *testing.T)) {
 		if errno != 0 {
 			t.Skipf("seccomp user notification is not available: %v", errno)
 		}
+		filesync.SkipForTests(false) // a hook cannot fail a sync that is never made
 		go serve(listener)
 		if t.Run("child", body) {
 			syscall.Exit(0) // serve never ends, which TestMain would report as a leak

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/filesync"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
@@ -245,7 +246,7 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 			}
 		}
 		if base.size-synced >= syncBytes {
-			if err := syncData(f.File); err != nil {
+			if err := filesync.Data(f.File); err != nil {
 				return err
 			}
 			synced = base.size

@@ -6,6 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/atomicfile"
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/filesync"
 )
 
 // A segment is preallocated with zeros. Overwriting them changes no file system metadata, which
@@ -92,7 +93,7 @@ func (l *Log) commitLocked(e *encoder) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := syncData(l.active); err != nil {
+		if err := filesync.Data(l.active); err != nil {
 			return err
 		}
 	}
@@ -110,7 +111,7 @@ func (l *Log) commitLocked(e *encoder) (err error) {
 		}
 	}
 
-	if err := syncData(l.active); err != nil {
+	if err := filesync.Data(l.active); err != nil {
 		return err
 	}
 	l.lastLocked().size = end
@@ -132,7 +133,7 @@ func (l *Log) rollBackLocked() error {
 	if err != nil && end < l.allocated {
 		return err
 	}
-	if err := l.active.Sync(); err != nil {
+	if err := filesync.File(l.active); err != nil {
 		return err
 	}
 	l.torn = false

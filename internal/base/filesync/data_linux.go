@@ -1,4 +1,4 @@
-package wal
+package filesync
 
 import (
 	"errors"
@@ -6,7 +6,6 @@ import (
 	"syscall"
 )
 
-// syncData makes a file's content and length durable, but not its times.
 func syncData(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))
