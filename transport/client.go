@@ -9,9 +9,9 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -212,12 +212,7 @@ func (c *Client) Refused() bool {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.reason == reasonOtherPeer
 	}
-	return portRefuses(err)
-}
-
-func portRefuses(err error) bool {
-	const onWindows = syscall.Errno(10061)
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
+	return socketerr.Is(err, socketerr.Refused)
 }
 
 // Close ends the session and fails all calls in flight. It does not wait for them, so it may be

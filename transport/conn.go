@@ -8,10 +8,10 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"syscall"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -88,7 +88,7 @@ func (c *conn) serve() {
 // endedByPeer reports whether err only says that the peer has closed its end, as it does when this node
 // takes the client role. If a reply was still on its way or unread, the peer's system resets the connection.
 func endedByPeer(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || socketerr.Is(err, socketerr.Reset)
 }
 
 // readFrames handles frames until an error occurs. It writes buffered replies when they fill the

@@ -3,16 +3,12 @@ package transport
 import (
 	"errors"
 	"net"
-	"runtime"
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestAResetIsAnOrdinaryEndOfAConnection(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows has other error numbers")
-	}
 	listener := testkit.Value(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { testkit.Must(t, listener.Close()) })
 	peer := testkit.Value(new(net.Dialer).DialContext(t.Context(), "tcp", listener.Addr().String()))

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // refusedWithin is how soon after it has closed the connection the peer's port must refuse, for the
@@ -47,7 +49,7 @@ func (c *Client) noteDialError(err error) {
 	r, answered := errors.AsType[*refusal](err)
 	anotherNode := answered && (r.reason == reasonOtherPeer || r.reason == reasonCluster)
 	justClosed := c.clock.now() < c.fate.refusalCountsUntil
-	if anotherNode || (justClosed && portRefuses(err)) {
+	if anotherNode || (justClosed && socketerr.Is(err, socketerr.Refused)) {
 		c.fate.exited.Store(true)
 	}
 }

@@ -1,13 +1,13 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // TestTermination: a node that is told to end leaves the ring while all are
@@ -30,7 +30,7 @@ func TestTermination(t *testing.T) {
 	defer staying.Stop()
 	atLeaving := harness.Load{Callers: 1}.Start(t, harness.MustSucceed(t, func(i int) error {
 		err := ask(leaving, i)
-		if errors.Is(err, syscall.ECONNREFUSED) {
+		if socketerr.Is(err, socketerr.Refused) {
 			return nil
 		}
 		return err

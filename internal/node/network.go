@@ -8,9 +8,9 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"syscall"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/node/peercert"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -107,7 +107,7 @@ func (o *Options) advertised(listening net.Addr) string {
 // listenError adds to err the name of the setting that holds the address.
 func listenError(err error, setting, addr string) error {
 	where := fmt.Sprintf("Options.%s%s, cluster.%s or --%s", strings.ToUpper(setting[:1]), setting[1:], setting, setting)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if socketerr.Is(err, socketerr.AddressInUse) {
 		return fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", setting, addr, where, err)
 	}
 	return fmt.Errorf("cannot listen on the %s address %s (%s): %w", setting, addr, where, err)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -198,7 +199,7 @@ func (l *Traffic) ask(key string) {
 	err := errNoNode
 	for n := l.next(); n != nil; n = l.next() {
 		a, err = Check(n.HTTP, fmt.Sprintf(l.Body, key))
-		if (!l.diesOf(n, err) && !errors.Is(err, syscall.ECONNREFUSED)) || time.Since(began) > Patience {
+		if (!l.diesOf(n, err) && !socketerr.Is(err, socketerr.Refused)) || time.Since(began) > Patience {
 			break
 		}
 		l.mark(n, false)

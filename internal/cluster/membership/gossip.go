@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/base/tick"
 )
 
@@ -86,8 +85,11 @@ func bindError(ctx context.Context, addr netip.AddrPort, text error) error {
 		cause = text
 	}
 	advice := "is this an address of this host?"
-	if errors.Is(cause, syscall.EADDRINUSE) || strings.Contains(text.Error(), syscall.EADDRINUSE.Error()) {
+	switch {
+	case socketerr.Is(cause, socketerr.AddressInUse), socketerr.Mentions(text, socketerr.AddressInUse):
 		advice = "another program uses it"
+	case socketerr.Is(cause, socketerr.Forbidden):
+		advice = "this process may not use that port"
 	}
 	return fmt.Errorf("cannot listen for gossip on %s: %w (%s; choose another with cluster.gossip or --gossip)", addr, cause, advice)
 }

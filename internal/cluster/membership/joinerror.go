@@ -1,6 +1,10 @@
 package membership
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
+)
 
 // joinExplanations maps fragments of a join error, in lower case, to its likely cause.
 // memberlist keeps causes only as text. The first match applies.
@@ -15,13 +19,6 @@ var joinExplanations = []struct{ fragment, explanation string }{
 	{"could decrypt the message", otherSecret},
 	{"is encrypted and encryption is not configured", onlyPeerEncrypts},
 	{"remote state is not encrypted", onlyNodeEncrypts},
-	{"connection refused", "refuses the connection: nothing listens there"},
-	{"timeout", "does not answer"},
-	{"no route to host", "does not answer"},
-	{"eof", closedUnanswered},
-	{"connection reset", closedUnanswered},
-	{"broken pipe", closedUnanswered},
-	{"closed pipe", closedUnanswered},
 }
 
 const (
@@ -40,6 +37,14 @@ func explainJoin(err error) string {
 		if strings.Contains(text, f.fragment) {
 			return f.explanation
 		}
+	}
+	switch {
+	case socketerr.Mentions(err, socketerr.Refused):
+		return "refuses the connection: nothing listens there"
+	case strings.Contains(text, "timeout"), socketerr.Mentions(err, socketerr.TimedOut), socketerr.Mentions(err, socketerr.Unreachable):
+		return "does not answer"
+	case strings.Contains(text, "eof"), strings.Contains(text, "closed pipe"), socketerr.Mentions(err, socketerr.Reset):
+		return closedUnanswered
 	}
 	return "cannot be joined: " + strings.Join(strings.Fields(err.Error()), " ")
 }

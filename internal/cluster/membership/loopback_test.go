@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -57,7 +57,7 @@ func TestGossipPortInUse(t *testing.T) {
 		t.Fatal("started")
 	}
 	var op *net.OpError
-	if !errors.As(err, &op) || !errors.Is(err, syscall.EADDRINUSE) {
+	if !errors.As(err, &op) || !socketerr.Is(err, socketerr.AddressInUse) {
 		t.Errorf("the cause is lost: %v", err)
 	}
 	for _, want := range []string{l.Addr().String(), "another program", "cluster.gossip", "--gossip"} {

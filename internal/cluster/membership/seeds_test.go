@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -74,6 +75,23 @@ func TestExplainJoin(t *testing.T) {
 		"remote error: No installed keys could decrypt the message": "another cluster.secret",
 		"something\n\tnew":                                          "cannot be joined: something new",
 	} {
+		if got := explainJoin(errors.New(text)); !strings.Contains(got, want) {
+			t.Errorf("%q is explained as %q, want %q", text, got, want)
+		}
+	}
+}
+
+// The guard against a changed label depends on these explanations too.
+func TestExplainJoinWithTheErrorsOfWindows(t *testing.T) {
+	t.Parallel()
+	for errno, want := range map[syscall.Errno]string{
+		10053: closedUnanswered,
+		10054: closedUnanswered,
+		10060: "does not answer",
+		10061: "nothing listens there",
+		10065: "does not answer",
+	} {
+		text := "failed to join 10.0.0.1:7381: " + errno.Error()
 		if got := explainJoin(errors.New(text)); !strings.Contains(got, want) {
 			t.Errorf("%q is explained as %q, want %q", text, got, want)
 		}

@@ -3,7 +3,6 @@ package daemon
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,10 +10,11 @@ import (
 	"net/http/httptest"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // crowd is what a number of clients do, each as fast as it is answered, until
@@ -47,7 +47,7 @@ func startLoad(addr string, reuse bool) *crowd {
 			defer warm()
 			for {
 				switch err := l.connect(request, warm); {
-				case errors.Is(err, syscall.ECONNREFUSED):
+				case socketerr.Is(err, socketerr.Refused):
 					return
 				case err != nil:
 					l.lost <- err
@@ -177,7 +177,7 @@ func TestStopTakesInWhoIsQueued(t *testing.T) {
 		}
 		_ = response.Body.Close()
 	}
-	if _, err := net.DialTimeout("tcp", addr, patience); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := net.DialTimeout("tcp", addr, patience); !socketerr.Is(err, socketerr.Refused) {
 		t.Errorf("a connection after the end: %v, want it refused", err)
 	}
 	if err := f.shutdown(t.Context()); err != nil {

@@ -8,8 +8,9 @@ import (
 	"net/http"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // A listener that is to stop waits for one more connection as long as a
@@ -68,7 +69,7 @@ func bind(ctx context.Context, protocol, addr, change string) (*listener, error)
 	config.SetMultipathTCP(false) // its sockets cannot refuse connections before they close
 	l, err := config.Listen(ctx, "tcp", addr)
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case socketerr.Is(err, socketerr.AddressInUse):
 		return nil, fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", protocol, addr, change, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot listen on the %s address %s (%s): %w", protocol, addr, change, err)

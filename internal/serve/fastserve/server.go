@@ -3,7 +3,6 @@ package fastserve
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"net/http"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/base/socket"
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
 )
@@ -86,7 +86,7 @@ func (s *Server) Serve() error {
 			s.start(accepted)
 		case s.closing.Load():
 			return http.ErrServerClosed
-		case isTemporary(err):
+		case socketerr.IsTemporary(err):
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.opts.HTTP.ErrorLog.Printf("http: Accept error: %v; retrying in %v", err, pause)
 			time.Sleep(pause)
@@ -94,12 +94,6 @@ func (s *Server) Serve() error {
 			return err
 		}
 	}
-}
-
-// isTemporary reports whether Accept may succeed later, as when file descriptors have run out.
-func isTemporary(err error) bool {
-	var t interface{ Temporary() bool }
-	return errors.As(err, &t) && t.Temporary()
 }
 
 // start waits until there is room for a connection, and serves it in a new goroutine.

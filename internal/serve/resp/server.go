@@ -14,6 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/sched"
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
@@ -120,18 +121,17 @@ func (s *Server) Serve(l net.Listener) error {
 	s.mu.Unlock()
 	defer func() { _ = l.Close() }()
 	for !closed {
-		socket, err := l.Accept()
+		accepted, err := l.Accept()
 		if err == nil {
-			s.admit(socket)
+			s.admit(accepted)
 			continue
 		}
 		s.mu.Lock()
 		closed = s.closed
 		s.mu.Unlock()
-		var passing interface{ Temporary() bool } // such as a lack of file descriptors
 		switch {
 		case closed:
-		case errors.As(err, &passing) && passing.Temporary():
+		case socketerr.IsTemporary(err):
 			s.warn("cannot accept a Redis connection", "error", err)
 			time.Sleep(acceptRetry)
 		default:

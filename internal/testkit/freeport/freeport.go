@@ -17,6 +17,8 @@ import (
 	"net"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // The ports for servers are 20000 to 25999. Those for their locks are 26000 to 31999.
@@ -40,6 +42,10 @@ func Reserve(host string) (addr string, release func(), err error) {
 		release, err = reservePort(host, port)
 		if err == nil {
 			return address(host, port), release, nil
+		}
+		taken := socketerr.Is(err, socketerr.AddressInUse) || socketerr.Is(err, socketerr.Forbidden)
+		if !taken {
+			return "", nil, err // every other port would fail too
 		}
 	}
 	return "", nil, fmt.Errorf("no port from %d to %d is free: %w", firstPort, firstPort+numPorts-1, err)

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"syscall"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/socketerr"
 )
 
 // health is the state of an endpoint, best first.
@@ -27,7 +28,7 @@ const (
 func (a *attempt) health() health {
 	timeout, isNet := errors.AsType[net.Error](a.err)
 	switch {
-	case isNet && timeout.Timeout():
+	case isNet && timeout.Timeout(), socketerr.Is(a.err, socketerr.TimedOut):
 		return hung
 	case a.err != nil:
 		return failing
@@ -41,7 +42,7 @@ func (a *attempt) health() health {
 func (p *Pool) setHealthLocked(e *endpoint, result *attempt) {
 	before := e.health
 	e.health = result.health()
-	e.refuses = errors.Is(result.err, syscall.ECONNREFUSED)
+	e.refuses = socketerr.Is(result.err, socketerr.Refused)
 	switch {
 	case before < failing && e.health >= failing:
 		p.options.Logger.Warn("rate limiter node failed", "address", e.name, "error", result.err)
