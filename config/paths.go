@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -13,7 +14,7 @@ var shellSyntax = regexp.MustCompile(`^(~)[\w.-]*(?:/|$)|/(~)(?:/|$)|(?:^|[/_.-]
 // pathHint says what to write instead of the ~ or the variable in path. It
 // returns "" if there is none.
 func pathHint(path string) string {
-	m := shellSyntax.FindStringSubmatch(path)
+	m := shellSyntax.FindStringSubmatch(filepath.ToSlash(path))
 	if m == nil {
 		return ""
 	}

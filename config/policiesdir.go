@@ -20,7 +20,9 @@ func (d *document) policiesDir(set []assignment) string {
 			dir, _ = a.value.(string)
 		}
 	}
-	if dir == "" || filepath.IsAbs(dir) {
+	// On Windows, a path from the root of the current drive does not count as absolute.
+	fromRoot := filepath.IsAbs(dir) || strings.HasPrefix(filepath.ToSlash(dir), "/")
+	if dir == "" || fromRoot {
 		return dir
 	}
 	return filepath.Join(filepath.Dir(d.file), dir)
