@@ -102,7 +102,7 @@ func TestNPMClients(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(releasedSource(t, file), "contrib/npm")
-			testkit.Must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
+			testkit.Symlink(t, tools, filepath.Join(dir, "node_modules"))
 			givePairsDisks(t, filepath.Join(dir, "test/consumer/harness.mjs"))
 			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs"}
 			hasMiddleware := release != "069f779"

@@ -39,6 +39,9 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir)
 	built = filepath.Join(dir, "murmurate")
+	if testkit.OnWindows {
+		built += ".exe"
+	}
 	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", built, "../cmd/murmurate").CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("go build: %v\n%s", err, out))
 	}

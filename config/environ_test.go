@@ -1,8 +1,11 @@
 package config
 
 import (
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestSecretsFromFiles(t *testing.T) {
@@ -59,7 +62,7 @@ func TestBadEnvironment(t *testing.T) {
 		{"short secret in a file", []string{"MURMURATE_CLUSTER_SECRET_FILE=" + short}, []string{
 			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: must have at least 16 bytes, got 3; generate one with: openssl rand -base64 32"}},
 		{"no file, and no fault for the lack of a secret", []string{"MURMURATE_CLUSTER_SECRET_FILE=/no/such/file", "MURMURATE_CLUSTER_GOSSIP=10.0.0.1:7381"}, []string{
-			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: the file /no/such/file cannot be read: no such file or directory"}},
+			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: the file /no/such/file cannot be read: " + testkit.Cause(os.ReadFile("/no/such/file"))}},
 	} {
 		if got, want := faultText(t, Source{Env: c.env}), strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)

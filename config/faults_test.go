@@ -1,9 +1,12 @@
 package config
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestBadFiles(t *testing.T) {
@@ -416,12 +419,9 @@ policies:
 func TestUnreadableFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for file, want := range map[string]string{
-		filepath.Join(dir, "none.yaml"): "no such file or directory",
-		dir:                             "is a directory",
-	} {
+	for _, file := range []string{filepath.Join(dir, "none.yaml"), dir} {
 		got := faultText(t, Source{File: file})
-		want = "FILE: cannot be read: " + want
+		want := "FILE: cannot be read: " + testkit.Cause(os.ReadFile(file))
 		if got != want {
 			t.Errorf("%s: got %s, want %s", file, got, want)
 		}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // tree writes files, by their paths, into a directory of its own. A text that
@@ -21,15 +23,11 @@ func tree(t *testing.T, texts map[string]string) (dir string) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		var err error
 		if to, isLink := strings.CutPrefix(text, "->"); isLink {
-			err = os.Symlink(to, path)
-		} else {
-			err = os.WriteFile(path, []byte(text), 0o600)
+			testkit.Symlink(t, to, path)
+			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	return dir
 }
@@ -67,19 +65,18 @@ func TestPoliciesDir(t *testing.T) {
 		}, "", []string{"a"}},
 		{"of the environment", map[string]string{"c.yaml": "policies_dir: nowhere\n" + main, "p/a.yaml": policyOf("a", "1")}, "p", []string{"main", "a"}},
 	} {
-		dir := tree(t, c.files)
-		s := Source{File: filepath.Join(dir, "c.yaml")}
-		if c.env != "" {
-			s.Env = []string{"MURMURATE_POLICIES_DIR=" + filepath.Join(dir, c.env)}
-		}
-		got, err := Load(s)
-		if err != nil {
-			t.Errorf("%s: %v", c.name, err)
-			continue
-		}
-		if names := policyNames(got); !slices.Equal(names, c.want) {
-			t.Errorf("%s: %q, want %q", c.name, names, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			dir := tree(t, c.files)
+			s := Source{File: filepath.Join(dir, "c.yaml")}
+			if c.env != "" {
+				s.Env = []string{"MURMURATE_POLICIES_DIR=" + filepath.Join(dir, c.env)}
+			}
+			got, err := Load(s)
+			testkit.Must(t, err)
+			if names := policyNames(got); !slices.Equal(names, c.want) {
+				t.Errorf("%q, want %q", names, c.want)
+			}
+		})
 	}
 }
 
@@ -98,6 +95,9 @@ func TestPoliciesDirWithoutFile(t *testing.T) {
 func TestFaultsOfPoliciesDir(t *testing.T) {
 	t.Parallel()
 	const unread = "cannot be read: "
+	noFile := testkit.Cause(os.ReadFile("absent"))
+	noDirectory := testkit.Cause(os.ReadDir("absent"))
+	notADirectory := testkit.Cause(os.ReadDir("policiesdir_test.go"))
 	for _, c := range []struct {
 		name  string
 		files map[string]string
@@ -127,7 +127,7 @@ func TestFaultsOfPoliciesDir(t *testing.T) {
 			"DIR/p/e.yaml:1: a file in policies_dir is one policy: write its settings (name: ...) without policies: around them",
 			"DIR/p/f.yaml: is empty: put a policy there, or remove the file",
 			"DIR/p/g.yaml:3: a second YAML document begins here: merge the two, or give each policy its own file in policies_dir",
-			"DIR/p/i.yaml: " + unread + "no such file or directory",
+			"DIR/p/i.yaml: " + unread + noFile,
 			"DIR/p/j.yaml: " + unread + "not a regular file",
 			"DIR/p/k.yaml:3: limits: a policy needs at least one limit",
 			`DIR/p/k.yaml:4: tiers.by: must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got "ip"`,
@@ -150,24 +150,27 @@ func TestFaultsOfPoliciesDir(t *testing.T) {
 			"DIR/p/a.yaml:2: limits: a policy needs at least one limit",
 		}},
 		{"no directory", map[string]string{"c.yaml": "policies_dir: q\n"}, []string{
-			"DIR/c.yaml:1: policies_dir: the directory DIR/q cannot be read: no such file or directory; it must exist, even if it is empty",
+			"DIR/c.yaml:1: policies_dir: the directory DIR/q cannot be read: " + noDirectory + "; it must exist, even if it is empty",
 		}},
 		{"a file", map[string]string{"c.yaml": "policies_dir: c.yaml\n"}, []string{
-			"DIR/c.yaml:1: policies_dir: the directory DIR/c.yaml cannot be read: not a directory; it must exist, even if it is empty",
+			"DIR/c.yaml:1: policies_dir: the directory DIR/c.yaml cannot be read: " + notADirectory + "; it must exist, even if it is empty",
 		}},
 	} {
-		dir := tree(t, c.files)
-		_, err := Load(Source{File: filepath.Join(dir, "c.yaml")})
-		if err == nil {
-			t.Errorf("%s: no fault", c.name)
-			continue
-		}
-		if got, want := strings.ReplaceAll(err.Error(), dir, "DIR"), strings.Join(c.want, "\n"); got != want {
-			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			dir := tree(t, c.files)
+			_, err := Load(Source{File: filepath.Join(dir, "c.yaml")})
+			if err == nil {
+				t.Fatal("no fault")
+			}
+			got := filepath.ToSlash(strings.ReplaceAll(err.Error(), dir, "DIR"))
+			if want := strings.Join(c.want, "\n"); got != want {
+				t.Errorf("\n got %s\nwant %s", got, want)
+			}
+		})
 	}
 	_, err := Load(Source{Env: []string{"MURMURATE_POLICIES_DIR=/no/such"}})
-	const want = "MURMURATE_POLICIES_DIR: policies_dir: the directory /no/such cannot be read: no such file or directory; it must exist, even if it is empty"
+	want := "MURMURATE_POLICIES_DIR: policies_dir: the directory /no/such cannot be read: " + testkit.Cause(os.ReadDir("/no/such")) +
+		"; it must exist, even if it is empty"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)
 	}

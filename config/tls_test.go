@@ -23,7 +23,7 @@ func TestTLSFiles(t *testing.T) {
 	cert, key := certificate(t)
 	_, otherKey := certificate(t)
 	const missing = "/no/such/file"
-	const unreadable = "the file " + missing + " cannot be read: no such file or directory"
+	unreadable := "the file " + missing + " cannot be read: " + testkit.Cause(os.ReadFile(missing))
 	for _, c := range []struct {
 		name, file string
 		want       []string

@@ -4,7 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // limitOf is a file with one policy, of n a minute.
@@ -119,6 +122,9 @@ func TestWatchSeesEveryChangeOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if strings.Contains(name, "ConfigMap") {
+				testkit.SkipOnWindows(t, "a rename over a link to a directory")
+			}
 			t.Parallel()
 			dir := t.TempDir()
 			var w *Watch
@@ -185,6 +191,7 @@ func TestWatchWaitsForTheEnd(t *testing.T) {
 
 // Of files that are swapped together, all are of one version.
 func TestWhatIsReadWasThereAtOneTime(t *testing.T) {
+	testkit.SkipOnWindows(t, "a rename over a link to a directory")
 	t.Parallel()
 	dir := t.TempDir()
 	for _, do := range []func(string) error{

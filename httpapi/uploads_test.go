@@ -25,6 +25,7 @@ func newUpload() *http.Request {
 func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // on Windows
 	var during []os.DirEntry
 	parse := func(r *http.Request) {
 		if err := r.ParseMultipartForm(10); err != nil {

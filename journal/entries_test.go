@@ -89,6 +89,7 @@ func TestCountersOnADirectoryOfALedger(t *testing.T) {
 }
 
 func TestEntriesWatchTheDisk(t *testing.T) {
+	testkit.SkipOnWindows(t, "the removal of open files")
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -105,6 +106,9 @@ func TestRecordsOutliveTheJournal(t *testing.T) {
 	if got := all(t, j.Bucket(Overrides)); !equal(got, want) {
 		t.Errorf("afterwards %q", got)
 	}
+	if testkit.OnWindows {
+		return // it has no modes
+	}
 	for path, want := range map[string]os.FileMode{dir: 0o700, filepath.Join(dir, logName): 0o700, filepath.Join(dir, logName, "00000001.log"): 0o600} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: %v, %v", path, info.Mode(), err)
@@ -181,8 +185,8 @@ func TestDirectoriesThatCannotBeUsed(t *testing.T) {
 			skip      bool
 		}{
 			{dir: inUse, want: "a data directory of its own"},
-			{dir: file, want: "not a directory"},
-			{dir: readOnly, want: "permission denied", skip: os.Geteuid() == 0}, // root may write anywhere
+			{dir: file, want: syscall.ENOTDIR.Error()},
+			{dir: readOnly, want: "permission denied", skip: os.Geteuid() == 0 || testkit.OnWindows}, // modes do not bind those
 		} {
 			if c.skip {
 				continue

@@ -133,7 +133,9 @@ func TestGuardStopsEarlierReleases(t *testing.T) {
 	db, err := bbolt.Open(f.Name(), 0o600, &bbolt.Options{ReadOnly: true})
 	testkit.Must(t, err)
 	testkit.Must(t, db.Close())
-	debug.SetPanicOnFault(true) // for this goroutine
+
+	testkit.SkipOnWindows(t, "the removal of open files") // the panic leaves the file open
+	debug.SetPanicOnFault(true)                           // for this goroutine
 	defer func() {
 		if recover() == nil {
 			t.Error("bbolt has opened the guard for writing")

@@ -15,6 +15,7 @@ import (
 
 // The removal of the directory is noticed while the process runs, and logged once a minute.
 func TestRemovedDirectoryIsReported(t *testing.T) {
+	testkit.SkipOnWindows(t, "the removal of open files")
 	t.Parallel()
 	for what, take := range map[string]func(dir string) error{
 		"removed": os.RemoveAll,

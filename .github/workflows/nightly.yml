@@ -50,6 +50,7 @@ jobs:
           - e2e/long/suggest
           - e2e/long/upgrade
           - e2e/long/usage
+          - e2e/long/windows
           - e2e/long/years
     runs-on: ubuntu-latest
     timeout-minutes: 360

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -130,13 +131,24 @@ var signals = map[string]os.Signal{"INT": os.Interrupt, "TERM": syscall.SIGTERM,
 // signalNode sends a signal: signal NAME TERM.
 func signalNode(ts *testscript.TestScript, neg bool, args []string) {
 	p := find(ts, neg, args, 2, "signal NAME INT|TERM|HUP|KILL")
+	skipUnlessSendable(ts, args[1])
 	ts.Check(p.cmd.Process.Signal(signals[args[1]]))
+}
+
+type testKey struct{}
+
+// skipUnlessSendable skips the rest of the script if this system cannot send the signal.
+func skipUnlessSendable(ts *testscript.TestScript, signal string) {
+	if signal != "KILL" {
+		testkit.SkipOnWindows(ts.Value(testKey{}).(testing.TB), "SIG"+signal)
+	}
 }
 
 // again sends a signal until the node has ended: again NAME TERM. Those that
 // follow another too soon count as one with it.
 func again(ts *testscript.TestScript, neg bool, args []string) {
 	p := find(ts, neg, args, 2, "again NAME INT|TERM")
+	skipUnlessSendable(ts, args[1])
 	for {
 		_ = p.cmd.Process.Signal(signals[args[1]]) // may have ended
 		select {
@@ -164,8 +176,12 @@ func ended(ts *testscript.TestScript, neg bool, args []string) {
 	case <-time.After(patience):
 		ts.Fatalf("node %s goes on: %s", args[0], p.stderr.String())
 	}
-	if code := fmt.Sprint(p.cmd.ProcessState.ExitCode()); code != args[1] {
-		ts.Fatalf("exit code %s, want %s: %s", code, args[1], p.stderr.String())
+	want := args[1]
+	if want == "-1" && testkit.OnWindows {
+		want = "1" // there, a killed process has an exit code
+	}
+	if code := fmt.Sprint(p.cmd.ProcessState.ExitCode()); code != want {
+		ts.Fatalf("exit code %s, want %s: %s", code, want, p.stderr.String())
 	}
 }
 

@@ -57,6 +57,7 @@ func TestScripts(t *testing.T) {
 				testkit.FullOnly(t)
 			}
 			env.Values[processesKey{}] = processes{}
+			env.Values[testKey{}] = env.T()
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // under the race detector, every command would sleep for a second
 			return nil
 		},

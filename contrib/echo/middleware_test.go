@@ -255,6 +255,7 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // on Windows
 	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey))
 	router.POST("/", func(c *echo.Context) error {
 		if err := c.Request().ParseMultipartForm(1); err != nil {

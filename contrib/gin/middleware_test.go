@@ -218,6 +218,7 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // on Windows
 	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey))
 	router.POST("/", func(c *gin.Context) {
 		if err := c.Request.ParseMultipartForm(1); err != nil {

@@ -130,6 +130,7 @@ func TestQuotaOverrideSurvivesARestart(t *testing.T) {
 // A data directory that is taken away is a condition of readiness, and no reason
 // to take the node away as well.
 func TestRemovedDataDirIsReported(t *testing.T) {
+	testkit.SkipOnWindows(t, "the removal of open files")
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "data")

@@ -44,6 +44,9 @@ func TestLoneNodeReportsLostData(t *testing.T) {
 		"damaged segment": func(dir string) error { return os.Truncate(filepath.Join(dir, "murmurate.wal/00000001.log"), 20) },
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "missing log of format 3" {
+				testkit.SkipOnWindows(t, "symbolic links without a privilege")
+			}
 			synctest.Test(t, func(t *testing.T) {
 				var log testkit.Log
 				c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{monthly}, Logger: slog.New(slog.NewTextHandler(&log, nil))})

@@ -31,6 +31,7 @@ func StartsProcesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+	testkit.SkipOnWindows(t, "signals and a shell")
 	testkit.DependOnRepository(t)
 	testkit.LogCommandOnFailure(t)
 }

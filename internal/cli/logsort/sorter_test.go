@@ -127,7 +127,7 @@ func TestUnusableTemporaryDirectory(t *testing.T) {
 		}
 	}
 	check(New(everything), "")
-	if full, err := os.OpenFile("/dev/full", os.O_RDWR, 0); err == nil {
+	if full, err := os.OpenFile("/dev/full", os.O_RDWR, 0); err == nil && runtime.GOOS != "windows" { // Wine has it too
 		s := New(everything)
 		s.file = full
 		check(s, "no space left")

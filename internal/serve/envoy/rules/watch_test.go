@@ -19,9 +19,8 @@ func names(set *Set) string {
 
 func link(t *testing.T, target, path string) {
 	t.Helper()
-	if err := os.Symlink(target, path+".new"); err != nil {
-		t.Skip("no symbolic links:", err)
-	}
+	testkit.SkipOnWindows(t, "a rename over a link to a directory")
+	testkit.Symlink(t, target, path+".new")
 	testkit.Must(t, os.Rename(path+".new", path))
 }
 
