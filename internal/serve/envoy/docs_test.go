@@ -26,6 +26,7 @@ import (
 	"google.golang.org/protobuf/reflect/protorange"
 
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -46,24 +47,8 @@ var snippetTypes = map[string]proto.Message{
 // validateSnippet parses Envoy's configuration, and validates every message in it. ValidateAll
 // alone does not look into typed_config.
 func validateSnippet(text string) error {
-	var fields map[string]any
-	if err := yaml.Unmarshal([]byte(text), &fields); err != nil {
-		return err
-	}
-	var message proto.Message
-	for key, kind := range snippetTypes {
-		if fields[key] != nil {
-			message = proto.Clone(kind)
-		}
-	}
-	if message == nil {
-		return errors.New("the snippet has no top-level key from snippetTypes")
-	}
-	data, err := json.Marshal(fields)
+	message, err := parseSnippet(text)
 	if err != nil {
-		return err
-	}
-	if err := protojson.Unmarshal(data, message); err != nil {
 		return err
 	}
 	return protorange.Range(message.ProtoReflect(), func(path protopath.Values) error {
@@ -73,6 +58,27 @@ func validateSnippet(text string) error {
 		}
 		return last.Value.Message().Interface().(interface{ ValidateAll() error }).ValidateAll()
 	})
+}
+
+func parseSnippet(text string) (proto.Message, error) {
+	var fields map[string]any
+	if err := yaml.Unmarshal([]byte(text), &fields); err != nil {
+		return nil, err
+	}
+	var message proto.Message
+	for key, kind := range snippetTypes {
+		if fields[key] != nil {
+			message = proto.Clone(kind)
+		}
+	}
+	if message == nil {
+		return nil, errors.New("the snippet has no top-level key from snippetTypes")
+	}
+	data, err := json.Marshal(fields)
+	if err != nil {
+		return nil, err
+	}
+	return message, protojson.Unmarshal(data, message)
 }
 
 func yamlBlocks(t *testing.T, page string) (blocks []string) {
@@ -108,6 +114,51 @@ func TestDocsEnvoySnippetsPassEnvoysValidation(t *testing.T) {
 	if snippets < 4 {
 		t.Errorf("found only %d snippets", snippets)
 	}
+}
+
+// Envoy fails a call beyond a circuit breaker, and both recipes then admit the request uncounted.
+func TestDocsEnvoyRecipesRaiseTheCircuitBreakers(t *testing.T) {
+	t.Parallel()
+	const unreachable = 1_000_000_000
+	for _, page := range []string{"reference/envoy.md", "guides/gateways.md"} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			thresholds := murmurateCluster(t, "../../../docs/"+page).GetCircuitBreakers().GetThresholds()
+			// The filters call with the default priority, which is the zero value.
+			if len(thresholds) != 1 || thresholds[0].GetPriority() != 0 {
+				t.Fatalf("got the thresholds %v, want one for the default priority", thresholds)
+			}
+			got := thresholds[0]
+			if min(got.GetMaxConnections().GetValue(), got.GetMaxPendingRequests().GetValue(), got.GetMaxRequests().GetValue()) < unreachable {
+				t.Errorf("a flood can reach one of %v", got)
+			}
+		})
+	}
+}
+
+// murmurateCluster returns the first cluster named murmurate on a page, which must be valid.
+func murmurateCluster(t *testing.T, page string) *cluster.Cluster {
+	t.Helper()
+	for _, block := range yamlBlocks(t, page) {
+		if !strings.Contains(block, "clusters:") {
+			continue
+		}
+		testkit.Must(t, validateSnippet(block))
+		var clusters []*cluster.Cluster
+		switch message := testkit.Value(parseSnippet(block)).(type) {
+		case *bootstrap.Bootstrap:
+			clusters = message.GetStaticResources().GetClusters()
+		case *bootstrap.Bootstrap_StaticResources:
+			clusters = message.GetClusters()
+		}
+		for _, c := range clusters {
+			if c.GetName() == "murmurate" {
+				return c
+			}
+		}
+	}
+	t.Fatal("the page defines no cluster named murmurate")
+	return nil
 }
 
 func TestDocsValidationReachesNestedTypedConfig(t *testing.T) {
