@@ -19,7 +19,8 @@ type Exemption struct {
 	// path with and without its parameters and dot segments. Wildcards and PathRegex
 	// match no path with an encoded /, %, ? or #, a backslash, a control character,
 	// invalid UTF-8, or a segment that begins with two dots: to some servers
-	// /static/..%2Flogin is /login.
+	// /static/..%2Flogin is /login. Nor does /**/*.css match /login.php/a.css, for
+	// which PHP runs /login.php.
 	Match `yaml:",inline"`
 }
 
@@ -78,8 +79,11 @@ func (e *exemption) matchesOtherForm(v *view) bool {
 	}
 	other := *v
 	other.pathIndex = appPath - v.pathIndex
-	if v.route != nil && v.route.Find(other.paths(), &other.captures) == "" {
-		return false
+	if v.route != nil {
+		other.routed = v.route.Find(other.paths(), &other.captures)
+		if other.routed == "" {
+			return false
+		}
 	}
 	return e.matches(&other)
 }

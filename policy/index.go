@@ -185,17 +185,25 @@ func (x *index) eachCandidate(v *view, f func(policy int) bool) {
 	}
 	first := x.lookupPath(v.url().paths.All()[0])
 	var others [][indexedSegments]bitset
+	if v.url().paths.HasAliases() {
+		others = make([][indexedSegments]bitset, 0, 2) // on the stack, because /a.json is an ordinary path
+		others = x.lookupAliases(others, &v.url().paths)
+	}
 	for _, path := range v.url().paths.All()[1:] {
 		others = append(others, x.lookupPath(path))
 	}
 	for i := range v.url().further {
-		for _, path := range v.url().further[i].All() {
+		readings := &v.url().further[i]
+		for _, path := range readings.All() {
 			others = append(others, x.lookupPath(path))
+		}
+		if readings.HasAliases() {
+			others = x.lookupAliases(others, readings)
 		}
 	}
 	for word := range sets[0] {
 		left := intersect(first[:], word)
-		for i := range others { // any reading may match
+		for i := range others { // any reading or alias may match
 			left |= intersect(others[i][:], word)
 		}
 		left &= intersect(sets, word)
@@ -216,6 +224,15 @@ func (x *index) lookupPath(path string) (sets [indexedSegments]bitset) {
 		if sets[i] == nil {
 			sets[i] = x.segments[i].lookupFolded(segment)
 		}
+	}
+	return sets
+}
+
+// lookupAliases appends to sets the result of lookupPath for each alias of a path.
+func (x *index) lookupAliases(sets [][indexedSegments]bitset, readings *pathmatch.Readings) [][indexedSegments]bitset {
+	var room [3]string
+	for _, alias := range readings.AppendAliases(room[:0]) {
+		sets = append(sets, x.lookupPath(alias))
 	}
 	return sets
 }

@@ -35,9 +35,10 @@ func TestIndexAgreesWithTryingAll(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := request{
-			method:  rapid.SampledFrom([]string{"", "GET", "POST", "PUT", "HEAD"}).Draw(t, "method"),
-			host:    rapid.SampledFrom([]string{"", "A.example.com:80", "b.example.com", "c.example.com", "d"}).Draw(t, "host"),
-			path:    rapid.SampledFrom([]string{"", "/", "/a", "/%61/", "/a/b", "/b", "/b/c", "/c/b", "/c/b/a/b/c", "/a;x", "/a/..;/b", "/c/;x/%61%3B/b"}).Draw(t, "path"),
+			method: rapid.SampledFrom([]string{"", "GET", "POST", "PUT", "HEAD"}).Draw(t, "method"),
+			host:   rapid.SampledFrom([]string{"", "A.example.com:80", "b.example.com", "c.example.com", "d"}).Draw(t, "host"),
+			path: rapid.SampledFrom([]string{"", "/", "/a", "/%61/", "/a/b", "/b", "/b/c", "/c/b", "/c/b/a/b/c", "/a;x", "/a/..;/b", "/c/;x/%61%3B/b",
+				"/a.json", "/index.php", "/index.php/a", "/c/index.php/b.json", "/b/c.php/d", "/a%2Ejson"}).Draw(t, "path"),
 			header:  fields{"X-A": rapid.SampledFrom([]string{"", "1", "2", "3"}).Draw(t, "a"), "X-B": "1"},
 			repeats: several{"X-A": rapid.SliceOfN(rapid.SampledFrom([]string{"1", "2", "3"}), 0, 2).Draw(t, "more")},
 		}

@@ -19,7 +19,8 @@ type Match struct {
 	Host string `json:"host,omitempty" yaml:"host,omitempty"`
 	// Path is a pattern of the normalized path ([NormalPath]). A segment is literal
 	// text, in which * matches any characters; or ** for any number of segments; or
-	// {name} for one segment that a key can use. Empty: any.
+	// {name} for one segment that a key can use. /login also matches /index.php/login
+	// and /login.json, and /login.php matches /login.php/x. Empty: any.
 	Path string `json:"path,omitempty" yaml:"path,omitempty"`
 	// Method lists methods, in upper case. GET includes HEAD. Empty: any.
 	Method []string `json:"method,omitempty" yaml:"method,omitempty"`
@@ -213,7 +214,7 @@ func (c *matcher) matchesPath(v *view) bool {
 	if !c.strict {
 		return c.route(v)
 	}
-	return c.path.MatchStrictly(v.paths())
+	return c.path.MatchStrictly(v.paths(), v.routed)
 }
 
 // route finds the first of v's paths that c matches, and stores it and its captures in v.

@@ -164,7 +164,7 @@ func (r *rules) addressIn(key string) netip.Addr {
 // several blocks, the longest applies.
 func (r *rules) blockIfAnyReadingBlocked(a *Applied, v view, o *MatchOptions) {
 	for _, path := range v.paths().All() {
-		if v.route != nil && !v.route.MatchWithSlash(path, &v.captures) {
+		if v.route != nil && v.route.FindReading(v.paths(), path, &v.captures) == "" {
 			continue
 		}
 		for _, v.choice = range []choice{chooseFirst, chooseLast} {

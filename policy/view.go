@@ -32,7 +32,7 @@ type view struct {
 
 	// The result of the latest path match, from which keys are built.
 	route     *pathmatch.Matcher // nil: it has no path condition, or that failed
-	routed    string             // the reading that it matched
+	routed    string             // the reading or alias that it matched
 	captures  pathmatch.Captures
 	pathIndex int // which of the request's paths it matched; see requestURL.path
 
@@ -88,7 +88,7 @@ func (u *requestURL) path(i int) *pathmatch.Readings {
 }
 
 // addPaths adds the names that the request has in its application.
-func (u *requestURL) addPaths(paths requestinfo.Paths) {
+func (u *requestURL) addPaths(method string, paths requestinfo.Paths) {
 	all := paths.Others
 	if paths.App != "" {
 		all = append([]string{paths.App}, all...)
@@ -96,7 +96,7 @@ func (u *requestURL) addPaths(paths requestinfo.Paths) {
 	}
 	for _, path := range all {
 		var readings pathmatch.Readings
-		readings.Parse(path)
+		readings.Parse(method, path)
 		u.further = append(u.further, readings)
 	}
 	u.rewritten = u.hasAppPath && !strings.HasSuffix(u.paths.Normal(), u.path(appPath).Normal())
@@ -154,12 +154,12 @@ func (v *view) parseURL() {
 		u.host = normalHost(name)
 		u.respelled = true
 	}
-	if u.paths.Parse(path) && u.query == "" {
+	if u.paths.Parse(v.method, path) && u.query == "" {
 		path, _, _ = strings.Cut(path, "#")
 		_, u.query, _ = strings.Cut(path, "?")
 	}
 	if routed, ok := v.Attributes.(requestinfo.Routed); ok {
-		u.addPaths(routed.Paths())
+		u.addPaths(v.method, routed.Paths())
 	}
 }
 
@@ -170,7 +170,8 @@ func (v *view) respelled() bool { return v.method != v.Method() || v.url().respe
 // the host and path, but skips the other rewriting of newView and parseURL.
 func (v *view) asSent() view {
 	l := view{Attributes: v.Attributes, method: v.Method(), cachedURL: requestURL{host: normalHost(v.Host())}, hasURL: true}
-	l.cachedURL.paths.Parse(v.Path())
+	l.cachedURL.paths.Parse(v.method, v.Path())
+	l.routed = v.routed
 	return l
 }
 
@@ -219,7 +220,7 @@ func (v *view) values(s *source) (first string, others []string) {
 		case v.route != nil:
 			return v.route.KeySpelling(v.routed), nil
 		}
-		return v.url().paths.Normal(), nil
+		return v.url().paths.KeyPath(), nil
 	default: // global has no value
 	}
 	return "", nil

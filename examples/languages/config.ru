@@ -44,12 +44,20 @@ class RateLimit
     {
       method: request.request_method,
       host: latin1(request.get_header('HTTP_HOST')),
-      path: latin1(request.path),
+      **paths(latin1(request.path)),
       query: latin1(request.query_string),
       peer: request.get_header('REMOTE_ADDR'),
       headers: header_lines(request.env),
       body: false
     }
+  end
+
+  # Rails routes /users/7.json as /users/7. A node leaves what follows a semicolon out of keys,
+  # and does not let such a path use the exemption of another.
+  def paths(path)
+    return { path: path } unless defined?(ActionDispatch)
+
+    { path: path, app_path: path.sub(%r{(?<!/)\.([^/.]+)/*\z}, ';\1') }
   end
 
   def header_lines(env)

@@ -4,6 +4,9 @@
 // choosing a spelling. So [Readings.Parse] lists every normalized path that some server may read it as.
 // An ordinary path is its own only reading, and parsing it allocates nothing.
 //
-// A policy calls [Matcher.Find], for which one matching reading is enough, and builds its key from
-// the [Captures]. An exemption calls [Matcher.MatchStrictly], which needs all readings to match.
+// A reading can have aliases, which PHP or Rails route to the same handler: /login is one of
+// /index.php/login and of /login.json.
+//
+// A policy calls [Matcher.Find], for which one matching reading or alias is enough, and builds its key
+// from the [Captures]. An exemption calls [Matcher.MatchStrictly], which needs all readings to match.
 package pathmatch

@@ -81,19 +81,30 @@ func (m *Matcher) IsLiteral() bool {
 	return m.regex == nil && !slices.ContainsFunc(m.patterns, func(p *pathPattern) bool { return !p.isLiteral() })
 }
 
-// Find returns the first reading of a request's path that m matches, or "".
+// Find returns the first reading of a request's path, or alias of one, that m matches, or "".
 func (m *Matcher) Find(paths *Readings, kept *Captures) string {
 	for _, path := range paths.All() {
-		if m.MatchWithSlash(path, kept) {
-			return path
+		if found := m.FindReading(paths, path, kept); found != "" {
+			return found
 		}
 	}
 	return ""
 }
 
+// FindReading is like Find for one of the readings in paths.
+func (m *Matcher) FindReading(paths *Readings, path string, kept *Captures) string {
+	switch {
+	case paths.aliased:
+		return m.findAliased(path, paths.aliasesOf(path), kept)
+	case m.matchWithSlash(path, kept):
+		return path
+	}
+	return ""
+}
+
 // MatchStrictly reports whether m matches a request's path however a server reads it. Wildcards and
-// the regular expression match no ambiguous reading.
-func (m *Matcher) MatchStrictly(paths *Readings) bool {
+// the regular expression match no ambiguous reading. found is the result of the policy's Find, or "".
+func (m *Matcher) MatchStrictly(paths *Readings, found string) bool {
 	for _, path := range paths.unsplit() {
 		if !m.IsLiteral() && isAmbiguousPath(path) && !hasDotSegment(path) {
 			return false
@@ -101,13 +112,23 @@ func (m *Matcher) MatchStrictly(paths *Readings) bool {
 		if !m.match(path, new(Captures)) {
 			return false
 		}
+		if !paths.aliased || m.IsLiteral() {
+			continue
+		}
+		if m.matchesBySuffix(path, paths.aliasesOf(path).script) {
+			return false
+		}
+		// Every file's name has a stem, so that matters only if the policy is about the stem.
+		if found == paths.withoutFormat(path) && m.matchesBySuffix(path, found) {
+			return false
+		}
 	}
 	return true
 }
 
-// MatchWithSlash reports whether m matches one reading. It also tries the regular expression with a
+// matchWithSlash reports whether m matches one reading. It also tries the regular expression with a
 // trailing slash, which normalization removes.
-func (m *Matcher) MatchWithSlash(path string, kept *Captures) bool {
+func (m *Matcher) matchWithSlash(path string, kept *Captures) bool {
 	return m.match(path, kept) || (m.regex != nil && m.matchPatterns(path, kept) && path != "/" && m.matchRegex(path+"/", kept))
 }
 
@@ -117,7 +138,7 @@ func (m *Matcher) MatchWithSlash(path string, kept *Captures) bool {
 func (m *Matcher) DropConflicts(paths *Readings, kept *Captures) (dropped bool) {
 	for _, path := range paths.All() {
 		var other Captures
-		if !m.MatchWithSlash(path, &other) || slices.ContainsFunc(other[:], mayBeDotSegment) {
+		if m.FindReading(paths, path, &other) == "" || slices.ContainsFunc(other[:], mayBeDotSegment) {
 			continue
 		}
 		for i := range kept {

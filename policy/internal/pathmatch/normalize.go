@@ -8,7 +8,7 @@ import (
 // Normalize returns the form of a path that patterns match and keys use. The comment of
 // policy.NormalPath has the rules.
 func Normalize(path string) string {
-	if isPlainlyNormal(path) {
+	if normal, _ := isPlainlyNormal(path); normal {
 		return path
 	}
 	return normalizePath(path, resolveAll)
@@ -44,22 +44,25 @@ func normalizePath(path string, form pathForm) string {
 }
 
 // isPlainlyNormal is a fast, conservative test that path is in normal form. It returns
-// false for some normal paths.
-func isPlainlyNormal(path string) bool {
+// false for some normal paths. If it returns true, hasDot says whether path contains a dot.
+func isPlainlyNormal(path string) (normal, hasDot bool) {
 	if len(path) < 2 || path[0] != '/' {
-		return path == "/"
+		return path == "/", false
 	}
 	for i := 1; i < len(path); i++ {
 		switch path[i] {
 		case '%', '?', '#', ';', '\\':
-			return false
-		case '/', '.': // may begin an empty segment or a dot segment
+			return false, false
+		case '.':
+			hasDot = true
+			fallthrough
+		case '/': // may begin an empty segment or a dot segment
 			if path[i-1] == '/' {
-				return false
+				return false, false
 			}
 		}
 	}
-	return path[len(path)-1] != '/'
+	return path[len(path)-1] != '/', hasDot
 }
 
 // appendSegment appends the first segment of path, decoded, to b. rest is the text after

@@ -18,6 +18,10 @@ type Readings struct {
 	split   int // number of readings, at the end, that keep empty segments or treat %2F or a backslash as a slash
 	// dotted is set if some server sees a dot segment. No ordinary client sends one.
 	dotted bool
+
+	aliased      bool  // some reading has aliases
+	mayFetchFile bool  // see the function of this name
+	dotsInFormat int32 // see countDotsInFormat
 }
 
 // emptySegment stands for an empty segment in a reading, so that wildcards match it. It is not
@@ -30,12 +34,15 @@ var (
 	backslashes    = strings.NewReplacer("%5C", "/", "%5c", "/", `\`, "/")
 )
 
-// Parse sets r to the normalized paths that different servers may read path as. It returns false
-// if isPlainlyNormal shows that path is its own only reading.
-func (r *Readings) Parse(path string) (unusual bool) {
+// Parse sets r to the normalized paths that different servers may read a request's path as. It
+// returns false if isPlainlyNormal shows that path is its own only reading.
+func (r *Readings) Parse(method, path string) (unusual bool) {
 	path = cmp.Or(path, "/")
-	if isPlainlyNormal(path) && path[len(path)-1] != '\n' {
+	if normal, hasDot := isPlainlyNormal(path); normal && path[len(path)-1] != '\n' {
 		r.plain[0] = path
+		if hasDot {
+			r.findAliases(method)
+		}
 		return false
 	}
 	r.plain[0] = r.addForms(path)
@@ -55,6 +62,8 @@ func (r *Readings) Parse(path string) (unusual bool) {
 		r.add(normalizePath(strings.Join(segments, "/"), resolveAll))
 	}
 	r.split = len(r.several) - unsplit
+	r.dotsInFormat = countDotsInFormat(path)
+	r.findAliases(method)
 	return true
 }
 

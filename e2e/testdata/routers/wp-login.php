@@ -1,0 +1,4 @@
+<?php
+
+header('Content-Length: 0');
+header('X-Handler: wp-login');
