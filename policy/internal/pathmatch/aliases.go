@@ -21,11 +21,11 @@ type aliases struct {
 
 const indexScript = "/index.php"
 
-// scriptExtensions mark the files that servers run with the rest of the path as PATH_INFO.
-var scriptExtensions = []string{".php", ".php5", ".php7", ".php8", ".phtml", ".cgi", ".fcgi"}
-
 // aliasesOf returns the aliases of one of r's readings.
 func (r *Readings) aliasesOf(path string) (a aliases) {
+	if !r.scripted {
+		return aliases{stem: r.withoutFormat(path)}
+	}
 	start, end := findScript(path)
 	directory := path[:start]
 	rest := path[end:]
@@ -70,11 +70,21 @@ func findScript(path string) (start, end int) {
 	}
 }
 
-func isScript(segment string) bool {
-	extension := segment[strings.LastIndexByte(segment, '.'):]
-	return slices.ContainsFunc(scriptExtensions, func(known string) bool {
-		return len(known) == len(extension) && strings.EqualFold(known, extension)
-	})
+// isScript reports whether servers run a file of this name with the rest of the path as PATH_INFO.
+func isScript(name string) bool {
+	var lower [len("phtml")]byte
+	extension := name[strings.LastIndexByte(name, '.')+1:]
+	if len(extension) > len(lower) {
+		return false
+	}
+	for i := range len(extension) {
+		lower[i] = extension[i] | ('a' - 'A') // leaves digits as they are
+	}
+	switch string(lower[:len(extension)]) {
+	case "php", "php5", "php7", "php8", "phtml", "cgi", "fcgi":
+		return true
+	}
+	return false
 }
 
 func hasPrefixFold(s, prefix string) bool {
@@ -138,15 +148,17 @@ func countDotsInFormat(path string) int32 {
 	return int32(strings.Count(path[dot:], "%2E") + strings.Count(path[dot:], "%2e")) //nolint:gosec // a path is far shorter
 }
 
-// findAliases records whether any reading has an alias.
+// findAliases records whether any reading may have an alias.
 func (r *Readings) findAliases(method string) {
 	r.mayFetchFile = mayFetchFile(method)
 	for _, path := range r.All() {
-		r.aliased = r.aliased || r.aliasesOf(path) != aliases{}
+		_, end := findScript(path)
+		r.scripted = r.scripted || end > 0
+		r.aliased = r.scripted || r.aliased || r.withoutFormat(path) != ""
 	}
 }
 
-// HasAliases reports whether [Readings.AppendAliases] would append anything.
+// HasAliases reports whether [Readings.AppendAliases] may append anything.
 func (r *Readings) HasAliases() bool { return r.aliased }
 
 // AppendAliases appends the aliases of all readings to paths.
@@ -164,7 +176,7 @@ func (r *Readings) AppendAliases(paths []string) []string {
 
 // KeyPath returns the path for the key of a policy that matches every path.
 func (r *Readings) KeyPath() string {
-	if r.aliased {
+	if r.scripted {
 		if a := r.aliasesOf(r.Normal()); a.isIndex {
 			return a.route
 		}

@@ -19,7 +19,8 @@ type Readings struct {
 	// dotted is set if some server sees a dot segment. No ordinary client sends one.
 	dotted bool
 
-	aliased      bool  // some reading has aliases
+	aliased      bool  // some reading may have aliases
+	scripted     bool  // some reading names a script
 	mayFetchFile bool  // see the function of this name
 	dotsInFormat int32 // see countDotsInFormat
 }
