@@ -32,8 +32,12 @@ type KeyStatus struct {
 	// Shared is set if the counters and denials are other clients' too, because the policy's key
 	// is global or the request lacks a part of it.
 	Shared bool
-	// Counters is what a peek returns, or nil if they cannot be read.
+	// Counters is what a peek returns, or nil if they cannot be read. The peek has the costs of DeniedCall,
+	// unless the target's attributes give others. Its DependsOn has "cost" if the last denied call may have
+	// cost more than is left, and a node of release 0.6 has denied it without recording its cost.
 	Counters *Counters
+	// DeniedCall is the key's last denied call. It is nil if that is not known, or if Counters is nil.
+	DeniedCall *DeniedCall
 	// Overrides are the run-time overrides of the key, and then those of its networks.
 	Overrides []RuntimeOverride
 	// Configured is the key's override in the configuration, or nil. It is only for reading.
@@ -41,8 +45,29 @@ type KeyStatus struct {
 	// Denials are the key's recent denials, the latest first.
 	Denials []DenialSeries
 	// Remedies are the changes that together let the key in, once its own run-time block is removed. They delete
-	// no durable or billed usage. If Counters has no verdict, they are those for the limits that denied it lately.
+	// no durable or billed usage. If Counters has no verdict, they are those for DeniedCall, or else for the limits
+	// that denied the key lately.
 	Remedies []Remedy
+}
+
+// DeniedCall is a call that one policy has denied, and what the same call would meet now.
+type DeniedCall struct {
+	// At is when it was denied.
+	At time.Time
+	// Tier is the tier that it had, or empty.
+	Tier string
+	// Limits are those that apply to it now, once the key's own run-time block is removed. There are none
+	// if the key is exempt, or has another block.
+	Limits []CallLimit
+}
+
+// CallLimit is the result of one limit for a [DeniedCall].
+type CallLimit struct {
+	LimitResult
+	// Cost is what the call asks of the limit. In a money limit it is an [Amount].
+	Cost int64
+	// OverMax is set if the call exceeds a [NamedCost.Max], so that no count would admit it.
+	OverMax bool
 }
 
 // Remedy is a change that stops one limit from denying a key.
@@ -53,6 +78,8 @@ type Remedy struct {
 	Limit string
 	// Rate is what to raise the limit to, such as "1100/month".
 	Rate string
+	// Burst is what to raise the limit's burst to, if a higher rate is not enough. It is a count or an amount.
+	Burst string
 }
 
 // DenialSeries describes denials of one key that were alike.

@@ -113,8 +113,10 @@ const maxOverrideVariants = 100
 // counts and overrides that the known facts do not rule out.
 func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, networks []limiter.Limit) {
 	if !k.applied.Blocked && r.isUnlimited(known.tier) {
+		priced := k.applied.Plan
 		r.useTier(&k.applied, known.tier)
 		r.applyOverrides(&k.applied, known.tier, o, known.addr)
+		k.realignCosts(priced) // only the overridden limits apply in this tier
 	}
 	if k.applied.Blocked || k.applied.Unlimited {
 		return
@@ -172,6 +174,21 @@ func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, 
 	if len(overridden) == 0 {
 		k.addOverrideVariants(r, known, networks)
 	}
+}
+
+// realignCosts gives each limit of k the cost that it had in an earlier plan, which had at least those limits.
+func (k *keyLookup) realignCosts(earlier *Plan) {
+	a := &k.applied
+	if a.costs == nil {
+		return
+	}
+	costs := make([]LimitCost, len(a.Plan.policy.Limits))
+	for i := range costs {
+		if j := earlier.policy.limitIndex(a.Plan.policy.Limits[i].Name); j >= 0 {
+			costs[i] = a.costs.limits[j]
+		}
+	}
+	a.costs = &appliedCosts{limits: costs}
 }
 
 // addOccasionalVariants adds the limits that only some checks of the inline policy p bring.

@@ -19,9 +19,24 @@ func (a *Applied) Quote() *Quote {
 // setAmounts charges the price of the request to each money limit for which it gives no amount. v
 // is nil for a check without attributes.
 func (a *Applied) setAmounts(r *rules, v *view, o *MatchOptions) error {
-	if o.Lookup || a.Blocked || a.Unlimited {
+	if o.Lookup || a.Unlimited {
 		return nil
 	}
+	if !a.Blocked {
+		return a.price(r, v, o)
+	}
+
+	// A blocked request is denied even if it has no price. Its amounts only tell an operator whether
+	// the budget would admit it without the block.
+	missingCost := a.missingCost
+	_ = a.price(r, v, o)
+	a.missingCost = missingCost
+	a.costs.quote = nil
+	return nil
+}
+
+// price is setAmounts for a request that must have a price.
+func (a *Applied) price(r *rules, v *view, o *MatchOptions) error {
 	p := r.policy()
 	var e estimate
 	if r.prices != nil {

@@ -78,6 +78,7 @@ type keyStatus struct {
 	Shared      bool             `json:"shared"`
 	Durable     bool             `json:"durable"`
 	Counters    *nestedCounters  `json:"counters"` // nil: they cannot be read
+	DeniedCall  *deniedCall      `json:"denied_call"`
 	Overrides   []overrideStatus `json:"overrides"`
 	Denials     []denialSeries   `json:"denials"`
 	Remedies    []policy.Remedy  `json:"remedies"` // nil: the node is of an earlier release
@@ -172,6 +173,7 @@ func (s *keyStatus) stateText(w *strings.Builder) {
 		if i := slices.IndexFunc(c.Limits, func(l limitOutcome) bool { return l.Cooling && !l.paused() }); i >= 0 {
 			fmt.Fprintf(w, "banned: this key is in a cooldown; retry %s\n", after(c.Limits[i].RetryAfterMS))
 		}
+		s.callText(w)
 	}
 	for i := range s.Overrides {
 		o := &s.Overrides[i]

@@ -108,6 +108,18 @@ func (d *desk) usage(r policy.Request) map[string]int64 {
 	return used
 }
 
+// costs returns what r costs in each limit, by the limit's name in a usage list.
+func (d *desk) costs(r policy.Request) map[string]int64 {
+	d.t.Helper()
+	applied, err := d.node.Policies().Apply(nil, &r, policy.MatchOptions{})
+	testkit.Must(d.t, err)
+	costs := make(map[string]int64)
+	for _, charge := range applied[0].Charges(nil) {
+		costs[charge.Limit.Name] = charge.Cost
+	}
+	return costs
+}
+
 func oneLine(name, key string, limits ...limiter.Limit) policy.Request {
 	limits = slices.Clone(limits)
 	for i := range limits {
@@ -286,7 +298,8 @@ func TestWhyLogsNothing(t *testing.T) {
 }
 
 // A verdict of why agrees with the next check. A command that it advises lets the user in, deletes no durable
-// usage, and stops billing only if the output says so.
+// usage, and stops billing only if the output says so. That also holds for calls with costs, amounts and prices,
+// and for limits with count_from.
 func TestWhyAgreesWithTheNextCheck(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(testkit.Pick(t, 3, 30)) {
@@ -305,6 +318,17 @@ func TestWhyAgreesWithTheNextCheck(t *testing.T) {
 					users = append(users,
 						policy.Request{Policy: name, Key: fmt.Sprintf("user-%d-%d", i, j), Tier: oneOf(g, tiers...)},
 						oneLine(name, fmt.Sprintf(oneOf(g, "+1555%d%d", "203.0.%d.%d"), i, j), oneOf(g, rates...)...))
+				}
+			}
+			for i := range kinds {
+				name := "m" + strconv.Itoa(i)
+				text, call := g.meteredPolicy(name)
+				policies = append(policies, text)
+				rates := [][]limiter.Limit{g.rates(), g.rates(), g.rates()}[:1+g.IntN(3)]
+				for j := range usersPerKind {
+					inline := oneLine(name, fmt.Sprintf("caller-%d-%d", i, j), oneOf(g, rates...)...)
+					inline.Cost = 1 + g.Int64N(4)
+					users = append(users, call(fmt.Sprintf("customer-%d-%d", i, j)), inline)
 				}
 			}
 
@@ -347,7 +371,9 @@ func checkWhy(d *desk, r policy.Request) (hadVerdict, hadAdvice bool) {
 	hadVerdict = len(status.Counters.DependsOn) == 0
 
 	passes := d.admitted(r, 1) == 1
-	if hadVerdict && status.Counters.Allowed != passes {
+	// Only a denial tells why what the calls of a key cost.
+	knowsCost := (r.Cost <= 1 && r.Costs == nil) || len(status.Denials) > 0
+	if hadVerdict && (knowsCost || passes) && status.Counters.Allowed != passes {
 		t.Errorf("%s in tier %q: the next check passes: %v, but:\n%s", r.Key, r.Tier, passes, output)
 	}
 	if passes {
@@ -360,6 +386,10 @@ func checkWhy(d *desk, r policy.Request) (hadVerdict, hadAdvice bool) {
 	}
 
 	output = d.run("why", r.Key) // that denial may have begun a ban
+	isBlocked := strings.Contains(output, "blocked by an override")
+	if strings.Contains(output, "allowed:") || (strings.Contains(output, "fits its limits") && !isBlocked) {
+		t.Errorf("%s in tier %q is denied, but:\n%s", r.Key, r.Tier, output)
+	}
 	before := d.usage(r)
 	if d.follow(output) == 0 {
 		t.Errorf("%s in tier %q is denied, but there is no advice:\n%s", r.Key, r.Tier, output)
@@ -370,8 +400,9 @@ func checkWhy(d *desk, r policy.Request) (hadVerdict, hadAdvice bool) {
 		return hadVerdict, true
 	}
 	after := d.usage(r)
+	costs := d.costs(r)
 	for limit, used := range before {
-		billed := after[limit] == used+1
+		billed := after[limit] == used+costs[limit]
 		if !billed && (after[limit] != used || !strings.Contains(output, "stops billing")) {
 			t.Errorf("%s: the usage of %s went from %d to %d after:\n%s", r.Key, limit, used, after[limit], output)
 		}

@@ -159,6 +159,9 @@ func (r remedy) letIn(a *advice, s *keyStatus) {
 	}
 	if len(raises) > 0 {
 		a.commands = append(a.commands, r.raise(s, raises, canUnblock))
+		if s.lacksCost() {
+			a.notes = append(a.notes, "The cost of the denied call is not known, so a lower limit in policy "+printable(s.Policy)+" may be enough, or a higher one needed.")
+		}
 	}
 }
 
@@ -175,7 +178,11 @@ func (r remedy) reset(s *keyStatus, limit string) string {
 func (r remedy) raise(s *keyStatus, raises []policy.Remedy, unblocked bool) string {
 	args := []string{"override", "set", r.keyIn(s), "--policy", s.Policy}
 	for _, change := range raises {
-		args = append(args, "--limit", printable(change.Limit+"="+change.Rate))
+		limit := change.Limit + "=" + change.Rate
+		if change.Burst != "" {
+			limit += ",burst=" + change.Burst
+		}
+		args = append(args, "--limit", printable(limit))
 	}
 
 	expires := "1h"

@@ -16,6 +16,8 @@ import (
 type policyKey struct {
 	target policy.Target
 	set    *policy.Set
+	// inline is the policy from which set was made, or nil for a configured one.
+	inline *policy.Inline
 	// unlisted is set for an inline policy whose limits no member knows.
 	unlisted bool
 	// spellings has each form in which checks may have given the key. An exempt request has none.
@@ -110,6 +112,7 @@ func (n *Node) keyInInline(p *policy.Inline, t policy.Target) (policyKey, error)
 	}
 	t.Policy = p.Name
 	k, err := n.keyIn(set, t)
+	k.inline = p
 	k.unlisted = len(p.Limits) == 0
 	return k, err
 }

@@ -104,11 +104,7 @@ func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Repo
 		}
 	}
 	if !k.unlisted {
-		s.Counters = n.countersOf(ctx, k)
-	}
-	if s.Counters != nil {
-		n.doubtUnseenBlock(k, &s)
-		s.Remedies = n.remediesOf(ctx, k, &s)
+		n.judge(ctx, k, &s, history.LastCall(k.spellings))
 	}
 	s.Fingerprint = n.fingerprintInUse(ctx, k, &s, history)
 	return s
@@ -134,9 +130,73 @@ func (n *Node) doubtUnseenBlock(k *policyKey, s *policy.KeyStatus) {
 	}
 }
 
-// countersOf returns nil unless an owner or a share has read the counters.
-func (n *Node) countersOf(ctx context.Context, k *policyKey) *policy.Counters {
-	c, err := n.engine.PeekIn(ctx, k.set, &k.target)
+// judge sets the counters, the denied call and the remedies of s, unless the counters cannot be read.
+// s has its denials and overrides.
+func (n *Node) judge(ctx context.Context, k *policyKey, s *policy.KeyStatus, recorded *denials.Call) {
+	options := *n.index.MatchOptions(true)
+	costUnknown := lacksCost(s.Denials, recorded)
+	if costUnknown {
+		recorded = nil // it is not the last one
+	}
+
+	asked, isDescribed := k.describedTrial()
+	again := asked.withCostsOf(recorded)
+	if !isDescribed {
+		asked = again
+	}
+	s.Counters = n.peekAt(ctx, &asked, options)
+	if s.Counters == nil {
+		return
+	}
+	n.doubtUnseenBlock(k, s)
+
+	p, _ := k.set.Policy(s.Policy) // keyIn has found it
+	e := evidence{policy: p, history: s.Denials, now: time.Now(), costs: asked.costs}
+	c := s.Counters
+	if i := slices.IndexFunc(s.Overrides, isOwnBlock); i >= 0 && c.Decision.Denied() {
+		// A block hides the counters, which may deny the key too.
+		options = n.index.MatchOptionsWithout(s.Policy, k.fingerprints(), s.Overrides[i].Override.Layer)
+		c = n.peekAt(ctx, &asked, options)
+		if c == nil {
+			return
+		}
+		e.blocked = true
+	}
+
+	if recorded != nil {
+		repeated := c
+		if isDescribed || len(c.DependsOn) > 0 {
+			again = again.withLimitsOf(recorded, c.DependsOn)
+			repeated = n.peekAt(ctx, &again, options)
+		}
+		if repeated == nil {
+			return
+		}
+		s.DeniedCall = again.deniedCall(recorded, repeated)
+		if !isDescribed {
+			c = repeated
+		}
+	}
+
+	found := e.obstacles(c)
+	if costUnknown && !isDescribed && !overriddenSince(s, s.Denials[0].Last) {
+		found = append(e.doubtUnknownCost(c), found...) // first, because its remedy leaves more room
+	}
+	if !p.Shadow {
+		s.Remedies = remediesFor(p, c, found)
+	}
+}
+
+func isOwnBlock(o policy.RuntimeOverride) bool { return o.Override.Blocked && o.Network == "" }
+
+// overriddenSince reports whether an override of s was set after the given time.
+func overriddenSince(s *policy.KeyStatus, at time.Time) bool {
+	return slices.ContainsFunc(s.Overrides, func(o policy.RuntimeOverride) bool { return o.Created.After(at) })
+}
+
+// peekAt returns what t would meet, or nil unless an owner or a share has read the counters.
+func (n *Node) peekAt(ctx context.Context, t *trial, options policy.MatchOptions) *policy.Counters {
+	c, err := n.engine.PeekWith(ctx, t.set, &t.key.target, options, t.assumed)
 	source := c.Decision.Source
 	if errors.Is(err, policy.ErrInput) || source == limiter.SourceFailOpen || source == limiter.SourceFailClosed {
 		return nil

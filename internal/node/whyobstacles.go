@@ -14,13 +14,15 @@ import (
 type obstacle struct {
 	policy.LimitResult
 	limit limiter.Limit
+	cost  cost
 	// highest is the highest count that the key may have instead. An override must not be lower.
 	highest int64
 }
 
-func newObstacle(l *policy.LimitResult) obstacle {
-	limit, _ := l.Definition() // a peek defines its limits
-	return obstacle{LimitResult: *l, limit: limit}
+// lacksRoom reports whether too little is left of o's limit for the call.
+func (o *obstacle) lacksRoom() bool {
+	all, speaksForChain := o.Combined()
+	return speaksForChain && !o.Soft && (o.cost.overMax || all.Remaining < o.cost.units)
 }
 
 // evidence is what is known of a key besides its counters. Without a verdict, it shows which limits the key has.
@@ -28,8 +30,15 @@ type evidence struct {
 	policy  *policy.Policy
 	history []policy.DenialSeries
 	now     time.Time
+	// costs are those of the call that must be admitted.
+	costs costs
 	// blocked is set if a block has kept the limits from denying the key, so that history says nothing of them.
 	blocked bool
+}
+
+func (e *evidence) newObstacle(l *policy.LimitResult) obstacle {
+	limit, _ := l.Definition() // a peek defines its limits
+	return obstacle{LimitResult: *l, limit: limit, cost: e.costs[limit.Name]}
 }
 
 // obstacles returns the limits of c that deny the key or, without a verdict, that probably do.
@@ -39,7 +48,7 @@ func (e *evidence) obstacles(c *policy.Counters) (found []obstacle) {
 		l := &c.Decision.Limits[i]
 		isCertain := hasVerdict || l.Cooling // a ban or a pause applies in every tier
 		if !l.Allowed && isCertain {
-			found = append(found, newObstacle(l))
+			found = append(found, e.newObstacle(l))
 		}
 	}
 	if hasVerdict {
@@ -65,7 +74,7 @@ func (e *evidence) spentLimits(c *policy.Counters) (found []obstacle) {
 		if l.Allowed || !mayApply(l) {
 			continue
 		}
-		o := newObstacle(&l.LimitResult)
+		o := e.newObstacle(&l.LimitResult)
 		for j := range c.InUse {
 			other := &c.InUse[j]
 			isConfiguredCount := other.Name == l.Name && other.CountFrom == ""
@@ -88,7 +97,7 @@ func (e *evidence) deniedTiers(c *policy.Counters) (tiers []string, denied bool)
 		if l.Allowed {
 			continue
 		}
-		o := newObstacle(&l.LimitResult)
+		o := e.newObstacle(&l.LimitResult)
 		admitsInAnother := slices.ContainsFunc(c.InUse, func(other policy.ConditionalResult) bool { return other.Name == l.Name && other.Allowed })
 		// A key that has used more than a rate allows has another rate. A quota can be overdrawn, though.
 		fits := l.Excess == 0 || !admitsInAnother || decide.KeepsUsage(o.limit)
@@ -107,10 +116,10 @@ func (e *evidence) closedLimits(c *policy.Counters) (found []obstacle) {
 		limits = append(limits, e.policy.Tiers.Sets[i].Limits...)
 	}
 	for _, limit := range limits {
-		o := obstacle{limit: limit}
+		o := obstacle{limit: limit, cost: e.costs[cmp.Or(limit.Name, e.policy.Name)]}
 		o.Window = limit.Period
 		wasAdmitted := slices.ContainsFunc(c.InUse, func(l policy.ConditionalResult) bool {
-			return newObstacle(&l.LimitResult).limit.Name == limit.Name
+			return e.newObstacle(&l.LimitResult).limit.Name == limit.Name
 		})
 		if limit.Count == 0 && !wasAdmitted && e.deniedLately(&o) {
 			found = append(found, o)

@@ -2,10 +2,9 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"slices"
-	"time"
 
+	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
@@ -19,32 +18,6 @@ const (
 	actionExempt = "exempt"
 )
 
-// remediesOf returns policy.KeyStatus.Remedies. s has counters.
-func (n *Node) remediesOf(ctx context.Context, k *policyKey, s *policy.KeyStatus) []policy.Remedy {
-	p, _ := k.set.Policy(s.Policy) // keyIn has found it
-	if p.Shadow {
-		return nil
-	}
-
-	c := s.Counters
-	e := evidence{policy: p, history: s.Denials, now: time.Now()}
-	isOwnBlock := func(o policy.RuntimeOverride) bool { return o.Override.Blocked && o.Network == "" }
-	if i := slices.IndexFunc(s.Overrides, isOwnBlock); i >= 0 && !c.Decision.Allowed {
-		// A block hides the counters, which may deny the key too.
-		options := n.index.MatchOptionsWithout(s.Policy, k.fingerprints(), s.Overrides[i].Override.Layer)
-		beneath, err := n.engine.PeekWith(ctx, k.set, &k.target, options)
-		if err != nil {
-			return nil
-		}
-		c = &beneath
-		e.blocked = true
-	}
-	if slices.ContainsFunc(c.Decision.Limits, isBlocked) { // by the configuration, or with its network
-		return []policy.Remedy{{Action: actionExempt}}
-	}
-	return remediesFor(p, c, e.obstacles(c))
-}
-
 // isBlocked reports whether l has no units left although none are in use, as only a block causes.
 func isBlocked(l policy.LimitResult) bool {
 	return !l.Allowed && l.Source.Whole() && l.Capacity > 0 && l.Remaining == 0 && l.ResetAfter == 0
@@ -53,6 +26,9 @@ func isBlocked(l policy.LimitResult) bool {
 // remediesFor returns what to change so that none of the limits in denying denies.
 func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (remedies []policy.Remedy) {
 	exempt := []policy.Remedy{{Action: actionExempt}}
+	if slices.ContainsFunc(c.Decision.Limits, isBlocked) { // by the configuration, or with its network
+		return exempt
+	}
 	add := func(r policy.Remedy) {
 		isSame := func(other policy.Remedy) bool { return other.Action == r.Action && other.Limit == r.Limit }
 		if !slices.ContainsFunc(remedies, isSame) {
@@ -72,20 +48,28 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 		}
 
 		resettable := !decide.KeepsUsage(limit)
-		tooSmall := l.Capacity == 0 || (l.RetryAfter == limiter.Never && !l.Lifetime)
-		switch {
-		case l.Paused():
+		if l.Paused() {
 			paused = true
 			if resettable {
 				endsPause = []policy.Remedy{reset}
 			}
+			if !l.lacksRoom() {
+				continue
+			}
+		}
+
+		banned := l.Cooling && !l.Paused()
+		tooSmall := l.Capacity < max(l.cost.units, 1) || (l.RetryAfter == limiter.Never && !l.Lifetime)
+		switch {
+		case l.cost.fitsNoLimit():
+			return exempt
 		case resettable && !tooSmall:
 			add(reset)
-		case l.Cooling && !resettable, limit.Algorithm == limiter.Concurrency:
+		case banned && !resettable, limit.Algorithm == limiter.Concurrency:
 			return exempt // a higher count does not end a ban
 		default:
-			add(policy.Remedy{Action: actionRaise, Limit: name, Rate: raisedRate(l, c.Decision.Cost)})
-			if l.Cooling {
+			add(raise(l, name))
+			if banned {
 				add(reset)
 			}
 		}
@@ -112,13 +96,22 @@ func hasKeptUsage(p *policy.Policy, c *policy.Counters) bool {
 	return slices.ContainsFunc(limits, decide.KeepsUsage)
 }
 
-// raisedRate returns a rate that leaves the key a tenth of its limit, and at least one request of the given cost.
-func raisedRate(l *obstacle, cost int64) string {
+// raise returns the remedy that leaves the key a tenth of its limit, and at least room for the call.
+func raise(l *obstacle, name string) policy.Remedy {
 	limit := l.limit
 	used, _ := l.Used()
-	spent := max(used+l.Excess, limit.Count)
-	room := max(limit.Count/10, cost, 1)
-	limit.Count = min(max(spent+room, l.highest), limiter.MaxCount)
+	used += l.Excess
+	room := max(limit.Count/10, l.cost.units, 1)
+	limit.Count = min(max(max(used, limit.Count)+room, l.highest), limiter.MaxCount)
+
+	// A token bucket grows with its rate, but the length of a queue does not.
+	needed := min(used+l.cost.units, limiter.MaxCount)
+	queueIsShort := algos.Of(limit.Algorithm).Queues && limit.Capacity() < needed
+	limit.Burst = 0
+	if queueIsShort {
+		limit.Burst = needed
+	}
+
 	spec := policy.SpecOf(&limit)
-	return spec.Get("count") + "/" + spec.Period
+	return policy.Remedy{Action: actionRaise, Limit: name, Rate: spec.Get("count") + "/" + spec.Period, Burst: spec.Get("burst")}
 }

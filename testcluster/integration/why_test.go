@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -55,6 +56,44 @@ func TestWhyMergesAndErasesTheDenialsOfAllMembers(t *testing.T) {
 		expectDenials(t, admin, "192.0.2.1", want)
 		testkit.Value(admin.Erase(t.Context(), policy.Target{Policy: "inline:login", Key: "192.0.2.1"}))
 		expectDenials(t, admin, "192.0.2.1", "")
+	})
+}
+
+func TestWhyAtEveryNodeExplainsTheLastDeniedCall(t *testing.T) {
+	const policies = `
+- name: api
+  limits:
+    - {name: rate, algorithm: token_bucket, rate: 1000/day}
+    - {name: budget, algorithm: quota, rate: 10/month, unit: usd}
+`
+	runPlans(t, 3, policies, func(t *testing.T, c *planCluster) {
+		c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
+		c.Await(time.Minute, "sessions", c.Connected)
+		admits := func(n *testcluster.Node, key string, dollars int64) bool {
+			costs := policy.Costs{}.WithAmount("usd", policy.Amount(dollars*1_000_000))
+			return testkit.Value(n.Check(t.Context(), policy.Request{Policy: "api", Key: key, Cost: 300, Costs: &costs})).Allowed
+		}
+
+		for i, denying := range c.Nodes() {
+			key := "acme" + strconv.Itoa(i)
+			for range 3 {
+				admits(c.first(), key, 3)
+			}
+			admits(c.first(), key, 7)
+			time.Sleep(time.Millisecond)
+			admits(denying, key, 3)
+			admits(denying, key, 3) // from its cache, if it has one
+
+			want := []policy.Remedy{{Action: "reset", Limit: "rate"}, {Action: "raise", Limit: "budget", Rate: "13/month"}}
+			for _, asked := range c.Nodes() {
+				s := testkit.Value(asked.Why(t.Context(), policy.Target{Key: key})).Policies[0]
+				limits := s.DeniedCall.Limits
+				hasCosts := limits[0].Cost == 300 && limits[1].Cost == 3_000_000 && limits[1].Remaining == 1_000_000
+				if s.Counters.Decision.Allowed || !hasCosts || !slices.Equal(s.Remedies, want) {
+					t.Errorf("denied at %s, asked at %s: %+v, with %+v", denying.Name(), asked.Name(), s, limits)
+				}
+			}
+		}
 	})
 }
 

@@ -17,6 +17,7 @@ export type TopKey = TopList['keys'][number];
 export type UsagePage = Schemas['UsagePage'];
 export type UsageRow = UsagePage['rows'][number];
 export type Why = Schemas['KeyReport'];
+export type DeniedCall = NonNullable<Why['policies'][number]['denied_call']>;
 export type Denial = Why['policies'][number]['denials'][number];
 
 /** Finding is what a look-up found in one policy. Without admin access, it has only the counters. */

@@ -15,7 +15,48 @@ func (e *Engine) rememberDenial(r *policy.Request, p *part, d *policy.Decision, 
 		return
 	}
 	key := denials.Key{Policy: p.applied.Plan.Namespace(), Inline: r.Limit != nil, Fingerprint: p.fingerprint}
-	e.options.History.Add(&key, kindOf(p.applied, d), now)
+	kind := kindOf(p.applied, d)
+	if p.applied.CooldownOnly {
+		e.options.History.Add(&key, kind, now)
+		return
+	}
+	var buf [usualLimits]denials.Charge
+	e.options.History.AddCall(&key, kind, tierOf(p.applied), appendAsked(buf[:0], p), now)
+}
+
+// usualLimits is how many limits a denial can have without an allocation.
+const usualLimits = 4
+
+// appendAsked appends what p has asked of each limit.
+func appendAsked(asked []denials.Charge, p *part) []denials.Charge {
+	charges := p.call.Charges
+	if !p.counts { // a blocked key makes no call
+		var buf [usualLimits]limiter.Charge
+		charges = p.applied.Charges(buf[:0])
+	}
+	costs := p.applied.LimitCosts()
+	for i := range charges {
+		c := &charges[i]
+		one := denials.Charge{Limit: c.Limit.Name, Tag: c.Tag, Count: c.Limit.Count, Burst: c.Limit.Burst, Cost: c.Cost}
+		if costs != nil && c.Cost > costs[i].Units { // the charge was inflated, so that any count denies it
+			one.Cost = costs[i].Units
+			one.OverMax = true
+		}
+		one.Free = c.Limit.Soft && !p.applied.Plan.Policy().Limits[i].Soft
+		asked = append(asked, one)
+	}
+	return asked
+}
+
+// tierOf returns a.Tier as the policy has it, because a.Tier may point into the caller's buffer.
+func tierOf(a *policy.Applied) string {
+	sets := a.Plan.Policy().Tiers.Sets
+	for i := range sets {
+		if sets[i].Name == a.Tier {
+			return sets[i].Name
+		}
+	}
+	return ""
 }
 
 func kindOf(a *policy.Applied, d *policy.Decision) denials.Kind {

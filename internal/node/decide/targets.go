@@ -88,11 +88,20 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 
 // PeekIn is PeekTarget for a caller that has the set of t's policy.
 func (e *Engine) PeekIn(ctx context.Context, set *policy.Set, t *policy.Target) (policy.Counters, error) {
-	return e.PeekWith(ctx, set, t, *e.options.Overrides.MatchOptions(true))
+	return e.PeekWith(ctx, set, t, *e.options.Overrides.MatchOptions(true), Assumed{})
 }
 
-// PeekWith is PeekIn under the run-time overrides that options finds.
-func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target, options policy.MatchOptions) (policy.Counters, error) {
+// Assumed is what a peek takes for granted about a call, in addition to its target. All fields are optional.
+type Assumed struct {
+	// Costs replace the costs that the policy gives the call.
+	Costs policy.Costs
+	// Tier and Counts are as in policy.Target, but may go with any attributes.
+	Tier   string
+	Counts map[string]int64
+}
+
+// PeekWith is PeekIn under the run-time overrides that options finds, for a call as it is assumed.
+func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target, options policy.MatchOptions, assumed Assumed) (policy.Counters, error) {
 	lookups, err := e.lookupsWith(set, t, options)
 	if err != nil {
 		return policy.Counters{}, err
@@ -100,8 +109,15 @@ func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target
 	var requests []policy.Request
 	for i := range lookups {
 		if l := &lookups[i]; l.shown {
-			requests = append(requests, l.request)
+			r := l.request
+			r.Costs = &assumed.Costs
+			requests = append(requests, r)
 		}
+	}
+	known := *t
+	known.Tier = cmp.Or(assumed.Tier, t.Tier)
+	if len(assumed.Counts) > 0 {
+		known.Counts = &assumed.Counts
 	}
 
 	var failure error
@@ -112,7 +128,7 @@ func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target
 	}
 
 	networks := e.options.Overrides.Limits(t.Policy, limiter.Subject{})
-	c, err := set.Lookup(t, requests, options, networks, peek)
+	c, err := set.Lookup(&known, requests, options, networks, peek)
 	if err != nil {
 		return policy.Counters{}, err
 	}

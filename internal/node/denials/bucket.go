@@ -46,6 +46,17 @@ type entry struct {
 	policy      string
 	latest      series // apart from the others, so that a new key allocates nothing
 	earlier     []series
+	call        *Call // the last one that was denied, or nil
+}
+
+func (e *entry) noteCall(c *Call) {
+	if len(c.Charges) == 0 {
+		return
+	}
+	if e.call == nil {
+		e.call = new(Call)
+	}
+	e.call.set(c)
 }
 
 func tagOf(k *Key) uint16         { return uint16(k.Fingerprint.Hi) }
@@ -81,7 +92,7 @@ func (b *bucket) isFlooded(now uint32) bool {
 func recentPlace(turn uint8) int { return keptPlaces + int(turn%recentPlaces) }
 
 func (b *bucket) add(d *denial) {
-	k, kind, at := &d.key, d.kind, d.at
+	k, kind, at := &d.key, d.kind, d.call.At
 	second := d.second()
 	i := b.find(k)
 	if i < 0 {
@@ -92,11 +103,17 @@ func (b *bucket) add(d *denial) {
 		}
 		i = b.vacate(second)
 		b.marks[i] = mark{tag: tagOf(k), group: group, denials: 1, last: second}
+		spare := b.entries[i].call
 		b.entries[i] = entry{fingerprint: k.Fingerprint, policy: k.Policy, latest: series{Kind: kind, First: at, Last: at, Count: 1}}
+		if len(d.call.Charges) > 0 {
+			b.entries[i].call = spare // so that a flood of new keys allocates nothing
+		}
+		b.entries[i].noteCall(&d.call)
 		return
 	}
 
 	m, e := &b.marks[i], &b.entries[i]
+	e.noteCall(&d.call)
 	m.last = max(m.last, second)
 	if m.denials < math.MaxUint8 {
 		m.denials++
@@ -118,7 +135,7 @@ func (b *bucket) add(d *denial) {
 	}
 }
 
-// vacate returns the place for a new key.
+// vacate returns the place for a new key. The entry there is that of the dropped key, if any.
 func (b *bucket) vacate(now uint32) int {
 	next := recentPlace(b.turn)
 	b.turn++
@@ -149,7 +166,7 @@ func (b *bucket) vacate(now uint32) int {
 	}
 	if loser != next {
 		b.marks[loser] = b.marks[next]
-		b.entries[loser] = b.entries[next]
+		b.entries[loser], b.entries[next] = b.entries[next], b.entries[loser]
 	}
 	return next
 }
@@ -183,6 +200,15 @@ func (b *bucket) read(k *Key) (found []series, since int64) {
 		since = int64(b.lostUntil) * int64(time.Second)
 	}
 	return found, since
+}
+
+// lastCall returns a copy of the last denied call of k, or nil.
+func (b *bucket) lastCall(k *Key) *Call {
+	i := b.find(k)
+	if i < 0 || b.entries[i].call == nil {
+		return nil
+	}
+	return b.entries[i].call.clone()
 }
 
 func (b *bucket) erase(k *Key) {

@@ -25,8 +25,9 @@ type request struct {
 }
 
 type response struct {
-	// Found is by the index of the key in the request.
+	// Found and Calls are by the index of the key in the request.
 	Found map[int][]series
+	Calls map[int]*Call
 	Since int64
 }
 
@@ -37,12 +38,13 @@ func (h *History) Serve(_ context.Context, _ string, body []byte) ([]byte, error
 		return nil, err
 	}
 	now := time.Now()
-	answer := response{Found: make(map[int][]series), Since: h.started.UnixNano()}
+	answer := response{Found: make(map[int][]series), Calls: make(map[int]*Call), Since: h.started.UnixNano()}
 	for i := range r.Keys {
 		found, since := h.read(&r.Keys[i], now)
 		answer.Since = max(answer.Since, min(since, now.UnixNano()))
 		if len(found) > 0 {
 			answer.Found[i] = found
+			answer.Calls[i] = h.lastCall(&r.Keys[i])
 		}
 		if r.Erase {
 			h.erase(&r.Keys[i])
@@ -59,6 +61,7 @@ type Report struct {
 	Missing []policy.MissingMember
 
 	found map[Key][]series
+	calls map[Key]*Call
 }
 
 // Gather asks all members for the denials of keys.
@@ -73,7 +76,7 @@ func Erase(ctx context.Context, calls *peercall.Exchange, keys []Key) *Report {
 
 func ask(ctx context.Context, calls *peercall.Exchange, r request) *Report {
 	body, _ := json.Marshal(r) // plain values cannot fail
-	report := &Report{found: make(map[Key][]series)}
+	report := &Report{found: make(map[Key][]series), calls: make(map[Key]*Call)}
 	var since int64
 	for _, reply := range calls.CallAll(ctx, Service, body, timeout) {
 		var answer response
@@ -88,6 +91,7 @@ func ask(ctx context.Context, calls *peercall.Exchange, r request) *Report {
 		for i, k := range r.Keys {
 			if found := answer.Found[i]; found != nil {
 				report.found[k] = append(report.found[k], found...)
+				report.calls[k] = later(report.calls[k], answer.Calls[i])
 			}
 		}
 	}
@@ -107,6 +111,14 @@ func explain(err error) string {
 
 // Has reports whether k was denied.
 func (r *Report) Has(k Key) bool { return len(r.found[k]) > 0 }
+
+// LastCall returns the last denied call that a member has recorded for any of keys, or nil.
+func (r *Report) LastCall(keys []Key) (last *Call) {
+	for _, k := range keys {
+		last = later(last, r.calls[k])
+	}
+	return last
+}
 
 // Of merges the denials of some keys of one policy, and returns the latest first.
 func (r *Report) Of(keys []Key) (list []policy.DenialSeries) {

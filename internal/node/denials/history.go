@@ -39,9 +39,14 @@ func (h *History) shardOf(k *Key) *shard {
 	return &h.configured[k.Fingerprint.Lo%shardsPerTable]
 }
 
-// Add records one denial. It keeps the strings of its arguments.
+// Add records the denial of a call that asked nothing of the limits. It keeps the strings of its arguments.
 func (h *History) Add(k *Key, kind Kind, now time.Time) {
-	h.shardOf(k).add(k, kind, now.UnixNano())
+	h.AddCall(k, kind, "", nil, now)
+}
+
+// AddCall is like Add, and also replaces the last denied [Call] of k. It copies charges.
+func (h *History) AddCall(k *Key, kind Kind, tier string, charges []Charge, now time.Time) {
+	h.shardOf(k).add(k, kind, tier, charges, now.UnixNano())
 }
 
 // read returns the denials of k, and the Unix time in nanoseconds before which some may be missing.
@@ -49,6 +54,12 @@ func (h *History) read(k *Key, now time.Time) (found []series, since int64) {
 	oldest := now.Add(-retention).UnixNano()
 	h.shardOf(k).withBucket(k, func(b *bucket) { found, since = b.read(k) })
 	return dropBefore(found, oldest), max(since, oldest, h.started.UnixNano())
+}
+
+// lastCall returns the last denied call of k, or nil.
+func (h *History) lastCall(k *Key) (call *Call) {
+	h.shardOf(k).withBucket(k, func(b *bucket) { call = b.lastCall(k) })
+	return call
 }
 
 func (h *History) erase(k *Key) { h.shardOf(k).withBucket(k, func(b *bucket) { b.erase(k) }) }

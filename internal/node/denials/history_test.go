@@ -3,6 +3,7 @@ package denials
 import (
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -75,6 +76,47 @@ func TestMemoryIsBounded(t *testing.T) {
 		t.Errorf("a full history takes %.1f MB", used)
 	}
 	runtime.KeepAlive(h)
+}
+
+func TestEachKeyKeepsItsLastDeniedCall(t *testing.T) {
+	const keys = 1000 // several batches of each shard
+	h := New()
+	charges := make([]Charge, 3) // the caller reuses its memory
+	for round := range 2 {
+		for i := range keys {
+			for j := range charges {
+				charges[j] = Charge{Cost: int64(round*keys + i)}
+			}
+			h.AddCall(keyOf("api", i), Kind{}, "pro", charges[:1+i%3], h.started)
+		}
+	}
+	for i := range keys {
+		k := keyOf("api", i)
+		h.Add(k, Kind{Reason: Cooldown}, h.started)
+		want := slices.Repeat([]Charge{{Cost: int64(keys + i)}}, 1+i%3)
+		if call := h.lastCall(k); call.Tier != "pro" || !slices.Equal(call.Charges, want) {
+			t.Fatalf("key %d has %+v", i, call)
+		}
+		h.erase(k)
+		if call := h.lastCall(k); call != nil {
+			t.Fatalf("an erasure has left %+v", call)
+		}
+	}
+}
+
+func TestNewKeysLeaveTheCallsOfOthers(t *testing.T) {
+	const keys = 50_000 // more than there is room for
+	h := New()
+	for i := range keys {
+		at := h.started.Add(time.Duration(i) * time.Second)
+		h.AddCall(keyOf("api", i), Kind{}, "", []Charge{{Cost: int64(i)}}, at)
+	}
+	for i := range keys {
+		call := h.lastCall(keyOf("api", i))
+		if (call == nil && i == keys-1) || (call != nil && call.Charges[0].Cost != int64(i)) {
+			t.Fatalf("key %d has %+v", i, call)
+		}
+	}
 }
 
 func TestNoisyKeyKeepsItsCountUntilItExpires(t *testing.T) {

@@ -11,14 +11,14 @@ const (
 	batchSize       = 32
 )
 
-// denial is one denial, at a Unix time in nanoseconds.
+// denial is one denial.
 type denial struct {
 	key  Key
 	kind Kind
-	at   int64
+	call Call // only At is set if it asked nothing of the limits
 }
 
-func (d *denial) second() uint32 { return uint32(d.at / int64(time.Second)) }
+func (d *denial) second() uint32 { return uint32(d.call.At / int64(time.Second)) }
 
 // shard is a group of buckets under one lock. Each bucket is allocated by its first denial.
 //
@@ -27,19 +27,24 @@ func (d *denial) second() uint32 { return uint32(d.at / int64(time.Second)) }
 type shard struct {
 	mu      sync.Mutex
 	pending []denial
-	fetched int64 // keeps the compiler from dropping the reads that fetch buckets
+	charges []Charge // the memory for the calls of pending
+	fetched int64    // keeps the compiler from dropping the reads that fetch buckets
 	buckets [bucketsPerShard]*bucket
 }
 
 func bucketIndex(k *Key) uint64 { return k.Fingerprint.Lo / shardsPerTable % bucketsPerShard }
 
-func (s *shard) add(k *Key, kind Kind, at int64) {
+func (s *shard) add(k *Key, kind Kind, tier string, charges []Charge, at int64) {
 	s.mu.Lock()
 	s.pending = append(s.pending, denial{})
 	d := &s.pending[len(s.pending)-1] // filled in place, because a copy measurably slows a check
 	d.key = *k
 	d.kind = kind
-	d.at = at
+	d.call.At = at
+	d.call.Tier = tier
+	start := len(s.charges)
+	s.charges = append(s.charges, charges...)
+	d.call.Charges = s.charges[start:]
 	if len(s.pending) == batchSize {
 		s.flushLocked()
 	}
@@ -60,6 +65,7 @@ func (s *shard) flushLocked() {
 	}
 	clear(s.pending) // or a fingerprint could outlast its erasure
 	s.pending = s.pending[:0]
+	s.charges = s.charges[:0]
 }
 
 // withBucket calls use with the bucket of k, if that exists.

@@ -39,6 +39,7 @@ type keyStatusJSON struct {
 	Shared      bool               `json:"shared,omitempty"`
 	Durable     bool               `json:"durable,omitempty"`
 	Counters    json.RawMessage    `json:"counters,omitempty"`
+	DeniedCall  *deniedCallJSON    `json:"denied_call,omitempty"`
 	Overrides   []overrideJSON     `json:"overrides"`
 	Denials     []denialSeriesJSON `json:"denials"`
 	Remedies    []remedyJSON       `json:"remedies"`
@@ -48,6 +49,23 @@ type remedyJSON struct {
 	Action string `json:"action"`
 	Limit  string `json:"limit,omitempty"`
 	Rate   string `json:"rate,omitempty"`
+	Burst  string `json:"burst,omitempty"`
+}
+
+type deniedCallJSON struct {
+	At     time.Time       `json:"at"`
+	Tier   string          `json:"tier,omitempty"`
+	Limits []callLimitJSON `json:"limits"`
+}
+
+type callLimitJSON struct {
+	Name      string `json:"name"`
+	Unit      string `json:"unit"`
+	Cost      int64  `json:"cost"`
+	Capacity  int64  `json:"capacity"`
+	Remaining int64  `json:"remaining"`
+	Allowed   bool   `json:"allowed"`
+	OverMax   bool   `json:"over_max,omitempty"`
 }
 
 type denialSeriesJSON struct {
@@ -108,6 +126,9 @@ func (a *API) newKeyStatusJSON(s *policy.KeyStatus) keyStatusJSON {
 			return limit.Durable
 		})
 	}
+	if s.DeniedCall != nil {
+		out.DeniedCall = newDeniedCallJSON(s.DeniedCall)
+	}
 
 	set := a.policiesFor(s.Policy)
 	for i := range s.Overrides {
@@ -124,6 +145,23 @@ func (a *API) newKeyStatusJSON(s *policy.KeyStatus) keyStatusJSON {
 		out.Denials = append(out.Denials, denialSeriesJSON{
 			First: inMillis(d.First), Last: inMillis(d.Last), Count: d.Count, Limit: d.Limit, Reason: d.Reason,
 			Source: d.Source.String(), Cause: d.Cause.String(), Shadow: d.Shadow,
+		})
+	}
+	return out
+}
+
+func newDeniedCallJSON(call *policy.DeniedCall) *deniedCallJSON {
+	out := &deniedCallJSON{At: inMillis(call.At), Tier: call.Tier, Limits: []callLimitJSON{}}
+	for i := range call.Limits {
+		l := &call.Limits[i]
+		all, speaksForChain := l.Combined()
+		if !speaksForChain {
+			continue // the limit that spills to it includes what it has left
+		}
+		spare := all.Remaining - l.Remaining
+		out.Limits = append(out.Limits, callLimitJSON{
+			Name: l.Name, Unit: l.UnitLabel(), Cost: l.Cost, Capacity: l.Capacity + spare, Remaining: all.Remaining,
+			Allowed: l.Allowed, OverMax: l.OverMax,
 		})
 	}
 	return out

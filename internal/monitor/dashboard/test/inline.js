@@ -195,6 +195,14 @@ export const inlineTests = (browser) => describe('one-line limits on three nodes
     await tab.view('Keys');
   });
 
+  it('explains a call that costs more than is left', async () => {
+    const check = { key: 'acme', limit: { name: 'budget', algorithm: 'sliding_window', rate: '10/day', unit: 'usd' }, amounts: { usd: '3' } };
+    for (const allowed of [true, true, true, false]) assert.equal((await nodes[0].api('/v1/check', check)).allowed, allowed);
+    await tab.view('Keys');
+    await lookUp('acme');
+    await tab.sees('.finding', /Denied.*Last denied call\s*It would be denied again.*it costs 3\.00 USD, with 1\.00 USD of 10\.00 USD left/);
+  });
+
   it('names a member whose denials are missing', async () => {
     await nodes[2].stop();
     await lookUp(hostile[2].key);

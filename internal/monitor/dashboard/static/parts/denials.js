@@ -1,7 +1,7 @@
 // A key's recent denials in one policy.
-/** @import { Denial } from '../../types.js' */
+/** @import { Denial, DeniedCall } from '../../types.js' */
 import { html } from '../core/dom.js';
-import { clock, dateAndTime, plural } from '../core/format.js';
+import { clock, dateAndTime, exact, money, plural } from '../core/format.js';
 import { Badge, Paged } from './widgets.js';
 
 /** @type {Record<string, string>} */
@@ -57,6 +57,32 @@ const Entry = ({ denial, denial: { first, last, count, limit, reason, source, sh
     <b>${plural(count, 'denial')}</b>
     <span class="note">${reasons[reason] ?? reason}${limit && ` (${limit})`}${source !== 'none' && ` · ${decidedBy(denial)}`}</span>
   </li>`;
+
+/** @param {DeniedCall['limits'][number]} limit Says how the cost of a call compares with a limit. */
+function comparison({ unit, cost, capacity, remaining, allowed, over_max: overMax }) {
+  const currency = /^micro-([a-z]{3})$/.exec(unit)?.[1];
+  /** @param {number} n */
+  const number = (n) => (currency ? money(n, currency) : exact(n));
+  const left = `${number(remaining)} of ${number(capacity)} left`;
+  if (cost === 0) return left; // it is paid later, or free
+  const costs = `it costs ${number(cost)}`;
+  if (!allowed && overMax) return `${costs}, and is above the max that the policy sets for one call`;
+  if (!allowed && cost > capacity) return `${costs}, more than the ${number(capacity)} that the limit admits at once`;
+  return `${costs}, with ${left}`;
+}
+
+/** @param {{call: DeniedCall, verdict: boolean}} props It is left out if it adds nothing to the verdict. */
+export function LastDeniedCall({ call: { tier, limits }, verdict }) {
+  const isPlain = limits.every((limit) => limit.cost <= 1 && !limit.over_max);
+  if (limits.length === 0 || (verdict && isPlain)) return null;
+  const outlook = limits.every((limit) => limit.allowed) ? 'It fits its limits now' : 'It would be denied again';
+  return html`
+    <dt>Last denied call</dt>
+    <dd>
+      ${outlook}${tier && ` (tier ${tier})`}
+      ${limits.map((limit) => html`<p class="note">${limit.name}: ${comparison(limit)}</p>`)}
+    </dd>`;
+}
 
 /** @param {{denials: Denial[]}} props */
 export function Denials({ denials }) {

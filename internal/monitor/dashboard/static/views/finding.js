@@ -4,7 +4,7 @@ import { assume, isAdmin, isInline, policyNamed, selected } from '../core/data.j
 import { html, valueOf } from '../core/dom.js';
 import { currencyOf, isMoney, sentence } from '../core/format.js';
 import { effectOf, expiryOf, KeyActions, RemoveOverride } from '../parts/actions.js';
-import { Denials } from '../parts/denials.js';
+import { Denials, LastDeniedCall } from '../parts/denials.js';
 import { ForceBadge } from '../parts/force.js';
 import { LimitStates } from '../parts/limits.js';
 import { Badge, Field, Notice } from '../parts/widgets.js';
@@ -31,6 +31,7 @@ function State({ decision }) {
 function adviceOn(field) {
   if (field === 'tier') return 'A key does not show its tier. Choose it above for a verdict.';
   if (field === 'rate') return 'Checks bring several rates under this name, and a key does not show which is its own.';
+  if (field === 'cost') return 'The last denied call may have cost more than is left. A node of release 0.6 has denied it, and does not record costs.';
   if (field.startsWith('counts.')) return `Requests bring the count of ${field.slice('counts.'.length)}. Enter it above for a verdict.`;
   if (field === 'key') return 'The usage fits an override for a prefix, which a fingerprint does not show. Look up the key itself for a verdict.';
   return "An override for a network may apply. For a verdict, try a request with the client's address under Policies.";
@@ -111,12 +112,15 @@ function OverrideFact({ override, label }) {
 }
 
 /** @param {{searched: Target, finding: Finding}} props */
-export function PolicyFinding({ searched, finding: { policy, fingerprint, shared, counters, overrides = [], denials } }) {
+export function PolicyFinding({ searched, finding }) {
+  const { policy, fingerprint, shared, counters, denied_call: deniedCall, overrides = [], denials } = finding;
   // A dialog must not name one client when its action affects all.
   const target = shared ? { policy, key: 'global', label: 'global' } : { ...searched, policy };
   // A policy may take a bare address for the value of a header.
   if (!searched.policy && fingerprint && /^(\d+(\.\d+){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f.:]*)$/i.test(target.key)) target.key = fingerprint;
   const tier = !selected.assumptions.get(policy)?.tier && counters?.tier;
+  // With a chosen tier or count, the counters are those of a plain peek, and not of the denied call.
+  const judgesDeniedCall = !selected.assumptions.has(policy) && !counters?.depends_on?.length;
   return html`
     <li class="stack finding">
       <div class="finding-head">
@@ -130,6 +134,7 @@ export function PolicyFinding({ searched, finding: { policy, fingerprint, shared
         ${tier && html`<dt>Tier</dt><dd>${tier === '-' ? 'None' : tier}</dd>`}
         ${overrides.map((override) => html`<${OverrideFact} override=${override} label=${target.label} />`)}
         <dt>Next check</dt><dd aria-live="polite"><${State} decision=${counters} /></dd>
+        ${deniedCall && html`<${LastDeniedCall} call=${deniedCall} verdict=${judgesDeniedCall} />`}
       </dl>
       <${Counters} decision=${counters} />
       ${denials && html`<${Denials} denials=${denials} />`}
