@@ -62,6 +62,18 @@ func (c *Config) outlineSettings(originOf func(path string) configdiff.Origin) (
 		add(s.path, fields.FieldByIndex(s.index).Interface(), s.isShown())
 	}
 	add(issuersPath, c.HTTP.JWT.Issuers, false)
+	list[len(list)-1].Issuers = outlineIssuers(c.HTTP.JWT.Issuers)
+	return list
+}
+
+func outlineIssuers(issuers []JWTIssuer) (list []configdiff.Issuer) {
+	hash := configdiff.Hash
+	for _, i := range issuers {
+		list = append(list, configdiff.Issuer{
+			Name: hash(i.Issuer), Secret: hash(i.Secret), PublicKey: hash(i.PublicKey), JWKSFile: hash(i.JWKSFile),
+			JWKSURL: hash(i.JWKSURL), Audience: hash(i.Audience), Qualifies: !i.SharedSubjects,
+		})
+	}
 	return list
 }
 

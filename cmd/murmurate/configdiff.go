@@ -29,8 +29,9 @@ would start from zero, and the settings that need a restart. It warns if a limit
 falls to a tenth or less, which is often a typo. It changes nothing, and prints no
 secret. FILE defaults to MURMURATE_CONFIG.
 
-It exits with code 4 if durable counts would no longer apply, and says how to keep
-them. It checks only the syntax and the policies of FILE, so run "config validate" too.
+It exits with code 4 if durable counts would or may no longer apply, and says how to
+keep them. It checks only the syntax and the policies of FILE, so run "config validate"
+too.
 
 A setting that the node has from its environment or flags counts as unchanged, unless
 you set its variable for this command. Pass --expand-env if the node runs with it.
@@ -96,8 +97,10 @@ func (d configDiff) verdict() error {
 	switch {
 	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected }):
 		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, configdiff.HowToProceed)
-	case d.LosesDurableCounts():
+	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Durable && !l.Possible }):
 		return fmt.Errorf("%w; follow the fix, unless you mean them to start from zero", errLosesCounts)
+	case d.LosesDurableCounts():
+		return fmt.Errorf("%w for the clients that this concerns, if there are any; check that, because the node will accept the file", errLosesCounts)
 	}
 	return nil
 }
@@ -134,8 +137,12 @@ func lossLabel(l *configdiff.Loss) string {
 	switch {
 	case l.Protected:
 		return "loses protected counts"
+	case l.Durable && l.Possible:
+		return "may lose durable counts"
 	case l.Durable:
 		return "loses durable counts"
+	case l.Possible:
+		return "may lose counts that are not durable"
 	}
 	return "loses counts that are not durable"
 }
@@ -144,5 +151,9 @@ func lossSubject(l *configdiff.Loss) string {
 	if l.Policy == "" {
 		return "every policy"
 	}
-	return "policy " + l.Policy + ", limit " + l.Limit
+	subject := "policy " + l.Policy + ", limit " + l.Limit
+	if l.Setting != "" {
+		subject += ", because of " + l.Setting
+	}
+	return subject
 }

@@ -26,6 +26,8 @@ func TestConfigDiffExitCodes(t *testing.T) {
 		{200, `{"changes":[],"losses":[{"policy":"p","limit":"l"}]}`, "not durable: policy p, limit l\n", exitOK},
 		{200, `{"changes":[{"policy":` + hostile + `}],"warnings":[{"fix":` + hostile + `}]}`, `fix: a\n\x1b[2J`, exitOK},
 		{200, `{"changes":[],"losses":[{"durable":true,"problem":` + hostile + `}]}`, "durable counts would no longer apply", exitConfig},
+		{200, `{"changes":[],"losses":[{"policy":"p","limit":"l","setting":"s","durable":true,"possible":true}]}`, "may lose durable counts: policy p, limit l, because of s\n", exitConfig},
+		{200, `{"changes":[],"losses":[{"policy":"p","limit":"l","possible":true}]}`, "may lose counts that are not durable", exitOK},
 		{200, `{}`, "not a comparison", exitError},
 		{404, `{"detail":"there is no such path; GET / lists the endpoints"}`, "release 0.5 or earlier", exitError},
 		{413, `{}`, "too many policies", exitError},

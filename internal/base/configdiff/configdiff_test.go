@@ -163,6 +163,50 @@ func TestLossesAndDrops(t *testing.T) {
 	}
 }
 
+func TestFunctionsAroundSources(t *testing.T) {
+	t.Parallel()
+	tiers := func(by, name string) func(*policy.Policy) {
+		return func(p *policy.Policy) {
+			p.Tiers = policy.Tiers{By: by, Sets: []policy.TierSet{{Name: name, Limits: []limiter.Limit{quota(50_000, 30)}}}}
+		}
+	}
+	countFrom := func(from string) func(*policy.Policy) {
+		return func(p *policy.Policy) {
+			p.Protect = true
+			p.Counts = []policy.CountFrom{{From: from, Max: 1_000_000}}
+		}
+	}
+	const otherTier = "values with upper-case letters in tiers.by may select another tier; all other requests keep their tier"
+	for name, c := range map[string]struct {
+		before, after func(*policy.Policy)
+		want          []string
+	}{
+		"lower is added":   {tiers("attr:plan", "pro"), tiers("lower(attr:plan)", "pro"), []string{otherTier}},
+		"lower is removed": {tiers("lower(attr:plan)", "pro"), tiers("attr:plan", "pro"), []string{otherTier}},
+		"trim is added":    {tiers("attr:plan | jwt:plan", "Pro"), tiers("attr:plan | trim(jwt:plan)", "Pro"), []string{"with space around them in tiers.by"}},
+		"unreachable tier": {tiers("attr:plan", "Pro"), tiers("lower(attr:plan)", "Pro"), []string{otherTier, "in tier Pro falls from 50000 to 1000"}},
+		"lowered tier":     {tiers("attr:plan", "Pro"), tiers("lower(attr:plan)", "pro"), []string{otherTier}},
+		"count_from":       {countFrom("attr:seats"), countFrom("trim(attr:seats)"), nil},
+	} {
+		diff := Compare(outlineOf(t, c.before), outlineOf(t, c.after))
+		says := func(w Warning, want string) bool { return strings.Contains(w.Problem, want) }
+		if len(diff.Losses) > 0 || !slices.EqualFunc(diff.Warnings, c.want, says) {
+			t.Errorf("%s: got %+v, want the warnings %q", name, diff, c.want)
+		}
+	}
+}
+
+func TestProtectedPolicyWarnsOnlyOfLooserLimits(t *testing.T) {
+	t.Parallel()
+	protect := func(p *policy.Policy) { p.Protect = true }
+	for count, want := range map[int64]int{999: 0, 1001: 1} {
+		diff := Compare(outlineOf(t, protect), outlineOf(t, protect, func(p *policy.Policy) { p.Limits[0].Count = count }))
+		if len(diff.Warnings) != want || len(diff.Losses) > 0 {
+			t.Errorf("count %d: %+v", count, diff)
+		}
+	}
+}
+
 func TestProtectionCoversOnlyDurableLimits(t *testing.T) {
 	t.Parallel()
 	protect := func(p *policy.Policy) { p.Protect = true }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sourcetext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -36,6 +38,14 @@ type Counter struct {
 	// TierBy and UnlimitedTiers are those of the policy.
 	TierBy         string   `json:"tier_by,omitempty"`
 	UnlimitedTiers []string `json:"unlimited_tiers,omitempty"`
+
+	// Release 0.6 has only the fields above.
+
+	// Paths is a hash of the policy's conditions on the path, if its key reads the path.
+	Paths string `json:"paths,omitempty"`
+	// Terms is like Counts, with a hash of what else decides whether a spent key is denied. It
+	// leaves out the tiers in which nothing does.
+	Terms map[string]string `json:"terms,omitempty"`
 
 	limit limiter.Limit
 }
@@ -69,22 +79,56 @@ func countersOf(p *policy.Policy) []Counter {
 		}
 	}
 
+	paths := pathsOf(p)
 	for i := range list.counters {
 		c := &list.counters[i]
 		c.UnlimitedTiers = unlimited
-		c.MaxCount = maxCount(p, c.Name)
+		c.MaxCount = countFrom(p, c.Name).Max
+		c.Paths = paths
 	}
 	return list.counters
 }
 
-// maxCount returns the max_count of the named limit, or 0.
-func maxCount(p *policy.Policy, name string) int64 {
-	for _, from := range p.Counts {
-		if len(p.Limits) == 1 || p.LimitNamed(from.Limit) == p.LimitNamed(name) {
-			return from.Max
+// pathsOf returns the Paths of p's counters.
+func pathsOf(p *policy.Policy) string {
+	if !reads(isPath, p.Key...) {
+		return ""
+	}
+	m := &p.Match
+	patterns := slices.Concat([]string{m.Path}, m.Paths)
+	patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == "" })
+	return Hash(fmt.Sprintf("%q %q %t", patterns, m.PathRegex, m.CaseSensitive))
+}
+
+// termsOf returns the element of Terms for l, which is a limit of p or replaces one.
+func termsOf(p *policy.Policy, l *limiter.Limit) string {
+	own := p.LimitNamed(l.Name)
+	var terms struct {
+		Soft          bool
+		Unit, SpillTo string
+		CountFrom     []string
+	}
+	terms.Soft = l.Soft
+	terms.SpillTo = own.SpillTo
+	if l.Unit != limiter.Requests {
+		terms.Unit = policy.SpecOf(l).Unit // it selects the cost
+	}
+	if from := countFrom(p, own.Name).From; from != "" {
+		for text := range strings.SplitSeq(from, "|") {
+			terms.CountFrom = append(terms.CountFrom, sourcetext.Bare(text)) // functions do not apply to a count
 		}
 	}
-	return 0
+	return Hash(terms)
+}
+
+// countFrom returns the count_from and max_count of the named limit, or the zero value.
+func countFrom(p *policy.Policy, name string) policy.CountFrom {
+	for _, from := range p.Counts {
+		if len(p.Limits) == 1 || p.LimitNamed(from.Limit) == p.LimitNamed(name) {
+			return from
+		}
+	}
+	return policy.CountFrom{}
 }
 
 // counterList collects the counters of one policy.
@@ -110,8 +154,12 @@ func (list *counterList) addTier(tier string, replacements []limiter.Limit) {
 		c := list.add(l)
 		if c.Counts == nil {
 			c.Counts = make(map[string]int64)
+			c.Terms = make(map[string]string)
 		}
 		c.Counts[tier] = l.Count
+		if terms := termsOf(p, &l); terms != "" {
+			c.Terms[tier] = terms
+		}
 	}
 }
 
@@ -186,8 +234,16 @@ func (p policyCounters) inTier(tier string, tag uint64) *Counter {
 
 // tierFor returns the tier that applies in p to the requests that had the given tier of old.
 func (p policyCounters) tierFor(old *Counter, tier string) string {
-	if len(p) == 0 || !keepsValues(old.TierBy, p[0].TierBy) {
+	if len(p) == 0 {
 		return noTier
+	}
+	pairs, sameSources := tierPairs(old, p)
+	if !sameSources {
+		return noTier
+	}
+	keepsCase := func(e sourceEdit) bool { return !e.now.lower }
+	if respellingOf(pairs).added.lower && !slices.ContainsFunc(pairs, keepsCase) {
+		tier = strings.ToLower(tier) // no request can select a tier named Pro any more
 	}
 	for i := range p {
 		if _, uses := p[i].Counts[tier]; uses || slices.Contains(p[i].UnlimitedTiers, tier) {

@@ -34,11 +34,14 @@ const (
 	changed = "changed"
 )
 
-// Warning points out a change that loses no counts by itself, but is easy to regret.
+// Warning points out a change that loses no counts of a policy by itself, but is easy to regret.
 type Warning struct {
 	Policy  string `json:"policy,omitempty"`
 	Problem string `json:"problem"`
 	Fix     string `json:"fix"`
+
+	// Durable is set if [Respelled] also finds it among the durable counters alone.
+	Durable bool `json:"-"`
 }
 
 // Compare says what would happen if a node that has running were given next.
@@ -46,9 +49,16 @@ func Compare(running, next Outline) Diff {
 	d := Diff{Changes: []Change{}, Losses: []Loss{}, Warnings: []Warning{}} // JSON has no null
 	d.Changes = append(d.Changes, comparePolicies(running.Policies, next.Policies)...)
 	d.Changes = append(d.Changes, CompareSettings(running.Settings, next.Settings)...)
-	d.Losses = append(d.Losses, Lost(running.Counters, next.Counters)...)
+
+	d.Losses = append(d.Losses, lostOn(lengthsIn(running.Settings), running.Counters, next.Counters)...)
 	explainReverts(d.Losses, running.Orphans, next.Counters)
-	d.Losses = append(d.Losses, lostBySettings(running, next.Settings)...)
+	kept := keptCounters(running.Counters, d.Losses)
+	settings := settingsEdit{running.Settings, effective(running.Settings, next.Settings)}
+	d.Losses = append(d.Losses, lostByIdentity(settings, running.Counters)...)
+	d.Losses = append(d.Losses, lostBySettings(settings, kept, next.Counters)...)
+
+	d.Warnings = append(d.Warnings, Respelled(running.Counters, next.Counters)...)
+	d.Warnings = append(d.Warnings, readmissions(&d, running, next, settings)...)
 	d.Warnings = append(d.Warnings, drops(running.Counters, next.Counters)...)
 	for _, c := range d.Changes {
 		if w, found := c.warning(); found {
@@ -58,7 +68,7 @@ func Compare(running, next Outline) Diff {
 	return d
 }
 
-// LosesDurableCounts reports whether any durable count would no longer apply.
+// LosesDurableCounts reports whether any durable count would no longer apply, or may not.
 func (d *Diff) LosesDurableCounts() bool {
 	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Durable })
 }
@@ -147,6 +157,16 @@ func (c Change) warning() (Warning, bool) {
 		return Warning{
 			Problem: "after the restart, the node no longer reads the counts in its present data directory",
 			Fix:     "move the directory to the new node.data_dir while the node is stopped",
+		}, true
+	case c.Setting == singleOwnerPath:
+		return Warning{
+			Problem: "after the restart, the Redis databases that are added to " + singleOwnerPath + " or removed from it start empty",
+			Fix:     "keep the list if clients still need the keys in those databases",
+		}, true
+	case c.Setting == calendarMonthsPath:
+		return Warning{
+			Problem: "Envoy's rules with the unit month get new counters, which start from zero",
+			Fix:     "change " + calendarMonthsPath + " when a month begins",
 		}, true
 	}
 	return Warning{}, false

@@ -1,6 +1,7 @@
 package configdiff
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,49 +9,59 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Loss says that counts would no longer apply.
+// Loss says that counts would no longer apply, or that some may not.
 type Loss struct {
 	// Policy and Limit are empty if all counts are concerned.
 	Policy string `json:"policy,omitempty"`
 	Limit  string `json:"limit,omitempty"`
-	// Setting is the cause if that is outside the policies. The counts then apply until the restart.
+	// Setting is the cause if that is outside the policies.
 	Setting string `json:"setting,omitempty"`
 	Problem string `json:"problem"`
 	Fix     string `json:"fix"`
 	Durable bool   `json:"durable"`
 	// Protected is set if the node refuses the change.
 	Protected bool `json:"protected"`
+	// Possible is set if it depends on what clients send whether any count is lost. No node refuses such a change.
+	Possible bool `json:"possible,omitempty"`
 
 	// Counter is the one that has the counts. It is nil if Setting is the cause.
 	Counter *Counter `json:"-"`
 	// InMemory is set if the counts still apply, but are no longer stored.
 	InMemory bool `json:"-"`
+	// Restart is set if the counts apply until the node restarts.
+	Restart bool `json:"-"`
 }
 
-// Lost returns a Loss for each of the counters in before whose counts do not apply in now.
-func Lost(before, now []Counter) (losses []Loss) {
+// Lost returns a Loss for each of the counters in before whose counts do not apply in now, or may not.
+func Lost(before, now []Counter) []Loss { return lostOn(policy.AddressBits{}, before, now) }
+
+// lostOn is Lost for a node with the given prefix lengths, which are zero if they are unknown.
+func lostOn(lengths policy.AddressBits, before, now []Counter) (losses []Loss) {
 	was := byPolicy(before)
 	is := byPolicy(now)
 	for i := range before {
 		old := &before[i]
 		loss := lossOf(old, was[old.Policy], is[old.Policy])
 		if loss == nil {
+			loss = possibleLoss(old, is[old.Policy], lengths)
+		}
+		if loss == nil {
 			continue
 		}
 		loss.Policy = old.Policy
 		loss.Limit = old.Name
 		loss.Durable = old.Durable
-		loss.Protected = old.Protected
+		loss.Protected = old.Protected && !loss.Possible
 		loss.Counter = old
 		losses = append(losses, *loss)
 	}
 	return losses
 }
 
-// AppliesIn reports whether the counts of c apply in a configuration with the given counters.
+// AppliesIn reports whether the counts of c apply as they did, in a configuration with the given counters.
 func (c *Counter) AppliesIn(now []Counter) bool {
-	losses := Lost([]Counter{*c}, now)
-	return len(losses) == 0
+	only := []Counter{*c}
+	return len(Lost(only, now)) == 0 && len(Respelled(only, now)) == 0
 }
 
 // explainReverts corrects the losses that come from undoing an earlier change. Their keys do not start
@@ -61,7 +72,7 @@ func explainReverts(losses []Loss, orphans, now []Counter) {
 			continue
 		}
 		for i := range losses {
-			if l := &losses[i]; l.Policy == orphan.Policy && l.Durable && !l.InMemory {
+			if l := &losses[i]; l.Policy == orphan.Policy && l.Durable && !l.InMemory && !l.Possible {
 				l.Problem = fmt.Sprintf("the earlier counts of limit %s apply again, without what was used since", orphan.Name)
 				l.Fix = "if you are undoing a mistake, export the usage first, and add it afterwards with `murmurate adjust`"
 			}
@@ -80,7 +91,7 @@ func lossOf(old *Counter, was, now policyCounters) *Loss {
 			Fix:     fmt.Sprintf("if the policy was renamed, name it %q again; if it was left out, put it back", old.Policy),
 		}
 	}
-	if !keepsKeys(old.Key, now[0].Key) {
+	if _, sameSources := pairSources(old.Key, now[0].Key); !sameSources {
 		return &Loss{
 			Problem: "the policy's key has changed, so clients get new keys that start from zero",
 			Fix:     fmt.Sprintf("clients whose key is different now get their counts back with the former key, %q", old.Key),
@@ -96,6 +107,7 @@ func lossOf(old *Counter, was, now policyCounters) *Loss {
 	// Each tier is followed by itself: a tier that keeps the counter does not help the keys of another.
 	for _, tier := range slices.Sorted(maps.Keys(old.Counts)) {
 		if loss := lossInTier(old, tier, now); loss != nil {
+			loss.Possible = mayLeaveTier(old, now)
 			return loss
 		}
 	}
@@ -109,6 +121,44 @@ func lossOf(old *Counter, was, now policyCounters) *Loss {
 		return notDurable()
 	}
 	return nil
+}
+
+// possibleLoss says why some clients may lose the counts of old, for which lossOf has found no loss,
+// or returns nil.
+func possibleLoss(old *Counter, now policyCounters, lengths policy.AddressBits) *Loss {
+	pairs, _ := pairSources(old.Key, now[0].Key)
+	otherLengths := func(p sourceEdit) bool { return p.old.lengthsOn(lengths) != p.now.lengthsOn(lengths) }
+	if slices.ContainsFunc(pairs, otherLengths) {
+		return &Loss{
+			Problem:  "addresses get new keys that start from zero, unless the node's prefix lengths are the default ones",
+			Fix:      fmt.Sprintf("if http.ipv4_prefix is not 32 or http.ipv6_prefix is not 64, keep the key %q", old.Key),
+			Possible: true,
+		}
+	}
+
+	pathsKnown := old.Paths != "" && now[0].Paths != ""
+	if pathsKnown && old.Paths != now[0].Paths {
+		return &Loss{
+			Problem:  "the key takes its value from the path as match reads it, so some paths may get new keys that start from zero",
+			Fix:      "keep each {NAME} on its segment, and keep case_sensitive and the letter case of the patterns",
+			Possible: true,
+		}
+	}
+	return cmp.Or(respelledKeyLoss(old, pairs), respelledTierLoss(old, now))
+}
+
+// keptCounters returns those of before that have no certain loss. losses must come from before.
+func keptCounters(before []Counter, losses []Loss) (kept []Counter) {
+	lost := make(map[*Counter]bool)
+	for _, l := range losses {
+		lost[l.Counter] = !l.Possible
+	}
+	for i := range before {
+		if !lost[&before[i]] {
+			kept = append(kept, before[i])
+		}
+	}
+	return kept
 }
 
 // newName returns the name of a new limit that would have old's counts if it had old's name, or "".

@@ -42,6 +42,8 @@ type Setting struct {
 	Origin Origin `json:"origin,omitempty"`
 	// Identity is a hash of the identity key that the value gives, if it gives one.
 	Identity string `json:"identity,omitempty"`
+	// Issuers has the entries of http.jwt.issuers.
+	Issuers []Issuer `json:"issuers,omitempty"`
 	// Live is set if a reload applies a change. If LiveWith is not empty, that also needs
 	// the setting at that path to have a value, before and after the change.
 	Live     bool   `json:"-"`

@@ -5,16 +5,21 @@ import (
 	"slices"
 )
 
-// The settings outside the policies on which counts depend.
+// The settings outside the policies on which counts depend. Those of http.jwt are in tokens.go.
 const (
 	SecretPath      = "cluster.secret"
 	IdentityKeyPath = "cluster.identity_key"
 	labelPath       = "cluster.label"
 	dataDirPath     = "node.data_dir"
 	policiesDirPath = "policies_dir"
-)
 
-var addressPrefixPaths = []string{"http.ipv4_prefix", "http.ipv6_prefix"}
+	ipv4PrefixPath     = "http.ipv4_prefix"
+	ipv6PrefixPath     = "http.ipv6_prefix"
+	trustedProxiesPath = "http.trusted_proxies"
+	clientIPHeaderPath = "http.client_ip_header"
+	singleOwnerPath    = "redis.single_owner_databases"
+	calendarMonthsPath = "grpc.calendar_months"
+)
 
 // find returns the zero value if there is no such setting.
 func find(settings []Setting, path string) Setting {
@@ -86,39 +91,4 @@ func LacksPoliciesDir(running, next []Setting) bool {
 // identity returns the hash of the identity key.
 func identity(settings []Setting) string {
 	return cmp.Or(find(settings, IdentityKeyPath).Identity, find(settings, SecretPath).Identity)
-}
-
-// lostBySettings returns the losses that a restart with next causes, whatever its policies are.
-func lostBySettings(running Outline, next []Setting) (losses []Loss) {
-	next = effective(running.Settings, next)
-	changed := func(path string) bool { return find(running.Settings, path).Value != find(next, path).Value }
-
-	if identity(running.Settings) != identity(next) {
-		cause := SecretPath
-		if changed(IdentityKeyPath) {
-			cause = IdentityKeyPath
-		}
-		losses = append(losses, Loss{
-			Setting: cause,
-			Problem: "the identity key changes, so no count or run-time override applies after the restart",
-			Fix:     "set cluster.identity_key to the key that the node has now; see docs/reference/privacy.md#rotating-the-secret",
-			Durable: slices.ContainsFunc(running.Counters, func(c Counter) bool { return c.Durable }),
-		})
-	}
-
-	for _, path := range addressPrefixPaths {
-		if !changed(path) {
-			continue
-		}
-		for _, c := range running.Counters {
-			if readsAddress(c.Key) {
-				losses = append(losses, Loss{
-					Policy: c.Policy, Limit: c.Name, Setting: path, Durable: c.Durable,
-					Problem: "addresses get new keys, which start from zero after the restart",
-					Fix:     "keep " + path + ", or write the former lengths in this policy's key, as in ip/32/64",
-				})
-			}
-		}
-	}
-	return losses
 }

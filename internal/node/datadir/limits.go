@@ -99,12 +99,17 @@ func (d *Dir) CheckLimits(set *policy.Set, log *slog.Logger) {
 		switch {
 		case loss.InMemory:
 			log.Warn("a limit is no longer durable, so a crash can lose its counts", "policy", loss.Policy, "limit", loss.Limit, "fix", loss.Fix)
+		case loss.Possible:
+			log.Warn("a durable limit may have lost some counts", "policy", loss.Policy, "limit", loss.Limit, "problem", loss.Problem, "fix", loss.Fix)
 		case !lostByUndo(restored, loss.Policy, set):
 			log.Warn("a durable limit has lost its counts", "policy", loss.Policy, "limit", loss.Limit, "problem", loss.Problem,
 				"fix", loss.Fix+"; the counts stay stored until their period ends")
 			expiry := wall + int64(loss.Counter.Period+longestMonthExcess)
 			orphans = append(orphans, knownLimit{Counter: *loss.Counter, OrphanedUntil: expiry})
 		}
+	}
+	for _, w := range configdiff.Respelled(before, now) {
+		log.Warn("check this change", "policy", w.Policy, "problem", w.Problem, "fix", w.Fix)
 	}
 	d.saveLimits(now, orphans)
 }

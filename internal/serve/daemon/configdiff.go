@@ -62,14 +62,11 @@ func logDiff(log *slog.Logger, d configdiff.Diff) {
 	isLogged := func(l configdiff.Loss) bool { return l.Durable && l.Setting == "" }
 	losses := slices.DeleteFunc(slices.Clone(d.Losses), isLogged)
 	for _, l := range losses[:first(len(losses))] {
-		if l.Setting == "" {
-			log.Info("a limit has new counters", "policy", l.Policy, "limit", l.Limit, "problem", l.Problem)
-		} else {
-			log.Warn("a restart would lose counts", "setting", l.Setting, "policy", l.Policy, "problem", l.Problem, "fix", l.Fix)
-		}
+		logLoss(log, &l)
 	}
 
-	for _, w := range d.Warnings[:first(len(d.Warnings))] {
+	warnings := slices.DeleteFunc(slices.Clone(d.Warnings), func(w configdiff.Warning) bool { return w.Durable }) // likewise
+	for _, w := range warnings[:first(len(warnings))] {
 		log.Warn("check this change", "policy", w.Policy, "problem", w.Problem, "fix", w.Fix)
 	}
 	if omitted > 0 {
@@ -77,5 +74,26 @@ func logDiff(log *slog.Logger, d configdiff.Diff) {
 	}
 	if names := configdiff.NeedRestart(d.Changes); len(names) > 0 {
 		log.Warn("changed settings need a restart to take effect", "settings", strings.Join(names, ", "))
+	}
+}
+
+// logLoss logs a loss that is not durable, or that a setting outside the policies causes.
+func logLoss(log *slog.Logger, l *configdiff.Loss) {
+	warn := func(message string) {
+		log.Warn(message, "setting", l.Setting, "policy", l.Policy, "limit", l.Limit, "problem", l.Problem, "fix", l.Fix)
+	}
+	switch {
+	case l.Restart && l.Possible:
+		warn("a restart may lose some counts")
+	case l.Restart:
+		warn("a restart would lose counts")
+	case l.Durable && l.Possible:
+		warn("a durable limit may have lost some counts")
+	case l.Durable:
+		warn("a durable limit has lost its counts")
+	case l.Possible:
+		log.Info("a limit may have new counters for some keys", "policy", l.Policy, "limit", l.Limit, "problem", l.Problem)
+	default:
+		log.Info("a limit has new counters", "policy", l.Policy, "limit", l.Limit, "problem", l.Problem)
 	}
 }

@@ -113,7 +113,7 @@ func TestReloadLogsWhatTheComparisonPredicts(t *testing.T) {
 	for _, w := range diff.Warnings {
 		want = append(want, w.Problem)
 	}
-	if len(diff.Changes) != 6 || len(diff.Losses) != 2 || len(diff.Warnings) != 2 {
+	if len(diff.Changes) != 6 || len(diff.Losses) != 2 || len(diff.Warnings) != 3 {
 		t.Errorf("the comparison is %+v", diff)
 	}
 	for _, text := range want {

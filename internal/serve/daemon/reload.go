@@ -118,7 +118,7 @@ func (f *reloader) compareAndApply(next *config.Config) (configdiff.Diff, error)
 	}
 	settings := f.watch.Settings()
 	diff := f.compare(configdiff.NewOutline(settings, set))
-	// SetPolicies would refuse too, but only after the certificates and JWT keys had changed.
+	// SetPolicies does not see the settings, and would refuse only after the certificates and JWT keys had changed.
 	if err := configdiff.Refusal(diff.Losses); err != nil {
 		return diff, err
 	}
