@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 from django.core.exceptions import ImproperlyConfigured
-from django.http import Http404, HttpResponse, StreamingHttpResponse
+from django.http import Http404, HttpResponse, JsonResponse, StreamingHttpResponse
 from django.test import RequestFactory
 from django.urls import path
 from django.utils.asyncio import async_unsafe
@@ -212,3 +212,44 @@ def test_middleware_reads_what_django_reads(serve, echo_node, used, key):
             value = json.loads(exchange(server, request).body)["value"]
             assert value.endswith(key)  # the charset applies to the query only under WSGI
             assert used(policy, value) == 1
+
+
+def as_json(view):
+    """Makes the response from a view's data."""
+
+    def wrapper(request):
+        data, status = view(request)
+        return JsonResponse(data, status=status)
+
+    return wrapper
+
+
+def returns_data(request):
+    return {}, int(request.GET["status"])
+
+
+def test_only_failures_on_a_view_that_returns_data(private, serve, caplog):
+    inner = limit("1/min", only_failures=True)
+    patterns = [path("alone", as_json(inner(returns_data))), path("in", limit("9/h")(as_json(inner(returns_data))))]
+    with serve(patterns) as server:
+        assert statuses(server, "GET /in?status=200", "GET /in?status=200", "GET /in?status=401") == [200, 200, 401]
+        assert "only_failures" not in caplog.text
+        assert statuses(server, "GET /alone?status=200") == [200]
+        assert caplog.text.count("put the limit above the decorator that makes the response") == 1
+
+
+@pytest.mark.parametrize("application", ["", "shop"])
+@pytest.mark.parametrize("reused", [False, True])
+def test_handlers_with_one_name_count_apart(private, application, reused):
+    def without_wraps(method):
+        return lambda self, request: method(self, request)
+
+    first = limit("1/min", application=application)
+    second = first if reused else limit("1/min", application=application)
+
+    class Login(View):
+        get = first(without_wraps(Blocking.get))
+        post = second(without_wraps(Blocking.post))
+
+    with on_django("wsgi", [path("", Login.as_view())]) as server:
+        assert statuses(server, "GET /", "HEAD /", "POST /", "POST /") == [200, 429, 200, 429]

@@ -12,6 +12,8 @@ from django.test import Client, override_settings
 from django.urls import path
 from django_project import MIDDLEWARE
 from fastapi import APIRouter, FastAPI
+from ninja import NinjaAPI
+from ninja.decorators import decorate_view
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
 from starlette.responses import Response
@@ -112,3 +114,21 @@ def test_rates_that_a_function_chooses_and_a_mounted_router(names):
     app.mount("/v1", router)
     assert codes(app, "/v1/search") == [200]
     assert names() == ["router\n5635b0259485e90a", "GET /search\nac3182c30abb98fe", "GET /search\nab5fbaaa069de7e2"]
+
+
+@pytest.mark.parametrize(
+    ("variable", "want"),
+    [
+        ("", ["/login\n92439e2a63df4be5", "/login\n757244657a6468a9"]),
+        ("shop", ["/login\n1a7eecf572d07ca5", "/login\ne55d88579a8cbce5"]),
+    ],
+)
+def test_django_ninja_operations_that_had_counters_of_their_own(names, monkeypatch, variable, want):
+    monkeypatch.setenv("MURMURATE_APPLICATION", variable)
+    api = NinjaAPI()
+    api.get("/login")(decorate_view(murmurate.django.limit("100/day"))(lambda request: {}))
+    api.post("/login")(decorate_view(murmurate.django.limit(RATE))(lambda request: {}))
+    api.put("/login")(murmurate.django.limit(RATE)(lambda request: {}))
+    with override_settings(ROOT_URLCONF=type("urls", (), {"urlpatterns": (path("", api.urls),)})):
+        assert [Client().generic(method, "/login").status_code for method in ("POST", "PUT")] == [200, 200]
+    assert names() == want

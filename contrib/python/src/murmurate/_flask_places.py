@@ -8,7 +8,7 @@ from werkzeug.routing import Rule
 
 from ._gate import Gate
 from ._names import APPLICATION, Place, Route, method_list
-from ._views import Declared, limits_of, route_of
+from ._views import Declared, limits_of, route_of, tied_methods
 
 # The entries of an application's `extensions`.
 _BLUEPRINT_LIMITS = "murmurate.blueprint_limits"
@@ -51,13 +51,13 @@ def view_place(gate: Gate[Any], view_name: str) -> Place:
         return Place("unrouted", (app.name, view_name))
 
     places: dict[object, Place] = app.extensions.setdefault(_VIEW_PLACES, {})
-    key = (id(rule), gate, view_name)  # rules are not hashable, but live as long as their application
+    # Rules are not hashable, but live as long as their application.
+    key = (id(rule), gate, view_name, request.method)
     place = places.get(key)
     if place is None:
         if len(places) >= _MAX_VIEW_PLACES:
             places.clear()
-        details = (app.name, rule.endpoint, view_name)
-        place = places[key] = Place(_path(rule), details, _route(app, rule, gate, view_name))
+        place = places[key] = _routed_place(app, rule, gate, view_name)
     return place
 
 
@@ -66,7 +66,7 @@ def _application() -> Flask:
     return app
 
 
-def _route(app: Flask, rule: Rule, gate: Gate[Any], view_name: str) -> Route | None:
+def _routed_place(app: Flask, rule: Rule, gate: Gate[Any], view_name: str) -> Place:
     pattern = _pattern(rule)
     # A view that is registered once for each method has one counter, or a caller could choose between several.
     methods: dict[str, set[str]] = {}
@@ -79,7 +79,10 @@ def _route(app: Flask, rule: Rule, gate: Gate[Any], view_name: str) -> Route | N
         for endpoint, declared in methods.items()
     }
     on_pattern = [declared for listed in limits.values() for declared in listed]
-    return route_of(gate, view_name, pattern, limits.get(rule.endpoint, []), on_pattern)
+    own = limits.get(rule.endpoint, [])
+    tied = tied_methods(gate, view_name, request.method, own)
+    route = route_of(gate, view_name, tied, pattern, own, on_pattern)
+    return Place(f"{tied} {_path(rule)}".lstrip(), (app.name, rule.endpoint, view_name), route)
 
 
 def _declared_methods(rule: Rule) -> set[str]:

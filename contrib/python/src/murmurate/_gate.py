@@ -90,7 +90,7 @@ class Gate(Generic[R]):
         self._only_failures = options.get("only_failures")
         self._failure_mode = options.get("failure_mode")
         self._describer = Describer(for_policies=rate is None)
-        self._warnings = Warnings()
+        self.warnings = Warnings()
         self._has_logged_outage = False
 
     def calls(self) -> Calls:
@@ -129,7 +129,7 @@ class Gate(Generic[R]):
         outcome = answer.outcome
         if "key" in options:
             denied = isinstance(outcome, Refusal) and outcome.is_denial
-            self._warnings.check_key(where, call["key"], incoming, denied=denied)
+            self.warnings.check_key(where, call["key"], incoming, denied=denied)
         if isinstance(outcome, Refusal):
             return outcome
 
@@ -187,7 +187,7 @@ class Gate(Generic[R]):
                 return self._fail(calls, call, error)
             self._report_outage(calls, "local", error)
             if not ip and not call.get("key"):
-                self._warnings.check_local_peer(where, incoming)
+                self.warnings.check_local_peer(where, incoming)
             return _parse_decided(local.decide())
 
         self._has_logged_outage = False
@@ -195,7 +195,7 @@ class Gate(Generic[R]):
         if name and name.warnings and not is_private(calls.transport.urls):
             name.log_warnings()
         if answer.untrusted_proxy:
-            self._warnings.untrusted_proxy(where, incoming)
+            self.warnings.untrusted_proxy(where, incoming)
         if local:
             _remember(local, answer.outcome)
         return answer

@@ -23,7 +23,7 @@ _EXTENSION_METHODS = (
     "ACL BIND CHECKOUT COPY LINK LOCK M-SEARCH MERGE MKACTIVITY MKCALENDAR MKCOL MOVE NOTIFY PROPFIND PROPPATCH "
     "PURGE QUERY REBIND REPORT SEARCH SOURCE SUBSCRIBE UNBIND UNLINK UNLOCK UNSUBSCRIBE"
 )
-_METHODS = {*HTTPMethod, *_EXTENSION_METHODS.split()}
+KNOWN_METHODS = {*HTTPMethod, *_EXTENSION_METHODS.split()}
 _BARE_DECORATOR = re.compile(r"\s*@[\w.]+\s*(#|$)")
 
 
@@ -119,7 +119,7 @@ def limited_methods(methods: Collection[str] | None) -> frozenset[str] | None:
     mistake = f'methods: expected a list of HTTP methods such as ["POST", "PUT"], got {methods!r}'
     if isinstance(methods, str) or not isinstance(methods, Collection):
         raise TypeError(mistake)
-    if not methods or not all(isinstance(method, str) and method.upper() in _METHODS for method in methods):
+    if not methods or not all(isinstance(method, str) and method.upper() in KNOWN_METHODS for method in methods):
         raise ValueError(mistake)
     names = frozenset(method.upper() for method in methods)
     return names | {"HEAD"} if "GET" in names else names  # frameworks run a GET handler for HEAD

@@ -4,15 +4,18 @@ Neither framework lists the decorators of a view, and a request need not meet al
 can have one on each method. But a decorator must hold what it wraps, so the view leads to each of its limits.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from http import HTTPMethod
-from types import FunctionType, MethodType
-from typing import Any, NamedTuple
+from inspect import unwrap
+from types import FrameType, FunctionType, MethodType
+from typing import Any, NamedTuple, TypeVar
 
 from ._gate import Gate
 from ._names import Route, method_list
+
+_T = TypeVar("_T")
 
 _HANDLERS = {method.lower(): method.lower() for method in HTTPMethod}
 _DISPATCHERS = ("dispatch", "dispatch_request")
@@ -33,25 +36,50 @@ def limits_of(view: object, methods: str = "") -> list[Declared]:
     view_class = getattr(view, "view_class", None) or getattr(view, "cls", None)
     if isinstance(view_class, type):
         parts += _class_parts(view_class, getattr(view, "actions", None), methods)
-    return [
-        Declared(gate, part_methods, getattr(part, "__qualname__", ""))
-        for part, part_methods in parts
-        for gate in _gates_in(part, set())
-    ]
+    return [declared for part, part_methods in parts for declared in limits_in(part, part_methods)]
+
+
+def limits_in(function: object, methods: str) -> list[Declared]:
+    """Returns the limits among the decorators of one function, outermost first."""
+    return [Declared(gate, methods, name) for gate, name in wrapped_in(function, Gate)]
+
+
+def tied_methods(gate: Gate[Any], function_name: str, method: str, handlers: list[Declared]) -> str:
+    """Returns the methods of a request's handler if only they tell its limit from another handler's, or else "".
+
+    A function's name usually tells them apart. But all operations of Django Ninja are "Operation.run" to a view
+    decorator, and a decorator without functools.wraps gives its own name to each function.
+    """
+    namesakes = [declared for declared in handlers if declared.methods and declared.function_name == function_name]
+    candidates = [declared.methods for declared in namesakes if declared.gate is gate]
+    wanted = [method, "GET"] if method == "HEAD" else [method]
+    own = next((methods for name in wanted for methods in candidates if name in methods.split(",")), "")
+    is_tied = any(other.methods != own and _count_alike(gate, other.gate) for other in namesakes)
+    return own if is_tied else ""
+
+
+def _count_alike(first: Gate[Any], second: Gate[Any]) -> bool:
+    """Whether two limits would have one counter, if their names came from the same code."""
+    one, other = first.traits(), second.traits()
+    if one is None or other is None:
+        return False
+    return one.application == other.application and one.period == other.period
 
 
 def route_of(
-    gate: Gate[Any], function_name: str, pattern: str, own: list[Declared], on_pattern: Iterable[Declared]
+    gate: Gate[Any], function_name: str, tied: str, pattern: str, own: list[Declared], on_pattern: Iterable[Declared]
 ) -> Route | None:
     """Returns the route of a limit, or None if it is not among the `own` limits of the request's view.
 
-    `on_pattern` has the limits of all views with this pattern, in the order of their routes.
+    `tied` is the result of `tied_methods`. `on_pattern` has the limits of all views with this pattern, in the order
+    of their routes.
     """
     found = [declared for declared in own if declared.gate is gate]
     if not found:
         return None
     # One limit object may be on both `get` and `post`, and then has a counter for each.
-    methods = next((declared for declared in found if declared.function_name == function_name), found[0]).methods
+    named = next((declared for declared in found if declared.function_name == function_name), found[0])
+    methods = tied or named.methods
     gates = list(dict.fromkeys(declared.gate for declared in [*on_pattern, *own] if declared.methods == methods))
     earlier = gates[: gates.index(gate)]
     return Route(methods, pattern, tuple(other.traits() for other in earlier))
@@ -76,17 +104,31 @@ def _class_parts(view_class: type, actions: dict[str, str] | None, methods: str)
     return dispatchers + others
 
 
-def _gates_in(value: Any, seen: set[int]) -> Iterator[Gate[Any]]:
-    if id(value) in seen:
-        return
-    seen.add(id(value))
-    held = _held_by(value)
-    yield from (item for item in held if type(item) is Gate)
-    for item in held:
-        yield from _gates_in(item, seen)
+def is_defined_in(frame: FrameType, function: Callable[..., Any]) -> bool:
+    """Whether the code of a frame has the def statement of a function, as it does when it applies a decorator."""
+    definition = getattr(unwrap(function), "__code__", None)
+    return definition is not None and definition in frame.f_code.co_consts
 
 
-def _held_by(value: Any) -> list[object]:
+def wrapped_in(function: object, kind: type[_T]) -> Iterator[tuple[_T, str]]:
+    """Yields the objects of a kind that a function and its decorators hold, each with the name of what it wraps."""
+    seen: set[int] = set()
+
+    def visit(value: Any, name: str) -> Iterator[tuple[_T, str]]:
+        if id(value) in seen:
+            return
+        seen.add(id(value))
+        if type(value) is FunctionType and "__wrapped__" in vars(value):
+            name = value.__qualname__
+        held = _held_by(value)
+        yield from ((item, name) for item in held if type(item) is kind)
+        for item in held:
+            yield from visit(item, name)
+
+    return visit(function, getattr(function, "__qualname__", ""))
+
+
+def _held_by(value: Any) -> list[Any]:
     """Returns what a wrapper may call."""
     kind = type(value)  # isinstance would evaluate lazy proxies, such as current_app
     if kind is FunctionType:

@@ -61,6 +61,14 @@ class Warnings:
         if text not in self._given and _seems_proxied(incoming):
             self._warn(where, text)
 
+    def unseen_response(self, where: str) -> None:
+        self._warn(
+            where,
+            "the view has returned data instead of a response, so only_failures counts its successes too; put the "
+            "limit above the decorator that makes the response (in Django Ninja, use decorate_view, or add_decorator "
+            'with mode="view")',
+        )
+
     def _warn(self, where: str, text: str) -> None:
         if text not in self._given:
             self._given.add(text)

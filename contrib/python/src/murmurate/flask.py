@@ -21,6 +21,7 @@ from ._names import Place
 from ._options import LimitOptions, RateOption, check_limit_call
 from ._threads import run
 from ._verdict import Pass, Refusal, stacked_headers
+from ._views import is_defined_in
 from ._wsgi import WSGIRequest
 
 __all__ = ["limit"]
@@ -142,9 +143,7 @@ def _handles_429() -> bool:
 
 def _check_order(view: Callable[..., Any], caller: FrameType) -> None:
     """Raises for @limit above @app.route, where Flask has already registered the view without its limit."""
-    definition = getattr(inspect.unwrap(view), "__code__", None)
-    is_defined_by_caller = definition is not None and definition in caller.f_code.co_consts
-    if not is_defined_by_caller:
+    if not is_defined_in(caller, view):
         return
     variables = [*caller.f_locals.values(), *caller.f_globals.values()]
     if any(value is view for value in variables):

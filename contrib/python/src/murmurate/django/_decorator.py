@@ -3,18 +3,25 @@
 # Django has no type hints.
 # mypy: disable-error-code="import-untyped"
 
+import sys
 from collections.abc import Callable
 from functools import wraps
+from inspect import isfunction
 from typing import Any, Never, TypeVar, Unpack, cast
+from wsgiref.headers import Headers
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponseBase
 
 from .._client import Client
+from .._failures import ResponseHead
 from .._gate import Gate, route_gate
+from .._names import Place
 from .._options import DenialOptions, RateOption, check_limit_call
+from .._threads import run
 from .._verdict import Pass
-from ._http import PASSES_KEY, add_headers, all_blocking, blocking, enter, judge
+from . import _ninja
+from ._http import PASSES_KEY, all_blocking, blocking, enter, finish, in_thread_if_refunding, judge, unjudged
 from ._places import view_place
 
 _View = TypeVar("_View", bound=Callable[..., Any])
@@ -42,6 +49,7 @@ def limit(
             raise TypeError('limit: expected a rate, as in @limit("5/min")')
         if not callable(view):
             raise TypeError(f"limit: expected a view function, class or method, got {view!r}")
+        _ninja.check_order(view, sys._getframe(1))
         return cast(_View, _limited(gate, view))
 
     return decorate
@@ -56,29 +64,56 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
         if name.endswith(".dispatch") and _is_async_class(request, args):
             return limited_async(*args, **kwargs)
         is_outermost = PASSES_KEY not in request.META
-        verdict = enter(gate, request, view_place(gate, request, name))
+        place = view_place(gate, request, view, name)
+        verdict = enter(gate, request, place)
         if not isinstance(verdict, Pass):
             return verdict
-        response = view(*args, **kwargs)
-        judge(verdict, response)
-        if is_outermost:
-            add_headers(request, response)
-        return response
+        try:
+            result = view(*args, **kwargs)
+        except BaseException:
+            verdict.refund = None  # an exception is a failure, even if an error handler redirects
+            raise
+        leave(request, verdict, result, place, is_outermost)
+        return result
 
     async def limited_async(*args: Any, **kwargs: Any) -> Any:
         request = _find_request(args, kwargs)
         is_outermost = PASSES_KEY not in request.META
-        verdict = await sync_to_async(enter)(gate, request, view_place(gate, request, name))
+        place = view_place(gate, request, view, name)
+        verdict = await sync_to_async(enter)(gate, request, place)
         if not isinstance(verdict, Pass):
             return verdict
-        response = await view(*args, **kwargs)
-        if verdict.refund:
-            await sync_to_async(judge)(verdict, response)
-        if is_outermost:
-            add_headers(request, response)
-        return response
+        try:
+            result = await view(*args, **kwargs)
+        except BaseException:
+            verdict.refund = None
+            raise
+        await in_thread_if_refunding(leave, request, verdict, result, place, is_outermost)
+        return result
 
-    return wraps(view)(limited_async if iscoroutinefunction(view) else limited)
+    def leave(request: HttpRequest, verdict: Pass, result: object, place: Place, is_outermost: bool) -> None:
+        if not is_outermost:
+            judge(verdict, result)
+        elif isinstance(result, HttpResponseBase):
+            finish(request, result)
+        elif unjudged(request):
+            _judge_data(gate, request, _ninja.status_for(view, result), place)
+
+    wrapper = wraps(view)(limited_async if iscoroutinefunction(view) else limited)
+    if isfunction(view):
+        _ninja.surround(wrapper)
+    return wrapper
+
+
+def _judge_data(gate: Gate[HttpRequest], request: HttpRequest, status: int | None, place: Place) -> None:
+    """Is the last resort for a view that has returned data, if no part of this package will see the response."""
+    for verdict in unjudged(request):
+        assert verdict.refund is not None
+        # A function in only_failures may read any part of the response, and data may mean anything.
+        if status is None or callable(verdict.refund.is_failure):
+            gate.warnings.unseen_response(place.label)
+        else:
+            run(verdict.judge(ResponseHead(status, Headers())))
 
 
 def _is_async_class(request: HttpRequest, args: tuple[Any, ...]) -> bool:

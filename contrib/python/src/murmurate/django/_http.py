@@ -3,11 +3,12 @@
 # Django has no type hints.
 # mypy: disable-error-code="import-untyped"
 
+from collections.abc import Callable
 from inspect import signature
 from typing import Any
 from urllib.parse import urlencode
 
-from asgiref.sync import async_to_sync, iscoroutinefunction
+from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
 from .. import _asgi, _wsgi
@@ -21,6 +22,8 @@ from .._verdict import Pass, Refusal, stacked_headers
 
 # Where a request keeps the passes whose headers its response has yet to get.
 PASSES_KEY = "murmurate.passes"
+# Where a request keeps the response with which a limit has refused it.
+REFUSAL_KEY = "murmurate.refusal"
 
 
 def blocking(option: Any) -> Any:
@@ -48,14 +51,43 @@ def enter(gate: Gate[HttpRequest], request: HttpRequest, place: Place) -> Pass |
 
     verdict = run(gate.enter(request, request.META, _Request(request), place))
     if isinstance(verdict, Refusal):
-        return _refuse(gate, request, verdict)
+        request.META[REFUSAL_KEY] = response = _refuse(gate, request, verdict)
+        return response
     request.META[PASSES_KEY] = (*request.META.get(PASSES_KEY, ()), verdict)
     return verdict
 
 
 def judge(verdict: Pass, response: object) -> None:
+    """Refunds a success. If a view has returned data, its limit waits for `finish`."""
     if verdict.refund and isinstance(response, HttpResponseBase):
         run(verdict.judge(response))
+
+
+def unjudged(request: HttpRequest) -> list[Pass]:
+    return [verdict for verdict in request.META.get(PASSES_KEY, ()) if verdict.refund]
+
+
+def take_charge(request: HttpRequest) -> bool:
+    """Returns whether the caller is the outermost part of this package in a request, and so must call `finish`."""
+    is_outermost = PASSES_KEY not in request.META
+    request.META.setdefault(PASSES_KEY, ())
+    return is_outermost
+
+
+def finish(request: HttpRequest, response: HttpResponseBase) -> None:
+    """Has all the limits that a request has passed judge its response, and add their headers."""
+    passes = request.META.pop(PASSES_KEY, ())
+    for verdict in passes:
+        judge(verdict, response)
+    _append(response, stacked_headers(passes, response.headers))
+
+
+async def in_thread_if_refunding(function: Callable[..., None], request: HttpRequest, *arguments: object) -> None:
+    """A refund blocks. Headers alone are not worth a change of threads."""
+    if unjudged(request):
+        await sync_to_async(function)(request, *arguments)
+    else:
+        function(request, *arguments)
 
 
 def _refuse(gate: Gate[HttpRequest], request: HttpRequest, refusal: Refusal) -> HttpResponseBase:
@@ -70,12 +102,6 @@ def _refuse(gate: Gate[HttpRequest], request: HttpRequest, refusal: Refusal) -> 
     del response["Content-Type"]
     _append(response, refusal.headers)
     return response
-
-
-def add_headers(request: HttpRequest, response: HttpResponseBase) -> None:
-    """Gives a response the headers of all the limits that its request has passed."""
-    if isinstance(response, HttpResponseBase):  # Django explains a view's other results better
-        _append(response, stacked_headers(request.META.pop(PASSES_KEY, ()), response.headers))
 
 
 def _append(response: HttpResponseBase, headers: Headers) -> None:

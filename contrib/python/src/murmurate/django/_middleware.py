@@ -24,7 +24,7 @@ from .._gate import Gate
 from .._options import FUNCTION_OPTIONS
 from .._threads import run
 from .._verdict import Pass
-from ._http import add_headers, all_blocking, enter, judge
+from ._http import all_blocking, enter, finish
 from ._places import project_place
 
 _PASS_KEY = "murmurate.middleware_pass"
@@ -62,11 +62,10 @@ class RateLimitMiddleware(MiddlewareMixin):  # type: ignore[misc]
             verdict.refund = None
 
     def process_response(self, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase:
-        add_headers(request, response)
+        finish(request, response)
         verdict = request.META.get(_PASS_KEY)
         if verdict is None:
             return response
-        judge(verdict, response)
         admission = verdict.admission
         if admission._is_plain:
             return response

@@ -3,7 +3,7 @@
 # Django has no type hints.
 # mypy: disable-error-code="import-untyped"
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any
 
@@ -14,7 +14,9 @@ from django.utils import translation
 
 from .._gate import Gate
 from .._names import APPLICATION, Place
-from .._views import limits_of, route_of
+from .._options import KNOWN_METHODS
+from .._views import limits_of, route_of, tied_methods
+from ._ninja import operation_limits, operation_name
 
 # The includes that lead to a view, followed by its own pattern.
 _Patterns = tuple[Any, ...]
@@ -25,12 +27,13 @@ def project_place() -> Place:
     return APPLICATION._replace(details=(project,), has_django_setting=has_setting)
 
 
-def view_place(gate: Gate[HttpRequest], request: HttpRequest, view_name: str) -> Place:
+def view_place(gate: Gate[HttpRequest], request: HttpRequest, view: Callable[..., Any], view_name: str) -> Place:
     project, has_setting = _project()
-    match = request.resolver_match
+    match = getattr(request, "resolver_match", None)  # the requests of Django Ninja's test client lack it
     if match is None or not match.tried:  # an error handler, or a test that calls the view itself
-        return Place("unrouted", (project, view_name), has_django_setting=has_setting)
-    return _routed_place(gate, _matched_patterns(match), view_name, project, has_setting)
+        return Place("unrouted", (project, operation_name(view) or view_name), has_django_setting=has_setting)
+    method = request.method if request.method in KNOWN_METHODS else ""  # invented ones must not fill the cache
+    return _routed_place(gate, _matched_patterns(match), view_name, method, project, has_setting)
 
 
 def _project() -> tuple[str, bool]:
@@ -52,15 +55,18 @@ def _matched_patterns(match: ResolverMatch) -> _Patterns:
 
 @lru_cache(maxsize=4096)
 def _routed_place(
-    gate: Gate[HttpRequest], patterns: _Patterns, view_name: str, project: str, has_setting: bool
+    gate: Gate[HttpRequest], patterns: _Patterns, view_name: str, method: str, project: str, has_setting: bool
 ) -> Place:
     pattern = _join(patterns)
     own = limits_of(patterns[-1].callback)
     urlconf = get_urlconf() or getattr(settings, "ROOT_URLCONF", None)  # a test may have resolved the path by itself
     views = _views_by_pattern(get_resolver(urlconf)).get(pattern, []) if urlconf else []
     on_pattern = [declared for view in views for declared in limits_of(view)]
-    route = route_of(gate, view_name, pattern, own, on_pattern)
-    return Place(pattern, (project, view_name), route, has_django_setting=has_setting)
+    # Operations are not among `own`, which would give their limits other names than earlier releases have.
+    operations = [declared for view in views or [patterns[-1].callback] for declared in operation_limits(view)]
+    tied = tied_methods(gate, view_name, method, [*own, *operations])
+    route = route_of(gate, view_name, tied, pattern, own, on_pattern)
+    return Place(f"{tied} {pattern}".lstrip(), (project, view_name), route, has_django_setting=has_setting)
 
 
 @lru_cache(maxsize=16)
