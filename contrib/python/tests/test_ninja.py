@@ -156,6 +156,19 @@ def test_a_denial_is_not_taken_for_data(debug: bool) -> None:
         assert statuses(server, "GET /stream", "GET /stream", "GET /pages", "GET /pages") == [200, 429, 200, 429]
 
 
+def test_an_async_stream_needs_decorate_view(caplog: LogCaptureFixture) -> None:
+    async def stream(request: HttpRequest) -> Any:
+        yield {"number": 1}
+
+    api = NinjaAPI()
+    api.get("/", response=JSONL[Item])(decorate_view(limit("1/min"))(stream))
+    with serve(api, "asgi") as server:
+        assert statuses(server, "GET /", "GET /") == [200, 429]
+    assert "use decorate_view" not in caplog.text
+    limit("1/min")(stream)
+    assert "use decorate_view" in caplog.text
+
+
 def test_a_limit_above_the_route_warns(caplog: LogCaptureFixture) -> None:
     api = NinjaAPI()
 

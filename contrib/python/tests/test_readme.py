@@ -7,12 +7,18 @@ import sys
 from pathlib import Path
 
 import pytest
+from django.contrib.staticfiles.handlers import StaticFilesHandler
+from django.core.handlers.wsgi import WSGIHandler
+from django.test import override_settings
 from django.urls import path
-from django_project import on_django
+from django_project import MIDDLEWARE, on_django
 from harness import dead_address
+from ninja import NinjaAPI
+from ninja.errors import HttpError
 from servers import call, on_uvicorn, on_werkzeug, statuses
 
 import murmurate
+import murmurate.django
 
 README = (Path(__file__).parents[1] / "README.md").read_text()
 CONFIG = "policies: [{name: login, limits: [{algorithm: sliding_log, rate: 1/h}]}]"
@@ -70,6 +76,21 @@ def test_django(private):
     with on_django("wsgi", [path("login", names["login"])], **settings) as server:
         assert statuses(server, *["POST /login"] * 6) == [200] * 5 + [429]
         assert call(server, "GET /").headers["RateLimit-Remaining"] == "93"
+
+
+def test_runserver_serves_static_files_before_the_middleware(private, tmp_path):
+    (tmp_path / "a.css").write_text("")
+    settings = {"STATIC_URL": "/static/", "STATICFILES_DIRS": [tmp_path], "DEBUG": True}
+    settings |= {"ROOT_URLCONF": "test_released_names", "MIDDLEWARE": [MIDDLEWARE], "MURMURATE": {"limit": "1/min"}}
+    with override_settings(**settings), on_werkzeug(StaticFilesHandler(WSGIHandler())) as server:
+        assert statuses(server, *["GET /static/a.css"] * 2, *["GET /login"] * 2) == [200, 200, 200, 429]
+
+
+def test_django_ninja(private):
+    api = run("log_in", api=NinjaAPI(), limit=murmurate.django.limit, HttpError=HttpError)["api"]
+    with on_django("wsgi", [path("", api.urls)]) as server:
+        assert statuses(server, *["POST /login?password=secret"] * 6) == [200] * 6
+        assert statuses(server, *["POST /login?password=guess"] * 6) == [401] * 5 + [429]
 
 
 def test_stacked_limits(private):

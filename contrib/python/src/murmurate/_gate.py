@@ -102,14 +102,19 @@ class Gate(Generic[R]):
         """Returns what another limit on the same route must share with this one to tie with it."""
         return self._limit.traits if self._limit else None
 
-    async def enter(self, request: R, state: State, incoming: Incoming, place: Place) -> Pass | Refusal:
-        """Decides a request, and stores its admission in `state`. The options' functions get `request`."""
+    async def enter(
+        self, request: R, state: State, incoming: Incoming, place: Place, *, exempt: bool = False
+    ) -> Pass | Refusal:
+        """Decides a request, and stores its admission in `state`. The options' functions get `request`.
+
+        An `exempt` request passes as if `skip` had returned True.
+        """
         calls = self.calls()
         options = self._options
         # This comes before skip, so that a skipped limit does not pass its counter on to the next one.
         name = self._limit.name_at(state, place) if self._limit else None
         has_other_method = self._methods is not None and incoming.method.upper() not in self._methods
-        if has_other_method or ("skip" in options and await call_option(options["skip"], request)):
+        if exempt or has_other_method or ("skip" in options and await call_option(options["skip"], request)):
             return self._admit(calls, state, UNLIMITED, [], 0)
 
         call = await self._build_call(request, name)
@@ -130,6 +135,8 @@ class Gate(Generic[R]):
         if "key" in options:
             denied = isinstance(outcome, Refusal) and outcome.is_denial
             self.warnings.check_key(where, call["key"], incoming, denied=denied)
+        if not ip and not call.get("key") and _was_counted(outcome):
+            self.warnings.check_address(where, incoming, self._describer.needed_headers, has_limit=bool(self._limit))
         if isinstance(outcome, Refusal):
             return outcome
 
@@ -285,6 +292,10 @@ def route_gate(
         raise TypeError('limit: expected a rate, as in limit("5/min"), got None')
     check_names(options, known)
     return Gate(kind, client, cast("MiddlewareOptions[R]", {**options, "limit": rate}))
+
+
+def _was_counted(outcome: Grant | Decision | Refusal) -> bool:
+    return outcome.is_denial if isinstance(outcome, Refusal) else outcome.source not in ("none", "fail_open")
 
 
 def _remember(local: LocalCheck, outcome: Grant | Decision | Refusal) -> None:

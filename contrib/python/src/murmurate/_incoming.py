@@ -32,6 +32,8 @@ class Incoming(ABC):
 
     proxy_advice: str
     """How this kind of application learns the addresses of callers behind a proxy."""
+    authentication_advice = "in FastAPI, write key=Depends(...)"
+    """How this kind of application runs its authentication before a limit."""
     method: str
     peer: str | None
 
@@ -66,7 +68,7 @@ class Describer:
     def __init__(self, *, for_policies: bool) -> None:
         self._for_policies = for_policies
         # With these two, a node can tell of a proxy that it does not trust.
-        self._needed_headers = set() if for_policies else {"x-forwarded-for", "forwarded"}
+        self.needed_headers = set() if for_policies else {"x-forwarded-for", "forwarded"}
         self._needs_query = False
 
     def describe(self, incoming: Incoming) -> dict[str, object]:
@@ -83,12 +85,12 @@ class Describer:
         }
 
     def learn(self, needs: JSON) -> None:
-        self._needed_headers.update(needs.get("headers", ()))
+        self.needed_headers.update(needs.get("headers", ()))
         if needs.get("query"):
             self._needs_query = True
 
     def _lines(self, headers: Headers) -> list[tuple[str, ...]]:
-        return [line if line[0] in self._needed_headers else line[:1] for line in headers]
+        return [line if line[0] in self.needed_headers else line[:1] for line in headers]
 
 
 async def describe_body(incoming: Incoming, needs: JSON, allowance: Allowance, sleep: Sleep) -> dict[str, object]:

@@ -29,6 +29,12 @@ class Declared(NamedTuple):
     function_name: str
 
 
+class Wrapper:
+    """An object that wraps a view or a method, and shows what it may call."""
+
+    held: list[object]
+
+
 def limits_of(view: object, methods: str = "") -> list[Declared]:
     """Returns the limits of a view whose route has these methods, outermost first."""
     parts = [(view, methods)]
@@ -137,6 +143,8 @@ def _held_by(value: Any) -> list[Any]:
             with suppress(ValueError):  # the variable has no value yet
                 held.append(cell.cell_contents)
         return held
+    if issubclass(kind, Wrapper):
+        return list(value.held)
     if kind is MethodType:
         return [value.__func__]
     if kind is partial:

@@ -1,6 +1,7 @@
 """Warnings about mistakes that make a limit count the wrong callers. They never show a key."""
 
 import re
+from collections.abc import Container
 from ipaddress import ip_address, ip_network
 
 from ._calls import log
@@ -11,6 +12,8 @@ from ._keys import parse_address
 _KEYLESS_REQUESTS = 20
 _FORWARDING_HEADERS = ("x-forwarded-for", "forwarded", "x-real-ip")
 _SEPARATORS = re.compile(r'[,;="]')
+# The peer of every request from Starlette's TestClient.
+_TEST_PEER = "testclient"
 _INTERNAL_NETWORKS = [
     ip_network(text) for text in ("10.0.0.0/8", "127.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7")
 ]
@@ -41,8 +44,19 @@ class Warnings:
                 self._warn(
                     where,
                     "the key function has never returned a key, so all users of an address share a counter; if it "
-                    "needs authentication, run that before the limit (in FastAPI, write key=Depends(...))",
+                    f"needs authentication, run that before the limit ({incoming.authentication_advice})",
                 )
+
+    def check_address(self, where: str, incoming: Incoming, read_headers: Container[str], *, has_limit: bool) -> None:
+        """Checks a request that was counted without a key or an `ip`. A node has read the values of `read_headers`."""
+        if _has_address(incoming, read_headers):
+            return
+        scope = "" if has_limit else " in each policy that counts by address"
+        self._warn(
+            where,
+            f"a request has neither a key nor an address, so all such requests share a counter{scope}; have your "
+            f"proxy send X-Forwarded-For and {incoming.proxy_advice}, or return a value from the key or ip function",
+        )
 
     def untrusted_proxy(self, where: str, incoming: Incoming) -> None:
         """Passes on a node's finding."""
@@ -73,6 +87,14 @@ class Warnings:
         if text not in self._given:
             self._given.add(text)
             log.warning("limit %r: %s", where, text)
+
+
+def _has_address(incoming: Incoming, read_headers: Container[str]) -> bool:
+    if incoming.peer != UNIX_PEER:
+        return parse_address(incoming.peer or "") is not None or incoming.peer == _TEST_PEER
+    # A proxy on a Unix socket must name the caller in a header. If it is not trusted, another warning says so.
+    forwarded = ",".join(value for name, value in incoming.uncommon_headers() if name in read_headers)
+    return any(map(parse_address, _SEPARATORS.split(forwarded)))
 
 
 def _seems_proxied(incoming: Incoming) -> bool:

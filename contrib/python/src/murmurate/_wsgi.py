@@ -13,6 +13,7 @@ from wsgiref.types import InputStream, StartResponse, WSGIApplication, WSGIEnvir
 from ._body.buffer import Allowance, BrokenBodyError, UnreadableBodyError, check_size, parse_length
 from ._client import Client
 from ._failures import ResponseHead
+from ._flask_static import StaticFiles
 from ._gate import Gate
 from ._incoming import COMMON_HEADERS, UNIX_PEER, Headers, Incoming
 from ._names import APPLICATION, Place
@@ -45,10 +46,16 @@ class WSGIMiddleware:
     ) -> None:
         self.app = app
         self._gate: Gate[WSGIEnvironment] = Gate(Client, client, options)
-        self._place = _application_place(app)
+        application = _wrapped_application(app)
+        self._place = _application_place(application)
+        # Policies choose their paths themselves.
+        has_static_files = _is_flask(application) and hasattr(application, "static_folder")
+        skips_static_files = has_static_files and options.get("limit") is not None
+        self._static_files = StaticFiles(application) if skips_static_files else None
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        verdict = run(self._gate.enter(environ, environ, WSGIRequest(environ), self._place))
+        is_static = self._static_files is not None and self._static_files.has(environ)
+        verdict = run(self._gate.enter(environ, environ, WSGIRequest(environ), self._place, exempt=is_static))
         if isinstance(verdict, Refusal):
             return self._refuse(environ, start_response, verdict)
         if not verdict.admission._is_plain:
@@ -126,15 +133,24 @@ class _Response:
             run(self._verdict.admission._end(aborted=self._raised or self._unsent > 0))
 
 
-def _application_place(app: object) -> Place:
-    """Finds the application inside layers of middleware. SCRIPT_NAME cannot serve, since a header may set it."""
+def _wrapped_application(app: Any) -> Any:
+    """Finds the application inside layers of middleware."""
     for _ in range(_MAX_WRAPPERS):
         app = getattr(app, "__self__", app)  # Flask's wsgi_app is a method
-        if hasattr(app, "url_map") and hasattr(app, "name"):
-            return APPLICATION._replace(details=(str(app.name),))
-        if not hasattr(app, "app"):
+        if _is_flask(app) or not hasattr(app, "app"):
             break
         app = app.app
+    return app
+
+
+def _is_flask(app: object) -> bool:
+    return hasattr(app, "url_map") and hasattr(app, "name")
+
+
+def _application_place(app: Any) -> Place:
+    """SCRIPT_NAME cannot serve, since a header may set it."""
+    if _is_flask(app):
+        return APPLICATION._replace(details=(str(app.name),))
     if type(app).__module__.startswith("django."):
         chosen = getattr(sys.modules["django.conf"].settings, "MURMURATE_APPLICATION", None)
         project = str(chosen or os.environ.get("DJANGO_SETTINGS_MODULE", ""))

@@ -10,18 +10,20 @@ from http import HTTPStatus
 from types import FrameType
 from typing import Any, Never, TypeVar, Unpack, cast
 
-from flask import Blueprint, Flask, Request, Response, after_this_request, current_app, request
+from flask import Blueprint, Flask, Request, Response, after_this_request, current_app, has_request_context, request
 from flask.views import View
 from werkzeug.exceptions import HTTPException, TooManyRequests
 
+from ._calls import log
 from ._client import Client
 from ._flask_places import group_place, record_blueprint, view_place
+from ._flask_static import static_folder
 from ._gate import Gate, route_gate
 from ._names import Place
 from ._options import LimitOptions, RateOption, check_limit_call
 from ._threads import run
 from ._verdict import Pass, Refusal, stacked_headers
-from ._views import is_defined_in
+from ._views import Wrapper, is_defined_in
 from ._wsgi import WSGIRequest
 
 __all__ = ["limit"]
@@ -42,6 +44,7 @@ def limit(
         def login(): ...
 
     `limit("100/min")(blueprint)` gives all views of a blueprint or an application one counter.
+    Static files do not count.
     `@app.errorhandler(429)` gives denied requests your own response.
     """
     check_limit_call(rate, _more_rates)
@@ -53,7 +56,9 @@ def limit(
             if isinstance(target, Blueprint):
                 target.record(partial(record_blueprint, gate))
         elif isinstance(target, type) and issubclass(target, View):
-            target.decorators = [*target.decorators, partial(_limited, gate)]
+            decorator = partial(_limited, gate)
+            target.decorators = [*target.decorators, decorator]
+            target.dispatch_request = _Dispatch(gate, target, decorator)  # type: ignore[method-assign, assignment]
         elif callable(target):
             _check_order(target, sys._getframe(1))
             return cast(_Target, _limited(gate, target))
@@ -65,14 +70,50 @@ def limit(
 
 
 def _limit_group(gate: Gate[Request], group: Flask | Blueprint) -> Response | None:
-    verdict = run(_enter(gate, group_place(gate, group)))
+    is_static = static_folder(current_app, request.endpoint) is not None
+    verdict = run(_enter(gate, group_place(gate, group), exempt=is_static))
     return _refuse(verdict) if isinstance(verdict, Refusal) else None
+
+
+class _Dispatch(Wrapper):
+    """The dispatch_request of a limited view class. It limits the views that were made before the class was limited.
+
+    as_view reads a class's `decorators` only once, and @api.route below @limit has already called it.
+    This is a descriptor, so that the method keeps its place among those of mixins, and may be async.
+    """
+
+    def __init__(self, gate: Gate[Request], view_class: type[View], decorator: object) -> None:
+        self._gate = gate
+        self._class: Any = view_class
+        self._decorator = decorator
+        self._replaced = vars(view_class).get("dispatch_request")
+        self.held = [gate, self._replaced]
+
+    def __get__(self, view: View | None, owner: type[View]) -> Any:
+        if self._replaced is None:
+            receiver: Any = owner if view is None else view
+            inherited: Any = super(self._class, receiver)
+            dispatch = inherited.dispatch_request
+        else:
+            dispatch = self._replaced.__get__(view, owner)
+        if view is None or not has_request_context():
+            return dispatch
+        is_wanted = self._decorator in view.decorators  # a subclass may have dropped it
+        has_missed_limit = is_wanted and self._gate not in _view_gates()
+        return _limited(self._gate, dispatch) if has_missed_limit else dispatch
+
+
+def _view_gates() -> list[Gate[Request]]:
+    """Returns the limits on views that the current request has met."""
+    gates: list[Gate[Request]] = vars(request).setdefault("_murmurate_view_gates", [])
+    return gates
 
 
 def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any]:
     name = getattr(view, "__qualname__", "")
 
     def limited(*args: Any, **kwargs: Any) -> Any:
+        _view_gates().append(gate)
         verdict = run(_enter(gate, view_place(gate, name)))
         if isinstance(verdict, Refusal):
             return _refuse(verdict)
@@ -83,6 +124,7 @@ def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any
             raise
 
     async def limited_async(*args: Any, **kwargs: Any) -> Any:
+        _view_gates().append(gate)
         # The client may block, because Flask gives each request an event loop of its own.
         verdict = await _enter(gate, view_place(gate, name))
         if isinstance(verdict, Refusal):
@@ -96,10 +138,10 @@ def _limited(gate: Gate[Request], view: Callable[..., Any]) -> Callable[..., Any
     return wraps(view)(limited_async if inspect.iscoroutinefunction(view) else limited)
 
 
-async def _enter(gate: Gate[Request], place: Place) -> Pass | Refusal:
+async def _enter(gate: Gate[Request], place: Place, *, exempt: bool = False) -> Pass | Refusal:
     """Decides the current request."""
     environ = request.environ
-    verdict = await gate.enter(request, environ, WSGIRequest(environ), place)
+    verdict = await gate.enter(request, environ, WSGIRequest(environ), place, exempt=exempt)
     if isinstance(verdict, Pass):
         passes: list[Pass] = vars(request).setdefault("_murmurate_passes", [])
         if not passes:
@@ -143,6 +185,12 @@ def _handles_429() -> bool:
 
 def _check_order(view: Callable[..., Any], caller: FrameType) -> None:
     """Raises for @limit above @app.route, where Flask has already registered the view without its limit."""
+    if isinstance(view, type):
+        log.warning(
+            "%r is not a flask.views.View, so its limit has no effect if an extension routes to its methods; "
+            "put @limit on those methods",
+            view.__qualname__,
+        )
     if not is_defined_in(caller, view):
         return
     variables = [*caller.f_locals.values(), *caller.f_globals.values()]

@@ -49,7 +49,7 @@ def limit(
             raise TypeError('limit: expected a rate, as in @limit("5/min")')
         if not callable(view):
             raise TypeError(f"limit: expected a view function, class or method, got {view!r}")
-        _ninja.check_order(view, sys._getframe(1))
+        _ninja.check_use(view, sys._getframe(1))
         return cast(_View, _limited(gate, view))
 
     return decorate

@@ -14,7 +14,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from .. import _asgi, _wsgi
 from .._body.buffer import Allowance, UnreadableBodyError
 from .._fields import JSON
-from .._gate import Gate
+from .._gate import Gate, R
 from .._incoming import Headers
 from .._names import Place
 from .._threads import run
@@ -43,17 +43,26 @@ def all_blocking(options: JSON) -> Any:
 
 
 def enter(gate: Gate[HttpRequest], request: HttpRequest, place: Place) -> Pass | HttpResponseBase:
-    """Decides a request. It stores its admission in request.META, or returns the response that refuses it."""
-    # ASGIMiddleware around Django has left its records in the scope.
-    for name, value in _scope(request).items():
-        if name.startswith("murmurate."):
-            request.META.setdefault(name, value)
+    """Decides a request, and returns its pass or the response that refuses it."""
+    verdict = decide(gate, request, DjangoRequest(request), place)
+    if isinstance(verdict, Pass):
+        return verdict
+    response = _refuse(gate, request, verdict)
+    request.META[REFUSAL_KEY] = response
+    return response
 
-    verdict = run(gate.enter(request, request.META, _Request(request), place))
-    if isinstance(verdict, Refusal):
-        request.META[REFUSAL_KEY] = response = _refuse(gate, request, verdict)
-        return response
-    request.META[PASSES_KEY] = (*request.META.get(PASSES_KEY, ()), verdict)
+
+def decide(gate: Gate[R], subject: R, incoming: "DjangoRequest", place: Place) -> Pass | Refusal:
+    """Stores the admission of a request in its META. The options' functions get `subject`."""
+    meta = incoming.request.META
+    # ASGIMiddleware around Django has left its records in the scope.
+    for name, value in _scope(incoming.request).items():
+        if name.startswith("murmurate."):
+            meta.setdefault(name, value)
+
+    verdict = run(gate.enter(subject, meta, incoming, place))
+    if isinstance(verdict, Pass):
+        meta[PASSES_KEY] = (*meta.get(PASSES_KEY, ()), verdict)
     return verdict
 
 
@@ -115,15 +124,19 @@ def _scope(request: HttpRequest) -> dict[str, Any]:
     return scope if isinstance(scope, dict) else {}
 
 
-class _Request(_wsgi.WSGIRequest):
+class DjangoRequest(_wsgi.WSGIRequest):
     """Describes a request by its META, which is what views read and earlier middleware changes, also under ASGI."""
 
     proxy_advice = 'set request.META["REMOTE_ADDR"] in an earlier middleware, or give the limit an ip function'
+    authentication_advice = (
+        "with Django REST framework, use murmurate.django.throttling.UserRateThrottle in DEFAULT_THROTTLE_CLASSES; "
+        "with Django Ninja, put @limit directly on the function"
+    )
 
     def __init__(self, request: HttpRequest) -> None:
         super().__init__(request.META)
         self.method = request.method or "GET"
-        self._request = request
+        self.request = request
         self._scope = _scope(request)
         if self._scope and self.peer is None:
             self.peer = _asgi.peer_of(self._scope)
@@ -133,20 +146,20 @@ class _Request(_wsgi.WSGIRequest):
             **self._environ,
             # Django has decoded these two as UTF-8.
             "SCRIPT_NAME": _undecoded(self._environ.get("SCRIPT_NAME") or ""),
-            "PATH_INFO": _undecoded(self._request.path_info),
+            "PATH_INFO": _undecoded(self.request.path_info),
         }
         if self._scope:
             environ["RAW_URI"] = (self._scope.get("raw_path") or b"").decode("latin-1")
         return _wsgi.WSGIRequest(environ).paths()
 
     def query(self) -> str:
-        if self._request.encoding:
+        if self.request.encoding:
             # Under WSGI, Django decodes even the query with the charset in the caller's Content-Type.
-            return urlencode(list(self._request.GET.lists()), doseq=True, errors="replace")
+            return urlencode(list(self.request.GET.lists()), doseq=True, errors="replace")
         return _undecoded(self._environ["QUERY_STRING"]) if self._scope else super().query()
 
     async def peek_body(self, allowance: Allowance) -> bytes:
-        return await _peek_body(self._request, allowance)
+        return await _peek_body(self.request, allowance)
 
 
 def _undecoded(text: str) -> str:

@@ -73,8 +73,14 @@ def _or_refusal(request: HttpRequest, response: HttpResponseBase) -> HttpRespons
     return request.META.get(REFUSAL_KEY, response) if is_mangled else response
 
 
-def check_order(function: _View, caller: FrameType) -> None:
-    """Warns of @limit above @api.post, where Ninja has already registered the function without its limit."""
+def check_use(function: _View, caller: FrameType) -> None:
+    """Warns of a limit that cannot work on this function. `caller` applies the decorator."""
+    if "ninja.operation" in sys.modules and inspect.isasyncgenfunction(function):
+        # Ninja sends the status before it runs any code of such a function.
+        log.warning(
+            "Django Ninja cannot stream from the async generator %r with a limit on it; use decorate_view(limit(...))",
+            function.__qualname__,
+        )
     if _operation_of(function) is not None and is_defined_in(caller, function):
         log.warning(
             "the limit on %r has no effect, because Django Ninja has already routed that function; "

@@ -12,6 +12,7 @@ from django.http import HttpRequest
 from django.urls import LocalePrefixPattern, ResolverMatch, URLResolver, get_resolver, get_urlconf
 from django.utils import translation
 
+from .._application import application_from_environment
 from .._gate import Gate
 from .._names import APPLICATION, Place
 from .._options import KNOWN_METHODS
@@ -25,6 +26,11 @@ _Patterns = tuple[Any, ...]
 def project_place() -> Place:
     project, has_setting = _project()
     return APPLICATION._replace(details=(project,), has_django_setting=has_setting)
+
+
+def application_name() -> str:
+    project, has_setting = _project()
+    return project if has_setting else application_from_environment() or project or "django"
 
 
 def view_place(gate: Gate[HttpRequest], request: HttpRequest, view: Callable[..., Any], view_name: str) -> Place:
