@@ -17,25 +17,9 @@ import (
 type target struct {
 	Policy string `json:"policy"`
 	Key    string `json:"key,omitempty"`
+	Limit  string `json:"limit,omitempty"`
 	All    bool   `json:"all,omitempty"`
 	Layer  bool   `json:"layer,omitempty"`
-}
-
-// Reset clears the counters of key in the named policy, and returns what a check of that key
-// would then see. Like the methods for overrides, it needs an admin token. A refusal is a
-// policy.ErrInput or a [*StatusError].
-func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	if err := c.admin(ctx, "/v1/reset", key, target{Policy: policyName, Key: key}, new(struct{})); err != nil {
-		return policy.Decision{}, err
-	}
-	d, _ := c.Peek(ctx, policyName, key) // the reset succeeded; d.Source shows if the peek failed
-	return d, nil
-}
-
-// ResetPolicy clears every counter of the named policy in the whole cluster. For a protected
-// policy the error is a [*StatusError] with status 409.
-func (c *Client) ResetPolicy(ctx context.Context, policyName string) error {
-	return c.doJSON(ctx, http.MethodPost, "/v1/reset", target{Policy: policyName, All: true}, new(struct{}))
 }
 
 // SetOverride gives key other limits in the named policy, makes it unlimited, or blocks

@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -109,26 +109,12 @@ func (l *Limiter) WaitN(ctx context.Context, key string, units int64) (policy.De
 	return l.node.WaitCheck(ctx, l.request(key, units))
 }
 
-// Reset gives key its whole limit again. A client needs an admin token for that. Another node that
-// has just denied the key may keep doing so for up to a second.
+// Reset gives key its whole limit again. Limiters with the same name keep the counters that they do
+// not share with l. A client needs an admin token for a reset. Another node that has just denied
+// the key may keep doing so for up to a second.
 func (l *Limiter) Reset(ctx context.Context, key string) error {
 	p := l.limit.inline.Policy()
-	if l.limit.scope.Reset != nil {
-		return l.limit.scope.Reset(ctx, l.node, p, counterKey(key))
-	}
-	_, err := l.node.Reset(ctx, p.Name, counterKey(key))
-	if !errors.Is(err, policy.ErrUnknownPolicy) {
-		return err
-	}
-
-	// A daemon knows the limit's rates only from a recent check. A peek for a receipt is a check that
-	// charges nothing.
-	announcement := l.request(key, 0)
-	announcement.Receipt = true
-	if _, err := l.node.Check(ctx, announcement); err != nil {
-		return err
-	}
-	_, err = l.node.Reset(ctx, p.Name, counterKey(key))
+	_, err := l.node.Reset(policyset.Declare(ctx, p), p.Name, counterKey(key))
 	return err
 }
 

@@ -39,6 +39,9 @@ func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, e
 	if !policyset.IsInline(name) {
 		return n.setWithConfigured(ctx, name)
 	}
+	if p := policyset.Declared(ctx, name); p != nil {
+		return p.Set()
+	}
 	p := n.findInline(ctx, name)
 	set, err := p.Set()
 	if err == nil && len(p.Limits) == 0 {

@@ -38,7 +38,7 @@ func (s *Scheduler) slotQueue(r *policy.Request) (queueKey, error) {
 	if err != nil {
 		return queueKey{}, err
 	}
-	return queueOf(slices.DeleteFunc(applied, func(a policy.Applied) bool { return !a.Plan.Concurrency() })), nil
+	return queueOf(r, slices.DeleteFunc(applied, func(a policy.Applied) bool { return !a.Plan.Concurrency() })), nil
 }
 
 // retryAcquire tries to acquire until the request is admitted.

@@ -12,7 +12,10 @@ type waitQueues struct {
 	byKey map[queueKey]*waitQueue // empty queues are removed
 }
 
-type queueKey struct{ policy, key string }
+type queueKey struct {
+	policy, key string
+	inline      uint64 // see inlineTag; 0 for configured policies
+}
 
 type waitQueue struct {
 	// head is a semaphore that the first caller holds. Go wakes blocked senders in FIFO order.

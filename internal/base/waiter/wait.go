@@ -79,7 +79,7 @@ func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	w.queue = queueOf(applied)
+	w.queue = queueOf(&r, applied)
 	w.slots, _ = ctx.Value(slotsKey{}).(*Slots)
 	d, err := w.queueAndCheck(ctx)
 	switch {
@@ -256,15 +256,29 @@ func (w *waiter) applied() ([]policy.Applied, error) {
 	return w.scheduler.Checker.Apply(&w.request, w.request.Peek && !w.request.Receipt)
 }
 
-// queueOf returns the queue of the requests with the same policies and keys.
-func queueOf(applied []policy.Applied) queueKey {
+// queueOf returns the queue of the requests with the same policies and keys as r.
+func queueOf(r *policy.Request, applied []policy.Applied) queueKey {
 	policies := make([]string, len(applied))
 	keys := make([]string, len(applied))
 	for i := range applied {
 		policies[i] = applied[i].Plan.Policy().Name
 		keys[i] = applied[i].Key
 	}
-	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00")}
+	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00"), inlineTag(r)}
+}
+
+// inlineTag identifies the counters of r's inline limits. Limits of "2/min" and "3/day" can have one
+// name, and a caller of the first must not queue behind one that waits for a day.
+func inlineTag(r *policy.Request) (sum uint64) {
+	if r.Limit != nil {
+		sum = r.Limit.Tag()
+	}
+	if r.MoreLimits != nil {
+		for i := range *r.MoreLimits {
+			sum += (*r.MoreLimits)[i].Tag()
+		}
+	}
+	return sum
 }
 
 // giveUpErr returns an error if d shows that the request cannot pass, ever or before ctx's

@@ -4,5 +4,6 @@
 // whether the request needs a lease. A [Cache] keeps an answer that depends only on the set. The
 // node matches the request again, so after a reload it may apply other policies.
 //
-// [IsInline] tells the name of an inline policy from those of the set.
+// [IsInline] tells the name of an inline policy from those of the set, and [Declare] narrows such a name
+// to the limits of one caller.
 package policyset

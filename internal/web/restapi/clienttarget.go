@@ -3,6 +3,7 @@ package restapi
 import (
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -14,13 +15,8 @@ func fromGoClient(r *http.Request) bool { return r.Header.Get("Content-Type") ==
 // readClientAdjustment reads what package client posts to /v1/adjust or, without costs, to /v1/erase.
 // If that is invalid or lacks a value that the policy reads, it has answered and ok is false.
 func (a *API) readClientAdjustment(buf *buffers, w http.ResponseWriter, r *http.Request) (_ policy.Adjustment, ok bool) {
-	calls, ok := readClientCalls(buf, w, r)
+	call, ok := readClientCall(buf, w, r)
 	if !ok {
-		return policy.Adjustment{}, false
-	}
-	var call wire.Call
-	if len(calls) != 1 || call.Decode(calls[0]) != nil {
-		problem.Write(w, errClientBatch)
 		return policy.Adjustment{}, false
 	}
 	adjustment := call.Adjustment()
@@ -33,6 +29,38 @@ func (a *API) readClientAdjustment(buf *buffers, w http.ResponseWriter, r *http.
 		}
 	}
 	return adjustment, true
+}
+
+// resetLimiter serves POST /v1/reset for a limiter of package client, which sends its own limits.
+func (a *API) resetLimiter(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	call, ok := readClientCall(buf, w, r)
+	if !ok {
+		return
+	}
+	switch p := call.Inline(); {
+	case p == nil:
+		problem.Write(w, problem.Of(problem.Invalid("limit", "is required in a body of this type")))
+	case !a.inlineLimits.Load():
+		problem.Write(w, problem.Of(errInlineOff))
+	default:
+		declared := r.WithContext(policyset.Declare(r.Context(), p))
+		a.reset(w, declared, &policy.Target{Policy: p.Name, Key: call.Request.Key})
+	}
+}
+
+// readClientCall reads a batch of one call. If that fails, it has answered and ok is false.
+func readClientCall(buf *buffers, w http.ResponseWriter, r *http.Request) (call wire.Call, ok bool) {
+	calls, ok := readClientCalls(buf, w, r)
+	if !ok {
+		return call, false
+	}
+	if len(calls) != 1 || call.Decode(calls[0]) != nil {
+		problem.Write(w, errClientBatch)
+		return call, false
+	}
+	return call, true
 }
 
 // writeReply answers a single call of package client.

@@ -203,6 +203,10 @@ func (a *API) resetKey(w http.ResponseWriter, r *http.Request) {
 
 // resetTarget serves POST /v1/reset.
 func (a *API) resetTarget(w http.ResponseWriter, r *http.Request) {
+	if fromGoClient(r) {
+		a.resetLimiter(w, r)
+		return
+	}
 	switch t, ok := a.readTarget(w, r, resetNames); {
 	case !ok:
 	case t.all:

@@ -6,7 +6,8 @@
 //
 // A client posts a batch of calls to /v1/check/batch with the content type [MediaType]. The
 // [Answer] has one [Reply] for each [Call]. Both are length-prefixed, so a malformed call
-// fails alone. An adjustment or erasure is a batch of one, posted to its own route.
+// fails alone. An adjustment, an erasure or a limiter's reset is a batch of one, posted to its
+// own route.
 //
 // The node evaluates the policies, because only it knows their secret values and overrides.
 // The client runs an [Outline] of the policies over a [Snapshot] of the request, and sends

@@ -1,0 +1,86 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Reset clears the counters of key in the named policy, and returns what a check of that key
+// would then see. Like the methods for overrides, it needs an admin token. A refusal is a
+// policy.ErrInput or a [*StatusError].
+//
+// With [FailLocal] it also clears the client's own counters, even if no node answers.
+func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
+	if p := policyset.Declared(ctx, policyName); p != nil {
+		// The caller is an httpapi.Limiter, which returns no decision.
+		return policy.Decision{}, c.resetLimiter(ctx, p, key)
+	}
+	err := c.admin(ctx, "/v1/reset", key, target{Policy: policyName, Key: key}, new(struct{}))
+	c.resetLocally(&policy.Request{Policy: policyName, Key: key}, err)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	d, _ := c.Peek(ctx, policyName, key) // the reset succeeded; d.Source shows if the peek failed
+	return d, nil
+}
+
+// ResetPolicy clears every counter of the named policy in the whole cluster. For a protected
+// policy the error is a [*StatusError] with status 409.
+func (c *Client) ResetPolicy(ctx context.Context, policyName string) error {
+	return c.doJSON(ctx, http.MethodPost, "/v1/reset", target{Policy: policyName, All: true}, new(struct{}))
+}
+
+// resetLimiter clears the counters of key under the limits of p, and keeps those of other limits with its name.
+func (c *Client) resetLimiter(ctx context.Context, p *policy.Inline, key string) error {
+	if c.life.Err() != nil {
+		return ErrClosed
+	}
+	call := wire.ResetCall(p, key)
+	_, err := c.sendTarget(ctx, "/v1/reset", &call)
+
+	// A node of release 0.6 refuses the body because it is not JSON.
+	if refusal, ok := errors.AsType[*StatusError](err); ok && refusal.Status == http.StatusBadRequest {
+		err = c.resetEachPeriod(ctx, p, &call)
+	}
+	c.resetLocally(&call.Request, err)
+	return err
+}
+
+// resetEachPeriod is resetLimiter for a node of release 0.6. That node selects limits only by their period,
+// so it cannot tell a limiter with a burst from one without.
+func (c *Client) resetEachPeriod(ctx context.Context, p *policy.Inline, call *wire.Call) error {
+	set, err := p.Set()
+	if err != nil {
+		return err
+	}
+	// The node knows the limits only from a recent check.
+	if _, err := c.do(ctx, *call); err != nil {
+		return err
+	}
+	key := call.Request.Key
+	for _, limit := range set.Policies()[0].Limits {
+		body := target{Policy: p.Name, Key: key, Limit: limit.Name}
+		if err := c.admin(ctx, "/v1/reset", key, body, new(struct{})); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resetLocally clears the counters that [FailLocal] has for r, after a reset that has ended with err.
+// They decide while no node answers, so only a node's refusal keeps them.
+func (c *Client) resetLocally(r *policy.Request, err error) {
+	isRefused := err != nil && !errors.Is(err, ErrUnavailable)
+	if c.local == nil || isRefused {
+		return
+	}
+	applied, _ := c.applied(r) // none if the outline cannot tell
+	for i := range applied {
+		c.local.Reset(r, &applied[i])
+	}
+}
