@@ -80,3 +80,21 @@ func TestARateCountsPreflightsApartOnlyIfTheyLackItsKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAdmissionReportsAMissingAddress(t *testing.T) {
+	t.Parallel()
+	api := admitAPI(testnode.WithPolicies(t, keyedBy(9, "ip")))
+	for body, want := range map[string]bool{
+		`{"rate":"9/h","name":"a","request":{"method":"GET"}}`:                        true,
+		`{"rate":"9/h","name":"a","key":"","request":{"method":"GET","peer":"unix"}}`: true,
+		`{"rate":"9/h","name":"a","key":"ip=unknown","request":{"method":"GET"}}`:     false,
+		`{"rate":"9/h","name":"a","request":{"method":"GET","ip":"192.0.2.1"}}`:       false,
+		`{"key":"ana","request":{"method":"GET"}}`:                                    true,
+		`{"request":{"method":"GET","peer":"192.0.2.1"}}`:                             false,
+	} {
+		w := httpapi.Serve(api, http.MethodPost, "/v1/admit", body)
+		if w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"no_address":true`) != want {
+			t.Errorf("%s: got %s", body, w.Body)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strconv"
@@ -37,8 +36,8 @@ import (
 // Without that name they also rely on the names of functions, and sometimes on the order of the
 // limits, which a deploy can change. [WithName] replaces all of that.
 //
-// Limit logs a warning if clients seem to share the address of a proxy, if the node counts without
-// its cluster, or if a counter could be confused with another.
+// Limit logs a warning if clients seem to share the address of a proxy or have none, if the node
+// counts without its cluster, or if a counter could be confused with another.
 // It uses the logger of [WithLogger], or the node's, or [slog.Default].
 //
 // Like [http.Handle], Limit panics if an argument is invalid.
@@ -53,7 +52,7 @@ func Limit(node Checker, rate string, opts ...Option) func(http.Handler) http.Ha
 	}
 	id := l.identity()
 	if name, warning := l.scope.CheckApplication(id.Application); warning != "" {
-		l.warn(warning, "application", name)
+		l.Warn(warning, "application", name)
 	}
 	l.mounts = l.scope.NewLimit(l.inline.Period.String()+" "+l.Key.Describe(), id)
 	return l.wrapRoute
@@ -125,12 +124,13 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 	l.routerParts = key.internal().RouterParts()
 	l.limit = s.limit
 	l.Limiter = newMiddleware(node, key, &s)
+	l.OnMissingKey = func(r *http.Request) { l.warnOfProxy(r, l.Address) } // the request counts by its address
 	return l, l.Misuse
 }
 
 // newLimitSettings applies opts to the defaults of a limit.
 func newLimitSettings(scope *routescope.Scope, opts []Option) settings {
-	defaults := []Option{WithLogger(cmp.Or(scope.Logger.Value(), slog.Default())), WithTrustedProxies(NoProxies)}
+	defaults := []Option{WithLogger(defaultLogger(scope)), WithTrustedProxies(NoProxies)}
 	s := newSettings(slices.Concat(defaults, opts))
 	s.limit.accepted = true
 	return s
@@ -148,7 +148,7 @@ func (l *rateLimit) wrapNamed(next http.Handler) http.Handler {
 // serveUnder decides r under limit, and then calls next or writes a refusal.
 func (l *rateLimit) serveUnder(w http.ResponseWriter, r *http.Request, next http.Handler, limit middleware.Inline) {
 	l.watchCluster()
-	l.warnOfProxy(r)
+	l.warnOfProxy(r, l.keyAddress)
 	l.warnOfRouter(r)
 	l.Serve(w, r, next, limit)
 }

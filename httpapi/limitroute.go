@@ -89,7 +89,7 @@ func (l *rateLimit) noteDeclared(pattern string) {
 	case first == nil:
 		l.firstDeclared.CompareAndSwap(nil, new(pattern))
 	case *first != pattern && !l.warnedOfRoutes.Load() && !l.warnedOfRoutes.Swap(true):
-		l.warn(routescope.SeveralRoutesWarning, "pattern", pattern, "other", *first)
+		l.Warn(routescope.SeveralRoutesWarning, "pattern", pattern, "other", *first)
 	}
 }
 
@@ -140,7 +140,7 @@ func (l *rateLimit) limitOf(mount *routescope.Mount, route routescope.Route, r *
 	named := &routeLimit{route: route, name: name, limit: l.rate.Limit(name.Text)}
 	if name.Warning != "" {
 		// A pattern that is no part of the name still helps the user to find the limit.
-		l.warn(name.Warning, "pattern", cmp.Or(route.Pattern, r.Pattern), "limit", named.limit.Name)
+		l.Warn(name.Warning, "pattern", cmp.Or(route.Pattern, r.Pattern), "limit", named.limit.Name)
 	}
 	l.routes.Store(key, named)
 	return named

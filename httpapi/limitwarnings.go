@@ -1,16 +1,34 @@
 package httpapi
 
 import (
+	"cmp"
+	"log/slog"
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/routescope"
 )
 
-// warn logs a message, unless a limit of the same node has done so recently.
-func (l *rateLimit) warn(message string, attrs ...any) {
-	if l.scope.Warnings.Due(message) {
-		l.Log.Warn("murmurate: "+message, attrs...)
+// warnerOf returns a function that logs a warning, unless middleware of the same node has done so recently.
+func warnerOf(node Checker, s *settings) func(message string, attrs ...any) {
+	if isNil(node) { // every request gets 500
+		return func(string, ...any) {}
 	}
+	scope := routescope.Of(node)
+	log := s.log
+	if !s.hasLog {
+		log = defaultLogger(scope)
+	}
+	return func(message string, attrs ...any) {
+		if scope.Warnings.Due(message) {
+			log.Warn("murmurate: "+message, attrs...)
+		}
+	}
+}
+
+// defaultLogger returns the node's logger if it has one.
+func defaultLogger(scope *routescope.Scope) *slog.Logger {
+	return cmp.Or(scope.Logger.Value(), slog.Default())
 }
 
 // warnIfAlone warns if the node counts alone although the user may expect a cluster.
@@ -20,7 +38,7 @@ func (l *rateLimit) warnIfAlone() {
 	}
 	reason := l.scope.WhyAlone(l.Node)
 	if reason != "" {
-		l.warn(reason)
+		l.Warn(reason)
 	}
 }
 
@@ -38,25 +56,21 @@ func (l *rateLimit) warnOfRouter(r *http.Request) {
 			continue
 		}
 		if part.Wildcard == "" {
-			l.warn("ByPattern finds no pattern, because the limit is outside the router or the router sets none: use httpapi.ByFunc with the router's own function")
+			l.Warn("ByPattern finds no pattern, because the limit is outside the router or the router sets none: use httpapi.ByFunc with the router's own function")
 		} else {
-			l.warn("ByPathValue finds no such wildcard, so requests are counted without it: put the limit on the route, or under gorilla/mux use httpapi.ByFunc with mux.Vars",
+			l.Warn("ByPathValue finds no such wildcard, so requests are counted without it: put the limit on the route, or under gorilla/mux use httpapi.ByFunc with mux.Vars",
 				"wildcard", part.Wildcard)
 		}
 	}
 }
 
-// warnOfProxy warns if r seems to come through a proxy whose clients all get the same key.
-func (l *rateLimit) warnOfProxy(r *http.Request) {
-	a := l.keyAddress
+// warnOfProxy warns if r seems to come through a proxy whose clients all get the same address from a.
+func (l *rateLimit) warnOfProxy(r *http.Request, a *clientaddr.Finder) {
 	if a == nil || a.SeemsDirect(r) {
 		return
 	}
 	peer, _ := clientaddr.Parse(r.RemoteAddr)
 	if !peer.IsValid() {
-		if clientaddr.OnUnixSocket(r) && !a.Behind(peer, r).IsValid() {
-			l.warn(`requests on a Unix socket have no address, so all clients share one limit: have the proxy send X-Forwarded-For, and use httpapi.WithTrustedProxies("127.0.0.1")`)
-		}
 		return
 	}
 	realIP := r.Header.Get("X-Real-Ip")
@@ -66,8 +80,8 @@ func (l *rateLimit) warnOfProxy(r *http.Request) {
 		return
 	}
 	if a.Trusts(peer) {
-		l.warn("the proxy sends client addresses in another header, so all its clients share one limit: choose the header with httpapi.WithClientAddress", "proxy", peer, "expected", a.Header())
+		l.Warn("the proxy sends client addresses in another header, so all its clients share one limit: choose the header with httpapi.WithClientAddress", "proxy", peer, "expected", a.Header())
 		return
 	}
-	l.warn("requests come through a proxy that is not trusted, so all its clients share one limit: list it in httpapi.WithTrustedProxies", "proxy", peer)
+	l.Warn("requests come through a proxy that is not trusted, so all its clients share one limit: list it in httpapi.WithTrustedProxies", "proxy", peer)
 }

@@ -71,6 +71,9 @@ var (
 // If middlewares are nested, the headers report each of their limits once. Those with the same
 // node also charge each policy and key once, at the highest of their costs.
 //
+// The middleware logs a warning the first time that it counts a request with neither a key nor an
+// address, because all such requests share one limit; see [WithLogger].
+//
 // A misconfigured middleware, such as one for a policy that does not exist, responds to every
 // request with 500 and a message that says what to change.
 func Middleware(node Checker, key Key, opts ...Option) func(http.Handler) http.Handler {
@@ -98,6 +101,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
 		Node:          node,
 		Misuse:        middlewareMisuse(node, key, s),
 		Log:           s.log,
+		Warn:          warnerOf(node, s),
 		Skip:          s.skip,
 		Policy:        s.policy,
 		Inline:        s.limit.accepted,

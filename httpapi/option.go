@@ -32,6 +32,7 @@ type settings struct {
 	mode       *policy.Unreachable
 	wait       time.Duration // for a slot
 	fields     Fields
+	hasLog     bool // WithLogger was given
 	log        *slog.Logger
 	readers    requestReaders
 	costs      namedCosts
@@ -253,10 +254,12 @@ func WithJitter(fraction float64) Option {
 
 // WithLogger logs the first occurrence of a misconfiguration to log, and why an attribute is
 // invalid at most every ten seconds. Keys and denials are never logged, and the node logs outages
-// itself. Nil: a [Middleware] logs nothing, and a [Limit] uses its default logger.
+// itself. Nil: a [Limit] uses the node's logger, or else [slog.Default]. So does a [Middleware], but
+// only to warn of requests with neither a key nor an address.
 func WithLogger(log *slog.Logger) Option {
 	return func(s *settings) {
 		if log != nil {
+			s.hasLog = true
 			s.log = log
 		}
 	}

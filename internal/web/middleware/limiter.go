@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
@@ -16,13 +17,17 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Config configures a [Limiter]. Node, Key, Headers and Log are required. The options of package
-// httpapi document the fields.
+// Config configures a [Limiter]. Node, Key, Headers, Log and Warn are required. The options of
+// package httpapi document the fields.
 type Config struct {
 	Node Checker
 	// Misuse, if not empty, is the configuration error that fails every request.
 	Misuse string
 	Log    *slog.Logger
+	// Warn logs that clients share a limit. Unlike Log, it is not silent by default.
+	Warn func(message string, attrs ...any)
+	// OnMissingKey, if not nil, is called with each request that lacks every part of Key.
+	OnMissingKey func(*http.Request)
 
 	// These fields select the requests and their limits.
 	Skip        func(*http.Request) bool
@@ -65,6 +70,8 @@ type Limiter struct {
 	computedLimits routelimit.Cache      // for the results of Rate
 	leakyBuckets   policyset.Cache[bool] // whether the policies have any
 	negativeLogged sync.Once             // logs the first negative cost
+
+	warnedOfUnidentified atomic.Bool
 }
 
 // New returns a Limiter for c.

@@ -83,6 +83,9 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		Peek:          m.NoEstimate,
 	}
 	check.DefaultKey, check.FormerKey = m.Key.Spellings(&state.attributes)
+	if m.OnMissingKey != nil && state.attributes.LacksKey() {
+		m.OnMissingKey(r)
+	}
 	if inline.Limit != nil {
 		limit, err := m.limitFor(r, inline.Limit)
 		if err != nil {
@@ -125,6 +128,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		m.refusals.RefuseInput(w, r, err)
 		return
 	}
+	m.warnIfUnidentified(&check, &state.attributes)
 	m.enforce(w, state, next, &d)
 }
 

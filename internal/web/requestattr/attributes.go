@@ -31,6 +31,7 @@ type Attributes struct {
 	body  *requestBody   // nil: not read yet
 
 	ambiguousKeyHeader string
+	lacksKey           bool
 }
 
 var (
@@ -64,6 +65,9 @@ func (a *Attributes) Charged() *charged.Record { return a.Record }
 
 // AmbiguousKeyHeader implements requestinfo.DefaultKeyed.
 func (a *Attributes) AmbiguousKeyHeader() string { return a.ambiguousKeyHeader }
+
+// LacksKey reports whether [Key.Spellings] has found no part of the middleware's key.
+func (a *Attributes) LacksKey() bool { return a.lacksKey }
 
 // Paths returns the path as it was sent, if a handler such as http.StripPrefix has shortened it.
 func (a *Attributes) Paths() requestinfo.Paths {

@@ -65,7 +65,8 @@ func FallbackKey(a policy.Attributes) string {
 func (k *Key) Spellings(a *Attributes) (key, former string) {
 	if k.kind == policy.KeyFunc {
 		value := k.value(a.Request)
-		if value == "" && k.orAddress {
+		a.lacksKey = value == ""
+		if a.lacksKey && k.orAddress {
 			return FallbackKey(a), ""
 		}
 		return policy.PlainKey(value), ""
@@ -75,7 +76,8 @@ func (k *Key) Spellings(a *Attributes) (key, former string) {
 	}
 	var room [4]policy.KeyPart
 	parts := k.appendParts(room[:0], a)
-	if k.orAddress && !anyPresent(parts) {
+	a.lacksKey = !anyPresent(parts)
+	if a.lacksKey && k.orAddress {
 		return FallbackKey(a), ""
 	}
 	for i := range parts {

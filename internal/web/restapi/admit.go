@@ -27,6 +27,8 @@ type admitCall struct {
 	invalid error
 	// untrustedProxy is set if the request may have been counted by the address of a proxy.
 	untrustedProxy bool
+	// noAddress is set if the request is counted by its client's address, but has none.
+	noAddress bool
 	// needsLease is set if a concurrency limit applies.
 	needsLease bool
 	// grant and checkErr are what the node has returned.
@@ -76,6 +78,7 @@ func (a *API) prepareAdmit(c *admitCall) bool {
 	}
 	if c.hasRate {
 		c.Key = c.DefaultKey // an inline limit builds no key of its own
+		c.noAddress = requestattr.LacksAddress(c.Key)
 	} else {
 		c.matchPolicies(a.node.Policies())
 	}
@@ -106,10 +109,12 @@ func (a *API) setRouteLimit(c *admitCall) error {
 	return err
 }
 
-// matchPolicies finds out whether the policies need a lease, or a withheld part of the request.
+// matchPolicies finds out whether the policies need a lease, a missing address, or a withheld part of the request.
 func (c *admitCall) matchPolicies(set *policy.Set) {
 	var room [limitheader.UsualLimits]policy.Applied
-	c.needsLease = policyset.TakesSlots(policyset.MatchAhead(room[:0], set, &c.Request))
+	applied := policyset.MatchAhead(room[:0], set, &c.Request)
+	c.needsLease = policyset.TakesSlots(applied)
+	c.noAddress = requestattr.AnyLacksAddress(applied)
 	missing := c.described.needs
 	if missing != nil && missing.Body > 0 {
 		missing.Fields = set.BodyFields()

@@ -48,6 +48,9 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	if c.untrustedProxy {
 		b = append(b, `,"untrusted_proxy":true`...)
 	}
+	if c.noAddress {
+		b = append(b, `,"no_address":true`...)
+	}
 	if decided {
 		b = append(b, `,"decision":`...)
 		b = appendDecision(b, d)

@@ -1,0 +1,68 @@
+package middleware
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// warnIfUnidentified warns, once, if a request has been counted by a key that tells no clients apart.
+func (m *Limiter) warnIfUnidentified(check *policy.Request, a *requestattr.Attributes) {
+	if m.warnedOfUnidentified.Load() {
+		return
+	}
+	warning := m.whyUnidentified(check, a)
+	if warning != "" && m.warnedOfUnidentified.CompareAndSwap(false, true) {
+		m.Warn(warning)
+	}
+}
+
+// whyUnidentified returns the warning about a request, or "" if its counters are its client's own.
+func (m *Limiter) whyUnidentified(check *policy.Request, a *requestattr.Attributes) string {
+	keyLacksAddress := requestattr.LacksAddress(check.DefaultKey)
+	if m.Inline {
+		if keyLacksAddress {
+			return whyNoAddress(a.Request)
+		}
+		return ""
+	}
+
+	set := m.policies()
+	policiesLackAddress := set.Uses(policy.KeyIP) && !a.Addr().IsValid()
+	if !keyLacksAddress && !policiesLackAddress && !a.LacksKey() {
+		return ""
+	}
+
+	// What the request lacks does no harm if its policies count it by something else.
+	applied := policyset.MatchAhead(nil, set, check)
+	usesMiddlewareKey := func(p policy.Applied) bool {
+		return !p.Exempt && len(p.Plan.Policy().Key) == 0 && p.Key == check.DefaultKey
+	}
+	switch {
+	case requestattr.AnyLacksAddress(applied):
+		return whyNoAddress(a.Request)
+	case a.LacksKey() && slices.ContainsFunc(applied, usesMiddlewareKey):
+		return "a request lacks the middleware's key, so all such requests share one limit: " +
+			"put the middleware after authentication, or count them by address with httpapi.FirstOf(key, httpapi.ByClientAddress(a))"
+	}
+	return ""
+}
+
+// whyNoAddress returns the warning about a request that was counted by an address that it lacks.
+func whyNoAddress(r *http.Request) string {
+	_, hasPeer := clientaddr.Parse(r.RemoteAddr)
+	switch {
+	case hasPeer:
+		return "a policy counts by address, but the middleware finds none, so all clients share one limit: " +
+			"use httpapi.WithTrustedProxies, with httpapi.NoProxies if clients connect directly"
+	case clientaddr.OnUnixSocket(r):
+		return "requests on a Unix socket have no address, so all clients share one limit: " +
+			`have the proxy send X-Forwarded-For, and list "127.0.0.1" in httpapi.WithTrustedProxies or in the options of your ClientAddress`
+	}
+	return "a request has no IP address in RemoteAddr, so all such requests share one limit: " +
+		"set RemoteAddr before the middleware runs, or count by a key that every request has"
+}
