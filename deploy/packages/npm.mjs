@@ -61,7 +61,7 @@ function stageClient(stage, target) {
   for (const name of [...manifest.files, 'README.md']) {
     cpSync(join(source, name), join(stage, name), { recursive: true });
   }
-  return { ...manifest, scripts: undefined, devDependencies: undefined, ...daemons };
+  return { ...manifest, scripts: undefined, devDependencies: undefined, overrides: undefined, ...daemons };
 }
 
 /**

@@ -12,7 +12,7 @@ import { expectAnswer } from './ondenied.js';
 import type { MiddlewareOptions } from './options.js';
 import { relativePaths, splitTarget, type Paths } from './paths.js';
 import { isObject } from './transport.js';
-import { warnOfUpgrades, watchExpressServers } from './upgradewarning.js';
+import { isFromSocketIO, markSocketIOLimited, warnOfUpgrades, watchExpressServers } from './upgradewarning.js';
 
 type BaseRequest = IncomingMessage & FrameworkRequest;
 type ExpressRequest = BaseRequest & { baseUrl?: string; path?: string };
@@ -39,7 +39,8 @@ const TRY_AGAIN_LATER = 1013;
 
 /** @internal */
 export const EXPRESS_PROXIES = {
-  advice: "set Express's 'trust proxy' to the number or the addresses of your proxies",
+  advice: "set Express's 'trust proxy' to the number or the addresses of your proxies; outside Express, use the option ip",
+  addressAdvice: 'give expressMiddleware key or ip',
   trustsAll: trustsAnyProxy,
 };
 
@@ -65,7 +66,8 @@ export function expressMiddleware<R extends BaseRequest>(
       limitWebSocket(placed, upgraded, next).catch(next);
       return;
     }
-    if (appliesPolicies) warnOfUpgrades(request.socket);
+    if (isFromSocketIO(request)) markSocketIOLimited(request.socket);
+    else if (appliesPolicies) warnOfUpgrades(request.socket);
     void limitRequest(placed, request, response, next, options.onDenied);
   };
   if (limit) limits.set(middleware, limit);

@@ -39,7 +39,11 @@ export interface FastifyOptions<R = FastifyRequestType<FastifyRequest>, S = Fast
 }
 
 const NOT_A_HOOK = "fastifyHook must be a hook of Fastify, as in app.addHook('onRequest', fastifyHook({ limit: '5/min' }))";
-const PROXIES = { advice: "set Fastify's trustProxy to the addresses of your proxies", trustsAll: trustsAnyProxy };
+const PROXIES = {
+  advice: "set Fastify's trustProxy to the addresses of your proxies",
+  addressAdvice: 'give fastifyHook key or ip',
+  trustsAll: trustsAnyProxy,
+};
 
 /** Returns a Fastify hook that applies a `limit`, or else the nodes' policies, for `onRequest`, `preValidation` or `preHandler`. */
 export function fastifyHook<R extends FastifyRequest = never, S = FastifyReplyType<FastifyReply>>(

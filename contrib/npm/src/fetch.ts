@@ -31,7 +31,10 @@ export interface Exchange {
   onDenied: (status: number) => Response | undefined | Promise<Response | undefined>;
 }
 
-const PROXIES = { advice: 'give the option ip a function that reads the header that your proxy sets' };
+const PROXIES = {
+  advice: 'give the option ip a function that reads the header that your proxy sets',
+  addressAdvice: 'give fetchHandler key or ip',
+};
 
 /** The name and code of the application's handler inside each wrapper. A Request has no route pattern to go by. */
 const subjects = new WeakMap<object, string>();
@@ -45,11 +48,12 @@ export function fetchHandler<R extends Request, Rest extends unknown[]>(
   if (typeof handler !== 'function') throw new TypeError('expected a handler, as in fetchHandler(handler, options)');
   checkIsOptions(fetchOptions);
   const { peer, ...options } = fetchOptions;
-  const gate = new Gate(options, PROXIES);
+  const knowsCaller = Boolean(options.key ?? options.ip ?? peer);
+  const countsAllTogether = options.limit !== undefined && !knowsCaller;
+  const gate = new Gate(options, countsAllTogether ? { ...PROXIES, addressAdvice: undefined } : PROXIES);
   const subject = subjects.get(handler) ?? `${handler.name} ${handler.toString().replace(/\s+/g, '')}`;
   const limit = UnnamedLimit.of(options, fetchHandler, 'handler', subject);
-  const knowsCaller = Boolean(options.key ?? options.ip ?? peer);
-  if (options.limit !== undefined && !knowsCaller) {
+  if (countsAllTogether) {
     warn('a Request has no address, so all callers of a fetchHandler share its limit; give it key, ip or peer');
   }
 

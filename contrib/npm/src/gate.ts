@@ -62,7 +62,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
     this.#proxies = proxies;
     this.#methods = methodsOf(options.methods);
     this.#constantCall = constantCall(options);
-    this.#warnings = new Warnings(options.name, proxies);
+    this.#warnings = new Warnings(options, proxies);
   }
 
   /** Returns a gate with the same options and this `name`. Gates are kept, so the name must not come from a caller. */
@@ -116,6 +116,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
         if (!this.#hasReachedNode) this.#noteAnswer(answer, client);
         const verdict = this.#countLocally(answer, client, arrival, call, incoming);
         this.#warnings.observe(args[0], call, incoming, verdict);
+        this.#warnings.checkAddress(call, incoming, answer, arrival);
         return { verdict: withByteHeaders(verdict), sentAt };
       }
       return { verdict: UNSATISFIED, sentAt: 0 };

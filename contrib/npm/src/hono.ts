@@ -8,7 +8,6 @@ import { limitFetch } from './fetch.js';
 import { Gate } from './gate.js';
 import { honoCounter, limits } from './limit/hono.js';
 import { UnnamedLimit } from './limit/unnamed.js';
-import { throttledLog } from './log.js';
 import type { MiddlewareOptions } from './options.js';
 
 export interface HonoOptions<C = Context> extends MiddlewareOptions<[context: C], Response> {
@@ -16,21 +15,20 @@ export interface HonoOptions<C = Context> extends MiddlewareOptions<[context: C]
   onDenied?: ((context: C) => Response | Promise<Response>) | undefined;
 }
 
-const PROXIES = { advice: 'give the option ip a function that reads the header that your proxy sets' };
-const warn = throttledLog();
+const PROXIES = {
+  advice: 'give the option ip a function that reads the header that your proxy sets',
+  addressAdvice: 'give honoMiddleware key or ip',
+};
 
 /** Returns Hono middleware that applies a `limit`, or else the nodes' policies. */
 export function honoMiddleware<C extends Context = Context>(options?: HonoOptions<C>): MiddlewareHandler;
 export function honoMiddleware(options: HonoOptions = {}): MiddlewareHandler {
   const gate = new Gate(options, PROXIES);
   const limit = UnnamedLimit.of(options, honoMiddleware);
-  const needsPeer = options.limit !== undefined && !options.key && !options.ip;
 
   const middleware: MiddlewareHandler = async (context: Context, next) => {
     // This is the binding of @hono/node-server.
     const { incoming } = (context.env ?? {}) as { incoming?: IncomingMessage };
-    if (needsPeer && !incoming) warn('this server gives Hono no address, so all callers share a limit; give honoMiddleware key or ip');
-
     const placed = limit ? gate.named(honoCounter(limit, context.req)) : gate;
     const response = await limitFetch(placed, [context], {
       request: context.req.raw,

@@ -19,6 +19,7 @@ export interface KoaOptions<C = Context> extends MiddlewareOptions<[context: C],
 
 const PROXIES = {
   advice: "set Koa's app.proxy to true and app.maxIpsCount to the number of your proxies",
+  addressAdvice: 'give koaMiddleware key or ip',
   trustsAll: ({ app }: Context) => app.proxy && !app.maxIpsCount && /^x-forwarded-for$/i.test(app.proxyIpHeader),
 };
 

@@ -11,7 +11,7 @@ import { throttledLog } from './log.js';
 import { describe } from './noderequest.js';
 import type { MiddlewareOptions } from './options.js';
 import { splitTarget, type Paths } from './paths.js';
-import { expressOf, markUpgradesLimited } from './upgradewarning.js';
+import { expressOf, markUpgradesLimited, warnOfPolling } from './upgradewarning.js';
 import { refusal, type Verdict } from './verdict.js';
 
 /**
@@ -23,7 +23,7 @@ export function limitUpgrades<R extends IncomingMessage>(server: Server, options
     throw new TypeError('expected an HTTP server, as in limitUpgrades(app.listen(3000), { client })');
   }
   const proxies = expressOf(server) ? EXPRESS_PROXIES : { advice: 'give limitUpgrades the option ip' };
-  const gate = new Gate(options, proxies);
+  const gate = new Gate(options, { ...proxies, addressAdvice: 'give limitUpgrades key or ip' });
   if (options.onlyFailures || 'onDenied' in options) {
     throw new TypeError('an upgrade has no response, so limitUpgrades takes neither onlyFailures nor onDenied: remove them');
   }
@@ -67,7 +67,10 @@ async function decide<R extends IncomingMessage>(gate: Gate<[R]>, request: R, so
   socket.once('close', () => {
     left.abort();
   });
-  const read = (): Incoming => describe(request, request, pathsOf(request), left);
+  const read = (): Incoming => {
+    warnOfPolling(request);
+    return describe(request, request, pathsOf(request), left);
+  };
   const arrival = { raw: request, signal: left.signal, hasLeft: () => left.signal.aborted, read };
   const { verdict, admission } = await gate.enter(arrival, [request]);
   // The application's own close handler may still report costs.

@@ -1,10 +1,14 @@
 import { subscribe } from 'node:diagnostics_channel';
+import type { IncomingMessage } from 'node:http';
 import { Server } from 'node:net';
 
+import { splitTarget } from './paths.js';
 import { isObject } from './transport.js';
 
 /** The servers whose upgrades are limited, or have been warned of. */
 const handled = new WeakSet<Server>();
+/** The servers whose Socket.IO connections are limited, or have been warned of. */
+const handledSocketIO = new WeakSet<Server>();
 let watching = false;
 
 export function markUpgradesLimited(server: Server): void {
@@ -18,7 +22,33 @@ export function warnOfUpgrades(socket: unknown): void {
   handled.add(server);
   if (expressOf(server)?.ws) return; // express-ws runs the middleware
   console.error(
-    'murmurate: WebSocket upgrades bypass the middleware and are not limited; add limitUpgrades(server, { client })',
+    'murmurate: WebSocket upgrades bypass the middleware and are not limited; add limitUpgrades(server, { client }), ' +
+      'unless they are those of Socket.IO, which needs the middleware in io.engine.use',
+  );
+}
+
+/** Whether Socket.IO has passed the request to a middleware. Only warnings depend on this guess. */
+export function isFromSocketIO(request: object): boolean {
+  return '_query' in request;
+}
+
+/** Socket.IO runs its middleware for both polling and upgrades. */
+export function markSocketIOLimited(socket: unknown): void {
+  const server = serverOf(socket);
+  if (!server) return;
+  handled.add(server);
+  handledSocketIO.add(server);
+}
+
+/** Logs once if an upgrade belongs to a Socket.IO session, which has begun by polling and can do without the upgrade. */
+export function warnOfPolling({ url = '/', socket }: IncomingMessage): void {
+  const server = serverOf(socket);
+  if (!server || handledSocketIO.has(server)) return;
+  const query = new URLSearchParams(splitTarget(url).query);
+  if (!query.has('EIO') || !query.has('sid')) return;
+  handledSocketIO.add(server);
+  console.error(
+    "murmurate: Socket.IO connects by polling, which limitUpgrades does not limit; use io.engine.use as in the package's README",
   );
 }
 

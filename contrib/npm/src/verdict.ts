@@ -19,6 +19,8 @@ export interface Verdict {
   decision?: Decision;
   /** Whether the request was counted by an address that seems to be a proxy's. */
   untrusted_proxy?: boolean;
+  /** Whether the request was counted by its address although it has none. Nodes of release 0.6 do not say. */
+  no_address?: boolean;
   /** @internal What the local failure mode has counted. */
   localCharges?: LocalCharge[];
   /** Whether the application's `onDenied` supplies the body. */

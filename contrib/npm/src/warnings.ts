@@ -13,6 +13,8 @@ const FORWARDING_HEADERS = ['x-forwarded-for', 'forwarded', 'x-real-ip'];
 export interface Proxies<Request> {
   /** What to do, such as "set trustProxy to the addresses of your proxies". */
   advice: string;
+  /** What to do if requests have no address, such as "give fastifyHook key or ip". Undefined if that has been logged. */
+  addressAdvice: string | undefined;
   /** Whether the application believes the forwarding header of any caller. */
   trustsAll?: (request: Request) => boolean;
 }
@@ -24,16 +26,19 @@ const logged = new Set<string>();
 export class Warnings<Request> {
   readonly #subject: string;
   readonly #proxies: Proxies<Request>;
+  readonly #hasIpOption: boolean;
   #hasCheckedTrust = false;
   #hasSeenProxy = false;
+  #hasSeenNoAddress = false;
   #hasSeenAddressKey = false;
   /** How many more requests may lack a key. It is 0 once a request has had one. */
   #keylessLeft = KEYLESS_REQUESTS;
 
-  constructor(name: string | undefined, proxies: Proxies<Request>) {
+  constructor({ name, ip }: { name?: string | undefined; ip?: unknown }, proxies: Proxies<Request>) {
     const label = name?.split('\n', 1)[0]?.trim();
     this.#subject = label === undefined ? 'the middleware' : `the limit ${JSON.stringify(label)}`;
     this.#proxies = proxies;
+    this.#hasIpOption = ip !== undefined;
   }
 
   /** Looks at a decided request. */
@@ -51,17 +56,35 @@ export class Warnings<Request> {
     if (countsAddress && !ip) this.#checkTrust(request);
   }
 
+  /** Looks for a decided request that was counted by an address that it lacks. `answer` is undefined if it was counted locally. */
+  checkAddress({ rates, key, ip }: Call, { peer }: Incoming, answer: Verdict | undefined, arrival: { hasLeft(): boolean }): void {
+    if (this.#hasSeenNoAddress) return;
+    // Only a node knows what its policies count by, and whether it trusts the proxy on a Unix socket.
+    const nodeKnowsBetter = rates === undefined || (peer === 'unix' && answer !== undefined);
+    const isUnidentified = answer?.no_address ?? (!nodeKnowsBetter && !key && !ip && parseAddress(peer) === undefined);
+    // A socket also loses its address when the caller resets it.
+    if (!isUnidentified || arrival.hasLeft()) return;
+
+    this.#hasSeenNoAddress = true;
+    const { addressAdvice } = this.#proxies;
+    if (addressAdvice === undefined) return;
+    const fix = this.#hasIpOption
+      ? 'the option ip has returned nothing, so have your proxy send the header that it reads'
+      : `${addressAdvice}, such as a function that reads a header in which your proxy sends the caller's address`;
+    this.#warn(`a request has no address and no key to count it by, so all such callers share one limit; ${fix}`);
+  }
+
   /** Looks for a proxy as a node would, in a request that was counted locally. */
   checkProxy(call: Call, { peer, headers }: Incoming): void {
     if (this.#hasSeenProxy || call.key || call.ip) return;
     const forwarded = headers.filter(([name]) => FORWARDING_HEADERS.includes(name));
     if (forwarded.length === 0) return;
     const address = parseAddress(peer);
-    if (address !== undefined) {
-      // A framework that trusts the proxy has taken the address from one of these headers.
-      const entries = forwarded.flatMap(([, value]) => value.split(/[\s,;="]+/));
-      if (entries.some((entry) => parseAddress(entry) === address) || !isInternal(address)) return;
-    }
+    if (address === undefined) return; // see checkAddress
+
+    // A framework that trusts the proxy has taken the address from one of these headers.
+    const entries = forwarded.flatMap(([, value]) => value.split(/[\s,;="]+/));
+    if (entries.some((entry) => parseAddress(entry) === address) || !isInternal(address)) return;
     this.#warnOfProxy();
   }
 

@@ -18,9 +18,9 @@ try {
   run(source, 'npm', 'pack', '--loglevel=error', '--pack-destination', project);
 
   // With the package's lock file, the project gets locked versions from npm's cache.
-  const { name, version, devDependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  const { name, version, devDependencies, overrides } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
   const dependencies = Object.fromEntries(Object.entries(devDependencies).filter(([tool]) => !/eslint|yarn/.test(tool)));
-  writeFileSync(join(project, 'package.json'), JSON.stringify({ private: true, dependencies }));
+  writeFileSync(join(project, 'package.json'), JSON.stringify({ private: true, dependencies, overrides }));
   cpSync(join(source, 'package-lock.json'), join(project, 'package-lock.json'));
   cpSync(join(source, 'test/consumer'), project, { recursive: true });
   cpSync(join(source, '../../httpapi/testdata/middleware.json'), join(project, 'middleware.json'));

@@ -60,7 +60,7 @@ export async function startCluster(t, size, config = {}, { disks = false } = {})
       ...(disks ? ['--data-dir', mkdtempSync('data-')] : []),
     ]);
     const address = (kind) => node.stdout.match(new RegExp(`^${kind}\\s.*?(127\\.0\\.0\\.1:\\d+)`, 'm'))[1];
-    nodes.push({ ...node, address: address('http'), gossip: address('gossip') });
+    nodes.push({ ...node, address: address('http'), gossip: address('gossip'), redis: config.redis && address('redis') });
   }
   for (const { address } of size > 1 ? nodes : []) {
     await eventually('all members to be active', async () => {
