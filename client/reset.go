@@ -81,6 +81,6 @@ func (c *Client) resetLocally(r *policy.Request, err error) {
 	}
 	applied, _ := c.applied(r) // none if the outline cannot tell
 	for i := range applied {
-		c.local.Reset(r, &applied[i])
+		c.local.ResetKey(r, &applied[i])
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Reset clears the counters that a check of r has under a.
-func (c *Counters) Reset(r *policy.Request, a *policy.Applied) {
+// ResetKey clears the counters that a check of r has under a.
+func (c *Counters) ResetKey(r *policy.Request, a *policy.Applied) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.newPart(r, a)
