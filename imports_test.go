@@ -27,7 +27,7 @@ const (
 // layers is the architecture, from the bottom up. A package may import packages of its own line
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
 const layers = `
-internal/base/algos internal/base/batchnumber internal/base/codec internal/base/cycle internal/base/headroom internal/base/nat64 internal/base/sourcetext internal/invariants internal/base/ops internal/base/replication internal/base/room internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
+internal/base/algos internal/base/batchnumber internal/base/codec internal/base/cycle internal/base/headroom internal/base/nat64 internal/base/ratelist internal/base/sourcetext internal/invariants internal/base/ops internal/base/replication internal/base/room internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
 limiter ring internal/counter/countercall internal/base/admission internal/base/latecall internal/base/load internal/base/listenerlabel internal/base/nodetable internal/base/tokenusage
 policy
 internal/base internal/backupfile internal/web internal/monitor/activity internal/monitor/topkeys internal/serve/budget internal/serve/eviction

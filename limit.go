@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // Limit returns middleware that admits each client address at a rate such as "5/min", and never
@@ -33,6 +34,19 @@ func Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler 
 // Name your service with [httpapi.WithApplication] or the environment variable MURMURATE_APPLICATION.
 func (n *Node) Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
 	return httpapi.Limit(n, rate, opts...)
+}
+
+// ResetLocalCounts clears the counters of the functions [Limit] and [NewLimiter]. Call it between tests
+// that share a router or the name of a limit:
+//
+//	t.Cleanup(murmurate.ResetLocalCounts)
+//
+// It affects tests that run in parallel too, but not the nodes that you start.
+func ResetLocalCounts() {
+	_, err := processNode().Purge(context.Background(), limiter.OriginInline)
+	if err != nil { // the node has no peer that could fail
+		panic("murmurate: " + err.Error())
+	}
 }
 
 // processNode returns the node of the functions Limit and NewLimiter.

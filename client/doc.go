@@ -12,7 +12,8 @@
 //
 // # What applications need
 //
-//   - [New] returns a client, which is safe for concurrent use. Of its [Options], only Addresses is required.
+//   - [New] returns a client, which is safe for concurrent use. Of its [Options], only Addresses is required,
+//     unless the environment variable MURMURATE_SERVER has them.
 //   - [Client.Allow] checks a key against a policy of the nodes, and [Client.Take] against a limit
 //     that is built in code. [Client.Check] has all options of a check.
 //   - [Client.Wait] waits until a call is admitted.

@@ -11,6 +11,14 @@ import (
 // localKeys bounds the counters of [FailLocal].
 const localKeys = 100_000
 
+// ResetLocalCounts clears what [FailLocal] has counted, and forgets its receipts and leases. Call it
+// between tests that share a client and have no node. The nodes' counters stay as they are.
+func (c *Client) ResetLocalCounts() {
+	if c.local != nil {
+		c.local.Reset()
+	}
+}
+
 // mayCountLocally reports whether every process may admit the whole of plan's limits.
 func mayCountLocally(r *policy.Request, plan *policy.Plan) bool {
 	onCut := plan.Policy().OnCut

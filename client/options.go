@@ -16,13 +16,15 @@ import (
 // DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = time.Second
 
-// Options configures a [Client]. Only Addresses is required.
+// Options configures a [Client]. Only Addresses is required, unless MURMURATE_SERVER is set.
 type Options struct {
 	// Addresses are the HTTP addresses of nodes of one cluster, or of proxies in front of them.
 	// Each is a URL such as "https://10.0.0.1:7380", or HOST:PORT, which means https if TLS is
 	// set and otherwise http. A host name stands for all of its IP addresses.
+	// Empty: those in the environment variable MURMURATE_SERVER, separated by commas.
 	Addresses []string
-	// Token is a check token or an admin token. Empty: none is sent.
+	// Token is a check token or an admin token. Empty: none is sent, except that the nodes of
+	// MURMURATE_SERVER get the one in the file that MURMURATE_TOKEN_FILE names, if Addresses is empty.
 	Token string
 	// TLS configures https addresses. Nil: the system's root certificates are trusted.
 	TLS *tls.Config
@@ -65,9 +67,12 @@ const (
 func (o *Options) validate() ([]*url.URL, error) {
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
+	if err := o.readEnvironment(); err != nil {
+		return nil, err
+	}
 	switch {
 	case len(o.Addresses) == 0:
-		return nil, errors.New("client: Addresses is empty: give at least one, such as http://127.0.0.1:7380")
+		return nil, errors.New("client: Addresses is empty: give at least one, such as http://127.0.0.1:7380, or set " + serverVariable)
 	case o.Timeout < 0:
 		return nil, fmt.Errorf("client: Timeout must not be negative, got %v", o.Timeout)
 	case o.FailureMode > FailLocal:

@@ -90,6 +90,8 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		switch {
 		case field == nil && i > 0 && splitAtComma(&n.Children[i-1], entry):
 			d.fault(int(entry.Line), join(path, printable(n.Children[i-1].Key)), "has a number with a comma: write it like 1500, or like 1.50 for money, or put it in quotes")
+		case field == nil && i > 0 && isSecondRate(&n.Children[i-1], entry):
+			d.fault(int(entry.Line), join(path, "rate"), "has several rates, but a limit has one: make %q a limit of its own, with a name", printable(entry.Key))
 		case field == nil:
 			d.unknown(entry, s, path, top)
 		case first != entry:
@@ -113,6 +115,15 @@ var endsInNumber = regexp.MustCompile(`^([+-]|\pL*\p{Sc} ?)?[0-9][0-9.]*$`)
 func splitAtComma(before, entry *configfile.Node) bool {
 	return entry.Kind == configfile.Null && entry.Line == before.Line &&
 		endsInNumber.MatchString(before.Value) && strings.IndexAny(entry.Key, "0123456789") == 0
+}
+
+// isSecondRate reports whether YAML has read a list of rates as several entries, as in {rate: 50/h, 200/day}.
+func isSecondRate(before, entry *configfile.Node) bool {
+	if before.Key != "rate" || entry.Kind != configfile.Null {
+		return false
+	}
+	_, err := policy.ParseRate(entry.Key)
+	return err == nil
 }
 
 // unknown reports an entry that the group at path does not have. top says that

@@ -91,6 +91,7 @@ func TestSchemaAcceptsWhatLoads(t *testing.T) {
 	files := map[string][]byte{
 		"shorthand":    []byte(shorthandFile),
 		"empty groups": []byte("http:\ncluster: {}\npolicies:\n"),
+		"only a rate":  []byte("policies: [{name: a, limits: [{rate: 5/min}], overrides: [{key: b, limits: [{rate: 9/min}]}]}]\n"),
 		"short forms":  []byte("policies: [{name: a, cost: 2k, limits: [{algorithm: fixed_window, count: 5k, period: 1h30m}]}]\n"),
 		"two places of a tier": []byte("policies: [{name: a, limits: [{name: b, algorithm: sliding_log, rate: 5/s}], " +
 			"tiers: {by: 'header:X-Plan | attr:plan', sets: [{name: pro, limits: [{name: b, algorithm: sliding_log, rate: 9/s}]}]}}]\n"),
@@ -219,7 +220,7 @@ func TestSchemaRefusesWhatDoesNotLoad(t *testing.T) {
 		"policies: [{limits: [{algorithm: token_bucket, rate: 5/s}]}]\n",
 		"policies: [{name: a}]\n",
 		"policies: [{name: a, limits: []}]\n",
-		limit("rate: 5/s"),
+		limit("burst: 5"),
 		limit("algorithm: token_bucket"),
 		limit("algorithm: token_bucket, count: 5"),
 		limit("algorithm: concurrency, ttl: 5s"),

@@ -68,6 +68,7 @@ type builder struct {
 	zones         map[string]*time.Location // those loaded so far
 
 	reportedDurable bool // the policy's own durable setting has an error
+	hasOwnStandIn   bool // one of the policy's own limits is invalid
 }
 
 func (b *builder) fault(field, format string, args ...any) {
@@ -114,7 +115,7 @@ func (b *builder) build(written *Policy) policy.Policy {
 		p.KeepUsage = written.KeepUsage
 		p.Protect = written.Protect
 	}
-	if written.Durable != nil && *written.Durable && noneCanBeDurable(written) {
+	if written.Durable != nil && *written.Durable && noneCanBeDurable(&p) {
 		b.fault("durable", "none of the policy's limits can be durable: only fixed_window and quota can")
 	}
 	if mode := written.OnUnreachable; mode != "" {
@@ -152,6 +153,7 @@ func buildOverride(written *Override, limits []limiter.Limit, p *policy.Policy) 
 	for i, l := range limits {
 		// These defaults say where the counts are stored, so they do not depend on the tier.
 		spec := written.Limits[i]
+		spec.Algorithm = l.Algorithm.String()
 		if l.Algorithm.Windowed() {
 			spec.Align = policy.SpecOf(&l).Align
 		}
@@ -167,19 +169,16 @@ func buildOverride(written *Override, limits []limiter.Limit, p *policy.Policy) 
 }
 
 // noneCanBeDurable reports whether no limit of the policy, its tiers or its overrides has
-// an algorithm that can be durable. An invalid algorithm counts as one that can.
-func noneCanBeDurable(written *Policy) bool {
-	all := slices.Clone(written.Limits)
-	for i := range written.Tiers.Sets {
-		all = append(all, written.Tiers.Sets[i].Limits...)
+// an algorithm that can be durable. The stand-in for an invalid limit has one that can.
+func noneCanBeDurable(p *policy.Policy) bool {
+	all := slices.Clone(p.Limits)
+	for i := range p.Tiers.Sets {
+		all = append(all, p.Tiers.Sets[i].Limits...)
 	}
-	for i := range written.Overrides {
-		all = append(all, written.Overrides[i].Limits...)
+	for i := range p.Overrides {
+		all = append(all, p.Overrides[i].Limits...)
 	}
-	return len(all) > 0 && !slices.ContainsFunc(all, func(s policy.LimitSpec) bool {
-		algorithm, known := limiter.ParseAlgorithm(s.Algorithm)
-		return !known || algorithm.Windowed()
-	})
+	return len(all) > 0 && !slices.ContainsFunc(all, func(l limiter.Limit) bool { return l.Algorithm.Windowed() })
 }
 
 // standIn replaces an invalid limit, so that the rest of its policy can still be
@@ -196,10 +195,10 @@ func standIn(spec *policy.LimitSpec, like *limiter.Limit) limiter.Limit {
 }
 
 // inherited returns the settings that a tier or an override of p takes from the named limit, as an
-// argument for [policy.LimitSpec.LimitLike]. It leaves out the alignment; see inheritAlignment.
+// argument for parseLimit. They are zero if there is none. It leaves out the alignment; see inheritAlignment.
 func inherited(p *policy.Policy, name string) limiter.Limit {
 	if p == nil || p.LimitNamed(name) == nil {
-		return limiter.Limit{Algorithm: limiter.Quota}
+		return limiter.Limit{}
 	}
 	like := *p.LimitNamed(name)
 	if like.Algorithm.Windowed() {
@@ -230,6 +229,9 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, r
 		at := indexed(path, i)
 		like := inherited(replaced, spec.Name)
 		limit, err := b.limit(spec, &like)
+		if replaced == nil && err != nil {
+			b.hasOwnStandIn = true
+		}
 		// If the burst could not be decoded, the capacity would be too low and cause more errors.
 		switch {
 		case err != nil, spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst"):
@@ -252,6 +254,9 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, r
 			limit.Durable = limit.Algorithm.Windowed()
 		}
 		limits[i] = limit
+		if replaced != nil && spec.Algorithm == "" && b.hasOwnStandIn {
+			continue // its errors may only be due to the stand-in's algorithm
+		}
 		for _, f := range policy.InputErrors(err) {
 			b.fault(at+"."+f.Field, "%s", f.Detail)
 		}
@@ -273,26 +278,38 @@ func (b *builder) needsDataDir(at string, ofLimit, ofPolicy *bool) {
 	}
 }
 
-// limit is spec.LimitLike, but it loads each time zone only once. Loading a zone
+// limit is parseLimit, but it loads each time zone only once. Loading a zone
 // reads a file, and the result takes kilobytes.
 func (b *builder) limit(spec *policy.LimitSpec, like *limiter.Limit) (limiter.Limit, error) {
-	if spec.Algorithm == "" { // a file must give it, so report that
-		spec = new(*spec)
-		spec.Unit = cmp.Or(spec.Unit, like.UnitName)
-		return spec.Limit()
-	}
 	zone := b.zones[spec.Timezone]
 	if zone != nil {
 		spec = new(*spec)
 		spec.Timezone = "UTC" // needs no loading
 	}
-	limit, err := spec.LimitLike(like)
+	limit, err := parseLimit(spec, like)
 	if zone != nil {
 		limit.Zone = zone
 	} else if limit.Zone != nil && spec.Timezone != "" {
 		b.zones[spec.Timezone] = limit.Zone
 	}
 	return limit, err
+}
+
+// parseLimit is spec.LimitLike with the rules of a file for an omitted algorithm.
+func parseLimit(spec *policy.LimitSpec, like *limiter.Limit) (limiter.Limit, error) {
+	if spec.Algorithm != "" {
+		return spec.LimitLike(like)
+	}
+	if like.Algorithm != 0 {
+		limit, err := spec.LimitLike(like)
+		// The tier 1000/month of a limit of 5/min is probably meant as a quota, so it must say what it is.
+		if limit.Period <= 24*time.Hour {
+			return limit, err
+		}
+	}
+	spec = new(*spec)
+	spec.Unit = cmp.Or(spec.Unit, like.UnitName)
+	return spec.Limit()
 }
 
 func (b *builder) cost(written *Cost) policy.Cost {

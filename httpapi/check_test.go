@@ -213,7 +213,12 @@ func TestCheckRefusals(t *testing.T) {
 		{"cost is a boolean", `{"policy":"api","key":"a","cost":true}`, "cost", "must be a whole number, got a boolean", 400},
 		{"peek is a number", `{"policy":"api","key":"a","peek":1}`, "peek", "must be true or false, got a number", 400},
 
-		{"limit is a string", `{"key":"a","limit":"100/1m"}`, "limit", "must be an object, got a string", 400},
+		{"limit is a number", `{"key":"a","limit":100}`, "limit", `must be a rate such as "5/min"`, 400},
+		{"limit lacks a period", `{"key":"a","limit":"100"}`, "limit", "must be COUNT/PERIOD", 400},
+		{"limit is empty", `{"key":"a","limit":""}`, "limit", "must be COUNT/PERIOD", 400},
+		{"limit has an ambiguous count", `{"key":"a","limit":"1,000/day"}`, "limit", "ambiguous separator", 400},
+		{"named rate is invalid", `{"key":"a","limit":{"name":"n","rate":"5/min, 9/60s"}}`, "limit.rate", "two rates", 400},
+		{"rate with no burst", `{"key":"a","limit":{"rate":"5/s","burst":0}}`, "limit.burst", "at least 1", 400},
 		{"empty limit", `{"key":"a","limit":{}}`, "limit.algorithm", "is required", 400},
 		{"misspelt algorithm", `{"key":"a","limit":{"algorithm":"token_buckt","rate":"1/s"}}`, "limit.algorithm", "token_bucket", 400},
 		{"ambiguous rate", `{"key":"a","limit":{"algorithm":"token_bucket","rate":"5/m"}}`, "limit.rate", "min or month", 400},

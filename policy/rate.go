@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/murmurate/murmurate/internal/base/ratelist"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
@@ -116,6 +118,9 @@ func parseLimitPeriod(s string) (Period, error) {
 // parseRate parses the rate of a limit. The count of a money limit is in millionths of currency,
 // which is empty for any other limit.
 func parseRate(s, currency string) (Rate, error) {
+	if isRateList(s) {
+		return Rate{}, fmt.Errorf("has several rates, but a limit has one: make each of %q a limit of its own", clip(s))
+	}
 	money := currency != ""
 	count, period, ok := splitRate(strings.Join(strings.Fields(s), " "))
 	if !ok {
@@ -141,6 +146,15 @@ func parseRate(s, currency string) (Rate, error) {
 		return Rate{}, fmt.Errorf("the period %w", err)
 	}
 	return Rate{Count: n, Period: p}, nil
+}
+
+// isRateList reports whether s has several rates, as a one-line limit may.
+func isRateList(s string) bool {
+	rates := ratelist.Split(s, MaxInlineLimits)
+	return len(rates) > 1 && !slices.ContainsFunc(rates, func(rate string) bool {
+		_, _, ok := splitRate(strings.Join(strings.Fields(rate), " "))
+		return !ok
+	})
 }
 
 // fractionalCount excludes counts such as 1.000, where the dot may separate thousands.

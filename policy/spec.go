@@ -20,7 +20,8 @@ import (
 type LimitSpec struct {
 	// Name tells the limits of one policy apart.
 	Name string `json:"name,omitempty" yaml:"name,omitempty"`
-	// Algorithm is the name of an algorithm, such as "token_bucket". Required.
+	// Algorithm is the name of an algorithm, such as "token_bucket". Default: sliding_log, or
+	// token_bucket if there is a Burst. It is required for a period above a day.
 	Algorithm string `json:"algorithm,omitempty" yaml:"algorithm,omitempty"`
 	// Rate is COUNT/PERIOD, see [ParseRate]. Required, unless Count and
 	// Period are given. A concurrency limit has a Count, and neither Rate nor
@@ -148,25 +149,6 @@ func (r *specParser) report(field, format string, args ...any) {
 	}
 	r.invalid[field] = true
 	r.errs = append(r.errs, &InputError{Field: field, Detail: fmt.Sprintf(format, args...)})
-}
-
-func (r *specParser) parseAlgorithm() {
-	var ok bool
-	r.limit.Algorithm, ok = limiter.ParseAlgorithm(keyword(r.spec.Algorithm))
-	if ok {
-		return
-	}
-	var names []string
-	for _, a := range limiter.Algorithms() {
-		names = append(names, a.String())
-	}
-	got := r.spec.Algorithm
-	choices := strings.Join(names, ", ")
-	if got == "" {
-		r.report("algorithm", "is required: one of %s", choices)
-		return
-	}
-	r.report("algorithm", "must be one of %s, got %q%s", choices, clip(got), didYouMean(got, names))
 }
 
 // parseRate sets the count and period from Rate, or from Count and Period. It returns the

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/base/ratelist"
 	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
@@ -17,6 +18,19 @@ var limitOptions = []string{"burst", "algorithm", "align", "timezone", "anchor",
 
 // decimalComma matches an amount such as 2,50.
 var decimalComma = regexp.MustCompile(`^\d+,\d\d?$`)
+
+// splitRateLists gives each rate its own flag, if an inline policy gets several in one, as in its code.
+func splitRateLists(flags []string, policyName string) []string {
+	var limits []string
+	for _, text := range flags {
+		if _, err := routelimit.ParseRate(text); err == nil && policyset.IsInline(policyName) {
+			limits = append(limits, ratelist.Split(text, policy.MaxInlineLimits)...)
+		} else {
+			limits = append(limits, text)
+		}
+	}
+	return limits
+}
 
 // parseLimit reads a limit as a flag has it: [NAME=]RATE[,OPTION=VALUE...]. The rate of an inline
 // policy may be "5/m", as in the code that declares it.

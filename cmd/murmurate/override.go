@@ -152,7 +152,7 @@ func (b *overrideBody) fill(limits []string, policyName string) error {
 			return usagef("--expires %v", err)
 		}
 	}
-	for _, text := range limits {
+	for _, text := range splitRateLists(limits, policyName) {
 		spec, err := parseLimit(text, policyName)
 		if err != nil {
 			return usagef("--limit %s: %v", printable(text), err)

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import type { Batcher } from './batcher.js';
-import { ADMIT, admitBatcher, checkBatcher, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES, type AdmitBatcher } from './batches.js';
+import { ADMIT, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
+import { admitCallAfter, withPortableLimit } from './checklimit.js';
 import { RefusedError, UnavailableError } from './errors.js';
-import { Host } from './host.js';
 import { InFlight } from './inflight.js';
 import { keepAlive } from './lease.js';
 import { throttledLog } from './log.js';
-import { encode, isDecision, isObject, Transport, unknownField, withoutId, type Route } from './transport.js';
+import { Nodes } from './nodes.js';
+import { encode, isDecision, isObject, unknownField, withoutId, type Route, type Transport } from './transport.js';
 import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, type AdmitAnswer } from './verdict.js';
 import type {
   Acquisition,
@@ -30,9 +30,12 @@ import { usageRoute } from './usage.js';
 export type FailureMode = 'allow' | 'deny' | 'throw';
 
 export interface ClientOptions {
-  /** The nodes, as URLs or HOST:PORT. Default: `127.0.0.1:7380`. */
+  /** The nodes, as URLs or HOST:PORT. Default: those in MURMURATE_SERVER, or else `127.0.0.1:7380`. */
   addresses?: string | readonly string[] | undefined;
-  /** One of `http.check_tokens` or `http.auth_tokens`. Resetting, erasing, listing usage and subtracting need the latter. */
+  /**
+   * One of `http.check_tokens` or `http.auth_tokens`. Resetting, erasing, listing usage and subtracting need the latter.
+   * Default, only without `addresses`: the one in the file that MURMURATE_TOKEN_FILE names.
+   */
   token?: string | undefined;
   /** The time allowed for a call, including attempts at other nodes. Default: 1000. */
   timeoutMs?: number | undefined;
@@ -88,16 +91,9 @@ const ERASE: Route<{ found: boolean }> = {
  * whatever the failure mode. A check that may have been charged is sent again only if it has an id.
  */
 export class Client {
-  /** @internal Equal for clients with the same addresses. */
-  readonly cluster: string;
   /** @internal Ends the log's line about an outage. */
   advice = '';
-  private readonly transport: Transport;
-  // Calls with ids have their own batches, which are safe to repeat.
-  private readonly checks: Batcher<Decision>;
-  private readonly checksWithIds: Batcher<Decision>;
-  private readonly admissions: AdmitBatcher;
-  private readonly admissionsWithIds: AdmitBatcher;
+  private readonly nodes: Nodes;
   private readonly retryChecks: boolean;
   private readonly failureMode: FailureMode;
   private readonly onError: ClientOptions['onError'];
@@ -111,34 +107,29 @@ export class Client {
   private refunds = 0;
 
   constructor(options: ClientOptions = {}) {
-    const { addresses = '127.0.0.1:7380', token, timeoutMs = 1000, failureMode = 'allow' } = options;
-    const list = typeof addresses === 'string' ? addresses.split(',') : addresses;
+    const { addresses, token, tls, timeoutMs = 1000, failureMode = 'allow' } = options;
     const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
     if (unknown !== undefined)
       throw new TypeError(`unknown option ${unknown}: expected one of ${OPTION_NAMES.join(', ')}`);
-    if (list.length === 0) throw new TypeError('addresses: expected at least one address');
     if (!(Number.isFinite(timeoutMs) && timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS)) {
       throw new TypeError(`timeoutMs: expected a number from 1 to ${MAX_TIMEOUT_MS}, got ${inspect(timeoutMs)}`);
     }
     if (!FAILURE_MODES.includes(failureMode))
       throw new TypeError(`failureMode: expected allow, deny or throw, got ${failureMode}`);
-    if (token && /[^ -~]/.test(token.trim())) throw new TypeError('token: expected printable ASCII characters');
 
-    const headers = {
-      'content-type': 'application/json',
-      ...(token ? { authorization: `Bearer ${token.trim()}` } : {}),
-    };
-    const hosts = list.map((address) => new Host(address.trim(), { headers, tls: options.tls, timeoutMs }));
-    const bases = hosts.map((host) => host.base);
-    this.cluster = bases.sort().join(' ');
-    this.transport = new Transport(hosts, timeoutMs);
-    this.checks = checkBatcher(this.transport, false);
-    this.checksWithIds = checkBatcher(this.transport, true);
-    this.admissions = admitBatcher(this.transport, false);
-    this.admissionsWithIds = admitBatcher(this.transport, true);
+    this.nodes = new Nodes({ addresses, token, tls, timeoutMs });
     this.retryChecks = options.retryChecks ?? false;
     this.failureMode = failureMode;
     this.onError = options.onError;
+  }
+
+  /** @internal Equal for clients with the same addresses. */
+  get cluster(): string {
+    return this.nodes.link().cluster;
+  }
+
+  private get transport(): Transport {
+    return this.nodes.link().transport;
   }
 
   /** Decides and charges a check. Concurrent checks share a request. */
@@ -146,9 +137,12 @@ export class Client {
     return this.decide(
       check,
       this.track(() => {
-        const json = encode(this.retryChecks ? withId(check) : check);
-        const hasId = this.retryChecks || typeof check.id === 'string';
-        return (hasId ? this.checksWithIds : this.checks).add(json);
+        const call = this.retryChecks ? withId(check) : check;
+        const json = encode(withPortableLimit(call));
+        const hasId = typeof call.id === 'string';
+        const { checks, checksWithIds } = this.nodes.link();
+        const decision = (hasId ? checksWithIds : checks).add(json);
+        return call.limit ? decision.catch((error: unknown) => this.checkAtOldNode(admitCallAfter(error, call), hasId)) : decision;
       }),
     );
   }
@@ -258,7 +252,7 @@ export class Client {
   async close(): Promise<void> {
     if (this.background.size > 0) await this.delivered();
     await this.inFlight.close();
-    this.transport.close();
+    this.nodes.close();
   }
 
   /** @internal Waits for the middleware's settlements and releases. */
@@ -274,7 +268,8 @@ export class Client {
   ): Promise<AdmitAnswer | undefined> {
     const idempotent = this.retryChecks || call.receipt === true;
     const body = idempotent ? withId(call) : call;
-    const batcher = idempotent ? this.admissionsWithIds : this.admissions;
+    const { admissions, admissionsWithIds } = this.nodes.link();
+    const batcher = idempotent ? admissionsWithIds : admissions;
     const json = encode(body);
     const size = Buffer.byteLength(json);
     // The node would close the connection during the upload, which looks like an outage.
@@ -344,6 +339,14 @@ export class Client {
       .finally(() => this.background.delete(done));
     this.background.add(done);
     return done;
+  }
+
+  /** Has /v1/admit decide a check. */
+  private async checkAtOldNode(call: Record<string, unknown>, idempotent: boolean): Promise<Decision> {
+    const answer = await this.transport.send({ ...ADMIT, idempotent, skipsHung: true }, encode(call));
+    if ('decision' in answer && answer.decision) return answer.decision;
+    const detail = `the node refused the check: ${'body' in answer ? answer.body : 'it needs a request'}`;
+    throw new RefusedError({ type: 'about:blank', title: 'Bad Request', status: 400, detail });
   }
 
   /** Repeats an unanswered call to get its receipt and lease, and gives both back. */

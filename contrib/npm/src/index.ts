@@ -4,6 +4,7 @@ export { MurmurateError, RefusedError, UnavailableError } from './errors.js';
 export { expressMiddleware, type ExpressOptions } from './express.js';
 export { fastifyHook, type FastifyOptions } from './fastify.js';
 export { fetchHandler, type FetchOptions } from './fetch.js';
+export { resetLocalCounts } from './local/table.js';
 export type { MiddlewareOptions } from './options.js';
 export { startNode, type NodeOptions, type PrivateNode } from './privatenode.js';
 export { MurmurateStore, type HitCount, type StoreOptions } from './store.js';

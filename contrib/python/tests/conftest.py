@@ -101,8 +101,8 @@ def used(echo_node: str) -> Iterator[Callable[[str, str], int]]:
 def connect(request):
     clients = []
 
-    def connect(addresses, **options):
-        client = request.param(addresses, **STRICT | options)
+    def connect(*addresses, **options):
+        client = request.param(*addresses, **STRICT | options)
         clients.append(client if request.param is Client else Blocking(client, runner.run))
         return clients[-1]
 

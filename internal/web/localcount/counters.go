@@ -23,7 +23,8 @@ const (
 
 // Counters holds the counters of one client. It is safe for concurrent use.
 type Counters struct {
-	table   *limiter.Table
+	table   atomic.Pointer[limiter.Table] // Reset replaces it
+	maxKeys int
 	started time.Time
 	seeds   [2]maphash.Seed
 	calls   atomic.Uint32
@@ -36,12 +37,22 @@ type Counters struct {
 
 // New returns counters that forget the least used keys when they exceed maxKeys, as a node does.
 func New(maxKeys int) *Counters {
-	return &Counters{
-		table:   nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: partitions}),
+	c := &Counters{
+		maxKeys: maxKeys,
 		started: time.Now(),
 		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 		prefix:  "local." + rand.Text() + ".",
 	}
+	c.Reset()
+	return c
+}
+
+// Reset forgets all counts, cooldowns, receipts and leases.
+func (c *Counters) Reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.table.Store(nodetable.New(limiter.TableOptions{MaxKeys: c.maxKeys, Partitions: partitions}))
+	c.tickets = tickets{}
 }
 
 // part is one policy's part of a request.
@@ -80,13 +91,14 @@ func (c *Counters) newPart(r *policy.Request, a *policy.Applied) part {
 func (c *Counters) run(p *part, op limiter.Op) bool {
 	elapsed := int64(time.Since(c.started))
 	now := limiter.Instant{Mono: elapsed, Wall: c.started.UnixNano() + elapsed}
+	table := c.table.Load()
 	if c.calls.Add(1)%callsPerSweep == 0 {
-		c.table.Sweep(now, sweepSlots)
+		table.Sweep(now, sweepSlots)
 	}
 
 	p.call.Op = op
 	p.results = make([]limiter.Result, len(p.call.Charges))
-	err := c.table.Do(now, &p.call, p.results)
+	err := table.Do(now, &p.call, p.results)
 	for i := range p.results {
 		if err != nil { // the table is full of concurrency slots, which it cannot forget
 			p.results[i] = limiter.Result{Limit: p.call.Charges[i].Limit.Count, RetryAfter: time.Second, NextUnit: time.Second}

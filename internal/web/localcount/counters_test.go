@@ -43,7 +43,7 @@ func TestFloodOfKeys(t *testing.T) {
 	if d := decide(c, threeAnHour("other", "user")).Decision; d.Remaining != 1 {
 		t.Errorf("the other limit has %d left, want 1", d.Remaining)
 	}
-	if n := c.table.Len(); n > maxKeys {
+	if n := c.table.Load().Len(); n > maxKeys {
 		t.Errorf("%d counters are kept", n)
 	}
 }

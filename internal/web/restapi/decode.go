@@ -1,9 +1,7 @@
 package restapi
 
 import (
-	"errors"
 	"net/http"
-	"strconv"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
@@ -14,10 +12,7 @@ import (
 // maxBatch bounds the checks of one batch.
 const maxBatch = 1000
 
-var (
-	checkNames = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
-	limitNames = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
-)
+var checkNames = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
 
 // checkRequest is a decoded check.
 type checkRequest struct {
@@ -195,90 +190,6 @@ func readCostEntry(r *jsonreader.Reader, field, member string) (name string, uni
 		return "", 0, err
 	}
 	return costNameOf(member), int64(amount), nil
-}
-
-// readLimit reads a check's inline limit.
-func readLimit(r *jsonreader.Reader, to *policy.Request) error {
-	var spec policy.LimitSpec
-	err := r.Object(limitNames, func(name string) error { return readSpecField(r, &spec, name) })
-	if err != nil {
-		return problem.PrefixField("limit", err)
-	}
-	if spec.SpillTo != "" {
-		return problem.Invalid("limit.spill_to", "needs a second limit: define both in a policy, and name that instead")
-	}
-	limit, err := spec.Limit()
-	if err != nil {
-		return problem.PrefixField("limit", err)
-	}
-	to.Limit = &limit
-	return nil
-}
-
-// readSpecField reads the value of one of limitNames into spec.
-func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (err error) {
-	switch name {
-	case "name":
-		spec.Name, err = r.Text(name)
-	case "algorithm":
-		spec.Algorithm, err = r.Text(name)
-	case "rate":
-		spec.Rate, err = r.Text(name)
-	case "count":
-		err = readSpecNumber(r, spec, name, &spec.Count)
-	case "period":
-		spec.Period, err = r.Text(name)
-	case "ttl":
-		spec.TTL, err = r.Text(name)
-	case "burst":
-		err = readSpecNumber(r, spec, name, &spec.Burst)
-	case "align":
-		spec.Align, err = r.Text(name)
-	case "timezone":
-		spec.Timezone, err = r.Text(name)
-	case "anchor":
-		err = readSpecNumber(r, spec, name, &spec.Anchor)
-	case "unit":
-		spec.Unit, err = r.Text(name)
-	case "starts_at":
-		spec.StartsAt, err = r.Text(name)
-	case "spill_to":
-		spec.SpillTo, err = r.Text(name)
-	case "soft":
-		spec.Soft = new(bool)
-		*spec.Soft, err = r.Boolean(name)
-	case "notify_at":
-		spec.NotifyAt = new([]string)
-		err = r.Array(name, func(int) error {
-			percent, err := r.Scalar()
-			*spec.NotifyAt = append(*spec.NotifyAt, percent)
-			return problem.PrefixField(name, err)
-		})
-	}
-	return err
-}
-
-// readSpecNumber reads an integer into whole, a field of spec, or else sets that field from an
-// amount or a weekday. A value outside int64 is clamped, because the limit's validation has
-// narrower bounds and reports them.
-func readSpecNumber(r *jsonreader.Reader, spec *policy.LimitSpec, field string, whole **int64) error {
-	if r.Next() == '"' {
-		text, err := r.Text(field)
-		if err != nil {
-			return err
-		}
-		if err := spec.Set(field, text); err != nil {
-			return problem.Invalid(field, err.Error())
-		}
-		return nil
-	}
-	switch n, raw, err := r.Number(field); {
-	case err == nil || errors.Is(err, strconv.ErrRange):
-		*whole = &n
-	case raw == nil || spec.Set(field, string(raw)) != nil:
-		return err
-	}
-	return nil
 }
 
 // batchItem is one item of a batch: a check, or the error that makes it invalid.

@@ -165,7 +165,7 @@ func TestEveryFieldOfALimitIsDecoded(t *testing.T) {
 	t.Parallel()
 	const refused = "an inline limit must not have it"
 	fieldtest.Encoding[limiter.Limit]{
-		Files:   "limitNames and readSpecField of internal/web/restapi/decode.go",
+		Files:   "limitNames and readSpecField of internal/web/restapi/decodelimit.go",
 		Samples: fieldtest.Limits(),
 		Carry: func(sent limiter.Limit) (limiter.Limit, error) {
 			var limit map[string]any

@@ -13,6 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -35,6 +37,29 @@ type looseLimit struct {
 	Count  json.RawMessage `json:"count"`
 	Burst  json.RawMessage `json:"burst"`
 	Anchor json.RawMessage `json:"anchor"`
+}
+
+// UnmarshalJSON also takes a bare rate.
+func (l *looseLimit) UnmarshalJSON(data []byte) error {
+	if data[0] == '"' {
+		return json.Unmarshal(data, &l.Rate)
+	}
+	type object looseLimit
+	return json.Unmarshal(data, (*object)(l))
+}
+
+// limit returns the limit, or of several rates the first.
+func (l *looseLimit) limit() (limiter.Limit, error) {
+	spec := l.spec()
+	if !isOneLineLimit(spec) {
+		return spec.Limit()
+	}
+	rate, err := routelimit.ParseRate(spec.Rate)
+	if err != nil {
+		return limiter.Limit{}, err
+	}
+	rate.Burst = orZero(spec.Burst)
+	return rate.Limit("any").Limit, nil
 }
 
 func (l *looseLimit) spec() *policy.LimitSpec {
@@ -84,6 +109,7 @@ func FuzzDecodeCheck(f *testing.F) {
 		`{"policy":"api","key":"user:42","cost":1}`,
 		`{"key":"a","costs":{"tokens":7e2,"\u0061":0,"b":null}}`, `{"costs":{"a":1,"a":2}}`, `{"costs":[1]}`,
 		`{"key":"a","amounts":{"usd":0.000105},"limit":{"algorithm":"token_bucket","unit":"usd","count":2.5,"burst":"3.10","period":"1m"}}`,
+		`{"key":"a","limit":"200 per day, 5/m"}`, `{"key":"a","limit":{"name":"a b","rate":"5/s","burst":"1k"}}`,
 		`{"key":"a","cost":1.0,"limit":{"algorithm":"token_bucket","count":1e2,"period":"1m"}}`,
 		` { "policy" : null , "key" : "\u0061\ud83d\ude00\\\"" , "cost" : -0 , "peek" : true } `,
 		`{"key":"a","limit":{"name":"n","algorithm":"fixed_window","count":5,"period":"month","burst":null,"align":"calendar","timezone":"UTC","anchor":3}}`,
@@ -114,7 +140,7 @@ func FuzzDecodeCheck(f *testing.F) {
 			want.Cost = 1
 		}
 		if loose.Limit != nil {
-			limit, err := loose.Limit.spec().Limit()
+			limit, err := loose.Limit.limit()
 			if err != nil || c.Limit == nil || limit.Count != c.Limit.Count || limit.Period != c.Limit.Period || limit.Burst != c.Limit.Burst || limit.Anchor != c.Limit.Anchor {
 				t.Fatalf("%q: limit %+v, want %+v (%v)", body, c.Limit, limit, err)
 			}
@@ -135,6 +161,8 @@ func FuzzDecodeCheck(f *testing.F) {
 			t.Fatalf("%q: costs %v, want %v", body, c.Costs, costs)
 		}
 		c.Limit = nil
+		c.MoreLimits = nil
+		c.Isolated = false
 		c.Attributes = nil
 		c.Costs = nil
 		if c != want {

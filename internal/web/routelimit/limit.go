@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ratelist"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -31,14 +32,15 @@ func SpellMinute(rate string) string {
 	return rate
 }
 
-// ParseRate parses rates in the syntax of [policy.ParseRate] that are separated by semicolons, and checks
+// ParseRate parses rates in the syntax of [policy.ParseRate] that are separated by semicolons or commas, and checks
 // that sliding logs can enforce them. The error is a [*policy.InputError] for the field "rate".
 func ParseRate(text string) (Rate, error) {
-	if strings.Count(text, ";") >= policy.MaxInlineLimits {
+	parts := ratelist.Split(text, policy.MaxInlineLimits+1)
+	if len(parts) > policy.MaxInlineLimits {
 		return Rate{}, rateError("must be at most %d rates", policy.MaxInlineLimits)
 	}
 	var rates []policy.Rate
-	for part := range strings.SplitSeq(text, ";") {
+	for _, part := range parts {
 		rate, err := parseOne(part)
 		if err != nil {
 			return Rate{}, err

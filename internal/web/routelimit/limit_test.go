@@ -64,6 +64,8 @@ func TestDerivedNames(t *testing.T) {
 		{"5/min", "shop.views.login", "shop.views.login"},
 		{"5/min", "POST /login", "POST-login-dff8399cf8"},
 		{"9/60s", "POST /login", "POST-login-dff8399cf8"},
+		{"100/h;5/min", "POST /login", "POST-login-dff8399cf8"},
+		{"100 per hour, 5 per minute", "POST /login", "POST-login-dff8399cf8"},
 		{"5/h", "POST /login", "POST-login-d048c5d9e5"},
 		{"5/min", "POST /login\n/srv/app.js", "POST-login-2a42b4c092"},
 		{"5/min", "GET /users/{id}", "GET-users-id-2b15f3c3ff"},

@@ -36,6 +36,8 @@ const UNIT_SPELLINGS: [bigint, string][] = [
 const UNITS = new Map(UNIT_SPELLINGS.flatMap(([length, names]) => names.split(' ').map((name) => [name, length] as const)));
 const SUFFIX_EXPONENTS: Record<string, number> = { k: 3, K: 3, M: 6, g: 9, G: 9 };
 
+/** A comma between two digits belongs to a number, as in 1,000,000/day: a rate never ends in a digit. */
+export const BETWEEN_RATES = /;|(?<!\d),|,(?!\d)/g;
 const SEPARATOR = / ?\/ ?| per | every | ?rp(?=[sm]$)/i;
 const NOUN = / ?(r|reqs?|requests?)$/i;
 const COUNT = /^(?<whole>0|[1-9]\d*(?:_\d+)*)(?:\.(?<fraction>\d+))?(?:e(?<exponent>[+-]?\d{1,3})| ?(?<suffix>[kmg]))?$/i;
@@ -54,15 +56,15 @@ const TERM = /(\d+)(?:\.(\d+))? ?(\p{L}+) ?/guy;
 const NOT_A_RATE = "is not a rate: write a whole count and a period, such as '5/min' or '10/min;100/day'";
 const UNKNOWN_PERIOD = 'has an unknown period: write s, min, h, day, week or month, or a duration such as 15min or 90d';
 
-/** Parses rates that are separated by semicolons, and returns them with the shortest period first. */
+/** Parses rates that are separated by semicolons or commas, and returns them with the shortest period first. */
 export function parseRates(limit: unknown): [Rate, ...Rate[]] {
   const isBareCount = (typeof limit === 'string' || typeof limit === 'number') && /^[1-9]\d*$/.test(String(limit));
   if (isBareCount) throw invalid(limit, `needs a period: write '${limit}/min' or '${limit}/15min'`);
   if (typeof limit !== 'string') throw invalid(limit, NOT_A_RATE);
 
-  const texts = limit.split(';');
+  const texts = limit.split(BETWEEN_RATES);
   if (texts.length > MAX_RATES) throw invalid(limit, `has more than ${MAX_RATES} rates`);
-  if (texts.length > 1 && texts.includes('')) throw invalid(limit, 'needs a rate on both sides of each semicolon');
+  if (texts.length > 1 && texts.some((text) => text.trim() === '')) throw invalid(limit, 'needs a rate on both sides of each semicolon or comma');
 
   const rates = new Map<bigint, Rate>();
   for (const text of texts) {

@@ -17,7 +17,17 @@ const tables = new Map<string, Table>();
 /** An upper bound, because only a sweep subtracts what has expired. */
 let totalBytes = 0;
 
-/** The logs of one limit, by key. */
+/**
+ * Clears what middleware with `failureMode: 'local'` has counted in this process. Call it between tests that
+ * run without a node. The counters of nodes stay as they are.
+ */
+export function resetLocalCounts(): void {
+  // Middleware keeps its table, so the tables stay.
+  for (const table of tables.values()) table.clear();
+  totalBytes = 0;
+}
+
+/** @internal The logs of one limit, by key. */
 export class Table {
   readonly #logs = new Map<string, SlidingLog>();
 
@@ -55,6 +65,10 @@ export class Table {
     }
     log.trim(now);
     return log;
+  }
+
+  clear(): void {
+    this.#logs.clear();
   }
 
   /** Charges a log, and accounts for its memory. */

@@ -25,6 +25,9 @@ check({ attributes, key });
 check({ attributes: {} });
 check({ attributes: { path: '/', query: { q: 'a' }, headers: { a: 'b' }, cookies: { c: 'd' }, plan: 'pro' } });
 check({ key, limit });
+check({ key, limit: '5/min' });
+check({ key, limit: { name: 'password reset', rate: '5/min, 20/day', burst: 2 } });
+check({ key, limit: { count: 5, period: '1m', unit: 'tokens' } });
 check({ key, limit: { name: 'mail', algorithm: 'leaky_bucket', count: 5, period: '1m', burst: 2, unit: 'bytes' } });
 check({ key, limit: { algorithm: 'quota', rate: '5/month', align: 'calendar', timezone: 'Asia/Tokyo', anchor: 5 } });
 check({ key, limit: { algorithm: 'sliding_log', rate: '5/s' } });
@@ -61,8 +64,8 @@ check({ attributes: { headers: 'a' } });
 check({ attributes: { headers: { a: 5 } } });
 // @ts-expect-error wrong type
 check({ attributes: { plan: [5] } });
-// @ts-expect-error no algorithm
-check({ key, limit: { rate: '5/s' } });
+// @ts-expect-error no algorithm that has windows
+check({ key, limit: { rate: '5/day', timezone: 'Asia/Tokyo' } });
 // @ts-expect-error unknown algorithm
 check({ key, limit: { algorithm: 'bucket', rate: '5/s' } });
 // @ts-expect-error no rate

@@ -8,6 +8,7 @@ from ._decision import Decision, LimitResult, Money
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._failures import ResponseHead
 from ._fields import Charge, Check
+from ._local import reset_local_counts
 from ._private import PrivateNode, start_node
 from ._usage import UsageMoney, UsageRow
 from ._wsgi import WSGIMiddleware
@@ -32,5 +33,6 @@ __all__ = [
     "UsageRow",
     "WSGIMiddleware",
     "admission_of",
+    "reset_local_counts",
     "start_node",
 ]

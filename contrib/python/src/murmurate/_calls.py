@@ -12,6 +12,7 @@ from typing import Literal, TypedDict, TypeVar
 
 from ._batcher import Batcher
 from ._body.buffer import OverBudgetError
+from ._check_limit import admit_call_after, with_portable_limit
 from ._decision import Decision, parse_decision
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fairness import Contender, Standing
@@ -26,7 +27,6 @@ T = TypeVar("T")
 
 log = logging.getLogger("murmurate")
 
-DEFAULT_ADDRESS = "127.0.0.1:7380"
 _MAX_BATCH = 1000
 _LOG_INTERVAL = 10.0
 # A waiting caller asks at least this often, since a limit can be raised or reset.
@@ -58,6 +58,29 @@ class ClientOptions(TypedDict, total=False):
     """For https addresses. If it is set, HOST:PORT means https."""
 
 
+def check_options(options: ClientOptions) -> None:
+    """Raises an error that says what to change in a client's options."""
+    known = ClientOptions.__annotations__
+    if unknown := options.keys() - known:
+        raise TypeError(f"unknown option {unknown.pop()}: expected one of {', '.join(known)}")
+    failure_mode = options.get("failure_mode", "allow")
+    if failure_mode not in ("allow", "deny", "raise"):
+        raise ValueError(f"failure_mode: expected allow, deny or raise, got {failure_mode!r}")
+    _token_of(options)
+    tls = options.get("tls")
+    if tls is not None and not hasattr(tls, "wrap_bio"):  # truststore and gevent replace ssl.SSLContext
+        raise TypeError("tls: expected an ssl.SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
+    if "timeout" in options:
+        positive("timeout", options["timeout"])
+
+
+def _token_of(options: ClientOptions) -> str:
+    token = (options.get("token") or "").strip()
+    if not (token.isascii() and token.isprintable()):
+        raise ValueError("token: expected printable ASCII characters")
+    return token
+
+
 def with_id(call: JSON) -> JSON:
     """Gives a call a random id unless it has one."""
     return call if call.get("id") is not None else {**call, "id": uuid.uuid4().hex}
@@ -70,21 +93,13 @@ class Calls:
         addresses: str | Sequence[str],
         options: ClientOptions,
     ) -> None:
-        known = ClientOptions.__annotations__
-        if unknown := options.keys() - known:
-            raise TypeError(f"unknown option {unknown.pop()}: expected one of {', '.join(known)}")
+        """`options` must have passed check_options."""
         self._failure_mode = options.get("failure_mode", "allow")
-        if self._failure_mode not in ("allow", "deny", "raise"):
-            raise ValueError(f"failure_mode: expected allow, deny or raise, got {self._failure_mode!r}")
         headers = {"Content-Type": "application/json", "User-Agent": "murmurate-python"}
-        if token := (options.get("token") or "").strip():
-            if not (token.isascii() and token.isprintable()):
-                raise ValueError("token: expected printable ASCII characters")
+        if token := _token_of(options):
             headers["Authorization"] = f"Bearer {token}"
         tls = options.get("tls")
-        if tls is not None and not hasattr(tls, "wrap_bio"):  # truststore and gevent replace ssl.SSLContext
-            raise TypeError("tls: expected an ssl.SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
-        timeout = positive("timeout", options.get("timeout", 2))
+        timeout = options.get("timeout", 2)
         # An overloaded node must answer before the call moves to the next node, which it can after half of the time.
         headers["X-Murmurate-Timeout-Ms"] = f"{timeout * 1000 / 2:.0f}"
         requests = Requests(headers, tls)
@@ -223,13 +238,27 @@ class Calls:
             self._refunds.discard(call["id"])
 
     async def check(self, call: JSON) -> Decision:
-        return await self._decide("/v1/check", self.identify(call))
+        call = with_portable_limit(self.identify(call))
+        try:
+            return await self._decide("/v1/check", call)
+        except RefusedError as refusal:
+            return await self._check_at_old_node(admit_call_after(refusal, call))
+
+    async def _check_at_old_node(self, call: JSON) -> Decision:
+        """Has /v1/admit decide a check."""
+        try:
+            answer = await self._post_admit(call, encode(call), lambda body: {**body}, skip_hung=True)
+        except UnavailableError as error:
+            return self.fail(call, error)
+        if "decision" not in answer:
+            raise RefusedError(f"the node refused the check: {answer.get('body')}", 400, None)
+        return parse_decision(answer["decision"])
 
     async def acquire(self, call: JSON) -> Decision:
         return await self._decide("/v1/acquire", with_id(call))
 
     async def batch(self, checks: Iterable[JSON]) -> list[Decision | RefusedError]:
-        calls = [self.identify(check) for check in checks]
+        calls = [with_portable_limit(self.identify(check)) for check in checks]
         if not calls:
             return []
         if len(calls) > _MAX_BATCH:
@@ -242,9 +271,16 @@ class Calls:
         body = b'{"checks":[%b]}' % b",".join(map(encode, calls))
         idempotent = all(map(_repeatable, calls))
         try:
-            return await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
+            results = await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
         except UnavailableError as error:
             return [self.fail(call, error) for call in calls]
+        for i, result in enumerate(results):
+            if isinstance(result, RefusedError):
+                try:
+                    results[i] = await self._check_at_old_node(admit_call_after(result, calls[i]))
+                except RefusedError as refusal:
+                    results[i] = refusal
+        return results
 
     async def wait(self, call: JSON, seconds: float | None) -> Decision:
         deadline = time.monotonic() + (math.inf if seconds is None else positive("timeout", seconds))

@@ -5,10 +5,11 @@ from contextlib import contextmanager
 from typing import Literal, Self, Unpack, overload
 
 from ._admission import Admission, open_lease
-from ._calls import DEFAULT_ADDRESS, Calls, ClientOptions
+from ._calls import Calls, ClientOptions
 from ._decision import Decision
 from ._errors import RefusedError
 from ._fields import Adjustment, Attributes, Check, Fields, Settlement, milliseconds
+from ._nodes import Nodes
 from ._threads import ThreadRuntime, run
 from ._usage import UsageQuery, UsageRow
 
@@ -16,12 +17,17 @@ from ._usage import UsageQuery, UsageRow
 class Client:
     """A blocking client of a Murmurate cluster. Threads and forked processes can share one.
 
-    `addresses` are URLs or HOST:PORT, as a list or separated by commas. Times are in seconds.
+    `addresses` are URLs or HOST:PORT, as a list or separated by commas. Without them, it uses MURMURATE_SERVER
+    or else 127.0.0.1:7380, and by default the token in MURMURATE_TOKEN_FILE. Times are in seconds.
     A call that a node refuses raises RefusedError, whatever the failure mode.
     """
 
-    def __init__(self, addresses: str | Sequence[str] = DEFAULT_ADDRESS, **options: Unpack[ClientOptions]) -> None:
-        self._calls = Calls(ThreadRuntime, addresses, options)
+    def __init__(self, addresses: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
+        self._nodes = Nodes(ThreadRuntime, addresses, options)
+
+    @property
+    def _calls(self) -> Calls:
+        return self._nodes.calls()
 
     def check(
         self, policy: str | None = None, key: str | None = None, *, peek: bool = False, **fields: Unpack[Fields]
@@ -125,7 +131,7 @@ class Client:
 
     def close(self) -> None:
         """Waits for pending settlements and closes the connections. A later call opens new ones."""
-        run(self._calls.transport.close())
+        run(self._nodes.close())
 
     def __enter__(self) -> Self:
         return self

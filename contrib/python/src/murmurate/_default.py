@@ -1,23 +1,21 @@
 """The client of middleware that was given none."""
 
-import os
 from functools import lru_cache
-from pathlib import Path
 
 from ._async_client import AsyncClient
-from ._calls import DEFAULT_ADDRESS, log
+from ._calls import log
 from ._client import Client
-from ._errors import MurmurateError, UnavailableError
+from ._environment import DEFAULT_ADDRESS, SERVER_VARIABLE, read_token, server_variable, unusable
+from ._errors import UnavailableError
 
-SERVER_VARIABLE = "MURMURATE_SERVER"
-TOKEN_VARIABLE = "MURMURATE_TOKEN_FILE"
+__all__ = ["SERVER_VARIABLE", "AnyClient", "default_client"]
 
 AnyClient = Client | AsyncClient
 
 
 def default_client(kind: type[AnyClient]) -> AnyClient:
     """Returns the process's client of this kind. It follows the environment, which `start_node` changes."""
-    return _connect(kind is AsyncClient, os.environ.get(SERVER_VARIABLE) or DEFAULT_ADDRESS)
+    return _connect(kind is AsyncClient, server_variable() or DEFAULT_ADDRESS)
 
 
 @lru_cache(maxsize=2)  # one of each kind
@@ -32,12 +30,7 @@ def _connect(is_async: bool, addresses: str) -> AnyClient:
 
     kind = AsyncClient if is_async else Client
     try:
-        client: AnyClient = kind(addresses, token=_read_token(), on_error=warn)
+        client: AnyClient = kind(addresses, token=read_token(), on_error=warn)
     except (OSError, ValueError) as error:
-        raise MurmurateError(f"cannot use {SERVER_VARIABLE} and {TOKEN_VARIABLE}: {error}") from error
+        raise unusable(error) from error
     return client
-
-
-def _read_token() -> str | None:
-    file = os.environ.get(TOKEN_VARIABLE)
-    return Path(file).read_text(encoding="utf-8-sig") if file else None

@@ -72,7 +72,8 @@ class Fields(Charge, total=False):
     """The fields of a check or an acquisition besides its policy and key."""
 
     attributes: Attributes
-    limit: JSON
+    limit: str | JSON
+    """In place of a policy: a rate such as "5/min", or a limit such as {"name": "login", "rate": "5/min"}."""
     receipt: bool
     id: str
 

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 from ._client import Client
 from ._daemon import find_daemon
-from ._default import SERVER_VARIABLE, TOKEN_VARIABLE
+from ._environment import SERVER_VARIABLE, TOKEN_VARIABLE
 from ._errors import MurmurateError
 
 # The seconds that a node gets to start, to reset or to stop.

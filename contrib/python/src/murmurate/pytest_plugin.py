@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from ._local import reset_local_counts
 from ._private import PrivateNode, start_node
 
 
@@ -25,3 +26,11 @@ def murmurate_node(murmurate_config: str | Path | None) -> Iterator[PrivateNode]
     """A new private node for this test. Limits and middleware without a client of their own use it."""
     with start_node(murmurate_config) as node:
         yield node
+
+
+@pytest.fixture
+def murmurate_local() -> Iterator[None]:
+    """Clears the counts of `failure_mode="local"` before and after this test. It needs no node."""
+    reset_local_counts()
+    yield
+    reset_local_counts()

@@ -8,5 +8,6 @@ Processes share nothing, and a node never learns what was counted here.
 """
 
 from .check import LocalCheck, Paid
+from .table import reset_local_counts
 
-__all__ = ["LocalCheck", "Paid"]
+__all__ = ["LocalCheck", "Paid", "reset_local_counts"]

@@ -61,3 +61,11 @@ if hasattr(os, "register_at_fork"):
 def table_of(urls: frozenset[str], name: str) -> Table:
     """Returns the table that stands in for a limit's counters at these nodes."""
     return _tables.get((urls, name)) or _tables.setdefault((urls, name), Table())
+
+
+def reset_local_counts() -> None:
+    """Clears what limits with `failure_mode="local"` have counted in this process.
+
+    Call it between tests that run without a node. The counters of nodes stay as they are.
+    """
+    _tables.clear()

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"fmt"
+	"os"
+	"strings"
+)
+
+const (
+	serverVariable = "MURMURATE_SERVER"
+	tokenVariable  = "MURMURATE_TOKEN_FILE"
+)
+
+// readEnvironment fills in the addresses and the token of options that have no addresses. The token
+// belongs to the nodes that the environment names, so other addresses must never get it.
+func (o *Options) readEnvironment() error {
+	server := os.Getenv(serverVariable)
+	if len(o.Addresses) > 0 || server == "" {
+		return nil
+	}
+	o.Addresses = strings.Split(server, ",")
+	for _, address := range o.Addresses {
+		if parseAddress(strings.TrimSpace(address), o.TLS != nil) == nil { // not quoted, because it may contain a password
+			return fmt.Errorf("client: %s must have URLs such as http://127.0.0.1:7380, or HOST:PORT, separated by commas", serverVariable)
+		}
+	}
+
+	file := os.Getenv(tokenVariable)
+	if o.Token != "" || file == "" {
+		return nil
+	}
+	token, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
+	}
+	const byteOrderMark = "\ufeff" // which editors on Windows write
+	o.Token = strings.TrimPrefix(string(token), byteOrderMark)
+	return nil
+}

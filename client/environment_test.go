@@ -1,0 +1,57 @@
+package client_test
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+func TestAClientWithoutAddressesUsesTheEnvironment(t *testing.T) {
+	_, api := startAPI(t)
+	address := serve(t, api)
+	file := filepath.Join(t.TempDir(), "token")
+	testkit.Must(t, os.WriteFile(file, []byte("\ufeff"+checkToken+"\r\n"), 0o600))
+
+	check := func(t *testing.T, o client.Options) error {
+		t.Helper()
+		o.Timeout = time.Minute
+		o.Logger = slog.New(slog.DiscardHandler)
+		c, err := client.New(o)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = c.Close(t.Context()) }()
+		_, err = c.Allow(t.Context(), "api", "ana")
+		return err
+	}
+	t.Setenv("MURMURATE_SERVER", testkit.FreeAddr(t)+", "+address)
+	t.Setenv("MURMURATE_TOKEN_FILE", file)
+
+	t.Run("it has the addresses and the token", func(t *testing.T) {
+		testkit.Must(t, check(t, client.Options{}))
+	})
+	t.Run("an explicit address does not get the token", func(t *testing.T) {
+		if err := check(t, client.Options{Addresses: []string{address}}); !errors.Is(err, client.ErrUnavailable) {
+			t.Errorf("got %v, want a refused token", err)
+		}
+	})
+	t.Run("an explicit token replaces the file", func(t *testing.T) {
+		t.Setenv("MURMURATE_TOKEN_FILE", file+".missing")
+		testkit.Must(t, check(t, client.Options{Token: checkToken}))
+	})
+	for _, variable := range []string{"MURMURATE_SERVER", "MURMURATE_TOKEN_FILE"} {
+		t.Run("the error names "+variable, func(t *testing.T) {
+			t.Setenv(variable, "missing")
+			if err := check(t, client.Options{}); err == nil || !strings.Contains(err.Error(), variable) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}

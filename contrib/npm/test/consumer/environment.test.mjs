@@ -1,0 +1,59 @@
+// A client without an address.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+import { Client, startNode } from 'murmurate';
+
+import { PATIENCE_MS, refusing, startCluster, writeFiles } from './harness.mjs';
+
+const TOKEN = 'a-token-that-is-long-enough-for-a-node';
+const STRICT = { timeoutMs: PATIENCE_MS, failureMode: 'throw' };
+
+function setVariables(t, variables) {
+  Object.assign(process.env, variables);
+  t.after(() => {
+    for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
+  });
+}
+
+function open(t, options) {
+  const client = new Client({ ...STRICT, ...options });
+  t.after(() => client.close());
+  return client;
+}
+
+const check = (client) => client.check({ policy: 'api', key: 'k' });
+
+test('a client without an address uses MURMURATE_SERVER and MURMURATE_TOKEN_FILE', async (t) => {
+  const [{ address }] = await startCluster(t, 1, { http: { check_tokens: [TOKEN] } });
+  const file = join(writeFiles({ token: `${TOKEN}\n` }), 'token');
+  setVariables(t, { MURMURATE_SERVER: `${(await refusing(t)).address}, ${address}`, MURMURATE_TOKEN_FILE: file });
+
+  assert.equal((await check(open(t))).remaining, 99);
+
+  await t.test('an explicit address does not get the token', async (t) => {
+    await assert.rejects(check(open(t, { addresses: address })), { status: 401 });
+  });
+
+  await t.test('an explicit token replaces the file', async (t) => {
+    process.env.MURMURATE_TOKEN_FILE = 'missing';
+    assert.equal((await check(open(t, { token: TOKEN }))).remaining, 98);
+  });
+
+  await t.test('an error names the variable', () => {
+    assert.throws(() => new Client(), /MURMURATE_TOKEN_FILE: cannot read the token/);
+    process.env.MURMURATE_SERVER = 'ftp://nodes';
+    assert.throws(() => new Client({ token: TOKEN }), /check MURMURATE_SERVER/);
+  });
+});
+
+test('a client that is older than the variable finds each private node', async (t) => {
+  const client = open(t);
+  for (let i = 0; i < 2; i++) {
+    const node = await startNode();
+    t.after(() => node.close());
+    assert.equal((await client.check({ key: 'k', limit: '5/h' })).remaining, 4);
+    await node.close();
+  }
+});

@@ -1,0 +1,50 @@
+"""A client without an address."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from harness import dead_address, start_node
+from pytest import MonkeyPatch
+
+import murmurate
+from murmurate import MurmurateError, RefusedError
+
+TOKEN = "a-token-that-is-long-enough-for-a-node"
+
+
+@pytest.fixture
+def guarded(tmp_path: Path, monkeypatch: MonkeyPatch) -> Iterator[str]:
+    """The address of a node that needs a token. The environment has both."""
+    (tmp_path / "token").write_text(TOKEN + "\n")
+    with start_node(tmp_path, {"http": {"check_tokens": [TOKEN]}}) as address, dead_address() as dead:
+        monkeypatch.setenv("MURMURATE_SERVER", f"{dead}, {address}")
+        monkeypatch.setenv("MURMURATE_TOKEN_FILE", str(tmp_path / "token"))
+        yield address
+
+
+def test_only_a_client_without_an_address_uses_the_variables(guarded: str, connect: Any) -> None:
+    assert connect().check("default", "k").remaining == 99
+    with pytest.raises(RefusedError) as refusal:
+        connect(guarded).check("default", "k")
+    assert refusal.value.status == 401
+
+
+def test_an_explicit_token_replaces_the_file(guarded: str, connect: Any, monkeypatch: MonkeyPatch) -> None:
+    monkeypatch.setenv("MURMURATE_TOKEN_FILE", "missing")
+    assert connect(token=TOKEN).check("default", "k").remaining == 99
+    with pytest.raises(MurmurateError, match=r"MURMURATE_TOKEN_FILE.*No such file"):
+        connect()
+
+
+def test_a_wrong_option_is_not_blamed_on_the_variables(connect: Any) -> None:
+    with pytest.raises(ValueError, match=r"^failure_mode"):
+        connect(failure_mode="open")
+
+
+def test_a_client_that_is_older_than_the_variable_finds_each_private_node(daemon: None, connect: Any) -> None:
+    client = connect()
+    for _ in range(2):
+        with murmurate.start_node():
+            assert client.check("default", "k").remaining == 99

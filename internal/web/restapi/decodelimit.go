@@ -1,0 +1,149 @@
+package restapi
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/web/jsonreader"
+	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy"
+)
+
+var limitNames = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
+
+// readLimit reads a check's inline limit: a rate such as "5/min", or an object with the settings of a limit.
+func readLimit(r *jsonreader.Reader, to *policy.Request) error {
+	switch r.Next() {
+	case '"':
+		return readBareRate(r, to)
+	case '{':
+		return problem.PrefixField("limit", readLimitObject(r, to))
+	}
+	return problem.Invalid("limit", `must be a rate such as "5/min", or an object such as {"name":"login","rate":"5/min"}`)
+}
+
+func readBareRate(r *jsonreader.Reader, to *policy.Request) error {
+	rate, err := r.Text("limit")
+	if err != nil {
+		return err
+	}
+	err = setOneLineLimit(&policy.LimitSpec{Rate: rate}, to)
+	if input, ok := errors.AsType[*policy.InputError](err); ok { // the body has no field "rate"
+		return problem.Invalid("limit", input.Detail)
+	}
+	return err
+}
+
+func readLimitObject(r *jsonreader.Reader, to *policy.Request) error {
+	var spec policy.LimitSpec
+	err := r.Object(limitNames, func(name string) error { return readSpecField(r, &spec, name) })
+	if err != nil {
+		return err
+	}
+	if isOneLineLimit(&spec) {
+		return setOneLineLimit(&spec, to)
+	}
+	if spec.SpillTo != "" {
+		return problem.Invalid("spill_to", "needs a second limit: define both in a policy, and name that instead")
+	}
+	limit, err := spec.Limit()
+	if err != nil {
+		return err
+	}
+	to.Limit = &limit
+	return nil
+}
+
+// isOneLineLimit reports whether spec has a rate, and nothing that a one-line limit lacks.
+func isOneLineLimit(spec *policy.LimitSpec) bool {
+	return spec.Rate != "" && *spec == policy.LimitSpec{Name: spec.Name, Rate: spec.Rate, Burst: spec.Burst}
+}
+
+// setOneLineLimit gives a check the limits that middleware has for the name, rate and burst of spec.
+func setOneLineLimit(spec *policy.LimitSpec, to *policy.Request) error {
+	rate, err := routelimit.ParseRate(spec.Rate)
+	if err != nil {
+		return err
+	}
+	if spec.Burst != nil {
+		if *spec.Burst < 1 {
+			return problem.Invalid("burst", "must be at least 1, or be left out")
+		}
+		rate.Burst = *spec.Burst
+	}
+	name := cmp.Or(spec.Name, policy.InlineName)
+	if err := routelimit.CheckName(name); err != nil {
+		return err
+	}
+	limit := rate.Limit(name)
+	limit.ApplyTo(to)
+	return nil
+}
+
+// readSpecField reads the value of one of limitNames into spec.
+func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (err error) {
+	switch name {
+	case "name":
+		spec.Name, err = r.Text(name)
+	case "algorithm":
+		spec.Algorithm, err = r.Text(name)
+	case "rate":
+		spec.Rate, err = r.Text(name)
+	case "count":
+		err = readSpecNumber(r, spec, name, &spec.Count)
+	case "period":
+		spec.Period, err = r.Text(name)
+	case "ttl":
+		spec.TTL, err = r.Text(name)
+	case "burst":
+		err = readSpecNumber(r, spec, name, &spec.Burst)
+	case "align":
+		spec.Align, err = r.Text(name)
+	case "timezone":
+		spec.Timezone, err = r.Text(name)
+	case "anchor":
+		err = readSpecNumber(r, spec, name, &spec.Anchor)
+	case "unit":
+		spec.Unit, err = r.Text(name)
+	case "starts_at":
+		spec.StartsAt, err = r.Text(name)
+	case "spill_to":
+		spec.SpillTo, err = r.Text(name)
+	case "soft":
+		spec.Soft = new(bool)
+		*spec.Soft, err = r.Boolean(name)
+	case "notify_at":
+		spec.NotifyAt = new([]string)
+		err = r.Array(name, func(int) error {
+			percent, err := r.Scalar()
+			*spec.NotifyAt = append(*spec.NotifyAt, percent)
+			return problem.PrefixField(name, err)
+		})
+	}
+	return err
+}
+
+// readSpecNumber reads an integer into whole, a field of spec, or else sets that field from an
+// amount or a weekday. A value outside int64 is clamped, because the limit's validation has
+// narrower bounds and reports them.
+func readSpecNumber(r *jsonreader.Reader, spec *policy.LimitSpec, field string, whole **int64) error {
+	if r.Next() == '"' {
+		text, err := r.Text(field)
+		if err != nil {
+			return err
+		}
+		if err := spec.Set(field, text); err != nil {
+			return problem.Invalid(field, err.Error())
+		}
+		return nil
+	}
+	switch n, raw, err := r.Number(field); {
+	case err == nil || errors.Is(err, strconv.ErrRange):
+		*whole = &n
+	case raw == nil || spec.Set(field, string(raw)) != nil:
+		return err
+	}
+	return nil
+}
