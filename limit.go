@@ -68,7 +68,6 @@ var joinsCluster atomic.Bool
 func (n *Node) prepareLimits(o *Options) {
 	scope := routescope.Of(n)
 	scope.Logger = weak.Make(o.Logger)
-	scope.Reset = resetInline
 	scope.Alone = o.Alone
 	if !o.Alone {
 		scope.WhyAlone = whyNodeIsAlone

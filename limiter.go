@@ -1,12 +1,10 @@
 package murmurate
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // Limiter limits anything that has a key, such as the text messages to a phone number.
@@ -37,14 +35,4 @@ var unnamedLimiters atomic.Uint64
 // Limiter is like [NewLimiter], but counts across the node's cluster. The name must not be empty.
 func (n *Node) Limiter(name, rate string, opts ...httpapi.Option) *Limiter {
 	return httpapi.NewLimiter(n, name, rate, opts...)
-}
-
-// resetInline clears the counters of a key on a *Node.
-func resetInline(ctx context.Context, node any, p *policy.Inline, key string) error {
-	set, err := p.Set()
-	if err != nil {
-		return err
-	}
-	_, err = node.(*Node).impl().Engine().ResetIn(ctx, set, p.Name, key)
-	return err
 }

@@ -200,11 +200,6 @@ func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Deci
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	return e.ResetIn(ctx, set, policyName, key)
-}
-
-// ResetIn is Reset for a caller that has the set of the policy.
-func (e *Engine) ResetIn(ctx context.Context, set *policy.Set, policyName, key string) (policy.Decision, error) {
 	lookups, err := e.lookups(set, &policy.Target{Policy: policyName, Key: key})
 	if err != nil {
 		return policy.Decision{}, err

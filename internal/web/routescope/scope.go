@@ -1,7 +1,6 @@
 package routescope
 
 import (
-	"context"
 	"log/slog"
 	"reflect"
 	"runtime"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/doctor"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // Scope holds what the limits of one node or client have in common. Whoever starts a node sets the
@@ -29,9 +27,6 @@ type Scope struct {
 	// WhyAlone, if not nil, returns a warning if node counts alone although the user may expect a
 	// cluster, or else "". It is given the node because a reference would keep that alive.
 	WhyAlone func(node any) string
-	// Reset, if not nil, clears the counters of a key. Unlike the node's own Reset, it need not ask
-	// every member which limits p has.
-	Reset func(ctx context.Context, node any, p *policy.Inline, key string) error
 
 	Warnings Warnings
 	// WideProxies is set at any time by a middleware that trusts too wide a network. The last one wins.
