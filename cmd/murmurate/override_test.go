@@ -126,7 +126,7 @@ func TestOverrideCommandsRefuse(t *testing.T) {
 		"rm k --policy p":                                  {exitError, "not an override"},
 		"list":                                             {exitError, "not a list of overrides"},
 		"list k":                                           {exitUsage, `unexpected argument "k"`},
-		"lsit":                                             {exitUsage, "did you mean set or list?"},
+		"lsit":                                             {exitUsage, "did you mean list or set?"},
 		"list --server http://127.0.0.1:1":                 {exitUnreachable, "no answer"},
 	} {
 		code, _, stderr := invoke(t, []string{"MURMURATE_SERVER=" + server.URL}, append([]string{"override"}, strings.Fields(command)...)...)
