@@ -14,7 +14,7 @@ func TestDeployPythonPackage(t *testing.T) {
 	t.Parallel()
 	harness.Find(t, "openssl")
 	python := harness.PythonOf(t, "pytest")
-	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, django, fastapi, flask, flit_core, gevent, gunicorn, httpx, openai, pip, python_multipart, rest_framework, uvicorn, wsproto").Run() != nil {
+	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, django, fastapi, flask, flask_restx, flit_core, gevent, gunicorn, httpx, ninja, openai, pip, python_multipart, rest_framework, uvicorn, wsproto").Run() != nil {
 		harness.NotInstalled(t, "one of the Python packages in .ci/install")
 	}
 	wheels := t.TempDir()
