@@ -1,5 +1,6 @@
 """Django Ninja, whose functions return data, and whose views serve several methods."""
 
+import sys
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -9,7 +10,7 @@ from django.http import HttpRequest, JsonResponse
 from django.shortcuts import redirect
 from django.urls import path
 from django_project import MIDDLEWARE, on_django
-from ninja import NinjaAPI, Schema, Status
+from ninja import NinjaAPI, Router, Schema, Status
 from ninja.decorators import decorate_view
 from ninja.errors import HttpError
 from ninja.pagination import paginate
@@ -131,6 +132,35 @@ def test_a_function_of_the_response_in_operation_mode_warns(caplog: LogCaptureFi
     with serve(api) as server:
         assert statuses(server, *["POST /login"] * 3) == [200, 200, 429]
     assert caplog.text.count('mode="view"') == 1
+
+
+def test_operation_mode_knows_an_operations_only_status() -> None:
+    api = NinjaAPI()
+    api.add_decorator(limit("1/min", only_failures=True))
+    api.post("/login", response={401: dict})(new_function(False))
+    with serve(api) as server:
+        assert statuses(server, "POST /login", "POST /login") == [401, 429]
+
+
+def test_a_router_that_is_mounted_twice_in_operation_mode() -> None:
+    router = Router()
+    router.add_decorator(limit("1/min", only_failures=True))
+    router.post("/login", response=RESPONSES)(new_function(False))
+    api = NinjaAPI()
+    for prefix in ("v1", "v2"):
+        api.add_router(prefix, router, url_name_prefix=prefix)
+    with serve(api) as server:
+        for line in ("POST /v1/login", "POST /v2/login"):
+            assert statuses(server, line, line, f"{line}?how=status", line) == [200, 200, 401, 429]
+
+
+def test_a_ninja_without_decorate_view_limits_and_warns(
+    monkeypatch: pytest.MonkeyPatch, caplog: LogCaptureFixture
+) -> None:
+    monkeypatch.setitem(sys.modules, "ninja.decorators", None)
+    with serve(new_api("below", limit("1/min", only_failures=True), {"POST": new_function(False)})) as server:
+        assert statuses(server, "POST /login", "POST /login") == [200, 429]
+    assert "only_failures counts its successes too" in caplog.text
 
 
 class Item(Schema):

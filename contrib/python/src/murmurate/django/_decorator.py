@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable
 from functools import wraps
 from inspect import isfunction
+from types import FrameType
 from typing import Any, Never, TypeVar, Unpack, cast
 from wsgiref.headers import Headers
 
@@ -42,20 +43,21 @@ def limit(
     gate: Gate[HttpRequest] = route_gate(Client, client, blocking(rate), all_blocking(options), known)
 
     def decorate(view: _View) -> _View:
+        caller = sys._getframe(1)
         if isinstance(view, type) and hasattr(view, "dispatch"):
-            view.dispatch = _limited(gate, view.dispatch)
+            view.dispatch = _limited(gate, view.dispatch, caller)
             return cast(_View, view)
         if isinstance(view, HttpRequest):  # limit(view) has taken the view for a function that returns the rate
             raise TypeError('limit: expected a rate, as in @limit("5/min")')
         if not callable(view):
             raise TypeError(f"limit: expected a view function, class or method, got {view!r}")
-        _ninja.check_use(view, sys._getframe(1))
-        return cast(_View, _limited(gate, view))
+        _ninja.check_use(view)
+        return cast(_View, _limited(gate, view, caller))
 
     return decorate
 
 
-def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[..., Any]:
+def _limited(gate: Gate[HttpRequest], view: Callable[..., Any], caller: FrameType) -> Callable[..., Any]:
     name = getattr(getattr(view, "view_class", view), "__qualname__", "")
 
     def limited(*args: Any, **kwargs: Any) -> Any:
@@ -97,11 +99,10 @@ def _limited(gate: Gate[HttpRequest], view: Callable[..., Any]) -> Callable[...,
         elif isinstance(result, HttpResponseBase):
             finish(request, result)
         elif unjudged(request):
-            _judge_data(gate, request, _ninja.status_for(view, result), place)
+            _judge_data(gate, request, _ninja.status_for(operation, result), place)
 
     wrapper = wraps(view)(limited_async if iscoroutinefunction(view) else limited)
-    if isfunction(view):
-        _ninja.surround(wrapper)
+    operation = _ninja.surround(wrapper, caller) if isfunction(view) else None
     return wrapper
 
 

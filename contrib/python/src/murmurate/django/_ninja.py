@@ -24,19 +24,39 @@ from .._views import Declared, is_defined_in, limits_in, wrapped_in
 from ._http import REFUSAL_KEY, finish, in_thread_if_refunding, take_charge
 
 _View = Callable[..., Any]
-# functools.wraps copies this attribute to each decorator above the one that has set it.
-_IS_SURROUNDED = "_murmurate_is_surrounded"
 
 
-def surround(function: _View) -> None:
-    """Lets the limits on a function see the response, if that function becomes an operation."""
-    is_too_late = _operation_of(function) is not None
-    if "ninja.operation" not in sys.modules or is_too_late or hasattr(function, _IS_SURROUNDED):
-        return
-    from ninja.decorators import decorate_view
+def surround(function: _View, caller: FrameType) -> Any:
+    """Lets the limit on a function see the response, if that function becomes an operation.
 
-    decorate_view(_finishing)(function)
-    setattr(function, _IS_SURROUNDED, True)
+    If the function is one already, that comes too late, and the result is the operation for `status_for`.
+    `caller` applies the limit.
+    """
+    if "ninja.operation" not in sys.modules:
+        return None
+    try:
+        from ninja.decorators import decorate_view
+    except ImportError:  # before Ninja 1.0
+        return None
+
+    views: list[_View] = []
+
+    def decorate(view: _View) -> _View:
+        views.append(view)
+        return _finishing(view)
+
+    # decorate_view calls its decorator at once for a routed function, and otherwise when it is routed.
+    decorate_view(decorate)(function)
+    if not views:
+        return None
+    # add_decorator gives us routed functions too, but Ninja does call what we return for those.
+    if is_defined_in(caller, function):
+        log.warning(
+            "the limit on %r has no effect, because Django Ninja has already routed that function; "
+            "put @limit below @api.get, @api.post or the like",
+            function.__qualname__,
+        )
+    return _operation_of(views[0])
 
 
 def _finishing(operation: Callable[..., Any]) -> Callable[..., Any]:
@@ -73,25 +93,18 @@ def _or_refusal(request: HttpRequest, response: HttpResponseBase) -> HttpRespons
     return request.META.get(REFUSAL_KEY, response) if is_mangled else response
 
 
-def check_use(function: _View, caller: FrameType) -> None:
-    """Warns of a limit that cannot work on this function. `caller` applies the decorator."""
+def check_use(function: _View) -> None:
+    """Warns of a limit that cannot work on this function."""
     if "ninja.operation" in sys.modules and inspect.isasyncgenfunction(function):
         # Ninja sends the status before it runs any code of such a function.
         log.warning(
             "Django Ninja cannot stream from the async generator %r with a limit on it; use decorate_view(limit(...))",
             function.__qualname__,
         )
-    if _operation_of(function) is not None and is_defined_in(caller, function):
-        log.warning(
-            "the limit on %r has no effect, because Django Ninja has already routed that function; "
-            "put @limit below @api.get, @api.post or the like",
-            function.__qualname__,
-        )
 
 
-def status_for(function: _View, result: Any) -> int | None:
-    """Returns the status that Ninja will give the result of a function, or None if that is not an operation's."""
-    operation = _operation_of(function)
+def status_for(operation: Any, result: Any) -> int | None:
+    """Returns the status that Ninja will give the result of an operation's function, or None if that is unknown."""
     if operation is None or inspect.isawaitable(result):
         return None
     status_class = getattr(sys.modules["ninja"], "Status", ())  # since Ninja 1.6
@@ -107,9 +120,8 @@ def status_for(function: _View, result: Any) -> int | None:
 
 def operation_name(view: _View) -> str:
     """Describes the operation that a view decorator wraps. The text is empty for any other view."""
-    operation = getattr(inspect.unwrap(view), "__self__", None)
-    module = sys.modules.get("ninja.operation")
-    if module is None or not isinstance(operation, module.Operation):
+    operation = _operation_of(view)
+    if operation is None:
         return ""
     return f"{method_list(operation.methods)} {operation.path} {operation.view_func.__qualname__}"
 
@@ -128,6 +140,8 @@ def operation_limits(view: object) -> list[Declared]:
     ]
 
 
-def _operation_of(function: _View) -> Any:
-    """Returns the operation as which a function is registered, or None. Ninja has no public way to ask."""
-    return getattr(function, "_ninja_operation", None)
+def _operation_of(view: _View) -> Any:
+    """Returns the operation that a view decorator wraps, or None for any other view."""
+    operation = getattr(inspect.unwrap(view), "__self__", None)
+    module = sys.modules.get("ninja.operation")
+    return operation if module is not None and isinstance(operation, module.Operation) else None
