@@ -48,3 +48,18 @@ def test_a_client_that_is_older_than_the_variable_finds_each_private_node(daemon
     for _ in range(2):
         with murmurate.start_node():
             assert client.check("default", "k").remaining == 99
+
+
+def test_a_private_node_replaces_the_nodes_of_the_variable(daemon: None, guarded: str, connect: Any) -> None:
+    client = connect()
+    assert client.check("default", "k", cost=10).remaining == 90
+    with murmurate.start_node():
+        assert client.check("default", "k").remaining == 99
+    assert client.check("default", "other").remaining == 99
+
+
+def test_a_client_outlives_the_private_node_under_which_it_was_created(daemon: None, connect: Any) -> None:
+    with murmurate.start_node():
+        client = connect()
+    with murmurate.start_node():
+        assert client.check("default", "k").remaining == 99

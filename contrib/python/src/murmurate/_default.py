@@ -8,8 +8,6 @@ from ._client import Client
 from ._environment import DEFAULT_ADDRESS, SERVER_VARIABLE, read_token, server_variable, unusable
 from ._errors import UnavailableError
 
-__all__ = ["SERVER_VARIABLE", "AnyClient", "default_client"]
-
 AnyClient = Client | AsyncClient
 
 

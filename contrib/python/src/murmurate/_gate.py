@@ -10,7 +10,8 @@ from ._body.buffer import Allowance, BrokenBodyError, OverBudgetError
 from ._calls import Calls, log
 from ._client import Client
 from ._decision import UNLIMITED, Decision, Grant
-from ._default import SERVER_VARIABLE, AnyClient, default_client
+from ._default import AnyClient, default_client
+from ._environment import SERVER_VARIABLE
 from ._errors import RefusedError, UnavailableError
 from ._failures import Refund
 from ._fields import JSON

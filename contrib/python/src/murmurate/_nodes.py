@@ -16,22 +16,26 @@ class Nodes:
         self._runtime = runtime
         self._addresses = addresses
         self._options = options
-        # A module often creates its client before a .env file or start_node sets the variable.
-        # Each call of such a client reads it again.
-        self._follows_variable = addresses is None and not server_variable()
-        # By the value of the variable, or under "" if that is not followed. Earlier ones may have pending settlements.
-        self._calls: dict[str, Calls] = {}
-        self.calls()  # reports a mistake at once
+        server = server_variable()
+        # The value of the variable, and the calls that were made for it. Making them now reports a mistake at once.
+        self._current = (server, self._connect(server))
 
     def calls(self) -> Calls:
-        server = server_variable() if self._follows_variable else ""
-        return self._calls.get(server) or self._calls.setdefault(server, self._connect())
+        known, calls = self._current
+        if self._addresses is not None:
+            return calls
+        # A module often creates its client before a .env file or start_node sets the variable.
+        server = server_variable()
+        if server != known:
+            calls = self._connect(server)
+            self._current = (server, calls)
+        return calls
 
     async def close(self) -> None:
-        for calls in list(self._calls.values()):
-            await calls.transport.close()
+        _, calls = self._current
+        await calls.transport.close()
 
-    def _connect(self) -> Calls:
+    def _connect(self, server: str) -> Calls:
         # The environment's token is for the environment's nodes, so other addresses must never get it.
         if self._addresses is not None:
             return Calls(self._runtime, self._addresses, self._options)
@@ -39,6 +43,6 @@ class Nodes:
         try:
             if options.get("token") is None:
                 options["token"] = read_token()
-            return Calls(self._runtime, server_variable() or DEFAULT_ADDRESS, options)
+            return Calls(self._runtime, server or DEFAULT_ADDRESS, options)
         except (OSError, ValueError) as error:
             raise unusable(error) from error

@@ -79,8 +79,9 @@ class PrivateNode:
 def start_node(config: str | os.PathLike[str] | None = None) -> PrivateNode:
     """Starts a node on a free loopback port, with the policies of the file `config`, and waits until it is ready.
 
-    Middleware without a client uses the node, also in child processes. The node ends with `close`, or when this
-    process ends for any reason. It joins no cluster, so workers that each start one count separately.
+    Middleware without a client, and a client without an address, use the node, also in child processes.
+    The node ends with `close`, or when this process ends for any reason. It joins no cluster, so workers that
+    each start one count separately.
     """
     if not isinstance(config, str | os.PathLike | None):
         raise TypeError(f"config: expected the path of a configuration file, got a {type(config).__name__}")
