@@ -14,7 +14,13 @@ func TestDeployPythonPackage(t *testing.T) {
 	t.Parallel()
 	harness.Find(t, "openssl")
 	python := harness.PythonOf(t, "pytest")
-	if exec.CommandContext(t.Context(), python, "-c", "import anthropic, django, fastapi, flask, flask_restx, flit_core, gevent, gunicorn, httpx, ninja, openai, pip, python_multipart, rest_framework, uvicorn, wsproto").Run() != nil {
+	// Django Ninja reads Django's settings when it is imported.
+	const imports = `
+import anthropic, django.conf, fastapi, flask, flask_restx, flit_core, gevent, gunicorn, httpx, openai, pip
+import python_multipart, rest_framework, uvicorn, wsproto
+django.conf.settings.configure()
+import ninja`
+	if exec.CommandContext(t.Context(), python, "-c", imports).Run() != nil {
 		harness.NotInstalled(t, "one of the Python packages in .ci/install")
 	}
 	wheels := t.TempDir()
