@@ -28,23 +28,18 @@ export interface Link {
 /** The nodes of a client: those that it was given, or else those of MURMURATE_SERVER. */
 export class Nodes {
   readonly #settings: Settings;
-  /**
-   * Whether the client was created without an address and without the variable. A module often creates
-   * its client before a .env file or `startNode` sets the variable, so each call then reads it again.
-   */
-  readonly #followsVariable: boolean;
-  /** By the value of the variable, or under "" if that is not followed. An earlier link may still have calls in flight. */
+  /** By the value of the variable, or under "" if the client has its own addresses. An earlier link may still have calls in flight. */
   readonly #links = new Map<string, Link>();
 
   constructor(settings: Settings) {
     checkToken(settings.token);
     this.#settings = settings;
-    this.#followsVariable = settings.addresses === undefined && serverVariable() === '';
     this.link(); // reports a mistake at once
   }
 
   link(): Link {
-    const server = this.#followsVariable ? serverVariable() : '';
+    // A module often creates its client before a .env file or `startNode` sets the variable.
+    const server = this.#settings.addresses === undefined ? serverVariable() : '';
     let link = this.#links.get(server);
     if (!link) {
       link = this.#connect();

@@ -57,3 +57,13 @@ test('a client that is older than the variable finds each private node', async (
     await node.close();
   }
 });
+
+test('a client that was created during one test finds the private node of the next', async (t) => {
+  const first = await startNode();
+  const client = open(t);
+  await first.close();
+
+  const second = await startNode();
+  t.after(() => second.close());
+  assert.equal((await client.check({ key: 'k', limit: '5/h' })).remaining, 4);
+});
