@@ -176,6 +176,10 @@ type Call struct {
 	// expired. A denial charges nothing and starts no cooldown. It makes a Peek at a table
 	// that forgets fail with ErrFull if a check would.
 	Recheck bool
+	// Reserve is for the node's own use. It is set in the Take of a caller that waits. If the call's only limit
+	// is a token bucket that will have its cost within a few milliseconds, the call may be charged at once,
+	// and admitted with a [Result.Delay]. It must not have a Stamp.
+	Reserve bool
 	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
 	// the same Hold may take back within its Lapse. Such a call is charged only if its counters are
 	// far from their limits. Otherwise it changes nothing, and its results have only Contended set.

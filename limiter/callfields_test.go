@@ -25,7 +25,7 @@ var followUps = map[string]string{
 // makes sure that the question is asked.
 func TestEveryFieldWasConsideredForFollowUps(t *testing.T) {
 	t.Parallel()
-	considered := strings.Fields(`Op Subject Charges Hold FinalUpTo Lapse Patient Conserve Unpooled Quiet Recheck Tentative
+	considered := strings.Fields(`Op Subject Charges Hold FinalUpTo Lapse Patient Conserve Unpooled Quiet Recheck Reserve Tentative
 		Immediate Unawaited Purpose Lease TTL Receipt ID Charged Loan Counter Program Stamp`)
 
 	var places []string

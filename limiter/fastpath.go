@@ -1,10 +1,10 @@
 package limiter
 
 // isSimpleTake reports whether c can use the fast path: it is a valid Take of one simple
-// charge, without a receipt, loan, ID or thresholds. The fast path does not maintain the list of
+// charge, without a receipt, loan, reservation, ID or thresholds. The fast path does not maintain the list of
 // tentative charges, so c must neither make one nor declare any final; see [Call.FinalUpTo].
 func (c *Call) isSimpleTake() bool {
-	if c.Tentative || c.FinalUpTo.Lo != 0 {
+	if c.Tentative || c.Reserve || c.FinalUpTo.Lo != 0 {
 		return false
 	}
 	if c.Op != Take || len(c.Charges) != 1 {

@@ -110,7 +110,7 @@ type Result struct {
 	NextUnit time.Duration
 	// ResetAfter is the time until the whole limit is available again.
 	ResetAfter time.Duration
-	// Delay is how long an admitted call waits its turn in a leaky bucket.
+	// Delay is how long an admitted call waits its turn in a leaky bucket, or for a token that it has reserved.
 	Delay time.Duration
 	// Excess is the usage of a fixed window or quota beyond its Count. A soft limit, a
 	// settlement or a lowered Count can cause it.

@@ -49,6 +49,7 @@ type shardFields struct {
 	batches   map[uint][]batchRecord // by partition
 	tentative *tentativeStore        // nil while there are none
 	ids       *idStore               // nil while there are none
+	poller    poller
 
 	// These describe the operation that holds mu, and are false between operations.
 
@@ -87,6 +88,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 				s.peekUntracked(call.Subject, c, &q, r)
 			} else {
 				s.peekSlot(at, &q, r)
+			}
+			if at >= 0 && !r.Allowed && call.Op.asksAdmission() {
+				s.notePoller(now, call, c, s.slots.at(at), r)
 			}
 		}
 
@@ -196,8 +200,11 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 		e.state = evaluate(e.state, &q, r)
 	}
 
-	if !r.Allowed && s.tentative != nil {
-		s.noteTentative(now, call.Subject, c, 0, r)
+	if !r.Allowed {
+		s.notePoller(now, call, c, e, r)
+		if s.tentative != nil {
+			s.noteTentative(now, call.Subject, c, 0, r)
+		}
 	}
 	s.updateExpiry(e, &q, r)
 	return nil

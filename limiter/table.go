@@ -324,6 +324,9 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		if err != nil && useSketch { // a take fails only with ErrFull
 			return s.takeWithSketches(now, call, results)
 		}
+		if err == nil && call.Reserve {
+			s.reserve(now, call, results)
+		}
 		return err
 	case Reset:
 		return s.reset(now, call, results)

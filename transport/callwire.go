@@ -187,6 +187,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	// Only the optional end of the call sets these.
 	s.call.Unpooled = false
 	s.call.Recheck = false
+	s.call.Reserve = false
 	s.call.Tentative = false
 	s.call.FinalUpTo = limiter.HoldID{}
 	s.call.Stamp = nil

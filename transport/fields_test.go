@@ -47,6 +47,7 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 			filledCall(limiter.Take, "Stamp"),
 			filledCall(limiter.Take, "Tentative", "Hold", "Lapse"),
 			filledCall(limiter.Take, "FinalUpTo"),
+			filledCall(limiter.Take, "Reserve"),
 			filledCall(limiter.Peek, "Recheck", "Stamp"),
 			filledCall(limiter.Reset, "Stamp"),
 			filledCall(limiter.Hold, "Hold", "Lapse", "Stamp"),
@@ -92,7 +93,7 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 }
 
 // occasionalFields are those that only some operations have, or that exclude each other in the trailer.
-var occasionalFields = []string{"Hold", "Lapse", "Lease", "TTL", "Charged", "Counter", "Program", "Tentative", "FinalUpTo", "Recheck", "Stamp"}
+var occasionalFields = []string{"Hold", "Lapse", "Lease", "TTL", "Charged", "Counter", "Program", "Tentative", "FinalUpTo", "Recheck", "Reserve", "Stamp"}
 
 // filledCall returns a call that has the named occasionalFields, and all other fields.
 func filledCall(op limiter.Op, has ...string) limiter.Call {

@@ -15,7 +15,7 @@ import (
 const flagTrailer = 0x04
 
 const (
-	trailerRecheck = 1 << iota
+	trailerRecheck = 1 << iota // in a Take without a stamp, see trailerReserve
 	trailerStamp
 	trailerRecorded
 	trailerEstimates
@@ -25,11 +25,14 @@ const (
 	trailerFinal
 )
 
+// trailerReserve is limiter.Call.Reserve. No bit is free, and release 0.6 ignores this one in a Take.
+const trailerReserve = trailerRecheck
+
 // maxLabelBytes bounds a stamp's label. That leaves room for the longest key and the names of all limits.
 const maxLabelBytes = 16 << 10
 
 func hasTrailer(call *limiter.Call) bool {
-	return call.Recheck || call.Tentative || call.FinalUpTo.Lo != 0 || call.Stamp != nil
+	return call.Recheck || call.Reserve || call.Tentative || call.FinalUpTo.Lo != 0 || call.Stamp != nil
 }
 
 func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
@@ -38,6 +41,9 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
 		return binary.AppendUvarint(b, uint64(call.Lapse)), nil
+	}
+	if call.Reserve && call.Stamp == nil {
+		return append(b, trailerReserve), nil
 	}
 	if !call.Recheck && call.Stamp == nil {
 		b = append(b, trailerFinal)
@@ -105,6 +111,10 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 	if flags&trailerFinal != 0 {
 		s.call.FinalUpTo = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uvarint()}
 		return flags == trailerFinal && s.call.FinalUpTo.Lo != 0
+	}
+	if flags == trailerReserve && s.call.Op == limiter.Take {
+		s.call.Reserve = true
+		return true
 	}
 	s.call.Recheck = flags&trailerRecheck != 0
 	if flags&trailerStamp == 0 {

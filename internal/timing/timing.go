@@ -107,3 +107,12 @@ const (
 	// The usage of an outage must still be sent when another owner has replaced the lost one.
 	_ = uint64(Resend - EvictAfter)
 )
+
+// The pace of callers that wait for a token bucket.
+const (
+	// FastTurn is the longest time between two calls at which waiting callers reserve their tokens.
+	FastTurn = 10 * time.Millisecond
+	// MaxReservation is how far ahead a token can be reserved. It bounds the tokens that canceled callers
+	// waste, and how long after a pause or a reset the earlier reservations are still used.
+	MaxReservation = 5 * time.Millisecond
+)

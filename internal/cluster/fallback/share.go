@@ -168,6 +168,7 @@ func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
 	local.Loan = limiter.Loan{} // a share makes no loans
+	local.Reserve = false       // nor reservations
 	local.Quiet = true          // thresholds are those of the whole limit
 	local.Charges = make([]limiter.Charge, len(call.Charges))
 
