@@ -37,16 +37,19 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exchange {
 	x := exchanges.Get().(*exchange)
 	*x = c.newCheck(op, r)
-	if x.err != nil {
-		return x
-	}
+	c.runOne(ctx, x)
+	return x
+}
 
-	if c.flood.ongoing() {
+// runOne sends a new check, unless it is invalid.
+func (c *Client) runOne(ctx context.Context, x *exchange) {
+	switch {
+	case x.err != nil:
+	case c.flood.ongoing():
 		c.runThrottled(ctx, x)
-	} else {
+	default:
 		c.run(ctx, x)
 	}
-	return x
 }
 
 // result returns the node's decision or, without one, that of the failure mode.

@@ -25,16 +25,20 @@ import (
 // worker is a client or an embedded node.
 type worker interface {
 	httpapi.Waiter
+	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
+	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
 	WaitCheck(ctx context.Context, r policy.Request) (policy.Decision, error)
 }
 
-// sharing describes workers that call a provider as often as its bucket of 10/s lets them.
+// sharing describes workers that call a provider as often as its bucket lets them.
 type sharing struct {
 	bucket limiter.Limit
 	// workers is their number. The second is step further from the bucket's owner than the first, and so on.
 	workers int
 	step    time.Duration
 	jitter  time.Duration
+	// callers is the number of goroutines in each worker. Nil: one.
+	callers []int
 	// work is how long a call to the provider takes.
 	work time.Duration
 	// call waits for one turn. Nil: Wait does.
@@ -141,24 +145,31 @@ func (s sharing) run(t testing.TB, workers []worker, length time.Duration) provi
 	seen := providerLog{byWorker: make([]int, len(workers))}
 	var mu sync.Mutex
 	var running sync.WaitGroup
-	for i, w := range workers {
-		running.Go(func() {
-			for {
-				err := call(ctx, w, s.bucket)
-				if ctx.Err() != nil {
-					return
-				}
-				if err != nil {
-					t.Errorf("worker %d: %v", i, err)
-					return
-				}
-				mu.Lock()
-				seen.times = append(seen.times, time.Since(begin))
-				seen.byWorker[i]++
-				mu.Unlock()
-				time.Sleep(s.work)
+	work := func(i int, w worker) {
+		for {
+			err := call(ctx, w, s.bucket)
+			if ctx.Err() != nil {
+				return
 			}
-		})
+			if err != nil {
+				t.Errorf("worker %d: %v", i, err)
+				return
+			}
+			mu.Lock()
+			seen.times = append(seen.times, time.Since(begin))
+			seen.byWorker[i]++
+			mu.Unlock()
+			time.Sleep(s.work)
+		}
+	}
+	for i, w := range workers {
+		callers := 1
+		if s.callers != nil {
+			callers = s.callers[i]
+		}
+		for range callers {
+			running.Go(func() { work(i, w) })
+		}
 	}
 	running.Wait()
 	return seen
@@ -174,7 +185,7 @@ func (s sharing) burst() int {
 
 // used returns the part of the permitted calls that were made.
 func (s sharing) used(seen providerLog, length time.Duration) float64 {
-	return float64(len(seen.times)) / (float64(s.burst()-1) + 10*length.Seconds())
+	return float64(len(seen.times)) / (float64(s.burst()-1) + float64(s.bucket.Count)*length.Seconds())
 }
 
 // smallestShare returns the calls of the worker with the fewest, as a part of an equal share.
@@ -191,7 +202,7 @@ func (s sharing) checkNoExcess(t testing.TB, seen providerLog) {
 	}
 	for i, first := range seen.times {
 		for j := i + s.burst(); j < len(seen.times); j++ {
-			needed := time.Duration(j-i+1-s.burst()) * time.Second / 10
+			needed := time.Duration(j-i+1-s.burst()) * time.Second / time.Duration(s.bucket.Count)
 			if took := seen.times[j] - first; took+late < needed {
 				t.Fatalf("the provider saw %d calls in %v", j-i+1, took)
 			}

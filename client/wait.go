@@ -67,11 +67,11 @@ func (b waitBackend) Apply(r *policy.Request, _ bool) ([]policy.Applied, error) 
 	return []policy.Applied{{Plan: policy.NewPlan(&policy.Policy{Name: r.Policy}), Key: r.Key + r.DefaultKey}}, nil
 }
 
-func (b waitBackend) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+func (b waitBackend) CheckWaiting(ctx context.Context, r *policy.Request, reserve bool) (policy.Decision, error) {
 	if d, denied := b.avoidCooldown(ctx, r); denied {
 		return d, nil
 	}
-	return b.check(ctx, r)
+	return b.check(ctx, r, reserve)
 }
 
 func (b waitBackend) Preview(ctx context.Context, r policy.Request) policy.Decision {
@@ -81,13 +81,15 @@ func (b waitBackend) Preview(ctx context.Context, r policy.Request) policy.Decis
 	}
 	r.Peek = true
 	r.Receipt = false
-	d, _ := b.check(ctx, &r)
+	d, _ := b.check(ctx, &r, false)
 	return d
 }
 
 // check is Check, but denies if ctx ends first. A deadline ends the wait and is not an outage.
-func (b waitBackend) check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
-	x := b.decide(ctx, wire.Check, r)
+func (b waitBackend) check(ctx context.Context, r *policy.Request, reserve bool) (policy.Decision, error) {
+	x := new(b.newCheck(wire.Check, r))
+	x.call.Reserve = reserve
+	b.runOne(ctx, x)
 	if ctx.Err() != nil && errors.Is(x.err, ErrUnavailable) {
 		b.refundSoon(x)
 		return b.fail(x, ctx.Err(), true)

@@ -19,9 +19,9 @@ func (s *Scheduler) WaitAcquire(ctx context.Context, r policy.Request) (policy.L
 		return nil, policy.Decision{}, err
 	}
 	w := waiter{scheduler: s, request: r, queue: key}
-	ticket := s.queues.enter(key)
+	ticket, atHead := s.queues.enter(key, demand{})
 	defer ticket.leave()
-	if !ticket.tryHead() {
+	if !atHead {
 		w.waited = true
 		if err := ticket.awaitHead(ctx, s); err != nil {
 			d := w.peek(detached(ctx, 0))
@@ -43,6 +43,7 @@ func (s *Scheduler) slotQueue(r *policy.Request) (queueKey, error) {
 
 // retryAcquire tries to acquire until the request is admitted.
 func (w *waiter) retryAcquire(ctx context.Context) (policy.Lease, policy.Decision, error) {
+	w.standing = w.scheduler.standings.get(w.queue)
 	if d, err := w.yieldFirst(ctx); err != nil {
 		d.Allowed = false
 		return nil, d, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -32,6 +33,8 @@ type pace struct {
 	turn time.Duration
 	// spare is how long a turn can go unclaimed before the bucket is full, and wastes its rate.
 	spare time.Duration
+	// fast is set if the turns are so short that callers reserve them (reserve.go).
+	fast bool
 }
 
 // paceOf returns the pace of the slowest bucket of d that has no room for the request.
@@ -48,6 +51,7 @@ func (w *waiter) paceOf(d *policy.Decision) (slowest pace) {
 		}
 		if turn := refillTime(l, cost); turn > slowest.turn {
 			slowest = pace{turn: turn, spare: refillTime(l, l.Capacity-cost)}
+			slowest.fast = turn <= timing.FastTurn && isOneTokenBucket(d)
 		}
 	}
 	return slowest
@@ -67,6 +71,8 @@ type standing struct {
 	since time.Time
 	// streak counts the turns that it has won since it last missed one.
 	streak int
+	// roundTrip is how long its latest admitted check took, and delay the answer's Delay.
+	roundTrip, delay time.Duration
 }
 
 // seemsAlone reports whether it has won its latest turn at once, and is not due to look for others.
@@ -95,7 +101,6 @@ func (s *standing) yield(at time.Time) time.Duration {
 // Without it, a caller whose work lasts a whole number of turns would always come back while the
 // others yield, and take their turn.
 func (w *waiter) yieldFirst(ctx context.Context) (policy.Decision, error) {
-	w.standing = w.scheduler.standings.get(w.queue)
 	w.sent = time.Now()
 	wait := w.yieldWithin(ctx, w.sent)
 	if wait == 0 {
@@ -137,6 +142,12 @@ func (w *waiter) untilRetry(ctx context.Context, d *policy.Decision) time.Durati
 		w.standing.streak = 0
 	}
 	w.turnBegins = turnBegins
+
+	// After a shorter wait than this, the owner has declined to reserve, and the waiter takes turns as for a slow bucket.
+	if d.RetryAfter > timing.MaxReservation && w.reserves(ctx) {
+		w.outbid++
+		return time.Until(turnBegins) - headStart(w.outbid)
+	}
 	return time.Until(turnBegins) + w.yieldWithin(ctx, turnBegins)
 }
 
@@ -166,6 +177,11 @@ func (w *waiter) noteAdmission(d *policy.Decision) {
 		s.streak++
 	}
 	s.since = w.sent
+	if s.pace.fast {
+		s.since = w.sent.Add(d.Delay)
+	}
+	s.roundTrip = time.Since(w.sent)
+	s.delay = d.Delay
 	w.scheduler.standings.set(w.queue, s)
 }
 
@@ -176,20 +192,20 @@ type standings struct {
 	byHash map[uint64]standing // hashed, because keys can be long
 }
 
-var standingSeed = maphash.MakeSeed()
+var hashSeed = maphash.MakeSeed()
 
 // get returns the standing of a queue, or that of a newcomer.
 func (t *standings) get(key queueKey) standing {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s, known := t.byHash[maphash.Comparable(standingSeed, key)]; known {
+	if s, known := t.byHash[maphash.Comparable(hashSeed, key)]; known {
 		return s
 	}
 	return standing{since: time.Now(), streak: 1}
 }
 
 func (t *standings) set(key queueKey, s standing) {
-	hash := maphash.Comparable(standingSeed, key)
+	hash := maphash.Comparable(hashSeed, key)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byHash == nil {
@@ -212,5 +228,5 @@ func (t *standings) forgetAnyLocked() {
 func (t *standings) forget(key queueKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byHash, maphash.Comparable(standingSeed, key))
+	delete(t.byHash, maphash.Comparable(hashSeed, key))
 }

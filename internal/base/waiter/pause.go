@@ -25,10 +25,12 @@ func (w *waiter) awaitTurn(ctx context.Context, d *policy.Decision) error {
 	if w.pauseLeft(ctx) == 0 {
 		return s.sleep(ctx, time.Until(turn))
 	}
-	ticket := s.queues.enter(w.queue)
+	ticket, atHead := s.queues.enter(w.queue, demand{})
 	defer ticket.leave()
-	if err := ticket.awaitHead(ctx, s); err != nil {
-		return err
+	if !atHead {
+		if err := ticket.awaitHead(ctx, s); err != nil {
+			return err
+		}
 	}
 	for wait := w.turnLength(d); wait > 0; wait = w.pauseLeft(ctx) {
 		if err := s.sleep(ctx, wait); err != nil {

@@ -1,6 +1,7 @@
 package waiter
 
 import (
+	"container/list"
 	"context"
 	"sync"
 )
@@ -8,8 +9,8 @@ import (
 // waitQueues holds a FIFO queue of waiting callers for each key. Only the head of a queue retries,
 // so the rate of checks does not grow with its length. The zero value is empty.
 type waitQueues struct {
-	mu    sync.Mutex
-	byKey map[queueKey]*waitQueue // empty queues are removed
+	mu    sync.Mutex              // guards the queues and their tickets too
+	byKey map[queueKey]*waitQueue // a queue is removed with its last ticket
 }
 
 type queueKey struct {
@@ -18,9 +19,15 @@ type queueKey struct {
 }
 
 type waitQueue struct {
-	// head is a semaphore that the first caller holds. Go wakes blocked senders in FIFO order.
-	head    chan struct{}
-	members int // guarded by waitQueues.mu
+	// line holds the tickets that wait to be admitted. The first is the head.
+	line list.List
+	// tickets counts those in the line, and those that have stepped out of it but not yet left.
+	tickets int
+	// forecasts has an entry for each set of limits that a ticket with units has.
+	forecasts map[limitsID]*forecast
+	// places counts the tickets that hold a place, and placeFreed tells the head that one has left.
+	places     int
+	placeFreed chan struct{}
 }
 
 // ticket is one caller's position in a queue. The caller must call leave.
@@ -28,11 +35,18 @@ type ticket struct {
 	queues *waitQueues
 	key    queueKey
 	queue  *waitQueue
-	atHead bool
+	// inLine is nil once the ticket has stepped out of the line.
+	inLine *list.Element
+	// called receives nil when the ticket reaches the head, or the error with which it is turned away.
+	called chan error
+
+	demand   demand
+	hasPlace bool
 }
 
-// enter returns a ticket for the queue of key, which it creates if necessary.
-func (q *waitQueues) enter(key queueKey) *ticket {
+// enter returns a ticket for the queue of key, which it creates if necessary, and reports whether
+// the ticket is at the head. If not, the caller must call awaitHead.
+func (q *waitQueues) enter(key queueKey, d demand) (t *ticket, atHead bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	queue := q.byKey[key]
@@ -40,29 +54,27 @@ func (q *waitQueues) enter(key queueKey) *ticket {
 		if q.byKey == nil {
 			q.byKey = make(map[queueKey]*waitQueue)
 		}
-		queue = &waitQueue{head: make(chan struct{}, 1)}
+		queue = new(waitQueue)
 		q.byKey[key] = queue
 	}
-	queue.members++
-	return &ticket{queues: q, key: key, queue: queue}
-}
+	queue.tickets++
 
-// tryHead takes the head of the queue if it is free, and reports whether t has it.
-func (t *ticket) tryHead() bool {
-	select {
-	case t.queue.head <- struct{}{}:
-		t.atHead = true
-	default:
+	t = &ticket{queues: q, key: key, queue: queue, demand: d}
+	atHead = queue.line.Len() == 0
+	if !atHead {
+		t.called = make(chan error, 1)
 	}
-	return t.atHead
+	t.inLine = queue.line.PushBack(t)
+	t.joinForecastLocked()
+	return t, atHead
 }
 
-// awaitHead blocks until t is at the head of the queue. It fails if ctx ends or s closes first.
+// awaitHead blocks until t is at the head of the queue. It fails if t cannot be served before its
+// deadline, or if ctx ends or s closes first.
 func (t *ticket) awaitHead(ctx context.Context, s *Scheduler) error {
 	select {
-	case t.queue.head <- struct{}{}:
-		t.atHead = true
-		return nil
+	case err := <-t.called:
+		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.Closing:
@@ -70,15 +82,40 @@ func (t *ticket) awaitHead(ctx context.Context, s *Scheduler) error {
 	}
 }
 
-// leave removes t from the queue. If t was at the head, the next caller takes over.
-func (t *ticket) leave() {
-	if t.atHead {
-		<-t.queue.head
-	}
+// stepOut takes t out of the line. If t was at the head, the next caller takes over.
+func (t *ticket) stepOut() {
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()
-	t.queue.members--
-	if t.queue.members == 0 {
+	t.stepOutLocked()
+}
+
+func (t *ticket) stepOutLocked() {
+	if t.inLine == nil {
+		return
+	}
+	wasHead := t.isHeadLocked()
+	t.queue.line.Remove(t.inLine)
+	t.inLine = nil
+	if next := t.queue.line.Front(); wasHead && next != nil {
+		next.Value.(*ticket).called <- nil
+	}
+}
+
+func (t *ticket) isHeadLocked() bool { return t.inLine != nil && t.inLine == t.queue.line.Front() }
+
+// leave gives up all that t has of the queue. It may be called more than once.
+func (t *ticket) leave() {
+	t.queues.mu.Lock()
+	defer t.queues.mu.Unlock()
+	if t.queue == nil {
+		return
+	}
+	t.stepOutLocked()
+	t.leaveForecastLocked()
+	t.freePlaceLocked()
+	t.queue.tickets--
+	if t.queue.tickets == 0 {
 		delete(t.queues.byKey, t.key)
 	}
+	t.queue = nil
 }

@@ -36,8 +36,9 @@ type Checker interface {
 	// Apply returns the policies that apply to r. With allowFingerprint, r's key may be a
 	// fingerprint.
 	Apply(r *policy.Request, allowFingerprint bool) ([]policy.Applied, error)
-	// CheckWaiting decides r. A denial neither starts nor extends a cooldown.
-	CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error)
+	// CheckWaiting decides r. A denial neither starts nor extends a cooldown. With reserve, a token
+	// bucket may admit r with a delay; see [limiter.Call.Reserve].
+	CheckWaiting(ctx context.Context, r *policy.Request, reserve bool) (policy.Decision, error)
 	// Preview answers as CheckWaiting would, and charges nothing.
 	Preview(ctx context.Context, r policy.Request) policy.Decision
 }
@@ -71,7 +72,11 @@ func (s *Scheduler) isFinal(err error) bool {
 
 // Wait blocks until r is admitted; see murmurate.Node.Wait.
 func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision, error) {
-	w := waiter{scheduler: s, request: r}
+	if ctx.Value(oneAttemptKey{}) != nil {
+		return s.Checker.CheckWaiting(ctx, &r, true)
+	}
+
+	w := waiter{scheduler: s, request: r, mayReserve: !r.Peek && !r.Receipt}
 	applied, err := w.applied()
 	if err == nil {
 		err = s.stopErr(ctx)
@@ -81,13 +86,22 @@ func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision
 	}
 	w.queue = queueOf(&r, applied)
 	w.slots, _ = ctx.Value(slotsKey{}).(*Slots)
-	d, err := w.queueAndCheck(ctx)
+
+	var atHead bool
+	w.ticket, atHead = s.queues.enter(w.queue, demandOf(ctx, &r, applied))
+	defer w.ticket.leave()
+	d, err := w.queueAndCheck(ctx, atHead)
 	switch {
 	case err != nil:
 	case r.Peek:
 		d.Cost = 0
 		d.Delay = 0
+	case d.Delay > 0 && isOneTokenBucket(&d):
+		// It has reserved a token. It keeps its place until then, and the wait is too short to look for a pause.
+		w.ticket.stepOut()
+		err = s.sleep(ctx, d.Delay)
 	case d.Delay > 0:
+		w.ticket.leave() // a leaky bucket's delay must not block the queue
 		err = w.awaitTurn(ctx, &d)
 	}
 	d.Allowed = err == nil
@@ -99,13 +113,17 @@ type waiter struct {
 	scheduler *Scheduler
 	request   policy.Request
 	queue     queueKey
-	slots     *Slots // nil unless the caller of Wait wants slots
-	waited    bool   // whether it has spent time in the queue or asleep
+	ticket    *ticket // nil in WaitAcquire
+	slots     *Slots  // nil unless the caller of Wait wants slots
+	waited    bool    // whether it has spent time in the queue or asleep
 
 	sent        time.Time // when the latest call to the owner began
 	standing    standing
 	turnBegins  time.Time // of the turn that it waits for; zero until a bucket has denied it
 	missedATurn bool      // whether another scheduler seems to have taken a turn of that bucket
+
+	mayReserve bool // whether the request is of a kind that can reserve a token
+	outbid     int  // how often the reservations of other schedulers have left no room for its own
 }
 
 // callContext returns the context of one call to the owner. The caller must call done.
@@ -136,29 +154,43 @@ func detached(ctx context.Context, left time.Duration) context.Context {
 }
 
 // queueAndCheck waits to reach the head of the queue, and then until the request is admitted.
-func (w *waiter) queueAndCheck(ctx context.Context) (policy.Decision, error) {
-	ticket := w.scheduler.queues.enter(w.queue)
-	defer ticket.leave() // before a leaky bucket's delay, which must not block the queue
-	if !ticket.tryHead() {
-		if d := w.peek(ctx); ctx.Err() == nil {
-			if err := giveUpErr(ctx, &d); err != nil {
-				return d, err
-			}
+func (w *waiter) queueAndCheck(ctx context.Context, atHead bool) (policy.Decision, error) {
+	if !atHead {
+		if d, err := w.giveUpEarly(ctx); err != nil {
+			return d, err
 		}
 		w.waited = true
-		if err := ticket.awaitHead(ctx, w.scheduler); err != nil {
+		if err := w.ticket.awaitHead(ctx, w.scheduler); err != nil {
 			return w.peek(ctx), err
 		}
 	}
 	return w.retryCheck(ctx)
 }
 
+// giveUpEarly returns an error if the request could not pass in time even without the callers before it.
+func (w *waiter) giveUpEarly(ctx context.Context) (policy.Decision, error) {
+	// At a fast bucket, the peeks would double the calls to the owner, and the head's answers are as fresh.
+	if w.scheduler.standings.get(w.queue).pace.fast && w.ticket.fitsForecast() {
+		return policy.Decision{}, nil
+	}
+	d := w.peek(ctx)
+	if ctx.Err() != nil {
+		return d, nil // awaitHead reports it
+	}
+	return d, giveUpErr(ctx, &d)
+}
+
 // retryCheck repeats the check until the request is admitted or retrying cannot help.
-func (w *waiter) retryCheck(ctx context.Context) (policy.Decision, error) {
-	d, err := w.yieldFirst(ctx)
-	if err != nil {
+func (w *waiter) retryCheck(ctx context.Context) (d policy.Decision, err error) {
+	w.standing = w.scheduler.standings.get(w.queue)
+	if w.reserves(ctx) {
+		if err := w.awaitPlace(ctx); err != nil {
+			return w.peek(ctx), err
+		}
+	} else if d, err = w.yieldFirst(ctx); err != nil {
 		return d, err
 	}
+
 	for {
 		d, err = w.attempt(ctx, &d)
 		if err != nil {
@@ -195,6 +227,7 @@ func (w *waiter) attempt(ctx context.Context, last *policy.Decision) (policy.Dec
 	if d.Source == limiter.SourceDeniedCache { // it may repeat the answer to the peek
 		w.sent = began
 	}
+	w.ticket.noteAnswer(&d, w.sent)
 	switch {
 	case d.Allowed:
 		return d, nil

@@ -42,7 +42,10 @@ func (a *Acquisition) Recycle() {
 func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a Acquisition, d policy.Decision, err error) {
 	began := e.Stopwatch()
 	c := checkPool.Get().(*check)
-	c.action = action{op: limiter.Acquire, waiting: waiting, payLater: r.Peek && r.Receipt}
+	c.action = action{op: limiter.Acquire, payLater: r.Peek && r.Receipt}
+	if waiting {
+		c.waiting = retries
+	}
 	a.check = c
 	r.Peek = false // the slots are taken now, even if the rest is paid later
 

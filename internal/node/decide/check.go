@@ -28,10 +28,13 @@ func (e *Engine) Check(ctx context.Context, r *policy.Request, d *policy.Decisio
 }
 
 // CheckWaiting is Check for a caller that waits and retries: a denial neither starts nor
-// extends a cooldown.
-func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (d policy.Decision, err error) {
+// extends a cooldown. For reserve, see [limiter.Call.Reserve].
+func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request, reserve bool) (d policy.Decision, err error) {
 	a := actionOf(r)
-	a.waiting = true
+	a.waiting = retries
+	if reserve && a.op == limiter.Take {
+		a.waiting = reserves
+	}
 	err = e.run(ctx, a, r, &d)
 	return d, err
 }
@@ -43,7 +46,7 @@ func (e *Engine) Preview(ctx context.Context, r policy.Request) (d policy.Decisi
 		r.Cost = 1
 		r.Costs = nil
 	}
-	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), waiting: true}
+	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), waiting: retries}
 	r.Peek = true
 	r.Receipt = false
 	_ = e.run(ctx, a, &r, &d)
@@ -56,12 +59,21 @@ type action struct {
 	op limiter.Op
 	// byFingerprint is set if the request's key may be a fingerprint.
 	byFingerprint bool
-	// waiting is set if the caller will retry, so a denial starts no cooldown.
-	waiting bool
+	waiting       waitKind
 	// payLater is set if the check takes only concurrency slots. Its settlement charges the
 	// other limits.
 	payLater bool
 }
+
+// waitKind says how a caller waits. The denial of one that waits starts no cooldown.
+type waitKind uint8
+
+const (
+	doesNotWait waitKind = iota
+	retries
+	// reserves is like retries, but the caller also accepts a token that is not yet due.
+	reserves
+)
 
 // actionOf returns the action of an ordinary check or peek.
 func actionOf(r *policy.Request) action {
@@ -79,7 +91,7 @@ func (a action) chargesNow() bool {
 // isLookup reports whether r only selects counters, and so needs no price. That is so for a reset, a
 // pause, and the plain peek of a caller that waits, as in [Engine.Preview].
 func (a action) isLookup(r *policy.Request) bool {
-	return a.op == limiter.Reset || a.op == limiter.Pause || (a.waiting && a.op == limiter.Peek && !r.Receipt)
+	return a.op == limiter.Reset || a.op == limiter.Pause || (a.waiting != doesNotWait && a.op == limiter.Peek && !r.Receipt)
 }
 
 // check is the state of one request while it is decided. The request is passed beside it,
@@ -323,6 +335,9 @@ func (e *Engine) route(ctx context.Context, c *check) {
 		return
 	}
 	p := c.counted[0] // one call needs no transaction, and so no allocation
+	if c.waiting == reserves {
+		p.call.Reserve = p.call.Op == limiter.Take && p.call.Stamp == nil
+	}
 	p.err = e.send(ctx, c.deadline, p)
 	if p.err != nil {
 		e.fallBack(ctx, p)

@@ -24,7 +24,7 @@ func TestEveryFieldOfACallComesFromItsRequest(t *testing.T) {
 		Files:   "part.setCall of internal/node/decide/part.go",
 		Samples: []limiter.Call{call},
 		Carry: func(want limiter.Call) (limiter.Call, error) {
-			c := &check{action: action{op: want.Op, waiting: true}, id: want.ID, receipt: &receipt.Receipt{ID: want.Receipt}}
+			c := &check{action: action{op: want.Op, waiting: retries}, id: want.ID, receipt: &receipt.Receipt{ID: want.Receipt}}
 			p := part{applied: &policy.Applied{Plan: policy.NewPlan(&policy.Policy{Name: "p", Limits: []limiter.Limit{limiter.PerMinute(5)}})}}
 			p.setCall(c, requestFor(want), want.Subject)
 			return p.call, nil
@@ -36,6 +36,7 @@ func TestEveryFieldOfACallComesFromItsRequest(t *testing.T) {
 			"Quiet":     "only calls that a node makes for itself have it",
 			"Purpose":   "only calls that a node makes for itself have it",
 			"Loan":      "the cache of hot keys sets it",
+			"Reserve":   "Engine.route sets it, if the check makes only this call",
 			"Hold":      ofTheRouter,
 			"Lapse":     ofTheRouter,
 			"Recheck":   ofTheRouter,

@@ -18,7 +18,7 @@ func (c *check) asksAdmission(r *policy.Request) bool { return isCheck(r) && c.o
 // observe reports a check with the decision d to the observer and the log.
 func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 	// A decision is final if the caller acts on it: it will not retry, and has not gone away.
-	willRetry := c.waiting && !d.Allowed
+	willRetry := c.waiting != doesNotWait && !d.Allowed
 	final := !willRetry && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
 	if final && e.checks != nil {
 		e.checks.CheckOutcome(string(outcomeOf(d)))

@@ -70,7 +70,7 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	call.Subject = subject
 	call.Charges = charges
 	call.ID = c.id
-	call.Patient = c.waiting
+	call.Patient = c.waiting != doesNotWait
 	call.Conserve = conserves(p.applied, r)
 
 	// The owner needs the receipt to record a charge under it, or to give a repeated ID the same one.

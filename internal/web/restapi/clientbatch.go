@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/charged"
@@ -61,7 +62,8 @@ func readClientCalls(buf *buffers, w http.ResponseWriter, r *http.Request) (_ []
 }
 
 // execute runs the calls of a client's batch: the checks together, and each other call in its
-// own goroutine. So does the check of nested middleware, which may have to wait for a refund.
+// own goroutine. So does the check of nested middleware, which may have to wait for a refund, and
+// one that may reserve.
 func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.Reply {
 	buf.beginBatch()
 	buf.replies = append(buf.replies, make([]wire.Reply, len(calls))...)
@@ -73,7 +75,7 @@ func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.
 		var call wire.Call
 		switch {
 		case !a.prepareCall(&call, data, set, &replies[i]):
-		case call.Op == wire.Check && !charged.RecordOf(call.Request.Attributes).IsNested():
+		case call.Op == wire.Check && !call.Reserve && !charged.RecordOf(call.Request.Attributes).IsNested():
 			buf.checks = append(buf.checks, call.Request)
 			checks = append(checks, i)
 		default:
@@ -124,7 +126,7 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Reply) {
 	switch call.Op {
 	case wire.Check:
-		reply.Decision, reply.Err = a.node.Check(ctx, call.Request)
+		reply.Decision, reply.Err = a.checkAlone(ctx, call)
 	case wire.Settle:
 		s := settlement{receipt: call.Token, cost: call.Request.Cost, costs: call.Request.Costs}
 		reply.Decision, reply.Err = s.apply(ctx, a.node)
@@ -145,6 +147,16 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 	}
 	reply.SetCharged(call.Request.Attributes)
 	return reply
+}
+
+// checkAlone decides a check that is not decided with the others of its batch.
+func (a *API) checkAlone(ctx context.Context, call *wire.Call) (policy.Decision, error) {
+	if n, ok := a.node.(interface {
+		WaitCheck(context.Context, policy.Request) (policy.Decision, error)
+	}); ok && call.Reserve {
+		return n.WaitCheck(waiter.WithOneAttempt(ctx), call.Request)
+	}
+	return a.node.Check(ctx, call.Request)
 }
 
 // writeReplies responds to package client. It includes the outline of the policies unless the

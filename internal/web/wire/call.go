@@ -56,6 +56,8 @@ type Call struct {
 	Request  policy.Request
 	Snapshot *Snapshot
 	Token    string
+	// Reserve is set in the Check of a caller that waits; see limiter.Call.Reserve. Release 0.6 ignores it.
+	Reserve bool
 	// The remaining fields are those of a policy.Settlement.
 	Usage, Model string
 	SkipUnpriced bool
@@ -120,7 +122,7 @@ func (call *Call) code(c *coder) error {
 		call.Op = op &^ (withID | withSettings | withCalls | withMoreLimits)
 	}
 	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
-	c.flags(&r.Peek, &r.Receipt)
+	c.flags(&r.Peek, &r.Receipt, &call.Reserve)
 	c.int(&r.Cost)
 	number(c, &r.TTL)
 	if optional(c, &r.Costs) {
