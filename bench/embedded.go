@@ -108,14 +108,16 @@ func (l *lab) redisApps(policies int) (*system, error) {
 // appRequest is the protocol of the application's clients, with a header for each policy.
 type appRequest struct{ policies int }
 
-// connect spreads a generator's connections over all instances of an application.
-func (a appRequest) connect(l *lab, s *system) (driver, error) {
+func (a appRequest) connect(l *lab, s *system) (driver, error) { return l.connectToApps(a, s) }
+
+// connectToApps spreads a generator's connections over all instances of an application.
+func (l *lab) connectToApps(p protocol, s *system) (driver, error) {
 	for _, addr := range s.apps {
 		if err := l.awaitPort(addr); err != nil {
 			return nil, err
 		}
 	}
-	g, err := l.newGenerator(a, s.apps, nil, connections)
+	g, err := l.newGenerator(p, s.apps, nil, connections)
 	return g.saturate, err
 }
 

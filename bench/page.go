@@ -142,6 +142,7 @@ func parsePage(records map[string]record) (*template.Template, error) {
 		"embedded":   func() *table { return f.latencyTable(fixedLoad, appRuns...) },
 		"overload":   f.overloadTable,
 		"middleware": f.middlewareTable,
+		"waits":      f.waitTable,
 		"setups":     func() string { return listSetups(records) },
 	}).Parse(pageTemplate)
 }

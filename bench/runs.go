@@ -89,7 +89,7 @@ var (
 
 // comparisons is the order of the page's tables.
 var comparisons = []comparison{
-	serviceVsRedis, embeddedVsRedis, oneVsThree, batchOneVsThree, oneVsThreePolicies, checkVsLease,
+	serviceVsRedis, embeddedVsRedis, limitVsHTTPRate, oneVsThree, batchOneVsThree, oneVsThreePolicies, checkVsLease,
 	smallVsLargeLog, smallVsLargeSlots, smallVsLargeReceipts, smallVsLargeSet,
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
 	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis,

@@ -1,10 +1,12 @@
 // App is a net/http application that limits its requests by their headers: with an embedded node,
-// or with redis_rate if -redis is set. Both send the same headers and the same body.
+// or with redis_rate if -redis is set. Both send the same headers and the same body. With -local it
+// has a one-line limit that counts in this process instead.
 package main
 
 import (
 	"context"
 	"flag"
+	"fmt"
 	"io"
 	"log"
 	"math"
@@ -14,9 +16,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-chi/httprate"
 	"github.com/go-redis/redis_rate/v10"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/server"
 )
 
@@ -24,16 +29,22 @@ func main() {
 	listen := flag.String("listen", "127.0.0.1:7397", "address to serve on")
 	config := flag.String("config", "", "configuration file of the embedded node")
 	addr := flag.String("redis", "", "address of Redis")
-	count := flag.Int("count", 100, "with -redis, requests of a key in a period")
-	period := flag.Duration("period", time.Minute, "with -redis, the period of the limit")
+	count := flag.Int("count", 100, "with -redis or -local, requests of a key in a period")
+	period := flag.Duration("period", time.Minute, "with -redis or -local, the period of the limit")
 	headers := flag.String("headers", "X-Api-Key", "with -redis, the headers that each have a limit")
+	local := flag.String("local", "", "the library that counts in this process: Limit or httprate")
 	flag.Parse()
 
 	var app http.Handler = http.HandlerFunc(search)
-	if *addr != "" {
+	switch {
+	case *local == "Limit":
+		app = murmurate.Limit(fmt.Sprint(*count, "/", *period), httpapi.WithKey(httpapi.ByHeader("X-Api-Key")))(app)
+	case *local == "httprate":
+		app = httprate.LimitBy(*count, *period, func(r *http.Request) (string, error) { return r.Header.Get("X-Api-Key"), nil })(app)
+	case *addr != "":
 		client := redis.NewClient(&redis.Options{Addr: *addr, PoolSize: 32})
 		app = limitWithRedis(redis_rate.NewLimiter(client), redis_rate.Limit{Rate: *count, Burst: *count, Period: *period}, strings.Split(*headers, ","), app)
-	} else {
+	default:
 		limits, err := server.Start(context.Background(), server.Options{File: *config, Profiler: http.HandlerFunc(pprof.Profile)})
 		if err != nil {
 			log.Fatal(err)
