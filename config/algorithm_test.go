@@ -57,6 +57,10 @@ func TestMistakesInALimitWithoutAnAlgorithm(t *testing.T) {
 		"limits: [{rate: 9 per day, 5/h}]":    several,
 		"limits: [{rate: 5/day, soft: true}]": "limits[0].soft: ",
 
+		"limits: [{rate: 10/day, unit: usd}]":              "limits[0].algorithm: is required for money: write quota",
+		"limits: [{rate: 10/month, unit: usd}]":            "limits[0].algorithm: is required for money: write quota",
+		"limits: [{rate: 10/day, timezone: Europe/Paris}]": "limits[0].algorithm: is required with timezone: write quota",
+
 		"durable: true, limits: [{rate: 5/day}]":                                        "none of the policy's limits can be durable",
 		"limits: [{rate: 5/min}], overrides: [{key: a, limits: [{rate: 9/month}]}]":     "overrides[0]." + long,
 		"limits: [{rate: 5/5}], overrides: [{key: a, limits: [{rate: 9/s, burst: 2}]}]": "policies[0].limits[0].rate: ",

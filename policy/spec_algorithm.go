@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -20,6 +21,9 @@ func (r *specParser) parseAlgorithm() {
 	}
 }
 
+// calendarSettings are those of a limit that only a calendar window can have.
+var calendarSettings = []string{"timezone", "anchor", "starts_at"}
+
 // implyAlgorithm gives a limit that names no algorithm the one that its rate has in a one-line limit.
 func (r *specParser) implyAlgorithm() {
 	s := r.spec
@@ -29,9 +33,16 @@ func (r *specParser) implyAlgorithm() {
 	}
 	period, _ := parseLimitPeriod(written) // parseRate reports an invalid one
 
+	unit, _ := ParseUnit(s.Unit)
+	calendarSetting := slices.IndexFunc(calendarSettings, s.has)
+
 	switch {
 	case s.Rate == "" && s.Period == "":
 		r.report("algorithm", "is required: one of %s", strings.Join(algorithmNames(), ", "))
+	case unit == limiter.Money && !s.has("burst"):
+		r.report("algorithm", "is required for money: write quota for a budget by the calendar, or sliding_window")
+	case calendarSetting >= 0:
+		r.report("algorithm", "is required with %s: write quota to count by the calendar", calendarSettings[calendarSetting])
 	case period.Length > day:
 		// A sliding log for 1000/month would neither start on the first of the month nor outlast a restart.
 		r.report("algorithm", "is required for a period above a day: write quota to count by the calendar, or sliding_log to count in any interval of that length")
