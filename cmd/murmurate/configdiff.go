@@ -95,12 +95,15 @@ type configDiff struct{ configdiff.Diff }
 // verdict returns the error that gives the command its exit code.
 func (d configDiff) verdict() error {
 	switch {
-	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected }):
+	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected && l.Setting == "" }):
 		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, configdiff.HowToProceed)
+	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected }):
+		// A start compares only the policies with the stored ones.
+		return fmt.Errorf("%w; the node will refuse to reload the file because the policy is protected, but a restart would lose the counts, so follow the fix", errLosesCounts)
 	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Durable && !l.Possible }):
 		return fmt.Errorf("%w; follow the fix, unless you mean them to start from zero", errLosesCounts)
 	case d.LosesDurableCounts():
-		return fmt.Errorf("%w for the clients that this concerns, if there are any; check that, because the node will accept the file", errLosesCounts)
+		return fmt.Errorf("%w to clients that send what is described above; the node will accept the file, so follow the fix unless you have no such clients", errLosesCounts)
 	}
 	return nil
 }

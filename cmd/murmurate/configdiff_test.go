@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/base/configdiff"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -46,5 +48,14 @@ func TestConfigDiffExitCodes(t *testing.T) {
 		if code != c.code || !strings.Contains(stdout+stderr, c.want) || unescaped {
 			t.Errorf("%s: exit code %d, output %q, %q", c.answer, code, stdout, stderr)
 		}
+	}
+}
+
+func TestConfigDiffSaysThatAStartAcceptsOtherKeys(t *testing.T) {
+	t.Parallel()
+	loss := configdiff.Loss{Policy: "plan", Setting: "http.jwt.issuers", Durable: true, Protected: true}
+	err := configDiff{configdiff.Diff{Losses: []configdiff.Loss{loss}}}.verdict()
+	if !errors.Is(err, errLosesCounts) || !strings.Contains(err.Error(), "a restart would lose the counts") {
+		t.Errorf("got %v", err)
 	}
 }

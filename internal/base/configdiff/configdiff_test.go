@@ -184,7 +184,7 @@ func TestFunctionsAroundSources(t *testing.T) {
 		"lower is added":   {tiers("attr:plan", "pro"), tiers("lower(attr:plan)", "pro"), []string{otherTier}},
 		"lower is removed": {tiers("lower(attr:plan)", "pro"), tiers("attr:plan", "pro"), []string{otherTier}},
 		"trim is added":    {tiers("attr:plan | jwt:plan", "Pro"), tiers("attr:plan | trim(jwt:plan)", "Pro"), []string{"with space around them in tiers.by"}},
-		"unreachable tier": {tiers("attr:plan", "Pro"), tiers("lower(attr:plan)", "Pro"), []string{otherTier, "in tier Pro falls from 50000 to 1000"}},
+		"unreachable tier": {tiers("attr:plan", "Pro"), tiers("lower(attr:plan)", "Pro"), []string{"no request can select the tier Pro", "in tier Pro falls from 50000 to 1000"}},
 		"lowered tier":     {tiers("attr:plan", "Pro"), tiers("lower(attr:plan)", "pro"), []string{otherTier}},
 		"count_from":       {countFrom("attr:seats"), countFrom("trim(attr:seats)"), nil},
 	} {

@@ -178,10 +178,11 @@ func TestEditsThatRespellValues(t *testing.T) {
 		"case of the path":      {"key: [path], match: {path: /API/**}", "key: [path], match: {path: /api/**}", mayLose, "some paths may get new keys", upper, true},
 		"method beside a path":  {"key: [path], match: {path: /api/**}", "key: [path], match: {path: /api/**, method: [GET]}", keeps, "", upper, false},
 
-		"lower on a tier":            {tiers("attr:plan", "pro", "1/lifetime"), tiers("lower(attr:plan)", "pro", "1/lifetime"), keeps, newTier, upper, false},
-		"lower on a tier's counter":  {tiers("attr:plan", "pro", "1/year"), tiers("lower(attr:plan)", "pro", "1/year"), mayLose, newTier, upper, true},
-		"trim off a tier's counter":  {tiers("trim(lower(jwt:plan))", "pro", "1/year"), tiers("lower(jwt:plan)", "pro", "1/year"), mayLose, newTier, odd, true},
-		"lower off a tier's counter": {tiers("lower(attr:plan)", "pro", "1/year"), tiers("attr:plan", "pro", "1/year"), mayLose, newTier, upper, true},
+		"lower on a tier":             {tiers("attr:plan", "pro", "1/lifetime"), tiers("lower(attr:plan)", "pro", "1/lifetime"), keeps, newTier, upper, false},
+		"lower on an upper-case tier": {tiers("attr:plan", "Pro", "1/lifetime"), tiers("lower(attr:plan)", "Pro", "1/lifetime"), keeps, "rename that tier to pro", upper, false},
+		"lower on a tier's counter":   {tiers("attr:plan", "pro", "1/year"), tiers("lower(attr:plan)", "pro", "1/year"), mayLose, newTier, upper, true},
+		"trim off a tier's counter":   {tiers("trim(lower(jwt:plan))", "pro", "1/year"), tiers("lower(jwt:plan)", "pro", "1/year"), mayLose, newTier, odd, true},
+		"lower off a tier's counter":  {tiers("lower(attr:plan)", "pro", "1/year"), tiers("attr:plan", "pro", "1/year"), mayLose, newTier, upper, true},
 	} {
 		for _, how := range []string{"reload", "start"} {
 			t.Run(name+" at a "+how, func(t *testing.T) {

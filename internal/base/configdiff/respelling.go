@@ -152,21 +152,36 @@ func Respelled(before, now []Counter) (warnings []Warning) {
 		if r := respellingOf(pairs); r.any() && durable && findsFormerKeys(pairs) {
 			warnings = append(warnings, Warning{
 				Policy:  name,
-				Problem: r.values() + " get other keys, but a durable count that is in use stays with its key until its period ends",
+				Problem: r.values() + " get other keys once their period ends; until then, a durable count that is in use stays with its key",
 				Fix:     "nothing, unless such values belong to different clients, who then share one limit",
 				Durable: true,
 			})
 		}
 
 		pairs, _ = tierPairs(old, is[name])
-		if r := respellingOf(pairs); r.any() {
-			warnings = append(warnings, Warning{
-				Policy:  name,
-				Problem: r.values() + " in tiers.by may select another tier; all other requests keep their tier",
-				Fix:     "check how your requests spell the names of the tiers",
-				Durable: durable,
-			})
+		if respellingOf(pairs).any() {
+			warning := respelledTiers(pairs, is[name].tiers())
+			warning.Policy = name
+			warning.Durable = durable
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings
+}
+
+// respelledTiers says what a change of the functions in tiers.by does to the choice among the given tiers.
+func respelledTiers(pairs []sourceEdit, tiers []string) Warning {
+	lowersAll := !slices.ContainsFunc(pairs, func(p sourceEdit) bool { return !p.now.lower })
+	for _, tier := range tiers {
+		if lower := strings.ToLower(tier); lowersAll && tier != lower {
+			return Warning{
+				Problem: fmt.Sprintf("no request can select the tier %s, because tiers.by has lower()", tier),
+				Fix:     "rename that tier to " + lower,
+			}
+		}
+	}
+	return Warning{
+		Problem: respellingOf(pairs).values() + " in tiers.by may select another tier; all other requests keep their tier",
+		Fix:     "check how your requests spell the names of the tiers",
+	}
 }

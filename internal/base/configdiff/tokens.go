@@ -187,7 +187,7 @@ func tokenEffects(e settingsEdit) (effects []keyEffect) {
 	}
 	const (
 		subjectRule = "jwt:sub is ISSUER#SUB only for an entry of http.jwt.issuers without `shared_subjects: true`"
-		keepSubject = "give an issuer that moves into http.jwt.issuers `shared_subjects: true`, and leave the other entries' issuer and shared_subjects as they were"
+		keepSubject = "to keep the keys of an issuer that moves into http.jwt.issuers, give it `shared_subjects: true`; for one that is already there, restore its former issuer and shared_subjects"
 		keepTokens  = "make sure that the tokens which clients send stay valid"
 	)
 
