@@ -8,7 +8,7 @@ import (
 
 const (
 	serverVariable = "MURMURATE_SERVER"
-	tokenVariable  = "MURMURATE_TOKEN_FILE"
+	tokenVariable  = "MURMURATE_TOKEN_FILE" //nolint:gosec // the name of a variable
 )
 
 // readEnvironment fills in the addresses and the token of options that have no addresses. The token
@@ -29,7 +29,7 @@ func (o *Options) readEnvironment() error {
 	if o.Token != "" || file == "" {
 		return nil
 	}
-	token, err := os.ReadFile(file)
+	token, err := os.ReadFile(file) //nolint:gosec // the operator names the file
 	if err != nil {
 		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
 	}

@@ -38,7 +38,7 @@ func demandOf(ctx context.Context, r *policy.Request, applied []policy.Applied) 
 	units := int64(math.MaxInt64)
 	for i := range applied {
 		for _, c := range applied[i].Charges(make([]limiter.Charge, 0, 8)) {
-			maphash.WriteComparable(&limits, [...]int64{int64(c.Tag), c.Limit.Count, c.Limit.Burst}) //nolint:gosec // only hashed
+			maphash.WriteComparable(&limits, [...]int64{int64(c.Tag), c.Limit.Count, c.Limit.Burst})
 			if c.Limit.Unit == limiter.Requests && c.Limit.Algorithm != limiter.Concurrency {
 				units = min(units, c.Cost)
 			}

@@ -175,7 +175,7 @@ func (w *waiter) giveUpEarly(ctx context.Context) (policy.Decision, error) {
 	}
 	d := w.peek(ctx)
 	if ctx.Err() != nil {
-		return d, nil // awaitHead reports it
+		return d, nil //nolint:nilerr // awaitHead reports it
 	}
 	return d, giveUpErr(ctx, &d)
 }

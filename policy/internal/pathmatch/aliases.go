@@ -145,7 +145,7 @@ func countDotsInFormat(path string) int32 {
 	if dot < 0 || path[dot] != '.' {
 		return 0
 	}
-	return int32(strings.Count(path[dot:], "%2E") + strings.Count(path[dot:], "%2e")) //nolint:gosec // a path is far shorter
+	return int32(strings.Count(path[dot:], "%2E") + strings.Count(path[dot:], "%2e"))
 }
 
 // findAliases records whether any reading may have an alias.
