@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -16,18 +18,19 @@ const (
 	totalRatio = ": CPU added, with the store"
 )
 
-// turnsPerRound divides a round into short runs. The figures are small differences between
-// applications, so a change in the machine's speed must reach all of them alike.
-const turnsPerRound = 2
-
 // framework is a web framework that has an application in ./frameworks.
 type framework struct {
 	name string
 	// command returns the command line of the application.
 	command func(l *lab, port string) ([]string, error)
 	// warmUp is the number of requests after which their cost no longer falls.
-	warmUp   int
-	matchups []matchup
+	warmUp int
+	// turn is how long one application is loaded before the next. The figures are small differences
+	// between applications, so a change in the machine's speed must reach all of them alike.
+	turn time.Duration
+	// runsPerRound is the time for which a round loads each application, as a multiple of -length.
+	runsPerRound int
+	matchups     []matchup
 }
 
 // matchup is a form of Murmurate's limiter, and the competitor in the same place of the application.
@@ -51,21 +54,26 @@ var (
 
 var frameworks = []framework{
 	{
-		name:     "Express",
-		command:  (*lab).expressCommand,
-		warmUp:   10_000, // V8 is late to optimize the code that runs once for a batch
-		matchups: []matchup{{policyMiddleware, rateLimitRedis}, {oneLineLimit, rateLimitRedis}},
+		name:         "Express",
+		command:      (*lab).expressCommand,
+		warmUp:       15_000, // V8 is late to optimize the code that runs once for a batch
+		turn:         25 * time.Millisecond,
+		runsPerRound: 5, // one major garbage collection more or less must not move the figures
+		matchups:     []matchup{{policyMiddleware, rateLimitRedis}, {oneLineLimit, rateLimitRedis}},
 	},
 	{
-		name:     "FastAPI",
-		command:  (*lab).fastAPICommand,
-		warmUp:   300,
-		matchups: []matchup{{policyMiddleware, limitsMiddleware}, {oneLineLimit, limitsDependency}},
+		name:         "FastAPI",
+		command:      (*lab).fastAPICommand,
+		warmUp:       300,
+		turn:         75 * time.Millisecond,
+		runsPerRound: 1,
+		matchups:     []matchup{{policyMiddleware, limitsMiddleware}, {oneLineLimit, limitsDependency}},
 	},
 }
 
 // appLoads are numbers of connections. With one, no requests can share a call to the store.
-var appLoads = []int{connections, 1}
+// That load goes first, because it finishes the warm-up of the code that runs once for a call.
+var appLoads = []int{1, connections}
 
 func (f framework) runName(conns int, limiter appLimiter) string {
 	return fmt.Sprintf("%s, %d at a time, %s", f.name, conns, limiter.name)
@@ -117,7 +125,7 @@ func (l *lab) framework(f framework) error {
 		return err
 	}
 	for _, conns := range appLoads {
-		costs, err := l.takeTurns(apps, conns)
+		costs, err := l.measureInTurns(f, apps, conns)
 		if err != nil {
 			return err
 		}
@@ -136,7 +144,7 @@ func (l *lab) warmUpInTurns(apps []*webApp, requests int) error {
 	}
 	for range turns {
 		for _, app := range apps {
-			if _, err := app.serve(loads[app], schedule{length: time.Minute, requests: requests / turns}); err != nil {
+			if _, _, err := app.serve(loads[app], schedule{length: time.Minute, requests: requests / turns}); err != nil {
 				return fmt.Errorf("%s: %w", app.limiter.name, err)
 			}
 		}
@@ -162,38 +170,71 @@ type appCost struct {
 	app, store time.Duration
 }
 
-func (c appCost) plus(d appCost) appCost {
-	return appCost{requests: c.requests + d.requests, app: c.app + d.app, store: c.store + d.store}
-}
-
 func (c appCost) appMicros() float64 { return c.app.Seconds() * 1e6 / float64(c.requests) }
 
 func (c appCost) storeMicros() float64 { return c.store.Seconds() * 1e6 / float64(c.requests) }
 
-// takeTurns loads one application after another, for all rounds. It returns sums, because a
-// median of short runs would leave out the major garbage collections.
-func (l *lab) takeTurns(apps []*webApp, conns int) (map[appLimiter]appCost, error) {
+// measureInTurns returns the cost of each application over all rounds. It is a sum, because
+// a median of turns would leave out the major garbage collections.
+func (l *lab) measureInTurns(f framework, apps []*webApp, conns int) (map[appLimiter]appCost, error) {
 	loads, err := l.connectAll(apps, conns)
 	if err != nil {
 		return nil, err
 	}
+	turnsPerRound := max(1, f.runsPerRound*int(l.length)/int(f.turn))
 
-	const unmeasuredTurns = 2 // new connections and another load make V8 compile again
+	// The first round is not measured, because new connections and another load make V8 compile again.
+	if _, err := takeTurns(loads, turnsPerRound, f.turn); err != nil {
+		return nil, err
+	}
+	return takeTurns(loads, l.rounds*turnsPerRound, f.turn)
+}
+
+// takeTurns gives each application that many turns, and returns what they cost.
+func takeTurns(loads map[*webApp]*generator, turns int, length time.Duration) (map[appLimiter]appCost, error) {
+	apps := slices.Collect(maps.Keys(loads))
+	before, err := cpuOfApps(apps)
+	if err != nil {
+		return nil, err
+	}
+
 	costs := make(map[appLimiter]appCost)
-	order := slices.Clone(apps)
-	for turn := range unmeasuredTurns + l.rounds*turnsPerRound {
-		for _, app := range order {
-			cost, err := app.serve(loads[app], schedule{length: l.length / turnsPerRound})
+	for range turns {
+		// In a fixed order, each application would always find the caches as the same other one has left them.
+		rand.Shuffle(len(apps), func(i, j int) { apps[i], apps[j] = apps[j], apps[i] })
+		for _, app := range apps {
+			requests, inStore, err := app.serve(loads[app], schedule{length: length})
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", app.limiter.name, err)
 			}
-			if turn >= unmeasuredTurns {
-				costs[app.limiter] = costs[app.limiter].plus(cost)
-			}
+			cost := costs[app.limiter]
+			cost.requests += requests
+			cost.store += inStore
+			costs[app.limiter] = cost
 		}
-		slices.Reverse(order)
 	}
-	return costs, nil
+
+	// The time between an application's turns counts too, because V8's threads go on collecting its garbage then.
+	after, err := cpuOfApps(apps)
+	for _, app := range apps {
+		cost := costs[app.limiter]
+		cost.app = after[app] - before[app]
+		costs[app.limiter] = cost
+	}
+	return costs, err
+}
+
+// cpuOfApps returns the CPU time that each application has taken since it started.
+func cpuOfApps(apps []*webApp) (map[*webApp]time.Duration, error) {
+	times := make(map[*webApp]time.Duration)
+	for _, app := range apps {
+		used, err := usageOf(app.process)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", app.limiter.name, err)
+		}
+		times[app] = used.cpu
+	}
+	return times, nil
 }
 
 func (f figures) addAppCosts(fw framework, conns int, costs map[appLimiter]appCost) {

@@ -143,21 +143,15 @@ func (a *webApp) connect(l *lab, conns int) (*generator, error) {
 	return l.newGenerator(webRequest{headers: a.limiter.headers}, []string{a.address}, nil, conns)
 }
 
-// serve makes one run, and returns what it cost.
-func (a *webApp) serve(g *generator, s schedule) (appCost, error) {
-	var cost appCost
-	inStore, err := during(a.store, func() error {
-		inApp, err := during([]process{a.process}, func() error {
-			got, err := g.run(s)
-			cost.requests = got.admitted
-			return err
-		})
-		cost.app = inApp.cpu
+// serve makes one run, and returns its number of requests and the CPU time that they took in the store.
+func (a *webApp) serve(g *generator, s schedule) (requests int, inStore time.Duration, err error) {
+	used, err := during(a.store, func() error {
+		got, err := g.run(s)
+		requests = got.admitted
 		return err
 	})
-	cost.store = inStore.cpu
-	a.served += cost.requests
-	return cost, err
+	a.served += requests
+	return requests, used.cpu, err
 }
 
 // webRequest is the protocol of a webApp's callers.
