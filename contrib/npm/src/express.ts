@@ -11,6 +11,7 @@ import { trustsAnyProxy, type FrameworkRequest } from './noderequest.js';
 import { expectAnswer } from './ondenied.js';
 import type { MiddlewareOptions } from './options.js';
 import { relativePaths, splitTarget, type Paths } from './paths.js';
+import { get } from './property.js';
 import { isObject } from './transport.js';
 import { isFromSocketIO, markSocketIOLimited, warnOfUpgrades, watchExpressServers } from './upgradewarning.js';
 
@@ -67,7 +68,7 @@ export function expressMiddleware<R extends BaseRequest>(
       return;
     }
     if (isFromSocketIO(request)) markSocketIOLimited(request.socket);
-    else if (appliesPolicies) warnOfUpgrades(request.socket);
+    else if (appliesPolicies) warnOfUpgrades(get(request, 'socket'));
     void limitRequest(placed, request, response, next, options.onDenied);
   };
   if (limit) limits.set(middleware, limit);
@@ -127,7 +128,9 @@ async function limitWebSocket<R extends ExpressRequest>(gate: Gate<[R]>, request
 }
 
 function pathsOf(request: ExpressRequest): Paths {
-  const { url = '/', originalUrl = url, baseUrl = '' } = request;
+  const url = get(request, 'url') ?? '/';
+  const originalUrl = get(request, 'originalUrl') ?? url;
+  const baseUrl = get(request, 'baseUrl') ?? '';
   const sent = splitTarget(originalUrl).path;
   const { path } = splitTarget(url);
   const relative = PLAIN_TARGET.test(url) ? path : (request.path ?? path);

@@ -9,6 +9,7 @@ import { isConsumed, peek } from './body/stream.js';
 import { encodeForm, isScalar, MAX_PAIRS } from './body/urlencoded.js';
 import { describeBriefly, type Incoming } from './description.js';
 import { splitTarget, type Paths } from './paths.js';
+import { get } from './property.js';
 import { isObject } from './transport.js';
 
 export type RawRequest = IncomingMessage | Http2ServerRequest;
@@ -26,15 +27,15 @@ export interface FrameworkRequest {
 /** Describes a request of a Node.js server, with the changes that the application has made so far. */
 export function describe(request: FrameworkRequest, raw: RawRequest, paths: Paths, left: { signal: AbortSignal }): Incoming {
   const isParsed = isConsumed(raw);
-  const { headers } = request;
+  const headers = get(request, 'headers');
   // Parsing a query is slow. An empty one is reported at once, so that the node need not ask for it.
-  const hasQuery = raw.url?.includes('?');
+  const hasQuery = get(raw, 'url')?.includes('?');
   return {
-    method: raw.method ?? 'GET',
+    method: get(raw, 'method') ?? 'GET',
     paths: { sent: paths.sent, routed: paths.routed, others: [...gatewayPaths(raw), ...paths.others] },
     query: hasQuery ? () => queryOf(request, raw) : queryOf(request, raw),
-    host: request.hostname ?? headers.host,
-    peer: request.ip ?? peerOf(raw.socket),
+    host: get(request, 'hostname') ?? headers.host,
+    peer: get(request, 'ip') ?? peerOf(raw.socket),
     headers: headersOf(headers),
     isParsed,
     readBody: (buffer) => (isParsed ? parsedBody(request, raw) : unparsedBody(request, raw, buffer, left.signal)),
@@ -79,9 +80,10 @@ function headersOf(headers: IncomingHttpHeaders): [string, string][] {
 }
 
 /** Encodes the query as the framework has parsed it, because parsers disagree about semicolons and bad escapes. */
-function queryOf({ query }: FrameworkRequest, raw: RawRequest): string {
+function queryOf(request: FrameworkRequest, raw: RawRequest): string {
+  const query = get(request, 'query');
   const parsed = isObject(query) ? query : {};
-  const sent = splitTarget(raw.url ?? '').query;
+  const sent = splitTarget(get(raw, 'url') ?? '').query;
   if (sent === '' && Object.keys(parsed).length === 0) return '';
   const parameters = encodeForm(parsed);
   const parsedNames = new Set(parameters.keys());

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 
+import { get } from '../property.js';
 import { CUT_OFF, UnreadableBody, type BodyBuffer } from './buffer.js';
 
 /** How much each stream held after `peek` had put its bytes back. */
@@ -7,8 +8,10 @@ const putBack = new WeakMap<Readable, number>();
 
 /** Whether anything but `peek` has read from a stream. A parser that inflates can be done before the stream's end. */
 export function isConsumed(stream: Readable): boolean {
+  if (get(stream, 'readableEnded')) return true;
+  if (!get(stream, 'readableDidRead')) return false;
   const isIntact = stream.readableLength >= (putBack.get(stream) ?? Infinity);
-  return stream.readableEnded || (stream.readableDidRead && !isIntact);
+  return !isIntact;
 }
 
 /** Reads a whole stream. Even if that fails, it puts back what it has read. */
