@@ -56,6 +56,9 @@ interface Terms {
   onlyFailures: boolean | ((response: never) => unknown);
 }
 
+/** What an admission keeps of its verdict. */
+type Granted = Pick<Verdict, 'allowed' | 'charged' | 'decision' | 'lease' | 'localCharges' | 'receipt'>;
+
 /** @internal What the handler has answered. */
 export interface Outcome {
   status: number;
@@ -69,7 +72,7 @@ export class OpenAdmission implements Admission {
   /** Set by the adapter. It returns undefined unless the handler has answered a caller that was still there. */
   outcome: (() => Outcome | undefined) | undefined;
   readonly #client: Client;
-  readonly #verdict: Verdict;
+  readonly #granted: Granted;
   /** Whether the handler may report costs, for this middleware or an earlier one. */
   readonly #settles: boolean;
   /** What the end of the request does to this middleware's own charge. */
@@ -80,7 +83,7 @@ export class OpenAdmission implements Admission {
   /** Present if the request holds a lease. */
   readonly #renewal: { stop: AbortController; lost: AbortSignal } | undefined;
   #lost: AbortSignal | undefined;
-  readonly #reports = new Reports();
+  #reported: Reports | undefined;
   /** Tells, once the handler is quiet, whether it has stopped before its end. */
   #aborted = notAborted;
   #released: Promise<unknown> | undefined;
@@ -99,7 +102,7 @@ export class OpenAdmission implements Admission {
   /** Returns what earlier middleware has charged for a request in the cluster of `client`. */
   static charged(raw: object, client: Client): string | undefined {
     for (let admission = admissions.get(raw); admission; admission = admission.#outer) {
-      const { charged } = admission.#verdict;
+      const { charged } = admission.#granted;
       if (charged && admission.#client.cluster === client.cluster) return charged;
     }
     return undefined;
@@ -109,7 +112,7 @@ export class OpenAdmission implements Admission {
   static localCharges(raw: object): LocalCharge[] {
     const charges: LocalCharge[] = [];
     for (let admission = admissions.get(raw); admission; admission = admission.#outer) {
-      const { allowed, localCharges = [] } = admission.#verdict;
+      const { allowed, localCharges = [] } = admission.#granted;
       if (allowed) charges.push(...localCharges);
     }
     return charges;
@@ -121,14 +124,16 @@ export class OpenAdmission implements Admission {
     admissions.set(raw, this);
     if (request !== raw) admissions.set(request, this);
     this.#client = client;
-    this.#verdict = verdict;
+    // The values of a WeakMap outlive their keys by a garbage collection, which has to copy them. So the headers are left out.
+    const { allowed, charged, decision, lease, localCharges, receipt } = verdict;
+    this.#granted = { allowed, charged, decision, lease, localCharges, receipt };
     this.#settles = settles || (this.#outer !== undefined && this.#outer.#settles);
     this.#onlyFailures = onlyFailures;
-    const canCorrect = Boolean(verdict.receipt ?? verdict.localCharges);
+    const canCorrect = Boolean(receipt ?? localCharges);
     if (canCorrect && settles) this.#correction = 'settle';
     if (canCorrect && onlyFailures) this.#correction = 'refund a success';
-    this.decision = verdict.decision ?? this.#outer?.decision;
-    const { lease, expires_in_ms: ttlMs } = verdict;
+    this.decision = decision ?? this.#outer?.decision;
+    const ttlMs = verdict.expires_in_ms;
     if (lease && ttlMs) {
       const stop = new AbortController();
       const lost = keepAlive(() => client.renew(lease), ttlMs, sentAt, stop.signal);
@@ -142,14 +147,20 @@ export class OpenAdmission implements Admission {
     return this.#lost;
   }
 
+  /** Created on first use, because few handlers report. */
+  get #reports(): Reports {
+    this.#reported ??= new Reports();
+    return this.#reported;
+  }
+
   /** Whether a lease or an estimate lasts until the response's body has ended. */
   get spansBody(): boolean {
-    return Boolean(this.#verdict.lease) || this.#correction === 'settle';
+    return Boolean(this.#granted.lease) || this.#correction === 'settle';
   }
 
   /** Whether `beforeEnd` may give back something that the caller's next request needs. */
   get givesBack(): boolean {
-    return Boolean(this.#verdict.lease) || this.#correction === 'refund a success';
+    return Boolean(this.#granted.lease) || this.#correction === 'refund a success';
   }
 
   /** Whether a function in `onlyFailures` will get the response. */
@@ -255,15 +266,15 @@ export class OpenAdmission implements Admission {
       logPredicate(`onlyFailures threw, so the request counts as a failure: ${JSON.stringify(String(error))}`);
       return;
     }
-    settleLocally(this.#verdict, { cost: 0 });
-    const { receipt } = this.#verdict;
+    settleLocally(this.#granted, { cost: 0 });
+    const { receipt } = this.#granted;
     if (!receipt) return;
     const refund = this.#client.deliver('a refund', () => this.#client.settle({ receipt, cost: 0 }));
     await settlesWithin(refund, RELEASE_WAIT_MS);
   }
 
   #release(): void {
-    const { lease } = this.#verdict;
+    const { lease } = this.#granted;
     if (!lease || this.#released) return;
     this.#renewal?.stop.abort();
     this.#released = this.#client.deliver('a release', () => this.#client.release(lease));
@@ -288,9 +299,9 @@ export class OpenAdmission implements Admission {
       return;
     }
     this.#settlement = 'sent';
-    const { receipt = '' } = this.#verdict;
+    const { receipt = '' } = this.#granted;
     const settlement = this.#reports.settlement(receipt, this.#aborted());
-    settleLocally(this.#verdict, settlement);
+    settleLocally(this.#granted, settlement);
     if (receipt) void this.#client.deliver('a settlement', () => this.#client.settlePriced(settlement));
   }
 }

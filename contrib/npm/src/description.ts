@@ -1,4 +1,4 @@
-import { UnreadableBody, type BodyBuffer } from './body/buffer.js';
+import { BodyBuffer, UnreadableBody } from './body/buffer.js';
 import { excerpt } from './body/excerpt.js';
 import { MAX_OTHER_PATHS, type Paths } from './paths.js';
 import type { Needs } from './verdict.js';
@@ -44,13 +44,13 @@ export interface Disclosed {
 export class Description {
   #headers: [string, string][];
   #body: { body?: string | false; body_error?: string } = {};
+  #buffer: BodyBuffer | undefined;
   /** Kept for each request, because a node that is told of an encoding does not ask for the inflated body. */
   #disclosesEncoding = false;
 
   constructor(
     private readonly incoming: Incoming,
     private readonly disclosed: Disclosed,
-    private readonly buffer: BodyBuffer,
   ) {
     this.#headers = incoming.headers;
   }
@@ -62,7 +62,8 @@ export class Description {
     this.#disclosesEncoding ||= headers.includes('content-encoding');
     if (limit === undefined) return;
     try {
-      const body = await this.incoming.readBody(this.buffer);
+      this.#buffer ??= new BodyBuffer();
+      const body = await this.incoming.readBody(this.#buffer);
       const contentType = this.#headers.find(([name]) => name === 'content-type')?.[1] ?? '';
       if (this.incoming.isParsed) this.#dropEncodings(body);
       this.#body = { body: excerpt(body, contentType, limit, fields) };
@@ -88,6 +89,11 @@ export class Description {
     if (paths.routed !== paths.sent) fields.app_path = asBytes(paths.routed);
     if (paths.others.length > 0) fields.other_paths = otherPaths(paths);
     return Object.assign(fields, this.#body);
+  }
+
+  /** Returns the memory of a body that has been read to the budget. */
+  release(): void {
+    this.#buffer?.release();
   }
 
   #discloses(header: string): boolean {

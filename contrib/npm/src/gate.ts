@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OpenAdmission } from './admission.js';
-import { BodyBuffer, OverBudget } from './body/buffer.js';
+import { OverBudget } from './body/buffer.js';
 import { bodyOf, callFor, constantCall, type Call } from './call.js';
 import type { Client } from './client.js';
 import { defaultClient } from './defaultclient.js';
@@ -101,8 +101,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
     const call = this.#constantCall ?? (await callFor(options, args));
     const body = bodyOf(call, options, OpenAdmission.charged(arrival.raw, client));
     const incoming = arrival.read(call.rates === undefined);
-    const buffer = new BodyBuffer();
-    const description = new Description(incoming, this.#disclosed, buffer);
+    const description = new Description(incoming, this.#disclosed);
     try {
       // Each round adds a header, the query or the body.
       for (let rounds = incoming.headers.length + 3; rounds > 0; rounds--) {
@@ -123,7 +122,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
     } catch (error) {
       return { verdict: this.#refused(error, call), sentAt: 0 };
     } finally {
-      buffer.release();
+      description.release();
     }
   }
 

@@ -93,7 +93,10 @@ export class LocalLimit {
 }
 
 /** Replaces the charges of an admitted request by its real costs. */
-export function settleLocally({ localCharges = [], decision }: Verdict, settlement: { cost?: unknown; costs?: unknown }): void {
+export function settleLocally(
+  { localCharges = [], decision }: Pick<Verdict, 'localCharges' | 'decision'>,
+  settlement: { cost?: unknown; costs?: unknown },
+): void {
   const cost = costOf(settlement, decision?.policy ?? '');
   if (!isCount(cost)) return;
   for (const { rate, log, units, entry } of localCharges) {
