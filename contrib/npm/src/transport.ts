@@ -1,6 +1,7 @@
 import type { Endpoint } from './endpoint.js';
 import { RefusedError, UnavailableError } from './errors.js';
 import type { Host } from './host.js';
+import type { Failure } from './http1/connection.js';
 import type { Reply } from './http1/reader.js';
 import { settlesWithin, Timeout } from './timeout.js';
 import type { Decision, Problem } from './types.js';
@@ -110,18 +111,21 @@ class Attempts<T> {
   }
 
   /** Tries the known addresses that the call has yet to try, the suspect ones last. */
-  async #tryKnown(leftMs: number): Promise<Answer<T>> {
+  #tryKnown(leftMs: number): Promise<Answer<T>> | undefined {
     if (!this.#isSafeToSend) return undefined;
     this.#budget.start(leftMs);
     const untried = this.#untried();
     const endpoint = untried.find(({ health }) => !health.isSuspect) ?? untried[0];
     if (!endpoint) return undefined;
     this.#tried.push(endpoint);
-    if (untried.length === 1) return this.#attempt(endpoint, leftMs, leftMs);
+    return untried.length === 1 ? this.#attempt(endpoint, leftMs, leftMs) : this.#tryBeforeOthers(endpoint, leftMs);
+  }
 
+  /** Tries one address, and then the other known ones. */
+  async #tryBeforeOthers(endpoint: Endpoint, leftMs: number): Promise<Answer<T>> {
     // An address that drops packets must leave half of the time for the next one, even if stalls have prolonged its half.
     const halfMs = leftMs / 2;
-    const tryRest = (): Promise<Answer<T>> => this.#tryKnown(Math.max(this.#budget.leftMs, halfMs));
+    const tryRest = async (): Promise<Answer<T>> => this.#tryKnown(Math.max(this.#budget.leftMs, halfMs));
     const first = this.#attempt(endpoint, halfMs, leftMs);
     if (!this.#idempotent || (await settlesWithin(first, halfMs))) return (await first) ?? tryRest();
     // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
@@ -159,16 +163,19 @@ class Attempts<T> {
     return untried;
   }
 
-  /** Tries one address. `turnMs` is the time after which the next address gets its turn. */
+  /** Tries one address, twice if its connection breaks and that is safe. `turnMs` is the time after which the next address gets its turn. */
   async #attempt(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Answer<T>> {
     this.#open++;
     try {
-      let reply = await this.#request(endpoint, this.body, turnMs, totalMs);
+      let outcome = await this.#send(endpoint, this.body, turnMs, totalMs);
+      const resends = isBroken(outcome) && this.#idempotent && this.#budget.leftMs > 0;
+      if (resends) outcome = await this.#resend(endpoint, turnMs);
+      let reply = replyOf(outcome, endpoint);
       if (this.withoutIds && refusesIds(reply)) {
         if (this.#open > 1) throw new UnavailableError(`${endpoint.label}: too old to recognize a repeated call`, true);
         this.#idempotent = false;
         const { leftMs } = this.#budget;
-        reply = await this.#request(endpoint, this.withoutIds(), leftMs, leftMs);
+        reply = replyOf(await this.#send(endpoint, this.withoutIds(), leftMs, leftMs), endpoint);
       }
       const result = interpret(this.route, reply, endpoint);
       endpoint.health.trust();
@@ -182,27 +189,36 @@ class Attempts<T> {
     }
   }
 
-  /** Sends the call, and once more if its connection breaks and that is safe. */
-  async #request(endpoint: Endpoint, body: string | undefined, turnMs: number, totalMs: number): Promise<Reply> {
-    const { route } = this;
-    const path = route.query ? `${route.path}?${route.query.toString()}` : route.path;
+  #send(endpoint: Endpoint, body: string | undefined, turnMs: number, totalMs: number): Promise<Reply | Failure> {
     // An overloaded node must answer before the call fails open, or is repeated at the next address.
     const patienceMs = this.#idempotent ? turnMs : totalMs;
     const reuse = this.#idempotent ? 'at once' : 'checked';
-    let outcome = await endpoint.send({ path, body, connectMs: turnMs, totalMs, patienceMs, reuse });
-
-    // Some proxies send a 408 as they close an idle connection.
-    const isBroken = 'status' in outcome ? outcome.status === 408 : outcome.wasSent && !outcome.isTimeout;
-    if (isBroken && this.#idempotent && this.#budget.leftMs > 0) {
-      const { leftMs } = this.#budget;
-      this.#open++; // the broken request may have taken effect, whatever becomes of this one
-      // A proxy that has closed one idle connection has probably closed the older ones too.
-      const times = { connectMs: leftMs, totalMs: leftMs, patienceMs: Math.min(patienceMs, leftMs) };
-      outcome = await endpoint.send({ path, body, ...times, reuse: 'never' });
-    }
-    if ('status' in outcome) return outcome;
-    throw new UnavailableError(`${endpoint.label}: ${outcome.reason}`, outcome.wasSent);
+    return endpoint.send({ path: targetOf(this.route), body, connectMs: turnMs, totalMs, patienceMs, reuse });
   }
+
+  /** Sends an idempotent call once more after its connection has broken. */
+  #resend(endpoint: Endpoint, turnMs: number): Promise<Reply | Failure> {
+    const { leftMs } = this.#budget;
+    this.#open++; // the broken request may have taken effect, whatever becomes of this one
+    const times = { connectMs: leftMs, totalMs: leftMs, patienceMs: Math.min(turnMs, leftMs) };
+    // A proxy that has closed one idle connection has probably closed the older ones too.
+    return endpoint.send({ path: targetOf(this.route), body: this.body, ...times, reuse: 'never' });
+  }
+}
+
+function targetOf({ path, query }: Route<unknown>): string {
+  return query ? `${path}?${query.toString()}` : path;
+}
+
+/** Whether the connection has closed under a request. Some proxies send a 408 as they close an idle one. */
+function isBroken(outcome: Reply | Failure): boolean {
+  return 'status' in outcome ? outcome.status === 408 : outcome.wasSent && !outcome.isTimeout;
+}
+
+/** Throws if there was no response. */
+function replyOf(outcome: Reply | Failure, endpoint: Endpoint): Reply {
+  if ('status' in outcome) return outcome;
+  throw new UnavailableError(`${endpoint.label}: ${outcome.reason}`, outcome.wasSent);
 }
 
 function rotate<T>(items: T[], by: number): T[] {
