@@ -1,9 +1,20 @@
 // Package murmurate is a rate limiter that runs as a peer-to-peer cluster, inside or beside the
 // applications that it protects.
 //
-// # Which package to start with
+// [Limit] limits an HTTP route, by default for each client address:
 //
-//   - [Limit] limits an HTTP route in one line, and [Node.Limit] does so across a cluster.
+//	http.Handle("POST /login", murmurate.Limit("5/min")(login))
+//
+// A [Limiter] limits anything else that has a key:
+//
+//	sms := murmurate.NewLimiter("sms", "3/h")
+//	d, err := sms.Allow(ctx, phone) // d.Allowed says whether to send it
+//
+// Both count in this process. To share a limit among your instances, [Start] a node in each,
+// and call [Node.Limit] or [Node.Limiter] instead.
+//
+// # Ways to use a cluster
+//
 //   - [Start] runs a node in your process, configured in code. It links the fewest modules.
 //   - server.Start runs a node in your process from a configuration file, with reloads, the HTTP
 //     API, metrics and the dashboard. It is what "murmurate serve" runs.
@@ -12,7 +23,7 @@
 // Packages cluster, transport, journal and ring are low-level parts. Applications need only the
 // errors and constants of cluster.
 //
-// # The names that most programs need
+// # Policies, and the other operations
 //
 //   - [Start], [Options] and [Node.Close] run a node.
 //   - [Node.Serve] runs your HTTP server, and stops it and the node on a signal.

@@ -3,12 +3,45 @@ package murmurate_test
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
+
+func ExampleLimit() {
+	login := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	mux := http.NewServeMux()
+	mux.Handle("POST /login", murmurate.Limit("2/min")(login))
+
+	for range 3 {
+		response := httptest.NewRecorder()
+		mux.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/login", nil))
+		fmt.Println(response.Code)
+	}
+	// Output:
+	// 204
+	// 204
+	// 429
+}
+
+func ExampleNewLimiter() {
+	ctx := context.Background()
+	sms := murmurate.NewLimiter("", "2/h")
+
+	for _, phone := range []string{"+15550100", "+15550100", "+15550100", "+15550199"} {
+		d, _ := sms.Allow(ctx, phone) // with an error, the decision is still usable
+		fmt.Println(phone, d.Allowed)
+	}
+	// Output:
+	// +15550100 true
+	// +15550100 true
+	// +15550100 false
+	// +15550199 true
+}
 
 // A node of its own: no listeners, no cluster.
 func ExampleStart_alone() {

@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Lease is what Acquire returns; see policy.Lease.
+// Lease is a slot of a concurrency limit, as [Node.Acquire] returns it. [policy.Lease] has its methods.
 type Lease = policy.Lease
 
 // Acquire is Check that also takes a slot of each concurrency limit that applies. The lease holds

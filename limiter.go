@@ -8,6 +8,13 @@ import (
 )
 
 // Limiter limits anything that has a key, such as the text messages to a phone number.
+// [NewLimiter] and [Node.Limiter] return one. It has these methods:
+//
+//   - [httpapi.Limiter.Allow] and AllowN charge a key if its limit has room.
+//   - [httpapi.Limiter.Wait] and WaitN block until it has room.
+//   - [httpapi.Limiter.Peek] tells what Allow would answer.
+//   - [httpapi.Limiter.Reset] gives a key its whole limit again.
+//   - [httpapi.Limiter.Deny] answers an HTTP request with a denial.
 type Limiter = httpapi.Limiter
 
 // NewLimiter returns a limiter that admits each key at a rate such as "3/h", and never more than the
