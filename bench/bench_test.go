@@ -25,6 +25,20 @@ func TestIntervalOfTheMedian(t *testing.T) {
 	}
 }
 
+func TestFiguresHaveOnlyTheDigitsThatTheirIntervalSupports(t *testing.T) {
+	for want, s := range map[string]series{
+		"1.73 (1.7 to 1.78)":        {1.701, 1.7312, 1.779},
+		"5 (2 to 11)":               {2.19, 4.96, 11.1},
+		"42,000 (34,000 to 48,000)": {34_000, 42_300, 47_600},
+		"3 (0.4 to 90)":             {0.42, 3.3, 88},
+		"77.8":                      {77.77},
+	} {
+		if got := s.String(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestVerdictGoesByTheWholeInterval(t *testing.T) {
 	const reached, missed, noise = "reached", "**missed**", "within the noise"
 	for _, c := range []struct {

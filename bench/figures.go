@@ -81,10 +81,27 @@ func (s series) String() string {
 		return digits(math.NaN())
 	}
 	low, high := s.interval()
-	if digits(low) == digits(high) {
-		return digits(low)
+	if s.digits(low) == s.digits(high) {
+		return s.digits(low)
 	}
-	return fmt.Sprintf("%s (%s to %s)", digits(s.median()), digits(low), digits(high))
+	return fmt.Sprintf("%s (%s to %s)", s.medianText(), s.digits(low), s.digits(high))
+}
+
+// medianText returns the median without its interval.
+func (s series) medianText() string { return s.digits(s.median()) }
+
+// digits formats a value of s. Its last digit is the first one that is uncertain, but it has at least one.
+func (s series) digits(v float64) string {
+	if len(s) == 0 || v == 0 {
+		return digits(v)
+	}
+	low, high := s.interval()
+	uncertainty := min((high-low)/2, math.Abs(v))
+	if uncertainty == 0 {
+		return digits(v)
+	}
+	step := math.Pow(10, math.Floor(math.Log10(uncertainty)))
+	return digits(math.Round(v/step) * step)
 }
 
 // digits formats v with three significant digits and no exponent.

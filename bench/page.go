@@ -132,7 +132,7 @@ func parsePage(records map[string]record) (*template.Template, error) {
 	}
 	return template.New("page.md").Funcs(template.FuncMap{
 		"figure":     lookup(series.String),
-		"median":     lookup(func(s series) string { return digits(s.median()) }),
+		"median":     lookup(series.medianText),
 		"min":        lookup(func(s series) string { return digits(slices.Min(s)) }),
 		"max":        lookup(func(s series) string { return digits(slices.Max(s)) }),
 		"shares":     f.shareCell,

@@ -20,7 +20,7 @@ func (t *table) row(cells ...string) { *t = append(*t, "| "+strings.Join(cells, 
 
 func (t *table) String() string { return strings.Join(*t, "\n") }
 
-func (f figures) medianCell(name string) string { return digits(f[name].median()) }
+func (f figures) medianCell(name string) string { return f[name].medianText() }
 
 // shareCell says how many of a run's checks were decided from a share.
 func (f figures) shareCell(run string) string {
