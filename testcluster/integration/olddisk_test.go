@@ -19,34 +19,54 @@ func TestAnOldDiskLosesToCurrentCopies(t *testing.T) {
 				testkit.FullOnly(t)
 			}
 			withRollout(t, testcluster.NodeOptions{}, func(t *testing.T, r *rollout) {
-				snapshot := t.TempDir()
-				testkit.Must(t, os.CopyFS(snapshot, os.DirFS(r.dirs[restored])))
-				want := changeEveryQuota(t, r.Node("n1"))
+				restartWithAnOldDisk(t, r, restored)
 
-				for _, name := range rolloutNames {
-					r.Kill(name)
-				}
-				r.dirs[restored] = snapshot
-				r.log.Reset()
-				for _, name := range rolloutNames {
-					r.start(name, r.options)
-				}
-				r.awaitWhole()
-
-				for key, remaining := range want {
-					wantRemaining(t, r.Node(restored).Node, "plan", key, remaining)
-				}
-				warnings := r.log.Lines("level=WARN", "data directory is older")
 				// If the others have gone on without the node, its copies are merged and never compete with theirs.
 				cameLate := len(r.log.Lines("member is down", "member="+restored)) > 0
-				if cameLate && len(warnings) == 0 {
-					return
-				}
-				if len(warnings) != 1 || len(r.log.Lines("data directory is older", "node="+restored)) != 1 {
-					t.Errorf("want one warning at %s: %q", restored, warnings)
+				if !cameLate || r.log.Contains("data directory is older") {
+					wantAnOldDiskWarning(t, r, restored)
 				}
 			})
 		})
+	}
+}
+
+// The node with the old disk starts first, so the others cannot go on without it.
+func TestAnOldDiskIsReported(t *testing.T) {
+	withRollout(t, testcluster.NodeOptions{}, func(t *testing.T, r *rollout) {
+		restartWithAnOldDisk(t, r, rolloutNames[0])
+		wantAnOldDiskWarning(t, r, rolloutNames[0])
+	})
+}
+
+// restartWithAnOldDisk changes every quota, kills all nodes, and starts them in the order of their names, one
+// of them on an earlier copy of its directory. That node must then give the current counts.
+func restartWithAnOldDisk(t *testing.T, r *rollout, restored string) {
+	t.Helper()
+	snapshot := t.TempDir()
+	testkit.Must(t, os.CopyFS(snapshot, os.DirFS(r.dirs[restored])))
+	want := changeEveryQuota(t, r.Node("n1"))
+
+	for _, name := range rolloutNames {
+		r.Kill(name)
+	}
+	r.dirs[restored] = snapshot
+	r.log.Reset()
+	for _, name := range rolloutNames {
+		r.start(name, r.options)
+	}
+	r.awaitWhole()
+
+	for key, remaining := range want {
+		wantRemaining(t, r.Node(restored).Node, "plan", key, remaining)
+	}
+}
+
+func wantAnOldDiskWarning(t *testing.T, r *rollout, node string) {
+	t.Helper()
+	warnings := r.log.Lines("level=WARN", "data directory is older")
+	if len(warnings) != 1 || len(r.log.Lines("data directory is older", "node="+node)) != 1 {
+		t.Errorf("want one warning at %s: %q", node, warnings)
 	}
 }
 
