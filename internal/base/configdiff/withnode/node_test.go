@@ -1,4 +1,4 @@
-package configdiff_test
+package withnode
 
 import (
 	"bytes"
