@@ -29,6 +29,31 @@ func TestOverridesConverge(t *testing.T) {
 	})
 }
 
+// One node has a dormant record, and the other the tombstone of an earlier override for that subject.
+func TestAnOlderTombstoneDoesNotChangeADormantRecord(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := &group{disks: []*disk{{}, {}}}
+		earlier, later := g.start(0), g.start(1)
+		defer earlier.shut()
+		testkit.Value(earlier.Set(numbered(1), []byte("earlier"), time.Second))
+		time.Sleep(time.Minute)
+		testkit.Value(later.Set(numbered(1), []byte("later"), time.Second))
+		later.shut()
+		later = g.start(1) // its expiry is now an estimate
+		defer later.shut()
+		time.Sleep(time.Minute)
+
+		message, _ := earlier.Since(nil, 0, 1<<20)
+		testkit.Must(t, later.Merge(message))
+		before := later.Head()
+		testkit.Must(t, later.Merge(message))
+		if later.Head() != before {
+			t.Error("a repeated message has made a change")
+		}
+	})
+}
+
 // group is some nodes and the messages on their way between them.
 type group struct {
 	nodes    []*Overrides

@@ -47,7 +47,7 @@ func (r *Replica) apply(now time.Duration, u *update) {
 	case !u.ended && r.hasEnded(u.subject, next):
 		// The sender was away. It learns of the end from this node's ranges.
 		if old != nil {
-			r.logRecord(u.subject)
+			r.sendAgain(u.subject)
 		}
 	case old == nil && u.ended && u.age >= TombstoneLife:
 		r.passOnCounter(u.counter) // the sender is about to delete the tombstone
@@ -63,7 +63,15 @@ func (r *Replica) apply(now time.Duration, u *update) {
 		r.put(u.subject, next)
 	default:
 		old.displaced = true
-		r.logRecord(u.subject) // for the sender, which has missed it
+		r.sendAgain(u.subject)
+	}
+}
+
+// sendAgain logs the record of subject for a peer that has missed it. A dormant record is never sent, so
+// logging it would count as a change each time that the peer repeats its own.
+func (r *Replica) sendAgain(subject limiter.Subject) {
+	if r.records[subject].state != dormant {
+		r.logRecord(subject)
 	}
 }
 
