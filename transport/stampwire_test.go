@@ -31,6 +31,7 @@ func TestStampOnTheWire(t *testing.T) {
 	empty := call(1, 1)
 	recheck := call(1, 1)
 	empty.Stamp = new(durable.Stamp)
+	recheck.Op = limiter.Peek // a Take is never rechecked, and uses that bit for Reserve
 	recheck.Recheck = true
 	for _, want := range []*limiter.Call{full, empty, recheck, full, call(1, 1)} {
 		body, err := encodeCall(nil, want)

@@ -44,6 +44,7 @@ func TestEveryFieldOfACallIsStored(t *testing.T) {
 			"FinalUpTo":          otherOperation,
 			"Stamp.Adjustment":   otherOperation,
 			"Recheck":            deniesNothing,
+			"Reserve":            deniesNothing,
 			"Patient":            deniesNothing,
 			"Charges.Extend":     deniesNothing,
 			"Charges.Escalation": deniesNothing,
