@@ -74,6 +74,8 @@
 //	await agree [within=10s]     until all nodes agree on the owners, and all
 //	                             running nodes are ready and connected
 //	await health                 until the cluster is healthy, so that I1 holds
+//	await rested                 until owners that were slow have their keys back,
+//	                             and the ownership lease is short again
 //	await balance                until no usage is pending; then compares charged
 //	                             with admitted, and prints the number of counters
 //	await owner KEY NODE [via=NODE] [within=10s]

@@ -273,3 +273,9 @@ func (h *health) connected() bool {
 	}
 	return true
 }
+
+// anyOwnerRests reports whether a running node knows of an owner that has no partitions.
+func (h *health) anyOwnerRests() bool {
+	rests := func(status cluster.MemberStatus) bool { return status.Placed && status.Owned == 0 }
+	return slices.ContainsFunc(h.run.running(), func(m *member) bool { return slices.ContainsFunc(m.node.Members(), rests) })
+}

@@ -34,7 +34,7 @@ func TestParseErrorsNameTheLineAndTheFix(t *testing.T) {
 		{"policy api token_bucket 1/s cooldown=5", `cooldown must be a duration such as 5s or 200ms, got "5"`},
 		{"policy api token_bucket 1/s cooldown=9000h", `cooldown.for: must be from 0s (off) to 8784h0m0s`},
 		{"start n4 role=server", `role must be owner or client, got "server"`},
-		{"await rain", `cannot wait for "rain": agree, health, balance, owner or load`},
+		{"await rain", `cannot wait for "rain": agree, health, rested, balance, owner or load`},
 		{"key k", `owner is missing`},
 		{"nodes 3\npolicy api token_bucket 1/s", `x.txt:2: must come before the first node starts`},
 		{"heal -> healed", `heal says nothing that could be expected`},

@@ -42,6 +42,9 @@ func (g *generator) drill() bool {
 	if g.slowed {
 		g.slowed = false
 		g.advance(leaseShrinksIn)
+		// A drill needs keys at each owner, and a fast failover. But a node can be judged slow just after
+		// its fault has ended, and the lease does not shrink while counters are copied.
+		g.emit("await rested")
 	}
 	g.drills++
 	d := drill{generator: g, key: fmt.Sprintf("d%d-", g.drills)}

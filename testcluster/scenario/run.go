@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +35,7 @@ func (s *Scenario) Run(t *testing.T, o RunOptions) {
 			keys:     make(map[string]string),
 			members:  make(map[string]*member),
 		}
-		r.cluster.Logger = r.history.logger()
+		r.cluster.Logger = slog.New(leaseHandler{r.history.logger().Handler(), &r.leases})
 		r.health.run = r
 		r.balance = balance{run: r, accounts: make(map[counterKey]*account)}
 		r.invariants = r.newInvariants()
@@ -51,6 +52,7 @@ type run struct {
 	scenario *Scenario
 	at       *line // the line being executed
 	history  history
+	leases   leaseWatch
 
 	cluster  testcluster.Options
 	policies []policy.Policy

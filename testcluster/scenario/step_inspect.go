@@ -30,6 +30,8 @@ func parseAwait(in *args) step {
 		return awaitLoads{}
 	case "health":
 		return awaitHealth{}
+	case "rested":
+		return awaitRested{}
 	case "balance":
 		return awaitBalance{}
 	case "agree":
@@ -37,7 +39,7 @@ func parseAwait(in *args) step {
 	case "owner":
 		return &awaitOwner{ownerOf: parseOwnerOf(in), owner: in.node("the owner"), within: in.within()}
 	default:
-		in.errorf("cannot wait for %q: agree, health, balance, owner or load", what)
+		in.errorf("cannot wait for %q: agree, health, rested, balance, owner or load", what)
 		return nil
 	}
 }
@@ -67,6 +69,25 @@ func (a *awaitAgree) run(r *run) (answer, error) {
 	var said answer
 	said.add("after", time.Since(began))
 	return said, err
+}
+
+// restEndsIn is how long an owner that was slow may stay without keys: 10 s of normal round trips, and two handoffs.
+const restEndsIn = 15 * time.Second
+
+// awaitRested waits until the cluster has got over slow nodes: each owner has keys, and failovers take their usual time.
+type awaitRested struct{}
+
+func (awaitRested) run(r *run) (answer, error) {
+	hasRested := false
+	return nil, r.await(restEndsIn, agreePoll, "every owner has keys, and the lease is short", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.health.anyOwnerRests() {
+			hasRested = true
+			return false
+		}
+		return r.leases.isUsual() && (!hasRested || r.health.connected())
+	})
 }
 
 // awaitHealth waits until the cluster is healthy, so that I1 holds.
