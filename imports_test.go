@@ -38,7 +38,7 @@ internal/node client httpapi
 config internal/monitor observe
 internal/serve server
 internal/cli cmd
-internal/testkit testcluster internal/cluster/ledger/sim
+internal/testkit testcluster
 `
 
 // separate lists packages that must not import others although the layers allow it.
@@ -86,7 +86,7 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 // pure packages take the time as an argument and start no goroutine.
 var pure = []string{
 	"limiter", "ring", "policy", "internal/counter", "internal/cluster/clustertime", "internal/cluster/hotkey", "internal/cluster/ownership",
-	"internal/cluster/overrides/replica", "internal/cluster/sim", "internal/node/durableshare/share",
+	"internal/cluster/overrides/replica", "internal/testkit/ownershipsim", "internal/node/durableshare/share",
 }
 
 func TestImportsFollowTheArchitecture(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Whole clusters are tested in package sim. These tests drive one machine.
+// Whole clusters are tested in package ownershipsim. These tests drive one machine.
 
 // driver steps a machine, and answers what it asks of its own node.
 type driver struct {
