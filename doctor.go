@@ -3,7 +3,7 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 )
 
 // DoctorReport is the result of [Node.Doctor]. Examined names the members that answered, and

@@ -27,10 +27,10 @@ const (
 // layers is the architecture, from the bottom up. A package may import packages of its own line
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
 const layers = `
-internal/base/algos internal/base/batchnumber internal/base/codec internal/base/cycle internal/base/headroom internal/base/nat64 internal/base/ratelist internal/base/sourcetext internal/invariants internal/base/ops internal/base/replication internal/base/room internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
-limiter ring internal/counter/countercall internal/base/admission internal/base/latecall internal/base/load internal/base/listenerlabel internal/base/nodetable internal/base/tokenusage
+internal/base/algos internal/base/batchnumber internal/base/codec internal/base/cycle internal/base/headroom internal/base/nat64 internal/base/ratelist internal/base/sourcetext internal/invariants internal/base/ops internal/base/replication internal/resources/fairmemory internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
+limiter ring internal/counter/countercall internal/overload/admission internal/latereply internal/overload/load internal/monitor/listenerlabel internal/base/nodetable internal/cost/tokenusage
 policy
-internal/base internal/backupfile internal/web internal/monitor/activity internal/monitor/topkeys internal/serve/budget internal/serve/eviction
+internal/base internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/monitor/auditlog internal/backupfile internal/web internal/monitor/activity internal/monitor/topkeys internal/serve/budget internal/serve/eviction
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -76,7 +76,7 @@ internal/testkit/memnet < github.com/hashicorp/memberlist
 internal/web/limitheader < github.com/dunglas/httpsfv
 internal/monitor/metrics < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
-internal/base/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
+internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3
 internal/cli/load < github.com/HdrHistogram/hdrhistogram-go
 internal/serve/envoy/rules < go.yaml.in/yaml/v3

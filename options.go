@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate/cluster"

@@ -3,8 +3,8 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/policy"
 )
 

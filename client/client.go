@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/internal/web/localcount"
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"

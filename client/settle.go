@@ -6,7 +6,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/unpriced"
+	"github.com/murmurate/murmurate/internal/cost/unpriced"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )

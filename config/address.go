@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
 )
 
 // endpoint is a parsed HOST:PORT.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/policy"
 )
 

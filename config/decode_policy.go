@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

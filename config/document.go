@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configdiff"
-	"github.com/murmurate/murmurate/internal/base/configfile"
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // document holds the configuration file and the files of policies_dir: what they

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 // A template whose variable is missing leaves a condition that is present but empty. Such a

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 // placeholderPattern matches ${VAR} and ${VAR:-default}.

@@ -7,8 +7,8 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // Source is where a configuration comes from. The zero value gives the

@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 const policiesDirPath = "policies_dir"

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
 )
 
 // reloadable reports whether a node can apply a change of the setting at path without a restart.

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 // A match may be written with a list under host, path or cidr, and with regex in place of a

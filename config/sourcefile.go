@@ -1,6 +1,6 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/base/configfile"
+import "github.com/murmurate/murmurate/internal/configfile"
 
 // sourceFile is the configuration file, or a file of policies_dir.
 type sourceFile struct {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -1,6 +1,6 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/base/configdiff"
+import "github.com/murmurate/murmurate/internal/configdiff"
 
 // Watch reloads a configuration and detects changes to its files: the configuration file,
 // those of policies_dir, the certificates, and the secrets that _FILE variables name.

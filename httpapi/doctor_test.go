@@ -3,7 +3,7 @@ package httpapi
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 )
 
 // Doctor returns a report with every field.

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/web/restapi"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -39,7 +39,7 @@ func NewPlan(p *Policy) *Plan {
 	own.Limits = append(memory.limit[:0], p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
 	escalation := own.Cooldown.escalation()
-	group := room.Group(own.Name)
+	group := fairmemory.Group(own.Name)
 	for i := range own.Limits {
 		l := &own.Limits[i]
 		name := own.Name

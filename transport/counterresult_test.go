@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -92,7 +92,7 @@ func TestLateReplyLeavesTheCallersOperationsAlone(t *testing.T) {
 				continue
 			}
 
-			late, isLate := errors.AsType[*latecall.Error](err)
+			late, isLate := errors.AsType[*latereply.Error](err)
 			if !isLate {
 				t.Fatalf("got %v, want a late call", err)
 			}

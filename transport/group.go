@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -135,7 +135,7 @@ func (s *session) await(ctx context.Context, g *callGroup, first time.Duration) 
 		case g.deadline <= now:
 			return ErrDeadline
 		case left <= 0:
-			return latecall.ErrSilent
+			return latereply.ErrSilent
 		}
 	}
 }
@@ -157,13 +157,13 @@ func (s *session) abandon(g *callGroup, err error) int {
 		}
 		switch {
 		case p.progress == done:
-		case p.progress == queued && !errors.Is(err, latecall.ErrSilent):
+		case p.progress == queued && !errors.Is(err, latereply.ErrSilent):
 			s.queue.remove(p)
 			p.progress = abandoned
 			p.err = unsent
 		case s.health.patience > 0:
 			p.ops = slices.Clone(ops)
-			p.late = &latecall.Error{Cause: err, Done: make(chan struct{}), Counter: p.ops, Program: p.program}
+			p.late = &latereply.Error{Cause: err, Done: make(chan struct{}), Counter: p.ops, Program: p.program}
 			p.err = p.late
 		default:
 			p.progress = abandoned

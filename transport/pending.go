@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -39,7 +39,7 @@ type pending struct {
 	program *keyspace.Program
 	err     error
 	// late receives the outcome in place of results and err, once the caller has left.
-	late *latecall.Error
+	late *latereply.Error
 }
 
 // finish completes the call with results or err, unless it was abandoned. After the last call of

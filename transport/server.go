@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/base/socket"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // A process detects its own stalls (a signal, a debugger, a frozen container, a starved machine)

@@ -21,7 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	remote "github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 	pool "github.com/murmurate/murmurate/internal/web/remote"
 )
 

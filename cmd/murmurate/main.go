@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 func main() {

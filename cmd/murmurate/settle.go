@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 func newSettle(sh *shell) *cobra.Command {

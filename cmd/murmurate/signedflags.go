@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/signedcost"
+	"github.com/murmurate/murmurate/internal/cost/signedcost"
 )
 
 // signedFlags is like flags for an adjustment, whose numbers may be negative.

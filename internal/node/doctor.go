@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
-	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
 )
 
 // advertiseAuto is the value of the advertise setting that asks for [hostAddress].

@@ -11,8 +11,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -217,7 +217,7 @@ func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsCon
 			Feed:        n.overrides,
 			OnDemand:    onDemand,
 			Timeout:     n.driver.Timeout,
-			Patience:    latecall.Patience(n.options.Deadline),
+			Patience:    latereply.Patience(n.options.Deadline),
 			TLS:         tlsConfig,
 			DialContext: dial,
 			Handshakes:  handshakes,

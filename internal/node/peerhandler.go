@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -85,7 +85,7 @@ func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 func (h peerHandler) holdLater(call *limiter.Call, results []limiter.Result) transport.Later {
 	// The connection reuses the call's memory, except for the parts that receive the outcome. It
 	// encodes the reply from those, so the copy must share them.
-	held := latecall.Clone(call)
+	held := latereply.Clone(call)
 	held.Counter = call.Counter
 	return func(within time.Duration) transport.Verdict { return h.hold(held, results, within) }
 }

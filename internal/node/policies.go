@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/configdiff"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"

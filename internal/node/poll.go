@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // pollInterval is how often a node in the client role asks an owner for changes. Its sessions

@@ -6,9 +6,9 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/base/sched"
+	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 

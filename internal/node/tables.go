@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/nodetable"
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/policy"

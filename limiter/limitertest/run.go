@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/nodetable"
-	"github.com/murmurate/murmurate/internal/base/room"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -45,7 +45,7 @@ func (c *Case) replay(table *limiter.Table, tolerance time.Duration) ([]Mismatch
 	var mismatches []Mismatch
 	call := limiter.Call{
 		Subject: limiter.Subject{Hi: 1, Lo: 2},
-		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag(), Group: room.Group(c.Name)}},
+		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag(), Group: fairmemory.Group(c.Name)}},
 	}
 	results := make([]limiter.Result, 1)
 	for i := range c.Steps {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"

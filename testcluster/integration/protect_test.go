@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

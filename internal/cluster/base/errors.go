@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // ErrUnreachable matches every failure to get a decision from a key's owner. The caller applies

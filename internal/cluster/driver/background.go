@@ -3,7 +3,7 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 const (

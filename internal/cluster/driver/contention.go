@@ -3,9 +3,9 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -33,7 +33,7 @@ func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) base.Ke
 		return nil
 	}
 
-	again := latecall.Clone(call)
+	again := latereply.Clone(call)
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		giveUp := deadline.Add(-within / 2) // the request may have other owners to ask

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // unacknowledged returns how many messages n still holds for its peers.

@@ -3,9 +3,9 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
 )
 

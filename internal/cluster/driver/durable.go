@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -52,7 +52,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		return func(within time.Duration) error { return conclude(stored(within)) }, nil
 	}
 
-	own := latecall.Clone(call) // the caller may reuse call once Do returns
+	own := latereply.Clone(call) // the caller may reuse call once Do returns
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		if err := stored(within); err != nil {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/ring"
 )

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
@@ -13,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -80,7 +80,7 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 		return
 	}
 
-	d.turbulence.wait.Store(int64(latecall.Patience(deadline)))
+	d.turbulence.wait.Store(int64(latereply.Patience(deadline)))
 	if deadline > 0 {
 		d.update(func() {
 			d.timing.Deadline = deadline

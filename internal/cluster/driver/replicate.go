@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/base/replication"
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // replicator sends the changes of the counters that this node owns to their replicas, and applies the

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -3,9 +3,9 @@ package driver
 import (
 	"runtime"
 
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // dispatchLocked queues an ownership message: for this node's machine, on a stream, or on a link. An

@@ -3,9 +3,9 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -29,7 +29,7 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 	}
 
 	write, _, _ := d.authorityLocked().Header(scope, p, class)
-	charge := latecall.Clone(call)
+	charge := latereply.Clone(call)
 	at := o.clock.Now()
 	return func(within time.Duration) error {
 		err := confirmed(within)

@@ -3,10 +3,10 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/invariants"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // update runs change under the lock. It then steps the machine, publishes the new authority and sends

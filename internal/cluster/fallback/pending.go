@@ -6,18 +6,18 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/invariants"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
 const (
 	// maxPending bounds the pending amounts, entries and plain counters. Usage beyond that
-	// is never charged to the owner, unless its group has little; see [room.Tally.Admits].
+	// is never charged to the owner, unless its group has little; see [fairmemory.Tally.Admits].
 	maxPending = 1 << 17
 	// maxLimits bounds the limits that amounts share a copy of.
 	maxLimits = 1 << 10
@@ -42,8 +42,8 @@ type pendingUsage struct {
 	// mu guards the fields below. The atomic ones can be read without it.
 	mu       sync.Mutex
 	accounts map[limiter.Subject]account
-	numKeys  atomic.Int64      // len(accounts)
-	size     room.Tally[group] // the sum of their sizes
+	numKeys  atomic.Int64            // len(accounts)
+	size     fairmemory.Tally[group] // the sum of their sizes
 	// unapplied are calls that [Share.Apply] could not charge. They have no numbers yet.
 	unapplied []*usageCall
 	// limits interns the limits that amounts point to.

@@ -3,8 +3,8 @@ package ledger
 import (
 	"cmp"
 
-	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -106,7 +106,7 @@ func (d *draft) givesScopeTo(counter Value) bool {
 // pin gives the table a counter of a partition that this node owns.
 func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 	c := counterOf(value)
-	c.Group = room.GroupOfHash(scopeOf(value).Policy)
+	c.Group = fairmemory.GroupOfHash(scopeOf(value).Policy)
 	m.options.Table.Pin(now, key, c)
 }
 

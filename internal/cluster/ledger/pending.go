@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -65,7 +65,7 @@ type Pending struct {
 
 // callMemory is what a waiting call needs besides its Pending. It is reused after the call has succeeded.
 type callMemory struct {
-	call     latecall.Buffer
+	call     latereply.Buffer
 	replaced []Entry
 	// timer is the Runner's, and may be nil.
 	timer *time.Timer

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,7 +19,7 @@ func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kep
 	case c != nil:
 		call = c.Call
 	case errors.Is(err, ErrDiskSuspect):
-		call = latecall.Clone(call)
+		call = latereply.Clone(call)
 	default:
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
 )
 
 // addresses are this node's validated gossip addresses.

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/internal/base/socketerr"
-	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // streamTimeout bounds dialing and reading a gossip stream.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/tick"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
 // Timing of a join.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // maxStreams bounds the number of open inbound gossip streams. memberlist serves at most 128

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/discovery"
+	"github.com/murmurate/murmurate/internal/cluster/discovery"
 )
 
 // seeds holds the entries of Options.Join and the last error of each.

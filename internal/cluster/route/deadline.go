@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -89,10 +89,10 @@ func overtimeOf(call *limiter.Call) time.Duration {
 }
 
 // localDeadline is like callDeadline for a call that waits for this node's disk or standby. A
-// latecall.OwnDeadline in ctx replaces the deadline of ctx.
+// latereply.OwnDeadline in ctx replaces the deadline of ctx.
 func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Time {
 	now := r.clock.Now().Mono
-	end, replaced := ctx.Value(latecall.OwnDeadline{}).(time.Time)
+	end, replaced := ctx.Value(latereply.OwnDeadline{}).(time.Time)
 	if !replaced {
 		return r.callDeadline(ctx, deadline, now)
 	}

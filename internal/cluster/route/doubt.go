@@ -4,16 +4,16 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // isUnanswered reports whether an attempt has no reply yet, but may still get one.
 func isUnanswered(err error) bool {
-	_, is := errors.AsType[*latecall.Error](err)
+	_, is := errors.AsType[*latereply.Error](err)
 	return is
 }
 
@@ -38,7 +38,7 @@ func leavesDoubt(err error) bool {
 
 // noteFailure records the latest attempt if it may have been applied.
 func (rt *retrier) noteFailure(err error) {
-	late, unanswered := errors.AsType[*latecall.Error](err)
+	late, unanswered := errors.AsType[*latereply.Error](err)
 	switch {
 	case unanswered && rt.lateAt(rt.to) < 0:
 		// try returns the same error each time it polls an attempt, which is recorded only once.
@@ -145,7 +145,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		return
 	}
 
-	call = latecall.Clone(call) // the caller reuses its memory before the reply arrives
+	call = latereply.Clone(call) // the caller reuses its memory before the reply arrives
 	late.OnFinish(func() {
 		if late.Results == nil {
 			return

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/invariants"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -68,7 +68,7 @@ type retrier struct {
 // attempt is a call that a member has not answered.
 type attempt struct {
 	member string
-	*latecall.Error
+	*latereply.Error
 }
 
 // retry continues j after an attempt at the member to has ended with j.Err, which may be nil.

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -25,7 +25,7 @@ type silentPeer struct {
 func newSilentPeer(aliveFor, answerAfter time.Duration) *silentPeer {
 	p := &silentPeer{aliveUntil: time.Now().Add(aliveFor)}
 	p.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-		late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{})}
+		late := &latereply.Error{Cause: latereply.ErrSilent, Done: make(chan struct{})}
 		time.AfterFunc(answerAfter, func() {
 			late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false)
 		})
@@ -131,7 +131,7 @@ func TestLateChargeIsRefundedSynchronously(t *testing.T) {
 	for name, early := range map[string]bool{"reply after Do": false, "reply during Do": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				late := &latecall.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+				late := &latereply.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
 				reply := func() { late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false) }
 				b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
 					time.Sleep(time.Until(deadline))
@@ -178,7 +178,7 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 		for _, replaced := range []bool{false, true} {
 			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond)
 			if replaced {
-				ctx = context.WithValue(ctx, latecall.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
+				ctx = context.WithValue(ctx, latereply.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
 			}
 			if err := f.router.Do(ctx, call, results); (err == nil) != replaced {
 				t.Errorf("with a later deadline for the disk: %t; got %v", replaced, err)
@@ -192,10 +192,10 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 func TestShareHearsALateDenial(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var late *latecall.Error
+		var late *latereply.Error
 		b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
 			time.Sleep(time.Until(deadline))
-			late = &latecall.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+			late = &latereply.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
 			return late
 		}}
 		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -101,7 +101,7 @@ func (r *Router) voidCharge(call *limiter.Call) {
 
 // newVoid returns the call that takes back check. It shares no memory with check.
 func newVoid(check *limiter.Call) *limiter.Call {
-	return latecall.Clone(&limiter.Call{
+	return latereply.Clone(&limiter.Call{
 		Op:       limiter.Refund,
 		Subject:  check.Subject,
 		Charges:  check.Charges,

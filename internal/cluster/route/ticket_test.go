@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -33,7 +33,7 @@ func (o *scriptedOwner) fixture(t *testing.T) *fixture {
 		if len(o.seen) < len(o.answers) {
 			err = o.answers[len(o.seen)]
 		}
-		o.seen = append(o.seen, latecall.Clone(call))
+		o.seen = append(o.seen, latereply.Clone(call))
 		results[0] = limiter.Result{Allowed: err == nil, ResetAfter: time.Hour}
 		if errors.Is(err, errDeny) {
 			return nil
@@ -91,7 +91,7 @@ func TestTicketedAttempts(t *testing.T) {
 		"lost, then denied":   {answers: []error{errLost, errDeny}, voids: 1},
 		"lost, then refused":  {answers: []error{errLost, base.ErrNotKept}, voids: 1, inDoubt: true},
 		"lost, then full":     {answers: []error{errLost, limiter.ErrFull}, voids: 1, inDoubt: true},
-		"silent":              {answers: []error{&latecall.Error{Cause: latecall.ErrSilent}}, voids: 1, inDoubt: true},
+		"silent":              {answers: []error{&latereply.Error{Cause: latereply.ErrSilent}}, voids: 1, inDoubt: true},
 		"failing disk":        {answers: failing, voids: 1, inDoubt: true},
 		"failing reset":       {op: limiter.Reset, answers: failing, inDoubt: true},
 		"lost settlement":     {op: limiter.Settle, answers: []error{errLost, nil}, reuses: true},

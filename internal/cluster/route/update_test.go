@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -30,7 +30,7 @@ func TestLateResultOfAnUpdate(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &silentPeer{aliveUntil: time.Now().Add(time.Minute)}
 			b.Answer = func(_ context.Context, _ time.Time, call *limiter.Call, _ []limiter.Result) error {
-				late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{}), Counter: slices.Clone(call.Counter)}
+				late := &latereply.Error{Cause: latereply.ErrSilent, Done: make(chan struct{}), Counter: slices.Clone(call.Counter)}
 				time.AfterFunc(delay, func() {
 					late.Counter[0].Result = want
 					late.Finish([]limiter.Result{{Allowed: true}}, false)

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 )
 
 func TestListenerLabelsAreBoundedAndOutlastReloads(t *testing.T) {

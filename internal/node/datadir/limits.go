@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/policy"
 )

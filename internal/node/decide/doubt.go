@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/admission"
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -159,7 +159,7 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	p.setResults(failedClosed)
 	if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
 		// A denied caller gets no receipt, and so cannot settle an estimate that the owner has charged.
-		p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
+		p.err = fmt.Errorf("%w (%w)", p.err, latereply.ErrMaybeCharged)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/admission"
+	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -72,7 +72,7 @@ func Read(r *codec.Reader) limiter.Call {
 	var group uint32 // not stored, because the stamp names the policy
 	if flags&flagStamp != 0 {
 		c.Stamp = readStamp(r)
-		group = room.GroupOfHash(c.Stamp.Scope.Policy)
+		group = fairmemory.GroupOfHash(c.Stamp.Scope.Policy)
 		c.Stamp.Recorded = flags&flagRecorded != 0
 		if flags&flagListing != 0 {
 			c.Stamp.Listing = durable.Listing{Key: readString(r), Keep: r.Varint(), Salt: uint64(r.Varint())}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/auditlog"
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/monitor/auditlog"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/auditlog"
-	"github.com/murmurate/murmurate/internal/base/configdiff"
-	"github.com/murmurate/murmurate/internal/base/tick"
+	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/node"
 
-	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/node/decide"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"

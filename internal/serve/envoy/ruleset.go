@@ -1,7 +1,7 @@
 package envoy
 
 import (
-	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )

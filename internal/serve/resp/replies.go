@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/base/admission"
 	"github.com/murmurate/murmurate/internal/node"
+	"github.com/murmurate/murmurate/internal/overload/admission"
 )
 
 // Overload fills the queue of an idle node until end is called. Every check that needs another node or must

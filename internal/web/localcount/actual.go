@@ -3,7 +3,7 @@ package localcount
 import (
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/base/tokenusage"
+	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"

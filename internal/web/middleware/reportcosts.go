@@ -6,7 +6,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/tokenusage"
+	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/waiter"
 )
 
 // holdSlots keeps the slots of r until its response has been read, closed or abandoned.

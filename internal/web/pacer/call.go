@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/policy"
 )
 

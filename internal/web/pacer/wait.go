@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/internal/web/delay"
 )
 

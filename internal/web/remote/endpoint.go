@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 const (

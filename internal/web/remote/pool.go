@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // Options configures a Pool. All fields but TLS and Meter are required.

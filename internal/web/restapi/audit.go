@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/auditlog"
+	"github.com/murmurate/murmurate/internal/monitor/auditlog"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/httptext"

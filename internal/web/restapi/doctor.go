@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 )
 
 // doctorNode is a [Node] that can examine its cluster, as murmurate.Node can.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/latereply"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
@@ -39,7 +39,7 @@ func (c *lazyTimeout) Done() <-chan struct{} { return c.start().Done() }
 func (c *lazyTimeout) Err() error            { return c.start().Err() }
 
 func (c *lazyTimeout) Value(key any) any {
-	if key == (latecall.OwnDeadline{}) && c.ownExtra > 0 {
+	if key == (latereply.OwnDeadline{}) && c.ownExtra > 0 {
 		return c.deadline.Add(c.ownExtra)
 	}
 	if key == (load.PriorityKey{}) {

@@ -1,7 +1,7 @@
 package restapi
 
 import (
-	"github.com/murmurate/murmurate/internal/base/signedcost"
+	"github.com/murmurate/murmurate/internal/cost/signedcost"
 	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"weak"
 
-	"github.com/murmurate/murmurate/internal/base/doctor"
+	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/web/routelimit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -19,7 +19,7 @@ type Reply struct {
 	// policy.ErrOverloaded keep their identity, other errors only their text.
 	Err error
 	// MaybeCharged is set if the call may have been charged despite Err. A decoded reply also has it
-	// if the node's error was a latecall.ErrMaybeCharged or a policy.ErrMaybeApplied.
+	// if the node's error was a latereply.ErrMaybeCharged or a policy.ErrMaybeApplied.
 	MaybeCharged bool
 	// Grant holds the decision, and the lease if there is one.
 	policy.Grant
@@ -71,7 +71,7 @@ func (r *Reply) code(c *coder) {
 	for i := range list(c, &r.Missing, maxItems) {
 		r.Missing[i].code(c)
 	}
-	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latecall.ErrMaybeCharged) || errors.Is(r.Err, policy.ErrMaybeApplied)
+	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latereply.ErrMaybeCharged) || errors.Is(r.Err, policy.ErrMaybeApplied)
 	c.failure(&r.Err, &r.MaybeCharged)
 	c.texts(&r.Token)
 	number(c, &r.TTL)

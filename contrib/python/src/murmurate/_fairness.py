@@ -1,7 +1,7 @@
 """Lets the callers of `wait` take turns at an empty bucket, although its owner keeps no queue.
 
 Each times its check to reach the owner when the next turn begins, plus a short yield that shrinks as it waits. So the
-one that has waited longest arrives first. The constants are those of internal/base/waiter/fairness.go, so that Go and
+one that has waited longest arrives first. The constants are those of internal/waiter/fairness.go, so that Go and
 Python can share a bucket.
 """
 

@@ -4,15 +4,15 @@ import (
 	"container/list"
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/base/room"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
 	// maxRecords bounds the checks, settlements and stored counts together, and the voids beyond maxVoids.
-	// Policies that have few records may exceed it; see [room.Tally.Admits].
+	// Policies that have few records may exceed it; see [fairmemory.Tally.Admits].
 	maxRecords = 1 << 18
 	// maxLimits bounds the limits of which entries share a copy.
 	maxLimits = 1 << 10
@@ -53,7 +53,7 @@ type Machine struct {
 	// pending counts the entries that are not delivered, and voids those of them that are voids.
 	pending, voids int
 	// held counts the pending checks and settlements and the stored counts, by limiter.Charge.Group.
-	held room.Tally[uint32]
+	held fairmemory.Tally[uint32]
 
 	byID      map[idKey]*entry
 	byReceipt map[receiptKey]*entry

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/room"
+	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -72,7 +72,7 @@ func (c *compiler) add(config *Config) {
 		return
 	case c.domain == nil:
 		c.domain = &Domain{name: config.Domain, label: printable(config.Domain, MaxLabel), source: config.Source}
-		c.domain.root.group = room.Group(config.Domain)
+		c.domain.root.group = fairmemory.Group(config.Domain)
 		c.domains[config.Domain] = c.domain
 	case !c.MergeDomains:
 		c.errorf(config.Line, "duplicate domain '%s' in config file: %s has it too; rename one, or set grpc.merge_domains",
@@ -138,7 +138,7 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 // childGroup returns the group of a descriptor. Its label would not do, because that can hide the
 // values that tell two rules apart.
 func childGroup(parent uint32, composite string) uint32 {
-	return room.Group(strconv.FormatUint(uint64(parent), 10) + "." + composite)
+	return fairmemory.Group(strconv.FormatUint(uint64(parent), 10) + "." + composite)
 }
 
 func (c *compiler) rule(d *Descriptor, label string) *Rule {

@@ -1,4 +1,4 @@
-package latecall
+package latereply
 
 import (
 	"cmp"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/load"
+	"github.com/murmurate/murmurate/internal/overload/load"
 )
 
 // lanesPerWindow is a prime, so that every node counts in the choice of a lane. With more than seven

@@ -1,4 +1,4 @@
-package room
+package fairmemory
 
 // Tally counts the records of a bounded store by group. The zero value is empty. It is not safe for
 // concurrent use.

@@ -1,4 +1,4 @@
-package room
+package fairmemory
 
 import "testing"
 

@@ -14,7 +14,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/configdiff"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/envoy"

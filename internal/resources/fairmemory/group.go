@@ -1,4 +1,4 @@
-package room
+package fairmemory
 
 import "github.com/cespare/xxhash/v2"
 

@@ -1,3 +1,0 @@
-// Package latecall carries the reply to a forwarded call whose caller has stopped waiting,
-// from the transport to the router.
-package latecall
