@@ -27,8 +27,8 @@ const (
 // layers is the architecture, from the bottom up. A package may import packages of its own line
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
 const layers = `
-internal/base/algos internal/base/batchnumber internal/base/codec internal/base/cycle internal/base/headroom internal/base/nat64 internal/base/ratelist internal/base/sourcetext internal/invariants internal/base/ops internal/base/replication internal/resources/fairmemory internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
-limiter ring internal/counter/countercall internal/overload/admission internal/latereply internal/overload/load internal/monitor/listenerlabel internal/base/nodetable internal/cost/tokenusage
+internal/limits/properties/algos internal/limits/batchnumber internal/base/codec internal/limits/billingcycle internal/limits/tentativeroom internal/base/nat64 internal/limits/ratelist internal/limits/sourcetext internal/invariants internal/limits/properties/ops internal/limits/tableflush internal/resources/fairmemory internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
+limiter ring internal/counter/countercall internal/overload/admission internal/latereply internal/overload/load internal/monitor/listenerlabel internal/limits/nodetable internal/cost/tokenusage
 policy
 internal/base internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/monitor/auditlog internal/backupfile internal/web internal/monitor/activity internal/monitor/topkeys internal/serve/budget internal/serve/eviction
 internal/cluster transport journal

@@ -14,7 +14,7 @@ import (
 
 // mayCallNewTable has the patterns of the files that may create a table without package nodetable.
 var mayCallNewTable = []string{
-	"internal/base/nodetable/nodetable.go",
+	"internal/limits/nodetable/nodetable.go",
 
 	// These cover the tables that applications create.
 	"limiter/*_test.go",

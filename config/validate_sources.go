@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/sourcetext"
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Algorithm selects how a [Limit] counts. The zero value is invalid. The values are part of

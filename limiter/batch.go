@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/batchnumber"
+	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 

@@ -3,10 +3,10 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // Instant is a clock reading in nanoseconds. A counter always uses the clock of the node

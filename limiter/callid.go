@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
-	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // CallID identifies a call and its repeats on one subject. The caller makes it with a keyed

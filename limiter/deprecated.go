@@ -3,7 +3,7 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/replication"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 )
 
 // Share returns one member's part of a limit divided among n members. For n below 2 it
@@ -18,7 +18,7 @@ func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
 //
 // Deprecated: Use murmurate.Start, which replicates and hands off counters itself.
 func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
-	t.Flush(now, replication.Flush{Visit: visit, Closes: true, Partition: partition})
+	t.Flush(now, tableflush.Flush{Visit: visit, Closes: true, Partition: partition})
 }
 
 // Rewind sets a windowed counter to w if the counter is in a later window, as happens when

@@ -4,9 +4,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // EditCounters appends to dst an edited copy of a state that [Table.Copy] returned. It appends

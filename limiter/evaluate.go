@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/algos"
+import "github.com/murmurate/murmurate/internal/limits/properties/algos"
 
 // state is a counter's usage. The zero value is an unused counter. The meaning of a, b and
 // c depends on the algorithm:

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/nodetable"
-	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/limits/nodetable"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -145,7 +145,7 @@ func (c *crowd) usage(group uint32) limiter.GroupUsage {
 
 // replicate sends the table's changes to the replica, as edits or as whole lists.
 func (c *crowd) replicate() {
-	c.table.Flush(c.now, replication.Flush{
+	c.table.Flush(c.now, tableflush.Flush{
 		TakesEdits: func(partition int) bool { return partition%4 != 0 },
 		Visit:      func(partition int, state []byte) { c.must(c.replica.Update(c.now, partition, state)) },
 	})

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/base/replication"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -157,8 +157,8 @@ func (m *handoffModel) update() (err error) {
 	return err
 }
 
-func asEdits(visit func(p int, state []byte)) replication.Flush {
-	return replication.Flush{Visit: visit, TakesEdits: func(int) bool { return true }}
+func asEdits(visit func(p int, state []byte)) tableflush.Flush {
+	return tableflush.Flush{Visit: visit, TakesEdits: func(int) bool { return true }}
 }
 
 // call returns a new call, or a follow-up to an earlier one.

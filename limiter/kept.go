@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/ops"
+import "github.com/murmurate/murmurate/internal/limits/properties/ops"
 
 // A table that forgets can always make room for an ordinary entry. Only kept entries are refused.
 //

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
-	"github.com/murmurate/murmurate/internal/base/cycle"
+	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Align says where the windows of a [FixedWindow] or [Quota] begin. Its values are part of
@@ -184,9 +184,9 @@ func (l *Limit) Validate() error {
 
 	countsDays := l.Calendar >= Day && l.Calendar != Lifetime
 	switch {
-	case cycle.Is(l.Anchor):
+	case billingcycle.Is(l.Anchor):
 		check(countsDays, errAnchor)
-		check(l.Calendar != Week || cycle.Day(l.Anchor) <= 7, errWeekday)
+		check(l.Calendar != Week || billingcycle.Day(l.Anchor) <= 7, errWeekday)
 	case l.Calendar == Week:
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
 	case l.Anchor != 0:

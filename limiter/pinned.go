@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/invariants"
+	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // A node's ledger stores and replicates the durable counters. The owner's table has a copy of each,

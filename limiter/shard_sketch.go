@@ -1,8 +1,8 @@
 package limiter
 
 import (
-	"github.com/murmurate/murmurate/internal/base/algos"
-	"github.com/murmurate/murmurate/internal/base/cycle"
+	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // takeWithSketches charges an admitted call in a full table, using sketches for the
@@ -105,7 +105,7 @@ func (c *Charge) sketchable() bool {
 		return timeToDrain <= MaxPeriod
 	case FixedWindow, SlidingWindow:
 		// A sketch covers one window, so that window must be the same for all keys.
-		return !l.Durable && l.Align != AlignFirst && !cycle.Is(l.Anchor)
+		return !l.Durable && l.Align != AlignFirst && !billingcycle.Is(l.Anchor)
 	case SlidingLog, Concurrency, Quota: // a sketch cannot hold a list, and a quota must be exact
 	}
 	return false

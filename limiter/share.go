@@ -3,7 +3,7 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Part returns k/n of l: the limit that k of n members may spend together. However the

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/headroom"
+	"github.com/murmurate/murmurate/internal/limits/tentativeroom"
 )
 
 // A tentative charge is an ordinary one that its request may still take back; see [Call.Tentative].
@@ -56,7 +56,7 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 	// Close to a limit, units that are later taken back could make the limit deny other calls.
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		accepted = accepted && headroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
+		accepted = accepted && tentativeroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
 	}
 
 	if accepted {

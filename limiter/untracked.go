@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/algos"
+import "github.com/murmurate/murmurate/internal/limits/properties/algos"
 
 // An untracked key has no slot for a limit. Its usage is zero, unless a sketch counted it
 // while the table was full.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/batchnumber"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 )
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does

@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/base/algos"
+import "github.com/murmurate/murmurate/internal/limits/properties/algos"
 
 // UsedUp returns the result of a Peek of cost units at now, assuming that l's whole
 // capacity was spent at since. It stands in for a counter whose state is unknown. since

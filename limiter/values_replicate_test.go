@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -31,7 +31,7 @@ func (v *valueTable) slide(key uint64, removed, added int, item string) {
 
 // flush returns the table's changes, or nil.
 func (v *valueTable) flush(takesEdits, closes bool) (changes []byte) {
-	v.Flush(v.now, replication.Flush{
+	v.Flush(v.now, tableflush.Flush{
 		Visit:      func(_ int, state []byte) { changes = state },
 		TakesEdits: func(int) bool { return takesEdits },
 		Closes:     closes,

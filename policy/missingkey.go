@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/sourcetext"
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 )
 
 // MissingKey returns the first part of the key for which the request has no value, such as

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/murmurate/murmurate/internal/base/ratelist"
+	"github.com/murmurate/murmurate/internal/limits/ratelist"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/nodetable"
+	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 

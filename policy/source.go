@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/sourcetext"
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )

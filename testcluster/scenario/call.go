@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

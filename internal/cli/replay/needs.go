@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/sourcetext"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

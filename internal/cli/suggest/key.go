@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/sourcetext"
 	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 

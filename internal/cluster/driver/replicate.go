@@ -5,8 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
@@ -42,7 +42,7 @@ func (rp *replicator) flushLocked(scope ownership.Scope) {
 	r := rp.parent.authorityLocked() // publishing can drop the provisional tables, so it comes first
 	t := rp.holdings.scopes[scope]
 	if t != nil && t.tracking {
-		rp.sendChangesLocked(r, scope, replication.Flush{})
+		rp.sendChangesLocked(r, scope, tableflush.Flush{})
 	}
 }
 
@@ -53,7 +53,7 @@ func (rp *replicator) closePartitionLocked(scope ownership.Scope, p int) {
 	if !t.owned.Has(p) {
 		return
 	}
-	rp.sendChangesLocked(rp.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
+	rp.sendChangesLocked(rp.published.Load(), scope, tableflush.Flush{Closes: true, Partition: p})
 }
 
 // changeBatch collects the changes for one replica.
@@ -65,7 +65,7 @@ type changeBatch struct {
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
 // sendChangesLocked runs a flush of a scope's table, and queues the changes for the replicas.
-func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush replication.Flush) {
+func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush tableflush.Flush) {
 	t := rp.holdings.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {

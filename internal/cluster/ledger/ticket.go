@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"github.com/murmurate/murmurate/internal/base/batchnumber"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )

@@ -1,6 +1,6 @@
 package reconcile
 
-import "github.com/murmurate/murmurate/internal/base/batchnumber"
+import "github.com/murmurate/murmurate/internal/limits/batchnumber"
 
 // SequenceCalls is the number of calls that one batch can have under one sequence ID.
 const SequenceCalls = batchnumber.Places

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/policyset"

@@ -1,4 +1,4 @@
-package headroom
+package tentativeroom
 
 // No result depends on these numbers. They make it rare that a counter runs out while one of its
 // charges is tentative, because the denial must then wait.

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/algos"
+	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // root is the module's folder, seen from here.
-const root = "../../.."
+const root = "../../../.."
 
 // The table repeats the values of limiter.Algorithm, so a row could end up with the wrong algorithm.
 func TestRowsMatchTheAlgorithms(t *testing.T) {
@@ -29,7 +29,7 @@ func TestRowsMatchTheAlgorithms(t *testing.T) {
 		}
 		got := *algos.Of(a)
 		if !strings.EqualFold(strings.ReplaceAll(got.Name, "_", ""), constant) {
-			t.Errorf("row %d is named %q, but its constant is %q: change internal/base/algos/algos.go", i, got.Name, constant)
+			t.Errorf("row %d is named %q, but its constant is %q: change internal/limits/properties/algos/algos.go", i, got.Name, constant)
 			continue
 		}
 

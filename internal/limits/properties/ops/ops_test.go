@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -1,4 +1,4 @@
-package replication
+package tableflush
 
 // Flush describes one collection of changes.
 type Flush struct {

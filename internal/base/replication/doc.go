@@ -1,2 +1,0 @@
-// Package replication has the argument with which a node collects a table's changes for its replicas.
-package replication
