@@ -46,7 +46,7 @@ const separate = `
 internal/cluster           < transport journal policy
 cluster                    < transport journal policy
 transport                  < internal/cluster journal policy
-journal                    < transport policy internal/cluster/base internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
+journal                    < transport policy internal/cluster/clustertypes internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
 internal/cluster/ledger    < internal/cluster/driver internal/cluster/membership
 internal/cluster/ownership < limiter ring internal/base internal/cluster
 internal/cluster/route     < internal/cluster/driver internal/cluster/ownership

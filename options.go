@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/discovery"
 	"github.com/murmurate/murmurate/internal/node"
 
@@ -149,7 +149,7 @@ func (o *Options) internal() node.Options {
 	gossip, peer := o.listenAddresses()
 	return node.Options{
 		Name: o.Name, Zone: o.Zone, Version: cmp.Or(o.Version, Version()), Alone: o.Alone,
-		Role: base.Role(cmp.Or(o.Role, cluster.RoleOwner)), Label: cmp.Or(o.Label, DefaultLabel),
+		Role: clustertypes.Role(cmp.Or(o.Role, cluster.RoleOwner)), Label: cmp.Or(o.Label, DefaultLabel),
 		Gossip: gossip, Peer: peer,
 		Advertise: o.Advertise, Join: o.Join, Network: o.Network,
 		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey,

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/timing"
@@ -14,13 +14,13 @@ import (
 func TestConstantsMatchTheInternalOnes(t *testing.T) {
 	t.Parallel()
 	for name, pair := range map[string][2]any{
-		"RoleOwner":          {RoleOwner, Role(base.RoleOwner)},
-		"RoleClient":         {RoleClient, Role(base.RoleClient)},
-		"StateJoining":       {StateJoining, State(base.StateJoining)},
-		"StateActive":        {StateActive, State(base.StateActive)},
-		"StateLeaving":       {StateLeaving, State(base.StateLeaving)},
-		"StateLeft":          {StateLeft, State(base.StateLeft)},
-		"StateEvicted":       {StateEvicted, State(base.StateEvicted)},
+		"RoleOwner":          {RoleOwner, Role(clustertypes.RoleOwner)},
+		"RoleClient":         {RoleClient, Role(clustertypes.RoleClient)},
+		"StateJoining":       {StateJoining, State(clustertypes.StateJoining)},
+		"StateActive":        {StateActive, State(clustertypes.StateActive)},
+		"StateLeaving":       {StateLeaving, State(clustertypes.StateLeaving)},
+		"StateLeft":          {StateLeft, State(clustertypes.StateLeft)},
+		"StateEvicted":       {StateEvicted, State(clustertypes.StateEvicted)},
 		"ForwardOK":          {ForwardOK, Forwarded(route.ForwardOK)},
 		"ForwardRedirected":  {ForwardRedirected, Forwarded(route.ForwardRedirected)},
 		"ForwardFull":        {ForwardFull, Forwarded(route.ForwardFull)},

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -13,24 +13,24 @@ import (
 // two differ by more than a second.
 //
 // Deprecated: Use murmurate.Start, with Options.WallClock to replace the time.
-type Clock base.Clock
+type Clock clustertypes.Clock
 
 // NewClock returns a Clock that follows the machine's wall clock.
 //
 // Deprecated: Use murmurate.Start, with Options.WallClock to replace the time.
-func NewClock() *Clock { return (*Clock)(base.NewClock()) }
+func NewClock() *Clock { return (*Clock)(clustertypes.NewClock()) }
 
 // NewClockBy returns a Clock that starts at the machine's time, and then follows wall.
 //
 // Deprecated: Use murmurate.Start, with Options.WallClock to replace the time.
-func NewClockBy(wall func() time.Time) *Clock { return (*Clock)(base.NewClockBy(wall)) }
+func NewClockBy(wall func() time.Time) *Clock { return (*Clock)(clustertypes.NewClockBy(wall)) }
 
 // NewClockFrom returns a Clock that starts at wall's time, and follows it.
 //
 // Deprecated: Use murmurate.Start, with Options.WallClock to replace the time.
-func NewClockFrom(wall func() time.Time) *Clock { return (*Clock)(base.NewClockFrom(wall)) }
+func NewClockFrom(wall func() time.Time) *Clock { return (*Clock)(clustertypes.NewClockFrom(wall)) }
 
 // Now reads the clock.
 func (c *Clock) Now() limiter.Instant { return c.impl().Now() }
 
-func (c *Clock) impl() *base.Clock { return (*base.Clock)(c) }
+func (c *Clock) impl() *clustertypes.Clock { return (*clustertypes.Clock)(c) }

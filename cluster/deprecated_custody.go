@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
@@ -69,7 +69,7 @@ func (c *Custody) impl() *driver.Driver { return (*driver.Driver)(c) }
 func NewCustody(o CustodyOptions) *Custody {
 	options := driver.Options{
 		Table: o.Table, Clock: o.Clock.impl(), Zone: o.Zone, Logger: o.Logger,
-		Export: func(e *base.ElsewhereError) error { return (*ElsewhereError)(e) },
+		Export: func(e *clustertypes.ElsewhereError) error { return (*ElsewhereError)(e) },
 	}
 	if o.Standby != nil {
 		options.Replicas = o.Standby.Copies

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
@@ -110,14 +110,14 @@ type Membership struct {
 func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, error) {
 	m := new(Membership)
 	options := membership.Options{
-		ID: o.ID, Incarnation: o.Incarnation, Role: base.Role(o.Role), Version: o.Version,
+		ID: o.ID, Incarnation: o.Incarnation, Role: clustertypes.Role(o.Role), Version: o.Version,
 		GossipAddress: o.GossipAddress, Advertise: o.Advertise, PeerAddress: o.PeerAddress, Join: o.Join,
 		Label: o.Label, GossipKey: o.GossipKey, SecondaryGossipKey: o.SecondaryGossipKey, Shared: o.Shared,
 		ConfigDigest: o.ConfigDigest, Settled: o.Settled, Trouble: o.Trouble, Keeps: o.Keeps,
 		Placement: o.Placement, Save: o.Save, EvictAfter: o.EvictAfter,
 		Logger: o.Logger, Transport: o.Transport, Resolve: o.Resolve,
 	}
-	options.Follow = func(v *base.View) {
+	options.Follow = func(v *clustertypes.View) {
 		view := exportView(v)
 		m.view.Store(view)
 		if o.Follow != nil {
@@ -125,7 +125,7 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 		}
 	}
 	if o.Connect != nil {
-		options.Connect = func(to base.Member) base.Peer { return &peerAdapter{o.Connect(exportMember(to))} }
+		options.Connect = func(to clustertypes.Member) clustertypes.Peer { return &peerAdapter{o.Connect(exportMember(to))} }
 	}
 	var err error
 	m.impl, err = membership.Start(ctx, options)
@@ -207,6 +207,6 @@ func (m *Membership) Leave(ctx context.Context) error { return m.impl.Leave(ctx)
 // in the ring. It is idempotent, and safe after Leave.
 func (m *Membership) Close() { m.impl.Close() }
 
-func exportMember(m base.Member) Member {
+func exportMember(m clustertypes.Member) Member {
 	return Member{ID: m.ID, Incarnation: m.Incarnation, Address: m.Address, Role: Role(m.Role), State: State(m.State), Version: m.Version}
 }

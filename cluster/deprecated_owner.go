@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -78,7 +78,7 @@ type OwnerOptions struct {
 type Owner struct {
 	impl *driver.Owner
 	// clock, hot and share are shared with this Owner's Routers.
-	clock *base.Clock
+	clock *clustertypes.Clock
 	hot   *hotkey.Cache
 	share *Share
 }

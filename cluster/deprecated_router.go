@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -39,7 +39,7 @@ func NewRouter(o RouterOptions) *Router {
 	options := route.Options{
 		View: internalViews(o.View), Local: o.Owner.impl, Locator: o.Owner.impl,
 		Clock: o.Owner.clock, Hot: o.Owner.hot, Deadline: o.Deadline,
-		Export: func(e *base.UnreachableError) error { return (*UnreachableError)(e) },
+		Export: func(e *clustertypes.UnreachableError) error { return (*UnreachableError)(e) },
 	}
 	if o.Owner.share != nil {
 		options.Share = o.Owner.share.impl()

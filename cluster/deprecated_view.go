@@ -3,7 +3,7 @@ package cluster
 import (
 	"github.com/murmurate/murmurate/ring"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -27,14 +27,14 @@ type View struct {
 	Clients int
 	// source is the view that this one was made from. Nil in a View that a program
 	// has filled in itself.
-	source *base.View
+	source *clustertypes.View
 }
 
 // AloneView returns the View of a node without a network, which owns every key.
 //
 // Deprecated: Set murmurate.Options.Alone.
 func AloneView(self string) (*View, error) {
-	v, err := base.AloneView(self)
+	v, err := clustertypes.AloneView(self)
 	if err != nil {
 		return nil, err
 	}
@@ -55,27 +55,27 @@ func (v *View) Peers() []Peer {
 // empty. During a handoff or after a crash, another member may decide the subject's calls.
 func (v *View) OwnerID(subject limiter.Subject) string { return v.impl().OwnerID(subject) }
 
-func exportView(v *base.View) *View {
+func exportView(v *clustertypes.View) *View {
 	exported := fieldsOf(v)
 	return &exported
 }
 
-func fieldsOf(v *base.View) View {
+func fieldsOf(v *clustertypes.View) View {
 	return View{Self: v.Self, Role: Role(v.Role), Ring: v.Ring, Digest: v.Digest, Epoch: v.Epoch, Clients: v.Clients, source: v}
 }
 
 // impl returns v as the internal packages use it. It allocates only for a View whose
 // fields a program has set itself.
-func (v *View) impl() *base.View {
+func (v *View) impl() *clustertypes.View {
 	if v.source != nil && *v == fieldsOf(v.source) {
 		return v.source
 	}
-	edited := new(base.View)
+	edited := new(clustertypes.View)
 	if v.source != nil {
 		*edited = *v.source
 	}
 	edited.Self = v.Self
-	edited.Role = base.Role(v.Role)
+	edited.Role = clustertypes.Role(v.Role)
 	if edited.Ring != v.Ring {
 		edited.Ring = v.Ring
 		edited.Placement = nil
@@ -87,6 +87,6 @@ func (v *View) impl() *base.View {
 }
 
 // internalViews adapts a source of Views for the internal packages.
-func internalViews(view func() *View) func() *base.View {
-	return func() *base.View { return view().impl() }
+func internalViews(view func() *View) func() *clustertypes.View {
+	return func() *clustertypes.View { return view().impl() }
 }

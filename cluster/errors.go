@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
@@ -9,22 +9,22 @@ import (
 
 // ErrUnreachable matches every error that means that a key's owner did not decide a call. The
 // caller applies the policy's failure mode.
-var ErrUnreachable = base.ErrUnreachable
+var ErrUnreachable = clustertypes.ErrUnreachable
 
 // ErrNoOwner is the UnreachableError.Err of a client that knows no owner yet.
-var ErrNoOwner = base.ErrNoOwner
+var ErrNoOwner = clustertypes.ErrNoOwner
 
 // ErrNoSession is the UnreachableError.Err when the session to the owner is
 // down, so that nothing was sent.
-var ErrNoSession = base.ErrNoSession
+var ErrNoSession = clustertypes.ErrNoSession
 
 // ErrNotSent means that the peer did not accept a message or a call.
-var ErrNotSent = base.ErrNotSent
+var ErrNotSent = clustertypes.ErrNotSent
 
 // ErrNotKept means that a counter could not be stored safely in time: on disk for a durable
 // limit, or on the standby for a conserved one. A call with a durable limit was not charged, unless
 // the error also matches policy.ErrMaybeApplied. Any other call may have been.
-var ErrNotKept = base.ErrNotKept
+var ErrNotKept = clustertypes.ErrNotKept
 
 // ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
 // across a network split, so a node cannot spend a share of it on its own.
@@ -62,11 +62,11 @@ type ElsewhereError struct {
 }
 
 // Error names the member.
-func (e *ElsewhereError) Error() string { return (*base.ElsewhereError)(e).Error() }
+func (e *ElsewhereError) Error() string { return (*clustertypes.ElsewhereError)(e).Error() }
 
 // Unwrap returns the same redirect in the form that the router recognizes, so that a
 // [Peer] can return an ElsewhereError, wrapped or not.
-func (e *ElsewhereError) Unwrap() error { return (*base.ElsewhereError)(e) }
+func (e *ElsewhereError) Unwrap() error { return (*clustertypes.ElsewhereError)(e) }
 
 // UnreachableError is an [ErrUnreachable] with details.
 type UnreachableError struct {
@@ -78,7 +78,7 @@ type UnreachableError struct {
 }
 
 // Error names the member and the cause.
-func (e *UnreachableError) Error() string { return (*base.UnreachableError)(e).Error() }
+func (e *UnreachableError) Error() string { return (*clustertypes.UnreachableError)(e).Error() }
 
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.Err }

@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/murmurate/murmurate/internal/cluster/base"
+import "github.com/murmurate/murmurate/internal/cluster/clustertypes"
 
 // Role says whether a member owns partitions.
 type Role string
@@ -36,7 +36,7 @@ func States() []State {
 }
 
 // String returns the name used in JSON and in logs, such as "active".
-func (s State) String() string { return base.State(s).String() }
+func (s State) String() string { return clustertypes.State(s).String() }
 
 // Member describes one node, as gossip reports it.
 type Member struct {

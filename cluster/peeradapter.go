@@ -3,10 +3,10 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
-// peerAdapter makes a program's Peer a base.Peer. If the Peer lacks an optional method, the adapter
+// peerAdapter makes a program's Peer a clustertypes.Peer. If the Peer lacks an optional method, the adapter
 // reports that there is no such evidence.
 type peerAdapter struct{ Peer }
 
@@ -46,7 +46,7 @@ func (*peerAdapter) Answered(time.Duration) bool { return false }
 
 func (*peerAdapter) Exited() bool { return false }
 
-func (*peerAdapter) Idle() base.Peer { return nil }
+func (*peerAdapter) Idle() clustertypes.Peer { return nil }
 
 func (*peerAdapter) Send([]byte, time.Duration) bool { return false }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
@@ -44,7 +44,7 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 		status := gossiped[r.Member]
 		m := doctor.Member{
 			Name: r.Member, Version: status.Version, Policies: digests[r.Member],
-			Owner: status.Role == base.RoleOwner && status.State == base.StateActive,
+			Owner: status.Role == clustertypes.RoleOwner && status.State == clustertypes.StateActive,
 			Self:  r.Member == n.Name(), Distance: distances[r.Member],
 		}
 		m.Examination, m.NotExamined = readExamination(r)
@@ -81,7 +81,7 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	o := &n.options
 	hasDisk := o.DataDir != ""
 	settings := doctor.Node{
-		Alone: o.Alone, Owner: n.View().Role == base.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
+		Alone: o.Alone, Owner: n.View().Role == clustertypes.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
 		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}
 	ceiling, limited := resources.Ceiling()

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 
 	"github.com/murmurate/murmurate/internal/cluster/discovery"
@@ -72,10 +72,10 @@ func (n *Node) startClustered(ctx context.Context) error {
 	}
 	// A node without a data directory can take the client role at any time.
 	isClient := make(chan struct{}, 1)
-	follow := func(v *base.View) {
+	follow := func(v *clustertypes.View) {
 		n.driver.Follow(v)
-		if v.Role == base.RoleClient {
-			base.Signal(isClient)
+		if v.Role == clustertypes.RoleClient {
+			clustertypes.Signal(isClient)
 		}
 	}
 	var sessions sync.WaitGroup
@@ -95,7 +95,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Shared:        self.Cluster,
 		ConfigDigest:  announcedDigest(n.Policies()),
 		Notes:         n.layout.Exchange,
-		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == base.RoleClient),
+		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
 		Follow:        follow,
 		Settled:       n.driver.Settled,
 		Missing:       n.driver.Missing,
@@ -149,7 +149,7 @@ const ownVoteWithin = 2 * time.Second
 // awaitOwnVote lets the only member of a cluster resume from its data directory, which
 // takes a few writes. Its first checks would otherwise get only a share.
 func (n *Node) awaitOwnVote(ctx context.Context) {
-	if v := n.view(); len(v.Announced()) == 1 && len(v.Peers()) == 0 && n.options.Role != base.RoleClient {
+	if v := n.view(); len(v.Announced()) == 1 && len(v.Peers()) == 0 && n.options.Role != clustertypes.RoleClient {
 		ctx, cancel := context.WithTimeout(ctx, ownVoteWithin)
 		defer cancel()
 		_ = n.driver.Settle(ctx) // readiness reports what is missing
@@ -195,20 +195,20 @@ const maxHandshakes = 3
 
 // connect returns the function that opens a session to a member. open counts the sessions
 // until they have ended. With onDemand they send no heartbeats while idle.
-func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) base.Connect {
+func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) clustertypes.Connect {
 	dial := n.options.dialPeer()
 	handshakes := make(chan struct{}, maxHandshakes)
-	var start func(transport.ClientOptions) base.Peer
-	start = func(o transport.ClientOptions) base.Peer {
+	var start func(transport.ClientOptions) clustertypes.Peer
+	start = func(o transport.ClientOptions) clustertypes.Peer {
 		client := transport.Dial(o)
 		open.Go(func() { <-client.Done() })
 		idle := o
 		idle.OnDemand = true
 		idle.Feed = nil
 		idle.Logger = nil
-		return &session{client: client, idle: func() base.Peer { return start(idle) }}
+		return &session{client: client, idle: func() clustertypes.Peer { return start(idle) }}
 	}
-	return func(m base.Member) base.Peer {
+	return func(m clustertypes.Member) clustertypes.Peer {
 		options := transport.ClientOptions{
 			Address:     m.Address,
 			Peer:        m.ID,

@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
@@ -47,13 +47,13 @@ type Node struct {
 	setMu    sync.Mutex                 // serializes SetPolicies
 	known    *peerpolicies.Finder       // adds the policies that only other members have
 	identity cluster.Identity
-	clock    *base.Clock
+	clock    *clustertypes.Clock
 	data     *datadir.Dir
 	tables   *tables
 	ledger   *ledger.Runner
 	layout   *keylayout.Tracker
 
-	view    func() *base.View
+	view    func() *clustertypes.View
 	driver  *driver.Driver // runs the ownership protocol; nil when Alone
 	owner   *driver.Owner
 	router  *route.Router
@@ -106,7 +106,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options: o, clock: base.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
+		options: o, clock: clustertypes.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
@@ -218,7 +218,7 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
 			Meter:  n.queue.Meter(),
 			Enter:  n.enterCluster,
-			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+			Export: func(e *clustertypes.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
 		})
 		n.driver.Remains(restored)
 	}
@@ -246,7 +246,7 @@ func (n *Node) newRouter(observer Observer) *route.Router {
 		// The durable share needs a router, and so does not exist yet.
 		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.
-		Export: func(e *base.UnreachableError) error { return (*cluster.UnreachableError)(e) },
+		Export: func(e *clustertypes.UnreachableError) error { return (*cluster.UnreachableError)(e) },
 	}
 	if observer != nil {
 		o.Observe = func(f route.Forwarded) { observer.Forward(string(f)) }
@@ -258,20 +258,20 @@ func (n *Node) startAlone() error {
 	if n.options.Name == "" {
 		n.options.Name = "alone"
 	}
-	alone, err := base.AloneView(n.options.Name)
+	alone, err := clustertypes.AloneView(n.options.Name)
 	if err != nil {
 		return err
 	}
-	n.view = func() *base.View { return alone }
+	n.view = func() *clustertypes.View { return alone }
 	n.startCalls(nil)
 	return n.startOverrides()
 }
 
 // startCalls lets the node call services on other members. connect opens sessions to clients.
-func (n *Node) startCalls(connect base.Connect) {
+func (n *Node) startCalls(connect clustertypes.Connect) {
 	n.calls.Start(peercall.Cluster{
 		Self: n.options.Name, Members: n.Members, Client: n.clientMember, Connect: connect,
-		Sessions: func() map[string]base.Peer { return n.view().Sessions },
+		Sessions: func() map[string]clustertypes.Peer { return n.view().Sessions },
 	})
 	n.onClose("peer calls", n.calls.Close)
 	if service, is := n.runner.(interface{ Serve(*peercall.Exchange) }); is {

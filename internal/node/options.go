@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -36,7 +36,7 @@ const (
 type Options struct {
 	Name, Zone, Version string
 	Alone               bool
-	Role                base.Role
+	Role                clustertypes.Role
 
 	Gossip, Peer, Advertise, Label string
 	Join                           []string
@@ -108,8 +108,8 @@ func (o *Options) validate() error {
 	if o.MaxDebt < 0 {
 		invalid("MaxDebt: must not be negative, got %v", o.MaxDebt)
 	}
-	if o.Role != base.RoleOwner && o.Role != base.RoleClient {
-		invalid("Role: must be %q or %q, got %q", base.RoleOwner, base.RoleClient, o.Role)
+	if o.Role != clustertypes.RoleOwner && o.Role != clustertypes.RoleClient {
+		invalid("Role: must be %q or %q, got %q", clustertypes.RoleOwner, clustertypes.RoleClient, o.Role)
 	}
 	if err := o.checkDurable(o.Policies); err != nil {
 		invalid("Policies: %w", err)
@@ -120,7 +120,7 @@ func (o *Options) validate() error {
 	if o.Alone {
 		return errors.Join(errs...)
 	}
-	if o.Role == base.RoleClient && len(o.Join) == 0 {
+	if o.Role == clustertypes.RoleClient && len(o.Join) == 0 {
 		invalid("Join: a client owns no keys and needs at least one node to join")
 	}
 	for name, addr := range map[string]string{"Gossip": o.Gossip, "Peer": o.Peer} {

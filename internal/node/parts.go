@@ -4,7 +4,7 @@ import (
 	"net"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
@@ -30,7 +30,7 @@ func (n *Node) Waits() *waiter.Scheduler { return n.waits }
 func (n *Node) Calls() *peercall.Exchange { return n.calls }
 
 // View returns the current view of the cluster. It must not be called before the node has joined.
-func (n *Node) View() *base.View { return n.view() }
+func (n *Node) View() *clustertypes.View { return n.view() }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.options.Name }

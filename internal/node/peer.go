@@ -8,25 +8,25 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
 
-// session makes a transport.Client a base.Peer.
+// session makes a transport.Client a clustertypes.Peer.
 type session struct {
 	client *transport.Client
-	idle   func() base.Peer
+	idle   func() clustertypes.Peer
 	tooOld atomic.Bool // see NoteTooOld
 }
 
-// Do implements base.Peer.
+// Do implements clustertypes.Peer.
 func (s *session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	return peerError(s.client.Do(ctx, deadline, call, results))
 }
 
-// DoEach implements base.Peer.
+// DoEach implements clustertypes.Peer.
 func (s *session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s.client.DoEach(ctx, deadline, jobs)
 	for _, j := range jobs {
@@ -45,16 +45,16 @@ func peerError(err error) error {
 		case transport.CodeNotKept:
 			return cluster.ErrNotKept
 		case transport.CodeInDoubt:
-			return base.ErrInDoubt
+			return clustertypes.ErrInDoubt
 		case transport.CodeInvalid, transport.CodeOverloaded:
-			return classifiedError{err, base.ErrRejected}
+			return classifiedError{err, clustertypes.ErrRejected}
 		case transport.CodeLate, transport.CodeClosing:
-			return classifiedError{err, base.ErrNotSent}
+			return classifiedError{err, clustertypes.ErrNotSent}
 		default:
 		}
 	}
 	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) || errors.Is(err, transport.ErrNotSent) {
-		return classifiedError{err, base.ErrNotSent}
+		return classifiedError{err, clustertypes.ErrNotSent}
 	}
 	return err
 }
@@ -69,7 +69,7 @@ func (e classifiedError) Unwrap() error { return e.error }
 
 func (e classifiedError) Is(target error) bool { return target == e.class }
 
-// Post implements base.Peer.
+// Post implements clustertypes.Peer.
 func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) ([]byte, error) {
 	answer, err := s.client.Post(ctx, deadline, message)
 	if transport.NotReceived(err) {
@@ -78,42 +78,42 @@ func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) 
 	return answer, err
 }
 
-// Send implements base.Peer.
+// Send implements clustertypes.Peer.
 func (s *session) Send(message []byte, within time.Duration) bool {
 	return s.client.Send(message, within)
 }
 
-// NoteEcho implements base.Peer.
+// NoteEcho implements clustertypes.Peer.
 func (s *session) NoteEcho(age time.Duration) { s.client.NoteEcho(age) }
 
-// NoteTooOld implements base.Peer.
+// NoteTooOld implements clustertypes.Peer.
 func (s *session) NoteTooOld() { s.tooOld.Store(true) }
 
-// Reachable implements base.Peer.
+// Reachable implements clustertypes.Peer.
 func (s *session) Reachable() bool { return s.client.Reachable() && !s.tooOld.Load() }
 
-// Lasts implements base.Peer.
+// Lasts implements clustertypes.Peer.
 func (s *session) Lasts() time.Duration { return s.client.Lasts() }
 
-// Refused implements base.Peer.
+// Refused implements clustertypes.Peer.
 func (s *session) Refused() bool { return s.client.Refused() }
 
-// Exited implements base.Peer.
+// Exited implements clustertypes.Peer.
 func (s *session) Exited() bool { return s.client.Exited() }
 
-// Idle implements base.Peer.
-func (s *session) Idle() base.Peer { return s.idle() }
+// Idle implements clustertypes.Peer.
+func (s *session) Idle() clustertypes.Peer { return s.idle() }
 
-// BrokeWithin implements base.Peer.
+// BrokeWithin implements clustertypes.Peer.
 func (s *session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
 
-// Answered implements base.Peer.
+// Answered implements clustertypes.Peer.
 func (s *session) Answered(d time.Duration) bool { return s.client.Answered(d) }
 
-// Alive implements base.Peer.
+// Alive implements clustertypes.Peer.
 func (s *session) Alive() bool { return s.client.Alive() }
 
-// Incompatible implements base.Peer.
+// Incompatible implements clustertypes.Peer.
 func (s *session) Incompatible() bool {
 	if s.tooOld.Load() {
 		return true
@@ -122,16 +122,16 @@ func (s *session) Incompatible() bool {
 	return errors.As(s.client.LastError(), &refusal) && refusal.Incompatible()
 }
 
-// Distrusted implements base.Peer.
+// Distrusted implements clustertypes.Peer.
 func (s *session) Distrusted() bool {
 	var failure interface{ Distrusted() bool }
 	return !s.client.Reachable() && errors.As(s.client.LastError(), &failure) && failure.Distrusted()
 }
 
-// TakesTentative implements base.Peer.
+// TakesTentative implements clustertypes.Peer.
 func (*session) TakesTentative() bool { return true }
 
-// Close implements base.Peer.
+// Close implements clustertypes.Peer.
 func (s *session) Close() { s.client.Close() }
 
 // lazyPlacement gives the transport access to a membership that is still starting. The

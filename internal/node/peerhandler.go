@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -26,7 +26,7 @@ const (
 
 // decider is the part of a driver.Owner that a peerHandler uses.
 type decider interface {
-	Do(call *limiter.Call, results []limiter.Result) (base.Kept, error)
+	Do(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error)
 	UsesPool(call *limiter.Call) bool
 }
 
@@ -107,7 +107,7 @@ func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within t
 }
 
 // awaitKept waits for the disk, the standby or a slow program.
-func awaitKept(kept base.Kept, late bool, within time.Duration) transport.Verdict {
+func awaitKept(kept clustertypes.Kept, late bool, within time.Duration) transport.Verdict {
 	if late {
 		within -= within / replyShare
 	}
@@ -125,7 +125,7 @@ func verdictOf(err error) transport.Verdict {
 	switch {
 	case err == nil:
 		return transport.Verdict{Code: transport.CodeOK}
-	case errors.Is(err, base.ErrInDoubt):
+	case errors.Is(err, clustertypes.ErrInDoubt):
 		return transport.Verdict{Code: transport.CodeInDoubt}
 	case is:
 		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}

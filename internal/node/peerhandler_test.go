@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
@@ -21,7 +21,7 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
-		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
+		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
 		h := peerHandler{Owner: owner, Table: table, Meter: new(load.Meter)}
 		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
 		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
@@ -37,8 +37,8 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
-	clock := base.NewClock()
-	export := func(e *base.ElsewhereError) error { return &cluster.ElsewhereError{Holder: e.Holder} }
+	clock := clustertypes.NewClock()
+	export := func(e *clustertypes.ElsewhereError) error { return &cluster.ElsewhereError{Holder: e.Holder} }
 	withoutLease := driver.New(driver.Options{Table: table, Clock: clock, Export: export})
 	defer withoutLease.Close()
 	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clock, Driver: withoutLease})
@@ -63,7 +63,7 @@ func (poolingOwner) UsesPool(*limiter.Call) bool { return true }
 func TestCallThatMayBeStaleStaysOutOfThePool(t *testing.T) {
 	t.Parallel()
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
-	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: base.NewClock()})
+	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
 	h := peerHandler{Owner: poolingOwner{owner}, Table: table}
 	ops := []counter.Op{{Kind: counter.Add, Value: 3}}
 	call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/node/usage"
@@ -84,7 +84,7 @@ func (n *Node) configureLedger(set *policy.Set) {
 // checkDurable returns an error if set has durable limits and the node cannot store them.
 // A node in the client role owns no counters, so it needs no data directory.
 func (o *Options) checkDurable(set *policy.Set) error {
-	if o.DataDir != "" || o.Role == base.RoleClient {
+	if o.DataDir != "" || o.Role == clustertypes.RoleClient {
 		return nil
 	}
 	if names := set.Durable(); len(names) > 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/timing"
 )
@@ -82,7 +82,7 @@ func (n *Node) Status() Status {
 func (n *Node) Members() []membership.MemberStatus {
 	if n.members == nil {
 		return []membership.MemberStatus{{
-			Member:    base.Member{ID: n.options.Name, Role: base.RoleOwner, State: base.StateActive, Version: n.options.Version},
+			Member:    clustertypes.Member{ID: n.options.Name, Role: clustertypes.RoleOwner, State: clustertypes.StateActive, Version: n.options.Version},
 			Reachable: true,
 			Owned:     1,
 		}}
@@ -91,9 +91,9 @@ func (n *Node) Members() []membership.MemberStatus {
 }
 
 // clientMember finds a member in the client role by its name.
-func (n *Node) clientMember(name string) (base.Member, bool) {
+func (n *Node) clientMember(name string) (clustertypes.Member, bool) {
 	if n.members == nil {
-		return base.Member{}, false
+		return clustertypes.Member{}, false
 	}
 	return n.members.Client(name)
 }

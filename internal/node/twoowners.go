@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -27,7 +27,7 @@ const (
 // need a majority. Of two owners, the second by name is no majority on its own.
 func (n *Node) watchForTwoOwners() {
 	o := &n.options
-	if o.Alone || o.NoStandby || o.Role == base.RoleClient {
+	if o.Alone || o.NoStandby || o.Role == clustertypes.RoleClient {
 		return
 	}
 	ended := make(chan struct{})

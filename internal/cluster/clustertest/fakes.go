@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -29,24 +29,24 @@ func (p *Peer) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.J
 }
 
 // DoEach is DoEach for a peer that takes one call at a time.
-func DoEach(ctx context.Context, deadline time.Time, p base.Peer, jobs []*limiter.Job) {
+func DoEach(ctx context.Context, deadline time.Time, p clustertypes.Peer, jobs []*limiter.Job) {
 	for _, j := range jobs {
 		j.Err = p.Do(ctx, deadline, j.Call, j.Results)
 	}
 }
 
 // View is a's view of a cluster of ids, none of which has counters of a's.
-func View(t *testing.T, peers map[string]base.Peer, ids ...string) *base.View {
+func View(t *testing.T, peers map[string]clustertypes.Peer, ids ...string) *clustertypes.View {
 	t.Helper()
 	r, err := ring.Build(ids)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &base.View{Self: "a", Role: base.RoleOwner, Ring: r, Digest: r.Digest(), Epoch: r.Digest(), Sessions: peers}
+	return &clustertypes.View{Self: "a", Role: clustertypes.RoleOwner, Ring: r, Digest: r.Digest(), Epoch: r.Digest(), Sessions: peers}
 }
 
 // SubjectOf finds a subject that id owns in v.
-func SubjectOf(t *testing.T, v *base.View, id string) limiter.Subject {
+func SubjectOf(t *testing.T, v *clustertypes.View, id string) limiter.Subject {
 	t.Helper()
 	for i := uint64(1); i < 1<<20; i++ {
 		s := limiter.Subject{Hi: i, Lo: i}
@@ -109,7 +109,7 @@ func (p *Peer) Distrusted() bool { return false }
 func (p *Peer) TakesTentative() bool { return false }
 
 // Idle opens no session.
-func (p *Peer) Idle() base.Peer { return nil }
+func (p *Peer) Idle() clustertypes.Peer { return nil }
 
 // Lasts is always an hour.
 func (p *Peer) Lasts() time.Duration { return time.Hour }
@@ -118,4 +118,6 @@ func (p *Peer) Lasts() time.Duration { return time.Hour }
 func (p *Peer) Close() {}
 
 // Post sends nothing.
-func (p *Peer) Post(context.Context, time.Time, []byte) ([]byte, error) { return nil, base.ErrNotSent }
+func (p *Peer) Post(context.Context, time.Time, []byte) ([]byte, error) {
+	return nil, clustertypes.ErrNotSent
+}

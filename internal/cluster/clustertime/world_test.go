@@ -108,7 +108,7 @@ func (w *world) pass(d time.Duration) {
 	}
 }
 
-// advance moves the clocks as base.Clock does.
+// advance moves the clocks as clustertypes.Clock does.
 func (n *node) advance(d time.Duration) {
 	target := n.last.Target
 	if n.last.FollowSystem {
@@ -120,7 +120,7 @@ func (n *node) advance(d time.Duration) {
 	n.clocks.Window += d + min(max(missing, -d/1000), d/1000)
 }
 
-// wake adds a sleep that the operating system has reported, as base.Clock does.
+// wake adds a sleep that the operating system has reported, as clustertypes.Clock does.
 func (n *node) wake(slept time.Duration) {
 	n.clocks.Window += slept
 	n.clocks.System += slept

@@ -3,16 +3,16 @@ package driver
 import (
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // The reasons why a conserved or durable call is not decided.
 var (
-	errNoQuorum     = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
-	errCountMissing = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
-	errClosed       = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+	errNoQuorum     = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", clustertypes.ErrNotKept)
+	errCountMissing = fmt.Errorf("%w: a member that may have it on disk is unreachable", clustertypes.ErrNotKept)
+	errClosed       = fmt.Errorf("%w: the owner is shutting down", clustertypes.ErrNotKept)
 )
 
 // authorize returns how this node may decide a call of partition p at now, or the error to answer
@@ -58,13 +58,13 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 // awaitsMerge reports whether a call must wait until the owner has the book that this node has brought
 // from another cluster. The call may repeat, void or settle one that only this book has.
 func (d *Driver) awaitsMerge(r *routing, p int, call *limiter.Call) bool {
-	return base.Durable(call) && r.BringsCounts(p) && d.holdings.hasEntries(p)
+	return clustertypes.Durable(call) && r.BringsCounts(p) && d.holdings.hasEntries(p)
 }
 
 // classOf returns the class by which the ownership core decides who may count call.
 func classOf(call *limiter.Call) ownership.Class {
 	switch {
-	case base.Durable(call):
+	case clustertypes.Durable(call):
 		return ownership.Durable
 	case call.Conserve && call.Purpose == limiter.ForReconcile:
 		return ownership.Escrowed

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -96,7 +96,7 @@ const ExportTimeout = time.Second
 
 // Export returns what a backup has of a partition; see [ledger.Machine.Export]. The backup must call
 // confirm before it uses the entries.
-func (o *Owner) Export(p int) (entries []ledger.Entry, confirm base.Kept, err error) {
+func (o *Owner) Export(p int) (entries []ledger.Entry, confirm clustertypes.Kept, err error) {
 	term, err := o.open(p)
 	if err != nil {
 		return nil, nil, err
@@ -166,7 +166,7 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 	raised = make([]bool, len(entries))
 	indexes := byPartition(entries)
 	terms := make(map[int]uint64)
-	var writes []base.Kept
+	var writes []clustertypes.Kept
 	for chunk := range slices.Chunk(slices.Sorted(maps.Keys(indexes)), restoreChunk) {
 		for _, p := range chunk {
 			terms[p], err = o.open(p)
@@ -210,7 +210,7 @@ func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) 
 }
 
 // restorePartition restores the entries at indexes, and sets the same elements of raised.
-func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, store bool, raised []bool) (base.Kept, error) {
+func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, store bool, raised []bool) (clustertypes.Kept, error) {
 	own := make([]ledger.Entry, len(indexes))
 	for j, i := range indexes {
 		own[j] = entries[i]
@@ -235,7 +235,7 @@ func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, s
 
 // replicateRaisedLocked sends the table's changes to the replicas of partitions. For each partition, it
 // appends to writes a function that waits for their confirmation, or nil.
-func (d *Driver) replicateRaisedLocked(writes []base.Kept, partitions []int) []base.Kept {
+func (d *Driver) replicateRaisedLocked(writes []clustertypes.Kept, partitions []int) []clustertypes.Kept {
 	d.replicator.flushLocked(ownership.Primary)
 	for _, p := range partitions {
 		writes = append(writes, d.confirmer.requestLocked(ownership.Primary, p, ownership.Durable).kept())

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertime"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -32,7 +32,7 @@ type ownerFollower struct {
 }
 
 // notePlacement makes the follower ask the owners at once.
-func (f *ownerFollower) notePlacement() { base.Signal(f.placementChanged) }
+func (f *ownerFollower) notePlacement() { clustertypes.Signal(f.placementChanged) }
 
 // run asks the owners again and again, until Close. wait is nil unless the node has yielded. In that case
 // run also ends, and reports true, when the node is to own keys again.
@@ -102,7 +102,7 @@ func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring 
 }
 
 // askOwner returns an owner's answer, and adopts its time and cluster if that owner is established.
-func (f *ownerFollower) askOwner(name string, peer base.Peer) (a answer, ok bool) {
+func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer) (a answer, ok bool) {
 	var question header
 	f.parent.update(func() { question.Time = new(f.clockSync.stamp()) })
 	sent := f.now()

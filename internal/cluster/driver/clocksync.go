@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertime"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -33,7 +33,7 @@ func codeStamp(c *coder, s *clustertime.Stamp) {
 // clockSync feeds a clustertime.Machine, and applies its output to the node's clock. Its methods need
 // the driver's lock.
 type clockSync struct {
-	clock *base.Clock
+	clock *clustertypes.Clock
 	log   *slog.Logger
 	// setBack is called after the window time has stepped back.
 	setBack func(now limiter.Instant)

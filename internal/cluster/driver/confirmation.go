@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
-var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
+var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", clustertypes.ErrNotKept)
 
 // confirmer asks the replicas to confirm that they have a change, and answers such requests of other owners.
 type confirmer struct {
@@ -79,7 +79,7 @@ func (c *confirmation) ended() bool {
 }
 
 // kept returns a function that waits for c, or nil if c is nil or has succeeded.
-func (c *confirmation) kept() base.Kept {
+func (c *confirmation) kept() clustertypes.Kept {
 	if c == nil || (c.ended() && c.err == nil) {
 		return nil
 	}

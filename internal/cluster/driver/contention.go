@@ -3,7 +3,7 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
@@ -28,7 +28,7 @@ const (
 // reconsider handles a call that was denied while other requests hold the units that it needs. Those
 // requests may yet be denied by another owner, and return the units. If so, reconsider returns a
 // function that decides the call again until they have ended. Otherwise it returns nil.
-func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) base.Kept {
+func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) clustertypes.Kept {
 	if call.Tentative || !ops.Of(call.Op).Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -109,7 +109,7 @@ func newMemberID() ownership.ID {
 }
 
 // saveSoon wakes the saver.
-func (dk *disk) saveSoon() { base.Signal(dk.dirty) }
+func (dk *disk) saveSoon() { clustertypes.Signal(dk.dirty) }
 
 // saveStateLocked schedules a write of the machine's state.
 func (dk *disk) saveStateLocked(state *ownership.State) {

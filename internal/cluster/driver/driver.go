@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -23,7 +23,7 @@ type Options struct {
 	// Replicas is a table like it for the replicas. Nil: partitions have no standby.
 	Replicas *limiter.Table
 	// Clock must be the same as OwnerOptions.Clock. Required.
-	Clock *base.Clock
+	Clock *clustertypes.Clock
 	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner
 	// Zone is the node's failure domain, if known.
@@ -38,7 +38,7 @@ type Options struct {
 	Enter func(cluster uint64, continues bool)
 	// Export converts a redirect to the error that callers see, which must wrap it.
 	// Nil: they see the redirect itself.
-	Export func(*base.ElsewhereError) error
+	Export func(*clustertypes.ElsewhereError) error
 }
 
 // defaultDeadline applies to a node whose router has not supplied one.
@@ -130,7 +130,7 @@ func New(o Options) *Driver {
 		o.Enter = func(uint64, bool) {}
 	}
 	if o.Export == nil {
-		o.Export = func(e *base.ElsewhereError) error { return e }
+		o.Export = func(e *clustertypes.ElsewhereError) error { return e }
 	}
 	if o.Ledger == nil {
 		o.Ledger, _ = ledger.Start(ledger.Options{Table: o.Table, Replicas: o.Replicas}, nil, o.Clock) // only a disk can fail
@@ -164,7 +164,7 @@ func (d *Driver) makeParts() {
 	d.follower = &ownerFollower{env: e, clockSync: d.clockSync, rings: d.rings, placementChanged: make(chan struct{}, 1)}
 
 	d.peers = newPeers(e, d.clockSync)
-	d.probes = &probes{env: e, peers: d.peers, sessions: make(map[ownership.ID]base.Peer)}
+	d.probes = &probes{env: e, peers: d.peers, sessions: make(map[ownership.ID]clustertypes.Peer)}
 	d.exits = &exitWatch{env: e, peers: d.peers, turbulence: d.turbulence, sessions: make(map[ownership.ID]*idleSession)}
 
 	d.streams = newStreamSet(e, d.peers)
@@ -195,7 +195,7 @@ func (d *Driver) Timeout() time.Duration {
 
 // Follow applies a new membership view. A node with no known peers and no stored state owns all
 // partitions when Follow returns.
-func (d *Driver) Follow(v *base.View) {
+func (d *Driver) Follow(v *clustertypes.View) {
 	d.update(func() {
 		previous := d.view.Swap(v)
 		if previous == nil {
@@ -214,7 +214,7 @@ func (d *Driver) Follow(v *base.View) {
 }
 
 // startLocked makes the machine from the first view.
-func (d *Driver) startLocked(v *base.View) {
+func (d *Driver) startLocked(v *clustertypes.View) {
 	var shared, newID uint64
 	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
@@ -225,7 +225,7 @@ func (d *Driver) startLocked(v *base.View) {
 		s.Attach(d)
 	}
 
-	if v.Role == base.RoleClient {
+	if v.Role == clustertypes.RoleClient {
 		d.running.Go(func() { d.follower.run(nil) })
 		return
 	}

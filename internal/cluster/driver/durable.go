@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/latereply"
@@ -18,7 +18,7 @@ import (
 func isOrdinary(c limiter.Charge) bool { return !ledger.IsDurable(c) }
 
 // doDurable is Do for a call with a durable limit. The ledger decides it.
-func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Kept, error) {
+func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error) {
 	mixed := slices.ContainsFunc(call.Charges, isOrdinary)
 	p := ring.Partition(call.Subject.Point())
 	acting := false
@@ -66,7 +66,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 }
 
 // askLedger has the ledger decide call.
-func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored base.Kept, err error) {
+func (o *Owner) askLedger(call *limiter.Call, results []limiter.Result) (stored clustertypes.Kept, err error) {
 	d := o.driver
 	if d == nil || !ledger.AdjustsOrdinary(call) {
 		return o.ledger.Do(call, results)
@@ -90,7 +90,7 @@ func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 	restResults := make([]limiter.Result, len(rest.Charges))
 	if err := o.table.Do(o.clock.Now(), &rest, restResults); err != nil {
 		// The cause is not wrapped, because it would tell the caller that nothing has changed.
-		return fmt.Errorf("%w: only the durable limits are settled: %s", base.ErrInDoubt, err.Error())
+		return fmt.Errorf("%w: only the durable limits are settled: %s", clustertypes.ErrInDoubt, err.Error())
 	}
 
 	for i, c := range call.Charges {
@@ -110,7 +110,7 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 		return nil
 	}
 
-	var confirmed base.Kept
+	var confirmed clustertypes.Kept
 	err := errClosed
 	d.update(func() {
 		err = nil
@@ -127,7 +127,7 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 		err = confirmed(time.Until(deadline))
 	}
 	if err != nil && call.Conserve {
-		return fmt.Errorf("%w: the standby has not confirmed the conserved limits", base.ErrInDoubt)
+		return fmt.Errorf("%w: the standby has not confirmed the conserved limits", clustertypes.ErrInDoubt)
 	}
 
 	// Admit a call whose slot is unconfirmed. The slot is forgotten only if this node also crashes.

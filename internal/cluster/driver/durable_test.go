@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
@@ -42,7 +42,7 @@ func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 // routerOf returns the router of a lone node.
 func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	t.Helper()
-	clock := base.NewClock()
+	clock := clustertypes.NewClock()
 	view := clustertest.View(t, nil, "a")
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table}, disk, clock)
@@ -52,7 +52,7 @@ func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	d.Follow(view)
 	owner := NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d})
 	return route.New(route.Options{
-		View: func() *base.View { return view }, Local: owner, Locator: owner, Clock: clock, Deadline: 50 * time.Millisecond,
+		View: func() *clustertypes.View { return view }, Local: owner, Locator: owner, Clock: clock, Deadline: 50 * time.Millisecond,
 	})
 }
 
@@ -110,7 +110,7 @@ func checkRefusals(t *testing.T) {
 		router := routerOf(t, journal)
 		results := make([]limiter.Result, 2)
 		err := router.Do(context.Background(), quotaCall(limiter.Take, 1), results)
-		if !errors.Is(err, base.ErrUnreachable) || !errors.Is(err, base.ErrNotKept) || (journal != nil && !errors.Is(err, full)) {
+		if !errors.Is(err, clustertypes.ErrUnreachable) || !errors.Is(err, clustertypes.ErrNotKept) || (journal != nil && !errors.Is(err, full)) {
 			t.Errorf("%v", err)
 		}
 		look := make([]limiter.Result, 2)

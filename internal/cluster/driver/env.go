@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -19,7 +19,7 @@ type env struct {
 	running sync.WaitGroup
 
 	// Checks read these without the lock.
-	view      atomic.Pointer[base.View]
+	view      atomic.Pointer[clustertypes.View]
 	published atomic.Pointer[routing] // nil until there is a machine
 
 	// mu guards self, and the fields of the Driver and of its parts, unless their comments say otherwise.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -39,11 +39,11 @@ func (d *Driver) Evict(name string, force bool) error {
 	}
 	switch {
 	case errors.Is(err, ownership.ErrNoMember):
-		return fmt.Errorf("%w: %q", base.ErrNoMember, name)
+		return fmt.Errorf("%w: %q", clustertypes.ErrNoMember, name)
 	case errors.Is(err, ownership.ErrReachable):
-		return base.MemberAlive(name)
+		return clustertypes.MemberAlive(name)
 	case err != nil:
-		return fmt.Errorf("%w: ask a node on the other side, or use --force if the others are gone for good", base.ErrMinority)
+		return fmt.Errorf("%w: ask a node on the other side, or use --force if the others are gone for good", clustertypes.ErrMinority)
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -37,7 +37,7 @@ type exitWatch struct {
 
 // idleSession is the idle session to the member with a name and an address.
 type idleSession struct {
-	base.Peer
+	clustertypes.Peer
 	name, address string
 	// confirming is set while gossip is asked about the member.
 	confirming bool

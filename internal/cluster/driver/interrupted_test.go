@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -115,7 +115,7 @@ func TestACallDoesNotWaitForAReplicaDroppedInAHandoff(t *testing.T) {
 			switch err := <-outcomes; {
 			case err == nil:
 				stored++
-			case !base.IsElsewhere(err):
+			case !clustertypes.IsElsewhere(err):
 				failed++
 			}
 		}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
 // link is the session to the member with one name, and what the driver has learned over it.
 type link struct {
-	peer    base.Peer
+	peer    clustertypes.Peer
 	name    string
 	address string
 	// process is the process that answered most recently. It is zero before the first answer.
@@ -92,7 +92,7 @@ const answerTimeout = 10 * time.Second
 
 // exchangeLocked posts a transport message from a new goroutine. That goroutine calls done under the lock,
 // with the answer or with nil after a failure.
-func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Duration, done func(*answer)) {
+func (ps *peers) exchangeLocked(peer clustertypes.Peer, message []byte, within time.Duration, done func(*answer)) {
 	deadline := time.Now().Add(within)
 	ps.running.Go(func() {
 		a := post(ps.ctx, peer, deadline, message)
@@ -101,7 +101,7 @@ func (ps *peers) exchangeLocked(peer base.Peer, message []byte, within time.Dura
 }
 
 // post sends a transport message, and waits for the answer. It returns nil after a failure.
-func post(ctx context.Context, peer base.Peer, deadline time.Time, message []byte) *answer {
+func post(ctx context.Context, peer clustertypes.Peer, deadline time.Time, message []byte) *answer {
 	reply, err := peer.Post(ctx, deadline, message)
 	if err != nil {
 		return nil
@@ -147,7 +147,7 @@ const queryTimeout = time.Second
 
 // query posts a transport message without items, and waits for the answer. The caller must not hold
 // the lock.
-func query(ctx context.Context, peer base.Peer, h *header) (a answer, ok bool) {
+func query(ctx context.Context, peer clustertypes.Peer, h *header) (a answer, ok bool) {
 	answered := post(ctx, peer, time.Now().Add(queryTimeout), encode(nil, h.code))
 	if answered == nil {
 		return a, false

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -17,7 +17,7 @@ import (
 const handoffWait = 5 * time.Millisecond
 
 // Decider returns the member to ask for call, which may be this node.
-func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
+func (o *Owner) Decider(v *clustertypes.View, call *limiter.Call) string {
 	if o.driver == nil {
 		return v.OwnerID(call.Subject)
 	}
@@ -45,7 +45,7 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 
 // locate returns the member that should handle partition p, given this node's decision d, or "" if
 // none can yet. r is nil in the client role, and before the first membership view.
-func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
+func locate(v *clustertypes.View, r *routing, p int, d ownership.Decision) string {
 	home := v.MemberID(v.Ring.Owner(p))
 	switch {
 	case d.Mode == ownership.Full:
@@ -82,14 +82,14 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 }
 
 // reachableOf returns those of the named members to which a session is up.
-func reachableOf(v *base.View, names []string) []string {
+func reachableOf(v *clustertypes.View, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !v.Reaches(name) })
 }
 
 // elsewhere returns the redirect for a call that this node does not decide.
 func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision ownership.Decision) error {
 	v := d.view.Load()
-	e := new(base.ElsewhereError)
+	e := new(clustertypes.ElsewhereError)
 	if v != nil {
 		e.Holder = locate(v, r, p, decision)
 
@@ -108,7 +108,7 @@ func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision owner
 // cannotDecide returns a redirect that names this node: it cannot decide the call, and has no other
 // member to suggest.
 func (d *Driver) cannotDecide() error {
-	return d.o.Export(&base.ElsewhereError{Holder: d.view.Load().Self})
+	return d.o.Export(&clustertypes.ElsewhereError{Holder: d.view.Load().Self})
 }
 
 // Standby returns the member that has a replica of a subject's counters, or "".
@@ -200,4 +200,4 @@ func (d *Driver) Rules(p int) bool {
 }
 
 // tryAgain returns a redirect that names no member, which tells the router to retry.
-func (d *Driver) tryAgain() error { return d.o.Export(new(base.ElsewhereError)) }
+func (d *Driver) tryAgain() error { return d.o.Export(new(clustertypes.ElsewhereError)) }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -85,7 +85,7 @@ func (rp *replicator) noteFlushed(bytes int) {
 
 // awaitReplicas returns a function that waits for decided, which may be nil, and then until the
 // replicas have confirmed the call's change.
-func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept {
+func (d *Driver) awaitReplicas(call *limiter.Call, decided clustertypes.Kept) clustertypes.Kept {
 	p := ring.Partition(call.Subject.Point())
 	r := d.published.Load()
 	write, replicas, _ := r.Header(ownership.Primary, p, ownership.Available)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
@@ -81,7 +81,7 @@ func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
 func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
 	disk := &memoryDisk{state: map[string][]byte{mainPart: unpaged(&stored)}}
-	clock := base.NewClock()
+	clock := clustertypes.NewClock()
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
 	replicas := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
@@ -106,7 +106,7 @@ func (m *mesh) connect() {
 func (m *mesh) introduce() {
 	names := slices.Sorted(maps.Keys(m.nodes))
 	for _, self := range names {
-		sessions := make(map[string]base.Peer)
+		sessions := make(map[string]clustertypes.Peer)
 		for name, n := range m.nodes {
 			if name != self {
 				sessions[name] = &meshPeer{mesh: m, name: self, from: m.nodes[self], to: n}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -22,7 +22,7 @@ type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
 	// Clock supplies the time for the counters. Required.
-	Clock *base.Clock
+	Clock *clustertypes.Clock
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
 	Driver *Driver
@@ -40,7 +40,7 @@ type OwnerOptions struct {
 // call that reaches an Owner is never forwarded.
 type Owner struct {
 	table  *limiter.Table
-	clock  *base.Clock
+	clock  *clustertypes.Clock
 	driver *Driver
 	ledger *ledger.Runner
 	share  *fallback.Share
@@ -92,14 +92,14 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 	}
 }
 
-// Do decides a call. It returns an *[base.ElsewhereError] if this node may not, or the
-// table's error, or [base.ErrNotKept] if a conserved or durable limit cannot be decided
+// Do decides a call. It returns an *[clustertypes.ElsewhereError] if this node may not, or the
+// table's error, or [clustertypes.ErrNotKept] if a conserved or durable limit cannot be decided
 // safely; nothing is charged then.
 //
 // Do does not wait. If kept is not nil, the caller must call it and leave results
 // alone until it returns; they are the answer if it returns nil. kept can also return
-// the errors of Do, and [base.ErrInDoubt].
-func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+// the errors of Do, and [clustertypes.ErrInDoubt].
+func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error) {
 	// Every call that charges a counter passes authorize, or the fast path below, which is its
 	// answer computed in advance. The paths differ only in what must not change meanwhile:
 	//
@@ -126,7 +126,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	if call.Op == limiter.Execute {
 		return o.execute(call, results)
 	}
-	if base.Durable(call) {
+	if clustertypes.Durable(call) {
 		if call.Purpose == limiter.ForEstimate && o.driver != nil {
 			return nil, o.driver.estimateDurable(call, results)
 		}
@@ -145,7 +145,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 }
 
 // execute runs a program. One that is too slow for the table's lock finishes in kept.
-func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error) {
 	_, err = o.doInMemory(call, results)
 	if err != nil || call.Program.Status != keyspace.Busy {
 		return nil, err
@@ -160,7 +160,7 @@ func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept base
 }
 
 // doInMemory is Do for a call without durable limits.
-func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error) {
 	now := o.clock.Now()
 	d := o.driver
 	if d == nil {
@@ -310,7 +310,7 @@ func usedUp(call *limiter.Call, since ownership.Time, now limiter.Instant) (left
 
 // doConfirmed decides a call that the replicas must have before it is answered. It holds
 // the lock, so that neither the replicas nor the escrow change meanwhile.
-func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error) {
 	d := o.driver
 	class := classOf(call)
 	err = errClosed // unless update runs the function
@@ -346,13 +346,13 @@ func needsConfirmation(call *limiter.Call) bool {
 	return call.Conserve || ops.Of(call.Op).Occupies
 }
 
-// charged reports whether a decided call has taken units or slots. Unlike [base.Charged], it
+// charged reports whether a decided call has taken units or slots. Unlike [clustertypes.Charged], it
 // includes a repeated call, whose first charge the replicas may not have confirmed yet.
 func charged(call *limiter.Call, results []limiter.Result) bool {
 	if call.Op == limiter.Confirm && !call.Recheck {
 		return true
 	}
-	return ops.Of(call.Op).Charges && !slices.ContainsFunc(results, base.Denied)
+	return ops.Of(call.Op).Charges && !slices.ContainsFunc(results, clustertypes.Denied)
 }
 
 // spendEscrow decides a conserved call from this node's escrow, less the count in its copy.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -43,7 +43,7 @@ func newPeers(e *env, clockSync *clockSync) *peers {
 }
 
 // followSessionsLocked makes the links match the sessions of a view.
-func (ps *peers) followSessionsLocked(v *base.View) {
+func (ps *peers) followSessionsLocked(v *clustertypes.View) {
 	for name, l := range ps.links {
 		if v.Sessions[name] != l.peer {
 			ps.noteRefusalLocked(l)
@@ -94,7 +94,7 @@ func (ps *peers) tellMachineLocked() {
 // awaitedLinksLocked counts the links on which no process has answered, although one may be running.
 func (ps *peers) awaitedLinksLocked() (n int) {
 	for _, l := range ps.links {
-		if l.process.ID == 0 && !base.Refuses(l.peer) {
+		if l.process.ID == 0 && !clustertypes.Refuses(l.peer) {
 			n++
 		}
 	}
@@ -139,7 +139,7 @@ func (ps *peers) answeredLocked(l *link, a *answer) {
 // noteRefusalLocked marks a link's member as dead if its address refuses connections. That proves nothing
 // if the member is now reached over another link.
 func (ps *peers) noteRefusalLocked(l *link) {
-	l.refused = base.Refuses(l.peer)
+	l.refused = clustertypes.Refuses(l.peer)
 	if id := l.process.ID; l.refused && id != 0 && ps.byID[id] == l {
 		ps.dead[id] = true
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -19,9 +19,9 @@ import (
 func TestNoCallOvertakesADebt(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	clock := base.NewClock()
+	clock := clustertypes.NewClock()
 	alone := clustertest.View(t, nil, "a")
-	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, func() *base.View { return alone })
+	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, func() *clustertypes.View { return alone })
 	owner := NewOwner(OwnerOptions{Table: nodetable.New(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
 	once := &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}
 	var admitted atomic.Int64

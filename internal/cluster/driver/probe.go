@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -18,7 +18,7 @@ type probes struct {
 	*env
 	peers *peers
 
-	sessions map[ownership.ID]base.Peer
+	sessions map[ownership.ID]clustertypes.Peer
 	// next is when to look again, or 0 while no member needs a probe.
 	next ownership.Time
 }
@@ -53,7 +53,7 @@ func (p *probes) runIfDueLocked() {
 
 	wanted := p.unaccountedLocked()
 	settings := p.view.Load().Settings
-	maps.DeleteFunc(p.sessions, func(id ownership.ID, peer base.Peer) bool {
+	maps.DeleteFunc(p.sessions, func(id ownership.ID, peer clustertypes.Peer) bool {
 		if wanted[id] == nil {
 			peer.Close()
 		}
@@ -73,8 +73,8 @@ func (p *probes) runIfDueLocked() {
 			// This node has taken over the member's address, or has seen its process end.
 			p.peers.noteEndedLocked(m.Process)
 		case peer == nil:
-			p.sessions[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
-		case base.Refuses(peer):
+			p.sessions[id] = settings.Connect(clustertypes.Member{ID: m.Name, Address: m.Address, Role: clustertypes.RoleOwner})
+		case clustertypes.Refuses(peer):
 			// A firewall can refuse connections too, so this is no proof of an exit.
 			p.peers.dead[id] = true
 		default:

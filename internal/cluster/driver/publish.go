@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -58,7 +58,7 @@ func (d *Driver) reconfiguredLocked(r *routing) {
 	d.probes.scheduleLocked()
 	d.streams.forgetUnneededLocked(r)
 	d.noteTimeoutLocked()
-	base.Signal(d.chores)
+	clustertypes.Signal(d.chores)
 }
 
 // noteTimeoutLocked recomputes the result of [Driver.Timeout]. It is at least the lease for a cluster

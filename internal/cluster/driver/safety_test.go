@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/timing/tick"
@@ -32,7 +32,7 @@ func TestConservedCallWaitsForTheReplica(t *testing.T) {
 		c := b.counter(m.t, ownership.Conserved)
 		b.mustTake(m.t, c, 30)
 		m.split.Store(true)
-		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
+		if _, err := b.take(c, 1); !errors.Is(err, clustertypes.ErrNotKept) {
 			m.t.Errorf("without the replica: %v, want ErrNotKept", err)
 		}
 		time.Sleep(failover)
@@ -58,7 +58,7 @@ func TestDurableCallWaitsForTheReplicasDisk(t *testing.T) {
 			m.t.Errorf("the replica's disk has %d units, want 60", used)
 		}
 		a.disk.stalled.Store(true)
-		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
+		if _, err := b.take(c, 1); !errors.Is(err, clustertypes.ErrNotKept) {
 			m.t.Errorf("with the replica's disk stalled: %v, want ErrNotKept", err)
 		}
 	})
@@ -82,7 +82,7 @@ func TestHandoffIsExact(t *testing.T) {
 		var admitted int64
 		m.watch(func(from *meshNode, message *ownership.Message) {
 			if transfer, is := message.Body.(ownership.Transfer); is && transfer.Partition == c.partition() {
-				if _, err := from.take(c, 1); !base.IsElsewhere(err) {
+				if _, err := from.take(c, 1); !clustertypes.IsElsewhere(err) {
 					m.t.Errorf("a call after the transfer has left: %v, want a redirect", err)
 				}
 			}
@@ -113,7 +113,7 @@ func TestNoDecisionWithoutALease(t *testing.T) {
 			m.t.Errorf("got %+v and %v, want a share's decision", left[0], err)
 		}
 		call.Unpooled = true
-		if _, err := b.owner.Do(call, left); !base.IsElsewhere(err) {
+		if _, err := b.owner.Do(call, left); !clustertypes.IsElsewhere(err) {
 			m.t.Errorf("got %v, want a redirect", err)
 		}
 		call, left = c.call(0)

@@ -3,7 +3,7 @@ package driver
 import (
 	"runtime"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/overload/load"
 )
@@ -49,7 +49,7 @@ func (d *Driver) sendLocked() {
 
 	if d.confirmer.sendsLater {
 		d.confirmer.sendsLater = false
-		base.Signal(d.sendWanted)
+		clustertypes.Signal(d.sendWanted)
 		return
 	}
 	for id, s := range d.streams.outgoing {

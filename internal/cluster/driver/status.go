@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -22,7 +22,7 @@ func (d *Driver) Settled() bool {
 func (d *Driver) settledLocked() bool {
 	if d.machine == nil || d.yielded {
 		v := d.view.Load()
-		return v != nil && v.Role == base.RoleClient
+		return v != nil && v.Role == clustertypes.RoleClient
 	}
 	r := d.authorityLocked()
 	if r.Departure() != ownership.Staying || d.disk.stoodDownLocked(r) {

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
@@ -87,7 +87,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
-				d := New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
+				d := New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 1}), Clock: clustertypes.NewClock()})
 				defer d.Close()
 				s := d.streams.toLocked(ownership.Process{ID: 2, Instance: 1})
 				l := &link{peer: peer}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -13,7 +13,7 @@ import (
 func TestOnlyOneTickWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	const ticks = 5
-	d := New(Options{Clock: base.NewClock(), Table: nodetable.New(limiter.TableOptions{MaxKeys: 1})})
+	d := New(Options{Clock: clustertypes.NewClock(), Table: nodetable.New(limiter.TableOptions{MaxKeys: 1})})
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -24,7 +24,7 @@ func TestACallThatMissesARenewalOfTheLeaseTriesAgain(t *testing.T) {
 			c := b.counter(m.t, class)
 			call, _ := c.call(1)
 			_, err := b.owner.authorize(outdated, c.partition(), class, b.o.Clock.Now(), call)
-			if redirect, ok := errors.AsType[*base.ElsewhereError](err); !ok || redirect.Holder != "" {
+			if redirect, ok := errors.AsType[*clustertypes.ElsewhereError](err); !ok || redirect.Holder != "" {
 				m.t.Errorf("class %v: got %v, want a redirect that names no member", class, err)
 			}
 		}
@@ -43,7 +43,7 @@ func TestOnlyANewGapKeepsCallsWaiting(t *testing.T) {
 		call, results := a.counterWithGap(m.t).call(1)
 
 		_, err := a.owner.Do(call, results)
-		if redirect, ok := errors.AsType[*base.ElsewhereError](err); !ok || redirect.Holder != "" {
+		if redirect, ok := errors.AsType[*clustertypes.ElsewhereError](err); !ok || redirect.Holder != "" {
 			m.t.Errorf("a new gap: got %v, want a redirect that names no member", err)
 		}
 

@@ -3,7 +3,7 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
@@ -14,7 +14,7 @@ import (
 //
 // A conserved call that they do not confirm is undone. Any other call stays admitted, because its slot
 // is forgotten only if this node also crashes.
-func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
+func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) clustertypes.Kept {
 	d := o.driver
 	d.replicator.flushLocked(scope)
 	confirmed := d.confirmer.requestLocked(scope, p, class).kept()
@@ -52,7 +52,7 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 // may lack it, and would refund another call's.
 func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limiter.Result, at limiter.Instant) (undone bool) {
 	d := o.driver
-	if !base.Charged(call, results) {
+	if !clustertypes.Charged(call, results) {
 		return true
 	}
 
@@ -82,7 +82,7 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 }
 
 // bestEffort waits for a confirmation whose failure cannot undo the call.
-func bestEffort(confirmed base.Kept) base.Kept {
+func bestEffort(confirmed clustertypes.Kept) clustertypes.Kept {
 	return func(within time.Duration) error {
 		_ = confirmed(within)
 		return nil

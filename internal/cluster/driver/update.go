@@ -3,7 +3,7 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/internal/timing/tick"
@@ -56,7 +56,7 @@ func (d *Driver) replicateLocked() {
 
 	// Replication makes tables of its own, and nothing else tells the sweeper of those.
 	if flushed && len(d.holdings.ownTablesLocked()) > 0 {
-		base.Signal(d.chores)
+		clustertypes.Signal(d.chores)
 	}
 }
 
@@ -110,7 +110,7 @@ func (d *Driver) scheduleBacklogLocked() {
 	if partitions <= d.holdings.batchSizeLocked() {
 		d.holdings.runBacklogBatchLocked()
 	} else {
-		base.Signal(d.chores)
+		clustertypes.Signal(d.chores)
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -117,7 +117,7 @@ func codeConfig(c *coder, config *ownership.Config) {
 func codeIdentity(c *coder, i *ownership.Identity) {
 	codeProcess(c, &i.Process)
 	c.text(&i.Name)
-	c.require(i.ID != 0 && base.ValidID(i.Name))
+	c.require(i.ID != 0 && clustertypes.ValidID(i.Name))
 	c.text(&i.Zone)
 	c.text(&i.Address)
 }
@@ -140,7 +140,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	c.flag(&b.Grant)
 	optional(c, &b.Health, func(c *coder, h *ownership.Health) {
 		c.text(&h.Name)
-		c.require(base.ValidID(h.Name))
+		c.require(clustertypes.ValidID(h.Name))
 		c.text(&h.Zone)
 		c.text(&h.Address)
 		list(c, &h.Silent, number)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -89,7 +89,7 @@ func (d *Driver) yieldIfDueLocked() {
 	d.yielded = true
 	d.activeSince = 0
 	d.replaceMachineLocked()
-	v.Settings.SetRole(base.RoleClient)
+	v.Settings.SetRole(clustertypes.RoleClient)
 
 	wait := &vacancy{evictAfter: d.timing.EvictAfter, owners: owners}
 	d.running.Go(func() {
@@ -120,7 +120,7 @@ func (d *Driver) resumeLocked() {
 		"if those members had quotas, their checks are refused until one returns")
 	d.yielded = false
 	d.rings.assign(nil)
-	d.view.Load().Settings.SetRole(base.RoleOwner)
+	d.view.Load().Settings.SetRole(clustertypes.RoleOwner)
 }
 
 // AwaitYield waits until the members without a disk have handed their keys to those with one, if they

@@ -2,7 +2,7 @@ package fallback
 
 import (
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -32,7 +32,7 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 			// The counters have just been handed off, or the table is full. The next pass sends the call.
 			l.countLocked(subject, false, 1)
 			l.unapplied = append(l.unapplied, u)
-			base.Signal(l.wake)
+			clustertypes.Signal(l.wake)
 		}
 	}
 	l.replaceLocked(subject, &a, new(account))

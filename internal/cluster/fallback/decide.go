@@ -3,7 +3,7 @@ package fallback
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -37,7 +37,7 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 		return err
 	}
 	s.record(call, results, true)
-	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
+	if call.Op == limiter.Release || !slices.ContainsFunc(results, clustertypes.Denied) {
 		s.pending.recordSlots(call)
 	}
 	return nil

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/twogen"
+	"github.com/murmurate/murmurate/internal/base/boundedmap"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,7 +20,7 @@ const (
 // estimates holds recent answers of replicas for keys whose owners did not answer.
 type estimates struct {
 	mu        sync.Mutex
-	bySubject twogen.Map[limiter.Subject, estimate]
+	bySubject boundedmap.Map[limiter.Subject, estimate]
 }
 
 // estimate is what a replica has left of a key's limits. tags and left have an element for each limit.

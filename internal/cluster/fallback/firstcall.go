@@ -1,7 +1,7 @@
 package fallback
 
 import (
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -15,7 +15,7 @@ import (
 // even if the fraction is too small for it.
 func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
 	local, admits := reduceCall(call, f)
-	if call.Conserve || base.Durable(call) {
+	if call.Conserve || clustertypes.Durable(call) {
 		// The shares of these limits must never add up to more than the whole.
 		return doReduced(table, now, call, local, admits, results)
 	}

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -46,7 +46,7 @@ func (shape shareFlood) play(t *testing.T, a limiter.Algorithm, random *rand.Ran
 	maxKeys := 500 + random.IntN(500)
 	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys})
 	view := clustertest.View(t, nil, "a", "b", "c")
-	share := NewShare(table, base.NewClock(), func() *base.View { return view })
+	share := NewShare(table, clustertypes.NewClock(), func() *clustertypes.View { return view })
 
 	limit := limiter.Limit{Name: "l", Algorithm: a, Count: 120, Period: 24 * time.Hour}
 	if a == limiter.TokenBucket || a == limiter.LeakyBucket {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/invariants"
@@ -36,7 +36,7 @@ const (
 //     then as the calls that were made from that account.
 //   - The conserved counts are never negative, and never exceed the counts of all usage.
 type pendingUsage struct {
-	clock *base.Clock
+	clock *clustertypes.Clock
 	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
 
 	// mu guards the fields below. The atomic ones can be read without it.
@@ -58,7 +58,7 @@ type pendingUsage struct {
 	total atomic.Int64
 }
 
-func newPendingUsage(clock *base.Clock) *pendingUsage {
+func newPendingUsage(clock *clustertypes.Clock) *pendingUsage {
 	return &pendingUsage{
 		clock:    clock,
 		wake:     make(chan struct{}, 1),
@@ -88,7 +88,7 @@ func (l *pendingUsage) edit(subject limiter.Subject, change func(a *account, now
 
 	l.replaceLocked(subject, &before, &after)
 	if after.size() > 0 {
-		base.Signal(l.wake)
+		clustertypes.Signal(l.wake)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
@@ -31,7 +31,7 @@ func (s *Share) Pass(ctx context.Context, r reconcile.Sender) {
 	}
 
 	if s.pending.total.Load() > 0 {
-		base.Signal(s.pending.wake)
+		clustertypes.Signal(s.pending.wake)
 	}
 }
 

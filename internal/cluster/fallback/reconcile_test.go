@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -25,7 +25,7 @@ var (
 
 // owners is a Sender that decides all calls by one table, a round trip after they are sent.
 type owners struct {
-	clock *base.Clock
+	clock *clustertypes.Clock
 	table *limiter.Table
 	// fault returns the error of a call, and whether the table decides it all the same.
 	fault         func(*limiter.Call) (decided bool, err error)
@@ -167,12 +167,12 @@ func TestFailedPayment(t *testing.T) {
 		decided bool
 		err     error
 	}{
-		"not sent":    {err: base.ErrNotSent},
-		"no session":  {err: base.ErrNoSession},
-		"redirected":  {err: &base.ElsewhereError{}},
+		"not sent":    {err: clustertypes.ErrNotSent},
+		"no session":  {err: clustertypes.ErrNoSession},
+		"redirected":  {err: &clustertypes.ElsewhereError{}},
 		"call lost":   {err: errNoAnswer},
 		"answer lost": {decided: true, err: errNoAnswer},
-		"unconfirmed": {decided: true, err: base.ErrNotKept},
+		"unconfirmed": {decided: true, err: clustertypes.ErrNotKept},
 	} {
 		for _, conserve := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, conserve=%t", name, conserve), func(t *testing.T) {
@@ -306,7 +306,7 @@ func TestUnreachableOwnerDelaysNoOther(t *testing.T) {
 		reachable := f.spend(t, "c", 2*reconcile.BatchSize, false)
 		o := f.reconcile(t, 2*reconcile.Interval, func(call *limiter.Call) (bool, error) {
 			if f.view.OwnerID(call.Subject) == "b" {
-				return false, base.ErrNoSession
+				return false, clustertypes.ErrNoSession
 			}
 			return true, nil
 		})

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
@@ -18,7 +18,7 @@ func (l *pendingUsage) record(call *limiter.Call, results []limiter.Result, with
 		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
 	case call.Op == limiter.Pause:
 		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.pauseLocked(a, call, now) })
-	case call.Op == limiter.Settle || base.Charged(call, results):
+	case call.Op == limiter.Settle || clustertypes.Charged(call, results):
 		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.chargeLocked(a, call, now, withSlots) })
 	}
 }
@@ -153,7 +153,7 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 		s.undoUpdate(call, asked)
 		return
 	}
-	if !base.Charged(call, results) {
+	if !clustertypes.Charged(call, results) {
 		return
 	}
 

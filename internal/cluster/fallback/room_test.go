@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 func TestFloodLeavesRoomForOtherPendingUsage(t *testing.T) {
 	t.Parallel()
-	pending := newPendingUsage(base.NewClock())
+	pending := newPendingUsage(clustertypes.NewClock())
 	call, results := clustertest.Take(limiter.Subject{}, limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Burst: 5, Period: time.Hour})
 	results[0].Allowed = true
 	admit := func(group uint32) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -28,8 +28,8 @@ import (
 // applies to durable and conserved limits.
 type Share struct {
 	table *limiter.Table
-	clock *base.Clock
-	view  func() *base.View
+	clock *clustertypes.Clock
+	view  func() *clustertypes.View
 
 	pending *pendingUsage
 	outbox  outbox
@@ -45,7 +45,7 @@ type Share struct {
 }
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
-func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
+func NewShare(table *limiter.Table, clock *clustertypes.Clock, view func() *clustertypes.View) *Share {
 	s := &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock)}
 	s.outbox.numbers = reconcile.Numbers{Sender: token.RandomID[limiter.HoldID]().Hi}
 	return s
@@ -57,7 +57,7 @@ func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *
 // unsure means that the owner may have charged the call too.
 // What the share admits is charged to the owner either way; see [Share.Undo].
 //
-// Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,
+// Do returns [clustertypes.ErrNoOwner] if this node does not yet know how many nodes share the limit,
 // [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
 	f := s.fractionOf(call.Subject)
@@ -68,7 +68,7 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	case call.Op == limiter.Execute:
 		return s.execute(call, results)
 	case f.N == 0:
-		return base.ErrNoOwner
+		return clustertypes.ErrNoOwner
 	case call.Conserve && call.Op != limiter.Settle && slices.ContainsFunc(call.Charges, needsRoom):
 		// A settlement or a soft limit is never denied, so a share admits no more than the owner would.
 		// Any other call could exceed the limit.
@@ -174,7 +174,7 @@ func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))
-	ordinary := !call.Conserve && !base.Durable(call)
+	ordinary := !call.Conserve && !clustertypes.Durable(call)
 	for i, c := range call.Charges {
 		limits[i], admits[i] = c.Limit.Part(f.K, f.N)
 		if ordinary && isSmall(c.Limit) {

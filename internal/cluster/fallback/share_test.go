@@ -6,22 +6,22 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // shareFixture is the share of node "a", whose view the test sets.
 type shareFixture struct {
-	view  *base.View
+	view  *clustertypes.View
 	share *Share
 }
 
 func newShareFixture(t *testing.T, ids ...string) *shareFixture {
 	t.Helper()
 	f := &shareFixture{view: clustertest.View(t, nil, ids...)}
-	f.share = NewShare(nodetable.New(limiter.TableOptions{}), base.NewClock(), func() *base.View { return f.view })
+	f.share = NewShare(nodetable.New(limiter.TableOptions{}), clustertypes.NewClock(), func() *clustertypes.View { return f.view })
 	return f
 }
 
@@ -155,7 +155,7 @@ func TestShareCoolsDown(t *testing.T) {
 func TestClientsShareWithOwners(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, "b", "c") // a is a client
-	f.view.Role = base.RoleClient
+	f.view.Role = clustertypes.RoleClient
 	f.view.Clients = 3
 	call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(100))
 	if got := admitted(t, f.share, call, results, 100); got != 20 {
@@ -169,7 +169,7 @@ func TestNoShareWithoutOwners(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t)
 	call, results := clustertest.Take(limiter.Subject{Hi: 1}, clustertest.PerHour(100))
-	if err := f.share.Do(call, results, false); !errors.Is(err, base.ErrNoOwner) {
+	if err := f.share.Do(call, results, false); !errors.Is(err, clustertypes.ErrNoOwner) {
 		t.Errorf("error %v, results %+v", err, results)
 	}
 }

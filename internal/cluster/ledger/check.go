@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-var errOutdated = fmt.Errorf("%w: its sender has given up on the call", base.ErrNotKept)
+var errOutdated = fmt.Errorf("%w: its sender has given up on the call", clustertypes.ErrNotKept)
 
 // check decides a call that asks for units, or for whether there are some. It charges only the first attempt.
 func (d *draft) check() error {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
@@ -78,7 +78,7 @@ func (d *draft) conclude() *Pending {
 	return c
 }
 
-func (d *draft) admitted() bool { return !slices.ContainsFunc(d.results, base.Denied) }
+func (d *draft) admitted() bool { return !slices.ContainsFunc(d.results, clustertypes.Denied) }
 
 // hasUnstoredCalls reports whether the subject's counts include calls that may yet be rolled back.
 func (d *draft) hasUnstoredCalls() bool {

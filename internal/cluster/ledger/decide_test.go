@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -205,7 +205,7 @@ func TestFailedWriteRollsItsCallsBack(t *testing.T) {
 	failed := []*Pending{d.begin(d.settlement(check, 9)), d.begin(d.call(limiter.Reset, 1)), d.begin(d.call(limiter.Take, 7))}
 	d.write(errDeskFull)
 	for _, c := range failed {
-		if !errors.Is(c.Err, base.ErrInDoubt) || !errors.Is(c.Err, errDeskFull) {
+		if !errors.Is(c.Err, clustertypes.ErrInDoubt) || !errors.Is(c.Err, errDeskFull) {
 			t.Errorf("operation %d: %v", c.Call.Op, c.Err)
 		}
 	}

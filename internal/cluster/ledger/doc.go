@@ -22,6 +22,6 @@
 //   - Changes of owner: holding.go, version.go and merge.go, and sum.go for separate clusters.
 //   - Memory: sweep.go, evict.go and room.go.
 //
-// A call that fails with [base.ErrInDoubt] may have been applied, and a peek can show a call that
+// A call that fails with [clustertypes.ErrInDoubt] may have been applied, and a peek can show a call that
 // has not been answered yet.
 package ledger

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
@@ -182,11 +182,11 @@ func (m *Machine) failWhere(now limiter.Instant, p int, cause error, selects fun
 			continue
 		}
 		if c.denied {
-			m.finish(c, fmt.Errorf("%w: %w", base.ErrNotKept, cause))
+			m.finish(c, fmt.Errorf("%w: %w", clustertypes.ErrNotKept, cause))
 			continue
 		}
 		// Even a record that is rolled back can count, if a crash prevents the rollback.
-		m.finish(c, fmt.Errorf("%w: %w", base.ErrInDoubt, cause))
+		m.finish(c, fmt.Errorf("%w: %w", clustertypes.ErrInDoubt, cause))
 		if c.Call != nil && !slices.Contains(subjects, c.Call.Subject) {
 			subjects = append(subjects, c.Call.Subject)
 		}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -22,8 +22,8 @@ const (
 )
 
 var (
-	errNoStore = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
-	errClosed  = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+	errNoStore = fmt.Errorf("%w: the owner has no data directory", clustertypes.ErrNotKept)
+	errClosed  = fmt.Errorf("%w: the owner is shutting down", clustertypes.ErrNotKept)
 )
 
 // Runner runs a [Machine] on a node: it adds a lock, the clock and the disk. It is safe for concurrent use.
@@ -34,7 +34,7 @@ var (
 //   - At most one goroutine calls Store.Write.
 //   - The step that finishes a Pending closes its channel.
 type Runner struct {
-	clock *base.Clock
+	clock *clustertypes.Clock
 	store Store
 	// damaged is the result of Store.Load.
 	damaged bool
@@ -61,7 +61,7 @@ type Runner struct {
 }
 
 // Start is [Load] followed by [Runner.Start].
-func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
+func Start(o Options, store Store, clock *clustertypes.Clock) (*Runner, error) {
 	r, err := Load(store, clock)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
 }
 
 // Load reads the entries of store. A node whose store is nil replicates in memory, and decides no call.
-func Load(store Store, clock *base.Clock) (r *Runner, err error) {
+func Load(store Store, clock *clustertypes.Clock) (r *Runner, err error) {
 	r = &Runner{
 		clock: clock, store: store, machine: New(Options{Partitions: ring.Partitions}),
 		messages: make(chan struct{}, 1), hasEvents: make(chan struct{}, 1), hasIntents: make(chan struct{}, 1),
@@ -151,15 +151,15 @@ func (r *Runner) notifyLocked() {
 		}
 	}
 	if m.events.count > 0 {
-		base.Signal(r.hasEvents)
+		clustertypes.Signal(r.hasEvents)
 	}
 	if m.Intents() > 0 {
-		base.Signal(r.hasIntents)
+		clustertypes.Signal(r.hasIntents)
 	}
 	if len(m.outbox) > 0 {
 		wasSignaled := r.hasMessages.Swap(true)
 		if !wasSignaled {
-			base.Signal(r.messages)
+			clustertypes.Signal(r.messages)
 		}
 	}
 }

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // Do is [Machine.Decide]. It does not wait. If kept is not nil, the caller must call it and leave results
 // alone until it returns. They are the answer if it returns nil.
-func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error) {
 	c, err := r.decide(call, results)
 	switch {
 	case c != nil:
@@ -74,7 +74,7 @@ func (r *Runner) recycle(c *Pending) {
 
 // Commit runs a step that may make a record, such as [Machine.Edit]. It returns a function that waits
 // for the record, or nil if there is none.
-func (r *Runner) Commit(step func(*Machine, limiter.Instant) (*Pending, error)) (base.Kept, error) {
+func (r *Runner) Commit(step func(*Machine, limiter.Instant) (*Pending, error)) (clustertypes.Kept, error) {
 	c, err := r.start(step)
 	if c == nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (r *Runner) Commit(step func(*Machine, limiter.Instant) (*Pending, error)) 
 }
 
 // Sync returns a function that waits until all changes so far are on this node's disk.
-func (r *Runner) Sync() base.Kept {
+func (r *Runner) Sync() clustertypes.Kept {
 	c, err := r.start(func(m *Machine, _ limiter.Instant) (*Pending, error) { return m.Sync(), nil })
 	return func(within time.Duration) error {
 		switch {
@@ -91,9 +91,9 @@ func (r *Runner) Sync() base.Kept {
 			return err
 		case !c.wait(within):
 			r.timedOut(within)
-			return fmt.Errorf("%w: %w", base.ErrNotKept, errSlowDisk)
+			return fmt.Errorf("%w: %w", clustertypes.ErrNotKept, errSlowDisk)
 		case c.Err != nil:
-			return fmt.Errorf("%w: %w", base.ErrNotKept, c.Err)
+			return fmt.Errorf("%w: %w", clustertypes.ErrNotKept, c.Err)
 		}
 		return nil
 	}

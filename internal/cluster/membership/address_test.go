@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func TestCheckAddresses(t *testing.T) {
@@ -45,7 +45,7 @@ func TestCheckAddresses(t *testing.T) {
 
 func TestOptionsReportEveryError(t *testing.T) {
 	t.Parallel()
-	o := Options{ID: "a b", Role: base.RoleClient, GossipKey: make([]byte, 7), Version: strings.Repeat("v", 65)}
+	o := Options{ID: "a b", Role: clustertypes.RoleClient, GossipKey: make([]byte, 7), Version: strings.Repeat("v", 65)}
 	err := o.validate()
 	if err == nil {
 		t.Fatal("no error")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 const year = 365 * 24 * time.Hour
@@ -25,7 +25,7 @@ func clockIn1970(o *Options) { o.Incarnation = uint64(time.Minute) }
 func (c *testCluster) forgetVisitor(n *testNode, change ...func(*Options)) {
 	c.t.Helper()
 	visitor := c.start("visitor", 99, []string{gossipAt(n.host).String()}, change...)
-	c.await(5*time.Second, "the visitor joins", func() bool { return n.entryOf("visitor").state == base.StateActive })
+	c.await(5*time.Second, "the visitor joins", func() bool { return n.entryOf("visitor").state == clustertypes.StateActive })
 	visitor.leave()
 	c.await(5*time.Second, "the visitor leaves", func() bool { return n.entryOf("visitor").state.Gone() })
 	time.Sleep(tombstoneLife + time.Minute)
@@ -83,7 +83,7 @@ func TestWrongClockRemovesNoNewMember(t *testing.T) {
 	}
 }
 
-// unlistingCore is a base.Core whose configuration has never had any other member.
+// unlistingCore is a clustertypes.Core whose configuration has never had any other member.
 type unlistingCore struct{ droppingCore }
 
 func (unlistingCore) Omits(string) (omits, listedBefore bool) { return true, false }
@@ -91,7 +91,7 @@ func (unlistingCore) Omits(string) (omits, listedBefore bool) { return true, fal
 func TestNamesFromAnOldDiskGoAway(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		var stale []wireEntry
-		for i, state := range []base.State{base.StateActive, base.StateActive, base.StateActive, base.StateLeaving} {
+		for i, state := range []clustertypes.State{clustertypes.StateActive, clustertypes.StateActive, clustertypes.StateActive, clustertypes.StateLeaving} {
 			stale = append(stale, newEntry(fmt.Sprint("old", i), uint64(time.Now().Add(year).UnixNano()), state, 0))
 		}
 		n1 := c.start("n1", 1, nil)
@@ -145,8 +145,8 @@ func TestCrashedRunElsewhereReplacesNobody(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		ahead := n1.entryOf("n1").incarnation + uint64(year)
-		crashedMeta := meta{Member: base.Member{
-			ID: "n1", Incarnation: ahead, Address: "10.0.0.9:7382", Role: base.RoleOwner, State: base.StateActive,
+		crashedMeta := meta{Member: clustertypes.Member{
+			ID: "n1", Incarnation: ahead, Address: "10.0.0.9:7382", Role: clustertypes.RoleOwner, State: clustertypes.StateActive,
 		}}
 		crashed := &memberlist.Node{Name: "crashed", Addr: host(9).AsSlice(), Port: 7381, Meta: crashedMeta.encode()}
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -18,7 +18,7 @@ func (m *Membership) applyLocked(entries []wireEntry) error {
 	self := m.self
 	if own, ok := next.records[self.ID]; ok && m.mustReclaimLocked(own.entry) {
 		self.Incarnation = own.incarnation + 1
-		claim := wireEntry{id: self.ID, entry: entry{self.Incarnation, base.StateActive}}
+		claim := wireEntry{id: self.ID, entry: entry{self.Incarnation, clustertypes.StateActive}}
 		next, changed = next.merge([]wireEntry{claim}, now)
 	}
 	if !changed {
@@ -39,7 +39,7 @@ func (m *Membership) applyLocked(entries []wireEntry) error {
 	}
 	if self != m.self {
 		m.self = self
-		base.Signal(m.metaChanged)
+		clustertypes.Signal(m.metaChanged)
 	}
 	m.placement = next
 	m.ring = r
@@ -49,7 +49,7 @@ func (m *Membership) applyLocked(entries []wireEntry) error {
 
 	// The saver reads the published placement without the lock. If it woke any earlier, it could
 	// save the previous one and then sleep until the next change.
-	base.Signal(m.unsaved)
+	clustertypes.Signal(m.unsaved)
 	return nil
 }
 
@@ -63,13 +63,13 @@ func onlyIn(r, other *ring.Ring) []string {
 // clock was set back, or after an eviction during a network split. If the entry belongs to
 // another live node, it is a name conflict instead.
 func (m *Membership) mustReclaimLocked(own entry) bool {
-	if !m.isActiveOwnerLocked() || !own.supersedes(entry{m.self.Incarnation, base.StateActive}) {
+	if !m.isActiveOwnerLocked() || !own.supersedes(entry{m.self.Incarnation, clustertypes.StateActive}) {
 		return false
 	}
 	mayHoldEntry := func(b boot) bool {
 		return b.ID == m.self.ID && b.Incarnation >= own.incarnation && !m.isPreviousRun(b)
 	}
-	return own.state != base.StateActive || !slices.ContainsFunc(m.table.ownerBoots(), mayHoldEntry)
+	return own.state != clustertypes.StateActive || !slices.ContainsFunc(m.table.ownerBoots(), mayHoldEntry)
 }
 
 // Renew publishes this node's entry at a higher incarnation, which makes the other members
@@ -81,16 +81,16 @@ func (m *Membership) Renew() {
 		return
 	}
 	m.self.Incarnation++
-	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, clustertypes.StateActive}}}); err != nil {
 		m.log.Error("cannot renew this node's ring entry", "error", err)
 	}
-	base.Signal(m.metaChanged)
-	base.Signal(m.placementChanged)
+	clustertypes.Signal(m.metaChanged)
+	clustertypes.Signal(m.placementChanged)
 }
 
 // isActiveOwnerLocked reports whether this node claims partitions.
 func (m *Membership) isActiveOwnerLocked() bool {
-	return m.self.Role == base.RoleOwner && m.self.State == base.StateActive
+	return m.self.Role == clustertypes.RoleOwner && m.self.State == clustertypes.StateActive
 }
 
 // refresh updates the placement, the sessions and the View from the gossip table.
@@ -118,7 +118,7 @@ func (m *Membership) refreshLocked() (opened, ended []*session) {
 	var entries []wireEntry
 	for _, b := range boots {
 		// An owner's own metadata counts as a placement entry.
-		if b.Role == base.RoleOwner && b.State >= base.StateActive && b.State <= base.StateLeft {
+		if b.Role == clustertypes.RoleOwner && b.State >= clustertypes.StateActive && b.State <= clustertypes.StateLeft {
 			entries = append(entries, wireEntry{id: b.ID, entry: entry{b.Incarnation, b.State}})
 		}
 	}
@@ -151,7 +151,7 @@ func (m *Membership) stillExpectedLocked(boots []boot) func(boot) bool {
 	live := currentBoots(boots)
 	return func(b boot) bool {
 		_, replaced := live[b.ID]
-		return !replaced && b.ID != m.self.ID && m.placement.records[b.ID].state == base.StateActive
+		return !replaced && b.ID != m.self.ID && m.placement.records[b.ID].state == clustertypes.StateActive
 	}
 }
 
@@ -166,7 +166,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 		return
 	}
 	m.built = parts
-	v := &base.View{
+	v := &clustertypes.View{
 		Self: m.self.ID, Role: m.self.Role, Ring: parts.ring, Digest: parts.ring.Digest(),
 		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(), Ended: parts.ended,
 		AwaitsCluster: parts.awaits, Placement: parts.placement,
@@ -181,16 +181,16 @@ func (m *Membership) buildViewLocked(boots []boot) {
 // countClientsLocked returns the number of live members in the client role, including this node.
 func (m *Membership) countClientsLocked() int {
 	n := m.table.clientsExcept(m.self.ID)
-	if m.self.Role == base.RoleClient {
+	if m.self.Role == clustertypes.RoleClient {
 		n++
 	}
 	return n
 }
 
-// assign implements base.Settings.Assign. The core calls it from Options.Follow too, so it must not take mu.
+// assign implements clustertypes.Settings.Assign. The core calls it from Options.Follow too, so it must not take mu.
 func (m *Membership) assign(r *ring.Ring) {
 	if m.assigned.Swap(r) != r {
-		base.Signal(m.table.changed)
+		clustertypes.Signal(m.table.changed)
 	}
 }
 
@@ -208,7 +208,7 @@ func (m *Membership) visibleRingLocked() *ring.Ring {
 	case !m.progress.admitted:
 		// Another node may have this node's name, so it must not decide yet.
 		return m.rings.empty
-	case m.self.Role == base.RoleOwner && m.self.State >= base.StateLeaving && !m.progress.activated.IsZero() && len(m.ring.Members()) == 0:
+	case m.self.Role == clustertypes.RoleOwner && m.self.State >= clustertypes.StateLeaving && !m.progress.activated.IsZero() && len(m.ring.Members()) == 0:
 		// The last owner keeps its keys while it leaves, because no member can take them.
 		return m.rings.lone
 	}

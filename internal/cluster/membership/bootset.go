@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // bootSet holds boots by name and by member ID. Every node of a fleet handles every join, so a
@@ -72,7 +72,7 @@ func (s *bootSet) setBoots(id string, boots []*boot) {
 	if representsClient(boots) {
 		s.clients++
 	}
-	if slices.ContainsFunc(boots, func(b *boot) bool { return b.Role == base.RoleOwner }) {
+	if slices.ContainsFunc(boots, func(b *boot) bool { return b.Role == clustertypes.RoleOwner }) {
 		s.ownerIDs[id] = true
 	}
 	if note := representative(boots).note; !isBlank(note) {
@@ -103,5 +103,5 @@ func representative(boots []*boot) *boot {
 }
 
 func representsClient(boots []*boot) bool {
-	return len(boots) > 0 && representative(boots).Role == base.RoleClient
+	return len(boots) > 0 && representative(boots).Role == clustertypes.RoleClient
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func TestBootSetAgreesWithAMap(t *testing.T) {
@@ -18,9 +18,9 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 	model := make(map[string]boot)
 	for step := range uint64(2000) {
 		id := fmt.Sprint("n", random.IntN(6))
-		b := boot{name: fmt.Sprint(id, "/", random.IntN(3)), Member: base.Member{ID: id, Incarnation: step}}
-		b.Role = []base.Role{base.RoleOwner, base.RoleClient}[random.IntN(2)]
-		b.State = []base.State{base.StateJoining, base.StateActive}[random.IntN(2)]
+		b := boot{name: fmt.Sprint(id, "/", random.IntN(3)), Member: clustertypes.Member{ID: id, Incarnation: step}}
+		b.Role = []clustertypes.Role{clustertypes.RoleOwner, clustertypes.RoleClient}[random.IntN(2)]
+		b.State = []clustertypes.State{clustertypes.StateJoining, clustertypes.StateActive}[random.IntN(2)]
 		b.note = []string{"", "\x00\x00", "\x00a", "b\x00"}[random.IntN(4)]
 		if random.IntN(2) == 0 {
 			table.live.put(b)
@@ -38,14 +38,14 @@ func TestBootSetAgreesWithAMap(t *testing.T) {
 		notes := make(map[string]string)
 		owners := currentBoots(table.ownerBoots())
 		for id, current := range currentBoots(want) {
-			if current.Role == base.RoleClient && id != "n0" {
+			if current.Role == clustertypes.RoleClient && id != "n0" {
 				clients++
 			}
 			if strings.ContainsAny(current.note, "ab") && id != "n0" {
 				notes[id] = current.note
 			}
 			got, listed := owners[id]
-			if (listed || current.Role == base.RoleOwner) && got != current {
+			if (listed || current.Role == clustertypes.RoleOwner) && got != current {
 				t.Fatalf("step %d: %v represents %s, want %v", step, got, id, current)
 			}
 		}
@@ -64,17 +64,17 @@ func BenchmarkClientJoin(b *testing.B) {
 	for _, size := range []int{25, 1000} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			table := newGossipTable("self")
-			add := func(id string, role base.Role) {
-				table.live.put(boot{name: id, note: "\x00", Member: base.Member{ID: id, Role: role}})
+			add := func(id string, role clustertypes.Role) {
+				table.live.put(boot{name: id, note: "\x00", Member: clustertypes.Member{ID: id, Role: role}})
 			}
 			for i := range 5 {
-				add(fmt.Sprint("owner", i), base.RoleOwner)
+				add(fmt.Sprint("owner", i), clustertypes.RoleOwner)
 			}
 			for i := range size {
-				add(fmt.Sprint("client", i), base.RoleClient)
+				add(fmt.Sprint("client", i), clustertypes.RoleClient)
 			}
 			for b.Loop() {
-				add("client5", base.RoleClient)
+				add("client5", clustertypes.RoleClient)
 				table.notesExcept("self")
 				table.ownerBoots()
 			}
@@ -88,7 +88,7 @@ func addClients(m *Membership, count int) (seeds []target) {
 	defer m.table.mu.Unlock()
 	for i := range count {
 		b := boot{name: fmt.Sprint(i), gossip: fmt.Sprintf("10.9.0.%d:7381", i)}
-		b.Member = base.Member{ID: b.name, Role: base.RoleClient, State: base.StateActive}
+		b.Member = clustertypes.Member{ID: b.name, Role: clustertypes.RoleClient, State: clustertypes.StateActive}
 		m.table.live.put(b)
 		seeds = append(seeds, target{addr: b.gossip})
 	}
@@ -108,7 +108,7 @@ func TestSeedsThatAreKnownClientsAreThinned(t *testing.T) {
 
 func TestManyClientsTakeTurnsToContactAMissingSeed(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
-		n := c.start("n1", 1, []string{"10.9.1.1:7381"}, func(o *Options) { o.Role = base.RoleClient })
+		n := c.start("n1", 1, []string{"10.9.1.1:7381"}, func(o *Options) { o.Role = clustertypes.RoleClient })
 		const rounds = 1000
 		contacts := func() (count int) {
 			for range rounds {

@@ -2,7 +2,7 @@
 //
 // [Start] joins memberlist gossip through the seeds. When a member appears, restarts
 // or leaves, the [Membership] merges that into the placement (the announced
-// owners), opens or closes the session to it, and publishes a new [base.View].
+// owners), opens or closes the session to it, and publishes a new [clustertypes.View].
 // It also detects name conflicts, evicts members that stay unreachable, and reports
 // readiness. A node whose peers reject its changed settings ([Change]) does not become ready.
 //

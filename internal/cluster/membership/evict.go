@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // gossipDelay is the time allowed for gossip to tell every node of a new process.
@@ -15,9 +15,9 @@ const gossipDelay = 2 * time.Second
 
 // Errors returned by [Membership.Evict].
 var (
-	ErrNoMember    = base.ErrNoMember
-	ErrMemberAlive = base.ErrMemberAlive
-	ErrMinority    = base.ErrMinority
+	ErrNoMember    = clustertypes.ErrNoMember
+	ErrMemberAlive = clustertypes.ErrMemberAlive
+	ErrMinority    = clustertypes.ErrMinority
 )
 
 // absences tracks how long other owners have been unreachable from this node.
@@ -68,7 +68,7 @@ func majority(some, all int) bool { return 2*some > all }
 // applyCoreEvictionsLocked evicts from the placement the unreachable members that the ownership
 // protocol (core) no longer lists. A member that it never listed may belong to a cluster that
 // has yet to merge, and is kept for EvictAfter.
-func (m *Membership) applyCoreEvictionsLocked(core base.Core, now time.Time) {
+func (m *Membership) applyCoreEvictionsLocked(core clustertypes.Core, now time.Time) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
 		if m.seemsAliveLocked(id, now) {
@@ -97,7 +97,7 @@ func (m *Membership) seemsAliveLocked(id string, now time.Time) bool {
 		return true
 	}
 	s := m.sessions.byID[id]
-	lost := s != nil && s.reached == m.placement.records[id].incarnation && base.Refuses(s.peer)
+	lost := s != nil && s.reached == m.placement.records[id].incarnation && clustertypes.Refuses(s.peer)
 
 	// A restarted member's entry can arrive over a session before gossip lists its new process. The
 	// core has then evicted the previous process, not this one.
@@ -137,7 +137,7 @@ func (m *Membership) evictAbsentLocked(now time.Time) {
 func (m *Membership) overdueLeaversLocked(now time.Time) (gone []string) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
-		if m.placement.records[id].state != base.StateLeaving || m.reachesLocked(id) || m.aliveInGossipLocked(id) {
+		if m.placement.records[id].state != clustertypes.StateLeaving || m.reachesLocked(id) || m.aliveInGossipLocked(id) {
 			continue
 		}
 		since[id] = now
@@ -172,10 +172,10 @@ func (m *Membership) aliveInGossipLocked(id string) bool {
 // evictLocked marks a member as evicted in the placement, and pushes that to other owners.
 func (m *Membership) evictLocked(id string) error {
 	own := m.placement.records[id]
-	if err := m.applyLocked([]wireEntry{{id: id, entry: entry{own.incarnation, base.StateEvicted}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: id, entry: entry{own.incarnation, clustertypes.StateEvicted}}}); err != nil {
 		return err
 	}
-	base.Signal(m.placementChanged)
+	clustertypes.Signal(m.placementChanged)
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (m *Membership) checkEvictable(id string, force bool) error {
 	case !slices.Contains(m.placement.holders(""), id):
 		return fmt.Errorf("%w: %q", ErrNoMember, id)
 	case id == m.self.ID || m.reachesLocked(id) || m.aliveInGossipLocked(id):
-		return base.MemberAlive(id)
+		return clustertypes.MemberAlive(id)
 	case !force && 2*(owners-absent) < owners:
 		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use --force if the others are gone for good",
 			ErrMinority, owners-absent, owners)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/timing"
 )
@@ -59,7 +59,7 @@ func TestDeadMemberLosesItsPlace(t *testing.T) {
 			return n1.owners() == "n1 n2 n3" && n2.owners() == "n1 n2 n3"
 		})
 		c.await(5*time.Second, "the others have its place", formed("n1 n2", n1, n2))
-		if got := n1.entryOf("n3").state; got != base.StateEvicted {
+		if got := n1.entryOf("n3").state; got != clustertypes.StateEvicted {
 			t.Errorf("n3 is %v", got)
 		}
 		back := c.start("n3", 3, seedsOn(1, 2))

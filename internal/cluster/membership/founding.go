@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // blockedAfter is how long an active owner may be outside a cluster before it blames a port.
@@ -15,17 +15,17 @@ const blockedAfter = 2 * time.Second
 // noteOutsideLocked asks the core whether this owner is in a cluster, and gossips a change.
 func (m *Membership) noteOutsideLocked() {
 	core := m.core.Load()
-	outside := core != nil && m.self.Role == base.RoleOwner && !(*core).InCluster()
+	outside := core != nil && m.self.Role == clustertypes.RoleOwner && !(*core).InCluster()
 	if outside != m.outside {
 		m.outside = outside
-		base.Signal(m.metaChanged)
+		clustertypes.Signal(m.metaChanged)
 	}
 }
 
 // bringsClusterLocked reports whether this node must wait for b instead of founding a cluster: b is in
 // one, or will found one because its name sorts first.
 func (m *Membership) bringsClusterLocked(b boot) bool {
-	if b.ID == m.self.ID || b.Role != base.RoleOwner || b.State >= base.StateLeaving {
+	if b.ID == m.self.ID || b.Role != clustertypes.RoleOwner || b.State >= clustertypes.StateLeaving {
 		return false
 	}
 	return !b.outside || b.ID < m.self.ID

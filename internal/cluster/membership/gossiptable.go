@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // boot is one run of a node, as gossip knows it.
@@ -23,7 +23,7 @@ type boot struct {
 	note string
 	// outside is its Membership.outside.
 	outside bool
-	base.Member
+	clustertypes.Member
 }
 
 // gossipTable is a copy of memberlist's members, without this node. The copy is needed because
@@ -70,8 +70,8 @@ func (t *gossipTable) NotifyLeave(n *memberlist.Node) {
 	if b, ok := t.live.remove(n.Name); ok {
 		t.lost[n.Name] = b
 		t.gone = append(t.gone, b)
-		base.Signal(t.changed)
-		base.Signal(t.losses)
+		clustertypes.Signal(t.changed)
+		clustertypes.Signal(t.losses)
 	}
 }
 
@@ -88,7 +88,7 @@ func (t *gossipTable) put(n *memberlist.Node) {
 	defer t.mu.Unlock()
 	delete(t.lost, n.Name)
 	t.live.put(boot{name: strings.Clone(n.Name), gossip: n.Address(), config: m.config, note: m.note, outside: m.outside, Member: m.Member})
-	base.Signal(t.changed)
+	clustertypes.Signal(t.changed)
 }
 
 // boots returns the live boots in a stable order. The caller must not change the slice.
@@ -120,7 +120,7 @@ func (t *gossipTable) ownerBoots() []boot {
 		addNamesakes(id)
 	}
 	for _, b := range t.lost {
-		if b.Role == base.RoleOwner {
+		if b.Role == clustertypes.RoleOwner {
 			addNamesakes(b.ID)
 		}
 	}
@@ -128,12 +128,12 @@ func (t *gossipTable) ownerBoots() []boot {
 }
 
 // client returns the live member with that ID, if it has the client role.
-func (t *gossipTable) client(id string) (base.Member, bool) {
+func (t *gossipTable) client(id string) (clustertypes.Member, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	boots := t.live.byID[id]
 	if !representsClient(boots) {
-		return base.Member{}, false
+		return clustertypes.Member{}, false
 	}
 	return representative(boots).Member, true
 }
@@ -209,8 +209,8 @@ func currentBoots(boots []boot) map[string]boot {
 // outranks reports whether b rather than o represents their ID. A boot that is still joining
 // loses, so that a new node with a name in use disrupts nothing. Otherwise the newer one wins.
 func (b boot) outranks(o boot) bool {
-	bj := b.State == base.StateJoining
-	oj := o.State == base.StateJoining
+	bj := b.State == clustertypes.StateJoining
+	oj := o.State == clustertypes.StateJoining
 	if bj != oj {
 		return oj
 	}

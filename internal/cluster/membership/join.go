@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
@@ -57,7 +57,7 @@ func (m *Membership) markContacted() {
 		m.progress.firstContact = time.Now()
 	}
 	m.mu.Unlock()
-	base.Signal(m.table.changed)
+	clustertypes.Signal(m.table.changed)
 }
 
 // activateIfSeedless makes a node without seeds a ready cluster of one. A node with changed
@@ -85,7 +85,7 @@ func (m *Membership) OwnersKnown() <-chan struct{} { return m.ownersKnown }
 // noteOwnersLocked closes ownersKnown once this node has been admitted, and knows an owner or is a
 // client. It also does so if the node is rejected, so that it can report that.
 func (m *Membership) noteOwnersLocked() {
-	known := len(m.view.Load().Announced()) > 0 || m.self.Role == base.RoleClient
+	known := len(m.view.Load().Announced()) > 0 || m.self.Role == clustertypes.RoleClient
 	if (m.progress.admitted && known) || m.rejectionLocked() != "" {
 		m.ownersOnce.Do(func() { close(m.ownersKnown) })
 	}
@@ -116,7 +116,7 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := &m.progress
-	if p.failed || m.self.State >= base.StateLeaving {
+	if p.failed || m.self.State >= clustertypes.StateLeaving {
 		return readyTick
 	}
 	m.placement.sweep(now)
@@ -127,7 +127,7 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	}
 	for _, b := range m.sessions.newlyDown() {
 		m.startSearchLocked(ctx, b, now)
-		base.Signal(m.table.changed) // the session may have been kept open for a boot that gossip declared dead
+		clustertypes.Signal(m.table.changed) // the session may have been kept open for a boot that gossip declared dead
 	}
 	if !m.checkNameConflictLocked(now, boots) {
 		return joiningTick
@@ -176,7 +176,7 @@ var viewHashSeed = maphash.MakeSeed()
 // it is still in the ring from its previous run, or the view has settled or timed out.
 func (m *Membership) mayActivateLocked(now time.Time) bool {
 	return !m.progress.contacted ||
-		m.placement.records[m.self.ID].state == base.StateActive ||
+		m.placement.records[m.self.ID].state == clustertypes.StateActive ||
 		m.progress.sameTicks >= settledTicks ||
 		now.Sub(m.progress.firstContact) >= viewTimeout
 }
@@ -187,14 +187,14 @@ func (m *Membership) activateLocked(now time.Time) {
 	if own, ok := m.placement.records[m.self.ID]; ok && own.incarnation >= m.self.Incarnation {
 		m.self.Incarnation = own.incarnation + 1
 	}
-	m.self.State = base.StateActive
+	m.self.State = clustertypes.StateActive
 	m.progress.activated = now
 	m.progress.sameTicks = 0
-	base.Signal(m.metaChanged)
-	if m.self.Role != base.RoleOwner {
+	clustertypes.Signal(m.metaChanged)
+	if m.self.Role != clustertypes.RoleOwner {
 		return
 	}
-	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, clustertypes.StateActive}}}); err != nil {
 		m.log.Error("cannot join the ring", "error", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func TestJoinEndsWhileTheViewKeepsChanging(t *testing.T) {
@@ -50,7 +50,7 @@ func TestSilentSeedsHideNoLiveOne(t *testing.T) {
 	})
 }
 
-// droppingCore is a base.Core that has dropped the member of its name.
+// droppingCore is a clustertypes.Core that has dropped the member of its name.
 type droppingCore string
 
 func (droppingCore) Evict(string, bool) error { return nil }
@@ -94,7 +94,7 @@ func TestDroppedNameThatHasJustRestartedStays(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, _, _ := c.three()
 		n1.settings.Attach(droppingCore("n4"))
-		announced := entry{1, base.StateActive}
+		announced := entry{1, clustertypes.StateActive}
 		if err := n1.Merge(encodePlacement(1, []wireEntry{{id: "n4", entry: announced}})); err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +115,7 @@ func TestJoinIsNotRelayed(t *testing.T) {
 		c.start("n3", 3, seedsOn(1))
 		time.Sleep(joiningTick)
 		// A session brings the new owner's entry before gossip does.
-		if err := n1.Merge(encodePlacement(1, []wireEntry{{id: "n3", entry: entry{1, base.StateActive}}})); err != nil {
+		if err := n1.Merge(encodePlacement(1, []wireEntry{{id: "n3", entry: entry{1, clustertypes.StateActive}}})); err != nil {
 			c.t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -190,7 +190,7 @@ func TestRefusesANodeOfRelease03(t *testing.T) {
 		config := gossipConfig(&n1.o, "old.abcdefghijkl", addresses{bind: at, advertise: at}, transport)
 		config.Delegate = fixedMeta{delegate{n1.Membership}, meta{
 			protocols: [2]uint8{3, 3}, shared: 1,
-			Member: base.Member{ID: "old", Incarnation: 1, Address: "10.0.0.2:7382", Role: base.RoleOwner, State: base.StateActive},
+			Member: clustertypes.Member{ID: "old", Incarnation: 1, Address: "10.0.0.2:7382", Role: clustertypes.RoleOwner, State: clustertypes.StateActive},
 		}}
 		old, err := memberlist.Create(config)
 		if err != nil {
@@ -204,7 +204,7 @@ func TestRefusesANodeOfRelease03(t *testing.T) {
 }
 
 // incompatibleSession is a session to a node of release 0.4 or 0.5.
-type incompatibleSession struct{ base.Peer }
+type incompatibleSession struct{ clustertypes.Peer }
 
 func (incompatibleSession) Reachable() bool    { return false }
 func (incompatibleSession) Incompatible() bool { return true }
@@ -214,7 +214,7 @@ func TestReadinessNamesANodeOfAnOldRelease(t *testing.T) {
 		c.start("old", 1, nil)
 		n := c.start("new", 2, seedsOn(1), func(o *Options) {
 			connect := o.Connect
-			o.Connect = func(m base.Member) base.Peer { return incompatibleSession{connect(m)} }
+			o.Connect = func(m clustertypes.Member) clustertypes.Peer { return incompatibleSession{connect(m)} }
 		})
 		const advice = "old runs a release too far from this node's: if that is 0.5 or earlier, upgrade all nodes through the releases up to 0.6 first"
 		c.await(time.Second, "the new node says how to upgrade", func() bool {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // knownOwners is where this node last saw the other owners. It is kept across restarts, as JSON, so that
@@ -38,7 +38,7 @@ func (m *Membership) updateKnownLocked(boots []boot) {
 	if m.o.SaveKnown == nil {
 		return
 	}
-	if m.self.State >= base.StateLeaving {
+	if m.self.State >= clustertypes.StateLeaving {
 		return // nodes that stop together would see each other leave, and forget each other
 	}
 	if !m.progress.contacted {
@@ -52,7 +52,7 @@ func (m *Membership) updateKnownLocked(boots []boot) {
 		}
 	}
 	for id, b := range currentBoots(boots) {
-		if id != m.self.ID && b.Role == base.RoleOwner && b.State < base.StateLeaving {
+		if id != m.self.ID && b.Role == clustertypes.RoleOwner && b.State < clustertypes.StateLeaving {
 			next[id] = knownOwner{Boot: b.name, Gossip: b.gossip}
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // Timeouts for the steps of leaving.
@@ -18,7 +18,7 @@ const (
 // owns nothing, but can still forward calls. Drain returns once the reachable members have
 // been notified, or with ctx's error. It is idempotent.
 func (m *Membership) Drain(ctx context.Context) error {
-	if !m.retire(base.StateLeaving) {
+	if !m.retire(clustertypes.StateLeaving) {
 		return nil
 	}
 	m.broadcastState(ctx)
@@ -33,7 +33,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 		_ = m.Drain(ctx) // ctx's error is checked below
 		// A node that still has counters on its disk stays in the placement as
 		// StateLeaving, so that the others know about them.
-		if !m.o.Keeps() && m.retire(base.StateLeft) {
+		if !m.o.Keeps() && m.retire(clustertypes.StateLeft) {
 			m.broadcastState(ctx)
 		}
 		m.leaveGossip(ctx)
@@ -45,7 +45,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 
 // retire advances this node to StateLeaving or StateLeft. It reports whether the node had been
 // active and its state changed, in which case the others must be notified.
-func (m *Membership) retire(to base.State) bool {
+func (m *Membership) retire(to clustertypes.State) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.progress.ready = false
@@ -54,10 +54,10 @@ func (m *Membership) retire(to base.State) bool {
 	}
 	m.self.State = to // this also keeps a joining node from becoming active
 	if m.progress.activated.IsZero() {
-		base.Signal(m.metaChanged)
+		clustertypes.Signal(m.metaChanged)
 		return false
 	}
-	if m.self.Role == base.RoleClient {
+	if m.self.Role == clustertypes.RoleClient {
 		return true
 	}
 	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {

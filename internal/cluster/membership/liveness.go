@@ -11,7 +11,7 @@ import (
 // gossip port has refused a connection. Every takeover from an exited member waits that long.
 const pingGrace = 5 * time.Millisecond
 
-// answersGossip implements base.Settings.AnswersGossip.
+// answersGossip implements clustertypes.Settings.AnswersGossip.
 func (m *Membership) answersGossip(ctx context.Context, id, peerAddress string) bool {
 	b, listed := currentBoots(m.table.ownerBoots())[id]
 	if !listed || b.Address != peerAddress {

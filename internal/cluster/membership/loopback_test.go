@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/socketerr"
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -18,7 +18,7 @@ import (
 func loopbackOptions(id string, join ...string) Options {
 	return Options{
 		ID: id, GossipAddress: "127.0.0.1:0", PeerAddress: "127.0.0.1:1", Join: join, Label: "loopback", GossipKey: testKeys[0],
-		Connect: func(base.Member) base.Peer { return &clustertest.Peer{} },
+		Connect: func(clustertypes.Member) clustertypes.Peer { return &clustertest.Peer{} },
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -56,25 +56,25 @@ type Membership struct {
 	leaveOnce  sync.Once
 	leaveErr   error
 
-	view     atomic.Pointer[base.View]
-	settings *base.Settings
+	view     atomic.Pointer[clustertypes.View]
+	settings *clustertypes.Settings
 	// published equals placement. Sessions read it without mu, or all of them would fall silent
 	// while a ring is built.
 	published atomic.Pointer[placement]
 	// waiting holds the entries of the calls of Merge that wait for mu.
 	waiting entryQueue
 	// core is the ownership core, or nil until one is attached.
-	core atomic.Pointer[base.Core]
+	core atomic.Pointer[clustertypes.Core]
 	// assigned is the ring of the core's configuration, or nil.
 	assigned atomic.Pointer[ring.Ring]
 	// wantedRole is the role that the core has asked for, until this node takes it.
-	wantedRole atomic.Pointer[base.Role]
+	wantedRole atomic.Pointer[clustertypes.Role]
 	// rings are the fixed rings with no member and with only this node.
 	rings struct{ empty, lone *ring.Ring }
 
 	// mu guards the fields below. memberlist is never called while it is held.
 	mu        sync.Mutex
-	self      base.Member
+	self      clustertypes.Member
 	placement placement
 	ring      *ring.Ring
 	sessions  sessions
@@ -100,7 +100,7 @@ type Membership struct {
 
 // viewParts are the inputs of a View. A new View is built when they change.
 type viewParts struct {
-	role      base.Role
+	role      clustertypes.Role
 	ring      *ring.Ring
 	placement *ring.Ring
 	epoch     uint64
@@ -193,9 +193,9 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		metaChanged:      make(chan struct{}, 1),
 		placementChanged: make(chan struct{}, 1),
 		unsaved:          make(chan struct{}, 1),
-		self: base.Member{
+		self: clustertypes.Member{
 			ID: o.ID, Incarnation: o.Incarnation, Address: o.PeerAddress,
-			Role: o.Role, State: base.StateJoining, Version: o.Version,
+			Role: o.Role, State: clustertypes.StateJoining, Version: o.Version,
 		},
 		ring:     empty,
 		config:   o.ConfigDigest,
@@ -212,9 +212,9 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 	if o.Change != nil {
 		m.trial = new(trial)
 	}
-	m.settings = &base.Settings{
+	m.settings = &clustertypes.Settings{
 		Shared: o.Shared, EvictAfter: evictAfterSet, Address: o.PeerAddress, Connect: o.Connect,
-		Attach:        func(c base.Core) { m.core.Store(&c) },
+		Attach:        func(c clustertypes.Core) { m.core.Store(&c) },
 		Assign:        m.assign,
 		SetRole:       m.setRole,
 		AnswersGossip: m.answersGossip,
@@ -252,7 +252,7 @@ func (m *Membership) startGossip(transport memberlist.Transport) error {
 }
 
 // View returns the current view of the cluster, which is never nil.
-func (m *Membership) View() *base.View { return m.view.Load() }
+func (m *Membership) View() *clustertypes.View { return m.view.Load() }
 
 // Digest returns a hash of the placement. Nodes with equal digests know the same incarnations
 // of the same owners.

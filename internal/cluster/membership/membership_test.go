@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -31,7 +31,7 @@ func TestThreeNodesForm(t *testing.T) {
 		owned := 0.0
 		for _, s := range n1.Members() {
 			owned += s.Owned
-			if !s.Reachable || !s.Placed || s.State != base.StateActive || s.Version != "test" {
+			if !s.Reachable || !s.Placed || s.State != clustertypes.StateActive || s.Version != "test" {
 				t.Errorf("n1 lists %+v", s)
 			}
 		}
@@ -47,7 +47,7 @@ func TestLeaveAfterCloseKeepsThePlace(t *testing.T) {
 		n := c.start("n1", 1, nil)
 		n.Close()
 		_ = n.Leave(c.t.Context())
-		if s := n.Members()[0]; s.State != base.StateActive || !s.Placed {
+		if s := n.Members()[0]; s.State != clustertypes.StateActive || !s.Placed {
 			t.Errorf("lists itself as %+v", s)
 		}
 	})
@@ -131,7 +131,7 @@ func TestRestartKeepsThePlace(t *testing.T) {
 				c.await(2*time.Second, "n1 and n3 have a session to it", func() bool {
 					return n1.reaches("n2") && n3.reaches("n2")
 				})
-				if after := n1.entryOf("n2"); !after.supersedes(before) || after.state != base.StateActive {
+				if after := n1.entryOf("n2"); !after.supersedes(before) || after.state != clustertypes.StateActive {
 					t.Errorf("entry %+v became %+v", before, after)
 				}
 				c.always(time.Minute, "no partition has moved", func() bool {
@@ -162,7 +162,7 @@ func TestGracefulLeave(t *testing.T) {
 			t.Errorf("leaving took %v", took)
 		}
 		c.await(100*time.Millisecond, "the others have its partitions", formed("n1 n3", n1, n3))
-		if got := n1.entryOf("n2").state; got != base.StateLeft {
+		if got := n1.entryOf("n2").state; got != clustertypes.StateLeft {
 			t.Errorf("n2 is %v", got)
 		}
 		c.await(time.Second, "its sessions end", func() bool { return n1.sessions.open() == 1 && n3.sessions.open() == 1 })
@@ -214,7 +214,7 @@ func TestLongPartitionHeals(t *testing.T) {
 func TestEvictedNodeReclaimsItsEntry(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		for _, state := range []base.State{base.StateLeft, base.StateEvicted} {
+		for _, state := range []clustertypes.State{clustertypes.StateLeft, clustertypes.StateEvicted} {
 			own := n2.entryOf("n2")
 			verdict := wireEntry{id: "n2", entry: entry{own.incarnation, state}}
 			if err := n1.Merge(encodePlacement(1, []wireEntry{verdict})); err != nil {
@@ -234,7 +234,7 @@ func TestEvictedNodeReclaimsItsEntry(t *testing.T) {
 func TestPlacementChangesAreRelayed(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		absent := wireEntry{id: "absent", entry: entry{1, base.StateActive}}
+		absent := wireEntry{id: "absent", entry: entry{1, clustertypes.StateActive}}
 		if err := n1.Merge(encodePlacement(1, []wireEntry{absent})); err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ func TestMergeOfGarbageChangesNothing(t *testing.T) {
 		state := n.State()
 		full := make([]wireEntry, maxPlacement)
 		for i := range full {
-			full[i] = wireEntry{id: fmt.Sprintf("x%05d", i), entry: entry{1, base.StateLeft}}
+			full[i] = wireEntry{id: fmt.Sprintf("x%05d", i), entry: entry{1, clustertypes.StateLeft}}
 		}
 		for name, b := range map[string][]byte{
 			"nothing":               nil,
@@ -271,7 +271,7 @@ func TestMergeOfGarbageChangesNothing(t *testing.T) {
 func activeMembers(n int) []wireEntry {
 	members := make([]wireEntry, n)
 	for i := range members {
-		members[i] = wireEntry{id: fmt.Sprintf("m%05d", i), entry: entry{1, base.StateActive}}
+		members[i] = wireEntry{id: fmt.Sprintf("m%05d", i), entry: entry{1, clustertypes.StateActive}}
 	}
 	return members
 }
@@ -304,7 +304,7 @@ func TestChangesMergeAfterANetworkSplit(t *testing.T) {
 func TestClientNeverOwns(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		client := c.start("app", 4, seedsOn(1), func(o *Options) { o.Role = base.RoleClient })
+		client := c.start("app", 4, seedsOn(1), func(o *Options) { o.Role = clustertypes.RoleClient })
 		c.await(5*time.Second, "the client is ready", formed("n1 n2 n3", client))
 		c.await(2*time.Second, "everybody counts it", func() bool {
 			return n1.View().Clients == 1 && n2.View().Clients == 1 && n3.View().Clients == 1 && client.View().Clients == 1

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // MemberStatus is what this node knows of one member.
 type MemberStatus struct {
-	base.Member
+	clustertypes.Member
 	// Reachable is set if this node's session to the member is up. It is always set for this
 	// node, and never for other clients, because no sessions are opened to clients.
 	Reachable bool
@@ -26,11 +26,11 @@ func (m *Membership) Members() []MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	owning := m.View().Ring
-	known := make(map[string]base.Member)
+	known := make(map[string]clustertypes.Member)
 	for id, r := range m.placement.records {
-		exitedWithKeys := r.state == base.StateLeaving && owning.Index(id) >= 0
-		if r.state == base.StateActive || exitedWithKeys {
-			known[id] = base.Member{ID: id, Incarnation: r.incarnation, Role: base.RoleOwner, State: r.state}
+		exitedWithKeys := r.state == clustertypes.StateLeaving && owning.Index(id) >= 0
+		if r.state == clustertypes.StateActive || exitedWithKeys {
+			known[id] = clustertypes.Member{ID: id, Incarnation: r.incarnation, Role: clustertypes.RoleOwner, State: r.state}
 		}
 	}
 	for id, b := range currentBoots(m.table.lostBoots()) {
@@ -57,4 +57,4 @@ func (m *Membership) Members() []MemberStatus {
 
 // Client returns the live member with that ID, if it has the client role. Unlike Members, its cost does not
 // grow with the cluster.
-func (m *Membership) Client(id string) (base.Member, bool) { return m.table.client(id) }
+func (m *Membership) Client(id string) (clustertypes.Member, bool) { return m.table.client(id) }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // State returns this node's encoded placement, for [Membership.Merge] on another node.
@@ -36,7 +36,7 @@ func (m *Membership) Merge(state []byte) error {
 	_ = m.applyLocked(m.waiting.take())
 	err = m.applyLocked(entries)
 	if m.ring != before && m.needsRelayLocked(before) {
-		base.Signal(m.placementChanged)
+		clustertypes.Signal(m.placementChanged)
 	}
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func TestSessionsDoNotWaitForARingThatIsBeingBuilt(t *testing.T) {
@@ -30,7 +30,7 @@ func TestWaitingMergesShareOneRing(t *testing.T) {
 	const joiners = 8
 	inBubble(t, func(c *testCluster) {
 		n := c.start("n1", 1, nil, func(o *Options) {
-			o.Follow = func(v *base.View) {
+			o.Follow = func(v *clustertypes.View) {
 				if owners := len(v.Ring.Members()); owners > 1 && owners <= joiners {
 					c.t.Errorf("a ring of %d owners was built", owners)
 				}
@@ -39,7 +39,7 @@ func TestWaitingMergesShareOneRing(t *testing.T) {
 		var merging sync.WaitGroup
 		n.mu.Lock()
 		for i := range joiners {
-			state := encodePlacement(1, []wireEntry{{id: fmt.Sprint("new", i), entry: entry{1, base.StateActive}}})
+			state := encodePlacement(1, []wireEntry{{id: fmt.Sprint("new", i), entry: entry{1, clustertypes.StateActive}}})
 			merging.Go(func() {
 				if err := n.Merge(state); err != nil {
 					c.t.Error(err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // The range of membership protocols that this program speaks. Nodes whose
@@ -54,10 +54,10 @@ type meta struct {
 	config    uint64 // Options.ConfigDigest; 0 if the node does not send one
 	note      string // see Options.Notes
 	outside   bool   // see Membership.outside
-	base.Member
+	clustertypes.Member
 }
 
-var roleNumbers = map[base.Role]byte{base.RoleOwner: 1, base.RoleClient: 2}
+var roleNumbers = map[clustertypes.Role]byte{clustertypes.RoleOwner: 1, clustertypes.RoleClient: 2}
 
 func (m *meta) encode() []byte {
 	b := make([]byte, 0, 64+len(m.ID)+len(m.Address)+len(m.Version))
@@ -95,10 +95,10 @@ func decodeMeta(b []byte) (meta, error) {
 	}
 	m := meta{protocols: [2]uint8{d.Uint8(), d.Uint8()}}
 	role := d.Uint8()
-	m.State = base.State(d.Uint8())
+	m.State = clustertypes.State(d.Uint8())
 	m.shared = d.BigUint64()
 	m.Incarnation = d.BigUint64()
-	m.ID = string(d.Bytes(base.MaxIDBytes))
+	m.ID = string(d.Bytes(clustertypes.MaxIDBytes))
 	m.Address = string(d.Bytes(maxAddressBytes))
 	m.Version = string(d.Bytes(maxVersionBytes))
 	if len(d.Rest) >= 1+8 && d.Rest[0] == configTag {
@@ -116,7 +116,7 @@ func decodeMeta(b []byte) (meta, error) {
 		}
 	}
 	_, _, addressErr := net.SplitHostPort(m.Address)
-	if d.Bad || m.Role == "" || !m.State.Known() || !base.ValidID(m.ID) || addressErr != nil || m.protocols[0] > m.protocols[1] {
+	if d.Bad || m.Role == "" || !m.State.Known() || !clustertypes.ValidID(m.ID) || addressErr != nil || m.protocols[0] > m.protocols[1] {
 		return meta{}, errMeta
 	}
 	return m, nil

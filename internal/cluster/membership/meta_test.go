@@ -7,19 +7,19 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func testMeta() meta {
-	return meta{protocols: [2]uint8{1, 3}, shared: 42, Member: base.Member{
-		ID: "n1", Incarnation: 1 << 60, Address: "10.0.0.1:7382", Role: base.RoleClient, State: base.StateLeaving, Version: "v1.2.3",
+	return meta{protocols: [2]uint8{1, 3}, shared: 42, Member: clustertypes.Member{
+		ID: "n1", Incarnation: 1 << 60, Address: "10.0.0.1:7382", Role: clustertypes.RoleClient, State: clustertypes.StateLeaving, Version: "v1.2.3",
 	}}
 }
 
 func TestMetaFits(t *testing.T) {
 	t.Parallel()
 	m := testMeta()
-	m.ID = strings.Repeat("i", base.MaxIDBytes)
+	m.ID = strings.Repeat("i", clustertypes.MaxIDBytes)
 	m.Address = strings.Repeat("a", maxAddressBytes-2) + ":1"
 	m.Version = strings.Repeat("v", maxVersionBytes)
 	m.config = 1 << 63
@@ -39,7 +39,7 @@ func TestDecodeMetaRefuses(t *testing.T) {
 	for name, change := range map[string]func(*meta){
 		"no id":              func(m *meta) { m.ID = "" },
 		"an id with a space": func(m *meta) { m.ID = "a b" },
-		"a long id":          func(m *meta) { m.ID = strings.Repeat("i", base.MaxIDBytes+1) },
+		"a long id":          func(m *meta) { m.ID = strings.Repeat("i", clustertypes.MaxIDBytes+1) },
 		"no port":            func(m *meta) { m.Address = "10.0.0.1" },
 		"an unknown role":    func(m *meta) { m.Role = "boss" },
 		"an unknown state":   func(m *meta) { m.State = 0 },

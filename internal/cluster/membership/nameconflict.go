@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // ErrDuplicate means that another live node has this node's ID.
@@ -29,7 +29,7 @@ type nameConflict struct {
 	// probed is the name of the boot that probe has been trying to reach from the time since.
 	probed string
 	since  time.Time
-	probe  base.Peer
+	probe  clustertypes.Peer
 	// dead holds the names of the boots that did not answer a probe.
 	dead map[string]bool
 }
@@ -86,8 +86,8 @@ func (m *Membership) findRivalLocked(boots []boot) (boot, bool) {
 		switch {
 		case b.ID != m.self.ID || m.conflict.dead[b.name]:
 		case b.Address == m.self.Address || m.isPreviousRun(b):
-		case b.State >= base.StateLeaving:
-		case b.State == base.StateJoining && m.self.State == base.StateActive:
+		case b.State >= clustertypes.StateLeaving:
+		case b.State == clustertypes.StateJoining && m.self.State == clustertypes.StateActive:
 		case b.State == m.self.State && m.olderThanLocked(b):
 		default:
 			return b, true
@@ -111,7 +111,7 @@ func (m *Membership) checkSupersededLocked(now time.Time, boots []boot) bool {
 	own := m.placement.records[m.self.ID]
 	r := &m.conflict
 	for _, b := range boots {
-		if b.ID != m.self.ID || b.State != base.StateActive || b.Incarnation <= m.self.Incarnation || b.Incarnation < own.incarnation {
+		if b.ID != m.self.ID || b.State != clustertypes.StateActive || b.Incarnation <= m.self.Incarnation || b.Incarnation < own.incarnation {
 			continue
 		}
 		if r.probed != b.name {
@@ -138,8 +138,8 @@ func (m *Membership) failLocked(err error) {
 	m.progress.admitted = false
 	m.progress.ready = false
 	// The entry belongs to the other node, so stop claiming it.
-	m.self.State = base.StateJoining
-	base.Signal(m.metaChanged)
+	m.self.State = clustertypes.StateJoining
+	clustertypes.Signal(m.metaChanged)
 	m.buildViewLocked(m.table.boots())
 	m.log.Error("this node cannot stay in the cluster", "error", err)
 	m.failed <- err

@@ -3,7 +3,7 @@ package membership
 import (
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // isBlank reports whether a note is all zeros, as nearly all are.
@@ -16,6 +16,6 @@ func (m *Membership) exchangeNotes() {
 	defer m.mu.Unlock()
 	if own != m.note {
 		m.note = own
-		base.Signal(m.metaChanged)
+		clustertypes.Signal(m.metaChanged)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -28,7 +28,7 @@ type Options struct {
 	Incarnation uint64
 	// Role says whether this node owns partitions. Empty is RoleOwner. A
 	// client needs Join.
-	Role base.Role
+	Role clustertypes.Role
 	// Version is the product version, for display. At most 64 bytes.
 	Version string
 	// GossipAddress is where to listen, TCP and UDP: an IP literal and a
@@ -63,10 +63,10 @@ type Options struct {
 	Notes func(others map[string]string) string
 	// Connect opens the session to a member. It must not call the Membership
 	// before it returns. Required.
-	Connect base.Connect
+	Connect clustertypes.Connect
 	// Follow, if not nil, is called with every new View, in order. It must not block or call
 	// the Membership.
-	Follow func(*base.View)
+	Follow func(*clustertypes.View)
 	// Settled reports whether this node has the counters of its keys, which readiness waits
 	// for. Nil means true.
 	Settled func() bool
@@ -118,9 +118,9 @@ func (o *Options) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	check(base.ValidID(o.ID), "node.name (--name): %q must be 1 to %d letters, digits, '.', '_' or '-'", o.ID, base.MaxIDBytes)
-	check(o.Role == base.RoleOwner || o.Role == base.RoleClient, "cluster.role: %q must be %s or %s", o.Role, base.RoleOwner, base.RoleClient)
-	check(o.Role != base.RoleClient || len(o.Join) > 0, "cluster.join (--join): a node in the client role owns no keys; name at least one owner to join")
+	check(clustertypes.ValidID(o.ID), "node.name (--name): %q must be 1 to %d letters, digits, '.', '_' or '-'", o.ID, clustertypes.MaxIDBytes)
+	check(o.Role == clustertypes.RoleOwner || o.Role == clustertypes.RoleClient, "cluster.role: %q must be %s or %s", o.Role, clustertypes.RoleOwner, clustertypes.RoleClient)
+	check(o.Role != clustertypes.RoleClient || len(o.Join) > 0, "cluster.join (--join): a node in the client role owns no keys; name at least one owner to join")
 	check(len(o.Version) <= maxVersionBytes, "version: must be at most %d bytes", maxVersionBytes)
 	check(o.Label != "" && len(o.Label) <= maxLabelBytes, "cluster.label: must be 1 to %d bytes", maxLabelBytes)
 	switch len(o.GossipKey) {
@@ -141,13 +141,13 @@ func (o *Options) withDefaults() Options {
 		d.EvictAfter = timing.EvictAfter
 	}
 	if d.Role == "" {
-		d.Role = base.RoleOwner
+		d.Role = clustertypes.RoleOwner
 	}
 	if d.Notes == nil {
 		d.Notes = func(map[string]string) string { return "" }
 	}
 	if d.Follow == nil {
-		d.Follow = func(*base.View) {}
+		d.Follow = func(*clustertypes.View) {}
 	}
 	if d.Settled == nil {
 		d.Settled = func() bool { return true }

@@ -3,7 +3,7 @@ package membership
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // restorePlacement merges the placement that an earlier run has saved.
@@ -16,7 +16,7 @@ func (m *Membership) restorePlacement(state []byte) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		err = m.applyLocked(entries)
-		if m.placement.records[m.self.ID].state == base.StateLeft {
+		if m.placement.records[m.self.ID].state == clustertypes.StateLeft {
 			m.leftBehind = m.placement
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // tombstoneLife is how long the placement remembers a member that is gone. A node that was
@@ -18,7 +18,7 @@ const tombstoneLife = time.Hour
 // entry is the placement's data on one member: its highest known incarnation and its state.
 type entry struct {
 	incarnation uint64
-	state       base.State
+	state       clustertypes.State
 }
 
 // supersedes reports whether e has a higher incarnation than o, or the same incarnation and a
@@ -118,7 +118,7 @@ func (p placement) entries(now time.Time) []wireEntry {
 func (p placement) epoch() uint64 {
 	var b []byte
 	for _, id := range slices.Sorted(maps.Keys(p.records)) {
-		if r := p.records[id]; r.state == base.StateActive || r.state == base.StateLeaving {
+		if r := p.records[id]; r.state == clustertypes.StateActive || r.state == clustertypes.StateLeaving {
 			b = binary.AppendUvarint(b, uint64(len(id)))
 			b = append(b, id...)
 			b = binary.BigEndian.AppendUint64(b, r.incarnation)
@@ -133,7 +133,7 @@ func (p placement) epoch() uint64 {
 func (p placement) holders(self string) []string {
 	var ids []string
 	for id, r := range p.records {
-		if id != self && (r.state == base.StateActive || r.state == base.StateLeaving) {
+		if id != self && (r.state == clustertypes.StateActive || r.state == clustertypes.StateLeaving) {
 			ids = append(ids, id)
 		}
 	}
@@ -144,7 +144,7 @@ func (p placement) holders(self string) []string {
 func (p placement) owners() []string {
 	var ids []string
 	for id, r := range p.records {
-		if r.state == base.StateActive {
+		if r.state == clustertypes.StateActive {
 			ids = append(ids, id)
 		}
 	}

@@ -9,18 +9,18 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 var testEpoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func newEntry(id string, incarnation uint64, state base.State, age time.Duration) wireEntry {
+func newEntry(id string, incarnation uint64, state clustertypes.State, age time.Duration) wireEntry {
 	return wireEntry{id: id, entry: entry{incarnation, state}, age: age}
 }
 
 func TestStatesAreOrdered(t *testing.T) {
 	t.Parallel()
-	inOrder := []base.State{base.StateJoining, base.StateActive, base.StateLeaving, base.StateLeft, base.StateEvicted}
+	inOrder := []clustertypes.State{clustertypes.StateJoining, clustertypes.StateActive, clustertypes.StateLeaving, clustertypes.StateLeft, clustertypes.StateEvicted}
 	for i, s := range inOrder[1:] {
 		if later, earlier := (entry{7, s}), (entry{7, inOrder[i]}); !later.supersedes(earlier) || earlier.supersedes(later) {
 			t.Errorf("%v is not over %v", s, inOrder[i])
@@ -29,10 +29,10 @@ func TestStatesAreOrdered(t *testing.T) {
 			t.Errorf("a new boot's %v is not over the last one's %v", newer.state, older.state)
 		}
 	}
-	if e := (entry{7, base.StateActive}); e.supersedes(e) {
+	if e := (entry{7, clustertypes.StateActive}); e.supersedes(e) {
 		t.Error("an entry is over itself")
 	}
-	for _, s := range []base.State{0, base.StateEvicted + 1} {
+	for _, s := range []clustertypes.State{0, clustertypes.StateEvicted + 1} {
 		if s.Known() {
 			t.Errorf("%v is known", s)
 		}
@@ -49,17 +49,17 @@ func TestPlacementMerge(t *testing.T) {
 		changed bool
 		owners  []string
 	}{
-		{"a member", 0, newEntry("a", 1, base.StateActive, 0), true, []string{"a"}},
-		{"the same again", 0, newEntry("a", 1, base.StateActive, 0), false, []string{"a"}},
-		{"another one", 0, newEntry("b", 5, base.StateActive, 0), true, []string{"a", "b"}},
-		{"an older boot's leaving", 0, newEntry("b", 4, base.StateLeft, 0), false, []string{"a", "b"}},
-		{"leaving", 0, newEntry("b", 5, base.StateLeaving, 0), true, []string{"a"}},
-		{"late news of its being active", 0, newEntry("b", 5, base.StateActive, 0), false, []string{"a"}},
-		{"left", 0, newEntry("b", 5, base.StateLeft, 0), true, []string{"a"}},
-		{"left, heard of later", 10 * time.Minute, newEntry("b", 5, base.StateLeft, time.Minute), false, []string{"a"}},
-		{"a new boot", 10 * time.Minute, newEntry("b", 6, base.StateActive, 0), true, []string{"a", "b"}},
-		{"evicted", 20 * time.Minute, newEntry("b", 6, base.StateEvicted, 0), true, []string{"a"}},
-		{"left is not over evicted", 20 * time.Minute, newEntry("b", 6, base.StateLeft, 0), false, []string{"a"}},
+		{"a member", 0, newEntry("a", 1, clustertypes.StateActive, 0), true, []string{"a"}},
+		{"the same again", 0, newEntry("a", 1, clustertypes.StateActive, 0), false, []string{"a"}},
+		{"another one", 0, newEntry("b", 5, clustertypes.StateActive, 0), true, []string{"a", "b"}},
+		{"an older boot's leaving", 0, newEntry("b", 4, clustertypes.StateLeft, 0), false, []string{"a", "b"}},
+		{"leaving", 0, newEntry("b", 5, clustertypes.StateLeaving, 0), true, []string{"a"}},
+		{"late news of its being active", 0, newEntry("b", 5, clustertypes.StateActive, 0), false, []string{"a"}},
+		{"left", 0, newEntry("b", 5, clustertypes.StateLeft, 0), true, []string{"a"}},
+		{"left, heard of later", 10 * time.Minute, newEntry("b", 5, clustertypes.StateLeft, time.Minute), false, []string{"a"}},
+		{"a new boot", 10 * time.Minute, newEntry("b", 6, clustertypes.StateActive, 0), true, []string{"a", "b"}},
+		{"evicted", 20 * time.Minute, newEntry("b", 6, clustertypes.StateEvicted, 0), true, []string{"a"}},
+		{"left is not over evicted", 20 * time.Minute, newEntry("b", 6, clustertypes.StateLeft, 0), false, []string{"a"}},
 	} {
 		var changed bool
 		p, changed = p.merge([]wireEntry{step.word}, testEpoch.Add(step.at))
@@ -71,9 +71,9 @@ func TestPlacementMerge(t *testing.T) {
 
 func TestMergeLeavesTheOldPlacementAlone(t *testing.T) {
 	t.Parallel()
-	before, _ := placement{}.merge([]wireEntry{newEntry("a", 1, base.StateActive, 0)}, testEpoch)
+	before, _ := placement{}.merge([]wireEntry{newEntry("a", 1, clustertypes.StateActive, 0)}, testEpoch)
 	kept := maps.Clone(before.records)
-	before.merge([]wireEntry{newEntry("a", 1, base.StateLeft, 0), newEntry("b", 1, base.StateActive, 0)}, testEpoch)
+	before.merge([]wireEntry{newEntry("a", 1, clustertypes.StateLeft, 0), newEntry("b", 1, clustertypes.StateActive, 0)}, testEpoch)
 	if !maps.Equal(before.records, kept) {
 		t.Errorf("merging changed %v to %v", kept, before.records)
 	}
@@ -82,7 +82,7 @@ func TestMergeLeavesTheOldPlacementAlone(t *testing.T) {
 // Two nodes that keep telling each other of a tombstone do not keep it alive.
 func TestTombstonesExpire(t *testing.T) {
 	t.Parallel()
-	a, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch)
+	a, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, clustertypes.StateLeft, 0)}, testEpoch)
 	b := placement{}
 	for at := time.Duration(0); at < tombstoneLife; at += time.Minute {
 		now := testEpoch.Add(at)
@@ -112,7 +112,7 @@ func drawEntries(t *rapid.T, label string) []wireEntry {
 	for i, id := range ids {
 		entries[i] = newEntry(id,
 			rapid.Uint64Range(1, 3).Draw(t, "incarnation"),
-			base.State(rapid.IntRange(int(base.StateJoining), int(base.StateEvicted)).Draw(t, "state")), 0)
+			clustertypes.State(rapid.IntRange(int(clustertypes.StateJoining), int(clustertypes.StateEvicted)).Draw(t, "state")), 0)
 	}
 	return entries
 }
@@ -139,7 +139,7 @@ func TestMergeIsALattice(t *testing.T) {
 func FuzzPlacement(f *testing.F) {
 	f.Add(encodePlacement(1, nil))
 	f.Add(encodePlacement(1, []wireEntry{
-		newEntry("a", 1, base.StateActive, 0), newEntry("b.c-d_e", 1<<63, base.StateLeft, time.Minute), newEntry("z", 0, base.StateEvicted, 2*tombstoneLife),
+		newEntry("a", 1, clustertypes.StateActive, 0), newEntry("b.c-d_e", 1<<63, clustertypes.StateLeft, time.Minute), newEntry("z", 0, clustertypes.StateEvicted, 2*tombstoneLife),
 	}))
 	f.Add([]byte{placementVersion})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -159,7 +159,7 @@ func FuzzPlacement(f *testing.F) {
 
 func TestDecodePlacementRefuses(t *testing.T) {
 	t.Parallel()
-	good := encodePlacement(1, []wireEntry{newEntry("a", 1, base.StateActive, 0), newEntry("b", 2, base.StateLeft, time.Minute)})
+	good := encodePlacement(1, []wireEntry{newEntry("a", 1, clustertypes.StateActive, 0), newEntry("b", 2, clustertypes.StateLeft, time.Minute)})
 	if _, err := decodePlacement(1, good); err != nil {
 		t.Fatal(err)
 	}
@@ -167,9 +167,9 @@ func TestDecodePlacementRefuses(t *testing.T) {
 		"nothing":            nil,
 		"another version":    append([]byte{placementVersion + 1}, good[1:]...),
 		"another cluster":    encodePlacement(2, nil),
-		"ids out of order":   encodePlacement(1, []wireEntry{newEntry("b", 1, base.StateActive, 0), newEntry("a", 1, base.StateActive, 0)}),
-		"an id twice":        encodePlacement(1, []wireEntry{newEntry("a", 1, base.StateActive, 0), newEntry("a", 2, base.StateActive, 0)}),
-		"an unusable id":     encodePlacement(1, []wireEntry{newEntry("a b", 1, base.StateActive, 0)}),
+		"ids out of order":   encodePlacement(1, []wireEntry{newEntry("b", 1, clustertypes.StateActive, 0), newEntry("a", 1, clustertypes.StateActive, 0)}),
+		"an id twice":        encodePlacement(1, []wireEntry{newEntry("a", 1, clustertypes.StateActive, 0), newEntry("a", 2, clustertypes.StateActive, 0)}),
+		"an unusable id":     encodePlacement(1, []wireEntry{newEntry("a b", 1, clustertypes.StateActive, 0)}),
 		"an unknown state":   encodePlacement(1, []wireEntry{newEntry("a", 1, 9, 0)}),
 		"bytes after it":     append(slices.Clone(good), 0),
 		"too many members":   append(encodePlacement(1, nil)[:9], 0xff, 0xff, 0x7f),

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // The placement on the wire:
@@ -69,9 +69,9 @@ func decodePlacement(shared uint64, b []byte) ([]wireEntry, error) {
 	}
 	var entries []wireEntry
 	for range count {
-		e := wireEntry{id: string(d.Bytes(base.MaxIDBytes))}
+		e := wireEntry{id: string(d.Bytes(clustertypes.MaxIDBytes))}
 		e.incarnation = d.Uvarint()
-		e.state = base.State(d.Uint8())
+		e.state = clustertypes.State(d.Uint8())
 		if e.state.Gone() {
 			// All ages from tombstoneLife on are equivalent.
 			ms := min(d.Uvarint(), uint64(tombstoneLife.Milliseconds()))
@@ -80,7 +80,7 @@ func decodePlacement(shared uint64, b []byte) ([]wireEntry, error) {
 		switch {
 		case d.Bad:
 			return nil, placementError("cut short")
-		case !base.ValidID(e.id):
+		case !clustertypes.ValidID(e.id):
 			return nil, placementError("member id %q", e.id)
 		case len(entries) > 0 && e.id <= entries[len(entries)-1].id:
 			return nil, placementError("members out of order at %q", e.id)

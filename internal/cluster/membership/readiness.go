@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // OtherIdentityKey is a part of [Condition.Detail] if a seed was refused because of its identity key.
@@ -95,7 +95,7 @@ func (m *Membership) startFactsLocked(now time.Time) startFacts {
 
 	p := &m.progress
 	activeFor := now.Sub(p.activated)
-	seesOwner := slices.ContainsFunc(boots, func(b boot) bool { return b.Role == base.RoleOwner && b.State < base.StateLeft })
+	seesOwner := slices.ContainsFunc(boots, func(b boot) bool { return b.Role == clustertypes.RoleOwner && b.State < clustertypes.StateLeft })
 	return startFacts{
 		running:   now.Sub(p.started),
 		active:    !p.activated.IsZero(),
@@ -143,7 +143,7 @@ func (m *Membership) mistakeLocked() string {
 
 // aloneLocked reports whether this node serves by itself although it has seeds.
 func (m *Membership) aloneLocked(boots []boot) bool {
-	if len(m.o.Join) == 0 || m.self.State != base.StateActive {
+	if len(m.o.Join) == 0 || m.self.State != clustertypes.StateActive {
 		return false
 	}
 	for _, id := range m.ring.Members() {
@@ -151,12 +151,12 @@ func (m *Membership) aloneLocked(boots []boot) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(boots, func(b boot) bool { return b.Role == base.RoleOwner })
+	return !slices.ContainsFunc(boots, func(b boot) bool { return b.Role == clustertypes.RoleOwner })
 }
 
 // joinedConditionLocked returns the readiness condition that this node is an active member.
 func (m *Membership) joinedConditionLocked(alone bool) Condition {
-	c := Condition{Name: "joined", OK: m.self.State == base.StateActive}
+	c := Condition{Name: "joined", OK: m.self.State == clustertypes.StateActive}
 	switch {
 	case m.progress.failed:
 		c.Detail = ErrDuplicate.Error()
@@ -166,7 +166,7 @@ func (m *Membership) joinedConditionLocked(alone bool) Condition {
 			c.Detail += ": " + trouble
 		}
 	case c.OK:
-	case m.self.State == base.StateJoining:
+	case m.self.State == clustertypes.StateJoining:
 		c.Detail = "joining"
 		if trouble := m.seeds.errorSummary(); trouble != "" && !m.progress.contacted {
 			c.Detail += ": " + trouble
@@ -182,7 +182,7 @@ func (m *Membership) joinedConditionLocked(alone bool) Condition {
 func (m *Membership) settledConditionLocked(boots []boot) Condition {
 	trouble := cmp.Or(m.blockedPortLocked(time.Now(), boots), m.o.Trouble())
 	c := Condition{Name: "settled", OK: m.progress.ready && trouble == ""}
-	if c.OK || m.self.State != base.StateActive {
+	if c.OK || m.self.State != clustertypes.StateActive {
 		return c
 	}
 

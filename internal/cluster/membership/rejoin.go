@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/jitter"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -90,7 +90,7 @@ func (m *Membership) roundTargets(seeds []target) []target {
 	switch {
 	case hasTurn:
 		return append(missing, m.sample(connected, maxConnectedSeeds)...)
-	case m.View().Role == base.RoleClient:
+	case m.View().Role == clustertypes.RoleClient:
 		// A missing owner may only be overloaded, and hundreds of clients would keep it so.
 		// Gossip spreads what the others find.
 		return nil
@@ -106,7 +106,7 @@ func (m *Membership) splitSeeds(seeds []target) (connected, others []target) {
 	reached := make(map[string]bool)
 	for _, b := range m.table.boots() {
 		// No node has a session to a client, so gossip's word must do.
-		if b.Role == base.RoleClient || m.sessions.reaches(b) {
+		if b.Role == clustertypes.RoleClient || m.sessions.reaches(b) {
 			reached[b.gossip] = true
 		}
 	}
@@ -177,7 +177,7 @@ func (m *Membership) awaitsPeers() bool {
 
 // isStartingLocked reports whether this node has yet to become ready.
 func (m *Membership) isStartingLocked() bool {
-	return !m.progress.ready && m.self.State < base.StateLeaving
+	return !m.progress.ready && m.self.State < clustertypes.StateLeaving
 }
 
 // needsRelayLocked reports whether the ring differs from before by more than new owners that are alive
@@ -219,7 +219,7 @@ func (m *Membership) lostTargets() []target {
 func (m *Membership) liveTargets() []target {
 	var targets []target
 	for _, b := range m.table.boots() {
-		if b.Role == base.RoleOwner {
+		if b.Role == clustertypes.RoleOwner {
 			targets = append(targets, b.target())
 		}
 	}

@@ -1,18 +1,18 @@
 package membership
 
-import "github.com/murmurate/murmurate/internal/cluster/base"
+import "github.com/murmurate/murmurate/internal/cluster/clustertypes"
 
-// setRole implements base.Settings.SetRole. The core calls it from Options.Follow too, so it must not take mu.
-func (m *Membership) setRole(r base.Role) {
+// setRole implements clustertypes.Settings.SetRole. The core calls it from Options.Follow too, so it must not take mu.
+func (m *Membership) setRole(r clustertypes.Role) {
 	m.wantedRole.Store(&r)
-	base.Signal(m.table.changed)
+	clustertypes.Signal(m.table.changed)
 }
 
 // followRoleLocked takes the role that the core has asked for. To the other nodes, an owner that becomes
 // a client has left the placement, and a client that becomes an owner has restarted.
 func (m *Membership) followRoleLocked() {
 	wanted := m.wantedRole.Load()
-	if wanted == nil || m.self.State != base.StateActive || m.progress.failed {
+	if wanted == nil || m.self.State != clustertypes.StateActive || m.progress.failed {
 		return
 	}
 	m.wantedRole.CompareAndSwap(wanted, nil)
@@ -20,15 +20,15 @@ func (m *Membership) followRoleLocked() {
 	// If the core has asked for both roles in quick succession, this node is an owner still. The
 	// higher incarnation then gives the core a new view, without which it would not start again.
 	m.self.Role = *wanted
-	state := base.StateLeft
-	if *wanted == base.RoleOwner {
-		state = base.StateActive
+	state := clustertypes.StateLeft
+	if *wanted == clustertypes.RoleOwner {
+		state = clustertypes.StateActive
 		m.self.Incarnation = max(m.self.Incarnation, m.placement.records[m.self.ID].incarnation) + 1
 	}
 	if err := m.applyLocked([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, state}}}); err != nil {
 		m.log.Error("cannot announce this node's role", "role", *wanted, "error", err)
 	}
 	m.noteOutsideLocked()
-	base.Signal(m.metaChanged)
-	base.Signal(m.placementChanged)
+	clustertypes.Signal(m.metaChanged)
+	clustertypes.Signal(m.placementChanged)
 }

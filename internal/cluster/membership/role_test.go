@@ -4,21 +4,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 func TestAnOwnerTakesTheClientRoleAndReturns(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		n2.View().Settings.SetRole(base.RoleClient)
+		n2.View().Settings.SetRole(clustertypes.RoleClient)
 		c.await(time.Second, "n2 is a client", func() bool {
-			return formed("n1 n3", n1, n2, n3)() && n1.View().Clients == 1 && n2.View().Role == base.RoleClient
+			return formed("n1 n3", n1, n2, n3)() && n1.View().Clients == 1 && n2.View().Role == clustertypes.RoleClient
 		})
 		if holders := n1.View().Holders; len(holders) != 1 {
 			t.Errorf("n1 expects counters at %q", holders)
 		}
 
-		n2.View().Settings.SetRole(base.RoleOwner)
+		n2.View().Settings.SetRole(clustertypes.RoleOwner)
 		c.await(time.Second, "n2 is an owner", func() bool { return formed("n1 n2 n3", n1, n2, n3)() && n1.View().Clients == 0 })
 	})
 }
@@ -29,7 +29,7 @@ func TestAnOwnerThatAsksForItsRoleGetsANewView(t *testing.T) {
 		n := c.start("n1", 1, nil)
 		time.Sleep(2 * time.Second)
 		before := n.View()
-		before.Settings.SetRole(base.RoleOwner)
+		before.Settings.SetRole(clustertypes.RoleOwner)
 		c.await(time.Second, "a new view", func() bool { return n.View() != before && n.View().Placed() })
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // Timing of the search for a member that has just disappeared. The search is needed because
@@ -36,7 +36,7 @@ type search struct {
 // startSearchLocked starts or extends the search for an owner that seems to be gone. Clients need no
 // search, because they always have seeds. The caller is the run goroutine and holds mu.
 func (m *Membership) startSearchLocked(ctx context.Context, b boot, now time.Time) {
-	if b.Role != base.RoleOwner || b.ID == m.self.ID || b.gossip == m.addresses.advertise.String() {
+	if b.Role != clustertypes.RoleOwner || b.ID == m.self.ID || b.gossip == m.addresses.advertise.String() {
 		return
 	}
 	old, running := m.searches[b.gossip]
@@ -46,12 +46,12 @@ func (m *Membership) startSearchLocked(ctx context.Context, b boot, now time.Tim
 	if old.gone.ID == b.ID && old.gone.Incarnation > b.Incarnation {
 		return // b is an earlier boot that gossip has only now declared dead
 	}
-	m.searches[b.gossip] = search{gone: b, until: now.Add(searchLife), refused: base.Refuses(m.View().Sessions[b.ID])}
+	m.searches[b.gossip] = search{gone: b, until: now.Add(searchLife), refused: clustertypes.Refuses(m.View().Sessions[b.ID])}
 	if running {
 		return
 	}
 	pause := m.searchPause()
-	if b.State < base.StateLeaving { // a leaving node needs the whole pause to stop
+	if b.State < clustertypes.StateLeaving { // a leaving node needs the whole pause to stop
 		pause = m.jitter(pause)
 	}
 	m.running.Go(func() { m.search(ctx, b.gossip, pause) })
@@ -100,13 +100,13 @@ func (m *Membership) wasOnlySlow(addr string) bool {
 // silent. That owner may be short of CPU. Each exchange carries the whole member list, so the searches of
 // a large fleet would keep it from recovering. rejoinLoop still contacts it, at a far lower rate.
 func (m *Membership) mustSpare(addr string) bool {
-	if m.View().Role != base.RoleClient || m.slowdown() == 1 {
+	if m.View().Role != clustertypes.RoleClient || m.slowdown() == 1 {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.searches[addr]
-	hasStopped := s.gone.State >= base.StateLeaving || s.refused || base.Refuses(m.View().Sessions[s.gone.ID])
+	hasStopped := s.gone.State >= clustertypes.StateLeaving || s.refused || clustertypes.Refuses(m.View().Sessions[s.gone.ID])
 	return !hasStopped
 }
 
@@ -134,7 +134,7 @@ func (m *Membership) continueSearch(addr string, answered bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.searches[addr]
-	if time.Now().Before(s.until) && m.self.State < base.StateLeaving && !m.found(s.gone, answered) {
+	if time.Now().Before(s.until) && m.self.State < clustertypes.StateLeaving && !m.found(s.gone, answered) {
 		return true
 	}
 	delete(m.searches, addr)

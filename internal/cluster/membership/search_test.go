@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -129,7 +129,7 @@ func TestSearchDoesNotDisturbANodeThatIsLeaving(t *testing.T) {
 		if err := n2.Drain(ctx); err != nil {
 			t.Fatal(err)
 		}
-		n2.retire(base.StateLeft)
+		n2.retire(clustertypes.StateLeft)
 		n2.broadcastState(ctx)
 		n2.leaveGossip(ctx)
 		c.await(time.Second, "the others look for it", func() bool { return n1.searchCount() == 1 && n3.searchCount() == 1 })
@@ -150,7 +150,7 @@ func TestSearchesAreBounded(t *testing.T) {
 		n := c.start("n1", 1, nil)
 		for i := range 10 * maxSearches {
 			n.table.gone = append(n.table.gone, boot{
-				name: fmt.Sprint(i), gossip: gossipAt(host(10 + i)).String(), Member: base.Member{ID: fmt.Sprint(i), Role: base.RoleOwner},
+				name: fmt.Sprint(i), gossip: gossipAt(host(10 + i)).String(), Member: clustertypes.Member{ID: fmt.Sprint(i), Role: clustertypes.RoleOwner},
 			})
 		}
 		n.refresh(c.t.Context())
@@ -197,7 +197,7 @@ func (c *testCluster) startClients() *clientFleet {
 			counter.addr = gossipAt(host(1)).String()
 			counter.Transport = o.Transport
 			o.Transport = counter
-			o.Role = base.RoleClient
+			o.Role = clustertypes.RoleClient
 		}))
 	}
 	time.Sleep(15 * time.Second)

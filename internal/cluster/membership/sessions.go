@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // session is the connection to one boot of one member.
 type session struct {
 	boot   boot
-	peer   base.Peer
+	peer   clustertypes.Peer
 	opened time.Time
 	// up is whether the peer was reachable at the last tick.
 	up bool
@@ -29,7 +29,7 @@ func (s *session) steady() bool {
 
 // sessions holds one session for each live owner, by id.
 type sessions struct {
-	connect base.Connect
+	connect clustertypes.Connect
 	byID    map[string]*session
 	// generation changes whenever a session is opened or ended.
 	generation int
@@ -48,7 +48,7 @@ func (s *sessions) update(self string, chosen map[string]boot) (opened, ended []
 		}
 	}
 	for id, b := range chosen {
-		if id == self || b.Role != base.RoleOwner {
+		if id == self || b.Role != clustertypes.RoleOwner {
 			continue
 		}
 		if old, ok := s.byID[id]; ok {
@@ -66,7 +66,7 @@ func (s *sessions) update(self string, chosen map[string]boot) (opened, ended []
 // member dead because of a network split that has already healed.
 func (s *sessions) reaches(b boot) bool {
 	session, ok := s.byID[b.ID]
-	return ok && session.boot.name == b.name && b.State < base.StateLeaving && session.peer.Reachable()
+	return ok && session.boot.name == b.name && b.State < clustertypes.StateLeaving && session.peer.Reachable()
 }
 
 // versionConflict names an owner whose release cannot run beside this node's, and says what to do.
@@ -106,7 +106,7 @@ func (s *sessions) newlyDown() []boot {
 		if session.up {
 			session.reached = session.boot.Incarnation
 		}
-		if was && !session.up && session.boot.State < base.StateLeaving {
+		if was && !session.up && session.boot.State < clustertypes.StateLeaving {
 			lost = append(lost, session.boot)
 		}
 	}
@@ -114,8 +114,8 @@ func (s *sessions) newlyDown() []boot {
 }
 
 // peers returns the sessions by id.
-func (s *sessions) peers() map[string]base.Peer {
-	peers := make(map[string]base.Peer, len(s.byID))
+func (s *sessions) peers() map[string]clustertypes.Peer {
+	peers := make(map[string]clustertypes.Peer, len(s.byID))
 	for id, session := range s.byID {
 		peers[id] = session.peer
 	}

@@ -3,7 +3,7 @@ package membership
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // unreachableAfter is how long an owner must be unreachable to be reported. A session that
@@ -76,10 +76,10 @@ func (m *Membership) watchOwnersLocked(now time.Time) {
 func (m *Membership) forgetDepartedLocked() {
 	for id, c := range m.outages.byID {
 		state := m.placement.records[id].state
-		if state == base.StateEvicted && !m.reachesLocked(id) { // perhaps sooner than unreachableAfter
+		if state == clustertypes.StateEvicted && !m.reachesLocked(id) { // perhaps sooner than unreachableAfter
 			m.outages.countLoss(c)
 		}
-		if state != base.StateActive {
+		if state != clustertypes.StateActive {
 			delete(m.outages.byID, id)
 		}
 	}
@@ -116,7 +116,7 @@ func (m *Membership) ConfigDigests() map[string]uint64 {
 func (m *Membership) configDigestsLocked() map[string]uint64 {
 	digests := make(map[string]uint64)
 	for id, b := range currentBoots(m.table.boots()) {
-		if b.State < base.StateLeaving {
+		if b.State < clustertypes.StateLeaving {
 			digests[id] = b.config
 		}
 	}
@@ -130,6 +130,6 @@ func (m *Membership) SetConfigDigest(digest uint64) {
 	defer m.mu.Unlock()
 	if digest != m.config {
 		m.config = digest
-		base.Signal(m.metaChanged)
+		clustertypes.Signal(m.metaChanged)
 	}
 }

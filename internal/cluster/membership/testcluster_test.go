@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
@@ -113,7 +113,7 @@ func (c *testCluster) start(id string, n int, join []string, change ...func(*Opt
 
 // connect opens a session that is up while the other host is connected and
 // has a node.
-func (n *testNode) connect(m base.Member) base.Peer {
+func (n *testNode) connect(m clustertypes.Member) clustertypes.Peer {
 	n.sessions.mu.Lock()
 	defer n.sessions.mu.Unlock()
 	n.sessions.opened++

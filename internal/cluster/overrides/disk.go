@@ -3,7 +3,7 @@ package overrides
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // saveRetry is the pause before a failed write is retried.
@@ -28,7 +28,7 @@ func (m *Overrides) saveLoop() {
 			}
 		}
 		if more {
-			base.Signal(m.dirty)
+			clustertypes.Signal(m.dirty)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/suspend"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/limiter"
@@ -195,18 +195,18 @@ func (m *Overrides) stepUnderLock(change func(now time.Duration)) replica.Output
 	m.head.Store(m.replica.Head())
 	m.count.Store(int64(m.replica.Stats().InForce))
 	if m.replica.HasUnsaved() {
-		base.Signal(m.dirty)
+		clustertypes.Signal(m.dirty)
 	}
 	due := m.replica.SweepDue(now)
 	if due < m.sweepDue {
-		base.Signal(m.reschedule)
+		clustertypes.Signal(m.reschedule)
 	}
 	m.sweepDue = due
 
 	output := m.replica.TakeOutput()
 	if m.reportedSleep != m.clock.slept {
 		m.reportedSleep = m.clock.slept
-		base.Signal(m.reschedule) // the timer has not counted the sleep
+		clustertypes.Signal(m.reschedule) // the timer has not counted the sleep
 		for _, o := range m.replica.All() {
 			output.Changed = append(output.Changed, o.Subject) // its Expires may be earlier
 		}

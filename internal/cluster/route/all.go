@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
@@ -275,5 +275,5 @@ func (r *Router) Immediate(asks []Ask) bool {
 
 // immediate is Immediate for one call.
 func (r *Router) immediate(call *limiter.Call) bool {
-	return r.local.Has(call.Subject) && !call.Conserve && !base.Durable(call)
+	return r.local.Has(call.Subject) && !call.Conserve && !clustertypes.Durable(call)
 }

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -19,7 +19,7 @@ import (
 type request struct{ user, site *limiter.Call }
 
 // subjectsOf finds n subjects that id owns in v.
-func subjectsOf(v *base.View, id string, n int) []limiter.Subject {
+func subjectsOf(v *clustertypes.View, id string, n int) []limiter.Subject {
 	var found []limiter.Subject
 	for i := rand.Uint64(); len(found) < n; i++ {
 		if s := (limiter.Subject{Hi: i, Lo: i}); v.OwnerID(s) == id {

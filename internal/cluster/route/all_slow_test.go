@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -70,7 +70,7 @@ func TestDoAllOverlapsSlowHolds(t *testing.T) {
 					time.Sleep(s.router.deadline / time.Duration(test.trips))
 				}
 				owners := []string{"b", "c", "d", "e"}
-				peers := map[string]base.Peer{}
+				peers := map[string]clustertypes.Peer{}
 				for _, id := range owners {
 					peers[id] = &slowPeer{&scriptedPeer{script: s, id: id}, wait}
 				}
@@ -101,7 +101,7 @@ func TestDoAllOverlapsSlowHolds(t *testing.T) {
 // replicatedOwner waits a millisecond for its standby after each charge.
 type replicatedOwner struct{ Local }
 
-func (o replicatedOwner) Do(call *limiter.Call, results []limiter.Result) (base.Kept, error) {
+func (o replicatedOwner) Do(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error) {
 	if call.Op != limiter.Hold {
 		time.Sleep(time.Millisecond)
 	}

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -17,7 +17,7 @@ type stallingOwner struct {
 	stall func()
 }
 
-func (o stallingOwner) Do(call *limiter.Call, results []limiter.Result) (base.Kept, error) {
+func (o stallingOwner) Do(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error) {
 	if call.Op == limiter.Confirm || call.Op == limiter.Occupy {
 		o.stall()
 	}

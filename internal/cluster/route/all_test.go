@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -40,7 +40,7 @@ type script struct {
 func newScript(t *testing.T, answer map[string][]string) *script {
 	t.Helper()
 	s := &script{answer: answer, times: map[string]int{}}
-	peers := map[string]base.Peer{}
+	peers := map[string]clustertypes.Peer{}
 	for _, id := range []string{"b", "c", "d"} {
 		peers[id] = &scriptedPeer{script: s, id: id}
 	}

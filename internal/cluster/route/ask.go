@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,7 +28,7 @@ type Ask struct {
 
 // Admitted reports whether every limit of the call admits it.
 func (a *Ask) Admitted() bool {
-	return !slices.ContainsFunc(a.Results, base.Denied)
+	return !slices.ContainsFunc(a.Results, clustertypes.Denied)
 }
 
 func denied(a *Ask) bool { return !a.Admitted() }
@@ -44,7 +44,7 @@ func (a *Ask) contended() bool {
 // still holds that can be canceled. All nodes use the same order, so competing requests conflict at
 // their first call.
 func CompareCalls(a, b *limiter.Call) int {
-	if durable := base.Durable(a); durable != base.Durable(b) {
+	if durable := clustertypes.Durable(a); durable != clustertypes.Durable(b) {
 		if durable {
 			return 1
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -118,7 +118,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 		case err == nil && a.Admitted():
 			a.Taken = true
 			taken = append(taken, a)
-		case err == nil, base.IsElsewhere(err):
+		case err == nil, clustertypes.IsElsewhere(err):
 			// Nothing was charged: the key is near its limit, or no owner would decide it and a share
 			// makes no tentative charges. takeRest asks again with an ordinary call.
 			refused = refused || !a.Shadow
@@ -206,7 +206,7 @@ func (r *Router) undoUnlessRefunded(charge *limiter.Call, results []limiter.Resu
 				r.Undo(charge, results, asked)
 			}
 		})
-	} else if base.IsElsewhere(err) || !leavesDoubt(err) {
+	} else if clustertypes.IsElsewhere(err) || !leavesDoubt(err) {
 		r.Undo(charge, results, asked)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -77,7 +77,7 @@ func overtimeOf(call *limiter.Call) time.Duration {
 	switch {
 	case call.Purpose != limiter.ForCheck:
 		return 0 // no client waits for it, and it is repeated later
-	case !base.Durable(call):
+	case !clustertypes.Durable(call):
 		return timing.Overtime
 	case !call.Unpooled:
 		return 0 // its policy prefers the durable share, or it is no check

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -50,7 +50,7 @@ func TestWaitForASlowOwner(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, map[string]base.Peer{"b": stalledPeer{newSilentPeer(row.alive, row.answers)}}, "a", "b")
+				f := newFixture(t, map[string]clustertypes.Peer{"b": stalledPeer{newSilentPeer(row.alive, row.answers)}}, "a", "b")
 				f.router.deadline = timing.Deadline
 				f.router.fixedDeadline = row.fixed
 				f.router.meter = row.load
@@ -67,7 +67,7 @@ func TestWaitForASlowOwner(t *testing.T) {
 				if answered := row.took == row.answers; (err == nil) != answered || took != row.took {
 					t.Errorf("%v after %v; want success=%t after %v", err, took, answered, row.took)
 				}
-				if live := row.alive == never; err != nil && (base.OwnerAfter(err) == load.Live) != live {
+				if live := row.alive == never; err != nil && (clustertypes.OwnerAfter(err) == load.Live) != live {
 					t.Errorf("got %v, but the owner is live: %t", err, live)
 				}
 			})
@@ -144,7 +144,7 @@ func TestBusyNodesWaitForTheTakeoverOfAHungOwner(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &hungPeer{Peer: clustertest.Peer{Down: true}, since: time.Now().Add(-row.hungFor)}
 			c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return nil }}
-			f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+			f := newFixture(t, map[string]clustertypes.Peer{"b": b, "c": c}, "a", "b", "c")
 			f.owner.standby = "c"
 			f.router.meter = row.load
 			f.router.deadline = timing.Deadline

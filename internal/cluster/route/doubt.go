@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
@@ -19,21 +19,21 @@ func isUnanswered(err error) bool {
 
 // isUnsent reports whether a member has not taken a call, but may take it later.
 func isUnsent(err error) bool {
-	return errors.Is(err, base.ErrNotSent) || errors.Is(err, base.ErrNoSession)
+	return errors.Is(err, clustertypes.ErrNotSent) || errors.Is(err, clustertypes.ErrNoSession)
 }
 
 // leavesDoubt reports whether an attempt that has failed with err may have been applied.
 func leavesDoubt(err error) bool {
-	if !errors.Is(err, base.ErrUnreachable) {
+	if !errors.Is(err, clustertypes.ErrUnreachable) {
 		return false // a definite answer, such as a redirect or a full table
 	}
-	if errors.Is(err, base.ErrNotKept) {
+	if errors.Is(err, clustertypes.ErrNotKept) {
 		// The owner could not store the change, and says whether it may count nevertheless.
-		return errors.Is(err, base.ErrInDoubt)
+		return errors.Is(err, clustertypes.ErrInDoubt)
 	}
 
-	refused := errors.Is(err, base.ErrRejected)
-	return !refused && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner)
+	refused := errors.Is(err, clustertypes.ErrRejected)
+	return !refused && !isUnsent(err) && !errors.Is(err, clustertypes.ErrNoOwner)
 }
 
 // noteFailure records the latest attempt if it may have been applied.
@@ -72,7 +72,7 @@ func (rt *retrier) undoAttempts(err error) {
 	}
 
 	// A denial does not end the doubt: a delayed attempt can arrive once there is room again.
-	admitted := err == nil && !slices.ContainsFunc(rt.job.Results, base.Denied)
+	admitted := err == nil && !slices.ContainsFunc(rt.job.Results, clustertypes.Denied)
 	switch {
 	case isJoined(call):
 		// A void would take back the whole request, so the transaction decides; see endJoint.
@@ -93,7 +93,7 @@ func (rt *retrier) explainDoubt(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case !errors.Is(err, base.ErrUnreachable):
+	case !errors.Is(err, clustertypes.ErrUnreachable):
 		// An owner's answer, such as limiter.ErrFull, matters to the failure mode and is kept.
 	case len(rt.late) > 0:
 		oldest := rt.late[0]
@@ -131,7 +131,7 @@ func (rt *retrier) recognizesRepeat() bool {
 func (rt *retrier) replacesOwnersCharge() bool {
 	call := rt.job.Call
 	byStandby := rt.job.Results[0].Source == limiter.SourceStandby
-	return rt.appliedInFull() && byStandby && !call.Conserve && !base.Durable(call)
+	return rt.appliedInFull() && byStandby && !call.Conserve && !clustertypes.Durable(call)
 }
 
 // undoLate reverses any charge, hold or token loan of an unanswered attempt when its reply arrives.

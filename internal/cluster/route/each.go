@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
@@ -83,7 +83,7 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 type batch struct {
 	router   *Router
 	ctx      context.Context
-	view     *base.View
+	view     *clustertypes.View
 	now      limiter.Instant
 	deadline time.Time
 	members  []memberCalls

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -45,7 +45,7 @@ type Share interface {
 
 // sharable reports whether a share may decide call.
 func (r *Router) sharable(call *limiter.Call) bool {
-	return r.share != nil && call.Purpose == limiter.ForCheck && !call.Conserve && !base.Durable(call)
+	return r.share != nil && call.Purpose == limiter.ForCheck && !call.Conserve && !clustertypes.Durable(call)
 }
 
 // learn gives the outcome of q, which has ended at now (Instant.Mono), to the share and the hot-key cache.
@@ -97,7 +97,7 @@ func peekOf(call *limiter.Call) *limiter.Call {
 func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string, peek *limiter.Call) []limiter.Result {
 	left := make([]limiter.Result, len(peek.Charges))
 	v := r.view()
-	err := base.ErrNoSession
+	err := clustertypes.ErrNoSession
 	if holder == v.Self {
 		_, err = r.local.Do(peek, left)
 	} else if v.Reaches(holder) {
@@ -151,7 +151,7 @@ func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *l
 // prepareFallback prepares the share for a call that has failed with err, if the share is likely to
 // decide it. If the call missed its deadline, later calls are hedged.
 func (rt *retrier) prepareFallback(err error) {
-	if !errors.Is(err, base.ErrUnreachable) || !rt.acceptsShare {
+	if !errors.Is(err, clustertypes.ErrUnreachable) || !rt.acceptsShare {
 		return
 	}
 	if rt.judge(load.OutOfTime) == load.Refuse {

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -45,7 +45,7 @@ func holder(name string) *clustertest.Peer {
 		case !time.Now().Before(deadline):
 			return context.DeadlineExceeded
 		case call.Purpose != limiter.ForEstimate || call.Op != limiter.Peek:
-			return &base.ElsewhereError{Holder: name}
+			return &clustertypes.ElsewhereError{Holder: name}
 		}
 		results[0] = limiter.Result{Allowed: true, Remaining: estimated}
 		return nil
@@ -53,9 +53,9 @@ func holder(name string) *clustertest.Peer {
 }
 
 // withStandby returns a router, and a call whose owner is b and whose standby is c.
-func withStandby(t *testing.T, b, c base.Peer) (do func() error, call *limiter.Call, share *shareLog) {
+func withStandby(t *testing.T, b, c clustertypes.Peer) (do func() error, call *limiter.Call, share *shareLog) {
 	t.Helper()
-	f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+	f := newFixture(t, map[string]clustertypes.Peer{"b": b, "c": c}, "a", "b", "c")
 	share = new(shareLog)
 	f.owner.standby = "c"
 	f.router.share = share
@@ -77,10 +77,10 @@ func TestHolderWithoutACopyIsUnreachable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-			return &base.ElsewhereError{Holder: "b"}
+			return &clustertypes.ElsewhereError{Holder: "b"}
 		}}
 		do, _, share := withStandby(t, b, &clustertest.Peer{Down: true})
-		if err := do(); !errors.Is(err, base.ErrUnreachable) || share.decided != nil || share.learned != nil {
+		if err := do(); !errors.Is(err, clustertypes.ErrUnreachable) || share.decided != nil || share.learned != nil {
 			t.Errorf("%v; the share was given %+v", err, share)
 		}
 	})
@@ -99,7 +99,7 @@ func TestOnlyAvailableChecksAreEstimated(t *testing.T) {
 				b.Down = down
 				do, call, share := withStandby(t, b, holder("c"))
 				change(call)
-				if err := do(); !errors.Is(err, base.ErrUnreachable) || share.decided != nil || share.learned != nil {
+				if err := do(); !errors.Is(err, clustertypes.ErrUnreachable) || share.decided != nil || share.learned != nil {
 					t.Errorf("%s, owner down %t: %v; the share was given %+v", name, down, err, share)
 				}
 			}
@@ -111,7 +111,7 @@ func TestStandbyIsConsultedWhenTheOwnerIsDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		do, _, share := withStandby(t, &clustertest.Peer{Down: true}, holder("c"))
-		if err := do(); !errors.Is(err, base.ErrUnreachable) || !isEstimate(share.learned) || share.decided != nil {
+		if err := do(); !errors.Is(err, clustertypes.ErrUnreachable) || !isEstimate(share.learned) || share.decided != nil {
 			t.Errorf("%v; the share was given %+v", err, share)
 		}
 	})

@@ -3,7 +3,7 @@ package route
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -19,7 +19,7 @@ func (r *Router) contested(subject limiter.Subject) bool {
 }
 
 // newQuestion returns the hot-key cache's query for a call made at now (Instant.Mono).
-func newQuestion(v *base.View, now int64, call *limiter.Call, results []limiter.Result) hotkey.Question {
+func newQuestion(v *clustertypes.View, now int64, call *limiter.Call, results []limiter.Result) hotkey.Question {
 	return hotkey.Question{Call: call, Results: results, At: now, Members: len(v.Announced()) + v.Clients}
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
 )
@@ -36,10 +36,10 @@ func (rt *retrier) classifyOwner(err error, expected bool) load.Owner {
 	within := rt.load.LiveWithin()
 	switch {
 	case !expected:
-		return base.OwnerAfter(err)
-	case errors.Is(err, base.ErrNotKept), rt.outage:
+		return clustertypes.OwnerAfter(err)
+	case errors.Is(err, clustertypes.ErrNotKept), rt.outage:
 		// The member answers, but not because it is about to decide the call.
-	case base.IsElsewhere(err):
+	case clustertypes.IsElsewhere(err):
 		// No member decides the key at the moment. If none has failed, they are only slow to agree.
 		if v.AllAnswered(within) {
 			return load.Live
@@ -83,7 +83,7 @@ func (rt *retrier) stageEnd() time.Time {
 // heartbeats, so only such replies tell it that the owners are busy.
 func (rt *retrier) noteLateReply() {
 	const assumedDelay = 2 * load.MinDelay // a call and its reply wait twice, and silence takes 300 ms to show
-	if r := rt.router; r.view().Role == base.RoleClient {
+	if r := rt.router; r.view().Role == clustertypes.RoleClient {
 		r.meter.NotePeerDelay(assumedDelay)
 	}
 }
@@ -106,8 +106,8 @@ func (rt *retrier) replicaDeadline() time.Time {
 
 // explainLateness marks the final error of a call whose owner is live.
 func (rt *retrier) explainLateness(err error) error {
-	if rt.owner == load.Live && errors.Is(err, base.ErrUnreachable) {
-		return &base.LateError{Err: err}
+	if rt.owner == load.Live && errors.Is(err, clustertypes.ErrUnreachable) {
+		return &clustertypes.LateError{Err: err}
 	}
 	return err
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -50,7 +50,7 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 		}
 	}
 	for self, n := range m.nodes {
-		peers := map[string]base.Peer{}
+		peers := map[string]clustertypes.Peer{}
 		for _, id := range ids {
 			if id != self {
 				peers[id] = &link{mesh: m, to: id}
@@ -58,9 +58,9 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 		}
 		v := clustertest.View(t, peers, ids...)
 		v.Self = self
-		clock := base.NewClock()
+		clock := clustertypes.NewClock()
 		n.view = v
-		view := func() *base.View { return n.view }
+		view := func() *clustertypes.View { return n.view }
 		n.owner = &ringOwner{view: view, table: n.table, clock: clock}
 		n.router = New(Options{View: view, Local: n.owner, Locator: n.owner, Clock: clock, Deadline: 50 * time.Millisecond})
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -24,7 +24,7 @@ func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool
 	}
 
 	advice := redirectOf(rt.to, err)
-	if advice.kind == noRedirect && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner) {
+	if advice.kind == noRedirect && !isUnsent(err) && !errors.Is(err, clustertypes.ErrNoOwner) {
 		return "", false // the error is final, or the program may have run
 	}
 
@@ -60,7 +60,7 @@ func (rt *retrier) finishProgram(err error) {
 		r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
 	}
 	rt.observeFailure(err)
-	if errors.Is(err, base.ErrUnreachable) {
+	if errors.Is(err, clustertypes.ErrUnreachable) {
 		rt.copyValues()
 	}
 }

@@ -3,7 +3,7 @@ package route
 import (
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // redirect is what a member advises when it does not decide a call.
@@ -28,7 +28,7 @@ const (
 // redirectOf decodes the error of an attempt at member. The peer protocol and the public error type
 // have only a name to express the kind.
 func redirectOf(member string, err error) redirect {
-	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+	elsewhere, redirected := errors.AsType[*clustertypes.ElsewhereError](err)
 	switch {
 	case !redirected:
 		return redirect{kind: noRedirect}

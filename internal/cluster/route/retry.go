@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -102,7 +102,7 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 // observeFailure reports a forward that got no answer, once for all its attempts.
 func (rt *retrier) observeFailure(err error) {
 	switch {
-	case base.IsElsewhere(err), errors.Is(err, limiter.ErrFull):
+	case clustertypes.IsElsewhere(err), errors.Is(err, limiter.ErrFull):
 		// The member has answered, and observeForward has reported that.
 	case rt.to == rt.router.view().Self:
 		// The last attempt was not a forward.
@@ -260,7 +260,7 @@ func (rt *retrier) lateOutcome(i int) error {
 			rt.router.observe(ForwardOK)
 			return nil
 		case late.Refused:
-			err = base.ErrNotSent // nothing was charged, so the call is safe to send again
+			err = clustertypes.ErrNotSent // nothing was charged, so the call is safe to send again
 		default:
 			err = late.Cause // the attempt has ended without a decision, and stays in doubt
 		}

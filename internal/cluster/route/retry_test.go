@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
@@ -42,7 +42,7 @@ type failingOver struct {
 	at time.Time
 }
 
-func (f failingOver) Decider(*base.View, *limiter.Call) string {
+func (f failingOver) Decider(*clustertypes.View, *limiter.Call) string {
 	if time.Now().Before(f.at) {
 		return "b"
 	}
@@ -72,7 +72,7 @@ func TestWaitForASilentOwner(t *testing.T) {
 					results[0] = limiter.Result{Allowed: true, Source: row.successor}
 					return nil
 				}}
-				f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+				f := newFixture(t, map[string]clustertypes.Peer{"b": b, "c": c}, "a", "b", "c")
 				began := time.Now()
 				f.router.deadline = timing.Deadline
 				f.router.locator = failingOver{f.owner, began.Add(row.replaced)}
@@ -80,7 +80,7 @@ func TestWaitForASilentOwner(t *testing.T) {
 				defer cancel()
 				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
 				err := f.router.Do(ctx, call, results)
-				if took := time.Since(began); errors.Is(err, base.ErrUnreachable) != row.fails || took < row.took || took > row.took+2*maxPause {
+				if took := time.Since(began); errors.Is(err, clustertypes.ErrUnreachable) != row.fails || took < row.took || took > row.took+2*maxPause {
 					t.Errorf("%v after %v; want failure=%t after %v", err, took, row.fails, row.took)
 				}
 				time.Sleep(2 * time.Second)
@@ -111,13 +111,13 @@ func TestAFailureSaysWhetherTheOwnerWasDown(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := stalledPeer{newSilentPeer(row.alive, time.Minute)}
-			f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+			f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 			f.router.deadline = timing.Deadline
 
 			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
 			err := f.router.Do(t.Context(), call, results)
-			down := base.OwnerAfter(err) == load.Gone
-			if !errors.Is(err, base.ErrUnreachable) || down != row.down {
+			down := clustertypes.OwnerAfter(err) == load.Gone
+			if !errors.Is(err, clustertypes.ErrUnreachable) || down != row.down {
 				t.Errorf("%s: got %v with down=%t; want a failure with %t", name, err, down, row.down)
 			}
 		})
@@ -140,9 +140,9 @@ func TestLateChargeIsRefundedSynchronously(t *testing.T) {
 					}
 					return late
 				}}
-				f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+				f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
-				if err := f.router.Do(t.Context(), call, results); !errors.Is(err, base.ErrUnreachable) {
+				if err := f.router.Do(t.Context(), call, results); !errors.Is(err, clustertypes.ErrUnreachable) {
 					t.Fatalf("got %v, want ErrUnreachable", err)
 				}
 				if !early {
@@ -159,11 +159,11 @@ func TestLateChargeIsRefundedSynchronously(t *testing.T) {
 // slowDisk decides every call here, once a write of 30 ms has ended.
 type slowDisk struct{ Local }
 
-func (slowDisk) Do(*limiter.Call, []limiter.Result) (base.Kept, error) {
+func (slowDisk) Do(*limiter.Call, []limiter.Result) (clustertypes.Kept, error) {
 	return func(within time.Duration) error {
 		time.Sleep(min(within, 30*time.Millisecond))
 		if within < 30*time.Millisecond {
-			return base.ErrNotKept
+			return clustertypes.ErrNotKept
 		}
 		return nil
 	}, nil
@@ -198,10 +198,10 @@ func TestShareHearsALateDenial(t *testing.T) {
 			late = &latereply.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
 			return late
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
 		for range 2 {
-			if err := f.router.Do(t.Context(), call, results); !errors.Is(err, base.ErrUnreachable) || call.Unpooled {
+			if err := f.router.Do(t.Context(), call, results); !errors.Is(err, clustertypes.ErrUnreachable) || call.Unpooled {
 				t.Fatalf("got %v, with Unpooled %t", err, call.Unpooled)
 			}
 			late.Finish([]limiter.Result{{RetryAfter: time.Hour}}, false)

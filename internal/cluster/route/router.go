@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
@@ -35,10 +35,10 @@ type Local interface {
 	// Has reports whether this node has the counters of subject. Every check calls
 	// it, so it must be cheap.
 	Has(subject limiter.Subject) bool
-	// Do decides call without waiting. A redirect ([base.IsElsewhere]) means that nothing was
+	// Do decides call without waiting. A redirect ([clustertypes.IsElsewhere]) means that nothing was
 	// charged; a redirect to this node means that no known node may decide. If kept is not
 	// nil, results are valid only after kept has returned nil.
-	Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error)
+	Do(call *limiter.Call, results []limiter.Result) (kept clustertypes.Kept, err error)
 	// Prefetch hints that a call for this counter follows.
 	Prefetch(subject limiter.Subject, tag uint64)
 }
@@ -47,7 +47,7 @@ type Local interface {
 type Locator interface {
 	// Decider returns the member to ask for call, which may be this node. An empty
 	// ID means that there is none.
-	Decider(v *base.View, call *limiter.Call) string
+	Decider(v *clustertypes.View, call *limiter.Call) string
 	// Standby returns the member that has a replica of the counters, or an empty ID.
 	Standby(subject limiter.Subject) string
 	// AwaitHandoff is called when another member has redirected a call to this
@@ -58,7 +58,7 @@ type Locator interface {
 // Options configures a Router.
 type Options struct {
 	// View returns the current View. Required.
-	View func() *base.View
+	View func() *clustertypes.View
 	// Local decides the calls for this node's own partitions. Required.
 	Local Local
 	// Locator finds the counters of the other calls. Required.
@@ -72,7 +72,7 @@ type Options struct {
 	// NewIntent is intent.New. Without it, a crash can separate the durable calls of a transaction.
 	NewIntent func(calls []*limiter.Call, deadline int64) durable.Intent
 	// Clock is the clock that Local uses. Required.
-	Clock *base.Clock
+	Clock *clustertypes.Clock
 	// Hot is the hot-key cache, shared with Local. It may be nil.
 	Hot *hotkey.Cache
 	// Deadline bounds a call that leaves the node or waits for a disk. The default is
@@ -85,7 +85,7 @@ type Options struct {
 	Observe func(Forwarded)
 	// Export, if not nil, converts a failure to the error that callers see, which must wrap
 	// the same cause.
-	Export func(*base.UnreachableError) error
+	Export func(*clustertypes.UnreachableError) error
 }
 
 // Router sends each call to the owner of its subject. It is safe for concurrent use.
@@ -93,7 +93,7 @@ type Options struct {
 // The fields that come from [Options] never change, and the others synchronize themselves. The state of
 // a call in progress is in a retrier, a batch or a transaction, each of which lists its invariants.
 type Router struct {
-	view      func() *base.View
+	view      func() *clustertypes.View
 	local     Local
 	locator   Locator
 	share     Share
@@ -102,12 +102,12 @@ type Router struct {
 	tickets   ticketPool
 	undecided undecided
 	forecast  *forecast
-	clock     *base.Clock
+	clock     *clustertypes.Clock
 	hot       *hotkey.Cache // nil if the cache is disabled
 	deadline  time.Duration
 	meter     Meter
 	observe   func(Forwarded)
-	export    func(*base.UnreachableError) error
+	export    func(*clustertypes.UnreachableError) error
 	// fixedDeadline says that the user has set the deadline, so nothing extends it.
 	fixedDeadline bool
 	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
@@ -128,7 +128,7 @@ func New(o Options) *Router {
 		o.Void = func(*limiter.Call) {}
 	}
 	if o.Export == nil {
-		o.Export = func(e *base.UnreachableError) error { return e }
+		o.Export = func(e *clustertypes.UnreachableError) error { return e }
 	}
 
 	return &Router{
@@ -155,11 +155,11 @@ func New(o Options) *Router {
 // case by the deadline of ctx.
 //
 // It returns limiter.ErrFull if the owner has no room, in which case nothing was charged.
-// Other failures are a [base.UnreachableError]. If a late reply shows that a failed call was
+// Other failures are a [clustertypes.UnreachableError]. If a late reply shows that a failed call was
 // charged, the charge is refunded.
 //
 // A call with a stamp is applied at most once. If it fails but may have been applied, the error also
-// matches base.ErrMaybeApplied, and a check is voided.
+// matches clustertypes.ErrMaybeApplied, and a check is voided.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
 	return r.DoBy(ctx, time.Time{}, call, results)
 }
@@ -202,7 +202,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 			acceptsShare := !call.Unpooled
 			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &job, acceptsShare)
 		}
-		if !base.IsElsewhere(err) {
+		if !clustertypes.IsElsewhere(err) {
 			return err
 		}
 		// The counters have moved since Has, or this node may not decide them. Nothing was charged.
@@ -233,7 +233,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	return err
 }
 
-var errTooLate = fmt.Errorf("%w: the deadline has passed", base.ErrNotKept)
+var errTooLate = fmt.Errorf("%w: the deadline has passed", clustertypes.ErrNotKept)
 
 // tooLateToStore reports whether a durable call is a check whose time is up. It would only be written
 // and rolled back. The transport drops forwarded calls in the same way.
@@ -249,11 +249,11 @@ func (r *Router) decideLocally(deadline time.Time, call *limiter.Call, results [
 
 // awaitKept takes the results of Local.Do and waits until the decision is on the disk or
 // standby, if it has to be. It reports a failure to store it as an *UnreachableError.
-func (r *Router) awaitKept(deadline time.Time, kept base.Kept, err error) error {
+func (r *Router) awaitKept(deadline time.Time, kept clustertypes.Kept, err error) error {
 	if err == nil && kept != nil {
 		err = kept(time.Until(deadline))
 	}
-	if errors.Is(err, base.ErrNotKept) {
+	if errors.Is(err, clustertypes.ErrNotKept) {
 		return r.unreachable(r.view().Self, err)
 	}
 	return err
@@ -276,16 +276,16 @@ func (r *Router) route(ctx context.Context, deadline time.Time, now limiter.Inst
 }
 
 // tryMember makes one attempt to decide call at the member to, which may be this node. It
-// fails with base.ErrNoOwner if to is empty.
+// fails with clustertypes.ErrNoOwner if to is empty.
 func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
 	v := r.view()
 	switch {
 	case to == "":
-		return r.unreachable("", base.ErrNoOwner)
+		return r.unreachable("", clustertypes.ErrNoOwner)
 	case to == v.Self:
 		return r.decideLocally(deadline, call, results)
 	case !v.Reaches(to) && !v.Awaits(to):
-		return r.unreachable(to, base.ErrNoSession)
+		return r.unreachable(to, clustertypes.ErrNoSession)
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
 	if err == nil {
@@ -296,11 +296,11 @@ func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, c
 
 // unreachable returns the error that callers see if member has not decided a call because of cause.
 func (r *Router) unreachable(member string, cause error) error {
-	return r.export(&base.UnreachableError{Member: member, Err: cause})
+	return r.export(&clustertypes.UnreachableError{Member: member, Err: cause})
 }
 
 // sendOnce sends call to a member without retrying, and ignores the outcome.
-func sendOnce(peer base.Peer, call *limiter.Call, results []limiter.Result) {
+func sendOnce(peer clustertypes.Peer, call *limiter.Call, results []limiter.Result) {
 	_ = peer.Do(context.Background(), time.Now().Add(timing.Deadline), call, results)
 }
 
@@ -310,7 +310,7 @@ func (r *Router) observeForward(to string, err error) error {
 	switch {
 	case err == nil:
 		r.observe(ForwardOK)
-	case base.IsElsewhere(err):
+	case clustertypes.IsElsewhere(err):
 		r.observe(ForwardRedirected)
 	case errors.Is(err, limiter.ErrFull):
 		r.observe(ForwardFull)

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
@@ -18,19 +18,19 @@ import (
 // fixture is a router of node "a" whose view the test sets.
 type fixture struct {
 	t        *testing.T
-	view     *base.View
+	view     *clustertypes.View
 	router   *Router
 	owner    *ringOwner
 	share    *fallback.Share
 	observed map[Forwarded]int
 }
 
-func newFixture(t *testing.T, peers map[string]base.Peer, ids ...string) *fixture {
+func newFixture(t *testing.T, peers map[string]clustertypes.Peer, ids ...string) *fixture {
 	t.Helper()
 	f := &fixture{t: t, observed: map[Forwarded]int{}}
-	clock := base.NewClock()
+	clock := clustertypes.NewClock()
 	var counting sync.Mutex
-	view := func() *base.View { return f.view }
+	view := func() *clustertypes.View { return f.view }
 	f.view = clustertest.View(t, peers, ids...)
 	f.owner = &ringOwner{view: view, table: nodetable.New(limiter.TableOptions{}), clock: clock}
 	f.share = fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, view)
@@ -66,7 +66,7 @@ func TestForwardReachesTheOwner(t *testing.T) {
 			results[0] = limiter.Result{Allowed: true, Remaining: 7}
 			return nil
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		if err := f.router.Do(t.Context(), call, results); err != nil {
 			t.Fatal(err)
@@ -84,7 +84,7 @@ func TestStaleViewIsFollowedOnce(t *testing.T) {
 		var f *fixture
 		c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return nil }}
 		b := &clustertest.Peer{}
-		peers := map[string]base.Peer{"b": b, "c": c}
+		peers := map[string]clustertypes.Peer{"b": b, "c": c}
 		f = newFixture(t, peers, "a", "b")
 		newer := clustertest.View(t, peers, "a", "b", "c")
 		var subject limiter.Subject
@@ -96,7 +96,7 @@ func TestStaleViewIsFollowedOnce(t *testing.T) {
 		}
 		b.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 			f.view = newer
-			return &base.ElsewhereError{}
+			return &clustertypes.ElsewhereError{}
 		}
 		call, results := clustertest.Take(subject, clustertest.PerHour(1))
 		if err := f.router.Do(t.Context(), call, results); err != nil {
@@ -112,10 +112,10 @@ func TestRedirectLeadsToTheNamedMember(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-			return &base.ElsewhereError{Holder: "c"}
+			return &clustertypes.ElsewhereError{Holder: "c"}
 		}}
 		c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return nil }}
-		f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b, "c": c}, "a", "b", "c")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		err := f.router.Do(t.Context(), call, results)
 		if err != nil || b.Calls != 1 || c.Calls != 1 {
@@ -132,11 +132,11 @@ func TestOwnerWithStaleViewIsRetried(t *testing.T) {
 		b := &clustertest.Peer{}
 		b.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 			if b.Calls < 3 {
-				return &base.ElsewhereError{}
+				return &clustertypes.ElsewhereError{}
 			}
 			return nil
 		}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		began := time.Now()
 		if err := f.router.Do(t.Context(), call, results); err != nil {
@@ -158,13 +158,13 @@ func TestOwnersThatNeverAgree(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 				time.Sleep(row.answer)
-				return &base.ElsewhereError{}
+				return &clustertypes.ElsewhereError{}
 			}}
-			f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+			f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 			began := time.Now()
 			err := f.router.Do(t.Context(), call, results)
-			if !errors.Is(err, base.ErrUnreachable) || b.Calls != row.asked {
+			if !errors.Is(err, clustertypes.ErrUnreachable) || b.Calls != row.asked {
 				t.Errorf("asked %d times, want %d: %v", b.Calls, row.asked, err)
 			}
 			if took := time.Since(began); took > 65*time.Millisecond {
@@ -180,9 +180,9 @@ func TestRedirectToItself(t *testing.T) {
 		var f *fixture
 		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 			f.view = clustertest.View(t, nil, "a")
-			return &base.ElsewhereError{Holder: "a"}
+			return &clustertypes.ElsewhereError{Holder: "a"}
 		}}
-		f = newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f = newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		if err := f.router.Do(t.Context(), call, results); err != nil || !results[0].Allowed {
 			t.Errorf("%v, %+v", err, results)
@@ -195,15 +195,15 @@ func TestRedirectLoopIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f *fixture
 		b := &clustertest.Peer{}
-		peers := map[string]base.Peer{"b": b}
+		peers := map[string]clustertypes.Peer{"b": b}
 		b.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 			f.view = clustertest.View(t, peers, "a", "b") // newer, and no wiser
-			return &base.ElsewhereError{}
+			return &clustertypes.ElsewhereError{}
 		}
 		f = newFixture(t, peers, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		err := f.router.Do(t.Context(), call, results)
-		if !errors.Is(err, base.ErrUnreachable) || !base.IsElsewhere(err) {
+		if !errors.Is(err, clustertypes.ErrUnreachable) || !clustertypes.IsElsewhere(err) {
 			t.Errorf("error %v", err)
 		}
 		if b.Calls < 2 || b.Calls > 9 {
@@ -219,15 +219,15 @@ func TestSlowHandoffIsAwaitedUntilTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		arrives := time.Now().Add(time.Second)
 		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-			return &base.ElsewhereError{Holder: "c"}
+			return &clustertypes.ElsewhereError{Holder: "c"}
 		}}
 		c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 			if time.Now().Before(arrives) {
-				return &base.ElsewhereError{Holder: "b"}
+				return &clustertypes.ElsewhereError{Holder: "b"}
 			}
 			return nil
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b, "c": c}, "a", "b", "c")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		if err := f.router.DoBy(t.Context(), time.Now().Add(5*time.Second), call, results); err != nil {
 			t.Error(err)
@@ -240,28 +240,28 @@ func TestUnreachableOwner(t *testing.T) {
 	broken := errors.New("broken")
 	for _, row := range []struct {
 		name  string
-		peer  base.Peer
+		peer  clustertypes.Peer
 		ids   []string
 		asked string
 		cause error
 	}{
-		{"session down", &clustertest.Peer{Down: true}, []string{"a", "b"}, "b", base.ErrNoSession},
-		{"not in gossip", nil, []string{"a", "b"}, "b", base.ErrNoSession},
+		{"session down", &clustertest.Peer{Down: true}, []string{"a", "b"}, "b", clustertypes.ErrNoSession},
+		{"not in gossip", nil, []string{"a", "b"}, "b", clustertypes.ErrNoSession},
 		{"breaks", &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return broken }}, []string{"a", "b"}, "b", broken},
-		{"no owner at all", nil, nil, "", base.ErrNoOwner},
+		{"no owner at all", nil, nil, "", clustertypes.ErrNoOwner},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				peers := map[string]base.Peer{}
+				peers := map[string]clustertypes.Peer{}
 				if row.peer != nil {
 					peers["b"] = row.peer
 				}
 				f := newFixture(t, peers, row.ids...)
 				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, row.asked), clustertest.PerHour(1))
 				err := f.router.Do(t.Context(), call, results)
-				unreachable, ok := errors.AsType[*base.UnreachableError](err)
-				if !ok || unreachable.Member != row.asked || !errors.Is(err, row.cause) || !errors.Is(err, base.ErrUnreachable) {
+				unreachable, ok := errors.AsType[*clustertypes.UnreachableError](err)
+				if !ok || unreachable.Member != row.asked || !errors.Is(err, row.cause) || !errors.Is(err, clustertypes.ErrUnreachable) {
 					t.Errorf("error %v", err)
 				}
 				if f.observed[ForwardUnreachable] != 1 {
@@ -281,10 +281,10 @@ func TestCancelledForward(t *testing.T) {
 			cancel()
 			return ctx.Err()
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		err := f.router.Do(ctx, call, results)
-		if !errors.Is(err, base.ErrUnreachable) || !errors.Is(err, context.Canceled) {
+		if !errors.Is(err, clustertypes.ErrUnreachable) || !errors.Is(err, context.Canceled) {
 			t.Errorf("error %v", err)
 		}
 		if f.observed[ForwardCancelled] != 1 || f.observed[ForwardUnreachable] != 0 {
@@ -297,9 +297,9 @@ func TestFullOwnerIsNotUnreachable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return limiter.ErrFull }}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
-		if err := f.router.Do(t.Context(), call, results); !errors.Is(err, limiter.ErrFull) || errors.Is(err, base.ErrUnreachable) {
+		if err := f.router.Do(t.Context(), call, results); !errors.Is(err, limiter.ErrFull) || errors.Is(err, clustertypes.ErrUnreachable) {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -309,9 +309,9 @@ func TestFullOwnerIsNotUnreachable(t *testing.T) {
 func TestOwnerNeverForwards(t *testing.T) {
 	t.Parallel()
 	b := &clustertest.Peer{}
-	f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+	f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 	call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
-	if _, err := f.owner.Do(call, results); !base.IsElsewhere(err) || b.Calls != 0 {
+	if _, err := f.owner.Do(call, results); !clustertypes.IsElsewhere(err) || b.Calls != 0 {
 		t.Errorf("error %v, b asked %d times", err, b.Calls)
 	}
 }
@@ -324,7 +324,7 @@ func TestForwardIsGivenTheDeadline(t *testing.T) {
 			got = time.Until(deadline)
 			return nil
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
 		if err := f.router.Do(t.Context(), call, results); err != nil || got != 50*time.Millisecond {
 			t.Errorf("error %v, time left %v", err, got)

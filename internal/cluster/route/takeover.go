@@ -3,7 +3,7 @@ package route
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -15,7 +15,7 @@ const maxResends = 2
 
 // awaitsTakeover reports whether the call should wait for a standby to take over, because the member
 // that was tried last has only just failed.
-func (rt *retrier) awaitsTakeover(v *base.View) bool {
+func (rt *retrier) awaitsTakeover(v *clustertypes.View) bool {
 	call := rt.job.Call
 	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund {
 		return false // only the calls that a client has asked for are worth the wait
@@ -40,7 +40,7 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 }
 
 // mayResend reports whether a call may be sent again after its latest attempt has ended with err.
-func (rt *retrier) mayResend(v *base.View, err error) bool {
+func (rt *retrier) mayResend(v *clustertypes.View, err error) bool {
 	call := rt.job.Call
 	if !leavesDoubt(err) {
 		return false // a refusal is final

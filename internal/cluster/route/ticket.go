@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/limits/properties/ops"
@@ -131,6 +131,6 @@ func (r *Router) Undo(call *limiter.Call, results []limiter.Result, asked limite
 // void. That includes an admitted repeat of an ID, which keeps the first attempt's charge in place, and
 // a denied Occupy, which can be charged although it came too late to get a slot.
 func mayBeCharged(call *limiter.Call, results []limiter.Result) bool {
-	admitted := !slices.ContainsFunc(results, base.Denied)
+	admitted := !slices.ContainsFunc(results, clustertypes.Denied)
 	return admitted || call.Op == limiter.Occupy
 }

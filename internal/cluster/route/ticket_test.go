@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
@@ -40,7 +40,7 @@ func (o *scriptedOwner) fixture(t *testing.T) *fixture {
 		}
 		return err
 	}
-	f := newFixture(t, map[string]base.Peer{"b": o}, "a", "b")
+	f := newFixture(t, map[string]clustertypes.Peer{"b": o}, "a", "b")
 	f.router.void = func(call *limiter.Call) { o.voids = append(o.voids, call) }
 	return f
 }
@@ -81,15 +81,15 @@ type attemptCase struct {
 
 func TestTicketedAttempts(t *testing.T) {
 	t.Parallel()
-	failing := slices.Repeat([]error{base.ErrInDoubt}, 3)
+	failing := slices.Repeat([]error{clustertypes.ErrInDoubt}, 3)
 	for name, test := range map[string]attemptCase{
 		"admitted":            {answers: []error{nil}, reuses: true},
 		"denied":              {answers: []error{errDeny}, reuses: true},
-		"refused":             {answers: []error{base.ErrNotKept}, reuses: true},
-		"rejected":            {answers: []error{base.ErrRejected}, reuses: true},
+		"refused":             {answers: []error{clustertypes.ErrNotKept}, reuses: true},
+		"rejected":            {answers: []error{clustertypes.ErrRejected}, reuses: true},
 		"lost, then admitted": {answers: []error{errLost, nil}, reuses: true},
 		"lost, then denied":   {answers: []error{errLost, errDeny}, voids: 1},
-		"lost, then refused":  {answers: []error{errLost, base.ErrNotKept}, voids: 1, inDoubt: true},
+		"lost, then refused":  {answers: []error{errLost, clustertypes.ErrNotKept}, voids: 1, inDoubt: true},
 		"lost, then full":     {answers: []error{errLost, limiter.ErrFull}, voids: 1, inDoubt: true},
 		"silent":              {answers: []error{&latereply.Error{Cause: latereply.ErrSilent}}, voids: 1, inDoubt: true},
 		"failing disk":        {answers: failing, voids: 1, inDoubt: true},
@@ -108,7 +108,7 @@ func (test attemptCase) run(t *testing.T, do func(*fixture, Ask) error) {
 	owner := &scriptedOwner{answers: test.answers}
 	f := owner.fixture(t)
 	err := do(f, f.durableAsk(test.op))
-	if errors.Is(err, base.ErrMaybeApplied) != test.inDoubt || len(owner.seen) != len(test.answers) || len(owner.voids) != test.voids {
+	if errors.Is(err, clustertypes.ErrMaybeApplied) != test.inDoubt || len(owner.seen) != len(test.answers) || len(owner.voids) != test.voids {
 		t.Fatalf("%d attempts and %d voids, with error %v", len(owner.seen), len(owner.voids), err)
 	}
 	first := durable.Ticket{Slot: owner.seen[0].Stamp.Ticket.Slot, Number: 1}

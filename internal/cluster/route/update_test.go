@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/latereply"
@@ -37,7 +37,7 @@ func TestLateResultOfAnUpdate(t *testing.T) {
 				})
 				return late
 			}
-			f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+			f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 
 			got, err := f.increment()
 			if answered := err == nil && got == want; answered != inTime {
@@ -56,12 +56,12 @@ func TestUpdateCountsOnFromTheHoldersCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &clustertest.Peer{Answer: func(_ context.Context, _ time.Time, call *limiter.Call, _ []limiter.Result) error {
 			if call.Purpose != limiter.ForEstimate {
-				return &base.ElsewhereError{Holder: "b"}
+				return &clustertypes.ElsewhereError{Holder: "b"}
 			}
 			call.Counter[0].Result = counter.Result{Applied: true, Existed: true, Before: 7, Value: 7, TTL: 60_000}
 			return nil
 		}}
-		f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")
 
 		got, err := f.increment()
 		if err != nil || got.Value != 8 {

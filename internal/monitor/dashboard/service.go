@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -101,7 +101,9 @@ func (s *Service) totals() map[activity.Key]uint64 {
 func (s *Service) now() time.Duration { return time.Since(s.origin) }
 
 // isClient reports the node's present role, which can change if it has no data directory.
-func (s *Service) isClient() bool { return (*node.Node)(s.options.Node).View().Role == base.RoleClient }
+func (s *Service) isClient() bool {
+	return (*node.Node)(s.options.Node).View().Role == clustertypes.RoleClient
+}
 
 // setHistoryLocked replaces the history.
 func (s *Service) setHistoryLocked(h *history) {
@@ -130,7 +132,7 @@ func (s *Service) sample() {
 	// An owner collects on schedule, but a client's loop sleeps until it is woken.
 	isClient := s.isClient()
 	if s.wasClient && !isClient {
-		base.Signal(s.wake)
+		clustertypes.Signal(s.wake)
 	}
 	s.wasClient = isClient
 

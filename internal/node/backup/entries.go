@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/ring"
@@ -21,7 +21,7 @@ func toLedger(e backupfile.Entry) ledger.Entry {
 
 // serveRead answers opReadCounts.
 func (s *Service) serveRead(q *request, r *response) error {
-	var confirmations []base.Kept
+	var confirmations []clustertypes.Kept
 	for i, p := range q.Partitions {
 		if p < 0 || p >= ring.Partitions {
 			return errMalformed

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
@@ -30,8 +30,8 @@ type Node struct {
 	// DataDir is where a large file is kept during a restore. Empty: os.TempDir.
 	DataDir   string
 	Identity  cluster.Identity
-	Clock     *base.Clock
-	View      func() *base.View
+	Clock     *clustertypes.Clock
+	View      func() *clustertypes.View
 	Policies  func() *policy.Set
 	Calls     *peercall.Exchange
 	Owner     *driver.Owner

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
@@ -17,7 +17,7 @@ import (
 type Dir struct {
 	path      string
 	log       *slog.Logger
-	clock     *base.Clock
+	clock     *clustertypes.Clock
 	journal   *journal.Journal
 	overrides *journal.Records
 	entries   ledger.Directory
@@ -37,7 +37,7 @@ type Dir struct {
 
 // Open opens the directory at path, and creates it if needed. With an empty path
 // it returns a Dir that keeps nothing.
-func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
+func Open(path string, clock *clustertypes.Clock, log *slog.Logger) (*Dir, error) {
 	if path == "" {
 		return new(Dir), nil
 	}
@@ -143,7 +143,7 @@ func (d *Dir) ClearLoss() {
 }
 
 // StartLedger returns the node's ledger, with the entries of the last run.
-func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (*ledger.Runner, error) {
+func (d *Dir) StartLedger(o ledger.Options, clock *clustertypes.Clock) (*ledger.Runner, error) {
 	if d.journal == nil {
 		return ledger.Start(o, nil, clock)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -53,7 +53,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	t.Helper()
 	r := &run{t: t}
 	var err error
-	r.Dir, err = Open(dir, base.NewClock(), slog.New(slog.NewTextHandler(&r.logged, nil)))
+	r.Dir, err = Open(dir, clustertypes.NewClock(), slog.New(slog.NewTextHandler(&r.logged, nil)))
 	testkit.Must(t, err)
 	o.Partitions = ring.Partitions
 	if o.MaxKeys == 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -49,9 +49,9 @@ type Options struct {
 	// Tokens signs receipts.
 	Tokens token.Signer
 	// View returns the current view of the cluster.
-	View func() *base.View
+	View func() *clustertypes.View
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
-	Clock *base.Clock
+	Clock *clustertypes.Clock
 	// Queue is where checks wait before they start.
 	Queue *admission.Queue
 	// Router sends calls to their owners, and Share decides those that get no answer.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -82,7 +82,7 @@ func (e *Engine) judge(ctx context.Context, err error, priority load.Priority) (
 		return load.FallBack, 0
 	}
 	return load.Judge(e.options.Queue.Meter().Load(), load.Check{
-		Owner:    base.OwnerAfter(err),
+		Owner:    clustertypes.OwnerAfter(err),
 		Stage:    load.OutOfTime,
 		Priority: max(priority, e.options.Router.Priority(ctx)),
 	})
@@ -199,7 +199,7 @@ func callerGaveUp(ctx context.Context) bool {
 // NotCharged reports whether a call that failed with err has certainly not
 // been charged.
 func NotCharged(err error) bool {
-	if errors.Is(err, base.ErrMaybeApplied) {
+	if errors.Is(err, clustertypes.ErrMaybeApplied) {
 		return false // err may also hold the refusal of a later attempt
 	}
 	for _, certain := range []error{

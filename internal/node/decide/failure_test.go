@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
@@ -21,9 +21,9 @@ import (
 func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
-	view := testkit.Value(base.AloneView("n1"))
+	view := testkit.Value(clustertypes.AloneView("n1"))
 	diskless := new(durableshare.Share)
-	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
+	e := New(Options{View: func() *clustertypes.View { return view }, DurableShare: diskless, Logger: log.Logger()})
 	down := errors.New("down")
 	for _, row := range []struct {
 		err  error
@@ -48,8 +48,8 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 
 func TestWhatDecidesAFailedCall(t *testing.T) {
 	t.Parallel()
-	silent := &base.UnreachableError{Member: "n2", Err: transport.ErrDeadline}
-	late := &base.LateError{Err: silent}
+	silent := &clustertypes.UnreachableError{Member: "n2", Err: transport.ErrDeadline}
+	late := &clustertypes.LateError{Err: silent}
 	for name, row := range map[string]struct {
 		err      error
 		mode     policy.Unreachable
@@ -69,13 +69,13 @@ func TestWhatDecidesAFailedCall(t *testing.T) {
 		"a full owner":              {err: limiter.ErrFull, want: limiter.SourceFailClosed, logged: "owner_full"},
 	} {
 		var log testkit.Log
-		alone := testkit.Value(base.AloneView("n1"))
-		view := func() *base.View { return alone }
+		alone := testkit.Value(clustertypes.AloneView("n1"))
+		view := func() *clustertypes.View { return alone }
 		queue := admission.New(admission.Options{Processors: 1})
 		if row.flooded {
 			queue.Meter().NoteTurn()
 		}
-		share := fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 10}), base.NewClockFrom(time.Now), view)
+		share := fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 10}), clustertypes.NewClockFrom(time.Now), view)
 		e := New(Options{Queue: queue, Router: route.New(route.Options{Deadline: row.deadline}), Share: share, View: view, Logger: log.Logger()})
 
 		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
@@ -97,7 +97,7 @@ func TestACallThatABusyOwnerHasDeclined(t *testing.T) {
 	queue.Meter().NotePeerDelay(time.Second)
 	e := New(Options{Queue: queue, Router: route.New(route.Options{})})
 	for conserve, want := range map[bool]load.Action{false: load.Refuse, true: load.FallBack} {
-		p := &part{err: &base.UnreachableError{Member: "n2", Err: base.ErrNotKept}}
+		p := &part{err: &clustertypes.UnreachableError{Member: "n2", Err: clustertypes.ErrNotKept}}
 		p.call.Conserve = conserve
 		if got, _ := e.judge(t.Context(), p.err, p.priority()); got != want {
 			t.Errorf("conserve is %t: got action %d, want %d", conserve, got, want)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/limiter"
@@ -157,7 +157,9 @@ func (p *part) allSoft() bool {
 }
 
 // usesDurableShare reports whether p's failure mode is this node's share of a durable limit.
-func (p *part) usesDurableShare() bool { return p.mode == policy.Share && base.Durable(&p.call) }
+func (p *part) usesDurableShare() bool {
+	return p.mode == policy.Share && clustertypes.Durable(&p.call)
+}
 
 // isSharedWithOwners reports whether the durable share has admitted p for good, while owners have
 // charged other durable policies of its request. Those charges must stay too.

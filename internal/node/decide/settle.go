@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/cost/unpriced"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -251,7 +251,7 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 // settleWithoutOwner settles a part that no owner has charged. A share's charge can be settled
 // by any node if the limit is durable, and otherwise only by the node that made it.
 func (e *Engine) settleWithoutOwner(ctx context.Context, r *receipt.Receipt, s *settlement) error {
-	if s.part.Place == receipt.Share && base.Durable(&s.call) {
+	if s.part.Place == receipt.Share && clustertypes.Durable(&s.call) {
 		return e.options.DurableShare.Settle(ctx, e.options.Router, &s.call, s.results, r.Node == e.options.Name)
 	}
 	if s.part.Place == receipt.Share && r.Node == e.options.Name {

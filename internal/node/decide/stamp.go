@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/intent"
@@ -16,7 +16,7 @@ import (
 // stampCheck gives p's call a stamp if it has a durable limit. The stamp holds what the owner's ledger needs
 // besides the limits; the router adds the ticket. draft is the check's unsigned receipt, or nil.
 func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) {
-	if !base.Durable(&p.call) {
+	if !clustertypes.Durable(&p.call) {
 		return
 	}
 	p.stamp = durable.Stamp{FailsClosed: p.mode == policy.Deny}
@@ -72,7 +72,7 @@ func storedKey(p *part) string {
 
 // stampSettlement stamps s's call if it has a durable limit. s settles a part of r.
 func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
-	if !base.Durable(&s.call) {
+	if !clustertypes.Durable(&s.call) {
 		return
 	}
 	s.stamp = durable.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}

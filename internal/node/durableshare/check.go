@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -25,7 +25,7 @@ type claim struct {
 }
 
 // Do decides a call that has a durable limit, and fills results. It charges nothing if it returns an
-// error, unless that is [base.ErrInDoubt] and the node crashes before its next write.
+// error, unless that is [clustertypes.ErrInDoubt] and the node crashes before its next write.
 //
 // r is nil if the call is a whole request. A call that ends a hold must come with the hold's results.
 func (s *Share) Do(ctx context.Context, r *Request, call *limiter.Call, results []limiter.Result) error {
@@ -123,7 +123,7 @@ func (s *Share) End(ctx context.Context, r *Request, admitted bool) {
 			m.Admit(c.Claim)
 		}
 	})
-	base.Signal(s.wake)
+	clustertypes.Signal(s.wake)
 }
 
 // keep stores claims in one write.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -28,7 +28,7 @@ func (s *Share) Sync(ctx context.Context) error {
 	w := s.startWriteLocked()
 	s.mu.Unlock()
 	if err := w.wait(ctx, timing.Deadline); err != nil {
-		return fmt.Errorf("%w: this node cannot store its share: %w", base.ErrInDoubt, err)
+		return fmt.Errorf("%w: this node cannot store its share: %w", clustertypes.ErrInDoubt, err)
 	}
 	return nil
 }
@@ -82,6 +82,6 @@ func (s *Share) writeNext() {
 	if s.next != nil {
 		go s.writeNext()
 	} else if w.err != nil {
-		base.Signal(s.wake) // the next pass tries again
+		clustertypes.Signal(s.wake) // the next pass tries again
 	}
 }

@@ -3,7 +3,7 @@ package durableshare
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -95,7 +95,7 @@ func (p *parts) repeatRest() bool {
 	return repeated
 }
 
-func (p *part) admitted() bool { return !slices.ContainsFunc(p.results, base.Denied) }
+func (p *part) admitted() bool { return !slices.ContainsFunc(p.results, clustertypes.Denied) }
 
 func (p *part) admit(repeated bool) {
 	for i := range p.results {

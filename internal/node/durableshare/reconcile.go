@@ -3,7 +3,7 @@ package durableshare
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
@@ -29,7 +29,7 @@ func (s *Share) Pass(ctx context.Context, to reconcile.Sender) {
 		}
 	}
 	if s.Pending() > 0 {
-		base.Signal(s.wake)
+		clustertypes.Signal(s.wake)
 	}
 }
 

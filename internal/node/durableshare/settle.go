@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
@@ -49,7 +49,7 @@ func (s *Share) hasReceipt(call *limiter.Call) bool {
 // Postpone stores a settlement for its owner, and fills results. cause is the error of the attempt at
 // the owner, if one was made. Postpone returns it if the settlement cannot be stored instead.
 func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limiter.Result, cause error) (err error) {
-	canWait := s.decides() && errors.Is(cause, base.ErrUnreachable)
+	canWait := s.decides() && errors.Is(cause, clustertypes.ErrUnreachable)
 	if cause != nil && !canWait {
 		return cause
 	}
@@ -58,7 +58,7 @@ func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limi
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	base.Signal(s.wake)
+	clustertypes.Signal(s.wake)
 	if err := s.Sync(ctx); err != nil {
 		return durable.MaybeApplied(err) // it is still sent from memory
 	}

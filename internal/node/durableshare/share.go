@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
@@ -22,8 +22,8 @@ type Options struct {
 	// Store is nil on a node without a data directory.
 	Store Store
 	Alone bool
-	Clock *base.Clock
-	View  func() *base.View
+	Clock *clustertypes.Clock
+	View  func() *clustertypes.View
 	// Owner has this node's copies, and Router reaches those of other nodes.
 	Owner  *driver.Owner
 	Router *route.Router
@@ -66,7 +66,7 @@ func Open(o Options) (s *Share, err error) {
 		return nil, err
 	}
 	if len(records) > 0 {
-		base.Signal(s.wake)
+		clustertypes.Signal(s.wake)
 	}
 	return s, nil
 }
@@ -103,7 +103,7 @@ func (s *Share) Void(call *limiter.Call) {
 		}
 		s.startWriteLocked()
 	})
-	base.Signal(s.wake)
+	clustertypes.Signal(s.wake)
 }
 
 // Heard notes an owner's answer to a call, for a later outage. If the call repeats a check to which

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -41,12 +41,12 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = j.Close() })
-	alone, err := base.AloneView("n1")
+	alone, err := clustertypes.AloneView("n1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
-	o := Options{Store: store, Clock: base.NewClockFrom(time.Now), View: func() *base.View { return alone }}
+	o := Options{Store: store, Clock: clustertypes.NewClockFrom(time.Now), View: func() *clustertypes.View { return alone }}
 	table := nodetable.New(limiter.TableOptions{})
 	books, err := ledger.Start(ledger.Options{Table: table, Alone: true}, nil, o.Clock)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
@@ -29,11 +29,11 @@ type Cluster struct {
 	Self    string
 	Members func() []membership.MemberStatus
 	// Client finds a member in the client role by its name.
-	Client func(name string) (base.Member, bool)
+	Client func(name string) (clustertypes.Member, bool)
 	// Sessions returns the node's sessions to the other owners, by name.
-	Sessions func() map[string]base.Peer
+	Sessions func() map[string]clustertypes.Peer
 	// Connect opens a session to a member in the client role.
-	Connect base.Connect
+	Connect clustertypes.Connect
 }
 
 // Exchange serves and makes the calls of one node. It is safe for concurrent use.

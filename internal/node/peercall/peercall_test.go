@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
@@ -33,8 +33,8 @@ func (p directPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte
 // callerOf returns the exchange of n1, whose peer n2 is handler.
 func callerOf(handler transport.ParcelHandler) *Exchange {
 	x := New()
-	x.Start(Cluster{Self: "n1", Sessions: func() map[string]base.Peer {
-		return map[string]base.Peer{"n2": directPeer{handler: handler}}
+	x.Start(Cluster{Self: "n1", Sessions: func() map[string]clustertypes.Peer {
+		return map[string]clustertypes.Peer{"n2": directPeer{handler: handler}}
 	}})
 	return x
 }
@@ -42,9 +42,9 @@ func callerOf(handler transport.ParcelHandler) *Exchange {
 // An older node gives every message to its ownership protocol.
 func TestOlderNodeIsRecognized(t *testing.T) {
 	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
-	custody := driver.New(driver.Options{Table: table, Clock: base.NewClock()})
+	custody := driver.New(driver.Options{Table: table, Clock: clustertypes.NewClock()})
 	defer custody.Close()
-	view, _ := base.AloneView("n2")
+	view, _ := clustertypes.AloneView("n2")
 	custody.Follow(view)
 	if _, err := callerOf(custody).Call(t.Context(), "n2", "echo", []byte("{}"), time.Minute); !errors.Is(err, ErrNoService) {
 		t.Errorf("got %v", err)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -82,7 +82,7 @@ func (p *Publisher) complete(e ledger.Event, kind receivers) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unconfirmed = append(p.unconfirmed, e)
-	base.Signal(p.delivered)
+	clustertypes.Signal(p.delivered)
 }
 
 func (p *Publisher) confirmHere(e ledger.Event) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -43,7 +43,7 @@ type Options struct {
 	CallbackKeys bool
 
 	Identity cluster.Identity
-	Clock    *base.Clock
+	Clock    *clustertypes.Clock
 	Logger   *slog.Logger
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/limiter"
@@ -69,7 +69,7 @@ func (s *Service) serveErase(_ context.Context, _ string, request []byte) ([]byt
 	if r.Bad {
 		return nil, errMalformed
 	}
-	defer base.Signal(s.erased)
+	defer clustertypes.Signal(s.erased)
 	found, err := s.node.Owner.Erase(fingerprint, requestTimeout)
 	switch {
 	case errors.Is(err, limiter.ErrElsewhere):

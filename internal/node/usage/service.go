@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -41,7 +41,7 @@ var errMalformed = errors.New("malformed message")
 type Node struct {
 	Name      string
 	Identity  cluster.Identity
-	Clock     *base.Clock
+	Clock     *clustertypes.Clock
 	Policies  func() *policy.Set
 	Overrides *overrideindex.Index
 	Calls     *peercall.Exchange

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -35,7 +35,7 @@ type exchange struct {
 }
 
 func (x *exchange) admitted() bool {
-	return x.err == nil && !slices.ContainsFunc(x.results, base.Denied)
+	return x.err == nil && !slices.ContainsFunc(x.results, clustertypes.Denied)
 }
 
 func partitionOf(s limiter.Subject) int {
@@ -68,7 +68,7 @@ func (n *node) route(x *exchange, done func()) {
 		n.ask(x, func(results []limiter.Result, err error) {
 			x.results = results
 			x.err = err
-			x.doubtful = x.doubtful || errors.Is(err, base.ErrInDoubt)
+			x.doubtful = x.doubtful || errors.Is(err, clustertypes.ErrInDoubt)
 			triesLeft--
 			if err == nil || triesLeft == 0 {
 				done()
@@ -120,7 +120,7 @@ func (n *node) ask(x *exchange, answer func([]limiter.Result, error)) {
 		})
 	})
 	if owner != n {
-		n.within(patience, func() { once(nil, base.ErrInDoubt) })
+		n.within(patience, func() { once(nil, clustertypes.ErrInDoubt) })
 	}
 }
 
@@ -161,7 +161,7 @@ func (n *node) carry(to *node, arrive func()) {
 func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Result, error)) {
 	if n.Diskless() {
 		n.w.count("call at an owner without a disk")
-		reply(nil, base.ErrNotKept)
+		reply(nil, clustertypes.ErrNotKept)
 		return
 	}
 	p := partitionOf(call.Subject)
@@ -197,7 +197,7 @@ func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Resu
 			}
 			if err != nil {
 				n.w.count("failed record")
-			} else if !slices.ContainsFunc(results, base.Denied) {
+			} else if !slices.ContainsFunc(results, clustertypes.Denied) {
 				n.checkStored(call, &decision, decidedAt)
 			}
 			reply(results, err)
@@ -224,7 +224,7 @@ func (n *node) traceCall(verb string, call *limiter.Call, results []limiter.Resu
 	ticket := call.Stamp.Ticket
 	n.w.tracef("%s p%d k%d %s %s of %d (id %d, ticket %04x/%d, purpose %d): denied %t, repeated %t, used %d and %d, %v",
 		n.Name, partitionOf(call.Subject), call.Subject.Hi, verb, op, call.Charges[0].Cost, call.ID.Lo, uint16(ticket.Slot), ticket.Number,
-		call.Purpose, slices.ContainsFunc(results, base.Denied), results[0].Repeated, used(&results[0]), used(&results[len(results)-1]), err)
+		call.Purpose, slices.ContainsFunc(results, clustertypes.Denied), results[0].Repeated, used(&results[0]), used(&results[len(results)-1]), err)
 }
 
 func used(r *limiter.Result) int64 { return r.Limit - r.Remaining + r.Excess }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/base/twogen"
+	"github.com/murmurate/murmurate/internal/base/boundedmap"
 )
 
 // generationSize is half the number of tokens that the cache holds at most.
@@ -23,7 +23,7 @@ type entry struct {
 // not used lately.
 type cache struct {
 	mu      sync.RWMutex
-	entries twogen.Map[[sha256.Size]byte, *entry]
+	entries boundedmap.Map[[sha256.Size]byte, *entry]
 }
 
 func (c *cache) get(sum [sha256.Size]byte) *entry {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/twogen"
+	"github.com/murmurate/murmurate/internal/base/boundedmap"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -26,7 +26,9 @@ type ticket struct {
 
 // tickets holds the open tickets by their tokens. A caller need not settle a receipt, so the older
 // ones are dropped when there are too many.
-type tickets struct{ byToken twogen.Map[string, *ticket] }
+type tickets struct {
+	byToken boundedmap.Map[string, *ticket]
+}
 
 func (ts *tickets) get(token string) *ticket    { return ts.byToken.Get(token) }
 func (ts *tickets) put(token string, t *ticket) { ts.byToken.Put(token, t, keptTickets) }

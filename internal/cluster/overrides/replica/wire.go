@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -82,7 +82,7 @@ func decodeMessage(b []byte) (message, error) {
 		switch {
 		case d.Bad:
 			return message{}, fmt.Errorf("%w: cut short, or a field out of range", errMalformed)
-		case !base.ValidID(s.node):
+		case !clustertypes.ValidID(s.node):
 			return message{}, fmt.Errorf("%w: node %q", errMalformed, s.node)
 		case s.isNote():
 			if !m.addNote(&s) {
@@ -100,7 +100,7 @@ func decodeMessage(b []byte) (message, error) {
 func readEntry(d *codec.Reader) update {
 	s := update{subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}}
 	s.counter = d.Uvarint()
-	s.node = string(d.Bytes(base.MaxIDBytes))
+	s.node = string(d.Bytes(clustertypes.MaxIDBytes))
 	ended := d.Uint8()
 	if s.counter > maxCounter || ended > 1 {
 		d.Fail()

@@ -3,7 +3,7 @@ package share
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/twogen"
+	"github.com/murmurate/murmurate/internal/base/boundedmap"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -21,7 +21,7 @@ type knowledge struct {
 	// one could admit another share of a spent limit in every outage.
 	stored map[limiter.CounterID]count
 	// recent has the others, as far as they fit.
-	recent twogen.Map[limiter.CounterID, count]
+	recent boundedmap.Map[limiter.CounterID, count]
 }
 
 // count is an owner's count, and when this node heard it.

@@ -1,15 +1,15 @@
-package twogen_test
+package boundedmap_test
 
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/base/twogen"
+	"github.com/murmurate/murmurate/internal/base/boundedmap"
 )
 
 const size = 3
 
 func TestZeroValueIsEmpty(t *testing.T) {
-	var m twogen.Map[string, int]
+	var m boundedmap.Map[string, int]
 	m.Delete("a")
 	if value, isOld := m.GetWithAge("a"); value != 0 || isOld || m.Len() != 0 {
 		t.Errorf("got %d, old: %v, and %d entries", value, isOld, m.Len())
@@ -17,7 +17,7 @@ func TestZeroValueIsEmpty(t *testing.T) {
 }
 
 func TestKeepsTheLatestEntriesWithinItsBound(t *testing.T) {
-	var m twogen.Map[int, int]
+	var m boundedmap.Map[int, int]
 	for latest := 1; latest <= 5*size; latest++ {
 		m.Put(latest, latest, size)
 		if m.Len() > 2*size {
@@ -37,8 +37,8 @@ func TestKeepsTheLatestEntriesWithinItsBound(t *testing.T) {
 }
 
 // withOldKey returns a map whose older generation has the key 0, with the value "old".
-func withOldKey() *twogen.Map[int, string] {
-	m := new(twogen.Map[int, string])
+func withOldKey() *boundedmap.Map[int, string] {
+	m := new(boundedmap.Map[int, string])
 	for key := range size + 1 {
 		m.Put(key, "old", size)
 	}
@@ -66,7 +66,7 @@ func TestDeleteDoesNotUncoverAnOldValue(t *testing.T) {
 }
 
 func TestGetDoesNotAllocate(t *testing.T) {
-	var m twogen.Map[[32]byte, *int]
+	var m boundedmap.Map[[32]byte, *int]
 	m.Put([32]byte{1}, new(1), size)
 	allocations := testing.AllocsPerRun(10, func() {
 		m.Get([32]byte{1})

@@ -1,4 +1,4 @@
-package base
+package clustertypes
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package twogen
+package boundedmap
 
 // Map is a map with two generations of entries. The zero value is empty.
 //
