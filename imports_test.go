@@ -26,11 +26,13 @@ const (
 
 // layers is the architecture, from the bottom up. A package may import packages of its own line
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
+// The first line has only internal/base, so its helpers import nothing else of ours.
 const layers = `
-internal/limits/properties/algos internal/limits/batchnumber internal/base/codec internal/limits/billingcycle internal/limits/tentativeroom internal/base/nat64 internal/limits/ratelist internal/limits/sourcetext internal/invariants internal/limits/properties/ops internal/limits/tableflush internal/resources/fairmemory internal/base/sched internal/base/socket internal/base/striped internal/timing internal/base/race internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
-limiter ring internal/counter/countercall internal/overload/admission internal/latereply internal/overload/load internal/monitor/listenerlabel internal/limits/nodetable internal/cost/tokenusage
+internal/base
+internal/invariants internal/timing internal/limits internal/resources/fairmemory internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
+limiter ring internal/overload internal/latereply internal/limits/nodetable internal/counter/countercall internal/cost/tokenusage internal/monitor/listenerlabel
 policy
-internal/base internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/monitor/auditlog internal/backupfile internal/web internal/monitor/activity internal/monitor/topkeys internal/serve/budget internal/serve/eviction
+internal/backupfile internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/web internal/monitor/activity internal/monitor/auditlog internal/monitor/topkeys internal/serve/budget internal/serve/eviction
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -48,7 +50,7 @@ cluster                    < transport journal policy
 transport                  < internal/cluster journal policy
 journal                    < transport policy internal/cluster/clustertypes internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
 internal/cluster/ledger    < internal/cluster/driver internal/cluster/membership
-internal/cluster/ownership < limiter ring internal/base internal/cluster
+internal/cluster/ownership < limiter ring internal/base internal/cluster internal/latereply internal/limits internal/overload internal/resources internal/timing/tick
 internal/cluster/route     < internal/cluster/driver internal/cluster/ownership
 internal/cluster/fallback  < internal/cluster/driver internal/cluster/ownership
 httpapi                    < internal/node cluster internal/cluster transport journal
