@@ -1,9 +1,11 @@
 package compat
 
 import (
+	"context"
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -34,4 +36,23 @@ func (a overridesAdapter) Overrides() (all []httpapi.RuntimeOverride) {
 		all = append(all, httpapi.RuntimeOverride(o)) //nolint:unconvert // as 475bc80 required
 	}
 	return all
+}
+
+// The next types have moved between internal packages since 5a26f48a. A program cannot name those
+// packages, but it can use the values, and that must still compile.
+func _(ctx context.Context, node *murmurate.Node) {
+	_ = []murmurate.DoctorReport{
+		node.Doctor(ctx),
+		{Examined: []string{"a"}, NotExamined: map[string]string{"b": "reason"}},
+	}
+	for _, f := range node.Doctor(ctx).Findings {
+		_ = [][]string{f.Nodes, {f.Level, f.Check, f.Setting, f.Problem, f.Fix}}
+	}
+}
+
+func _(source config.Source, watch *config.Watch) {
+	outline, _, _ := config.Outline(source)
+	for _, s := range append(outline.Settings, watch.Settings()...) {
+		_ = []string{s.Path, s.Value}
+	}
 }
