@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// nightlyClients are the releases whose clients only e2e/long/upgrade tests, so that a new release does not
+// nightlyClients are the releases whose clients only the nightly job upgrade tests, so that a new release does not
 // make CI slower. The first release of each client and the latest two are always tested.
 var nightlyClients = []string{"d468645"}
 

@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// TestLongClocks has the rows that e2e/long/clocks describes.
+// TestLongClocks has the rows that "e2e/long/run help clocks" describes.
 func TestLongClocks(t *testing.T) {
 	harness.Long(t)
 	for _, row := range []struct {

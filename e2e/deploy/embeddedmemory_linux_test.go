@@ -32,7 +32,7 @@ func TestDeployEmbeddedMemory(t *testing.T) {
 	floodReadmeProgram(t, 400_000, 32)
 }
 
-// TestLongEmbeddedMemory is run by long/embedded.
+// TestLongEmbeddedMemory is run by "e2e/long/run embedded".
 func TestLongEmbeddedMemory(t *testing.T) {
 	harness.Long(t)
 	grown := floodReadmeProgram(t, *embeddedAddresses, *embeddedMiB)

@@ -175,7 +175,7 @@ func TestLongImageFromSource(t *testing.T) {
 func TestLongImageManifest(t *testing.T) {
 	harness.Long(t)
 	if os.Getenv("E2E_DIST") == "" {
-		t.Skip("e2e/long/release runs this test")
+		t.Skip("run this test with: e2e/long/run release")
 	}
 	useImageStore(t)
 	r := releaseSnapshot(t)

@@ -80,7 +80,8 @@ func TestDeployReleaseFilesLint(t *testing.T) {
 	harness.Find(t, "shellcheck")
 	const scripts = "deploy/licenses deploy/manual deploy/image/build deploy/image/manifest deploy/packages/build " +
 		"deploy/deb/postinst deploy/deb/prerm deploy/deb/postrm contrib/check contrib/pin " +
-		".ci/install .ci/nightly .ci/path .ci/run .ci/scheduled .ci/lanes/* e2e/long/* e2e/kubernetes/machine/*"
+		".ci/install .ci/nightly .ci/path .ci/run .ci/scheduled .ci/lanes/* e2e/kubernetes/machine/* " +
+		"e2e/long/run e2e/long/jobs e2e/long/scripts/*"
 	harness.Run(t, "", "sh", "-c", "cd ../.. && shellcheck "+scripts)
 }
 

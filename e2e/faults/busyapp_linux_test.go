@@ -12,7 +12,7 @@ import (
 )
 
 // TestLongBusyApplication checks that limits hold while an application's handlers use up its CPU.
-// See e2e/long/busy-application.
+// See the job busy-application in e2e/long/jobs.
 func TestLongBusyApplication(t *testing.T) {
 	harness.Long(t)
 	playRows(t, []longRow{

@@ -73,7 +73,7 @@ type chaos struct {
 }
 
 // TestLongChaos runs random faults against real processes under steady load. They have
-// default settings, but small tables. See long/chaos, and chaosRecord.check and
+// default settings, but small tables. See the job chaos in e2e/long/jobs, and chaosRecord.check and
 // chaos.withAudit for what it requires.
 func TestLongChaos(t *testing.T) {
 	harness.Long(t)

@@ -14,7 +14,7 @@ var (
 )
 
 // TestLongFleet checks what the callers of a service with an embedded node see while its
-// instances come and go. See e2e/long/fleet.
+// instances come and go. See the job fleet in e2e/long/jobs.
 func TestLongFleet(t *testing.T) {
 	harness.Long(t)
 	if *fleetSize <= smallFleet || *fleetSize > 100 {

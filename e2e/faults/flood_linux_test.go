@@ -70,7 +70,7 @@ func TestFloodOfKeys(t *testing.T) {
 	playRows(t, floodRows(floodSize{env: "MURMURATE_LIMITER_MAX_KEYS=8192", keysPerNode: 12_000, fillTime: 2 * time.Second, afterEnd: 2 * time.Second}))
 }
 
-// TestLongFloodOfKeys does the same with the Helm chart's memory. See e2e/long/flood.
+// TestLongFloodOfKeys does the same with the Helm chart's memory. See the job flood in e2e/long/jobs.
 func TestLongFloodOfKeys(t *testing.T) {
 	harness.Long(t)
 	playRows(t, floodRows(floodSize{containerMiB: chartMiB, keysPerNode: 500_000, fillTime: 30 * time.Second, afterEnd: loadDuration(t, 70*time.Second)}))

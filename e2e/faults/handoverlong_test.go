@@ -31,7 +31,7 @@ func TestLongScaling(t *testing.T) {
 	}
 }
 
-// given is a number that the script says.
+// given returns a number that the job sets in an environment variable.
 func given(t *testing.T, name string) int {
 	t.Helper()
 	n, err := strconv.Atoi(os.Getenv(name))

@@ -44,7 +44,7 @@ func TestBusySpikeOfBatches(t *testing.T) {
 	o.spikeOfBatches(600, 50)
 }
 
-// TestLongOverload also judges rates, latencies and memory. See e2e/long/overload.
+// TestLongOverload also judges rates, latencies and memory. See the job overload in e2e/long/jobs.
 func TestLongOverload(t *testing.T) {
 	harness.Long(t)
 	lasts := loadDuration(t, 20*time.Second)

@@ -53,7 +53,7 @@ type soak struct {
 	auditors          []*auditload.Callers
 }
 
-// TestLongSoak overloads a cluster for ten minutes. See e2e/long/soak.
+// TestLongSoak overloads a cluster for ten minutes. See the job soak in e2e/long/jobs.
 func TestLongSoak(t *testing.T) {
 	harness.Long(t)
 	lasts := loadDuration(t, 10*time.Minute)

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Fleetservice is the application that e2e/long/fleet runs. It embeds a node with default
+// Fleetservice is the application that "e2e/long/run fleet" runs. It embeds a node with default
 // settings and no data directory, and never calls Close.
 //
 // The tests copy this file into the last release and build it there too, so it may use only

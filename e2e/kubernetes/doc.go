@@ -1,5 +1,5 @@
 // Package kubernetes runs the Helm chart and the guides' procedures on a whole Kubernetes, and
-// judges them by what their callers saw. The script e2e/long/kubernetes runs it.
+// judges them by what their callers saw. The command "e2e/long/run kubernetes" runs it.
 //
 // The scripts in the folder machine start that Kubernetes on one machine, inside namespaces and
 // cgroups of its own. Each row of the test then works in its own Kubernetes namespace. It takes its

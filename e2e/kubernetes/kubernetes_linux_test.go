@@ -19,7 +19,7 @@ var (
 	keepLogs = flag.Bool("kubernetes-keep", false, "keep the logs of the rows that pass too")
 )
 
-// TestLongKubernetes runs the chart and the guides on a real kubelet. See e2e/long/kubernetes.
+// TestLongKubernetes runs the chart and the guides on a real kubelet. See the job kubernetes in e2e/long/jobs.
 func TestLongKubernetes(t *testing.T) {
 	harness.Long(t)
 	if *tries < 1 {

@@ -32,7 +32,8 @@ func TestDeployRollingUpgrade(t *testing.T) {
 	r.audited.settleOpen(r.Nodes)
 }
 
-// TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.
+// TestLongRollingUpgrade has the other ways to upgrade one node at a time.
+// See the job upgrade in e2e/long/jobs.
 func TestLongRollingUpgrade(t *testing.T) {
 	harness.Long(t)
 	fourth := harness.BuildCommit(t, harness.FourthRelease)

@@ -61,7 +61,7 @@ func TestUpgrade(t *testing.T) {
 	run("0.5_joins", fifth, true, func(u *upgrade) { leaveOldNodeBehind(u) })
 	run("0.5_rolling", fifth, true, testRollingByMistake)
 	run("0.5_one_node_too_far", fifth, true, func(u *upgrade) { testOneNodeTooFar(u, last) })
-	all := os.Getenv("E2E_LONG") != "" // see long/upgrade
+	all := os.Getenv("E2E_LONG") != "" // see the job upgrade in e2e/long/jobs
 	releases := map[string]string{"0.1": first, "0.2": second, "0.3": third, "0.5": fifth}
 	if all {
 		fourth := harness.BuildCommit(t, harness.FourthRelease)

@@ -21,7 +21,7 @@ const (
 	workBegins = 9 * time.Hour
 )
 
-// TestLongTwoYears lives through the days that e2e/long/years describes.
+// TestLongTwoYears lives through the days that "e2e/long/run help years" describes.
 func TestLongTwoYears(t *testing.T) {
 	harness.Long(t)
 	days := setting(t, "E2E_DAYS", twoYears)

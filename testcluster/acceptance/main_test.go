@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 func expensive(t *testing.T) {
 	t.Helper()
 	if !*long {
-		t.Skip("needs -long; see e2e/long/acceptance")
+		t.Skip("needs -long; see the job acceptance in e2e/long/jobs")
 	}
 }
 

@@ -36,7 +36,7 @@ func plans(durable bool) testcluster.Options {
 	return testcluster.Options{Disks: durable, Policies: []policy.Policy{monthlyPlan("plan", durable), monthlyPlan("other", durable)}}
 }
 
-// longBackupCase leaves a case that takes several seconds to e2e/long/backup.
+// longBackupCase leaves a case that takes several seconds to "e2e/long/run backup".
 func longBackupCase(t *testing.T, long bool) {
 	if long && os.Getenv("E2E_LONG") == "" {
 		t.Skip("set E2E_LONG to run")

@@ -44,7 +44,7 @@ func footprintOf(n *testcluster.Node, m *observe.Metrics) footprint {
 
 // Invariant I14 in docs/internals/cluster-runtime.md:
 // Nodes that join and leave, each under a name of its own, leave nothing behind
-// on the one that stays. E2E_CYCLES says how many; e2e/long/churn has 1,000.
+// on the one that stays. E2E_CYCLES says how many; "e2e/long/run churn" has 1,000.
 //
 // The fault to prevent: joins and leaves left members, timers and series behind.
 func TestChurnLeavesNothingBehind(t *testing.T) {

@@ -37,7 +37,7 @@ func StartsProcesses(t *testing.T) {
 }
 
 // Long skips a test that takes minutes or prints figures of this machine.
-// The scripts in e2e/long run these.
+// The jobs in e2e/long/jobs run these.
 func Long(t *testing.T) {
 	t.Helper()
 	if os.Getenv("E2E_LONG") == "" {

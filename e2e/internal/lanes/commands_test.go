@@ -38,6 +38,10 @@ func parseCommands(script string) (commands []command) {
 			commands = append(commands, parseCommand(line, slices.Concat(exported, words)))
 		case strings.HasPrefix(line, "export "), strings.HasPrefix(line, "GOFLAGS="):
 			exported = append(exported, words...)
+		case strings.HasPrefix(line, "unset "):
+			for _, name := range words[1:] {
+				exported = append(exported, name+"=")
+			}
 		}
 	}
 	return commands

@@ -1,3 +1,3 @@
 // Package lanes checks that CI runs every test. It reads the go test commands of the lanes and of the
-// scheduled scripts, and compares them with the tests in the source and on the evidence page.
+// nightly jobs, and compares them with the tests in the source and on the evidence page.
 package lanes

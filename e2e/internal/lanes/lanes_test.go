@@ -2,6 +2,7 @@ package lanes
 
 import (
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -32,12 +33,23 @@ func matrix(t *testing.T, workflow, dimension string) (values []string) {
 	return values
 }
 
-func scheduledScripts(t *testing.T) (scripts []string) {
-	t.Helper()
-	for _, line := range matrix(t, "nightly.yml", "command") {
-		scripts = append(scripts, strings.Fields(line)[0])
+// nightlyJobs returns the text of each job that has to run every night, by the command that starts it.
+func nightlyJobs() map[string]string {
+	jobs := map[string]string{".ci/nightly": read(".ci/nightly")}
+	for name, text := range longJobs() {
+		jobs[runner+" "+name] = text
 	}
-	return scripts
+	return jobs
+}
+
+// scheduledJobs returns the commands of the nightly workflow, without the jobs' arguments.
+func scheduledJobs(t *testing.T) (jobs []string) {
+	t.Helper()
+	withoutArguments := regexp.MustCompile(`^(` + runner + ` )?\S+`)
+	for _, line := range matrix(t, "nightly.yml", "command") {
+		jobs = append(jobs, withoutArguments.FindString(line))
+	}
+	return jobs
 }
 
 // commandsOfCI returns the go test commands of all lanes and scheduled jobs.
@@ -46,8 +58,9 @@ func commandsOfCI(t *testing.T) (commands []command) {
 	for _, lane := range matrix(t, "ci.yml", "lane") {
 		commands = append(commands, parseCommands(read(".ci/run")+read(".ci/lanes/"+lane))...)
 	}
-	for _, script := range scheduledScripts(t) {
-		commands = append(commands, parseCommands(read(script))...)
+	jobs := nightlyJobs()
+	for _, job := range scheduledJobs(t) {
+		commands = append(commands, parseCommands(jobs[job])...)
 	}
 	return commands
 }
@@ -78,9 +91,9 @@ func TestEveryLaneRuns(t *testing.T) {
 	wantSame(t, "the lanes in .github/workflows/ci.yml", matrix(t, "ci.yml", "lane"), lanes)
 }
 
-func TestEveryLongScriptIsScheduled(t *testing.T) {
-	scripts := append(glob("e2e/long/*"), ".ci/nightly")
-	wantSame(t, "the commands in .github/workflows/nightly.yml", scheduledScripts(t), scripts)
+func TestEveryLongJobIsScheduled(t *testing.T) {
+	jobs := slices.Sorted(maps.Keys(nightlyJobs()))
+	wantSame(t, "the commands in .github/workflows/nightly.yml", scheduledJobs(t), jobs)
 }
 
 func TestEveryTestRunsInCIOrIsManual(t *testing.T) {
@@ -90,7 +103,7 @@ func TestEveryTestRunsInCIOrIsManual(t *testing.T) {
 		runs := slices.ContainsFunc(commands, func(c command) bool { return c.runs(test) })
 		mark := "`" + test.name + "` (manual)"
 		if !runs && !strings.Contains(evidence, mark) {
-			t.Errorf("no lane or scheduled script runs %s of ./%s with %s; add it to one, or write %q in %s",
+			t.Errorf("no lane or nightly job runs %s of ./%s with %s; add it to one, or write %q in %s",
 				test.name, test.dir, strings.Join(test.needs, " and "), mark, evidencePage)
 		}
 	}
@@ -105,6 +118,13 @@ func TestEvidenceCitesWhatExists(t *testing.T) {
 	for _, name := range cited {
 		if !slices.ContainsFunc(allTests(), func(test test) bool { return test.name == name }) {
 			t.Errorf("%s cites %s, which does not exist", evidencePage, name)
+		}
+	}
+
+	jobs := nightlyJobs()
+	for _, job := range regexp.MustCompile(runner+` [\w-]+`).FindAllString(evidence, -1) {
+		if jobs[job] == "" {
+			t.Errorf("%s cites %s, which does not exist", evidencePage, job)
 		}
 	}
 
@@ -173,6 +193,7 @@ func TestACommandRunsOnlyWhatItEnables(t *testing.T) {
 		`E2E_LONG=1 go test ./a -run "${1:-Long\$}/x"`: "TestLong",
 		`go test ./a -run Long`:                        "",
 		`FULL_TESTS='' go test ./a`:                    "",
+		"unset FULL_TESTS\ngo test ./a":                "",
 		`go test -short ./a`:                           "",
 		`go test .`:                                    "",
 		`# go test ./a`:                                "",

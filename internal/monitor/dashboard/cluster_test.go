@@ -175,7 +175,7 @@ func memberIn(r *Report, name string) Member {
 	return r.Members[slices.IndexFunc(r.Members, func(m Member) bool { return m.ID == name })]
 }
 
-// long skips a test that spends seconds on handoffs, unless e2e/long/activity runs it.
+// long skips a test that spends seconds on handoffs, unless "e2e/long/run activity" runs it.
 func long(t *testing.T) {
 	t.Helper()
 	if os.Getenv("E2E_LONG") == "" {

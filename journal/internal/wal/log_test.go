@@ -233,7 +233,7 @@ func diskBytes(t *testing.T, dir string) (total int64) {
 	return total
 }
 
-// e2e/long/quotas makes ten million real checks.
+// "e2e/long/run quotas" makes ten million real checks.
 func TestSizeStaysWithinThreeFreshCopies(t *testing.T) {
 	t.Parallel()
 	const keys, perCommit = 100_000, 2000
