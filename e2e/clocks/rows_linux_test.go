@@ -9,6 +9,7 @@ import (
 // TestLongClocks has the rows that "e2e/long/run help clocks" describes.
 func TestLongClocks(t *testing.T) {
 	harness.Long(t)
+	selected := harness.NewRows(t)
 	for _, row := range []struct {
 		name string
 		play func(*site)
@@ -35,7 +36,7 @@ func TestLongClocks(t *testing.T) {
 		{"time-jump-alone", clocksJump(1)},
 		{"time-jump-in-cluster", clocksJump(3)},
 	} {
-		t.Run(row.name, func(t *testing.T) {
+		selected.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			row.play(newSite(t))
 		})

@@ -85,13 +85,14 @@ func (g dayOfTraffic) write(t *testing.T, path string) (denied int) {
 // more than 300 MB; times depend on the machine.
 func TestLongReplay(t *testing.T) {
 	harness.Long(t)
+	selected := harness.NewRows(t)
 	for _, format := range accesslogtest.Formats {
 		if format.Name != "combined" && format.Name != "nginx-json" {
 			continue
 		}
 		for _, order := range []string{"ordered", "shuffled"} {
 			for _, addresses := range []int{100_000, 1_000_000, 2_000_000} {
-				t.Run(fmt.Sprintf("%s-%s-%dk", format.Name, order, addresses/1000), func(t *testing.T) {
+				selected.Run(fmt.Sprintf("%s-%s-%dk", format.Name, order, addresses/1000), func(t *testing.T) {
 					measureReplays(t, dayOfTraffic{format: format, addresses: addresses, shuffled: order == "shuffled"})
 				})
 			}

@@ -137,9 +137,10 @@ func TestClientMemoryIsBounded(t *testing.T) {
 
 func TestLongClientMemory(t *testing.T) {
 	harness.Long(t)
+	selected := harness.NewRows(t)
 	for _, c := range crowds() {
 		for _, scale := range []int{1, 10} {
-			t.Run(fmt.Sprintf("%s/x%d", c.name, scale), func(t *testing.T) { c.measure(t, scale) })
+			selected.Run(fmt.Sprintf("%s/x%d", c.name, scale), func(t *testing.T) { c.measure(t, scale) })
 		}
 	}
 }

@@ -56,17 +56,8 @@ func TestLongFleet(t *testing.T) {
 		{"idle-clients-37", 40, rowIdle(3, 37)},
 		{"idle-clients-97", 100, rowIdle(3, 97)},
 	}
-	played := 0
+	selected := harness.NewRows(t)
 	for _, row := range rows {
-		t.Run(row.name, func(t *testing.T) {
-			played++
-			row.play(newPodFleet(t, binary, row.hosts))
-		})
-	}
-	if played == 0 {
-		t.Error("no row matches; choose from these:")
-		for _, row := range rows {
-			t.Log(row.name)
-		}
+		selected.Run(row.name, func(t *testing.T) { row.play(newPodFleet(t, binary, row.hosts)) })
 	}
 }

@@ -134,17 +134,9 @@ type longRow struct {
 }
 
 func playRows(t *testing.T, rows []longRow) {
-	var names []string
-	played := false
+	selected := harness.NewRows(t)
 	for _, row := range rows {
-		names = append(names, row.name)
-		t.Run(row.name, func(t *testing.T) {
-			played = true
-			row.play(t)
-		})
-	}
-	if !played {
-		t.Errorf("no row matches; choose from %v", names)
+		selected.Run(row.name, row.play)
 	}
 }
 

@@ -66,8 +66,9 @@ func TestLongKubernetes(t *testing.T) {
 		{"upgrade", c.withEachHelm, rowUpgrade(rateLimits)},
 		{"upgrade-volumes", c.withEachHelm, rowUpgrade(quotas)},
 	}
+	selected := harness.NewRows(t)
 	for _, row := range rows {
-		t.Run(row.name, func(t *testing.T) { row.runs(t, row.play) })
+		selected.Run(row.name, func(t *testing.T) { row.runs(t, row.play) })
 	}
 }
 
