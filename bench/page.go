@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"regexp"
 	"runtime"
@@ -135,6 +136,7 @@ func parsePage(records map[string]record) (*template.Template, error) {
 		"median":     lookup(series.medianText),
 		"min":        lookup(func(s series) string { return digits(slices.Min(s)) }),
 		"max":        lookup(func(s series) string { return digits(slices.Max(s)) }),
+		"excess":     lookup(func(s series) string { return excessText(slices.Max(s)) }),
 		"shares":     f.shareCell,
 		"results":    f.resultsTable,
 		"throughput": f.throughputTable,
@@ -145,6 +147,20 @@ func parsePage(records map[string]record) (*template.Template, error) {
 		"waits":      f.waitTable,
 		"setups":     func() string { return listSetups(records) },
 	}).Parse(pageTemplate)
+}
+
+// excessText describes the difference between the checks that a run admitted and its limit.
+func excessText(excess float64) string {
+	// A bucket's limit for a run includes a fraction of a token, which admits no check.
+	checks := math.Ceil(excess)
+	switch {
+	case checks < 0:
+		return digits(-checks) + " fewer than the limit"
+	case checks > 0:
+		return digits(checks) + " more than the limit"
+	default:
+		return "Exactly the limit"
+	}
 }
 
 // listSetups has one line for the groups that share a setup.
