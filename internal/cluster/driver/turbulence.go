@@ -11,17 +11,17 @@ import (
 
 // turbulence records when the cluster last changed.
 //
-// On a busy host a lease lapses or a peer falls silent for a moment, and soon an owner can decide
-// again. So for a short time after such a change, a call that would be refused or decided from a
+// On a busy host an ownership lease lapses or a peer falls silent for a moment, and soon an owner can
+// decide again. So for a short time after such a change, a call that would be refused or decided from a
 // share is told to try again. Checks read this state without the lock.
 type turbulence struct {
 	*env
 
 	// wait is the length of that time. It is also how long calls wait for a silent peer; see latereply.Patience.
 	wait atomic.Int64
-	// changed is when the lease, the reachable peers or the configuration last changed.
+	// changed is when the ownership lease, the reachable peers or the configuration last changed.
 	changed atomic.Int64
-	// leased says whether the node had a lease at the last publication.
+	// leased says whether the node had an ownership lease at the last publication.
 	leased atomic.Bool
 }
 
@@ -66,14 +66,21 @@ func (t *turbulence) shouldRetry(r *routing, call *limiter.Call) bool {
 		return false
 	}
 
-	// Busy nodes can lack a lease for as long as their load lasts, although a quorum of them is alive.
+	// Busy nodes can lack an ownership lease for as long as their load lasts, although a quorum of them is alive.
 	slack := t.o.Meter.Refresh().Slack()
 	onlySlow := slack > 0 && r.AwaitsLease(t.now())
 	if onlySlow || t.recentlyChanged() {
 		return true
 	}
 
-	// The call read r, the lease in r ended, and the driver has published a renewal. No publication was
-	// without a lease, so nothing counts as changed. This comes last, because the renewal can happen at any time.
+	// The tests above miss this order of events:
+	//
+	//  1. The call reads r, whose ownership lease is about to end.
+	//  2. That lease ends, so the call finds no owner in r.
+	//  3. The driver publishes a renewed lease. Both publications had one, so note sees no change.
+	//  4. recentlyChanged finds the renewed lease valid, and reports false.
+	//
+	// r is then outdated, and another attempt may succeed. This test comes last, because step 3 can happen
+	// at any time before step 4.
 	return r != t.published.Load()
 }

@@ -125,7 +125,8 @@ func (d *draft) setCallID() {
 	}
 }
 
-// matches reports whether call has the costs of the first attempt, and asks for no lease or receipt that it lacked.
+// matches reports whether call has the costs of the first attempt, and asks for no concurrency lease or
+// receipt that it lacked.
 func (id callID) matches(call *limiter.Call) bool {
 	seen := *call
 	if id.fromShare {

@@ -13,6 +13,17 @@
 // The [Machine] has no clock, I/O or goroutine, so the simulator runs it as it is. On a node, a
 // [Runner] adds those. Package ownership decides who owns and replicates a partition.
 //
+// The comments use these terms:
+//
+//   - A ticket is the number that a node gives a call. By it, an owner recognizes a call that is sent again.
+//   - A void takes a check back by its ticket, because the node has given up or another policy has denied it.
+//   - A call is in doubt if it has failed, but a disk may have its record.
+//   - An intent lists the calls of a request with several durable policies, so that their owners can finish it.
+//   - A share is the part of a limit that a node admits while it cannot reach the owner. It reconciles
+//     those checks later, by sending them to the owner.
+//   - A chain is a list of limits that spill_to links. In a [Position], it is the cluster instead.
+//   - A stray is a former copy of a book, which waits to be merged or discarded.
+//
 // The files follow these topics:
 //
 //   - Entries: kind.go lists their kinds and the file of each, and key.go makes their keys.

@@ -55,8 +55,8 @@ func (m *Machine) begin(now limiter.Instant, p int) (*draft, error) {
 	return m.beginAs(now, decision.Write, decision.Replicas), nil
 }
 
-// beginWithoutLease is like begin for a record that nobody waits for. It returns nil if
-// this node is not the owner, or has closed the partition for a merge.
+// beginWithoutLease is like begin, but needs no ownership lease. It is for a record that nobody waits for.
+// It returns nil if this node is not the owner, or has closed the partition for a merge.
 func (m *Machine) beginWithoutLease(now limiter.Instant, p int) *draft {
 	if m.options.Alone {
 		return m.beginAs(now, ownership.Write{Partition: p}, nil)

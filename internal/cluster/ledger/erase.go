@@ -39,6 +39,7 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 		case kind.isCounter():
 			found = true
 			d.setAndPin(key, Value{})
+			// The reset keeps the settlement of an earlier check from charging the key again.
 			ofCounter := resetKey(key.Subject, key.Tag)
 			reset := resetOf(d.get(ofCounter)).next(now.Wall, erasure.end)
 			d.set(ofCounter, reset.value())

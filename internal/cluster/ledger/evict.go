@@ -177,6 +177,7 @@ func (m *Machine) dropCalls(now limiter.Instant, h *holding, class callClass, ke
 		}
 		d.set(key, Value{})
 	}
+	// The note lasts as long as the dropped entries could have been asked for.
 	life := receiptLife
 	if class == guardsRepeats {
 		life = ticketLife

@@ -182,6 +182,7 @@ func (m *Machine) failWhere(now limiter.Instant, p int, cause error, selects fun
 			continue
 		}
 		if c.denied {
+			// A denial has changed nothing, so it is not in doubt.
 			m.finish(c, fmt.Errorf("%w: %w", clustertypes.ErrNotKept, cause))
 			continue
 		}

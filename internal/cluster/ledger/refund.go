@@ -19,7 +19,7 @@ func (d *draft) refund() error {
 	state := d.ticketState()
 	isVoid := d.stamp.Ticket != durable.Ticket{}
 	if state.isOver() {
-		return d.acknowledge()
+		return d.acknowledge() // the check is voided already, or its outcome can no longer change
 	}
 	d.addReceiptOfID()
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}

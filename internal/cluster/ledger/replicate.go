@@ -60,6 +60,8 @@ func (m *Machine) TakeMessages() []*Message {
 func (m *Machine) Follow(now limiter.Instant, a *ownership.Authority) {
 	config := a.Config(ownership.Primary)
 	if m.authority == nil || !config.KeepsVotersOf(m.authority.Config(ownership.Primary)) {
+		// Later records will not wait for a removed member. They carry this epoch, so that a merge can tell
+		// that the member's copy may lack confirmed records; see [Position.covers].
 		for p := range m.removalEpochs {
 			if !m.keepsCopies(a, p) {
 				m.removalEpochs[p] = config.Epoch
@@ -117,7 +119,7 @@ func (m *Machine) followReplicas(now limiter.Instant, p int) {
 func (m *Machine) followHandoff(p int) {
 	for _, c := range m.waiting[p] {
 		replicas, handedOff := m.authority.HandedOff(c.write)
-		// A replica that was added while this node had no lease has not been asked to confirm the call.
+		// A replica that was added while this node had no ownership lease has not been asked to confirm the call.
 		notAsked := func(id ownership.ID) bool { return !slices.Contains(c.replicas, id) }
 		if handedOff && !slices.ContainsFunc(replicas, notAsked) {
 			c.replicas = replicas

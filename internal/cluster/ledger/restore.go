@@ -46,9 +46,15 @@ func (d *draft) usageOfCounter(counter Key, salt uint64) usageEntry {
 	return usageOf(value, nil)
 }
 
-// updatePeriod enters in a period of the backup's entry e what this book has settled, subtracted and voided since.
-// The higher of two counts would otherwise undo a refund or a subtraction, or hide an extra cost. own has
-// the book's periods.
+// updatePeriod brings the period p of a backup up to date, before a restore compares it with the cluster's count.
+//
+// Suppose that a backup has 70 used, and 20 were refunded since. Taking the higher count would undo the refund,
+// so updatePeriod first lowers the backup's count to 50. It does that for a settlement below its estimate, a
+// negative adjustment, and a check that was taken back. A settlement above its estimate can raise the count
+// instead, or the higher count would hide the extra cost.
+//
+// e is the backup's entry that has p, and own has the cluster's periods of the same counter. settled has the
+// receipts that are open in the backup, but were settled since.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
 	t := p.readTimeline(nil)
 	before := t.totals()
@@ -66,7 +72,7 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 		p.setTimeline(&t)
 	}
 	if d.differsOnlyByVoids(periodID{limitOf(e.Key), p.End}, p.Used-current.Used) {
-		// An empty period loses to the book's own.
+		// The backup is higher only by checks that were taken back. Empty it, so that the book's count stays.
 		p.Used = 0
 		p.stored = storedTimeline{}
 	}
@@ -78,7 +84,7 @@ func (d *draft) replaySettlement(t *timeline, p *UsagePeriod, e Entry, r receipt
 	estimate, found := findCharge(r.charges, e.Key.Tag)
 	sameGeneration := e.IsUsage() || r.scope.Generation == scopeOf(e.Value).Generation
 	if !found || !sameGeneration || estimate.end != p.End {
-		return
+		return // the check was not charged to this count
 	}
 
 	settlement := receiptOf(r.key, d.get(r.key))
@@ -179,6 +185,7 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 	table := d.m.options.Table
 	raised, err = table.Raise(d.now, e.Key, e.window())
 	if store && errors.Is(err, limiter.ErrFull) && d.m.hasRoomToRestore(d.now.Wall) {
+		// After a flood, a node can have more counters than its table admits, and so can its backup.
 		d.m.pin(d.now, e.Key, e.Value)
 		raised = true
 	} else if err != nil {
@@ -192,6 +199,7 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 		return raised, nil
 	}
 
+	// A threshold that either has reported in this period must not be reported again.
 	var reports int64
 	for _, v := range [...]Value{old, e.Value} {
 		if v.End == count.End {
@@ -199,7 +207,7 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 		}
 	}
 	if key != key.Untagged() {
-		d.set(key.Untagged(), Value{})
+		d.set(key.Untagged(), Value{}) // an earlier restore may have stored the counter without its tag
 	}
 	d.closePeriod(Entry{key, old}, count.End)
 	scope := cmp.Or(scopeOf(old), scopeOf(e.Value))

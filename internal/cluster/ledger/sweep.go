@@ -88,7 +88,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 func (m *Machine) lingerFor(now limiter.Instant) int64 {
 	s := &m.sweeper
 	if m.options.Alone {
-		return 0
+		return 0 // without a cluster, no share can bring a repeat
 	}
 	sharesMayBeInUse := m.authority == nil || ownership.Time(now.Mono) >= m.authority.ExactUntil()
 	if sharesMayBeInUse {

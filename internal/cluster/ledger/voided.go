@@ -5,8 +5,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A backup can have calls that are still in doubt, and a restore must not bring back one that was undone.
-// So these calls are not rolled back, and the void of one leaves a tombstone for each entry that it has changed.
+// A backup can include a check that is taken back a moment later, and a restore must not charge that check again.
+// So the void that takes it back leaves tombstones: one each for its ID, its receipt and its periods.
 
 // callTombstone returns the tombstone of an ID or a receipt that would have expired at end.
 func callTombstone(end int64) Value { return Value{End: end} }
@@ -22,8 +22,19 @@ func exportedValue(lastTicket int64) Value { return Value{End: lastTicket} }
 // lastExportedTicket returns that time, or 0 if there was no recent backup.
 func (d *draft) lastExportedTicket() int64 { return d.get(d.m.exportedKey(d.h.partition)).End }
 
-// NoteBackup follows [Machine.Export] in the same step. A failover can lose calls of the backup until
-// the Pending has finished. That is nil if the partition has had no recent call.
+// NoteBackup keeps a later restore from charging a customer for a check that was refused. That could happen so:
+//
+//  1. The owner charges a check.
+//  2. A backup copies the count, which includes the check.
+//  3. The check is refused after all, because a disk is slow or another policy denies it. Its charge is taken back.
+//  4. The backup is restored. Its count is the higher one, so the charge returns.
+//
+// NoteBackup records which checks the backup may include, so that step 3 leaves tombstones for step 4 to find.
+// It also forbids the rollback of the calls that are still waiting, because a rollback leaves none.
+//
+// Call it in the same step as [Machine.Export], so that no check falls between the two. Until the returned
+// Pending has finished, a failover can lose calls that the backup has. It is nil if the partition has had no
+// recent call.
 func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
 	d, err := m.begin(now, p)
 	if err != nil {
@@ -37,7 +48,7 @@ func (m *Machine) NoteBackup(now limiter.Instant, p int) (*Pending, error) {
 		}
 	}
 	if lastTicket <= now.Wall && len(m.waiting[p]) == 0 {
-		return nil, nil
+		return nil, nil // no call can be taken back any more
 	}
 	if lastTicket > d.lastExportedTicket() {
 		d.set(m.exportedKey(p), exportedValue(lastTicket))

@@ -224,7 +224,7 @@ func (m *Machine) followClock(now limiter.Instant) (trusted bool) {
 	h.now = now.Wall
 	m.followSteps(now)
 	if h.awaitsLease && !m.hasLease(now) {
-		return false
+		return false // this node's clock may be ahead, and would make live entries look expired
 	}
 	h.awaitsLease = false
 	h.undecided = slices.DeleteFunc(h.undecided, func(p int) bool {
@@ -264,7 +264,7 @@ func (h *history) certainAt(deadline int64) int64 {
 	return max(deadline, h.runningSince+int64(wait))
 }
 
-// hasLease reports whether the node has the lease of a member, and with it the time of its cluster.
+// hasLease reports whether the node has an ownership lease, and with it the time of its cluster.
 func (m *Machine) hasLease(now limiter.Instant) bool {
 	return m.authority != nil && m.authority.HasLease(ownership.Primary, ownership.Time(now.Mono))
 }
@@ -276,7 +276,7 @@ func (m *Machine) sweptAt(end int64) int64 {
 		return end
 	}
 
-	// A node can hold a lease on its own before it meets the others, who may yet set its clock back.
+	// A node can hold an ownership lease on its own before it meets the others, who may yet set its clock back.
 	// If it never runs for joinTime, its runs add up.
 	joinedBy := max(end, h.runningSince+joinTime)
 	return min(joinedBy, h.certainAt(end))
