@@ -24,7 +24,7 @@ func (n *Node) ResetTarget(ctx context.Context, t policy.Target) (policy.Counter
 
 // ResetPolicy resets every counter and cooldown of the named policy in the whole cluster,
 // including durable ones. Overrides, fingerprints and the owners of keys do not change.
-// Earlier receipts and leases stay valid, but no longer affect any limit.
+// Earlier receipts and concurrency leases stay valid, but no longer affect any limit.
 //
 // The reset is stored and spread like an override: see SetOverride, whose errors it has.
 // It permanently takes one of the cluster.MaxOverrides places for each policy. The earlier

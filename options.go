@@ -73,8 +73,8 @@ type Options struct {
 	// this field empty.
 	SecondarySecret string
 	// IdentityKey is the key of the subject fingerprints, and signs receipts and
-	// leases. Empty: derived from Secret. To keep them when Secret changes, set it
-	// to the old Secret or to the output of "murmurate config identity-key".
+	// concurrency leases. Empty: derived from Secret. To keep them when Secret changes,
+	// set it to the old Secret or to the output of "murmurate config identity-key".
 	IdentityKey string
 	// Insecure permits listening beyond loopback without a Secret.
 	Insecure bool

@@ -11,8 +11,8 @@ import (
 // localKeys bounds the counters of [FailLocal].
 const localKeys = 100_000
 
-// ResetLocalCounts clears what [FailLocal] has counted, and forgets its receipts and leases. Call it
-// between tests that share a client and have no node. The nodes' counters stay as they are.
+// ResetLocalCounts clears what [FailLocal] has counted, and forgets its receipts and concurrency leases.
+// Call it between tests that share a client and have no node. The nodes' counters stay as they are.
 func (c *Client) ResetLocalCounts() {
 	if c.local != nil {
 		c.local.Reset()

@@ -50,7 +50,7 @@ func (h HotKeys) cache() *hotkey.Cache {
 	if h == (HotKeys{}) {
 		return nil
 	}
-	return hotkey.New(hotkey.Options{NoLeases: !h.Leases, NoDenials: !h.Denials})
+	return hotkey.New(hotkey.Options{NoLoans: !h.Leases, NoDenials: !h.Denials})
 }
 
 // OwnerOptions configures an Owner.

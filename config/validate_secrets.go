@@ -50,7 +50,7 @@ func (v *validator) tokensWithoutSecret() {
 	}
 	remedy := "set cluster.secret, the same on every node (" + makeSecret + ")"
 	if v.Cluster.IdentityKey == "" {
-		risk += ", and receipts and leases can be forged"
+		risk += ", and receipts and concurrency leases can be forged"
 		remedy += ". That changes the identity key, so existing counters and overrides stop matching; see docs/reference/access.md"
 	}
 	v.warn(path, "can be bypassed, because cluster.secret is not set: "+risk+"; "+remedy)
@@ -68,7 +68,7 @@ func (v *validator) secondarySecret() {
 	case c.SecondarySecret == c.Secret:
 		v.report(secondarySecretPath, "must differ from cluster.secret: set one to the old secret and the other to the new one")
 	case c.IdentityKey == "":
-		v.report(secondarySecretPath, "requires cluster.identity_key, because changing the secret would otherwise lose all counters, overrides, receipts and leases: "+
+		v.report(secondarySecretPath, "requires cluster.identity_key, because changing the secret would otherwise lose all counters, overrides, receipts and concurrency leases: "+
 			"run `murmurate config identity-key` with the old cluster.secret and no secondary secret, "+
 			"set cluster.identity_key to its output on every node, and keep it after the rotation")
 	}

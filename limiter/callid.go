@@ -15,7 +15,7 @@ import (
 // A table remembers the ID of an admitted Take, Acquire, Confirm or Occupy for ten minutes,
 // also across [Table.Deposit] and [Table.Update]. A later Peek, Hold or one of those calls with
 // that ID is admitted whatever the limits say, charges nothing, and has [Result.Repeated] set.
-// An Acquire that is repeated renews the slots that its lease still has, and takes no others.
+// An Acquire that is repeated renews the slots that its concurrency lease still has, and takes no others.
 //
 // A Take, Hold or Acquire is denied with Repeated set if its costs differ from those of the
 // first call, or if it asks for a lease or a receipt and the first call did not.

@@ -1,7 +1,7 @@
 package limiter
 
 // Withdraw atomically closes a partition, removes its contents and returns them encoded:
-// counters, cooldowns, leases, holds, receipts and the records that detect repeats. A table
+// counters, cooldowns, concurrency leases, holds, receipts and the records that detect repeats. A table
 // that receives the state through [Table.Deposit] gives the same results as this one would
 // have. A concurrent call is either included in the state or fails with [ErrElsewhere].
 // Withdraw also works on a closed partition, and returns nil for one that does not exist.

@@ -55,11 +55,11 @@ func (t *Table) ReserveForPolicies(on bool) { t.budget.policyReserve.Store(on) }
 // [TableOptions.Forget], it is the room for entries that are never forgotten.
 func (t *Table) Room(o Origin) int { return int(t.budget.room(o)) }
 
-// Entries returns how much of [Table.Len] the counters, cooldowns, sliding logs and leases of an
+// Entries returns how much of [Table.Len] the counters, cooldowns, sliding logs and concurrency leases of an
 // origin take. The rest is receipts and holds.
 func (t *Table) Entries(o Origin) int { return int(t.budget.entries[o&Origin(originFlags)].Load()) }
 
-// Purge deletes the counters, cooldowns, leases, receipts and sketches of an origin, and returns
+// Purge deletes the counters, cooldowns, concurrency leases, receipts and sketches of an origin, and returns
 // the number of counters. It locks one shard at a time. Durable counters must not be purged, so
 // it does nothing for [OriginPolicy].
 func (t *Table) Purge(o Origin) (counters int) {

@@ -171,7 +171,7 @@ const noReservationDeadline = math.MaxInt64
 // When a limit with a Cooldown denies a Take, Acquire or Hold, it keeps denying the subject
 // for that long. Its Remaining is 0, and its waits are at least the time left. Unless
 // Extend is set, further attempts neither restart the cooldown nor start one for the call's
-// other limits. Existing leases keep their slots.
+// other limits. Existing concurrency leases keep their slots.
 //
 // No cooldown starts for a Peek, a Patient call, a Contended denial, a cost of 0 or a cost
 // above the capacity, or when the table is full. A Reset ends a cooldown, as do refunds

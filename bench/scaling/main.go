@@ -17,7 +17,7 @@ func main() {
 		for _, power := range []int{5, 6, 7} {
 			row(nodes, power, "on", hotkey.Options{})
 		}
-		row(nodes, 7, "off", hotkey.Options{NoLeases: true, NoDenials: true})
+		row(nodes, 7, "off", hotkey.Options{NoLoans: true, NoDenials: true})
 	}
 }
 

@@ -108,8 +108,8 @@ func (s *simulation) check(node int, call *limiter.Call) {
 	s.after(way, func() {
 		s.decide(owner, q)
 		s.after(way, func() {
-			if lease, granted := cache.Learn(q, s.now, true); granted {
-				s.after(time.Duration(lease.Ends-s.now), func() { s.giveBack(lease, owner, way) })
+			if loan, granted := cache.Learn(q, s.now, true); granted {
+				s.after(time.Duration(loan.Ends-s.now), func() { s.giveBack(loan, owner, way) })
 			}
 		})
 	})
@@ -122,8 +122,8 @@ func (s *simulation) decide(owner int, q *hotkey.Question) {
 	s.count(q.Call, q.Results[0])
 }
 
-func (s *simulation) giveBack(lease hotkey.Lease, owner int, way time.Duration) {
-	call := lease.End()
+func (s *simulation) giveBack(loan hotkey.Loan, owner int, way time.Duration) {
+	call := loan.End()
 	if call == nil {
 		return
 	}

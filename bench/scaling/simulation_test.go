@@ -12,7 +12,7 @@ import (
 func TestHotKeysSaveHopsAndAdmitNoMore(t *testing.T) {
 	of := setting{nodes: 5, keys: 1000, perNode: 5000, lasts: 2 * time.Second}
 	with, err := simulate(of)
-	of.hot = hotkey.Options{NoLeases: true, NoDenials: true}
+	of.hot = hotkey.Options{NoLoans: true, NoDenials: true}
 	without, other := simulate(of)
 	if err := errors.Join(err, other); err != nil {
 		t.Fatal(err)

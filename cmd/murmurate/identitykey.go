@@ -17,10 +17,11 @@ func newConfigIdentityKey(sh *shell) *cobra.Command {
 		Long: `Identity-key prints the identity key that serve would use with FILE and the
 environment. FILE defaults to MURMURATE_CONFIG. Run it with a node's current
 configuration, and set cluster.identity_key to the output on every node. Counters,
-overrides, receipts and leases then survive a change of cluster.secret.
+overrides, receipts and concurrency leases then survive a change of
+cluster.secret.
 
 The output does not reveal cluster.secret, but keep it secret too: it computes
-fingerprints and signs receipts and leases.`,
+fingerprints and signs receipts and concurrency leases.`,
 		Example: "  (umask 077; murmurate config identity-key murmurate.yaml >identity.key)",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: action(func(cmd *cobra.Command, args []string) error {

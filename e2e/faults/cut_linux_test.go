@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// sideRate is how many checks a second each side of a cut gets, by each policy.
+	// sideRate is how many checks a second each side of a network split gets, by each policy.
 	sideRate = 150
 	// cutLimit is how often a key is admitted, and cutFactor how many times as
 	// often it is asked on each side. Shares would not divide a limit of 10 or less.
 	cutLimit, cutFactor = 15, 10
-	// healWithin is how soon after a cut all agree again.
+	// healWithin is how soon after a split all agree again.
 	healWithin = 10 * time.Second
 )
 
@@ -44,24 +44,24 @@ var cuts = []cut{
 	{name: "not transitive", sides: []int{2, 1, 2}, deaf: [][2]int{{0, 2}, {2, 0}}, overtime: 800 * time.Millisecond},
 }
 
-// onCut are the policies of a cut, and how many times the limit all sides together may
+// onCut are the policies of a split, and how many times the limit all sides together may
 // admit.
 var onCut = []struct {
 	name string
 	most float64
 }{{"available", 1.5}, {"conserve", 1}}
 
-// unnoticed is what those who ask admit by themselves in the first moment of a cut, as
+// unnoticed is what those who ask admit by themselves in the first moment of a split, as
 // a part of the limit, if the policy lets them.
 const unnoticed = 1
 
-// outcome is what came of a cut for one policy.
+// outcome is what came of a split for one policy.
 type outcome struct {
 	policy string
 	most   float64
 	sides  []*harness.Tally
 	keys   []string
-	agreed time.Duration // from the end of the cut until all nodes agreed
+	agreed time.Duration // from the end of the split until all nodes agreed
 }
 
 // due is what the limit admits of all keys together.
@@ -122,7 +122,7 @@ func (b *bridgedCluster) suffer(t *testing.T, c cut, lasts time.Duration) []*out
 			loads[i] = append(loads[i], traffic)
 		}
 	}
-	time.Sleep(lasts) // which is what a cut does
+	time.Sleep(lasts) // which is what a split does
 	b.Drop(t)
 	healed := time.Now()
 	testkit.Eventually(t, "all nodes to agree", func() bool { return harness.Agreed(b.Nodes) })
@@ -192,13 +192,13 @@ func waitAmongBusyNodes(outcomes []*outcome) time.Duration {
 func (o *outcome) check(t *testing.T, lasts, within time.Duration) {
 	t.Helper()
 	if o.agreed > healWithin {
-		t.Errorf("the nodes agreed %v after the cut", o.agreed)
+		t.Errorf("the nodes agreed %v after the split", o.agreed)
 	}
 	missedOwners := func(side *harness.Tally) bool {
 		return side.Sources["share"]+side.Sources["standby"]+side.Sources["fail_closed"] > 0
 	}
 	if !slices.ContainsFunc(o.sides, missedOwners) {
-		t.Errorf("%s: the cut had no effect: the owners decided every check", o.policy)
+		t.Errorf("%s: the split had no effect: the owners decided every check", o.policy)
 	}
 	most := o.most * float64(o.due())
 	if o.most > 1 {

@@ -20,7 +20,7 @@ type release struct {
 func (n *Node) Close(ctx context.Context) error { return n.close(ctx, ctx, n.reservesFor(ctx)) }
 
 // resignWithin is the most time that Close reserves for giving up the vote. Nodes of earlier
-// releases take up to two leases to agree, and a large cluster has a lease of 2.4 s.
+// releases take up to two ownership leases to agree, and in a large cluster each lasts 2.4 s.
 const resignWithin = 5 * time.Second
 
 // reserves says how long before the deadline the steps of closing must end: those before

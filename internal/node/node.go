@@ -225,7 +225,7 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	n.clock.Attach(n.tables.Shares)
 	n.share = fallback.NewShare(n.tables.Shares, n.clock, n.View)
 	if !o.Alone && (!o.NoTokenLeases || !o.NoDeniedCache) {
-		n.hotKeys = hotkey.New(hotkey.Options{NoLeases: o.NoTokenLeases, NoDenials: o.NoDeniedCache, Jitter: seed})
+		n.hotKeys = hotkey.New(hotkey.Options{NoLoans: o.NoTokenLeases, NoDenials: o.NoDeniedCache, Jitter: seed})
 	}
 	n.owner = driver.NewOwner(driver.OwnerOptions{
 		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Ledger: n.ledger, Share: n.share, Hot: n.hotKeys,

@@ -27,7 +27,7 @@ func (o *Options) validateSecrets() error {
 	case o.SecondarySecret == o.Secret:
 		problem = "must differ from Secret: set one to the old secret and the other to the new one"
 	case o.IdentityKey == "":
-		problem = "requires IdentityKey, because changing Secret would otherwise lose all counters, overrides, receipts and leases: " +
+		problem = "requires IdentityKey, because changing Secret would otherwise lose all counters, overrides, receipts and concurrency leases: " +
 			"set IdentityKey to the old secret, and keep it after the rotation"
 	default:
 		return nil

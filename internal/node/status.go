@@ -61,7 +61,7 @@ func (n *Node) Status() Status {
 	c := n.driver.Stats()
 	s.Ready = m.Ready
 	s.Majority = m.Majority
-	if c.Leasing { // the lease is what limits depend on, and it follows its own quorum rules
+	if c.Leasing { // the ownership lease is what limits depend on, and it follows its own quorum rules
 		s.Majority = !c.CutOff
 		s.OnShare = s.OnShare || c.CutOff
 	}

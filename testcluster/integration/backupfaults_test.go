@@ -172,7 +172,7 @@ func TestInterruptedRestoreCanBeRepeated(t *testing.T) {
 	})
 }
 
-// Token leases and cached denials must not hide a restored count.
+// Token loans and cached denials must not hide a restored count.
 func TestRestoreAppliesToHotKeys(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()

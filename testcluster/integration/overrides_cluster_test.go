@@ -189,7 +189,7 @@ func TestOverrideExpiresEverywhereAtOnce(t *testing.T) {
 	})
 }
 
-// Two sides of a cut set one key, and a third one removes another: afterwards
+// Two sides of a network split set one key, and a third one removes another: afterwards
 // all have what was said last.
 func TestLatestOverrideWinsAfterASplit(t *testing.T) {
 	testkit.FullOnly(t)

@@ -174,7 +174,7 @@ func TestSettlingSeveralOwners(t *testing.T) {
 		asker := c.Node(there) // settles the site's part itself
 		receipt := estimated(t, asker.Node, policy.Request{Attributes: visitor{path: "/shop/x", user: user}, Cost: 3})
 		c.Cut([]string{there}, []string{lost})
-		c.Await(time.Minute, "the cut to be noticed", func() bool {
+		c.Await(time.Minute, "the split to be noticed", func() bool {
 			_, err := asker.Peek(t.Context(), "user", "header:x-user="+user)
 			return err != nil
 		})

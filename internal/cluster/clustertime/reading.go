@@ -26,7 +26,7 @@ type Clocks struct {
 // Stamp is what a node tells others about its time. It is zero while the node takes no part.
 type Stamp struct {
 	Window, System time.Duration
-	// Established is Chain.Founded of the node's chain once it has held a lease in that, or else 0.
+	// Established is Chain.Founded of the node's chain once it has held an ownership lease in that, or else 0.
 	Established int64
 	// Timeline is the window time at which the node's timeline began. It is 0 if the node has none,
 	// or is of release 0.6.

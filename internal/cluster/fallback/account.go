@@ -40,7 +40,7 @@ func (g group) update(subject limiter.Subject, op counter.Op) limiter.Call {
 	return call
 }
 
-// entry is usage that the owner must be able to recognize, by its receipt, lease or ID.
+// entry is usage that the owner must be able to recognize, by its receipt, concurrency lease or ID.
 type entry struct {
 	// op is Confirm, Refund, Settle, Occupy or Pause. A pause has one amount without units,
 	// which ends with it.

@@ -14,8 +14,8 @@ const numSlots = 1 << 14
 
 // Options configure a [Cache]. The zero value enables loans and cached denials.
 type Options struct {
-	// NoLeases turns off token loans.
-	NoLeases bool
+	// NoLoans turns off token loans.
+	NoLoans bool
 	// NoDenials turns off cached denials.
 	NoDenials bool
 	// Jitter determines the pauses between requests to an empty bucket.
@@ -72,9 +72,9 @@ func (c *Cache) Answer(q *Question) bool {
 	if !cacheable(q.Call) {
 		return false
 	}
-	leases := !c.options.NoLeases && leasable(q.Call, q.Members)
+	usesLoans := !c.options.NoLoans && mayBorrow(q.Call, q.Members)
 	k := c.find(q.Call.Subject)
-	if k == nil && leases {
+	if k == nil && usesLoans {
 		hot := c.detector.observe(q.Call.Subject, q.At)
 		if hot {
 			k = c.findOrAdd(q.Call.Subject, q.At)
@@ -87,10 +87,10 @@ func (c *Cache) Answer(q *Question) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	b := &k.bucket
-	if leases {
-		leases = b.track(q)
+	if usesLoans {
+		usesLoans = b.track(q)
 	}
-	if leases {
+	if usesLoans {
 		if b.spend(q) {
 			return true
 		}
@@ -104,7 +104,7 @@ func (c *Cache) Answer(q *Question) bool {
 		return true
 	}
 
-	if leases && b.borrow(q, c.options.Jitter) {
+	if usesLoans && b.borrow(q, c.options.Jitter) {
 		k.keep(q.At + int64(limiter.LoanLife))
 		q.borrower = k
 	}
@@ -113,8 +113,8 @@ func (c *Cache) Answer(q *Question) bool {
 
 // Learn records the outcome of a call that Answer did not decide. answered is set if q.Results are
 // filled. Learn clears the loan fields of the call and its results. If a loan was granted, the
-// caller must call [Lease.End] at l.Ends.
-func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted bool) {
+// caller must call [Loan.End] at l.Ends.
+func (c *Cache) Learn(q *Question, now int64, answered bool) (l Loan, granted bool) {
 	refused := q.Call.Tentative && !q.Results[0].Allowed // which says nothing about the counter
 	fromOwner := answered && !refused && q.Results[0].Source == limiter.SourceOwner
 	if k := q.borrower; k != nil {
@@ -124,7 +124,7 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 			r.RetryAfter = max(r.RetryAfter, k.bucket.backoff.remaining(now))
 		}
 		k.mu.Unlock()
-		l = Lease{Ends: q.At + leaseLife, key: k, id: q.Call.Loan.ID}
+		l = Loan{Ends: q.At + spendFor, key: k, id: q.Call.Loan.ID}
 		q.borrower = nil
 		q.Call.Loan = limiter.Loan{}
 		q.Results[0].Lent = 0
@@ -168,7 +168,7 @@ func (c *Cache) stopSpending(subject limiter.Subject, now int64) {
 	if k := c.find(subject); k != nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.bucket.voidUpTo = now + leaseLife
+		k.bucket.voidUpTo = now + spendFor
 	}
 }
 

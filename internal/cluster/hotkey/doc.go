@@ -4,7 +4,7 @@
 //   - A denial is cached until its wait ends, for at most a second. It answers calls of the
 //     same or a higher cost (denial.go).
 //   - A node that uses a token bucket often borrows enough tokens for 20 ms, and returns the
-//     unused ones. The owner counts them as spent meanwhile (lease.go, [limiter.Loan]).
+//     unused ones. The owner counts them as spent meanwhile (loan.go, [limiter.Loan]).
 //   - The denials of a fast bucket are too short to cache. Nodes that have emptied one back
 //     off until it can lend again (backoff.go).
 //

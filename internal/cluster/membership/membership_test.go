@@ -204,7 +204,7 @@ func TestLongPartitionHeals(t *testing.T) {
 				return len(n1.table.boots()) == 2 && len(n2.table.boots()) == 2 && len(n3.table.boots()) == 2 &&
 					formed("n1 n2 n3", n1, n2, n3)()
 			})
-			t.Logf("a cut of %v healed in %v", cut, took)
+			t.Logf("a split of %v healed in %v", cut, took)
 		}
 	})
 }

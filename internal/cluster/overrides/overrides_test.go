@@ -164,7 +164,7 @@ func TestHighestVersionWins(t *testing.T) {
 		set(t, b, 2, "newer", 0)
 		replicate(t, a, b)
 		replicate(t, b, a)
-		wantOverrides(t, "after a cut", "1=from b 2=newer", a, b)
+		wantOverrides(t, "after a split", "1=from b 2=newer", a, b)
 		set(t, a, 1, "corrected", 0) // with a clock that has not moved
 		replicate(t, a, b)
 		wantOverrides(t, "later", "1=corrected 2=newer", a, b)

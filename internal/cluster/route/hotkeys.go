@@ -44,7 +44,7 @@ func (r *Router) updateCache(q *hotkey.Question, now int64, err error) {
 
 // returnLoan returns the unused tokens of a loan to the owner. It tries once; tokens that do
 // not arrive count as spent.
-func (r *Router) returnLoan(loan hotkey.Lease) {
+func (r *Router) returnLoan(loan hotkey.Loan) {
 	call := loan.End()
 	if call == nil {
 		return

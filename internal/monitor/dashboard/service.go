@@ -141,7 +141,7 @@ func (s *Service) sample() {
 	h.Listeners = s.options.Listeners
 	h.Started = s.started
 	_, cutOff := h.Faults[activity.FaultNoMajority]
-	if !s.wasCutOff { // a throttled node often loses its lease for a moment
+	if !s.wasCutOff { // a throttled node often loses its ownership lease for a moment
 		delete(h.Faults, activity.FaultNoMajority)
 	}
 	s.wasCutOff = cutOff

@@ -1,5 +1,5 @@
 // Package identitykey derives the keys that must outlive a change of the cluster
-// secret: the key of fingerprints, and the key that signs receipts and leases.
+// secret: the key of fingerprints, and the key that signs receipts and concurrency leases.
 //
 // Both derive from cluster.identity_key, or from cluster.secret if that is unset.
 // [Key.Export] encodes them as a value for cluster.identity_key. That value reveals

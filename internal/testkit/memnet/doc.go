@@ -13,9 +13,9 @@
 // the packets from each host to each port, have their own sequence, which other traffic does not affect.
 //
 // Streams behave like TCP: bytes arrive once and in order, and loss only delays them.
-// A cut holds bytes back until it heals, and makes a dial wait. A dial is refused if
+// A cut link holds bytes back until it heals, and makes a dial wait. A dial is refused if
 // nothing listens at the address.
 //
-// The package does not model bandwidth, congestion, TCP's backoff after a cut has healed,
+// The package does not model bandwidth, congestion, TCP's backoff after a link has healed,
 // or acknowledgments: a stream whose return path is cut keeps delivering bytes.
 package memnet

@@ -98,7 +98,7 @@ func (n *Network) Duplicate(p float64) {
 	n.faults.duplicate = p
 }
 
-// blocked reports whether a cut, a pause or a power-off blocks traffic from one host to another.
+// blocked reports whether a cut link, a pause or a power-off blocks traffic from one host to another.
 // The caller of this and the following methods holds n.mu.
 func (n *Network) blocked(from, to netip.Addr) bool {
 	return n.faults.cut[link{from, to}] || n.paused(from) || n.paused(to) || n.poweredOff(from) || n.poweredOff(to)

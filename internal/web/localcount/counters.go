@@ -47,7 +47,7 @@ func New(maxKeys int) *Counters {
 	return c
 }
 
-// Reset forgets all counts, cooldowns, receipts and leases.
+// Reset forgets all counts, cooldowns, receipts and concurrency leases.
 func (c *Counters) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

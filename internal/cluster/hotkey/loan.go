@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// leaseLife is how long borrowed tokens may be spent, from the time of the request. The rest of
+	// spendFor is how long borrowed tokens may be spent, from the time of the request. The rest of
 	// limiter.LoanLife allows for returning them, and for clock drift.
-	leaseLife = int64(limiter.LoanLife) * 4 / 5
+	spendFor = int64(limiter.LoanLife) * 4 / 5
 	// A bucket lends only if it refills at least minRate tokens per second, and holds at least
 	// burstPerMember tokens for each member.
 	minRate        = 200
@@ -28,8 +28,8 @@ func canLend(call *limiter.Call) bool {
 // tooLargeToLend reports whether c costs more than the largest possible loan.
 func tooLargeToLend(c *limiter.Charge) bool { return c.Cost > c.Limit.Capacity()/4 }
 
-// leasable reports whether call may be admitted from a lease.
-func leasable(call *limiter.Call, members int) bool {
+// mayBorrow reports whether call may be admitted from a loan.
+func mayBorrow(call *limiter.Call, members int) bool {
 	if !call.Lendable() || !canLend(call) {
 		return false
 	}
@@ -113,7 +113,7 @@ func (b *bucket) borrow(q *Question, seed jitter.Seed) bool {
 	return true
 }
 
-// endLoan stops spending the current loan, and returns the Loan that gives back its unused tokens.
+// endLoan stops spending the current loan, and returns what gives back its unused tokens.
 func (b *bucket) endLoan() limiter.Loan {
 	back := limiter.Loan{Back: b.loan, Unused: b.left}
 	b.loan = limiter.HoldID{}
@@ -137,13 +137,13 @@ func (b *bucket) recordReply(q *Question, now int64, fromOwner bool) bool {
 	}
 	b.loan = b.pending
 	b.left = int64(r.Lent)
-	b.ends = q.At + leaseLife
+	b.ends = q.At + spendFor
 	r.Remaining += b.left
 	return true
 }
 
-// Lease is a loan of tokens from a key's owner.
-type Lease struct {
+// Loan stands for the tokens that this node has borrowed from a key's owner.
+type Loan struct {
 	// Ends is when the loan expires.
 	Ends int64
 
@@ -154,7 +154,7 @@ type Lease struct {
 // End ends the loan, and returns the call that gives its unused tokens back to the owner. It
 // returns nil if none are left, or a later request has returned them. If the call is lost, the
 // tokens count as spent.
-func (l Lease) End() *limiter.Call {
+func (l Loan) End() *limiter.Call {
 	l.key.mu.Lock()
 	defer l.key.mu.Unlock()
 	b := &l.key.bucket

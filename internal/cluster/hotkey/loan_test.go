@@ -17,17 +17,17 @@ const step = ms / 10
 // world simulates nodes that share one bucket over a network that loses, delays and reorders
 // messages. Each admission is also charged to an ideal bucket, which must allow it.
 type world struct {
-	t      *testing.T
-	random *rand.Rand
-	now    int64
-	due    map[int64][]func() // by step
-	limit  limiter.Limit
-	owner  *limiter.Table
-	ideal  *limiter.Table
-	nodes  []*node
-	loss   float64
-	delay  int64 // at most, each way
-	leased int
+	t        *testing.T
+	random   *rand.Rand
+	now      int64
+	due      map[int64][]func() // by step
+	limit    limiter.Limit
+	owner    *limiter.Table
+	ideal    *limiter.Table
+	nodes    []*node
+	loss     float64
+	delay    int64 // at most, each way
+	borrowed int
 }
 
 // node has a clock that runs at its own pace.
@@ -87,7 +87,7 @@ func (w *world) ask(n *node, cost int64) {
 	if n.cache.Answer(q) {
 		w.admitted(q)
 		if q.Results[0].Allowed {
-			w.leased++
+			w.borrowed++
 		}
 		return
 	}
@@ -102,12 +102,12 @@ func (w *world) ask(n *node, cost int64) {
 // answered records a reply, and schedules the end of its loan, possibly late. The call that
 // returns the tokens is sent twice.
 func (w *world) answered(n *node, q *hotkey.Question) {
-	lease, granted := n.cache.Learn(q, w.clock(n), true)
+	loan, granted := n.cache.Learn(q, w.clock(n), true)
 	if !granted {
 		return
 	}
-	w.after(lease.Ends-w.clock(n)+w.random.Int64N(300*ms), func() {
-		if call := lease.End(); call != nil && !n.dead {
+	w.after(loan.Ends-w.clock(n)+w.random.Int64N(300*ms), func() {
+		if call := loan.End(); call != nil && !n.dead {
 			for range 2 {
 				w.send(func() { w.do(w.owner, call) }, func() {})
 			}
@@ -156,8 +156,8 @@ func (w *world) injectFault() {
 // raises.
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
-	leased := 0
-	for seed := testkit.Pick[int64](t, 52, 0); seed < 60; seed++ { // the last ones lease the most
+	borrowed := 0
+	for seed := testkit.Pick[int64](t, 52, 0); seed < 60; seed++ { // the last ones borrow the most
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
 		w.loss = float64(seed%3) / 20
 		w.delay = []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
@@ -166,10 +166,10 @@ func TestNeverOneTooMany(t *testing.T) {
 			w.run(w.random.Int64N(300*ms), rate(), rate(), rate())
 			w.injectFault()
 		}
-		leased += w.leased
+		borrowed += w.borrowed
 	}
-	if leased < 10_000 {
-		t.Errorf("only %d were admitted from leases: too few to tell anything", leased)
+	if borrowed < 10_000 {
+		t.Errorf("only %d were admitted from loans: too few to tell anything", borrowed)
 	}
 }
 
@@ -190,8 +190,8 @@ func TestWhenNodesBorrow(t *testing.T) {
 	} {
 		w := newWorld(t, 1, row.limit)
 		w.run(row.lasts, row.rate)
-		if w.leased > 0 != row.want {
-			t.Errorf("%s: %d were admitted from leases", name, w.leased)
+		if w.borrowed > 0 != row.want {
+			t.Errorf("%s: %d were admitted from loans", name, w.borrowed)
 		}
 	}
 }
