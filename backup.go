@@ -17,20 +17,40 @@ var (
 	ErrBackupIdentity = backupfile.ErrIdentity
 )
 
-type (
-	// BackupSummary describes a backup: when it was Created, from how many Nodes, how many
-	// Quotas, open Receipts, Overrides and PolicyResets it has, and its size in Bytes.
-	BackupSummary = backupfile.Summary
-	// RestoreOptions are the optional arguments of [Node.Restore]. Progress, if it is not nil,
-	// is called after each batch with the number of quotas that are done and their total.
-	RestoreOptions = backupfile.RestoreOptions
-	// RestoreReport says when a restored backup was Created, and what became of its Quotas,
-	// Receipts, Overrides and PolicyResets. Warnings name what has no effect with the current policies.
-	RestoreReport = backupfile.RestoreReport
-	// RestoreTally counts the records that were Restored, those for which the cluster's own
-	// were Kept, and those that had Expired.
-	RestoreTally = backupfile.Tally
-)
+// BackupSummary describes a backup. It has these fields:
+//
+//	Created      time.Time // the cluster's time when the backup began
+//	Nodes        int       // how many nodes owned keys
+//	Quotas       int64     // counters: one for each key and limit
+//	Receipts     int64     // open receipts of durable limits: one for each check and policy
+//	Overrides    int       // run-time overrides
+//	PolicyResets int       // policies that had been reset as a whole
+//	Bytes        int64     // the size of the file
+type BackupSummary = backupfile.Summary
+
+// RestoreOptions are the optional arguments of [Node.Restore]. There is one field:
+//
+//	// Progress, if it is not nil, is called after each batch of quotas.
+//	Progress func(done, total int64)
+type RestoreOptions = backupfile.RestoreOptions
+
+// RestoreReport says what became of the records of a backup, with a [RestoreTally] for each kind.
+// It has these fields:
+//
+//	Created      time.Time // when the backup was made
+//	Quotas       RestoreTally
+//	Receipts     RestoreTally
+//	Overrides    RestoreTally
+//	PolicyResets RestoreTally
+//	Warnings     []string // such as what has no effect with the current policies
+type RestoreReport = backupfile.RestoreReport
+
+// RestoreTally counts the records of one kind by their outcome. It has these fields:
+//
+//	Restored int64 // they have changed the cluster
+//	Kept     int64 // the cluster has kept its own, such as a count that was at least as high
+//	Expired  int64 // they were skipped, because their period or lifetime had ended
+type RestoreTally = backupfile.Tally
 
 // Backup writes the quotas, durable counters and run-time overrides of the whole cluster to
 // w, while checks go on. Any node can do so. The file has the text of keys only for policies with StoreKeys.

@@ -6,9 +6,19 @@ import (
 	"github.com/murmurate/murmurate/internal/doctor"
 )
 
-// DoctorReport is the result of [Node.Doctor]. Examined names the members that answered, and
-// NotExamined maps each other member to the reason. Each of Findings has a Level ("warning" or
-// "note"), the name of its Check, the Nodes that have it, a Problem and a Fix.
+// DoctorReport is the result of [Node.Doctor]. It has these fields:
+//
+//	// Findings has the warnings first, and then the notes.
+//	Findings []struct {
+//		Level   string   // "warning", or "note" for what a sound cluster may have on purpose
+//		Check   string   // the rule or readiness condition, such as "secret" or "peers"
+//		Nodes   []string // the members that have the problem; empty for the whole cluster
+//		Setting string   // the path of the setting that causes it, if there is one
+//		Problem string
+//		Fix     string
+//	}
+//	Examined    []string          // the members that have answered
+//	NotExamined map[string]string // the reason for each other member, by its name
 type DoctorReport = doctor.Report
 
 // Doctor reports what is unsafe or failing on any member of the cluster, as `murmurate doctor` does.

@@ -7,7 +7,7 @@ import (
 )
 
 // RuntimeOverride is an override that was set at run time. It applies while its policy
-// exists; see [Node.SetPolicies].
+// exists; see [Node.SetPolicies]. [policy.RuntimeOverride] has its fields.
 type RuntimeOverride = policy.RuntimeOverride
 
 // SetOverride gives one key of the named policy other limits, exempts it or blocks it. It replaces

@@ -11,7 +11,7 @@ import (
 // ErrOverridesFull is returned by [Overrides] that cannot store another override.
 var ErrOverridesFull = resources.ErrOverridesFull
 
-// RuntimeOverride is an override that was set at run time.
+// RuntimeOverride is an override that was set at run time. [policy.RuntimeOverride] has its fields.
 type RuntimeOverride = policy.RuntimeOverride
 
 // Overrides manages the overrides that are set at run time. A key may be given as its
