@@ -96,6 +96,65 @@ func TestMiddlewareWarnsOfRequestsWithNeitherKeyNorAddress(t *testing.T) {
 	}
 }
 
+// withHarmlessTraffic starts a middleware whose key every request lacks, and sends it so many harmless requests
+// that it examines only a sample. The path / is counted by address, and only /reports by the middleware's key.
+func withHarmlessTraffic(t *testing.T, reports limiter.Limit, log *testkit.Log) (send func(path string)) {
+	t.Helper()
+	node := testnode.WithPolicies(t,
+		policy.Policy{Name: "site", Key: []string{"ip"}, Limits: []limiter.Limit{limiter.PerSecond(1_000_000_000)}},
+		policy.Policy{Name: "reports", Match: policy.Match{Paths: []string{"/reports"}}, Limits: []limiter.Limit{reports}},
+	)
+	app := httpapi.Middleware(node, byNothing, httpapi.WithTrustedProxies(httpapi.NoProxies), httpapi.WithLogger(log.Logger()))(welcome)
+	requests := make(map[string]*http.Request)
+	for _, path := range []string{"/", "/reports"} {
+		requests[path] = httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)
+	}
+	send = func(path string) { app.ServeHTTP(httptest.NewRecorder(), requests[path]) }
+	for range 2000 {
+		send("/")
+	}
+	return send
+}
+
+func TestMiddlewareWarnsAfterMuchHarmlessTraffic(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		limit    limiter.Limit
+		requests int
+	}{
+		"at the first denial": {limiter.PerHour(1), 2},
+		"without a denial":    {limiter.PerHour(1000), 251},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var log testkit.Log
+			send := withHarmlessTraffic(t, tt.limit, &log)
+			wantWarning(t, &log, "")
+			for range tt.requests {
+				send("/reports")
+				send("/")
+			}
+			wantWarning(t, &log, "FirstOf")
+		})
+	}
+}
+
+// A second match of the policies would allocate. The test is not parallel, because it counts allocations.
+func TestAHarmlessLackOfAKeyCostsNoSecondMatch(t *testing.T) {
+	var log testkit.Log
+	send := withHarmlessTraffic(t, limiter.PerHour(1), &log)
+	harmless := func() { send("/") }
+	watchful := testing.AllocsPerRun(1000, harmless)
+
+	// After its warning, the middleware examines no request.
+	send("/reports")
+	send("/reports")
+	wantWarning(t, &log, "FirstOf")
+	if warned := testing.AllocsPerRun(1000, harmless); watchful > warned {
+		t.Errorf("a request allocates %v times before the warning, and %v times after it", watchful, warned)
+	}
+}
+
 // The test is not parallel, because it replaces the default logger.
 func TestMiddlewareOnAUnixSocketWarnsByDefault(t *testing.T) {
 	var log testkit.Log

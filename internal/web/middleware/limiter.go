@@ -72,6 +72,8 @@ type Limiter struct {
 	negativeLogged sync.Once             // logs the first negative cost
 
 	warnedOfUnidentified atomic.Bool
+	// admittedSuspects and deniedSuspects select among the requests that lack a key or an address.
+	admittedSuspects, deniedSuspects sample
 }
 
 // New returns a Limiter for c.

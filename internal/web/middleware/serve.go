@@ -128,7 +128,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		m.refusals.RefuseInput(w, r, err)
 		return
 	}
-	m.warnIfUnidentified(&check, &state.attributes)
+	m.warnIfUnidentified(&check, &state.attributes, d.Allowed)
 	m.enforce(w, state, next, &d)
 }
 

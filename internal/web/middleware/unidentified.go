@@ -3,6 +3,7 @@ package middleware
 import (
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/policyset"
@@ -10,19 +11,36 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
+// A sample has the first sampleFirst events, and then one in sampleEvery. That is a prime, so that the
+// sample does not keep to one route if clients call several in turn.
+const (
+	sampleFirst = 1000
+	sampleEvery = 251
+)
+
+// sample selects a small part of a stream of events. It is safe for concurrent use.
+type sample struct{ events atomic.Uint64 }
+
+// takesNext reports whether the next event is in the sample.
+func (s *sample) takesNext() bool {
+	n := s.events.Add(1)
+	return n <= sampleFirst || n%sampleEvery == 0
+}
+
 // warnIfUnidentified warns, once, if a request has been counted by a key that tells no clients apart.
-func (m *Limiter) warnIfUnidentified(check *policy.Request, a *requestattr.Attributes) {
+func (m *Limiter) warnIfUnidentified(check *policy.Request, a *requestattr.Attributes, admitted bool) {
 	if m.warnedOfUnidentified.Load() {
 		return
 	}
-	warning := m.whyUnidentified(check, a)
+	warning := m.whyUnidentified(check, a, admitted)
 	if warning != "" && m.warnedOfUnidentified.CompareAndSwap(false, true) {
 		m.Warn(warning)
 	}
 }
 
 // whyUnidentified returns the warning about a request, or "" if its counters are its client's own.
-func (m *Limiter) whyUnidentified(check *policy.Request, a *requestattr.Attributes) string {
+// It also returns "" for most requests once many have been examined in vain.
+func (m *Limiter) whyUnidentified(check *policy.Request, a *requestattr.Attributes, admitted bool) string {
 	keyLacksAddress := requestattr.LacksAddress(check.DefaultKey)
 	if m.Inline {
 		if keyLacksAddress {
@@ -37,7 +55,17 @@ func (m *Limiter) whyUnidentified(check *policy.Request, a *requestattr.Attribut
 		return ""
 	}
 
-	// What the request lacks does no harm if its policies count it by something else.
+	// What the request lacks does no harm if its policies count it by something else. Only a second match of
+	// the policies can tell, and that costs too much for every request. Denied requests have a sample of their
+	// own, so that harmless traffic does not delay the warning once clients are denied for each other.
+	suspects := &m.deniedSuspects
+	if admitted {
+		suspects = &m.admittedSuspects
+	}
+	if !suspects.takesNext() {
+		return ""
+	}
+
 	applied := policyset.MatchAhead(nil, set, check)
 	usesMiddlewareKey := func(p policy.Applied) bool {
 		return !p.Exempt && len(p.Plan.Policy().Key) == 0 && p.Key == check.DefaultKey
