@@ -56,14 +56,15 @@ func (r *Router) Priority(ctx context.Context) load.Priority {
 	return priority
 }
 
-// overtimeEnd returns until when call may wait for an owner that is only slow. It counts from the
+// overtimeEnd returns until when a call may wait for an owner that is only slow. It counts from the
 // deadline, so the steps of one request share their overtime too.
-func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, call *limiter.Call) time.Time {
-	if r.Priority(ctx) != load.Exact {
+func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, kind load.Kind) time.Time {
+	longest := load.Check{Priority: r.Priority(ctx), Kind: kind}.Overtime()
+	if longest == 0 {
 		return deadline
 	}
 	usual := r.TimeForCall(ctx)
-	total := withinCallersTimeout(ctx, usual+overtimeOf(call))
+	total := withinCallersTimeout(ctx, usual+longest)
 	overtime := total - usual // negative if the caller's timeout is very short
 	end := withinContext(ctx, deadline.Add(overtime))
 	if end.Before(deadline) {
@@ -72,19 +73,19 @@ func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, call *limi
 	return end
 }
 
-// overtimeOf returns the longest overtime that is of use to call, and safe for it.
-func overtimeOf(call *limiter.Call) time.Duration {
+// kindOf returns what sort of call [load.Judge] takes call for.
+func kindOf(call *limiter.Call) load.Kind {
 	switch {
 	case call.Purpose != limiter.ForCheck:
-		return 0 // no client waits for it, and it is repeated later
+		return load.Background
 	case !clustertypes.Durable(call):
-		return timing.Overtime
+		return load.Ordinary
 	case !call.Unpooled:
-		return 0 // its policy prefers the durable share, or it is no check
+		return load.DurableOrShare
 	case isJoined(call):
-		return 0 // soon after the deadline, the owners complete the request themselves
+		return load.Joined
 	default:
-		return timing.DurableOvertime
+		return load.Durable
 	}
 }
 
@@ -109,5 +110,5 @@ func (r *Router) storeBy(ctx context.Context, deadline time.Time, call *limiter.
 		return deadline
 	}
 	// The nodes are slow, or an earlier step of the request has needed overtime.
-	return r.overtimeEnd(ctx, deadline, call)
+	return r.overtimeEnd(ctx, deadline, kindOf(call))
 }

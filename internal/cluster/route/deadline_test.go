@@ -89,7 +89,7 @@ func TestOvertimeOfEachKindOfCall(t *testing.T) {
 		"a quota that uses a share": {limiter.Call{Charges: quota}, 0},
 		"one of several quotas":     {limiter.Call{Charges: quota, Unpooled: true, Stamp: joined}, 0},
 	} {
-		if got := overtimeOf(&row.call); got != row.want {
+		if got := (load.Check{Kind: kindOf(&row.call)}).Overtime(); got != row.want {
 			t.Errorf("%s: got %v, want %v", name, got, row.want)
 		}
 	}

@@ -52,7 +52,8 @@ func (rt *retrier) classifyOwner(err error, expected bool) load.Owner {
 
 // judge returns what becomes of the call if it is at that stage.
 func (rt *retrier) judge(stage load.Stage) load.Action {
-	action, _ := load.Judge(rt.load, load.Check{Owner: rt.owner, Stage: stage, Priority: rt.router.Priority(rt.ctx)})
+	check := load.Check{Owner: rt.owner, Stage: stage, Priority: rt.router.Priority(rt.ctx), Kind: rt.kind}
+	action, _ := load.Judge(rt.load, check)
 	return action
 }
 

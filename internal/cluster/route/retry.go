@@ -44,6 +44,8 @@ type retrier struct {
 	// acceptsShare is false if the caller's failure mode is to allow or deny. The call's Unpooled does not
 	// tell that, because avoidPool sets it too.
 	acceptsShare bool
+	// kind is that of the call as it was made, before avoidPool has changed it.
+	kind load.Kind
 	// overtimeEnd is until when the call may wait for an owner that is only slow. It is not before deadline.
 	overtimeEnd time.Time
 	// hadOvertime is set once the call has gone on waiting after its deadline.
@@ -79,7 +81,8 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 		return nil
 	}
 	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to, acceptsShare: acceptsShare}
-	rt.overtimeEnd = r.overtimeEnd(ctx, deadline, j.Call)
+	rt.kind = kindOf(j.Call)
+	rt.overtimeEnd = r.overtimeEnd(ctx, deadline, rt.kind)
 	err := rt.run(j.Err)
 	if j.Call.Op == limiter.Execute {
 		rt.finishProgram(err)

@@ -100,10 +100,8 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		peeks = peeks[1:]
 		if peek.Err != nil {
 			p := newPart(limiter.Peek, &a, limiter.Subject{})
-			action, cause := e.judge(ctx, peek.Err, p.priority())
-			nodesAreBusy := !e.options.Queue.Meter().Load().Idle()
-			if action == load.Refuse && nodesAreBusy {
-				// A caller must not be able to lift its ban by keeping the nodes busy.
+			action, cause := e.judge(ctx, peek.Err, load.Check{Priority: p.priority(), Kind: load.BanLookup})
+			if action == load.Refuse {
 				c.applied = append(c.applied, a)
 				c.bans = append(c.bans, assumedBan(&a, cause))
 				continue

@@ -62,7 +62,7 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 	// The end of a hold still has the error of the hold itself, which was judged then.
 	if !endsHold(p.call.Op) {
 		var action load.Action
-		action, p.cause = e.judge(ctx, p.err, p.priority())
+		action, p.cause = e.judge(ctx, p.err, load.Check{Priority: p.priority()})
 		if action == load.Refuse {
 			p.mode = policy.Deny
 		}
@@ -73,19 +73,19 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 	e.applyFailureMode(ctx, p)
 }
 
-// judge returns what becomes of a call that has failed with err, and why it has failed.
-func (e *Engine) judge(ctx context.Context, err error, priority load.Priority) (load.Action, limiter.Cause) {
+// judge returns what becomes of a call that has failed with err, and why it has failed. c has the
+// priority of the call's policy. Its time is over, so c needs a Kind only for a [load.BanLookup].
+func (e *Engine) judge(ctx context.Context, err error, c load.Check) (load.Action, limiter.Cause) {
 	switch {
 	case errors.Is(err, limiter.ErrFull):
 		return load.FallBack, limiter.CauseOwnerFull
 	case errors.Is(err, ErrClosed), cancelled(ctx):
 		return load.FallBack, 0
 	}
-	return load.Judge(e.options.Queue.Meter().Load(), load.Check{
-		Owner:    clustertypes.OwnerAfter(err),
-		Stage:    load.OutOfTime,
-		Priority: max(priority, e.options.Router.Priority(ctx)),
-	})
+	c.Owner = clustertypes.OwnerAfter(err)
+	c.Stage = load.OutOfTime
+	c.Priority = max(c.Priority, e.options.Router.Priority(ctx))
+	return load.Judge(e.options.Queue.Meter().Load(), c)
 }
 
 // priority returns what p's failure mode asks for if the call is late.

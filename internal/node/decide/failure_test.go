@@ -99,7 +99,7 @@ func TestACallThatABusyOwnerHasDeclined(t *testing.T) {
 	for conserve, want := range map[bool]load.Action{false: load.Refuse, true: load.FallBack} {
 		p := &part{err: &clustertypes.UnreachableError{Member: "n2", Err: clustertypes.ErrNotKept}}
 		p.call.Conserve = conserve
-		if got, _ := e.judge(t.Context(), p.err, p.priority()); got != want {
+		if got, _ := e.judge(t.Context(), p.err, load.Check{Priority: p.priority()}); got != want {
 			t.Errorf("conserve is %t: got action %d, want %d", conserve, got, want)
 		}
 	}

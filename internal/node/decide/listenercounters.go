@@ -208,7 +208,7 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 	if mayAdmit && p.Deadline.IsZero() {
 		priority = load.Exact // a local copy may start empty, and so would renew the client's limit
 	}
-	action, cause := e.judge(ctx, j.Err, priority)
+	action, cause := e.judge(ctx, j.Err, load.Check{Priority: priority})
 	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), cause, j.Err)
 	switch {
 	case cause == limiter.CauseOwnerFull:

@@ -5,8 +5,9 @@
 // measures how long the process waits for a processor, and owners tell each other the result in their
 // heartbeats. Every timeout that takes silence for a failure grows by [Load.Slack].
 //
-// [Judge] takes the load and what is known about a key's owner. It says whether a late check waits, is
-// decided by its failure mode or is refused, and gives the [limiter.Cause].
+// [Judge] takes the load and a [Check], which has what is known about a late call and its key's owner. It
+// says whether the call waits, is decided by its failure mode or is refused, and gives the [limiter.Cause].
+// [Check.Overtime] says for how long it may wait.
 //
 // # What is not promised
 //

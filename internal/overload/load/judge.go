@@ -19,6 +19,7 @@ type Check struct {
 	Owner    Owner
 	Stage    Stage
 	Priority Priority
+	Kind     Kind
 }
 
 // Owner is what a node knows about the owner of a key.
@@ -61,6 +62,25 @@ const (
 	Available
 )
 
+// Kind is the sort of call that is late.
+type Kind uint8
+
+const (
+	// Ordinary is a check without a durable limit.
+	Ordinary Kind = iota
+	// BanLookup asks whether a key is banned, for a policy that covers the request but does not count it.
+	// It has no share, so the request passes if the lookup falls back.
+	BanLookup
+	// Durable is a check with a durable limit that only its owner may decide.
+	Durable
+	// Joined is a Durable check of a request that has several.
+	Joined
+	// DurableOrShare is any other call with a durable limit. Its policy prefers a share, or it is no check.
+	DurableOrShare
+	// Background is a call for which no client waits, such as the report of a share's usage.
+	Background
+)
+
 // Action is what becomes of a late check.
 type Action uint8
 
@@ -86,6 +106,23 @@ func Judge(l Load, c Check) (Action, limiter.Cause) {
 	}
 }
 
+// Overtime returns how long after its deadline the check may wait for an owner that is only slow.
+// It does not depend on the Owner or the Stage.
+func (c Check) Overtime() time.Duration {
+	switch {
+	case c.Priority != Exact, c.Kind == DurableOrShare:
+		return 0 // the caller prefers another answer to a wait
+	case c.Kind == Background:
+		return 0 // it is repeated later
+	case c.Kind == Joined:
+		return 0 // soon after the deadline, the owners complete the request themselves
+	case c.Kind == Durable:
+		return timing.DurableOvertime
+	default:
+		return timing.Overtime
+	}
+}
+
 func waits(l Load, c Check) bool {
 	switch {
 	case c.Owner == Gone, c.Owner == Declined, c.Stage == OutOfTime:
@@ -94,11 +131,16 @@ func waits(l Load, c Check) bool {
 		return true
 	default:
 		// Idle nodes would have completed a takeover by the deadline, but busy ones need longer.
-		return c.Priority == Exact && (c.Owner == Live || l.Slack() > 0)
+		return c.Overtime() > 0 && (c.Owner == Live || l.Slack() > 0)
 	}
 }
 
 func refuses(l Load, c Check) bool {
+	if c.Kind == BanLookup && l.Idle() {
+		// A lookup is refused only so that a caller cannot lift its ban by keeping the nodes busy.
+		return false
+	}
+
 	// An owner that is only slow is still counting, so a share would be a second limit.
 	onlySlow := c.Owner == Live || (c.Owner == Declined && !l.Idle())
 	switch c.Priority {

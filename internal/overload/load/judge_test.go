@@ -2,7 +2,9 @@ package load
 
 import (
 	"testing"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -68,4 +70,60 @@ func TestJudge(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Every kind is judged like the ordinary check of TestJudge, with two exceptions: a call without overtime is
+// out of time at its deadline, and idle nodes refuse no lookup of a ban.
+func TestKindsChangeOnlyWaitsAndLookups(t *testing.T) {
+	t.Parallel()
+	overtimes := map[Kind]time.Duration{Ordinary: timing.Overtime, BanLookup: timing.Overtime, Durable: timing.DurableOvertime}
+	for _, c := range allChecks() {
+		var overtime time.Duration
+		if c.Priority == Exact {
+			overtime = overtimes[c.Kind]
+		}
+		if got := c.Overtime(); got != overtime {
+			t.Errorf("%+v: got an overtime of %v, want %v", c, got, overtime)
+		}
+
+		ordinary := c
+		ordinary.Kind = Ordinary
+		if c.Stage == InOvertime && overtime == 0 {
+			ordinary.Stage = OutOfTime
+		}
+		for _, l := range allLoads() {
+			want, wantCause := Judge(l, ordinary)
+			if c.Kind == BanLookup && want == Refuse && l.Idle() {
+				want = FallBack
+			}
+			if got, cause := Judge(l, c); got != want || cause != wantCause {
+				t.Errorf("%+v under %+v: got action %d because of %v, want %d because of %v", c, l, got, cause, want, wantCause)
+			}
+		}
+	}
+}
+
+func allChecks() (checks []Check) {
+	for owner := range Declined + 1 {
+		for stage := range OutOfTime + 1 {
+			for priority := range Available + 1 {
+				for kind := range Background + 1 {
+					checks = append(checks, Check{Owner: owner, Stage: stage, Priority: priority, Kind: kind})
+				}
+			}
+		}
+	}
+	return checks
+}
+
+func allLoads() (loads []Load) {
+	delays := []time.Duration{0, MinDelay, MaxDelay}
+	for _, delay := range delays {
+		for _, peerDelay := range delays {
+			for queue := range ForCPU + 1 {
+				loads = append(loads, Load{Delay: delay, PeerDelay: peerDelay, Queue: queue})
+			}
+		}
+	}
+	return loads
 }
