@@ -27,7 +27,7 @@ var policyFields = map[string]about{
 	"Policy.cost":           {text: "The cost of a request that does not specify one: a whole number, or a map of rules.", absent: 1},
 	"Policy.shadow":         {text: "Counts and reports decisions without denying any request.", absent: false},
 	"Policy.on_unreachable": {text: "What to do when the key's owner is unreachable. local: use this node's share of the limit (a policy with a durable limit denies). share: the same, but also for durable limits, whose usage the node stores and charges later; not with on_cut: conserve. allow: admit without counting. deny: reject with status 503.", absent: "local", choices: failureModes},
-	"Policy.on_cut":         {text: "What to do during a network partition. available: the majority keeps the whole limit and each minority uses its share, up to 1.5 times the limit in total. conserve: each group uses only its share, so the total stays within the limit.", absent: "available", choices: cutModes},
+	"Policy.on_cut":         {text: "What to do during a network split. available: the majority keeps the whole limit and each minority uses its share, up to 1.5 times the limit in total. conserve: each group uses only its share, so the total stays within the limit.", absent: "available", choices: cutModes},
 	"Policy.deny_status":    {text: "The HTTP status of a denial. If omitted, it is 429, or 403 for an exhausted quota.", min: 400, max: 599},
 	"Policy.deny":           {text: "The body and headers of a denial, in the middleware and behind a gateway. If omitted, the body is a problem document (RFC 9457)."},
 	"Policy.prices":         {text: "Turns named costs, such as input_tokens, into the amount that the policy's money limits are charged. If omitted, checks give amounts."},
