@@ -120,6 +120,7 @@ func (m *Machine) TakeDueEvents(now limiter.Instant, p int) (due []Event, stored
 	schedules := m.events.byPartition[p]
 	for key, s := range schedules {
 		isPaused := s.pause > 0 && now.Mono-s.takenAt < s.pause
+		// An event must not be sent while its call can be rolled back, because the threshold would not be crossed.
 		if isPaused || !d.live(key).Exists() || d.mayRollBack(key) {
 			continue
 		}

@@ -140,6 +140,7 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			partitions = append(partitions, p)
 		}
 		if m.options.Alone {
+			// No ownership machine will open the partition, so the node takes it over now.
 			m.mergeAside(now, h)
 			m.choosePeriods(now, h)
 			m.pinAll(now, h)
