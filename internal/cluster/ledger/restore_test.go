@@ -65,6 +65,89 @@ func TestRestoreDoesNotBringBackAVoidedCheck(t *testing.T) {
 	d.wantUsed(35)
 }
 
+// backUp returns a backup of the partition of the desk's key.
+func (d *desk) backUp() []Entry {
+	p := d.keysBook().partition
+	saved := testkit.Value(d.Export(d.now, p))
+	testkit.Value(d.NoteBackup(d.now, p))
+	d.write(nil)
+	return saved
+}
+
+// restoreBackup restores and stores the result of backUp.
+func (d *desk) restoreBackup(saved []Entry) {
+	testkit.Value(d.Restore(d.now, d.keysBook().partition, saved, true, make([]bool, len(saved))))
+	d.write(nil)
+}
+
+// After a backup in January, a customer's billing day moves from the 1st to the 15th. The only check of
+// the current period is undone, and an operator restores the backup. An adjustment must still be billed on the 15th.
+func TestRestoreKeepsTheBillingDayOfAnEmptyPeriod(t *testing.T) {
+	monthly := func(c *limiter.Call, billingDay int) *limiter.Call {
+		l := deskQuota
+		l.Period = 30 * 24 * time.Hour
+		l.Align = limiter.AlignCalendar
+		l.Calendar = limiter.Month
+		l.Anchor = billingDay
+		c = listed(chargingAll(c, &l))
+		c.Stamp.Keep = 365 * day
+		return c
+	}
+	for name, movedAfter := range map[string]time.Duration{
+		"the day moves in the backup's period": 24 * time.Hour,
+		"the day moves in a later period":      32 * 24 * time.Hour,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t)
+			d.do(monthly(d.call(limiter.Take, 10), 1))
+			saved := d.backUp()
+			d.pass(movedAfter)
+			d.do(monthly(d.call(limiter.Take, 20), 15))
+			d.pass(50*24*time.Hour - movedAfter) // until February 20
+			check := monthly(d.call(limiter.Take, 7), 15)
+			d.do(check, d.void(check))
+
+			d.restoreBackup(saved)
+			r := d.answer(monthly(d.adjustment(5, 0), 1))[0] // an adjustment knows only the policy's billing day
+			end := time.Unix(0, d.now.Wall).Add(r.ResetAfter).UTC().Format(time.DateOnly)
+			if end != "2030-03-15" || r.Remaining != 95 {
+				t.Errorf("%d units are left until %s, want 95 until 2030-03-15", r.Remaining, end)
+			}
+		})
+	}
+}
+
+// A check is admitted in one hour while its owner is out of reach. Its first attempt arrives in the next hour,
+// and a backup has it there. The settlement moves it to its own hour. A restore must not bill it in both.
+func TestRestoreLeavesADelayedCheckInItsOwnPeriod(t *testing.T) {
+	d := newDesk(t)
+	delayed, shared := d.delayedCheck()
+	d.pass(31 * time.Minute)
+	d.do(listed(d.call(limiter.Take, 7)), listed(delayed))
+	d.wantPeriods("1=12")
+	saved := d.backUp()
+	d.do(listed(d.settlement(shared, 2)))
+	d.wantPeriods("0=2 1=7")
+
+	d.restoreBackup(saved)
+	d.wantPeriods("0=2 1=7")
+}
+
+// A settlement moves a delayed check of 5 units while no backup has it. A backup of another cluster has
+// 3 more in that hour. They are real usage, and must not be mistaken for the check.
+func TestRestoreRaisesAPeriodThatADelayedCheckHasLeft(t *testing.T) {
+	d := newDesk(t)
+	delayed, shared := d.delayedCheck()
+	d.pass(31 * time.Minute)
+	d.do(listed(d.call(limiter.Take, 7)), listed(delayed), listed(d.settlement(shared, 2)))
+	other := newDesk(t)
+	other.now = d.now
+	other.do(listed(other.call(limiter.Take, 10)))
+
+	d.restoreBackup(other.backUp())
+	d.wantPeriods("0=2 1=10")
+}
+
 // Release 0.4 saves all entries that it does not know, as during a rolling upgrade.
 func TestRestoreSkipsWhatRelease04SavesByMistake(t *testing.T) {
 	d := newDesk(t)

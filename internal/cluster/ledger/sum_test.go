@@ -2,7 +2,9 @@ package ledger
 
 import (
 	"testing"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -74,4 +76,61 @@ func TestBooksOfSeparateClustersAddUpOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+// meetNewNode merges the book of a node that has started a cluster of its own, and has decided some calls there.
+// The policy's hourly quota spills to its daily one.
+func (d *desk) meetNewNode(calls ...*limiter.Call) {
+	node := newDesk(d.t)
+	node.now = d.now
+	for _, call := range calls {
+		node.answer(call)
+	}
+	book := node.keysBook()
+	book.version = version{head: Position{Chain: 5, Term: 2, Sequence: 1}}
+	book.put(d.originKey(book.partition), origin{chain: 5, began: d.now.Wall}.value())
+
+	policy := Policy{SpillsTo: map[uint64]*limiter.Limit{deskQuota.Tag(): &deskDaily}}
+	d.SetPolicies(func(uint64) Policy { return policy })
+	d.merge(d.now, d.holding(book.partition), &book.Book, ownership.Complete)
+	d.write(nil)
+}
+
+// A backup has 30 used, and an operator then subtracts all of it. A new node admits 10 before it finds the
+// cluster. A restore of the backup must not bring back the 30.
+func TestSumKeepsTheSubtractionsOfAnEmptyCounter(t *testing.T) {
+	d := newDesk(t)
+	d.do(listed(d.call(limiter.Take, 30)))
+	saved := d.backUp()
+	d.do(listed(d.adjustment(-30, 1)))
+	d.pass(time.Minute)
+	d.meetNewNode(listed(d.call(limiter.Take, 10)))
+	d.wantPeriods("0=10")
+
+	d.restoreBackup(saved)
+	d.wantPeriods("0=10")
+}
+
+// An operator has given a customer back all spent credits. The cluster and a new node then admit 80 and 50
+// of an allowance of 100. The 30 beyond it must be paid with credits.
+func TestSumSpillsToAnEmptyCounter(t *testing.T) {
+	d := newDesk(t)
+	d.answer(chargingAll(d.call(limiter.Take, 20), &deskDaily))
+	d.answer(chargingAll(d.adjustment(-20, 1), &deskDaily))
+	d.pass(time.Minute)
+	d.answer(spilling(d.call(limiter.Take, 80), deskQuota, deskDaily))
+	d.meetNewNode(spilling(d.call(limiter.Take, 50), deskQuota, deskDaily))
+	d.wantSums(deskQuota, deskDaily, [2]int64{100, 30})
+}
+
+// A customer without an allowance spends 30 credits, and then buys a plan. A new node admits 10 under that
+// plan. As in a single cluster, the credits stay spent.
+func TestSumLeavesWhatAnEmptyCounterHasSpilled(t *testing.T) {
+	d := newDesk(t)
+	noAllowance := deskQuota
+	noAllowance.Count = 0
+	d.answer(spilling(d.call(limiter.Take, 30), noAllowance, deskDaily))
+	d.pass(time.Minute)
+	d.meetNewNode(spilling(d.call(limiter.Take, 10), deskQuota, deskDaily))
+	d.wantSums(deskQuota, deskDaily, [2]int64{10, 30})
 }

@@ -27,17 +27,3 @@ func TestInvoices(t *testing.T) {
 		t.Errorf("only %d of %d invoices had one possible value", exact, s.counts["invoice"])
 	}
 }
-
-// Only about one seed in 10,000 has each of these.
-func TestRareRestores(t *testing.T) {
-	t.Parallel()
-	for seed, what := range map[uint64]string{
-		22408: "a backup from before a new billing day, while the open period is empty",
-		25098: "a backup in which a delayed check is in the wrong period",
-		25768: "a backup from before a subtraction, after a new node has spent credits",
-	} {
-		if err := Invoices(seed, nil).Err; err != nil {
-			t.Errorf("%s: %v", what, err)
-		}
-	}
-}
