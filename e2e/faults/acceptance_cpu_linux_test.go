@@ -58,7 +58,7 @@ func TestAcceptanceIdleCPUWithDeadNode(t *testing.T) {
 		c.Kill(c.Nodes[9])
 		time.Sleep(3 * time.Second)
 		after := perNode()
-		c.require(after <= 1.5*before, "a dead node multiplies a node's idle CPU by %.1f (%.3f to %.3f cores), want at most 1.5", after/before, before, after)
+		c.Require(after <= 1.5*before, "a dead node multiplies a node's idle CPU by %.1f (%.3f to %.3f cores), want at most 1.5", after/before, before, after)
 	})
 }
 
@@ -89,9 +89,9 @@ func TestAcceptance20NodesStartTogether(t *testing.T) {
 				time.Sleep(2 * time.Second)
 			}
 		})
-		c.require(unstable == 0, "after 30 s, nodes disagreed or missed a peer in %d of %d samples, want 0", unstable, looks)
+		c.Require(unstable == 0, "after 30 s, nodes disagreed or missed a peer in %d of %d samples, want 0", unstable, looks)
 		logged := warnings() - before
-		c.require(logged == 0, "they logged %d warnings meanwhile, want 0", logged)
-		c.require(used < 0.5, "they used %.2f cores in all, want under 0.5", used)
+		c.Require(logged == 0, "they logged %d warnings meanwhile, want 0", logged)
+		c.Require(used < 0.5, "they used %.2f cores in all, want under 0.5", used)
 	})
 }

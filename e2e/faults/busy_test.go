@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 const busyPolicies = `policies:
@@ -59,8 +60,8 @@ func throttledIsCorrected(t *testing.T, throttled int) {
 		t.Log(g)
 		late += g.inexact
 		for key, v := range g.byKey {
-			if (g.policy == "quota" || g.policy == "conserve") && v.admitted > g.limit {
-				t.Errorf("%s: %s was admitted %d times, want at most %d", g.name, key, v.admitted, g.limit)
+			if (g.policy == "quota" || g.policy == "conserve") && v.Admitted > g.limit {
+				t.Errorf("%s: %s was admitted %d times, want at most %d", g.name, key, v.Admitted, g.limit)
 			}
 		}
 	}
@@ -100,7 +101,7 @@ type callers struct {
 	callsPerKey  int
 
 	mu      sync.Mutex
-	byKey   map[string]verdicts
+	byKey   map[string]acceptance.Tally
 	sources map[string]int
 	inexact int // answers that were not an owner's decision
 	slowest time.Duration
@@ -122,7 +123,7 @@ func (c *trial) keysOwnedBy(owner *harness.Node, policy string, n int) (keys []s
 		if tries > 200*n {
 			c.T.Fatalf("%s owns %d of %d keys", owner.Name, len(keys), tries)
 		}
-		key := c.freshKeys(1)[0]
+		key := c.FreshKeys(1)[0]
 		if owner.StatusOf("?policy="+policy+"&key="+key).Owner == owner.Name {
 			keys = append(keys, key)
 		}
@@ -172,11 +173,11 @@ func (g *callers) record(key string, a harness.Answer) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.byKey == nil {
-		g.byKey = make(map[string]verdicts)
+		g.byKey = make(map[string]acceptance.Tally)
 		g.sources = make(map[string]int)
 	}
 	v := g.byKey[key]
-	v.count(a)
+	v.Count(answerOf(a))
 	g.byKey[key] = v
 	g.sources[a.Source]++
 	if !a.Exact() {
@@ -186,14 +187,14 @@ func (g *callers) record(key string, a harness.Answer) {
 }
 
 func (g *callers) String() string {
-	var all verdicts
+	var all acceptance.Tally
 	var admitted []int
 	for _, v := range g.byKey {
-		all.add(v)
-		admitted = append(admitted, v.admitted)
+		all.Add(v)
+		admitted = append(admitted, v.Admitted)
 	}
 	return fmt.Sprintf("%s: %d calls, %.0f%% denied, %.0f%% unavailable; %d to %d admitted per key; decided by %v; slowest %v",
-		g.name, all.calls, percent(all.denied, all.calls), percent(all.unavailable, all.calls),
+		g.name, all.Calls, acceptance.Percent(all.Denied-all.Errors, all.Calls), acceptance.Percent(all.Errors, all.Calls),
 		slices.Min(admitted), slices.Max(admitted), g.sources, g.slowest.Round(time.Millisecond))
 }
 
@@ -203,12 +204,12 @@ func (g *callers) requireExact(t *testing.T) {
 	var wrong []string
 	for _, key := range slices.Sorted(maps.Keys(g.byKey)) {
 		v := g.byKey[key]
-		want := min(v.calls, g.limit)
+		want := min(v.Calls, g.limit)
 		if g.policy == "slots" {
-			want = v.calls
+			want = v.Calls
 		}
-		if v.admitted != want || v.unavailable > 0 {
-			wrong = append(wrong, fmt.Sprintf("%s: %d admitted and %d unavailable, want %d and 0", key, v.admitted, v.unavailable, want))
+		if v.Admitted != want || v.Errors > 0 {
+			wrong = append(wrong, fmt.Sprintf("%s: %d admitted and %d unavailable, want %d and 0", key, v.Admitted, v.Errors, want))
 		}
 	}
 	if len(wrong) > 0 {
@@ -238,7 +239,7 @@ func (c *trial) mischarged(groups []*callers) map[string][]string {
 	wrong := make(map[string][]string)
 	for _, g := range groups {
 		for _, key := range slices.Sorted(maps.Keys(g.byKey)) {
-			admitted := g.byKey[key].admitted
+			admitted := g.byKey[key].Admitted
 			want := min(admitted, g.limit)
 			if g.policy == "slots" {
 				want = 0

@@ -37,7 +37,7 @@ func playFailure(t *testing.T, signal syscall.Signal) {
 	light := seen.light.where(mustPass)
 	a.requireAllPassed("light users, outside the 15 s after the failure", light)
 	unowned := light.where(appCall.withoutOwner)
-	a.require(len(unowned) == 0, "%d of them were admitted without an owner, want 0", len(unowned))
+	a.Require(len(unowned) == 0, "%d of them were admitted without an owner, want 0", len(unowned))
 
 	var lastAffected time.Duration
 	for _, c := range seen.light {
@@ -55,7 +55,7 @@ func (a *busyApp) requireBoundsOfCrash(seen appOutcome, inOutage func(appCall) b
 	byShares := slices.Concat(seen.spent, seen.abusers).where(excused)
 	for _, n := range a.instances {
 		most := byShares.where(func(c appCall) bool { return c.instance == n }).mostPerUser()
-		a.require(most <= serviceLogins, "the share of %s gave a user up to %d logins, want at most %d", n.Name, most, serviceLogins)
+		a.Require(most <= serviceLogins, "the share of %s gave a user up to %d logins, want at most %d", n.Name, most, serviceLogins)
 	}
 
 	counted := func(c appCall) bool { return !excused(c) }

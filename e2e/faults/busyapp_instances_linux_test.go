@@ -35,7 +35,7 @@ type busyApp struct {
 func newBusyApp(t *testing.T) *busyApp {
 	a := &busyApp{lasts: loadDuration(t, 22*time.Second), onBusyCore: separateCores(t)}
 	logs := appLogs(t)
-	a.trial = &trial{Cluster: harness.StartCluster(t, harness.ClusterOptions{
+	a.trial = trialOn(harness.StartCluster(t, harness.ClusterOptions{
 		Env: []string{"GOMAXPROCS=2", "MURMURATE_CLUSTER_SECRET=the-secret-of-a-busy-application"},
 		Each: func(s *harness.Setup) {
 			s.Program = a.next.Program
@@ -43,7 +43,7 @@ func newBusyApp(t *testing.T) *busyApp {
 			s.Wrapper = a.next.Wrapper
 			s.Log = logs(s.Name)
 		},
-	})}
+	}))
 	return a
 }
 

@@ -61,7 +61,7 @@ func playOneBusy(a *busyApp, mayLose int) {
 	a.requireLimitsHeld(seen, mayLose)
 	a.requireAllPassed("light users", seen.light)
 	atIdle := seen.light.where(func(c appCall) bool { return c.instance != a.busy[0] })
-	a.require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
+	a.Require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
 }
 
 // playUnlimitedWork has a majority hash on a route without a limit, so the load stays while checks wait.
@@ -77,7 +77,7 @@ func playOneCrowded(t *testing.T) {
 	a.requireLimitsHeld(seen, lostInTakeover)
 	atIdle := seen.light.where(func(c appCall) bool { return c.instance != a.busy[0] })
 	a.requireAllPassed("light users of the idle instances", atIdle)
-	a.require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
+	a.Require(atIdle.percentile(90) < fastCheck, "light users of the idle instances: %v; want a p90 under %v", atIdle, fastCheck)
 }
 
 // playBursts lets the instances fall idle between bursts, so that each burst meets nodes that do not expect it.
@@ -110,7 +110,7 @@ func playGarbage(t *testing.T) {
 	before := collections()
 	playLogins(a, 10)
 	ran := collections() - before
-	a.require(ran >= appSize, "the instances collected garbage %d times, want at least %d", ran, appSize)
+	a.Require(ran >= appSize, "the instances collected garbage %d times, want at least %d", ran, appSize)
 }
 
 // playQuota has the kernel stop each instance for most of every 100 ms.
@@ -124,7 +124,7 @@ func playQuota(t *testing.T) {
 	least := int(a.lasts.Seconds())
 	for i, n := range a.busy {
 		periods := throttled[i]()
-		a.require(periods >= least, "%s used up its quota %d times, want at least %d", n.Name, periods, least)
+		a.Require(periods >= least, "%s used up its quota %d times, want at least %d", n.Name, periods, least)
 	}
 }
 
@@ -136,13 +136,13 @@ func playCrowd(t *testing.T) {
 	seen := a.observe(func() {
 		a.keepBusy("/login", 300, a.lasts)
 		recovery = timeToRecover(a.instances, func(n *harness.Node) bool {
-			call := logIn(n, a.freshKeys(1)[0])
+			call := logIn(n, a.FreshKeys(1)[0])
 			return call.admitted() && !call.withoutOwner()
 		})
 	})
 	a.requireLimitsHeld(seen, 0)
 	first := slices.Concat(seen.light, seen.hashing).counts()
-	a.require(first.denied == 0 && first.lost == 0, "first logins: %v; want none denied or unanswered", first)
-	a.require(recovery <= healsWithin, "owners admitted all new users %v after the load, want at most %v", recovery, healsWithin)
+	a.Require(first.denied == 0 && first.lost == 0, "first logins: %v; want none denied or unanswered", first)
+	a.Require(recovery <= healsWithin, "owners admitted all new users %v after the load, want at most %v", recovery, healsWithin)
 	a.exhaustLogins("new abusers after the load", a.newGuessers(a.instances, 10))
 }

@@ -101,10 +101,10 @@ func (a *busyApp) keepBusy(route string, callers int, lasts time.Duration) {
 func (a *busyApp) requireLimitsHeld(seen appOutcome, mayLose int) {
 	a.T.Helper()
 	spent := seen.spent.counts()
-	a.require(spent.admitted == 0 && spent.denied > 0, "spent keys: %v; want none admitted, and some denied", spent)
+	a.Require(spent.admitted == 0 && spent.denied > 0, "spent keys: %v; want none admitted, and some denied", spent)
 	most := seen.abusers.mostPerUser()
 	allowed := serviceLogins + mayLose
-	a.require(most > 0 && most <= allowed, "abusers: %v; one got %d logins, want 1 to %d", seen.abusers.counts(), most, allowed)
+	a.Require(most > 0 && most <= allowed, "abusers: %v; one got %d logins, want 1 to %d", seen.abusers.counts(), most, allowed)
 }
 
 // requireUnaffected requires the answers that idle instances would have given.
@@ -118,5 +118,5 @@ func (a *busyApp) requireUnaffected(seen appOutcome) {
 func (a *busyApp) requireAllPassed(who string, calls appCalls) {
 	a.T.Helper()
 	counts := calls.counts()
-	a.require(counts.admitted > 0 && counts.failed() == 0, "%s: %v; want all admitted", who, counts)
+	a.Require(counts.admitted > 0 && counts.failed() == 0, "%s: %v; want all admitted", who, counts)
 }

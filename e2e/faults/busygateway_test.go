@@ -56,7 +56,7 @@ const apiKeyPrefix = "header:x-api-key="
 func (c *trial) gatewayCallers(name, policy string, limit, keysPerOwner, callsPerKey int) *callers {
 	g := &callers{name: name, policy: policy, limit: limit, callsPerKey: callsPerKey}
 	owned := make(map[string]int)
-	for _, key := range c.freshKeys(200 * keysPerOwner) {
+	for _, key := range c.FreshKeys(200 * keysPerOwner) {
 		key = apiKeyPrefix + key
 		if owner := c.Nodes[0].StatusOf("?policy=" + policy + "&key=" + key).Owner; owned[owner] < keysPerOwner {
 			owned[owner]++

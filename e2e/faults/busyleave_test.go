@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // At a load average of 15, five of seven nodes get SIGTERM at once. The other two have whole
@@ -16,14 +18,14 @@ func TestBusyScaleDown(t *testing.T) {
 	harness.Busy(t)
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
-			policies := []string{"daily"}
+			policies := []policy.Policy{acceptance.Daily}
 			if disks {
-				policies = append(policies, "quota")
+				policies = append(policies, acceptance.Quota)
 			}
 			c := newTrial(t, harness.ClusterOptions{Size: 7, Disks: disks})
 			used := make(map[string][]string)
-			for _, policy := range policies {
-				used[policy] = c.spend(policy, 100, trialUsed)
+			for _, p := range policies {
+				used[p.Name] = c.Spend(p, 100, acceptance.Used)
 			}
 			stop := burnCPU(t, 15)
 			time.Sleep(2 * time.Second) // the lease adapts to the load
@@ -40,9 +42,9 @@ func TestBusyScaleDown(t *testing.T) {
 			}
 			t.Logf("the last node exited after %v", time.Since(began).Round(time.Millisecond))
 			stop()
-			c.requireWhole("after scaling down")
-			for _, policy := range policies {
-				c.requireCounts(policy, used[policy], "after scaling down")
+			c.RequireWhole(0, "scaling down")
+			for _, p := range policies {
+				c.RequireCounts(p, used[p.Name], acceptance.Used, "after scaling down")
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 // burnCPU runs busy loops until stop is called or the test ends: enough for the given
@@ -45,7 +46,7 @@ func burnCPU(t *testing.T, load int) (stop func()) {
 func TestBusyQuotasUnderLoad(t *testing.T) {
 	harness.Busy(t)
 	c := newTrial(t, harness.ClusterOptions{Size: 3, Disks: true, Config: busyPolicies})
-	g := &callers{name: "quota", policy: "quota", limit: 100, keys: c.freshKeys(40)}
+	g := &callers{name: "quota", policy: "quota", limit: 100, keys: c.FreshKeys(40)}
 	stop := burnCPU(t, 13)
 	end := time.Now().Add(8 * time.Second)
 	harness.InParallel(len(g.keys), len(g.keys), func(caller int) {
@@ -85,7 +86,7 @@ func TestBusyRollingDeploy(t *testing.T) {
 		t.Logf("%s: %s", policy, got.Report(100))
 		if refused := got.Checks() - got.Admitted(); refused > 0 || got.Checks() == 0 {
 			t.Errorf("%s: %d of %d first calls were refused (%.0f%%), want 0; first errors: %v",
-				policy, refused, got.Checks(), percent(refused, got.Checks()), got.Failed[:min(len(got.Failed), 3)])
+				policy, refused, got.Checks(), acceptance.Percent(refused, got.Checks()), got.Failed[:min(len(got.Failed), 3)])
 		}
 	}
 	stop()

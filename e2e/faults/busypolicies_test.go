@@ -38,10 +38,10 @@ func fourPoliciesAreExact(t *testing.T, tenantLimit string) {
 	c := newTrial(t, harness.ClusterOptions{Size: 3, Disks: true, Config: fmt.Sprintf(fourBusyPolicies, tenantLimit)})
 	// The numbers of keys are primes, so that each check has another combination of keys.
 	groups := []*callers{
-		{name: "users", policy: "user", limit: 100, keys: c.freshKeys(31)},
-		{name: "apps", policy: "app", limit: 200, keys: c.freshKeys(17)},
-		{name: "teams", policy: "team", limit: 1000, keys: c.freshKeys(11)},
-		{name: "tenants", policy: "tenant", limit: 10000, keys: c.freshKeys(7)},
+		{name: "users", policy: "user", limit: 100, keys: c.FreshKeys(31)},
+		{name: "apps", policy: "app", limit: 200, keys: c.FreshKeys(17)},
+		{name: "teams", policy: "team", limit: 1000, keys: c.FreshKeys(11)},
+		{name: "tenants", policy: "tenant", limit: 10000, keys: c.FreshKeys(7)},
 	}
 	stop := throttle(t, c.Nodes...)
 	harness.Load{Interval: throttledFor / checks, Calls: checks}.Run(func(i int) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 const (
@@ -68,12 +69,12 @@ func twoNodesWithUsage(t *testing.T) (*trial, *callers) {
 func (g *callers) takeEach(c *trial, n *harness.Node, calls, want int) {
 	c.T.Helper()
 	for _, key := range g.keys {
-		var v verdicts
+		var v acceptance.Tally
 		for range calls {
 			a := c.take(n, g.policy, key, 1)
-			v.count(a)
+			v.Count(answerOf(a))
 			g.record(key, a)
 		}
-		c.require(v.admitted == want && v.unavailable == 0, "%s: %+v, want %d admitted", key, v, want)
+		c.Require(v.Admitted == want && v.Errors == 0, "%s: %+v, want %d admitted", key, v, want)
 	}
 }

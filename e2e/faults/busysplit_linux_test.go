@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 // newSplitTrial starts three nodes on a bridge. isolate cuts n3 off, and heal ends that.
@@ -58,7 +59,7 @@ func TestBusyDebtOutlivesSplit(t *testing.T) {
 	// The second debt began to drain later than the first.
 	want := wait(keys[0])
 	got := wait(keys[1])
-	c.require(want > 8*time.Hour && (got-want).Abs() <= time.Since(began), "the wait is %v, and %v without the split", got, want)
+	c.Require(want > 8*time.Hour && (got-want).Abs() <= time.Since(began), "the wait is %v, and %v without the split", got, want)
 }
 
 // A share admits 20 calls, of which the first was sent into a split and the others were
@@ -68,7 +69,7 @@ func TestBusyShareIsCharged(t *testing.T) {
 	t.Parallel()
 	c, isolate, heal := newSplitTrial(t, trialPolicies)
 	cutOff := c.Nodes[2]
-	g := &callers{name: "share", policy: "daily", limit: trialLimit}
+	g := &callers{name: "share", policy: "daily", limit: acceptance.Limit}
 	key := c.keysOwnedBy(c.Nodes[0], g.policy, 1)[0]
 	isolate()
 	first := c.take(cutOff, g.policy, key, 1)
@@ -80,7 +81,7 @@ func TestBusyShareIsCharged(t *testing.T) {
 	for range 19 {
 		g.record(key, c.take(cutOff, g.policy, key, 1))
 	}
-	if g.sources["share"] != 20 || g.byKey[key].admitted != 20 {
+	if g.sources["share"] != 20 || g.byKey[key].Admitted != 20 {
 		t.Fatalf("%v; want 20 admitted by the share", g)
 	}
 	heal()

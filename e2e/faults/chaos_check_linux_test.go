@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 const (
@@ -309,7 +311,7 @@ func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 		r.violate("nothing admitted", "%s: none of %d checks", policy, calls)
 	}
 	fmt.Fprintf(b, "%-10s %8d %8d %8d %14s %16s %9v\n", policy, calls, admitted, shared,
-		fmt.Sprintf("%d, %.1f%%", failed, percent(failed, max(calls, 1))),
+		fmt.Sprintf("%d, %.1f%%", failed, acceptance.Percent(failed, max(calls, 1))),
 		fmt.Sprintf("%d of %d", first-firstDenied, first), slowest.Round(time.Millisecond))
 }
 

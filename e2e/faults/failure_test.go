@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 // Checks wait for the takeover of a killed owner. It has no disk, so it is evicted at once.
@@ -54,7 +55,7 @@ func TestKilledOwnersWithDisks(t *testing.T) {
 	last := c.Nodes[0]
 	c.requireSources(200, "owner", "standby", "share")
 	last.Eventually("show shares in its metrics", func() bool {
-		a := c.take(last, "daily", c.freshKeys(1)[0], 1)
+		a := c.take(last, "daily", c.FreshKeys(1)[0], 1)
 		return a.Source == "share" && metric(last, `source="share"`)
 	})
 	last.Eventually("log the lost majority", func() bool { return strings.Contains(last.Output(), "lost contact with a majority") })
@@ -65,7 +66,7 @@ func TestKilledOwnersWithDisks(t *testing.T) {
 
 // requireSources checks new keys through all nodes, and requires that one of the sources admits each.
 func (c *trial) requireSources(checks int, sources ...string) {
-	keys := c.freshKeys(checks)
+	keys := c.FreshKeys(checks)
 	harness.InParallel(checks, 8, func(i int) {
 		a := c.take(c.Nodes[i%len(c.Nodes)], "daily", keys[i], 1)
 		if !a.Allowed || !slices.Contains(sources, a.Source) {
@@ -77,8 +78,8 @@ func (c *trial) requireSources(checks int, sources ...string) {
 // requireExactLimit requires that all nodes together admit exactly the limit of an unused key.
 func (c *trial) requireExactLimit(key string) {
 	c.T.Helper()
-	v := c.ask(c.Nodes, "daily", slices.Repeat([]string{key}, 2*trialLimit), 1, 0)
-	c.require(v.admitted == trialLimit, "%s was admitted %d times, want %d", key, v.admitted, trialLimit)
+	v := c.Ask(c.All(), acceptance.Daily, slices.Repeat([]string{key}, 2*acceptance.Limit), 1, 0)
+	c.Require(v.Admitted == acceptance.Limit, "%s was admitted %d times, want %d", key, v.Admitted, acceptance.Limit)
 }
 
 // metric reports whether a series whose line contains part is above zero.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 // exitGap separates exits by just over the second within which two may lose a count.
@@ -75,7 +76,7 @@ func rowRolloutByQuarters(f *podFleet) {
 	expected := 1 - math.Pow(1-bothCopies, 4)
 	deviation := math.Sqrt(expected * (1 - expected) / float64(len(users)))
 	again := f.callEach("hundred", users, 1)
-	lost := percent(again, len(users))
+	lost := acceptance.Percent(again, len(users))
 	f.require(lost <= 100*(expected+4*deviation), "no more than those",
 		"%d of %d spent keys admitted again (%.1f%%), where about %.0f%% lose both copies at once",
 		again, len(users), lost, 100*expected)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 // sampledUsers is how many users measure a limit: enough to involve most owners.
@@ -125,7 +126,7 @@ func deniedCalls(calls []podCall) (count int) {
 func (f *podFleet) requireNoneDenied(calls []podCall) {
 	denied := deniedCalls(calls)
 	f.require(len(calls) > 0 && denied == 0, "none",
-		"%d of %d light calls denied (%.1f%%)", denied, len(calls), percent(denied, len(calls)))
+		"%d of %d light calls denied (%.1f%%)", denied, len(calls), acceptance.Percent(denied, len(calls)))
 }
 
 // callEach makes one call for each user, and returns how many were admitted.

@@ -150,7 +150,7 @@ func (f *keyFlood) fill(s *spike) {
 			held += heldKeys(n)
 		}
 	}
-	f.require(held > 0 && held < sent, "after %d invented keys in %.1f s, the nodes hold %d counters, want fewer", sent, time.Since(s.began).Seconds(), held)
+	f.Require(held > 0 && held < sent, "after %d invented keys in %.1f s, the nodes hold %d counters, want fewer", sent, time.Since(s.began).Seconds(), held)
 }
 
 // end stops a flood of an ordinary limit. To the nodes, each of its keys is a light user.
@@ -169,7 +169,7 @@ func (f *keyFlood) requireMemory() {
 
 func (c *trial) requireAdmitted(who string, counts bulkCounts) {
 	c.T.Helper()
-	c.require(counts.admitted > 0 && counts.failed() == 0, "%s: %v; want all admitted", who, counts)
+	c.Require(counts.admitted > 0 && counts.failed() == 0, "%s: %v; want all admitted", who, counts)
 }
 
 // inTurn makes calls one after the other.
@@ -202,7 +202,7 @@ func (f *keyFlood) spendLogins(who string, attempts int) (requests []string) {
 	}
 	least := slices.Min(admitted)
 	most := slices.Max(admitted)
-	f.require(least == readmeLogins && most == readmeLogins, "%s got %d to %d logins, want %d", who, least, most, readmeLogins)
+	f.Require(least == readmeLogins && most == readmeLogins, "%s got %d to %d logins, want %d", who, least, most, readmeLogins)
 	return requests
 }
 
@@ -218,7 +218,7 @@ func (f *keyFlood) loginsDuring(via []*harness.Node, event func(*spike)) {
 	f.requireAdmitted("first logins at full nodes", inTurn(100, f.firstLogins(via)))
 	f.spendLogins("new abusers", 2*readmeLogins)
 	again := inTurn(len(spent), func(i int) bulkCounts { return postCounted(via[i%len(via)], "/v1/check", spent[i]) })
-	f.require(again.denied == len(spent), "addresses that were spent before the flood: %v; want all denied", again)
+	f.Require(again.denied == len(spent), "addresses that were spent before the flood: %v; want all denied", again)
 	light.stop()
 	f.requireAdmitted("first logins throughout", light.counts)
 	f.end(s)
@@ -313,7 +313,7 @@ func (size floodSize) floodAcrossPeriodEnd(t *testing.T, floodedPath string) {
 			}
 		}
 	}
-	f.require(before == customers && after == customers, "%d of %d served units are recorded (%d before midnight and %d after), want all", before+after, served.admitted, before, after)
+	f.Require(before == customers && after == customers, "%d of %d served units are recorded (%d before midnight and %d after), want all", before+after, served.admitted, before, after)
 	f.requireMemory()
 }
 
@@ -351,5 +351,5 @@ func (size floodSize) floodOfUserNames(t *testing.T) {
 	f.exhaustLogins("new abusers", abusers)
 	f.exhaustLogins("keys that were spent before the flood", spent)
 	signUps.add(inTurn(2*serviceLogins, signUp))
-	f.require(signUps.admitted == serviceLogins, "a user of another route, with one call before the flood, got %d in all, want %d", signUps.admitted, serviceLogins)
+	f.Require(signUps.admitted == serviceLogins, "a user of another route, with one call before the flood, got %d in all, want %d", signUps.admitted, serviceLogins)
 }

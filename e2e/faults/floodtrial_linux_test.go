@@ -162,7 +162,7 @@ func (c *trial) peakMiB() (most int) {
 func (c *trial) requireMemoryWithin(containerMiB int) {
 	c.T.Helper()
 	peak := c.peakMiB()
-	c.require(peak <= containerMiB, "with %s, a node took up to %d MiB, want at most %d", memoryLimit(containerMiB), peak, containerMiB)
+	c.Require(peak <= containerMiB, "with %s, a node took up to %d MiB, want at most %d", memoryLimit(containerMiB), peak, containerMiB)
 }
 
 // bystanders make single calls at a steady rate, and do not wait for one before they make the next.
@@ -204,7 +204,7 @@ func postCounted(n *harness.Node, path, body string) bulkCounts {
 // firstChecks returns a call that checks a new key of a policy, at the nodes in turn.
 func (c *trial) firstChecks(policy string) func(i int) bulkCounts {
 	nodes := slices.Clone(c.Nodes)
-	prefix := c.freshKeys(1)[0]
+	prefix := c.FreshKeys(1)[0]
 	return func(i int) bulkCounts {
 		return postCounted(nodes[i%len(nodes)], "/v1/check", fmt.Sprintf(`{"policy":%q,"key":"%s-%d"}`, policy, prefix, i))
 	}
@@ -213,7 +213,7 @@ func (c *trial) firstChecks(policy string) func(i int) bulkCounts {
 // firstVisits is firstChecks for a route of e2e/limitservice.
 func (c *trial) firstVisits(route string) func(i int) bulkCounts {
 	nodes := slices.Clone(c.Nodes)
-	prefix := c.freshKeys(1)[0]
+	prefix := c.FreshKeys(1)[0]
 	return func(i int) bulkCounts {
 		return postCounted(nodes[i%len(nodes)], fmt.Sprintf("%s?user=%s-%d", route, prefix, i), "")
 	}

@@ -43,12 +43,12 @@ func TestLongQuotas(t *testing.T) {
 	t.Run("restart", func(*testing.T) { c.restartInOrder() })
 	t.Run("kill_one", func(*testing.T) {
 		last := c.killOne()
-		c.require(last <= 2*time.Second, "the last check failed %v after the kill, want at most 2s", last)
+		c.Require(last <= 2*time.Second, "the last check failed %v after the kill, want at most 2s", last)
 	})
 	t.Run("kill_all", func(*testing.T) {
 		took := c.crashAll()
 		most := 10 * time.Second * time.Duration(max(len(c.used)/1e6, 1))
-		c.require(took <= most, "all checks succeed %v after the start, want at most %v", took, most)
+		c.Require(took <= most, "all checks succeed %v after the start, want at most %v", took, most)
 	})
 	t.Run("stop_two", func(*testing.T) { c.stopTwo() })
 }
@@ -73,7 +73,7 @@ func TestLongDirectorySize(t *testing.T) {
 		c.checkAll(0)
 	}
 	sampler.Stop()
-	c.require(most.Load() <= 3*fresh, "the directory had at most %.2f times the size of its counts, and has %.2f; want at most 3",
+	c.Require(most.Load() <= 3*fresh, "the directory had at most %.2f times the size of its counts, and has %.2f; want at most 3",
 		float64(most.Load())/fresh, float64(size())/fresh)
 }
 
@@ -210,7 +210,7 @@ func (c *quotaCluster) stop(nodes ...*harness.Node) {
 	for _, n := range nodes {
 		<-n.Done // bounded by its shutdown timeout
 		c.Nodes = harness.Without(c.Nodes, n)
-		c.require(!strings.Contains(n.Output(), "level=ERROR") && n.Wait() == 0, "%s stopped in %v, want without errors", n.Name, time.Since(began).Round(time.Millisecond))
+		c.Require(!strings.Contains(n.Output(), "level=ERROR") && n.Wait() == 0, "%s stopped in %v, want without errors", n.Name, time.Since(began).Round(time.Millisecond))
 	}
 }
 
@@ -221,7 +221,7 @@ func (c *quotaCluster) requireMemory() {
 		_, peak, _ := strings.Cut(string(status), "VmHWM:")
 		var kB int
 		_, err := fmt.Sscan(peak, &kB)
-		c.require(err == nil && kB>>10 < c.scale*chartMiB, "%s had at most %d MiB, want under %d", n.Name, kB>>10, c.scale*chartMiB)
+		c.Require(err == nil && kB>>10 < c.scale*chartMiB, "%s had at most %d MiB, want under %d", n.Name, kB>>10, c.scale*chartMiB)
 	}
 }
 
@@ -234,7 +234,7 @@ func (c *quotaCluster) restartInOrder() {
 		c.settle()
 		c.T.Logf("%s was back with its partitions in %v", n.Name, (time.Since(began) - time.Second).Round(time.Millisecond))
 	})
-	c.require(q.failed == 0, "in an orderly restart, %v; want no failure", q)
+	c.Require(q.failed == 0, "in an orderly restart, %v; want no failure", q)
 	c.checkAll(q.failed)
 	c.requireMemory()
 }
@@ -276,7 +276,7 @@ func (c *quotaCluster) stopTwo() {
 		c.stop(c.Nodes[1:]...)
 		time.Sleep(time.Second)
 	})
-	c.require(q.failed == 0, "while two nodes stopped, %v; want no failure", q)
+	c.Require(q.failed == 0, "while two nodes stopped, %v; want no failure", q)
 	c.checkAll(q.failed)
 	c.requireMemory()
 }

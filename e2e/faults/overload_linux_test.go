@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
 const (
@@ -138,14 +139,14 @@ func (o *overload) overloadWith(s *spike, call func(*plainConn) bulkCounts, besi
 			o.sent.add(counts)
 			return counts.failed() == 0
 		})
-		o.require(took <= recoversWithin, "all checks passed %v after the last request of the spike was sent, want at most %v", took, recoversWithin)
+		o.Require(took <= recoversWithin, "all checks passed %v after the last request of the spike was sent, want at most %v", took, recoversWithin)
 		ratio := rate / o.peak
-		o.require(ratio >= leastThroughput, "the spike got %.2f of the peak (%.2f for the same CPU time), want at least %v", ratio, ratio*o.peakCores/cores, leastThroughput)
+		o.Require(ratio >= leastThroughput, "the spike got %.2f of the peak (%.2f for the same CPU time), want at least %v", ratio, ratio*o.peakCores/cores, leastThroughput)
 	}
 	counts := s.finish()
 	o.sent.add(counts)
 	o.T.Logf("the spike: %.0f admitted a second on %.2f cores, %d MiB", rate, cores, o.peakMiB())
-	o.require(counts.admitted > 0 && counts.denied == 0, "its users are within their limits, and got %v; want none denied", counts)
+	o.Require(counts.admitted > 0 && counts.denied == 0, "its users are within their limits, and got %v; want none denied", counts)
 }
 
 // timeToRecover calls the nodes in rounds, until every call has passed for two seconds. It returns
@@ -178,7 +179,7 @@ type guesser struct {
 
 // newGuessers connects now, so that the calls will not wait for a busy node to accept them.
 func (c *trial) newGuessers(via []*harness.Node, count int) (guessers []*guesser) {
-	for i, user := range c.freshKeys(count) {
+	for i, user := range c.FreshKeys(count) {
 		g := &guesser{user: user, turn: i, conns: make([]plainConn, len(via))}
 		for j, n := range via {
 			g.conns[j].addr = n.HTTP
@@ -217,7 +218,7 @@ func (c *trial) exhaustLogins(who string, guessers []*guesser) {
 	}
 	least := slices.Min(admitted)
 	most := slices.Max(admitted)
-	c.require(least == serviceLogins && most == serviceLogins, "%d %s have had %d to %d logins each, want %d (%+d in all; %v)",
+	c.Require(least == serviceLogins && most == serviceLogins, "%d %s have had %d to %d logins each, want %d (%+d in all; %v)",
 		len(guessers), who, least, most, serviceLogins, all.admitted-serviceLogins*len(guessers), all)
 }
 
@@ -243,7 +244,7 @@ func (o *overload) spikeOfConnections(connections int) {
 	o.exhaustLogins("spent keys", spent)
 	// An abuser who ends with less than the limit was charged for a refused call.
 	o.exhaustLogins("new abusers", abusers)
-	o.require(light.counts.denied == 0, "first logins: %v; p50 %v, p99 %v; want none denied", light.counts, light.percentile(50), light.percentile(99))
+	o.Require(light.counts.denied == 0, "first logins: %v; p50 %v, p99 %v; want none denied", light.counts, light.percentile(50), light.percentile(99))
 }
 
 func (o *overload) spikeOfBatches(connections, size int) {
@@ -256,15 +257,15 @@ func (o *overload) spikeOfBatches(connections, size int) {
 	o.requireServed("single quota checks", quotas)
 	o.requireServed("single logins", logins)
 	agrees, figures := awaitUsage(o.Nodes[0], "bulk", bulkCustomers, o.sent)
-	o.require(agrees, "%s", figures)
+	o.Require(agrees, "%s", figures)
 }
 
 func (o *overload) requireServed(who string, b *bystanders) {
 	o.T.Helper()
-	failed := percent(b.counts.failed(), b.counts.total())
-	o.require(failed < 1 && b.counts.denied == 0, "%.1f%% of %s failed, want under 1%% and none denied (%v)", failed, who, b.counts)
+	failed := acceptance.Percent(b.counts.failed(), b.counts.total())
+	o.Require(failed < 1 && b.counts.denied == 0, "%.1f%% of %s failed, want under 1%% and none denied (%v)", failed, who, b.counts)
 	if o.judgesSpeed() {
-		o.require(b.percentile(99) < 500*time.Millisecond, "%s took %v at p50 and %v at p99, want p99 under 500ms", who, b.percentile(50), b.percentile(99))
+		o.Require(b.percentile(99) < 500*time.Millisecond, "%s took %v at p50 and %v at p99, want p99 under 500ms", who, b.percentile(50), b.percentile(99))
 	}
 }
 

@@ -81,7 +81,7 @@ func TestLongSoak(t *testing.T) {
 	took := timeToRecover(s.Nodes, func(n *harness.Node) bool {
 		return !slices.ContainsFunc(s.entrances, func(e *entrance) bool { return !e.passes(n) })
 	})
-	s.require(took <= recoversWithin, "all checks passed %v after the last request was sent, want at most %v", took, recoversWithin)
+	s.Require(took <= recoversWithin, "all checks passed %v after the last request was sent, want at most %v", took, recoversWithin)
 	calls.Wait()
 	settling.Wait()
 	requireStillSpent()
@@ -181,7 +181,7 @@ func (s *soak) deploy() {
 		s.stop(old)
 		stopped := time.Now()
 		s.attach(s.Start(old.Name))
-		s.require(peak <= chartMiB, "%s stopped in %.1f s and was ready in %.1f s; it had taken up to %d MiB, want at most %d",
+		s.Require(peak <= chartMiB, "%s stopped in %.1f s and was ready in %.1f s; it had taken up to %d MiB, want at most %d",
 			old.Name, stopped.Sub(began).Seconds(), time.Since(stopped).Seconds(), peak, chartMiB)
 	}
 }
@@ -192,11 +192,11 @@ func (s *soak) stop(n *harness.Node) {
 	select {
 	case <-n.Done:
 	case <-time.After(harness.Patience):
-		s.require(false, "%s did not end within %v of SIGTERM; its log has its goroutines", n.Name, harness.Patience)
+		s.Require(false, "%s did not end within %v of SIGTERM; its log has its goroutines", n.Name, harness.Patience)
 		n.Signal(syscall.SIGQUIT)
 	}
 	if code := n.Wait(); code != 0 {
-		s.require(false, "%s exited with %d, want 0", n.Name, code)
+		s.Require(false, "%s exited with %d, want 0", n.Name, code)
 	}
 	s.Nodes = harness.Without(s.Nodes, n)
 }
@@ -278,13 +278,13 @@ func (s *soak) judgeLoad(stretch string, during func()) {
 		}
 		admitted := counts.admitted - before[i].admitted
 		denied := counts.denied - before[i].denied
-		s.require(admitted > 0 && denied == 0, "%s: %.2f of its peak admitted, %.2f refused, %.2f unanswered, %.2f not sent; %d denied; want some admitted and none denied",
+		s.Require(admitted > 0 && denied == 0, "%s: %.2f of its peak admitted, %.2f refused, %.2f unanswered, %.2f not sent; %d denied; want some admitted and none denied",
 			e.name, ofPeak(admitted), ofPeak(counts.refused-before[i].refused), ofPeak(counts.lost-before[i].lost), ofPeak(unsent-unsentBefore[i]), denied)
 	}
 	offered := float64(s.offered.Load()-offeredBefore) / peakRounds
-	s.require(offered >= soakFactor*0.9, "%.1f times the peak was offered, want about %d; less means that the test lacks CPU", offered, soakFactor)
+	s.Require(offered >= soakFactor*0.9, "%.1f times the peak was offered, want about %d; less means that the test lacks CPU", offered, soakFactor)
 	all := (s.admittedRounds() - roundsBefore) / peakRounds
-	s.require(all < soakFactor*0.8, "%.2f of the peak was admitted in all, want well under %d, or it was no overload", all, soakFactor)
+	s.Require(all < soakFactor*0.8, "%.2f of the peak was admitted in all, want well under %d, or it was no overload", all, soakFactor)
 }
 
 // runSteadily watches the memory while the services hash in bursts. Each third of the time begins with a
@@ -318,14 +318,14 @@ func (s *soak) watchMemory(lasts time.Duration) {
 	}
 	for i, n := range s.Nodes {
 		growth := means[i][2] / means[i][1]
-		s.require(growth <= mostGrowth, "%s had %.0f MiB by thirds; the last is %.2f of the second, want at most %v", n.Name, means[i], growth, mostGrowth)
+		s.Require(growth <= mostGrowth, "%s had %.0f MiB by thirds; the last is %.2f of the second, want at most %v", n.Name, means[i], growth, mostGrowth)
 	}
 	s.requireMemoryWithin(chartMiB)
 }
 
 // startSpentLogins spends some keys, and keeps trying them through the middleware and the Go client.
 func (s *soak) startSpentLogins() (requireStillSpent func()) {
-	users := s.freshKeys(31) // an odd number, so that each meets both services
+	users := s.FreshKeys(31) // an odd number, so that each meets both services
 	byMiddleware := func(i int) bulkCounts {
 		services := *s.services.Load()
 		return postCounted(services[i%len(services)], "/login?user="+users[i%len(users)], "")
@@ -340,7 +340,7 @@ func (s *soak) startSpentLogins() (requireStillSpent func()) {
 	return func() {
 		for name, b := range attempts {
 			b.stop()
-			s.require(b.counts.admitted == 0, "spent keys, by the %s: %v; want none admitted", name, b.counts)
+			s.Require(b.counts.admitted == 0, "spent keys, by the %s: %v; want none admitted", name, b.counts)
 		}
 	}
 }
@@ -367,12 +367,12 @@ func (s *soak) startAuditor() (finish func()) {
 func (s *soak) compareBooks() {
 	for _, auditor := range s.auditors {
 		report := auditor.Audit(chaosAuditWithin)
-		s.require(len(report.Problems) == 0, "an auditor found %d problems, want 0; %v\n%s", len(report.Problems), report, firstLines(report.Problems))
+		s.Require(len(report.Problems) == 0, "an auditor found %d problems, want 0; %v\n%s", len(report.Problems), report, firstLines(report.Problems))
 	}
 	daemon := (*s.daemons.Load())[0]
 	byClient, byRedis := s.entrances[1].counts, s.entrances[2].counts
 	agrees, figures := awaitUsage(daemon, "by-client", soakKeys, byClient)
-	s.require(agrees, "%s", figures)
+	s.Require(agrees, "%s", figures)
 
 	redis := redistest.Dial(s.T, daemon.Address("redis"))
 	sum := 0
@@ -381,5 +381,5 @@ func (s *soak) compareBooks() {
 		testkit.Must(s.T, err)
 		sum += count
 	}
-	s.require(byRedis.explains(sum), "the Redis counters add up to %d, want the %d acknowledged and at most %d in doubt", sum, byRedis.admitted, byRedis.inDoubt)
+	s.Require(byRedis.explains(sum), "the Redis counters add up to %d, want the %d acknowledged and at most %d in doubt", sum, byRedis.admitted, byRedis.inDoubt)
 }

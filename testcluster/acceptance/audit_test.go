@@ -160,7 +160,7 @@ func (c *auditedTrial) inject(kind, name string, d time.Duration) {
 	instanceFaults[kind](c, d)
 	time.Sleep(time.Second)
 	failed := c.failures.Load() - before
-	c.require(failed == 0, "%d calls of quotas failed in the %s", failed, kind)
+	c.Require(failed == 0, "%d calls of quotas failed in the %s", failed, kind)
 }
 
 func (c *auditedTrial) play(o auditload.Options) {
@@ -183,7 +183,7 @@ func (c *auditedTrial) play(o auditload.Options) {
 		stop()
 		load.SettleOpen()
 		report := load.Audit(10 * time.Second)
-		c.require(len(report.Problems) == 0, "%v", report)
+		c.Require(len(report.Problems) == 0, "%v", report)
 		for _, problem := range report.Problems {
 			c.t.Error(problem)
 		}

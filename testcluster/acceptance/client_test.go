@@ -24,14 +24,14 @@ func TestClientFollowsLeaveAndCrash(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 4, testcluster.Options{}, func(c *trial) {
 		client := nodes{c.client()}
-		keys := c.spend(daily, 100, limit)
+		keys := c.Spend(daily, 100, limit)
 		c.Stop("n1")
 		got := c.ask(client, daily, keys, 1, 0)
-		c.require(got.admitted+got.errors == 0, "spent keys after the leave: %+v, want all denied", got)
+		c.Require(got.Admitted+got.Errors == 0, "spent keys after the leave: %+v, want all denied", got)
 		c.PowerOff("n2")
 		time.Sleep(2 * time.Second)
 		got = c.ask(client, daily, keys, 1, time.Second)
-		c.require(got.admitted+got.errors == 0, "spent keys after the crash: %+v, want all denied", got)
+		c.Require(got.Admitted+got.Errors == 0, "spent keys after the crash: %+v, want all denied", got)
 	})
 }
 
@@ -44,11 +44,11 @@ func TestEvictAtClient(t *testing.T) {
 		time.Sleep(healsWithin)
 		for name, want := range map[string]error{"n2": cluster.ErrMemberAlive, "n9": cluster.ErrNoMember, "n3": nil} {
 			err := client.Evict(name, false)
-			c.require(errors.Is(err, want), "evicting %s returned %v, want %v", name, err, want)
+			c.Require(errors.Is(err, want), "evicting %s returned %v, want %v", name, err, want)
 		}
 		time.Sleep(failsOverWithin)
-		got := c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
-		c.require(got.denied+got.errors == 0, "keys that ask for the whole conserved limit: %+v, want all admitted", got)
+		got := c.ask(c.Nodes(), conserved, c.FreshKeys(50), limit, 0)
+		c.Require(got.Denied+got.Errors == 0, "keys that ask for the whole conserved limit: %+v, want all admitted", got)
 	})
 }
 
@@ -72,24 +72,24 @@ func (c *trial) requireNamedOwnersDecide(keys []string) (owned map[string]int) {
 func TestEveryNodeNamesTheOwnerThatDecides(t *testing.T) {
 	run(t, 3, testcluster.Options{}, func(c *trial) {
 		client := c.client()
-		keys := c.keysOf(daily, 20, "n2")
+		keys := c.KeysOf(daily, 20, "n2")
 		c.Slow("n2", 40*time.Millisecond)
 		time.Sleep(30 * time.Second)
 		owned := c.requireNamedOwnersDecide(keys)
-		c.require(owned["n2"] == 0, "the slow member has %d keys, want none", owned["n2"])
+		c.Require(owned["n2"] == 0, "the slow member has %d keys, want none", owned["n2"])
 		for _, m := range client.Members() {
 			wantsKeys := m.ID == "n1" || m.ID == "n3"
-			c.require((m.Owned > 0) == wantsKeys, "the client says that %s owns %.2f of the keys", m.ID, m.Owned)
+			c.Require((m.Owned > 0) == wantsKeys, "the client says that %s owns %.2f of the keys", m.ID, m.Owned)
 		}
 		began := time.Now()
 		for _, key := range keys {
 			testkit.Value(client.Allow(c.t.Context(), daily.Name, key))
 		}
-		c.require(time.Since(began) < 40*time.Millisecond, "the client's checks took %v, want none sent to the slow member", time.Since(began))
+		c.Require(time.Since(began) < 40*time.Millisecond, "the client's checks took %v, want none sent to the slow member", time.Since(began))
 
 		c.Slow("n2", 0)
 		time.Sleep(25 * time.Second)
 		owned = c.requireNamedOwnersDecide(keys)
-		c.require(owned["n2"] == len(keys), "the recovered member has %d keys, want %d", owned["n2"], len(keys))
+		c.Require(owned["n2"] == len(keys), "the recovered member has %d keys, want %d", owned["n2"], len(keys))
 	})
 }

@@ -16,38 +16,16 @@ import (
 // Virtual time starts at midnight, so no window of these policies ends during
 // the test.
 var (
-	hourly      = policy.Policy{Name: "hourly", Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Count: limit, Period: time.Hour}}}
 	calendarDay = policy.Policy{Name: "day", Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Count: limit, Period: 24 * time.Hour}}}
 	hourlyQuota = policy.Policy{Name: "hourly-quota", Limits: []limiter.Limit{{Algorithm: limiter.Quota, Count: limit, Period: time.Hour, Durable: true}}}
 	oneSlot     = policy.Policy{Name: "slot", Limits: []limiter.Limit{{Algorithm: limiter.Concurrency, Count: 1, Period: time.Minute}}}
 )
 
-// A node whose clock is an hour off joins, then leaves.
-func TestWrongClockJoinsAndLeaves(t *testing.T) {
-	testkit.FullOnly(t)
-	t.Parallel()
-	for name, offset := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
-		t.Run(name, func(t *testing.T) {
-			run(t, 3, testcluster.Options{Policies: []policy.Policy{hourly, calendarDay}}, func(c *trial) {
-				c.requireClockOffset(offset)
-				whileThere := c.spend(hourly, 300, limit)
-				afterwards := c.spend(hourly, 300, limit)
-				c.Start("skewed", testcluster.NodeOptions{ClockOffset: offset})
-				time.Sleep(5 * time.Second)
-				c.requireSpent(hourly, whileThere)
-				c.Stop("skewed")
-				time.Sleep(5 * time.Second)
-				c.requireSpent(hourly, append(whileThere, afterwards...))
-			})
-		})
-	}
-}
-
 // requireClockOffset requires that a node on its own starts from the wrong
-// clock that it is given. Otherwise the test above would pass without a fault.
+// clock that it is given. Otherwise a test of a wrong clock could pass without a fault.
 func (c *trial) requireClockOffset(offset time.Duration) {
 	c.t.Helper()
-	n := c.Start("apart", testcluster.NodeOptions{Label: "apart", ClockOffset: offset})
+	n := c.Start("apart", testcluster.NodeOptions{Label: "apart", Policies: []policy.Policy{calendarDay}, ClockOffset: offset})
 	defer c.Stop("apart")
 	d, err := n.Allow(c.t.Context(), calendarDay.Name, "k")
 	if err != nil {
@@ -55,7 +33,7 @@ func (c *trial) requireClockOffset(offset time.Duration) {
 	}
 	wall := time.Now().Add(offset)
 	want := wall.Truncate(24 * time.Hour).Add(24 * time.Hour).Sub(wall)
-	c.require((d.ResetAfter-want).Abs() < time.Minute, "a lone node whose WallClock is off by %v ends the day in %v, want %v",
+	c.Require((d.ResetAfter-want).Abs() < time.Minute, "a lone node whose WallClock is off by %v ends the day in %v, want %v",
 		offset, d.ResetAfter.Round(time.Minute), want.Round(time.Minute))
 }
 
@@ -88,9 +66,9 @@ func (c *trial) startSkewed(name string, o testcluster.NodeOptions, offset time.
 func (c *trial) requireRightTime(within time.Duration) {
 	c.t.Helper()
 	for _, n := range c.Nodes() {
-		d, err := n.Allow(c.t.Context(), calendarDay.Name, c.keysOf(calendarDay, 1, n.Name())[0])
+		d, err := n.Allow(c.t.Context(), calendarDay.Name, c.KeysOf(calendarDay, 1, n.Name())[0])
 		off := time.Until(time.Now().Truncate(24*time.Hour).Add(24*time.Hour)) - d.ResetAfter
-		c.require(err == nil && off.Abs() <= within, "the windows of %s are off by %v, want at most %v (error: %v)", n.Name(), off, within, err)
+		c.Require(err == nil && off.Abs() <= within, "the windows of %s are off by %v, want at most %v (error: %v)", n.Name(), off, within, err)
 	}
 }
 
@@ -105,7 +83,7 @@ func (c *trial) requireSkewReport(n *testcluster.Node, want string) {
 			detail = condition.Detail
 		}
 	}
-	c.require(r.Ready && strings.Contains(detail, want) && (detail == "") == (want == ""),
+	c.Require(r.Ready && strings.Contains(detail, want) && (detail == "") == (want == ""),
 		"%s is ready: %t, and reports %q, want %q", n.Name(), r.Ready, detail, want)
 }
 
@@ -115,12 +93,12 @@ func TestWrongClockIsReported(t *testing.T) {
 	run(t, 3, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Stall("n2", 5*time.Second)
 		time.Sleep(10 * time.Second)
-		c.require(!log.Contains("clock skew") && !log.Contains("time of windows"), "a stall is not taken for skew")
+		c.Require(!log.Contains("clock skew") && !log.Contains("time of windows"), "a stall is not taken for skew")
 		c.startSkewed("skewed", testcluster.NodeOptions{}, -time.Hour)
 		for _, n := range c.Nodes() {
 			c.requireSkewReport(n, "the clock of skewed is 1h0m0s behind, compared with the rest of the cluster: synchronize")
 		}
-		c.require(log.Contains("clock skew detected"), "the log has a warning")
+		c.Require(log.Contains("clock skew detected"), "the log has a warning")
 		c.StepClock("skewed", time.Hour)
 		time.Sleep(3 * time.Second)
 		for _, n := range c.Nodes() {
@@ -136,7 +114,7 @@ func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
 		ctx := c.t.Context()
 		n1 := c.Node("n1")
 		for _, role := range []cluster.Role{cluster.RoleOwner, cluster.RoleClient} {
-			slots := c.keys(20)
+			slots := c.FreshKeys(20)
 			var tokens []string
 			for _, key := range slots {
 				g, _ := n1.Grant(ctx, policy.Request{Policy: oneSlot.Name, Key: key})
@@ -145,10 +123,10 @@ func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
 			skewed := c.startSkewed(string(role), testcluster.NodeOptions{Role: role}, offset)
 			c.requireSkewReport(skewed, "the clock of "+string(role))
 			for _, pair := range []nodes{{n1, skewed}, {skewed, n1}} {
-				d, _ := pair[0].Check(ctx, policy.Request{Policy: hourly.Name, Key: c.keys(1)[0], Receipt: true})
+				d, _ := pair[0].Check(ctx, policy.Request{Policy: hourly.Name, Key: c.FreshKeys(1)[0], Receipt: true})
 				time.Sleep(time.Second)
 				d, err := pair[1].Settle(ctx, d.Receipt, 10)
-				c.require(err == nil && d.Remaining == limit-10, "%s settles a receipt of %s: %d left (error: %v)", pair[1].Name(), pair[0].Name(), d.Remaining, err)
+				c.Require(err == nil && d.Remaining == limit-10, "%s settles a receipt of %s: %d left (error: %v)", pair[1].Name(), pair[0].Name(), d.Remaining, err)
 			}
 			lost := 0
 			for i, key := range slots {
@@ -157,7 +135,7 @@ func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
 					lost++
 				}
 			}
-			c.require(lost == 0, "%d of %d slots were lost, want 0", lost, len(slots))
+			c.Require(lost == 0, "%d of %d slots were lost, want 0", lost, len(slots))
 			c.Stop(skewed.Name())
 		}
 	})
@@ -169,15 +147,15 @@ func TestWrongClockStays(t *testing.T) {
 	testkit.FullOnly(t)
 	slow(t)
 	runSkewed(t, 1, false, func(c *trial, offset time.Duration) {
-		spent := c.spend(hourly, 100, limit)
+		spent := c.Spend(hourly, 100, limit)
 		c.startSkewed("skewed", testcluster.NodeOptions{}, offset)
 		time.Sleep(10 * time.Minute)
 		c.requireRightTime(10 * time.Millisecond)
 		c.requireSkewReport(c.Node("n1"), "the clock of skewed")
-		c.requireSpent(hourly, spent)
+		c.RequireSpent(hourly, spent)
 		c.Stop("n1")
 		time.Sleep(5 * time.Second)
-		c.requireSpent(hourly, spent)
+		c.RequireSpent(hourly, spent)
 	})
 }
 
@@ -185,17 +163,17 @@ func TestWrongClockStays(t *testing.T) {
 func TestWrongClockServesAloneFirst(t *testing.T) {
 	testkit.FullOnly(t)
 	runSkewed(t, 2, false, func(c *trial, offset time.Duration) {
-		spent := c.spend(hourly, 100, limit)
+		spent := c.Spend(hourly, 100, limit)
 		c.Start("skewed", testcluster.NodeOptions{Join: []string{}})
 		c.Kill("skewed") // now it has an address to cut
 		c.Cut([]string{"skewed"}, []string{"n1", "n2"})
 		skewed := c.startSkewed("skewed", testcluster.NodeOptions{}, offset)
-		c.ask(nodes{skewed}, hourly, c.keys(100), 1, 0)
+		c.ask(nodes{skewed}, hourly, c.FreshKeys(100), 1, 0)
 		c.Heal()
 		c.Await(time.Minute, "the nodes to meet", func() bool { return c.Agree() && c.Connected() })
 		time.Sleep(5 * time.Second)
 		c.requireRightTime(10 * time.Millisecond)
-		c.requireSpent(hourly, spent)
+		c.RequireSpent(hourly, spent)
 	})
 }
 
@@ -204,14 +182,14 @@ func TestWrongClockRestartsOnItsDisk(t *testing.T) {
 	runSkewed(t, 2, true, func(c *trial, offset time.Duration) {
 		own := testcluster.NodeOptions{DataDir: c.t.TempDir()}
 		c.startSkewed("n3", own, 0)
-		windows := c.spend(hourly, 60, limit)
-		quotas := c.spend(hourlyQuota, 60, limit)
+		windows := c.Spend(hourly, 60, limit)
+		quotas := c.Spend(hourlyQuota, 60, limit)
 		for _, end := range []func(string){c.Kill, c.Stop} {
 			end("n3")
 			c.startSkewed("n3", own, offset)
 			c.requireRightTime(10 * time.Millisecond)
-			c.requireSpent(hourly, windows)
-			c.requireSpent(hourlyQuota, quotas)
+			c.RequireSpent(hourly, windows)
+			c.RequireSpent(hourlyQuota, quotas)
 		}
 	})
 }
@@ -223,7 +201,7 @@ func TestWrongClockAfterAllRestart(t *testing.T) {
 	runSkewed(t, 2, true, func(c *trial, offset time.Duration) {
 		own := testcluster.NodeOptions{DataDir: c.t.TempDir()}
 		c.startSkewed("n3", own, 0)
-		quotas := c.spend(hourlyQuota, 60, limit)
+		quotas := c.Spend(hourlyQuota, 60, limit)
 		for _, n := range c.Nodes() {
 			c.Kill(n.Name())
 		}
@@ -232,8 +210,8 @@ func TestWrongClockAfterAllRestart(t *testing.T) {
 		c.Restart("n2")
 		time.Sleep(15 * time.Second)
 		c.requireRightTime(10 * time.Millisecond)
-		c.requireSpent(hourlyQuota, quotas)
-		c.requireCounts(hourlyQuota, c.spend(hourlyQuota, 10, 1), 1)
+		c.RequireSpent(hourlyQuota, quotas)
+		c.RequireCounts(hourlyQuota, c.Spend(hourlyQuota, 10, 1), 1, "for new customers")
 	})
 }
 
@@ -241,10 +219,10 @@ func TestWrongClockAfterAllRestart(t *testing.T) {
 func TestWrongClockFoundsTheCluster(t *testing.T) {
 	runSkewed(t, 0, false, func(c *trial, offset time.Duration) {
 		c.startSkewed("skewed", testcluster.NodeOptions{}, offset)
-		spent := c.spend(hourly, 100, limit)
+		spent := c.Spend(hourly, 100, limit)
 		c.form("", "")
 		time.Sleep(time.Minute)
-		c.requireSpent(hourly, spent)
+		c.RequireSpent(hourly, spent)
 		c.requireSkewReport(c.Node("n1"), "the clock of skewed")
 		c.requireSkewReport(c.Node("n1"), "the cluster's time for windows is")
 	})

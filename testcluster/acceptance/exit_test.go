@@ -11,8 +11,8 @@ import (
 
 func (c *trial) requireConservedWhole() {
 	c.t.Helper()
-	got := c.exhaust(c.Nodes(), conserved, c.keys(10))
-	c.require(slices.Min(got) == limit && slices.Max(got) == limit, "conserve admitted %v, want %d each", got, limit)
+	got := c.exhaust(c.Nodes(), conserved, c.FreshKeys(10))
+	c.Require(slices.Min(got) == limit && slices.Max(got) == limit, "conserve admitted %v, want %d each", got, limit)
 }
 
 func TestExitsLeaveConserveWhole(t *testing.T) {
@@ -32,10 +32,10 @@ func TestExitsLeaveConserveWhole(t *testing.T) {
 func TestBurstAfterAKill(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 11, testcluster.Options{}, func(c *trial) {
-		key := c.keysOf(daily, 1, "n2")
+		key := c.KeysOf(daily, 1, "n2")
 		c.Kill("n2")
 		got := c.ask(c.named("n1"), daily, slices.Repeat(key, limit+10), 1, 10*time.Millisecond)
-		c.require(got.admitted == limit, "admitted %d, want %d", got.admitted, limit)
+		c.Require(got.Admitted == limit, "admitted %d, want %d", got.Admitted, limit)
 	})
 }
 
@@ -43,11 +43,11 @@ func TestBurstAtASilentOwnerOfALargeCluster(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 11, testcluster.Options{}, func(c *trial) {
 		time.Sleep(3 * time.Second) // until its watchers can fence it
-		key := c.keysOf(daily, 1, "n2")
+		key := c.KeysOf(daily, 1, "n2")
 		c.PowerOff("n2")
 		got := c.ask(c.named("n1"), daily, slices.Repeat(key, limit+10), 1, 10*time.Millisecond)
 		c.requireDelay(got, 100*time.Millisecond)
-		c.require(got.admitted == limit, "admitted %d, want %d", got.admitted, limit)
+		c.Require(got.Admitted == limit, "admitted %d, want %d", got.Admitted, limit)
 	})
 }
 
@@ -59,8 +59,8 @@ func TestASidePoolsItsShares(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		const pool = limit * 2 / 5
 		for _, via := range []nodes{c.named("n4"), c.named("n4", "n5")} {
-			got := c.exhaust(via, daily, c.keys(20))
-			c.require(slices.Min(got) == pool && slices.Max(got) == pool, "%d nodes admitted %v, want %d each", len(via), got, pool)
+			got := c.exhaust(via, daily, c.FreshKeys(20))
+			c.Require(slices.Min(got) == pool && slices.Max(got) == pool, "%d nodes admitted %v, want %d each", len(via), got, pool)
 		}
 	})
 }

@@ -7,23 +7,24 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 // during calls each key through n again and again while change runs, and returns the answers by key.
-func (c *trial) during(n *testcluster.Node, p policy.Policy, keys []string, pause time.Duration, change func()) []tally {
+func (c *trial) during(n *testcluster.Node, p policy.Policy, keys []string, pause time.Duration, change func()) []acceptance.Tally {
 	var done atomic.Bool
 	var callers sync.WaitGroup
 	defer callers.Wait()
 	defer done.Store(true)
-	answers := make([]tally, len(keys))
+	answers := make([]acceptance.Tally, len(keys))
 	for i := range keys {
 		callers.Go(func() {
 			time.Sleep(pause * time.Duration(i) / time.Duration(len(keys)))
 			for !done.Load() {
-				answers[i].add(c.ask(nodes{n}, p, keys[i:i+1], 1, 0))
+				answers[i].Add(c.ask(nodes{n}, p, keys[i:i+1], 1, 0))
 				time.Sleep(pause)
 			}
 		})
@@ -32,9 +33,9 @@ func (c *trial) during(n *testcluster.Node, p policy.Policy, keys []string, paus
 	return answers
 }
 
-func sum(answers []tally) (total tally) {
+func sum(answers []acceptance.Tally) (total acceptance.Tally) {
 	for _, a := range answers {
-		total.add(a)
+		total.Add(a)
 	}
 	return total
 }
@@ -56,7 +57,7 @@ func TestConfirmedCallsThroughJoinAndLeave(t *testing.T) {
 			run(t, 3, testcluster.Options{Policies: []policy.Policy{p}, Disks: p.Limits[0].Durable}, func(c *trial) {
 				c.Delay(2*time.Millisecond, 0)
 				n1 := c.Node("n1")
-				keys := c.keys(64)
+				keys := c.FreshKeys(64)
 				answers := c.during(n1, p, keys, 5*time.Millisecond, func() {
 					c.Start("n4", testcluster.NodeOptions{})
 					time.Sleep(500 * time.Millisecond)
@@ -64,13 +65,13 @@ func TestConfirmedCallsThroughJoinAndLeave(t *testing.T) {
 				})
 				got := sum(answers)
 				miscounted := 0
-				c.require(got.denied+got.errors == 0, "calls: %+v, want all admitted", got)
+				c.Require(got.Denied+got.Errors == 0, "calls: %+v, want all admitted", got)
 				for i, key := range keys {
-					if d, err := n1.Peek(c.t.Context(), p.Name, key); err != nil || d.Remaining != count-int64(answers[i].admitted) {
+					if d, err := n1.Peek(c.t.Context(), p.Name, key); err != nil || d.Remaining != count-int64(answers[i].Admitted) {
 						miscounted++
 					}
 				}
-				c.require(miscounted == 0, "%d of %d keys were miscounted, want 0", miscounted, len(keys))
+				c.Require(miscounted == 0, "%d of %d keys were miscounted, want 0", miscounted, len(keys))
 			})
 		})
 	}
@@ -80,7 +81,7 @@ func TestConfirmedCallsThroughJoinAndLeave(t *testing.T) {
 func TestLeaveWith600000Keys(t *testing.T) {
 	expensive(t)
 	run(t, 2, testcluster.Options{}, func(c *trial) {
-		keys := c.keys(600_000)
+		keys := c.FreshKeys(600_000)
 		for i, key := range keys {
 			if d, err := c.Node(c.ownerOf(daily, key)).AllowN(c.t.Context(), daily.Name, key, limit); err != nil || !d.Allowed {
 				c.t.Fatalf("spending on a healthy cluster: %+v, %v", d, err)
@@ -91,13 +92,13 @@ func TestLeaveWith600000Keys(t *testing.T) {
 		}
 		c.Delay(2*time.Millisecond, 0)
 		time.Sleep(2 * time.Second)
-		var got tally
+		var got acceptance.Tally
 		var asking sync.WaitGroup
 		n1 := c.named("n1")
 		asking.Go(func() { got = c.ask(n1, daily, keys[:6000], 1, 1500*time.Millisecond) })
 		c.Stop("n2")
 		asking.Wait()
-		c.require(got.admitted+got.errors == 0, "spent keys during the leave: %+v, want all denied", got)
+		c.Require(got.Admitted+got.Errors == 0, "spent keys during the leave: %+v, want all denied", got)
 	})
 }
 
@@ -106,7 +107,7 @@ func TestOwnerReturnsWithoutStandby(t *testing.T) {
 	testkit.FullOnly(t)
 	denying := policy.Policy{Name: "denying", Limits: perDay, OnUnreachable: policy.Deny}
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{denying}, NoStandby: true}, func(c *trial) {
-		keys := c.spendOn(denying, c.keysOf(denying, 20, "n3"), limit)
+		keys := c.SpendOn(denying, c.KeysOf(denying, 20, "n3"), limit)
 		c.Delay(2*time.Millisecond, 0)
 		c.Pause("n3")
 		time.Sleep(2 * time.Second)
@@ -114,8 +115,8 @@ func TestOwnerReturnsWithoutStandby(t *testing.T) {
 			c.Resume("n3")
 			time.Sleep(1500 * time.Millisecond)
 		}))
-		c.require(got.errors > 0, "%d calls found the owner unreachable, want some", got.errors)
-		c.require(got.admitted == 0, "%d of %d calls for spent keys were admitted, want 0", got.admitted, got.calls)
+		c.Require(got.Errors > 0, "%d calls found the owner unreachable, want some", got.Errors)
+		c.Require(got.Admitted == 0, "%d of %d calls for spent keys were admitted, want 0", got.Admitted, got.Calls)
 	})
 }
 
@@ -123,10 +124,10 @@ func TestOwnerReturnsWithoutStandby(t *testing.T) {
 func TestDrainFailsWhenCutOff(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 3, testcluster.Options{}, func(c *trial) {
-		c.spend(daily, 100, 1)
+		c.Spend(daily, 100, 1)
 		c.Cut([]string{"n3"}, []string{"n1", "n2"})
 		time.Sleep(time.Minute) // gossip has given up on the others by then
 		err := c.Node("n3").Drain(c.t.Context())
-		c.require(err != nil, "Drain returned %v, want an error", err)
+		c.Require(err != nil, "Drain returned %v, want an error", err)
 	})
 }

@@ -18,7 +18,7 @@ import (
 func TestDebtSettledDuringSplit(t *testing.T) {
 	tokens := policy.Policy{Name: "tokens", Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 900, Period: time.Hour}}}
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{tokens}}, func(c *trial) {
-		keys := c.keysOf(tokens, 2, "n2")
+		keys := c.KeysOf(tokens, 2, "n2")
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(3 * time.Second)
 		for i, n := range c.named("n1", "n3") {
@@ -27,7 +27,7 @@ func TestDebtSettledDuringSplit(t *testing.T) {
 				c.t.Fatalf("%s denied a first call: %+v", n.Name(), d)
 			}
 			fromShare := d.Source == limiter.SourceShare
-			c.require(fromShare == (n.Name() == "n3"), "the source at %s is %v, want a share only at n3", n.Name(), d.Source)
+			c.Require(fromShare == (n.Name() == "n3"), "the source at %s is %v, want a share only at n3", n.Name(), d.Source)
 			_, _ = n.Settle(c.t.Context(), d.Receipt, 9000) // n3 reports that the owner is out of reach
 		}
 		c.Heal()
@@ -42,7 +42,7 @@ func TestDebtSettledDuringSplit(t *testing.T) {
 			waits = append(waits, d.RetryAfter)
 		}
 		// The owner's bucket starts to refill only when it is charged.
-		c.require(waits[0] > 8*time.Hour && (waits[1]-waits[0]).Abs() < 15*time.Second,
+		c.Require(waits[0] > 8*time.Hour && (waits[1]-waits[0]).Abs() < 15*time.Second,
 			"the wait is %v after the split and %v without it, want the same 9 hours", waits[1], waits[0])
 	})
 }
@@ -50,14 +50,14 @@ func TestDebtSettledDuringSplit(t *testing.T) {
 // One call times out on its way to the owner, and 19 more are never sent.
 func TestShareAfterOneTimeout(t *testing.T) {
 	run(t, 3, testcluster.Options{Deadline: 50 * time.Millisecond}, func(c *trial) {
-		key := c.keysOf(daily, 1, "n2")
+		key := c.KeysOf(daily, 1, "n2")
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		got := c.ask(c.named("n3"), daily, key, 1, 0)
 		c.Reject([]string{"n1", "n2"}, []string{"n3"}) // which discards the call
 		time.Sleep(3 * time.Second)
-		got.add(c.ask(c.named("n3"), daily, slices.Repeat(key, 19), 1, 0))
-		c.require(got.admitted == 20, "%+v, want 20 admitted", got)
-		c.requireShares(got, 20)
+		got.Add(c.ask(c.named("n3"), daily, slices.Repeat(key, 19), 1, 0))
+		c.Require(got.Admitted == 20, "%+v, want 20 admitted", got)
+		c.RequireShares(got, 20)
 		c.Heal()
 		c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
 		c.requireCharged(daily, map[string]int{key[0]: 20})
@@ -83,15 +83,15 @@ func TestCallerGivesUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, testcluster.Options{Policies: all, Disks: true}, func(c *trial) {
 				for _, p := range all {
-					key := c.spendOn(p, c.keysOf(p, 1, "n2"), 10)[0]
+					key := c.SpendOn(p, c.KeysOf(p, 1, "n2"), 10)[0]
 					c.Stall("n2", 100*time.Millisecond)
 					ctx, cancel := limited(c.t.Context())
 					began := time.Now()
 					d, err := c.Node("n1").AllowN(ctx, p.Name, key, 7)
 					cancel()
 					took := time.Since(began)
-					c.require(err != nil && took == patience, "%s: the call returned %v after %v, want an error after %v", p.Name, err, took, patience)
-					c.require(!d.Allowed, "%s: allowed is %t, want a refusal, because the owner is still counting", p.Name, d.Allowed)
+					c.Require(err != nil && took == patience, "%s: the call returned %v after %v, want an error after %v", p.Name, err, took, patience)
+					c.Require(!d.Allowed, "%s: allowed is %t, want a refusal, because the owner is still counting", p.Name, d.Allowed)
 					c.requireCharged(p, map[string]int{key: 10})
 				}
 			})
@@ -115,7 +115,7 @@ func TestHungOwner(t *testing.T) {
 				}
 				run(t, 3, testcluster.Options{Policies: []policy.Policy{p}, Disks: true}, func(c *trial) {
 					askers := append(c.named("n1", "n3"), c.client())
-					keys := c.spendOn(p, c.keysOf(p, 150, "n2"), used)
+					keys := c.SpendOn(p, c.KeysOf(p, 150, "n2"), used)
 					hang(c)
 					waits := make([]time.Duration, len(keys))
 					wrong := make([]string, len(keys))
@@ -134,9 +134,9 @@ func TestHungOwner(t *testing.T) {
 					}
 					calls.Wait()
 					wrong = slices.DeleteFunc(wrong, func(s string) bool { return s == "" })
-					c.require(len(wrong) == 0, "%d of %d calls were not decided by the standby, want 0; the first: %q", len(wrong), len(keys), wrong[:min(3, len(wrong))])
-					c.require(waits[0] > 0, "the first call waited %v, want it to wait for the takeover", waits[0])
-					c.require(slices.Max(waits) <= longestWait, "the longest wait was %v, want at most %v", slices.Max(waits), longestWait)
+					c.Require(len(wrong) == 0, "%d of %d calls were not decided by the standby, want 0; the first: %q", len(wrong), len(keys), wrong[:min(3, len(wrong))])
+					c.Require(waits[0] > 0, "the first call waited %v, want it to wait for the takeover", waits[0])
+					c.Require(slices.Max(waits) <= longestWait, "the longest wait was %v, want at most %v", slices.Max(waits), longestWait)
 				})
 			})
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -20,10 +21,10 @@ func TestConserveAt20msRoundTrip(t *testing.T) {
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{p}}, func(c *trial) {
 		c.Delay(10*time.Millisecond, time.Millisecond)
 		time.Sleep(3 * time.Second)
-		got := c.ask(c.Nodes(), p, c.keys(500), 1, 5*time.Second)
-		c.require(got.errors == 0, "%d of %d checks failed (%.1f%%), want 0", got.errors, got.calls, percent(got.errors, got.calls))
+		got := c.ask(c.Nodes(), p, c.FreshKeys(500), 1, 5*time.Second)
+		c.Require(got.Errors == 0, "%d of %d checks failed (%.1f%%), want 0", got.Errors, got.Calls, acceptance.Percent(got.Errors, got.Calls))
 		c.requireDelay(got, 20*time.Millisecond)
-		c.requireFirstCalls(got, "on a healthy cluster")
+		c.RequireFirstCalls(got, "on a healthy cluster")
 	})
 }
 
@@ -35,7 +36,7 @@ func TestFailoverOnSlowNetwork(t *testing.T) {
 		t.Run(roundTrip.String(), func(t *testing.T) {
 			run(t, 3, testcluster.Options{}, func(c *trial) {
 				const used, interval = 60, 100 * time.Millisecond
-				keys := c.spendOn(daily, c.keysOf(daily, 200, "n3"), used)
+				keys := c.SpendOn(daily, c.KeysOf(daily, 200, "n3"), used)
 				c.Delay(roundTrip/2, 0)
 				time.Sleep(10 * time.Second)
 				c.Kill("n3")
@@ -56,7 +57,7 @@ func TestFailoverOnSlowNetwork(t *testing.T) {
 						took = time.Duration(i+1) * interval
 					}
 				}
-				c.require(took <= failsOverWithin, "the dead node's keys were decided wrongly or with an error for %v of the %v watched, want at most %v",
+				c.Require(took <= failsOverWithin, "the dead node's keys were decided wrongly or with an error for %v of the %v watched, want at most %v",
 					took, time.Duration(len(keys))*interval, failsOverWithin)
 			})
 		})
@@ -72,16 +73,16 @@ func TestRoundTripOverDeadline(t *testing.T) {
 	var log testkit.Log
 	run(t, 10, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Delay(40*time.Millisecond, 0)
-		got := c.logins(10 * time.Second)
-		c.requireShares(got, got.calls/2)
-		c.requireFirstCalls(got, "at a round trip of 80 ms")
-		c.require(log.Contains(setting), "the log names %s: %t", setting, log.Contains(setting))
+		got := c.Logins(10 * time.Second)
+		c.RequireShares(got, got.Calls/2)
+		c.RequireFirstCalls(got, "at a round trip of 80 ms")
+		c.Require(log.Contains(setting), "the log names %s: %t", setting, log.Contains(setting))
 		naming := 0
 		for _, n := range c.Nodes() {
 			if strings.Contains(fmt.Sprint(n.Readiness().Conditions), setting) {
 				naming++
 			}
 		}
-		c.require(naming == 10, "the readiness of %d of 10 nodes names %s, want all", naming, setting)
+		c.Require(naming == 10, "the readiness of %d of 10 nodes names %s, want all", naming, setting)
 	})
 }

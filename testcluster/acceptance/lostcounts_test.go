@@ -19,7 +19,7 @@ func TestLostCountsDenyForOnePeriod(t *testing.T) {
 	p.Limits = []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: limit, Period: period}}
 
 	run(t, 5, testcluster.Options{Policies: []policy.Policy{p}}, func(c *trial) {
-		keys := c.spend(p, 200, limit)
+		keys := c.Spend(p, 200, limit)
 		c.PowerOff("n4")
 		c.PowerOff("n5")
 		lostAt := time.Now()
@@ -34,14 +34,14 @@ func TestLostCountsDenyForOnePeriod(t *testing.T) {
 		replace("n1")
 		time.Sleep(time.Until(lostAt.Add(period - 5*time.Second)))
 		got := c.ask(c.Nodes(), p, keys, 1, time.Second)
-		c.require(got.admitted == 0, "within the period, %d used-up keys were admitted, want none", got.admitted)
+		c.Require(got.Admitted == 0, "within the period, %d used-up keys were admitted, want none", got.Admitted)
 
 		time.Sleep(time.Until(lostAt.Add(period + healsWithin)))
 		got = c.ask(c.Nodes(), p, keys, 1, time.Second)
-		c.require(got.denied == 0 && got.errors == 0, "after the period, %d keys were denied and %d failed, want none", got.denied, got.errors)
+		c.Require(got.Denied == 0 && got.Errors == 0, "after the period, %d keys were denied and %d failed, want none", got.Denied, got.Errors)
 
 		replace("n2")
 		got = c.ask(c.Nodes(), p, keys, 1, time.Second)
-		c.require(got.denied == 0 && got.errors == 0, "after a later deploy, %d keys were denied and %d failed, want none", got.denied, got.errors)
+		c.Require(got.Denied == 0 && got.Errors == 0, "after a later deploy, %d keys were denied and %d failed, want none", got.Denied, got.Errors)
 	})
 }

@@ -1,7 +1,7 @@
 // Package acceptance_test checks what a cluster must do in ordinary trouble:
 // crashes, new names, stalls, splits, slow networks and lost disks. It runs on
-// virtual time with default settings; e2e/faults/acceptance_*_test.go repeats on real
-// processes what involves signals, disks or CPU.
+// virtual time with default settings; the scenarios that e2e/faults also runs on
+// real processes are defined in internal/testkit/acceptance.
 //
 // The tests observe only what callers and operators see, so they hold for any
 // implementation of the cluster. Each one logs what it measured.
@@ -14,9 +14,11 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 	"github.com/murmurate/murmurate/testcluster"
 	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 )
@@ -50,18 +52,9 @@ func slow(t *testing.T) {
 // trial is one test's cluster.
 type trial struct {
 	*testcluster.Cluster
-	t        *testing.T
-	keysMade int
-}
-
-// require logs a measurement, and fails the test unless it meets its requirement.
-func (c *trial) require(met bool, format string, args ...any) {
-	c.t.Helper()
-	if met {
-		c.t.Logf("met: "+format, args...)
-	} else {
-		c.t.Errorf("NOT MET: "+format, args...)
-	}
+	*acceptance.Trial
+	t           *testing.T
+	clockOffset time.Duration // of the node acceptance.Skewed
 }
 
 // run runs test on virtual time with the nodes n1 to nN. The
@@ -72,7 +65,7 @@ func run(t *testing.T, size int, o testcluster.Options, test func(c *trial)) {
 	measure(t, size, o, test)
 }
 
-// measure is run for tests that need several clusters.
+// measure is run for tests that call t.Parallel themselves.
 func measure(t *testing.T, size int, o testcluster.Options, test func(c *trial)) {
 	t.Helper()
 	if race.Enabled {
@@ -85,6 +78,7 @@ func measure(t *testing.T, size int, o testcluster.Options, test func(c *trial))
 	synctest.Test(t, func(t *testing.T) {
 		c.t = t
 		c.Cluster = testcluster.New(t, o)
+		c.Trial = acceptance.NewTrial(t, virtualCluster{c.Cluster, &c, map[string]string{}}, acceptance.VirtualTime)
 		c.form(slices.Repeat([]string{""}, size)...)
 		test(&c)
 		recovery.Require(t, c.Cluster)

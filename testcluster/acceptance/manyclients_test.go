@@ -23,7 +23,7 @@ func TestManyClients(t *testing.T) {
 		c.requireExactThrough(clients, "after the start")
 		time.Sleep(10 * time.Second) // for gossip to spread the joins
 		c.t.Logf("idle messages a second: %.1f of an owner, %.1f of a client", sentPerSecond(owners), sentPerSecond(clients))
-		spent := c.spend(daily, 100, limit)
+		spent := c.Spend(daily, 100, limit)
 
 		batch := *clientCount / 4
 		for round := range 4 {
@@ -44,7 +44,7 @@ func TestManyClients(t *testing.T) {
 		c.Kill("n3")
 		c.requireExactThrough(clients, "as an owner crashes")
 		got := c.ask(clients, daily, spent, 1, time.Second)
-		c.require(got.admitted+got.errors == 0, "keys that were spent before the rollout: %+v, want all denied", got)
+		c.Require(got.Admitted+got.Errors == 0, "keys that were spent before the rollout: %+v, want all denied", got)
 	})
 }
 
@@ -61,13 +61,13 @@ func (c *trial) requireExactThrough(clients nodes, when string) {
 	c.t.Helper()
 	for _, key := range c.keysOfTwoOwners() {
 		got := c.ask(clients, daily, slices.Repeat([]string{key}, len(clients)+2*limit), 1, 500*time.Millisecond)
-		c.require(got.admitted == limit && got.errors == 0, "%s, %d clients got %+v, want %d admitted", when, len(clients), got, limit)
+		c.Require(got.Admitted == limit && got.Errors == 0, "%s, %d clients got %+v, want %d admitted", when, len(clients), got, limit)
 	}
 }
 
 // keysOfTwoOwners returns new keys of two owners, first of the one that crashes.
 func (c *trial) keysOfTwoOwners() []string {
-	return append(c.keysOf(daily, 1, "n3"), c.keysOf(daily, 1, "n4")...)
+	return append(c.KeysOf(daily, 1, "n3"), c.KeysOf(daily, 1, "n4")...)
 }
 
 // sentPerSecond returns how many messages one of the nodes sends a second, on average over five seconds.

@@ -25,7 +25,7 @@ func TestFailureModesInAMinority(t *testing.T) {
 		askers := append(c.named("n1"), c.client())
 		keys := make(map[string][]string)
 		for _, p := range all[1:] {
-			keys[p.Name] = append(c.keys(12), c.spend(p, 12, limit)...)
+			keys[p.Name] = append(c.FreshKeys(12), c.Spend(p, 12, limit)...)
 		}
 		c.PowerOff("n2")
 		c.PowerOff("n3")
@@ -47,13 +47,13 @@ func TestFailureModesInAMinority(t *testing.T) {
 						}
 					}
 				}
-				c.require(wrong == 0, "%s, %v later: %d keys got another answer than %v", p.Name, wait, wrong, want)
+				c.Require(wrong == 0, "%s, %v later: %d keys got another answer than %v", p.Name, wait, wrong, want)
 			}
-			c.requireFirstCalls(c.ask(askers, daily, c.keys(12), 1, 0), "with the default failure mode")
+			c.RequireFirstCalls(c.ask(askers, daily, c.FreshKeys(12), 1, 0), "with the default failure mode")
 		}
 
 		time.Sleep(5 * time.Minute)
-		c.requireFirstCalls(c.ask(askers, all[1], c.keys(12), 1, 0), "after cluster.evict_after")
+		c.RequireFirstCalls(c.ask(askers, all[1], c.FreshKeys(12), 1, 0), "after cluster.evict_after")
 	})
 }
 
@@ -62,21 +62,21 @@ func TestResetInAMinorityIsNotConfirmed(t *testing.T) {
 	all := []policy.Policy{daily, {Name: "conserved", Limits: perDay, OnCut: policy.Conserve}}
 	run(t, 3, testcluster.Options{Policies: all}, func(c *trial) {
 		for _, p := range all {
-			keys := c.spendOn(p, c.keyOfEach(p), limit)
+			keys := c.SpendOn(p, c.keyOfEach(p), limit)
 			c.Cut([]string{"n1"}, []string{"n2", "n3"})
 			time.Sleep(3 * time.Second)
 			for _, key := range keys {
 				_, err := c.Node("n1").Reset(c.t.Context(), p.Name, key)
-				c.require(errors.Is(err, cluster.ErrUnreachable), "%s: the reset in a minority returned %v", p.Name, err)
+				c.Require(errors.Is(err, cluster.ErrUnreachable), "%s: the reset in a minority returned %v", p.Name, err)
 			}
 
 			c.Heal()
 			time.Sleep(10 * time.Second)
 			for _, key := range keys {
 				_, err := c.Node("n1").Reset(c.t.Context(), p.Name, key)
-				c.require(err == nil, "%s: the repeated reset returned %v", p.Name, err)
+				c.Require(err == nil, "%s: the repeated reset returned %v", p.Name, err)
 			}
-			c.requireCounts(p, keys, 0)
+			c.RequireCounts(p, keys, 0, "after the reset")
 		}
 	})
 }

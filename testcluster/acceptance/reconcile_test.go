@@ -55,8 +55,8 @@ func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change
 	const n, batch = 1200, 1024
 	majority := []string{"n1", "n2", "n3"}
 	minority := []string{"n4"}
-	keys := c.keysOf(p, 5*n, "n2")
-	unused := c.keysOf(p, 1, "n2")[0]
+	keys := c.KeysOf(p, 5*n, "n2")
+	unused := c.KeysOf(p, 1, "n2")[0]
 	c.Delay(5*time.Millisecond, 0)
 	c.Cut(majority, minority)
 	time.Sleep(3 * time.Second)
@@ -98,6 +98,6 @@ func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change
 	c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
 	time.Sleep(5 * time.Second)
 	got := charged(spent)
-	c.require(before > 0, "%d of %d keys were charged at the second split, want some", before, n)
-	c.require(got[1] == n, "keys by units charged: %v, want all %d with 1", got, n)
+	c.Require(before > 0, "%d of %d keys were charged at the second split, want some", before, n)
+	c.Require(got[1] == n, "keys by units charged: %v, want all %d with 1", got, n)
 }

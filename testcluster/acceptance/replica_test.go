@@ -21,7 +21,7 @@ func TestSlotsAreReusedWithoutReplica(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 5, testcluster.Options{Policies: []policy.Policy{slots}}, func(c *trial) {
-				keys := c.keysOf(slots, 50, "n4", "n5")
+				keys := c.KeysOf(slots, 50, "n4", "n5")
 				fault(c)
 				time.Sleep(failsOverWithin)
 				denied := 0
@@ -35,7 +35,7 @@ func TestSlotsAreReusedWithoutReplica(t *testing.T) {
 						_ = lease.Release(c.t.Context()) // a failure shows as a denial
 					}
 				}
-				c.require(denied == 0, "%d of %d keys were denied with no slot in use, want 0", denied, len(keys))
+				c.Require(denied == 0, "%d of %d keys were denied with no slot in use, want 0", denied, len(keys))
 
 				// Shares decide a key that has lost both copies, until those nodes return or are evicted.
 				if name == "power_off" {
@@ -55,8 +55,8 @@ func TestConservedLimitBesideQuota(t *testing.T) {
 		{Name: "hour", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour, Align: limiter.AlignFirst},
 	}}
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{mixed}, Disks: true}, func(c *trial) {
-		keys := c.keysOf(mixed, 20, "n3")
-		if got := c.ask(c.Nodes(), mixed, keys, 1, 0); got.denied > 0 {
+		keys := c.KeysOf(mixed, 20, "n3")
+		if got := c.ask(c.Nodes(), mixed, keys, 1, 0); got.Denied > 0 {
 			c.t.Fatalf("spending on a healthy cluster: %+v", got)
 		}
 		c.Kill("n3") // before the changes are sent in the background
@@ -65,7 +65,7 @@ func TestConservedLimitBesideQuota(t *testing.T) {
 			c.t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		c.requireSpent(mixed, keys)
+		c.RequireSpent(mixed, keys)
 	})
 }
 
@@ -76,12 +76,12 @@ func TestQuotaOverSlowLinks(t *testing.T) {
 		{Algorithm: limiter.Quota, Count: 1_000_000, Period: 30 * 24 * time.Hour, Durable: true},
 	}}
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{large}, Disks: true}, func(c *trial) {
-		keys := c.spend(large, 60, 1)
+		keys := c.Spend(large, 60, 1)
 		c.Delay(15*time.Millisecond, 0)
 		time.Sleep(2 * time.Second)
 		got := c.ask(c.Nodes(), large, keys, 1, 0)
 		c.requireDelay(got, 60*time.Millisecond)
-		c.require(got.denied+got.errors == 0, "at a round trip of 30 ms: %+v, want all admitted", got)
+		c.Require(got.Denied+got.Errors == 0, "at a round trip of 30 ms: %+v, want all admitted", got)
 	})
 }
 
@@ -89,10 +89,10 @@ func TestQuotaOverSlowLinks(t *testing.T) {
 func TestConservedCountIsLost(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 5, testcluster.Options{Policies: []policy.Policy{conserved}}, func(c *trial) {
-		keys := c.spendOn(conserved, c.keysOf(conserved, 100, "n4", "n5"), limit)
+		keys := c.SpendOn(conserved, c.KeysOf(conserved, 100, "n4", "n5"), limit)
 		c.PowerOff("n4")
 		c.PowerOff("n5")
 		time.Sleep(failsOverWithin)
-		c.requireSpent(conserved, keys)
+		c.RequireSpent(conserved, keys)
 	})
 }

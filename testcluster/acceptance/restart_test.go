@@ -54,14 +54,14 @@ func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, stop.size, testcluster.Options{Disks: true}, func(c *trial) {
-				keys := c.spend(daily, 100, limit)
+				keys := c.Spend(daily, 100, limit)
 				all := c.Nodes()
 				stop.all(c)
 				for _, n := range all {
 					c.Restart(n.Name())
 				}
 				time.Sleep(healsWithin)
-				c.requireSpent(daily, keys)
+				c.RequireSpent(daily, keys)
 			})
 		})
 	}
@@ -71,7 +71,7 @@ func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
 func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 2, durable, func(c *trial) {
-		keys := c.spend(quota, 100, limit)
+		keys := c.Spend(quota, 100, limit)
 		c.Stop("n1")
 		c.form("")
 		c.Stop("n2")
@@ -79,7 +79,7 @@ func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
 		c.Restart("n1")
 		c.Restart("n2")
 		time.Sleep(5 * time.Second)
-		c.requireSpent(quota, keys)
+		c.RequireSpent(quota, keys)
 		c.Restart("n3")
 	})
 }
@@ -91,8 +91,8 @@ func TestLoneSurvivorRestarts(t *testing.T) {
 	run(t, 3, testcluster.Options{Disks: true, EvictAfter: time.Hour}, func(c *trial) {
 		c.killAll()
 		n := c.Restart("n1")
-		c.requireWhole(healsWithin, "its start returned")
-		c.require(n.Readiness().Ready, "readiness is %+v, want ready", n.Readiness())
+		c.RequireWhole(healsWithin, "its start returned")
+		c.Require(n.Readiness().Ready, "readiness is %+v, want ready", n.Readiness())
 	})
 }
 
@@ -109,8 +109,8 @@ func TestRestartWithoutDiskRestoresQuorum(t *testing.T) {
 			run(t, 2, testcluster.Options{Policies: []policy.Policy{p}, NoStandby: c.noStandby}, func(c *trial) {
 				c.Restart("n1")
 				time.Sleep(healsWithin)
-				got := c.ask(c.Nodes(), p, c.keys(100), limit, 0)
-				c.require(got.denied+got.errors == 0, "new keys that ask for their whole limit: %+v, want all admitted", got)
+				got := c.ask(c.Nodes(), p, c.FreshKeys(100), limit, 0)
+				c.Require(got.Denied+got.Errors == 0, "new keys that ask for their whole limit: %+v, want all admitted", got)
 			})
 		})
 	}
@@ -120,13 +120,13 @@ func TestRestartWithoutDiskRestoresQuorum(t *testing.T) {
 func TestResetSurvivesCrash(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
-		keys := c.spendOn(quota, c.keysOf(quota, 1, "n3"), limit)
+		keys := c.SpendOn(quota, c.KeysOf(quota, 1, "n3"), limit)
 		if _, err := c.Node("n1").Reset(c.t.Context(), quota.Name, keys[0]); err != nil {
 			c.t.Fatal(err)
 		}
 		c.Restart("n3")
 		time.Sleep(5 * time.Second)
-		c.requireCounts(quota, keys, 0)
+		c.RequireCounts(quota, keys, 0, "after the reset and the crash")
 	})
 }
 
@@ -137,16 +137,22 @@ func TestEvictMemberWhoseNameIsTaken(t *testing.T) {
 		time.Sleep(healsWithin)
 		c.Move("n3")
 		c.Start("n3", testcluster.NodeOptions{})
-		c.requireWhole(5*time.Second, "the new n3 started")
-		got := c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
-		c.require(got.admitted == 0, "before the eviction, %d keys got the whole conserved limit, want 0", got.admitted)
+		c.RequireWhole(5*time.Second, "the new n3 started")
+		got := c.ask(c.Nodes(), conserved, c.FreshKeys(50), limit, 0)
+		c.Require(got.Admitted == 0, "before the eviction, %d keys got the whole conserved limit, want 0", got.Admitted)
 
 		err := c.Node("n1").Evict("n3", false)
-		c.require(err == nil, "evicting the old n3 returned %v", err)
+		c.Require(err == nil, "evicting the old n3 returned %v", err)
 		time.Sleep(failsOverWithin)
-		got = c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
-		c.require(got.denied+got.errors == 0, "after it, keys that ask for the whole conserved limit: %+v, want all admitted", got)
+		got = c.ask(c.Nodes(), conserved, c.FreshKeys(50), limit, 0)
+		c.Require(got.Denied+got.Errors == 0, "after it, keys that ask for the whole conserved limit: %+v, want all admitted", got)
 		err = c.Node("n1").Evict("n3", false)
-		c.require(errors.Is(err, cluster.ErrMemberAlive), "evicting the new n3 returned %v, want a refusal", err)
+		c.Require(errors.Is(err, cluster.ErrMemberAlive), "evicting the new n3 returned %v, want a refusal", err)
 	})
+}
+
+func (c *trial) killAll() {
+	for _, n := range c.Nodes() {
+		c.Kill(n.Name())
+	}
 }

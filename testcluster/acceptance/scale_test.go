@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -36,7 +37,7 @@ func TestIdleMessagesAt100Nodes(t *testing.T) {
 	measure(t, 10, testcluster.Options{}, func(c *trial) { at10 = c.idleMessages(5 * time.Second) })
 	measure(t, 100, testcluster.Options{}, func(c *trial) {
 		ratio := c.idleMessages(5*time.Second) / at10
-		c.require(ratio <= 3, "a node sends %.1f times as many messages at 100 nodes as at 10, want at most 3", ratio)
+		c.Require(ratio <= 3, "a node sends %.1f times as many messages at 100 nodes as at 10, want at most 3", ratio)
 	})
 }
 
@@ -54,7 +55,7 @@ func TestIdleMessagesWithDeadNode(t *testing.T) {
 				end(c.Cluster, "n10")
 				time.Sleep(failsOverWithin)
 				ratio := c.idleMessages(5*time.Second) / before
-				c.require(ratio <= 1.5, "a dead node multiplies idle messages by %.2f, want at most 1.5", ratio)
+				c.Require(ratio <= 1.5, "a dead node multiplies idle messages by %.2f, want at most 1.5", ratio)
 			})
 		})
 	}
@@ -83,7 +84,9 @@ func TestOwner101Joins(t *testing.T) {
 			moved++
 		}
 	}
-	r := trial{t: t}
-	share := percent(moved, ring.Partitions)
-	r.require(share <= 3, "%.1f%% of the partitions move, want at most 3%%", share)
+	share := acceptance.Percent(moved, ring.Partitions)
+	t.Logf("%.1f%% of the partitions move", share)
+	if share > 3 {
+		t.Error("want at most 3%")
+	}
 }

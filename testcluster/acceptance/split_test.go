@@ -15,7 +15,7 @@ var bothModes = testcluster.Options{Policies: []policy.Policy{daily, conserved}}
 // exhaustSides uses up n new keys on both sides of a split. It returns the
 // total of each key, and for how many keys each side admitted the whole limit.
 func (c *trial) exhaustSides(a, b nodes, p policy.Policy, n int) (totals []int, twice int) {
-	keys := c.keys(n)
+	keys := c.FreshKeys(n)
 	totals = c.exhaust(a, p, keys)
 	for i, admitted := range c.exhaust(b, p, keys) {
 		if totals[i] >= limit && admitted >= limit {
@@ -47,12 +47,12 @@ func TestNewNodesJoinMinority(t *testing.T) {
 				b := c.named(c.Zone("b")...)
 
 				totals, twice := c.exhaustSides(a, b, daily, 200)
-				c.require(twice == 0, "both sides admitted the whole limit for %d of 200 keys, want 0", twice)
-				c.require(slices.Max(totals) > limit, "available admitted up to %d, want the split to cause an excess", slices.Max(totals))
+				c.Require(twice == 0, "both sides admitted the whole limit for %d of 200 keys, want 0", twice)
+				c.Require(slices.Max(totals) > limit, "available admitted up to %d, want the split to cause an excess", slices.Max(totals))
 				bound := limit*3/2 + len(c.Nodes()) // plus one first call per process
-				c.require(slices.Max(totals) <= bound, "available admitted up to %d of %d, want at most %d", slices.Max(totals), limit, bound)
+				c.Require(slices.Max(totals) <= bound, "available admitted up to %d of %d, want at most %d", slices.Max(totals), limit, bound)
 				totals, _ = c.exhaustSides(a, b, conserved, 200)
-				c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+				c.Require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
 			})
 		})
 	}
@@ -68,12 +68,12 @@ func TestRejectingFirewall(t *testing.T) {
 		a := c.named("n1", "n2")
 		b := c.named("n3")
 		totals, _ := c.exhaustSides(a, b, daily, 40)
-		c.require(slices.Max(totals) > limit, "available admitted up to %d, want the firewall to cause an excess", slices.Max(totals))
-		c.require(slices.Max(totals) <= 2*limit, "available admitted up to %d of %d, want at most twice that", slices.Max(totals), limit)
+		c.Require(slices.Max(totals) > limit, "available admitted up to %d, want the firewall to cause an excess", slices.Max(totals))
+		c.Require(slices.Max(totals) <= 2*limit, "available admitted up to %d of %d, want at most twice that", slices.Max(totals), limit)
 		totals, _ = c.exhaustSides(a, b, conserved, 40)
-		c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+		c.Require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
 		c.Heal()
-		c.requireWhole(healsWithin, "the firewall is gone")
+		c.RequireWhole(healsWithin, "the firewall is gone")
 	})
 }
 
@@ -88,7 +88,7 @@ func TestReconcile100000Keys(t *testing.T) {
 
 func reconcile(t *testing.T, n int) {
 	run(t, 3, testcluster.Options{}, func(c *trial) {
-		candidates := c.keysOf(daily, 3*n, "n1", "n2")
+		candidates := c.KeysOf(daily, 3*n, "n1", "n2")
 		c.Delay(5*time.Millisecond, 0)
 		c.Cut([]string{"n1", "n2"}, []string{"n3"})
 		time.Sleep(3 * time.Second)
@@ -104,7 +104,7 @@ func reconcile(t *testing.T, n int) {
 				charged++
 			}
 		}
-		c.require(charged == n, "%d of %d keys were charged exactly once within 5 s, want all", charged, n)
+		c.Require(charged == n, "%d of %d keys were charged exactly once within 5 s, want all", charged, n)
 	})
 }
 
@@ -115,7 +115,7 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 	for _, up := range []time.Duration{70 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(up.String(), func(t *testing.T) {
 			run(t, 3, bothModes, func(c *trial) {
-				keys := c.keysOf(conserved, 5, "n3")
+				keys := c.KeysOf(conserved, 5, "n3")
 				totals := make([]int, 5)
 				useUp := func(via string) {
 					for i, admitted := range c.exhaust(c.named(via), conserved, keys) {
@@ -125,7 +125,7 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 				c.Pause("n3")
 				time.Sleep(time.Second)
 				useUp("n3")
-				c.require(slices.Min(totals) > 0 && slices.Max(totals) <= limit/3, "the paused owner admitted %v, want its escrow", totals)
+				c.Require(slices.Min(totals) > 0 && slices.Max(totals) <= limit/3, "the paused owner admitted %v, want its escrow", totals)
 				c.Resume("n3")
 				time.Sleep(up)
 				c.Cut([]string{"n3"}, []string{"n1", "n2"})
@@ -134,7 +134,7 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 				c.Heal()
 				time.Sleep(healsWithin)
 				useUp("n1")
-				c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+				c.Require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
 			})
 		})
 	}
@@ -144,17 +144,17 @@ func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
 func TestAUsedUpPoolLeavesNoShare(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 5, testcluster.Options{}, func(c *trial) {
-		keys := c.keysOf(daily, 11, "n1") // an odd number, so that both nodes check each key
+		keys := c.KeysOf(daily, 11, "n1") // an odd number, so that both nodes check each key
 		c.Cut([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})
 		time.Sleep(2 * time.Second)
 		pooled := c.ask(c.named("n1", "n2"), daily, slices.Repeat(keys, limit/2), 1, time.Second)
-		c.require(pooled.admitted > 0 && pooled.denied > 0, "the pool: %+v, want it used up", pooled)
+		c.Require(pooled.Admitted > 0 && pooled.Denied > 0, "the pool: %+v, want it used up", pooled)
 
 		c.Cut([]string{"n1"}, []string{"n2"})
 		time.Sleep(2 * time.Second)
 		alone := c.ask(c.named("n2"), daily, keys, 1, 0)
-		c.requireShares(alone, alone.calls)
-		c.require(alone.admitted == 0, "without the pool, n2 admitted %d more calls, want 0", alone.admitted)
+		c.RequireShares(alone, alone.Calls)
+		c.Require(alone.Admitted == 0, "without the pool, n2 admitted %d more calls, want 0", alone.Admitted)
 		c.Heal()
 	})
 }

@@ -37,7 +37,7 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 					c.Throttle(fmt.Sprint("n", i+1), time.Duration(ms)*time.Millisecond, 100*time.Millisecond)
 					time.Sleep(37 * time.Millisecond)
 				}
-				probes := c.ask(c.named("n1"), login, c.keysOf(login, 10, "n2"), 1, 100*time.Millisecond)
+				probes := c.ask(c.named("n1"), login, c.KeysOf(login, 10, "n2"), 1, 100*time.Millisecond)
 				c.requireDelay(probes, 40*time.Millisecond)
 				test(c)
 			})
@@ -53,7 +53,7 @@ func throttledPolicies(t testing.TB) []policy.Policy {
 // keyOfEach returns an unused key of each node.
 func (c *trial) keyOfEach(p policy.Policy) (keys []string) {
 	for _, n := range c.Nodes() {
-		keys = append(keys, c.keysOf(p, 1, n.Name())...)
+		keys = append(keys, c.KeysOf(p, 1, n.Name())...)
 	}
 	return keys
 }
@@ -86,15 +86,15 @@ func (c *trial) requireCharged(p policy.Policy, admitted map[string]int) {
 	c.drain()
 	for key, want := range admitted {
 		got := c.charged(p, key)
-		c.require(got == want, "%s: %d charged for %d admitted", p.Name, got, want)
+		c.Require(got == want, "%s: %d charged for %d admitted", p.Name, got, want)
 	}
 }
 
 func TestThrottledLogins(t *testing.T) {
 	testkit.FullOnly(t)
 	throttled(t, 0, func(c *trial) {
-		got := c.ask(c.Nodes(), login, slices.Repeat(c.keys(101), 3), 1, 2*time.Second)
-		c.require(got.denied+got.errors == 0, "3 logins each where 5 are allowed: %+v, want no denial and no error", got)
+		got := c.ask(c.Nodes(), login, slices.Repeat(c.FreshKeys(101), 3), 1, 2*time.Second)
+		c.Require(got.Denied+got.Errors == 0, "3 logins each where 5 are allowed: %+v, want no denial and no error", got)
 	})
 }
 
@@ -103,7 +103,7 @@ func TestThrottledOwnersAnswerByTheDeadline(t *testing.T) {
 	testkit.FullOnly(t)
 	throttled(t, 0, func(c *trial) {
 		missed := 0
-		for _, key := range c.keysOf(perMinute, 20, "n2") {
+		for _, key := range c.KeysOf(perMinute, 20, "n2") {
 			request := policy.Request{Policy: perMinute.Name, Key: key, OnUnreachable: new(policy.Share)}
 			d, err := c.Node("n1").Check(c.t.Context(), request)
 			if err != nil || !d.Source.Whole() {
@@ -111,7 +111,7 @@ func TestThrottledOwnersAnswerByTheDeadline(t *testing.T) {
 			}
 			time.Sleep(13 * time.Millisecond)
 		}
-		c.require(missed == 0, "%d checks did not wait for their owner, want 0", missed)
+		c.Require(missed == 0, "%d checks did not wait for their owner, want 0", missed)
 	})
 }
 
@@ -133,7 +133,7 @@ func TestThrottledWorkers(t *testing.T) {
 						failed++
 					}
 				}
-				c.require(failed == 0, "%d of %d jobs of a worker that uses 1 of 3 slots were denied or failed, want 0", failed, jobs)
+				c.Require(failed == 0, "%d of %d jobs of a worker that uses 1 of 3 slots were denied or failed, want 0", failed, jobs)
 			})
 		}
 		running.Wait()
@@ -149,8 +149,8 @@ func TestThrottledLimitsAreExact(t *testing.T) {
 				admitted := make(map[string]int)
 				for _, key := range c.keyOfEach(p) {
 					got := c.ask(c.Nodes(), p, slices.Repeat([]string{key}, 3*limit), 1, time.Second)
-					c.require(got.admitted == limit && got.errors == 0, "%+v, want %d admitted and no error", got, limit)
-					admitted[key] = got.admitted
+					c.Require(got.Admitted == limit && got.Errors == 0, "%+v, want %d admitted and no error", got, limit)
+					admitted[key] = got.Admitted
 				}
 				c.requireCharged(p, admitted)
 			})
@@ -169,10 +169,10 @@ func TestThrottledPastTheDeadline(t *testing.T) {
 				late := 0
 				for _, key := range c.keyOfEach(p) {
 					got := c.ask(c.Nodes(), p, slices.Repeat([]string{key}, 61), 1, time.Second)
-					admitted[key] = got.admitted
-					late += got.errors
+					admitted[key] = got.Admitted
+					late += got.Errors
 				}
-				c.require(late > 0, "%d calls missed the deadline, want some", late)
+				c.Require(late > 0, "%d calls missed the deadline, want some", late)
 				c.requireCharged(p, admitted)
 			})
 		})
@@ -183,7 +183,7 @@ func TestThrottledPastTheDeadline(t *testing.T) {
 func TestThrottledPastTheDeadlineHoldsNoSlot(t *testing.T) {
 	throttled(t, 50*time.Millisecond, func(c *trial) {
 		held := make(map[string]int)
-		for i, key := range c.keys(61) {
+		for i, key := range c.FreshKeys(61) {
 			held[key] = 0
 			r := policy.Request{Policy: workers.Name, Key: key, OnUnreachable: new(policy.Deny)}
 			if g, _ := c.Nodes()[i%3].Grant(c.t.Context(), r); g.Decision.Allowed {
