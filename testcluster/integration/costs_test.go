@@ -121,25 +121,31 @@ func TestSettlingNamedCosts(t *testing.T) {
 	tiered.Tiers = policy.Tiers{By: "attr:plan", Sets: []policy.TierSet{
 		{Name: "pro", Limits: []limiter.Limit{yearly("input", limiter.TokenBucket, 9000, limiter.Requests)}},
 	}}
-	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
-		ctx := t.Context()
-		request := func(key string) policy.Request {
-			return policy.Request{Policy: "llm", Key: key, Costs: &policy.Costs{"input": 700, "output": 0}}
-		}
+	request := func(key string) policy.Request {
+		return policy.Request{Policy: "llm", Key: key, Costs: &policy.Costs{"input": 700, "output": 0}}
+	}
+	run := func(name string, test func(t *testing.T, n *murmurate.Node)) {
+		t.Run(name, func(t *testing.T) { testcluster.Lone(t, test, tiered) })
+	}
 
+	run("a peek estimates nothing", func(t *testing.T, n *murmurate.Node) {
 		look := request("peek")
 		look.Peek = true
-		remainders(t, "a peek", true, 10, 1000, 500)(n.Check(ctx, look))
+		remainders(t, "the peek", true, 10, 1000, 500)(n.Check(t.Context(), look))
 		receipt := estimated(t, n, look)
-		remainders(t, "a peek's estimates are 0", true, 10, 1000, 480)(n.SettleCosts(ctx, receipt, policy.Costs{"output": 20}))
-
-		receipt = estimated(t, n, request("single"))
-		remainders(t, "a single cost is that of every limit", true, 7, 997, 497)(n.Settle(ctx, receipt, 3))
-
-		receipt = estimated(t, n, policy.Request{Policy: "llm", Key: "plain", Tier: "pro"})
-		remainders(t, "a check without named costs, in a tier", true, 9, 8950, 450)(n.SettleCosts(ctx, receipt, policy.Costs{"tokens": 50}))
-
-		receipt = estimated(t, n, request("wrong"))
+		remainders(t, "the settlement", true, 10, 1000, 480)(n.SettleCosts(t.Context(), receipt, policy.Costs{"output": 20}))
+	})
+	run("a single cost is that of every limit", func(t *testing.T, n *murmurate.Node) {
+		receipt := estimated(t, n, request("single"))
+		remainders(t, "the settlement", true, 7, 997, 497)(n.Settle(t.Context(), receipt, 3))
+	})
+	run("a check without named costs, in a tier", func(t *testing.T, n *murmurate.Node) {
+		receipt := estimated(t, n, policy.Request{Policy: "llm", Key: "plain", Tier: "pro"})
+		remainders(t, "the settlement", true, 9, 8950, 450)(n.SettleCosts(t.Context(), receipt, policy.Costs{"tokens": 50}))
+	})
+	run("invalid costs leave the receipt open for a debt", func(t *testing.T, n *murmurate.Node) {
+		ctx := t.Context()
+		receipt := estimated(t, n, request("wrong"))
 		for want, costs := range map[string]policy.Costs{"valid names are requests, input, tokens, output": {"bytes": 1}, "must be 0 to": {"input": -1}} {
 			if _, err := n.SettleCosts(ctx, receipt, costs); !errors.Is(err, policy.ErrInput) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v: %v, want %s", costs, err, want)
@@ -151,18 +157,19 @@ func TestSettlingNamedCosts(t *testing.T) {
 		}
 		owing := policy.Request{Policy: "llm", Key: "wrong", Costs: &policy.Costs{"tokens": 0}}
 		remainders(t, "a cost of 0 while in debt", false, 9, 300, 0)(n.Check(ctx, owing))
-
+	})
+	run("after the policy is gone", func(t *testing.T, n *murmurate.Node) {
 		assigned := llm()
 		assigned.Cost.Named = []policy.NamedCost{{Name: "answer", Limits: []string{"output"}, Default: new(int64(100))}}
 		if err := n.SetPolicies(policies(t, assigned)); err != nil {
 			t.Fatal(err)
 		}
-		receipt = estimated(t, n, policy.Request{Policy: "llm", Key: "gone"})
+		receipt := estimated(t, n, policy.Request{Policy: "llm", Key: "gone"})
 		if err := n.SetPolicies(policies(t, tokens(5))); err != nil {
 			t.Fatal(err)
 		}
-		remainders(t, "after the policy is gone", true, 9, 999, 470)(n.SettleCosts(ctx, receipt, policy.Costs{"answer": 30}))
-	}, tiered)
+		remainders(t, "the settlement", true, 9, 999, 470)(n.SettleCosts(t.Context(), receipt, policy.Costs{"answer": 30}))
+	})
 }
 
 func TestNamedCostsInAShare(t *testing.T) {

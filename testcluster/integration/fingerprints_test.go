@@ -129,7 +129,7 @@ func TestFingerprintsOfOverrides(t *testing.T) {
 		policy.Override{Key: "big", Limits: []limiter.Limit{hourly(50)}},
 		policy.Override{KeyPrefix: "test-", Blocked: true},
 	))})
-	look := func(policyName, fingerprintOf, key string) string {
+	look := func(t *testing.T, policyName, fingerprintOf, key string) string {
 		t.Helper()
 		fp, err := node.Fingerprint(fingerprintOf, key)
 		if err != nil {
@@ -141,41 +141,45 @@ func TestFingerprintsOfOverrides(t *testing.T) {
 		}
 		return fmt.Sprintf("%t %d of %d %v", d.Allowed, d.Remaining, d.Limit, d.Source)
 	}
-	for _, c := range []struct{ policy, of, key, want string }{
-		{"p", "p", "bad", "false 0 of 5 owner"},
-		{"p", "p", "attr:user=bad", "false 0 of 5 owner"},
-		{"p", "p", "free", "true 0 of 0 none"},
-		{"p", "p", "attr:user=big", "true 50 of 50 owner"},
-		{"p", "p", "nobody", "true 5 of 5 owner"},
-		{"p", "p", "test-1", "true 5 of 5 owner"}, // which begins with a prefix, but nobody can tell
-		{"other", "other", "free", "true 0 of 0 none"},
-		{"other", "p", "free", "true 7 of 7 owner"}, // the fingerprint of a counter that is not this policy's
-	} {
-		if got := look(c.policy, c.of, c.key); got != c.want {
-			t.Errorf("%s, fingerprint of %s in %s: %s, want %s", c.policy, c.key, c.of, got, c.want)
+	t.Run("a peek finds the override", func(t *testing.T) {
+		for _, c := range []struct{ policy, of, key, want string }{
+			{"p", "p", "bad", "false 0 of 5 owner"},
+			{"p", "p", "attr:user=bad", "false 0 of 5 owner"},
+			{"p", "p", "free", "true 0 of 0 none"},
+			{"p", "p", "attr:user=big", "true 50 of 50 owner"},
+			{"p", "p", "nobody", "true 5 of 5 owner"},
+			{"p", "p", "test-1", "true 5 of 5 owner"}, // which begins with a prefix, but nobody can tell
+			{"other", "other", "free", "true 0 of 0 none"},
+			{"other", "p", "free", "true 7 of 7 owner"}, // the fingerprint of a counter that is not this policy's
+		} {
+			if got := look(t, c.policy, c.of, c.key); got != c.want {
+				t.Errorf("%s, fingerprint of %s in %s: %s, want %s", c.policy, c.key, c.of, got, c.want)
+			}
 		}
-	}
-
-	fp, err := node.Fingerprint("p", "attr:user=bad")
-	if err != nil {
-		t.Fatal(err)
-	}
-	asked := policy.Request{Attributes: visitor{}, Key: fp, Peek: true}
-	if e := node.Explain(asked)[1]; e.Rule != "overrides[0]" || !e.Applied.Blocked || e.Applied.Key != fp {
-		t.Errorf("a look explained: %+v", e)
-	}
-	if d, err := node.Check(t.Context(), asked); err != nil || d.Allowed {
-		t.Errorf("a look by attributes: %v, %+v", err, d)
-	}
-	asked.Peek = false
-	if e := node.Explain(asked)[1]; e.Rule != "" || e.Applied.Key == fp {
-		t.Errorf("a take explained: %+v", e)
-	}
-
-	if err := node.SetPolicies(policies(t, rules(policy.Override{Key: "nobody", Blocked: true}))); err != nil {
-		t.Fatal(err)
-	}
-	if now := look("p", "p", "bad") + ", " + look("p", "p", "nobody"); now != "true 5 of 5 owner, false 0 of 5 owner" {
-		t.Errorf("after a reload: %s", now)
-	}
+	})
+	t.Run("only a peek takes a key for a fingerprint", func(t *testing.T) {
+		fp, err := node.Fingerprint("p", "attr:user=bad")
+		if err != nil {
+			t.Fatal(err)
+		}
+		asked := policy.Request{Attributes: visitor{}, Key: fp, Peek: true}
+		if e := node.Explain(asked)[1]; e.Rule != "overrides[0]" || !e.Applied.Blocked || e.Applied.Key != fp {
+			t.Errorf("a look explained: %+v", e)
+		}
+		if d, err := node.Check(t.Context(), asked); err != nil || d.Allowed {
+			t.Errorf("a look by attributes: %v, %+v", err, d)
+		}
+		asked.Peek = false
+		if e := node.Explain(asked)[1]; e.Rule != "" || e.Applied.Key == fp {
+			t.Errorf("a take explained: %+v", e)
+		}
+	})
+	t.Run("a reload replaces the overrides", func(t *testing.T) {
+		if err := node.SetPolicies(policies(t, rules(policy.Override{Key: "nobody", Blocked: true}))); err != nil {
+			t.Fatal(err)
+		}
+		if now := look(t, "p", "p", "bad") + ", " + look(t, "p", "p", "nobody"); now != "true 5 of 5 owner, false 0 of 5 owner" {
+			t.Errorf("after a reload: %s", now)
+		}
+	})
 }

@@ -56,43 +56,96 @@ func logOverride(count int64, period time.Duration) policy.Override {
 	return policy.Override{Limits: []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: count, Period: period}}}
 }
 
+// spentLogin is a one-line limit of 5 a minute that a user has used up, and another node at which
+// an operator works on it.
+type spentLogin struct {
+	limitedLogin
+	admin *testcluster.Node
+	user  policy.Target
+}
+
+func (s spentLogin) reset() { testkit.Value(s.admin.ResetTarget(s.t.Context(), s.user)) }
+
+func (s spentLogin) override(o policy.Override) {
+	testkit.Value(s.admin.SetTargetOverride(s.user, o, 0))
+}
+
+func (s spentLogin) removeOverride() { testkit.Value(s.admin.RemoveTargetOverride(s.user)) }
+
 func TestToolsWorkOnAOneLineLimitAtAnotherNode(t *testing.T) {
+	unlimited := policy.Override{Unlimited: true}
+	scenarios := map[string]func(t *testing.T, s spentLogin){
+		"a peek shows the denial": func(t *testing.T, s spentLogin) {
+			seen := testkit.Value(s.admin.PeekTarget(t.Context(), s.user))
+			if d := seen.Decision; d.Allowed || d.Limit != 5 || d.Policy != s.user.Policy || seen.NotFound {
+				t.Errorf("the peek shows %+v", seen)
+			}
+		},
+		"a reset of the key frees it": func(_ *testing.T, s spentLogin) {
+			s.reset()
+			s.admits(5)
+		},
+		"a reset of the policy frees the key": func(t *testing.T, s spentLogin) {
+			testkit.Must(t, s.admin.ResetPolicy(s.user.Policy))
+			s.admits(5)
+		},
+		"a higher limit keeps the count": func(_ *testing.T, s spentLogin) {
+			s.override(logOverride(8, time.Minute))
+			s.admits(3)
+		},
+		"another period has its own count": func(_ *testing.T, s spentLogin) {
+			s.override(logOverride(8, time.Minute))
+			s.admits(3)
+			s.override(logOverride(7, time.Hour))
+			s.admits(7)
+		},
+		"a reset under an override clears both counts": func(_ *testing.T, s spentLogin) {
+			s.override(logOverride(7, time.Hour))
+			s.admits(7)
+			s.reset()
+			s.admits(7)
+			s.removeOverride()
+			s.admits(5)
+		},
+		"unlimited replaces a spent override": func(_ *testing.T, s spentLogin) {
+			s.override(logOverride(7, time.Hour))
+			s.admits(7)
+			s.override(unlimited)
+			s.admits(20)
+		},
+		"a layer expires to the override beneath": func(_ *testing.T, s spentLogin) {
+			s.override(unlimited)
+			testkit.Value(s.admin.SetTargetOverride(s.user, policy.Override{Blocked: true, Layer: true}, 3*time.Second))
+			s.admits(0)
+			s.admits(20)
+		},
+		"the limit returns when unlimited is removed": func(_ *testing.T, s spentLogin) {
+			s.reset()
+			s.override(unlimited)
+			s.admits(20)
+			s.removeOverride()
+			s.admits(5)
+		},
+		"the override of a network applies": func(_ *testing.T, s spentLogin) {
+			office := policy.Target{Policy: s.user.Policy, Network: netip.MustParsePrefix("192.0.2.0/24")}
+			testkit.Value(s.admin.SetTargetOverride(office, unlimited, 0))
+			s.admits(20)
+		},
+	}
 	for key, opts := range map[string][]httpapi.Option{"192.0.2.1": nil, "ana": {httpapi.WithKey(httpapi.ByHeader("X-User"))}} {
 		t.Run(key, func(t *testing.T) {
 			if opts != nil {
 				testkit.FullOnly(t)
 			}
-			runPlans(t, 3, loginPolicy, func(t *testing.T, c *planCluster) {
-				route := limitLogin(t, c.Node("n1"), "5/m", opts...)
-				admin := c.Node("n3")
-				user := policy.Target{Policy: "inline:login", Key: key}
-				route.admits(5)
-				seen := testkit.Value(admin.PeekTarget(t.Context(), user))
-				if d := seen.Decision; d.Allowed || d.Limit != 5 || d.Policy != user.Policy || seen.NotFound {
-					t.Errorf("the peek shows %+v", seen)
-				}
-
-				testkit.Value(admin.ResetTarget(t.Context(), user))
-				route.admits(5)
-				testkit.Value(admin.SetTargetOverride(user, logOverride(8, time.Minute), 0))
-				route.admits(3)
-				testkit.Value(admin.SetTargetOverride(user, logOverride(7, time.Hour), 0))
-				route.admits(7)
-				testkit.Value(admin.ResetTarget(t.Context(), user))
-				route.admits(7)
-				testkit.Value(admin.SetTargetOverride(user, policy.Override{Unlimited: true}, 0))
-				route.admits(20)
-				testkit.Value(admin.SetTargetOverride(user, policy.Override{Blocked: true, Layer: true}, 3*time.Second))
-				route.admits(0)
-				route.admits(20)
-				testkit.Value(admin.RemoveTargetOverride(user))
-				route.admits(5)
-				testkit.Must(t, admin.ResetPolicy(user.Policy))
-				route.admits(5)
-				office := policy.Target{Policy: user.Policy, Network: netip.MustParsePrefix("192.0.2.0/24")}
-				testkit.Value(admin.SetTargetOverride(office, policy.Override{Unlimited: true}, 0))
-				route.admits(20)
-			})
+			for name, scenario := range scenarios {
+				t.Run(name, func(t *testing.T) {
+					runPlans(t, 3, loginPolicy, func(t *testing.T, c *planCluster) {
+						route := limitLogin(t, c.Node("n1"), "5/m", opts...)
+						route.admits(5)
+						scenario(t, spentLogin{route, c.Node("n3"), policy.Target{Policy: "inline:login", Key: key}})
+					})
+				})
+			}
 		})
 	}
 }

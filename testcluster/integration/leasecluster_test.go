@@ -219,40 +219,56 @@ func TestLeasesInEachFailureMode(t *testing.T) {
 	all := []policy.Policy{atOnce("local", 6), atOnce("allow", 6), atOnce("deny", 6)}
 	all[1].OnUnreachable = policy.Allow
 	all[2].OnUnreachable = policy.Deny
-	testcluster.RunWith(t, 3, testcluster.Options{Policies: all, NoStandby: true, Disks: true}, func(t *testing.T, c *testcluster.Cluster) {
+	// run kills n1, and gives test a request for one of its keys.
+	run := func(mode string, test func(t *testing.T, c *testcluster.Cluster, r policy.Request)) {
+		t.Run(mode, func(t *testing.T) {
+			testcluster.RunWith(t, 3, testcluster.Options{Policies: all, NoStandby: true, Disks: true}, func(t *testing.T, c *testcluster.Cluster) {
+				key := keyOf(t, c.Node("n2").Node, mode, "n1")
+				c.Kill("n1")
+				time.Sleep(time.Second)
+				test(t, c, of(mode, key))
+			})
+		})
+	}
+	ask := func(t *testing.T, n *testcluster.Node, r policy.Request) (murmurate.Lease, policy.Decision) {
+		lease, d, err := n.Acquire(t.Context(), r)
+		if err == nil || (lease != nil) != d.Allowed {
+			t.Errorf("%v, %+v, %v", lease, d, err)
+		}
+		return lease, d
+	}
+
+	run("allow", func(t *testing.T, c *testcluster.Cluster, r policy.Request) {
+		grant, _ := c.Node("n2").Grant(t.Context(), r)
+		if grant.Decision.Source != limiter.SourceFailOpen || grant.Token == "" {
+			t.Errorf("granted %+v", grant)
+		}
+		if renewed, err := c.Node("n3").Renew(t.Context(), grant.Token, 0); err != nil || renewed.Decision.Source != limiter.SourceNone {
+			t.Errorf("renewed a lease of nothing: %+v, %v", renewed, err)
+		}
+		if occupied := c.Node("n2").Keys(); occupied != 0 {
+			t.Errorf("%d slots are occupied", occupied)
+		}
+	})
+	run("deny", func(t *testing.T, c *testcluster.Cluster, r policy.Request) {
+		if _, d := ask(t, c.Node("n2"), r); d.Allowed || d.Source != limiter.SourceFailClosed {
+			t.Errorf("decided %+v", d)
+		}
+		if occupied := c.Node("n2").Keys(); occupied != 0 {
+			t.Errorf("%d slots are occupied", occupied)
+		}
+	})
+	run("local", func(t *testing.T, c *testcluster.Cluster, r policy.Request) {
 		n := c.Node("n2")
-		keys := map[string]string{}
-		for _, p := range all {
-			keys[p.Name] = keyOf(t, n.Node, p.Name, "n1")
-		}
-		c.Kill("n1")
-		time.Sleep(time.Second)
-		ask := func(name string) (murmurate.Lease, policy.Decision) {
-			lease, d, err := n.Acquire(t.Context(), of(name, keys[name]))
-			if err == nil || (lease != nil) != d.Allowed {
-				t.Errorf("%s: %v, %+v, %v", name, lease, d, err)
-			}
-			return lease, d
-		}
 		var held []murmurate.Lease
 		for i := range 3 { // of 6 slots a third is 2
-			lease, d := ask("local")
+			lease, d := ask(t, n, r)
 			if d.Source != limiter.SourceShare || d.Allowed != (i < 2) {
 				t.Errorf("local, lease %d: %+v", i+1, d)
 			}
 			if lease != nil {
 				held = append(held, lease)
 			}
-		}
-		grant, _ := n.Grant(t.Context(), of("allow", keys["allow"]))
-		if grant.Decision.Source != limiter.SourceFailOpen || grant.Token == "" {
-			t.Errorf("allow: %+v", grant)
-		}
-		if renewed, err := c.Node("n3").Renew(t.Context(), grant.Token, 0); err != nil || renewed.Decision.Source != limiter.SourceNone {
-			t.Errorf("renewed a lease of nothing: %+v, %v", renewed, err)
-		}
-		if _, d := ask("deny"); d.Allowed || d.Source != limiter.SourceFailClosed {
-			t.Errorf("deny: %+v", d)
 		}
 
 		time.Sleep(2 * time.Minute)
