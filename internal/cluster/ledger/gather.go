@@ -1,10 +1,10 @@
 package ledger
 
 import (
-	"runtime"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/sched"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 const (
@@ -19,28 +19,30 @@ const (
 // gatherer lets the requests that have arrived join the next commit, because a sync costs much more
 // than a call. It uses no timer, so a lone call waits for nothing.
 type gatherer struct {
-	poller *sched.Poller // nil until the node is first busy
+	system     clustertypes.System
+	hasSockets bool
+	poller     *sched.Poller // nil until the node is first busy
 	// lastBatch is the number of entries in the previous commit.
 	lastBatch int
 }
 
 // gather returns when the batch, whose size is given by size, has stopped growing.
 func (g *gatherer) gather(size func() int) {
-	began := time.Now()
-	runtime.Gosched()
-	if g.lastBatch < busyBatch {
+	began := g.system.Now().Mono
+	g.system.Yield()
+	if g.lastBatch < busyBatch || !g.hasSockets {
 		return
 	}
 	if g.poller == nil {
 		g.poller = new(sched.NewPoller())
 	}
 	for range maxGatherRounds {
-		if time.Since(began) >= maxGatherTime {
+		if time.Duration(g.system.Now().Mono-began) >= maxGatherTime {
 			return
 		}
 		before := size()
 		g.poller.Wait()
-		runtime.Gosched()
+		g.system.Yield()
 		if size() == before {
 			return
 		}

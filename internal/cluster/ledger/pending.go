@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
@@ -67,8 +66,6 @@ type Pending struct {
 type callMemory struct {
 	call     latereply.Buffer
 	replaced []Entry
-	// timer is the Runner's, and may be nil.
-	timer *time.Timer
 }
 
 // await returns the Pending of a published record.

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,8 +33,8 @@ var (
 //   - At most one goroutine calls Store.Write.
 //   - The step that finishes a Pending closes its channel.
 type Runner struct {
-	clock *clustertypes.Clock
-	store Store
+	system clustertypes.System
+	store  Store
 	// damaged is the result of Store.Load.
 	damaged bool
 	// restored are the partitions of which the store had entries.
@@ -45,7 +44,7 @@ type Runner struct {
 	hasMessages atomic.Bool
 	hasEvents   chan struct{}
 	hasIntents  chan struct{}
-	writer      sync.WaitGroup
+	writer      clustertypes.Group
 	gatherer    gatherer // the writer's
 	// writeBegan is the Instant.Mono at which the store's current write began, or 0.
 	writeBegan atomic.Int64
@@ -56,13 +55,30 @@ type Runner struct {
 	closed  bool
 	// writing is set while the goroutine that writes is running.
 	writing bool
-	retry   *time.Timer // nil before the first failed write
-	sweptAt int64       // Instant.Mono
+	retry   clustertypes.Timer // nil before the first failed write
+	sweptAt int64              // Instant.Mono
 }
 
-// Start is [Load] followed by [Runner.Start].
+// Host is what a [Runner] runs on.
+type Host struct {
+	// Store is the disk. A node without one replicates in memory, and decides no call.
+	Store Store
+	// System supplies the time and the goroutines. Required.
+	System clustertypes.System
+	// Partitions is the number of the tables' partitions. Required.
+	Partitions int
+	// HasSockets makes a busy node read the requests that have arrived before it begins a commit.
+	HasSockets bool
+}
+
+// NodeHost returns the Host of a real node. store may be nil.
+func NodeHost(store Store, clock *clustertypes.Clock) Host {
+	return Host{Store: store, System: clustertypes.NewSystem(clock), Partitions: ring.Partitions, HasSockets: true}
+}
+
+// Start is [Load] followed by [Runner.Start], on a real node.
 func Start(o Options, store Store, clock *clustertypes.Clock) (*Runner, error) {
-	r, err := Load(store, clock)
+	r, err := Load(NodeHost(store, clock))
 	if err != nil {
 		return nil, err
 	}
@@ -70,14 +86,15 @@ func Start(o Options, store Store, clock *clustertypes.Clock) (*Runner, error) {
 	return r, nil
 }
 
-// Load reads the entries of store. A node whose store is nil replicates in memory, and decides no call.
-func Load(store Store, clock *clustertypes.Clock) (r *Runner, err error) {
+// Load reads the entries of the host's store.
+func Load(h Host) (r *Runner, err error) {
 	r = &Runner{
-		clock: clock, store: store, machine: New(Options{Partitions: ring.Partitions}),
+		system: h.System, store: h.Store, machine: New(Options{Partitions: h.Partitions}),
+		writer: h.System.NewGroup(), gatherer: gatherer{system: h.System, hasSockets: h.HasSockets},
 		messages: make(chan struct{}, 1), hasEvents: make(chan struct{}, 1), hasIntents: make(chan struct{}, 1),
 	}
-	if store != nil {
-		r.damaged, err = store.Load(r.machine.Load)
+	if r.store != nil {
+		r.damaged, err = r.store.Load(r.machine.Load)
 	}
 	return r, err
 }
@@ -85,8 +102,8 @@ func Load(store Store, clock *clustertypes.Clock) (r *Runner, err error) {
 // Stored returns the number of counters that Load has found in an open period, so that the table can
 // be sized for them. It is called before Start.
 func (r *Runner) Stored() (counters int) {
-	now := r.clock.Now().Wall
-	for p := range ring.Partitions {
+	now := r.system.Now().Wall
+	for p := range r.machine.options.Partitions {
 		for key, value := range r.machine.Entries(p) {
 			if isCounter(key) && value.End > now {
 				counters++
@@ -98,8 +115,8 @@ func (r *Runner) Stored() (counters int) {
 
 // Start makes a loaded ledger ready for use. It fills in o's Partitions, Nonce and MaxCalls.
 func (r *Runner) Start(o Options) {
-	o.Partitions = ring.Partitions
-	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
+	o.Partitions = r.machine.options.Partitions
+	o.Nonce = r.system.Random()
 	o.MaxCalls = max(maxKeysOf(o.Table)/2, minMaxCalls)
 	r.Step(func(m *Machine, now limiter.Instant) {
 		m.options = o
@@ -117,7 +134,7 @@ func (r *Runner) Restored() []int { return r.restored }
 func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.clock.Now()
+	now := r.system.Now()
 	step(r.machine, now)
 	r.startWriteLocked(now)
 	r.notifyLocked()
@@ -180,7 +197,7 @@ func (r *Runner) write() {
 		r.gatherer.lastBatch = len(entries)
 		var err error
 		if len(entries) > 0 {
-			r.writeBegan.Store(r.clock.Now().Mono)
+			r.writeBegan.Store(r.system.Now().Mono)
 			err = r.store.Write(entries)
 			r.writeBegan.Store(0)
 		}
@@ -205,7 +222,7 @@ func (r *Runner) retryLaterLocked() {
 	switch {
 	case r.closed:
 	case r.retry == nil:
-		r.retry = time.AfterFunc(retryWriteAfter, func() { r.Sync() })
+		r.retry = r.system.AfterFunc(retryWriteAfter, func() { r.Sync() })
 	default:
 		r.retry.Reset(retryWriteAfter)
 	}
@@ -214,8 +231,9 @@ func (r *Runner) retryLaterLocked() {
 // HasIntents returns a channel that receives a value after each step that leaves the node with intents.
 func (r *Runner) HasIntents() <-chan struct{} { return r.hasIntents }
 
-// Messages returns a channel that receives a value when TakeMessages has some.
-func (r *Runner) Messages() <-chan struct{} { return r.messages }
+// Messages returns a channel that receives a value when TakeMessages has some. Its one reader may
+// also send to it, to wake itself.
+func (r *Runner) Messages() chan struct{} { return r.messages }
 
 // TakeMessages is [Machine.TakeMessages]. It is cheap if there are none, but does not wait for a step in progress.
 func (r *Runner) TakeMessages() []*Message {

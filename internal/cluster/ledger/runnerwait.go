@@ -36,7 +36,7 @@ func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending,
 
 // complete waits for c, and decides the call again if it must. c is nil after ErrDiskSuspect.
 func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, within time.Duration) error {
-	deadline := time.Now().Add(within)
+	deadline := time.Duration(r.system.Now().Mono) + within
 	for {
 		again, err := r.awaitAttempt(c, within)
 		if !again {
@@ -46,7 +46,7 @@ func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Resu
 		if c == nil && !errors.Is(err, ErrDiskSuspect) {
 			return err
 		}
-		within = time.Until(deadline)
+		within = deadline - time.Duration(r.system.Now().Mono)
 	}
 }
 
@@ -89,7 +89,7 @@ func (r *Runner) Sync() clustertypes.Kept {
 		switch {
 		case err != nil:
 			return err
-		case !c.wait(within):
+		case !r.system.Wait(c.done, within):
 			r.timedOut(within)
 			return fmt.Errorf("%w: %w", clustertypes.ErrNotKept, errSlowDisk)
 		case c.Err != nil:
@@ -116,7 +116,7 @@ func (r *Runner) start(step func(*Machine, limiter.Instant) (*Pending, error)) (
 
 // await returns the outcome of c. It abandons c if that takes longer than within.
 func (r *Runner) await(c *Pending, within time.Duration) error {
-	if c.wait(within) {
+	if r.system.Wait(c.done, within) {
 		return c.Err
 	}
 	var slowDisk bool
@@ -135,37 +135,8 @@ func (r *Runner) timedOut(after time.Duration) {
 	if began == 0 {
 		return // no write is in progress
 	}
-	writingFor := time.Duration(r.clock.Now().Mono - began)
+	writingFor := time.Duration(r.system.Now().Mono - began)
 	if writingFor >= max(after/2, slowWrite) {
 		r.store.TimedOut()
 	}
-}
-
-// wait reports whether c finishes within the given time.
-func (c *Pending) wait(within time.Duration) bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-	}
-	timer := c.startTimer(within)
-	defer timer.Stop()
-	select {
-	case <-c.done:
-		return true
-	case <-timer.C:
-		return false
-	}
-}
-
-func (c *Pending) startTimer(d time.Duration) *time.Timer {
-	switch {
-	case c.memory == nil:
-		return time.NewTimer(d) // several goroutines can wait for one Sync
-	case c.memory.timer == nil:
-		c.memory.timer = time.NewTimer(d)
-	default:
-		c.memory.timer.Reset(d)
-	}
-	return c.memory.timer
 }

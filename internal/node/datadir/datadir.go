@@ -48,7 +48,7 @@ func Open(path string, clock *clustertypes.Clock, log *slog.Logger) (*Dir, error
 	entries := j.Entries(ledger.DirectoryOptions{Logger: log, Now: func() int64 { return clock.Now().Wall }})
 	places := j.Bucket(journal.Placement)
 	members := &memberStore{Store: entries, bucket: places, formerKeys: make(map[string]bool)}
-	books, err := ledger.Load(members, clock)
+	books, err := ledger.Load(ledger.NodeHost(members, clock))
 	if err != nil {
 		entries.Close()
 		_ = j.Close() // the error that matters is err
