@@ -20,7 +20,7 @@ func (hs *holdings) apartTableLocked() *limiter.Table {
 // noteChangesLocked records the changes of a partition, if their scope is apart.
 func (hs *holdings) noteChangesLocked(r *routing, scope ownership.Scope, p int, changes []byte) {
 	if r.Apart(scope) {
-		_ = hs.apartTableLocked().Update(hs.o.Clock.Now(), p, changes) // applyChangeLocked handles malformed changes
+		_ = hs.apartTableLocked().Update(hs.system.Now(), p, changes) // applyChangeLocked handles malformed changes
 	}
 }
 
@@ -31,8 +31,8 @@ func (hs *holdings) inheritChangesLocked(counters *payload) {
 		return
 	}
 	table := hs.apartTableLocked()
-	_ = table.Deposit(hs.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
-	table.Close(counters.Partition)                                                // Deposit opens the partition, but Update needs it closed
+	_ = table.Deposit(hs.system.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
+	table.Close(counters.Partition)                                               // Deposit opens the partition, but Update needs it closed
 }
 
 // noteLastChangesLocked records the unsent changes of a primary scope that stops being apart.
@@ -42,9 +42,9 @@ func (hs *holdings) noteLastChangesLocked(previous, next *routing) {
 	if !stopsBeingApart {
 		return
 	}
-	hs.o.Table.Changed(hs.o.Clock.Now(), func(p int, changes []byte) {
+	hs.o.Table.Changed(hs.system.Now(), func(p int, changes []byte) {
 		// This change is not sent. Skipping its number makes the replicas ask for a full copy.
-		hs.scopes[ownership.Primary].lastChange[p]++
+		hs.scopes[ownership.Primary].countChange(p)
 		hs.noteChangesLocked(previous, ownership.Primary, p, changes)
 	})
 }

@@ -3,7 +3,8 @@ package driver
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/timing/tick"
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
 const (
@@ -18,42 +19,43 @@ const (
 
 // background works off the backlog and sweeps, until Close.
 func (d *Driver) background() {
-	// A nil channel disables its case of the select below.
-	var sweep, rest <-chan time.Time
+	var rest time.Duration
+	sweepAt := ownership.Never
 
-	prepare := func() {
-		if rest == nil && len(d.holdings.backlog.queue) > 0 {
-			began := time.Now()
-			d.holdings.runBacklogBatchLocked()
-			rest = time.After(d.restAfter(time.Since(began)))
+	work := func() {
+		if d.now() >= sweepAt {
+			sweepAt = ownership.Never
+			d.holdings.sweepLocked()
 		}
 
-		if sweep == nil && len(d.holdings.ownTablesLocked()) > 0 {
-			sweep = tick.After(sweepInterval)
+		rest = 0
+		if len(d.holdings.backlog.queue) > 0 {
+			began := d.now()
+			d.holdings.runBacklogBatchLocked()
+			rest = d.restAfter(d.now() - began)
+		}
+
+		if sweepAt == ownership.Never && len(d.holdings.ownTablesLocked()) > 0 {
+			sweepAt = d.lastTickWithin(sweepInterval)
 		}
 	}
 
-	for d.update(prepare) {
-		// Every update signals chores while there is a backlog, so ignore it until the rest is over.
-		chores := d.chores
-		if rest != nil {
-			chores = nil
-		}
-		select {
-		case <-d.ctx.Done():
-		case <-chores:
-		case <-rest:
-			rest = nil
-		case <-sweep:
-			sweep = nil
-			d.update(d.holdings.sweepLocked)
+	for d.update(work) {
+		switch {
+		case rest > 0:
+			// Every update signals chores while there is a backlog, so only Close ends a rest.
+			d.system.Wait(d.ctx.Done(), rest)
+		case sweepAt != ownership.Never:
+			d.system.Wait(d.chores, sweepAt-d.now())
+		default:
+			d.system.Wait(d.chores, clustertypes.Forever)
 		}
 	}
 }
 
 // restAfter returns the pause after a batch of the backlog that has taken so long.
 func (d *Driver) restAfter(took time.Duration) time.Duration {
-	if d.o.Meter.Load().ShortOfCPU() {
+	if d.meter.Load().ShortOfCPU() {
 		// Checks would use any time that they get, and a node that is stopping could not finish its handoff.
 		return min(took, time.Millisecond)
 	}

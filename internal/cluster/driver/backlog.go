@@ -4,7 +4,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // One step of the machine can change every partition, and moving a million counters takes
@@ -14,7 +13,7 @@ import (
 
 // backlog is the table work that is due, in order for each partition.
 type backlog struct {
-	work  [ring.Partitions][]func(limiter.Instant)
+	work  [][]func(limiter.Instant)
 	queue []int // partitions that may have some
 	// imported estimates the counters that queued imports will read from the other scope. That scope
 	// may have been dropped, so allTablesLocked does not include them.
@@ -37,7 +36,7 @@ func (hs *holdings) catchUpLocked(p int) {
 
 	work := hs.backlog.work[p]
 	hs.backlog.work[p] = nil
-	now := hs.o.Clock.Now()
+	now := hs.system.Now()
 	for _, do := range work {
 		do(now)
 	}
@@ -58,17 +57,14 @@ func (hs *holdings) catchUpLocked(p int) {
 	}
 }
 
-// batchCounters is about how many counters are moved without releasing the lock.
-const batchCounters = 2048
-
-// batchSizeLocked estimates how many partitions together have batchCounters counters.
+// batchSizeLocked estimates how many partitions together have Scale.BatchCounters counters.
 func (hs *holdings) batchSizeLocked() int {
 	_, entries := hs.ledgerSize()
 	counters := 1 + hs.backlog.imported + entries/2 // the table has the owned ones too
 	for _, table := range hs.allTablesLocked() {
 		counters += table.Len()
 	}
-	return max(ring.Partitions/2*batchCounters/counters, 1)
+	return max(hs.scale.Partitions/2*hs.scale.BatchCounters/counters, 1)
 }
 
 // runBacklogBatchLocked runs the backlog of one batch of partitions.

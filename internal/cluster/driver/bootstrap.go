@@ -30,7 +30,7 @@ func (d *Driver) FoundedWithin(age time.Duration) bool {
 	}
 	chain := r.Config(ownership.Primary).Chain
 	// A date far in the future comes from a wrong clock. It must not keep the cluster young for years.
-	sinceFounded := time.Duration(d.o.Clock.Now().Wall - chain.Founded)
+	sinceFounded := time.Duration(d.system.Now().Wall - chain.Founded)
 	return !chain.Forced() && sinceFounded.Abs() < age
 }
 
@@ -64,7 +64,7 @@ func (d *Driver) bootstrapLocked() {
 	}
 
 	// A peer may have founded a cluster so recently that gossip does not show it yet.
-	now := d.o.Clock.Now()
+	now := d.system.Now()
 	for name, l := range d.peers.links {
 		unidentified := l.process.ID == 0
 		foundsFirst := name < v.Self

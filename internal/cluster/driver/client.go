@@ -106,7 +106,7 @@ func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer) (a answer,
 	var question header
 	f.parent.update(func() { question.Time = new(f.clockSync.stamp()) })
 	sent := f.now()
-	a, ok = query(f.ctx, peer, &question)
+	a, ok = f.query(peer, &question)
 	if !ok || a.Time.Established == 0 {
 		return a, ok
 	}

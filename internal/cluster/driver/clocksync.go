@@ -33,6 +33,7 @@ func codeStamp(c *coder, s *clustertime.Stamp) {
 // clockSync feeds a clustertime.Machine, and applies its output to the node's clock. Its methods need
 // the driver's lock.
 type clockSync struct {
+	// clock is nil in a simulation, where the methods do nothing.
 	clock *clustertypes.Clock
 	log   *slog.Logger
 	// setBack is called after the window time has stepped back.
@@ -47,6 +48,15 @@ type clockSync struct {
 	warnings      logsample.Sampler[struct{}]
 }
 
+func newClockSync(clock *clustertypes.Clock, log *slog.Logger, setBack func(limiter.Instant)) *clockSync {
+	s := &clockSync{clock: clock, log: log, setBack: setBack}
+	s.warnings.Interval = skewLogInterval
+	return s
+}
+
+// setName gives the name of this node.
+func (s *clockSync) setName(name string) { s.machine.Name = name }
+
 func (s *clockSync) now() ownership.Time { return ownership.Time(s.clock.Now().Mono) }
 
 // clocks adds the system clock to now.
@@ -54,11 +64,21 @@ func (s *clockSync) clocks(now limiter.Instant) clustertime.Clocks {
 	return clustertime.Clocks{Mono: time.Duration(now.Mono), Window: time.Duration(now.Wall), System: time.Duration(s.clock.System())}
 }
 
-func (s *clockSync) stamp() clustertime.Stamp { return s.machine.Stamp(s.clocks(s.clock.Now())) }
+func (s *clockSync) stamp() clustertime.Stamp {
+	if s.clock == nil {
+		return clustertime.Stamp{}
+	}
+	return s.machine.Stamp(s.clocks(s.clock.Now()))
+}
+
+// wantsAnswer reports whether it is time to read the clocks of the named owner again.
+func (s *clockSync) wantsAnswer(name string) bool {
+	return s.clock != nil && s.machine.WantsAnswer(name, s.now())
+}
 
 // noteAnswer passes on the stamp in an owner's answer to a transport message that left at sent.
 func (s *clockSync) noteAnswer(name string, sent ownership.Time, stamp clustertime.Stamp) {
-	if s.machine.NoteAnswer(name, stamp, sent, s.now()) {
+	if s.clock != nil && s.machine.NoteAnswer(name, stamp, sent, s.now()) {
 		s.compareAt = 0 // so that a joining node steps its clock before its first heartbeat
 	}
 }
@@ -72,6 +92,10 @@ func (s *clockSync) noteClient(name string, stamp *clustertime.Stamp) {
 
 // sync compares an owner's clocks with its peers' if that is due. It runs before messages are sent.
 func (s *clockSync) sync(r *routing, self ownership.Process, links map[string]*link) {
+	if s.clock == nil {
+		return
+	}
+
 	now := s.now()
 	config := r.Config(ownership.Primary)
 	isFirstLease := s.machine.Established() == 0 && r.HasLease(ownership.Primary, now)
@@ -95,7 +119,11 @@ func (s *clockSync) sync(r *routing, self ownership.Process, links map[string]*l
 }
 
 // syncClient compares a client's clocks with those of the owners that have answered.
-func (s *clockSync) syncClient() { s.step(clustertime.Cluster{Client: true}) }
+func (s *clockSync) syncClient() {
+	if s.clock != nil {
+		s.step(clustertime.Cluster{Client: true})
+	}
+}
 
 func (s *clockSync) step(c clustertime.Cluster) {
 	now := s.clocks(s.clock.Refresh())

@@ -27,6 +27,33 @@ type confirmer struct {
 	sendsLater bool
 }
 
+// takeSendsLaterLocked returns sendsLater, and clears it for the next update.
+func (cf *confirmer) takeSendsLaterLocked() bool {
+	later := cf.sendsLater
+	cf.sendsLater = false
+	return later
+}
+
+// awaitedReplies are the confirmations that wait for one replica. The zero value has none.
+type awaitedReplies struct {
+	byNumber map[uint64]*confirmation
+}
+
+func (a *awaitedReplies) add(number uint64, c *confirmation) {
+	if a.byNumber == nil {
+		a.byNumber = make(map[uint64]*confirmation)
+	}
+	a.byNumber[number] = c
+}
+
+// failAll is called when the requests or their replies are lost.
+func (a *awaitedReplies) failAll() {
+	for _, c := range a.byNumber {
+		c.answer(false)
+	}
+	clear(a.byNumber)
+}
+
 // confirmation collects the replies of a partition's replicas to one request.
 //
 // Invariant, once the request is sent: done is closed exactly if missing is 0 or less.
@@ -127,10 +154,10 @@ func (cf *confirmer) askLocked(replica ownership.ID, c *confirmation, request *r
 		return
 	}
 	cf.handoffs.expediteLocked(s, request.Scope, request.Partition)
-	if len(s.waiting) > 0 {
+	if len(s.replies.byNumber) > 0 {
 		cf.sendsLater = true // several calls are active, so more may be about to ask this replica
 	}
-	s.waiting[request.Number] = c
+	s.replies.add(request.Number, c)
 	cf.streams.enqueueLocked(s, request)
 }
 
@@ -140,7 +167,7 @@ func (cf *confirmer) receiveRequestLocked(from ownership.Process, it *requestIte
 	cf.handoffs.noteCallLocked(from, it.Scope, it.Partition)
 	apply, reply := cf.parent.authorityLocked().Replicate(it.Write, cf.escrow.isSpentLocked())
 	if apply && it.Lowered {
-		cf.holdings.loweredIn[it.Partition].Store(it.Term)
+		cf.holdings.noteLowered(it.Partition, it.Term)
 	}
 
 	if s := cf.streams.toLocked(from); s != nil {
@@ -155,12 +182,12 @@ const askAgainAfter = time.Millisecond
 // one lease.
 func (cf *confirmer) receiveConfirmLocked(from ownership.Process, it *confirmItem) {
 	s := cf.streams.outgoing[from.ID]
-	if s == nil || s.to != from || s.waiting[it.Number] == nil {
+	if s == nil || s.to != from || s.replies.byNumber[it.Number] == nil {
 		return
 	}
 
-	c := s.waiting[it.Number]
-	delete(s.waiting, it.Number)
+	c := s.replies.byNumber[it.Number]
+	delete(s.replies.byNumber, it.Number)
 	if it.Reply != ownership.Behind {
 		// A confirmation does not count if either node has been removed since the request. The replica
 		// may have spent escrow before the change reached it.
@@ -172,7 +199,7 @@ func (cf *confirmer) receiveConfirmLocked(from ownership.Process, it *confirmIte
 	if c.giveUp == 0 {
 		c.giveUp = cf.now() + cf.parent.authorityLocked().Config(ownership.Primary).Lease
 	}
-	time.AfterFunc(askAgainAfter, func() {
+	cf.system.AfterFunc(askAgainAfter, func() {
 		cf.parent.update(func() { cf.askAgainLocked(from, c) })
 	})
 }

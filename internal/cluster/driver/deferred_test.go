@@ -74,7 +74,7 @@ func snapshotOf(partition int) (s ownership.Snapshot) {
 
 // A call whose snapshot has been sent must not pay for the snapshots that still wait.
 func BenchmarkTakeAwaited(b *testing.B) {
-	for _, waiting := range []int{batchMessages, ring.Partitions - 1} {
+	for _, waiting := range []int{fullScale.BatchMessages, ring.Partitions - 1} {
 		b.Run(fmt.Sprint("waiting=", waiting), func(b *testing.B) {
 			var q deferredQueue
 			for p := range waiting {

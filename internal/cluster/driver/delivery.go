@@ -12,8 +12,20 @@ import (
 // latest that is a heartbeat. A message is posted, and so answered, only if its sender must soon know
 // that it has arrived.
 
+// carrier takes the messages of a stream to its receiver. Its methods need the lock, and do not wait.
+type carrier interface {
+	// sendOneWay sends a message that gets no answer. It reports false if it cannot do that now.
+	sendOneWay(message []byte) bool
+	// post sends a message, and later calls done under the lock, with the answer or with nil after a failure.
+	post(message []byte, done func(*answer))
+	// connectedFor returns how long the connection has been up without a break.
+	connectedFor() time.Duration
+	// shortestRoundTrip returns the least time in which the receiver has answered, or 0.
+	shortestRoundTrip() time.Duration
+}
+
 // pumpLocked sends as much of a stream as its window allows.
-func (ss *streamSet) pumpLocked(s *stream, l *link) {
+func (ss *streamSet) pumpLocked(s *stream, c carrier) {
 	if s.paused {
 		return
 	}
@@ -39,17 +51,17 @@ func (ss *streamSet) pumpLocked(s *stream, l *link) {
 
 		// The answers to the second half of the window make room long before the next heartbeat would.
 		windowFills := i >= window/2 || size >= windowBytes/2
-		needsAnswer := windowFills || m.state == failed || s.pacesHandoff(m)
-		if !needsAnswer && l.peer.Send(message, answerTimeout) {
+		needsAnswer := windowFills || m.state == failed || s.handoff.isPacedBy(m)
+		if !needsAnswer && c.sendOneWay(message) {
 			m.state = sentOneWay
 			m.sentAt = ss.now()
 			continue
 		}
 
 		m.state = posted
-		ss.peers.transmitLocked(l, message, answerTimeout, func(a *answer) {
+		c.post(message, func(a *answer) {
 			s.settle(m, a)
-			s.restIfSlow(m, ss.now(), l.roundTrip)
+			s.handoff.restIfSlow(m, ss.now(), c.shortestRoundTrip())
 		})
 	}
 }
@@ -108,7 +120,7 @@ func (s *stream) acknowledgeBefore(number uint64) {
 
 // retry lets the stream send again what may not have arrived. It is called whenever a heartbeat or a
 // Paxos message goes to the receiver. A lease is long enough for several of its acknowledgments.
-func (s *stream) retry(now ownership.Time, l *link, lease time.Duration) {
+func (s *stream) retry(now ownership.Time, c carrier, lease time.Duration) {
 	s.paused = false
 	for _, m := range s.window() {
 		if m.state != sentOneWay {
@@ -117,7 +129,7 @@ func (s *stream) retry(now ownership.Time, l *link, lease time.Duration) {
 		// A connection loses messages only when it breaks. But a receiver can also drop one that it
 		// reads too late, or while it takes no part in the cluster.
 		age := now - m.sentAt
-		brokeSince := l.peer.Lasts() < age
+		brokeSince := c.connectedFor() < age
 		if brokeSince || age >= lease {
 			m.state = failed
 		}

@@ -4,15 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 const (
@@ -31,14 +30,18 @@ const (
 type disk struct {
 	*env
 	holdings *holdings
-	handoffs *handoffSender
+	// sendAck sends an Ack whose change is on disk. It needs the lock.
+	sendAck func(*ownership.Message)
 
 	store    ledger.Store // nil: there is none
 	stateKey string
 	hadState bool            // whether an earlier run had stored a configuration
 	state    ownership.State // the machine's latest
-	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
+	// dirty is set while a write is due that has not begun, and wake has room for one signal to the saver.
+	// They need no lock.
+	dirty atomic.Bool
+	wake  chan struct{}
 	// savedMain is the main part of the member record on disk, or nil if that is uncertain.
 	// Only the saver uses it, so Driver.mu does not guard it.
 	savedMain []byte
@@ -46,7 +49,7 @@ type disk struct {
 	// health is what the machine was last told.
 	health ownership.DiskState
 	// dropping counts, by partition, the removals of a header that are not on disk yet.
-	dropping [ring.Partitions]int32
+	dropping []int32
 }
 
 // pendingSave is what waits for the next write of the state.
@@ -60,14 +63,23 @@ type pendingSave struct {
 	pages [headerPages]bool
 }
 
+func newDisk(e *env, holdings *holdings, sendAck func(*ownership.Message)) *disk {
+	return &disk{
+		env:      e,
+		holdings: holdings,
+		sendAck:  sendAck,
+		store:    e.o.Ledger.Store(),
+		wake:     make(chan struct{}, 1),
+		dropping: make([]int32, e.scale.Partitions),
+	}
+}
+
 // loadLocked returns the stored state, or that of a new member, with a new instance number for this run.
 // Its key has the hash of the cluster's shared settings, because earlier releases look for it there. A data
 // directory carries the state over when those settings change.
 func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)
-	dk.dirty = make(chan struct{}, 1)
 	dk.stateKey = fmt.Sprintf("member-%016x", shared)
-	dk.store = dk.o.Ledger.Store()
 	if dk.store != nil {
 		parts, err := dk.store.LoadState(dk.stateKey)
 		var wellFormed bool
@@ -85,14 +97,14 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	})
 
 	// The first write replaces all pages, because the record may be malformed or of the unpaged format.
-	for page := range dk.unsaved.pages {
-		dk.unsaved.pages[page] = true
+	for p := 0; p < dk.scale.Partitions; p += partitionsPerPage {
+		dk.unsaved.pages[p/partitionsPerPage] = true
 	}
 
-	s.ID = cmp.Or(s.ID, ownership.ID(newID), newMemberID())
+	s.ID = cmp.Or(s.ID, ownership.ID(newID), dk.newMemberID())
 
 	// Peers take the higher instance for the newer process, so it must grow even if the clock steps back.
-	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
+	s.Instance = max(s.Instance+1, uint64(dk.now()))
 	if dk.store == nil {
 		s.Instance = ownership.OnlyInstance
 	}
@@ -104,12 +116,17 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 }
 
 // newMemberID returns a random ID, which is not 0.
-func newMemberID() ownership.ID {
-	return ownership.ID(max(rand.Uint64(), 1)) //nolint:gosec // an ID is no secret
+func (e *env) newMemberID() ownership.ID {
+	return ownership.ID(max(e.system.Random(), 1))
 }
 
-// saveSoon wakes the saver.
-func (dk *disk) saveSoon() { clustertypes.Signal(dk.dirty) }
+// saveSoon schedules a write.
+func (dk *disk) saveSoon() {
+	dk.dirty.Store(true)
+	dk.wakeSaver()
+}
+
+func (dk *disk) wakeSaver() { clustertypes.Signal(dk.wake) }
 
 // saveStateLocked schedules a write of the machine's state.
 func (dk *disk) saveStateLocked(state *ownership.State) {
@@ -138,29 +155,29 @@ func (dk *disk) acknowledgeLocked(ack *ownership.Message) {
 		dk.unsaved.acks = append(dk.unsaved.acks, ack)
 		dk.saveSoon()
 	} else {
-		dk.handoffs.sendAckLocked(ack)
+		dk.sendAck(ack)
 	}
 }
 
 // saver writes the state whenever it has changed, and once more after Close.
 func (dk *disk) saver() {
 	failing := false
-	for {
-		var retry <-chan time.Time
+	for closed := false; !closed; {
+		pause := clustertypes.Forever
 		if failing {
-			retry = time.After(saveRetry)
+			pause = saveRetry
 		}
-		select {
-		case <-dk.dirty:
-		case <-retry:
-		case <-dk.ctx.Done():
-			if len(dk.dirty) > 0 || failing {
-				_ = dk.save() // on an error, the next run starts from the state that was saved last
-			}
-			return
+		dk.system.Wait(dk.wake, pause)
+
+		// Read this first: Close changes the headers before it ends the context.
+		closed = dk.ctx.Err() != nil
+		if !dk.dirty.Swap(false) && !failing {
+			continue
 		}
+
+		// If the last write fails, the next run starts from the state that was saved before it.
 		err := dk.save()
-		if err != nil && !failing {
+		if err != nil && !failing && !closed {
 			dk.log.Error("cannot save the cluster state; this node cannot vote on membership changes until it can", "error", err)
 		}
 		failing = err != nil
@@ -255,7 +272,7 @@ func (dk *disk) savedLocked(pending *pendingSave, s *ownership.State, err error)
 
 	dk.saves.Stored = dk.saves.Begun
 	for _, ack := range acks {
-		dk.handoffs.sendAckLocked(ack)
+		dk.sendAck(ack)
 	}
 
 	for _, p := range pending.dropped {
@@ -276,33 +293,10 @@ func (dk *disk) releaseBooksLocked(p int) {
 
 // gatherLocked moves all counters into the primary table, from which the data directory saves them.
 func (dk *disk) gatherLocked() {
-	primary := dk.holdings.scopes[ownership.Primary]
 	config := dk.parent.authorityLocked().Config(ownership.Primary)
-	for p := range primary.partitions {
+	for p := range dk.scale.Partitions {
 		dk.holdings.catchUpLocked(p)
-		if dk.store == nil {
-			continue
-		}
-		now := dk.o.Clock.Now()
-		h := &primary.partitions[p]
-		if provisional := dk.holdings.scopes[ownership.Provisional]; provisional != nil {
-			provisional.export(now, p, primary)
-		}
-		if primary.in[p] == nowhere && !h.hasStray {
-			continue
-		}
-		primary.move(now, p, inOwned)
-		if h.hasStray {
-			_ = primary.merge(now, p, primary.strayState(now, p))
-		}
-		if !config.Lone() || h.hasStray {
-			// Save the counters as a stray, which the next run offers to the owner. If the whole cluster
-			// restarts, the owner may be a node that crashed and lost its ordinary counters.
-			saved := ownership.Stray{Partition: p, Foreign: true, Origin: config.Version}
-			if h.copy.Role != ownership.None {
-				saved = h.copy.AsStray(true)
-			}
-			h.stray = saved.With(h.stray)
+		if dk.store != nil && dk.holdings.gatherLocked(p, config) {
 			dk.unsaved.pages[p/partitionsPerPage] = true
 			dk.saveSoon()
 		}

@@ -1,17 +1,13 @@
 package driver
 
 import (
-	"time"
-
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // The disk is judged in rounds instead of by the clock, so a stall of the process counts as one round.
 const (
-	diskRound = 500 * time.Millisecond
 	// The disk is broken once its bad rounds outnumber the good ones by roundsToBreak.
 	roundsToBreak = 8
 	// It works again after roundsToMend good rounds in a row. Each relapse doubles that number up to
@@ -63,14 +59,7 @@ func (j *diskJudge) goodRound() {
 func (dk *disk) watch() {
 	var judge diskJudge
 	var lastCommits, lastSaves ledger.Writes
-	timer := time.NewTimer(diskRound)
-	defer timer.Stop()
-	for {
-		select {
-		case <-dk.ctx.Done():
-			return
-		case <-timer.C:
-		}
+	for !dk.system.Wait(dk.ctx.Done(), dk.lastTickWithin(dk.scale.DiskRound)-dk.now()) {
 		var commits ledger.Writes
 		dk.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { commits = m.Writes() })
 		dk.mu.Lock()
@@ -91,7 +80,6 @@ func (dk *disk) watch() {
 		if judge.state == ownership.DiskBroken {
 			dk.saveSoon() // a node that has stood down has no other writes to judge by
 		}
-		timer.Reset(tick.Shorten(diskRound))
 	}
 }
 

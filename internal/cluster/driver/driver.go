@@ -12,7 +12,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // Options configures a Driver.
@@ -22,7 +21,7 @@ type Options struct {
 	Table *limiter.Table
 	// Replicas is a table like it for the replicas. Nil: partitions have no standby.
 	Replicas *limiter.Table
-	// Clock must be the same as OwnerOptions.Clock. Required.
+	// Clock must be the same as OwnerOptions.Clock. Required, except in a Simulation.
 	Clock *clustertypes.Clock
 	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner
@@ -39,6 +38,8 @@ type Options struct {
 	// Export converts a redirect to the error that callers see, which must wrap it.
 	// Nil: they see the redirect itself.
 	Export func(*clustertypes.ElsewhereError) error
+	// Simulation is nil on a real node.
+	Simulation *Simulation
 }
 
 // defaultDeadline applies to a node whose router has not supplied one.
@@ -53,10 +54,10 @@ const defaultDeadline = 50 * time.Millisecond
 //   - The machine has handled every event, and its latest authority is published.
 //   - exactUntil is that of the published authority.
 type Driver struct {
-	env
+	*env
 	cancel context.CancelFunc
 	chores chan struct{} // has room for one signal to the background goroutine
-	// sendWanted has room for one signal to sendLoop.
+	// sendWanted has room for one signal to sendLoop, which the ledger sends too.
 	sendWanted chan struct{}
 
 	// These need no lock.
@@ -90,7 +91,7 @@ type Driver struct {
 	events  []input            // for the machine, in order
 	stale   bool               // whether it has stepped since the last publication
 	wake    ownership.Time     // when the machine wants its next tick
-	timer   *time.Timer
+	timer   clustertypes.Timer
 	timerAt ownership.Time // when timer fires
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
@@ -137,16 +138,16 @@ func New(o Options) *Driver {
 	}
 
 	d := &Driver{
-		env:        env{o: o, log: o.Logger},
 		chores:     make(chan struct{}, 1),
-		sendWanted: make(chan struct{}, 1),
+		sendWanted: o.Ledger.Messages(),
 		changed:    make(chan struct{}),
-		timing:     ownership.NewTiming(defaultDeadline, 0),
 		remains:    slices.Clone(o.Ledger.Restored()),
 		unlisted:   make(map[string]bool),
 	}
-	d.parent = d
-	d.ctx, d.cancel = context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
+	d.cancel = cancel
+	d.env = newEnv(ctx, o, d)
+	d.timing = d.scale.NewTiming(defaultDeadline, 0)
 	d.makeParts()
 	d.noteTimeoutLocked() // no other goroutine has d yet
 	return d
@@ -154,12 +155,11 @@ func New(o Options) *Driver {
 
 // makeParts creates the parts, and gives each the others that it uses.
 func (d *Driver) makeParts() {
-	e := &d.env
+	e := d.env
 	d.turbulence = &turbulence{env: e}
 	d.holdings = newHoldings(e)
 	d.escrow = &escrow{env: e}
-	d.clockSync = &clockSync{clock: e.o.Clock, log: e.log, setBack: d.holdings.clockSetBackLocked}
-	d.clockSync.warnings.Interval = skewLogInterval
+	d.clockSync = newClockSync(e.o.Clock, e.log, d.holdings.clockSetBackLocked)
 	d.rings = &rings{env: e}
 	d.follower = &ownerFollower{env: e, clockSync: d.clockSync, rings: d.rings, placementChanged: make(chan struct{}, 1)}
 
@@ -167,12 +167,12 @@ func (d *Driver) makeParts() {
 	d.probes = &probes{env: e, peers: d.peers, sessions: make(map[ownership.ID]clustertypes.Peer)}
 	d.exits = &exitWatch{env: e, peers: d.peers, turbulence: d.turbulence, sessions: make(map[ownership.ID]*idleSession)}
 
-	d.streams = newStreamSet(e, d.peers)
-	d.handoffs = &handoffSender{env: e, holdings: d.holdings, streams: d.streams}
+	d.streams = newStreamSet(e)
+	d.handoffs = newHandoffSender(e, d.holdings, d.streams)
 	d.replicator = &replicator{env: e, holdings: d.holdings, streams: d.streams, handoffs: d.handoffs}
 	d.confirmer = &confirmer{env: e, holdings: d.holdings, escrow: d.escrow, streams: d.streams, handoffs: d.handoffs}
 
-	d.disk = &disk{env: e, holdings: d.holdings, handoffs: d.handoffs}
+	d.disk = newDisk(e, d.holdings, d.handoffs.sendAckLocked)
 	d.reporter = &reporter{env: e, peers: d.peers, disk: d.disk}
 }
 
@@ -190,7 +190,7 @@ func (d *Driver) Remains(partitions []int) {
 // means fewer heartbeats, but only up to the time that calls would wait for a silent peer anyway.
 // Busy nodes get their slack on top of that.
 func (d *Driver) Timeout() time.Duration {
-	return time.Duration(d.timeout.Load()) + d.o.Meter.Load().Slack()
+	return time.Duration(d.timeout.Load()) + d.meter.Load().Slack()
 }
 
 // Follow applies a new membership view. A node with no known peers and no stored state owns all
@@ -199,7 +199,7 @@ func (d *Driver) Follow(v *clustertypes.View) {
 	d.update(func() {
 		previous := d.view.Swap(v)
 		if previous == nil {
-			d.clockSync.machine.Name = v.Self
+			d.clockSync.setName(v.Self)
 			d.startLocked(v)
 		} else if previous.Placement != v.Placement {
 			d.follower.notePlacement()
@@ -219,7 +219,7 @@ func (d *Driver) startLocked(v *clustertypes.View) {
 	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
 		shared = s.Shared
-		d.timing = ownership.NewTiming(d.timing.Deadline, s.EvictAfter)
+		d.timing = d.scale.NewTiming(d.timing.Deadline, s.EvictAfter)
 		self.Address = s.Address
 		newID = s.MemberID
 		s.Attach(d)
@@ -233,10 +233,10 @@ func (d *Driver) startLocked(v *clustertypes.View) {
 	stored := d.disk.loadLocked(shared, newID)
 	d.self = stored.Process
 	self.Process = stored.Process
-	strays := d.holdings.scopes[ownership.Primary].restore(d.o.Clock.Now(), stored, d.remains)
+	strays := d.holdings.scopes[ownership.Primary].restore(d.system.Now(), stored, d.remains)
 	o := ownership.Options{
 		Self:         self,
-		Partitions:   ring.Partitions,
+		Partitions:   d.scale.Partitions,
 		Timing:       d.timing,
 		Unreplicated: d.o.Replicas == nil,
 		Strays:       strays,
@@ -252,7 +252,7 @@ func (d *Driver) startLocked(v *clustertypes.View) {
 		return
 	}
 
-	d.timer = time.AfterFunc(time.Hour, d.timerFired) // this update ends by setting the real time
+	d.timer = d.system.AfterFunc(time.Hour, d.timerFired) // this update ends by setting the real time
 	d.noteDurableLocked()
 	d.postLocked(ownership.Tick{})
 	d.running.Go(d.background)
@@ -281,5 +281,8 @@ func (d *Driver) Close() {
 	})
 
 	d.cancel()
+	clustertypes.Signal(d.chores)
+	clustertypes.Signal(d.sendWanted)
+	d.disk.wakeSaver()
 	d.running.Wait()
 }

@@ -20,10 +20,10 @@ func isOrdinary(c limiter.Charge) bool { return !ledger.IsDurable(c) }
 // doDurable is Do for a call with a durable limit. The ledger decides it.
 func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error) {
 	mixed := slices.ContainsFunc(call.Charges, isOrdinary)
-	p := ring.Partition(call.Subject.Point())
 	acting := false
 	if d := o.driver; d != nil {
-		decision, err := o.authorize(d.published.Load(), p, ownership.Durable, o.clock.Now(), call)
+		p := d.scale.partitionOf(call.Subject)
+		decision, err := o.authorize(d.published.Load(), p, ownership.Durable, d.system.Now(), call)
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +61,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (cluster
 		if own.Op == limiter.Settle {
 			return conclude(o.settleRest(own, results))
 		}
-		return conclude(o.confirmRest(p, own, results, deadline))
+		return conclude(o.confirmRest(own, results, deadline))
 	}, nil
 }
 
@@ -104,7 +104,7 @@ func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 }
 
 // confirmRest waits until the replicas have the slots and conserved units that a durable call has taken.
-func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result, deadline time.Time) error {
+func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result, deadline time.Time) error {
 	d := o.driver
 	if d == nil || !charged(call, results) {
 		return nil
@@ -120,7 +120,7 @@ func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result,
 			err = errNoQuorum
 		}
 		d.replicator.flushLocked(ownership.Primary)
-		confirmed = d.confirmer.requestLocked(ownership.Primary, p, ownership.Durable).kept()
+		confirmed = d.confirmer.requestLocked(ownership.Primary, d.scale.partitionOf(call.Subject), ownership.Durable).kept()
 	})
 
 	if err == nil && confirmed != nil {
@@ -149,7 +149,7 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	if t.in[p] == nowhere && !t.partitions[p].hasStray {
 		return d.cannotDecide()
 	}
-	if err := t.copyTable(p).Look(d.o.Clock.Now(), call, results); err != nil {
+	if err := t.copyTable(p).Look(d.system.Now(), call, results); err != nil {
 		return err
 	}
 

@@ -5,18 +5,25 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
-// env is what a Driver shares with all of its parts.
+// env is what a Driver shares with all of its parts. They have no other source of time or goroutines.
 type env struct {
-	o       Options
-	log     *slog.Logger
-	parent  parent
+	o      Options
+	log    *slog.Logger
+	system clustertypes.System
+	meter  meter
+	scale  Scale
+	parent parent
+
 	ctx     context.Context // ends with Close
-	running sync.WaitGroup
+	running clustertypes.Group
 
 	// Checks read these without the lock.
 	view      atomic.Pointer[clustertypes.View]
@@ -36,4 +43,37 @@ type parent interface {
 	authorityLocked() *routing
 }
 
-func (e *env) now() ownership.Time { return ownership.Time(e.o.Clock.Now().Mono) }
+// meter is what the driver needs of a [load.Meter].
+type meter interface {
+	Load() load.Load
+	Refresh() load.Load
+	Expect(time.Duration)
+	NotePeerDelay(time.Duration)
+}
+
+// newEnv returns the env of parts that run until ctx ends.
+func newEnv(ctx context.Context, o Options, p parent) *env {
+	e := &env{o: o, log: o.Logger, parent: p, ctx: ctx}
+	if s := o.Simulation; s != nil {
+		e.system = s.System
+		e.meter = idleMeter{}
+		e.scale = s.Scale
+	} else {
+		e.system = clustertypes.NewSystem(o.Clock)
+		e.meter = o.Meter
+		e.scale = fullScale
+	}
+	e.running = e.system.NewGroup()
+	return e
+}
+
+func (e *env) now() ownership.Time { return ownership.Time(e.system.Now().Mono) }
+
+// lastTickWithin returns the last tick that is at most d away. A node does all of its periodic work at
+// ticks, so that it wakes up less often.
+func (e *env) lastTickWithin(d time.Duration) ownership.Time {
+	return (e.now() + d).Truncate(tick.Length)
+}
+
+// deadlineIn returns the deadline for a message that may take d.
+func (e *env) deadlineIn(d time.Duration) time.Time { return e.system.TimeAt(int64(e.now() + d)) }

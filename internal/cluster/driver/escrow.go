@@ -18,6 +18,8 @@ type escrow struct {
 	heldUntil ownership.Time
 }
 
+func (e *escrow) setShareLocked(share *fallback.Share) { e.share = share }
+
 // askToReconcileLocked records a request of the machine, and answers it at once if it can.
 func (e *escrow) askToReconcileLocked(serial uint64) {
 	e.reconcile = serial

@@ -64,7 +64,7 @@ func (d *Driver) forwardEviction(e ownership.Evict) error {
 		if !v.Reaches(name) {
 			continue
 		}
-		a, ok := query(d.ctx, v.Sessions[name], &h)
+		a, ok := d.query(v.Sessions[name], &h)
 		if ok && a.Accepted {
 			return evictionErrors[a.Refusal]
 		}

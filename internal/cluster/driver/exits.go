@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
@@ -47,8 +48,9 @@ type idleSession struct {
 func (e *exitWatch) openIdleSessionsLocked() {
 	leased := e.turbulence.leased.Load()
 	calm := leased && !e.turbulence.recentlyChanged()
-	for id, l := range e.peers.byID {
-		if !l.process.Diskless() || e.sessions[id] != nil {
+	for _, l := range e.peers.inTurn {
+		id := l.process.ID
+		if e.peers.byID[id] != l || !l.process.Diskless() || e.sessions[id] != nil {
 			continue
 		}
 		if !leased && len(e.sessions) >= openAtOnce {
@@ -93,15 +95,22 @@ func (e *exitWatch) checkLocked() {
 
 	e.checkedAt = e.now()
 	e.openIdleSessionsLocked()
+
+	var ended []ownership.ID
 	for id, peer := range e.sessions {
-		if !e.peers.exited[id] && !peer.confirming && peer.Exited() {
-			peer.confirming = true
-			e.running.Go(func() { e.confirmExit(id, peer) })
-		}
 		if !e.peers.knowsLocked(e.published.Load(), id) {
 			peer.Close()
 			delete(e.sessions, id)
+		} else if !e.peers.exited[id] && !peer.confirming && peer.Exited() {
+			ended = append(ended, id)
 		}
+	}
+
+	slices.Sort(ended) // a simulation must replay
+	for _, id := range ended {
+		peer := e.sessions[id]
+		peer.confirming = true
+		e.running.Go(func() { e.confirmExit(id, peer) })
 	}
 }
 

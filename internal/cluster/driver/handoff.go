@@ -7,7 +7,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/overload/load"
 	"github.com/murmurate/murmurate/internal/timing"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // A change of members sends several ownership messages for each of thousands of partitions. A peer
@@ -15,10 +14,9 @@ import (
 // longer than a lease. So they are sent in batches, each after the peer has handled the previous one.
 
 const (
-	// A batch has up to batchMessages messages and about batchBytes.
-	batchMessages = 48
-	batchBytes    = windowBytes / 2
-	// A batch grows by batchMessages for each batchRoundTrip of the peer's round-trip time.
+	// A batch has up to Scale.BatchMessages messages and about batchBytes.
+	batchBytes = windowBytes / 2
+	// A batch grows by as many messages for each batchRoundTrip of the peer's round-trip time.
 	batchRoundTrip = 10 * time.Millisecond
 	// A batch is slow if the peer needs longer than slowBatch for it. maxRest bounds the rest that follows.
 	slowBatch = 25 * time.Millisecond
@@ -35,11 +33,15 @@ type handoffSender struct {
 	streams  *streamSet
 
 	// callsUntil has, by partition, the deadline of the latest call that this node was asked to confirm.
-	callsUntil [ring.Partitions]ownership.Time
+	callsUntil []ownership.Time
 	// congested is what the machine was last told.
 	congested ownership.Congested
 	// sent counts the partitions that this process has handed off.
 	sent uint64
+}
+
+func newHandoffSender(e *env, holdings *holdings, streams *streamSet) *handoffSender {
+	return &handoffSender{env: e, holdings: holdings, streams: streams, callsUntil: make([]ownership.Time, e.scale.Partitions)}
 }
 
 // handoff paces the messages of a stream that copy or move partitions.
@@ -59,14 +61,27 @@ type handoff struct {
 	restUntil ownership.Time
 }
 
-// pacesHandoff reports whether the next batch or Transfer waits for the answer to m.
-func (h *handoff) pacesHandoff(m *streamMessage) bool { return m == h.lastBatch || m == h.lastTransfer }
+// postpone has an ownership message wait for a batch.
+func (h *handoff) postpone(m *ownership.Message) { h.deferred.push(m) }
+
+// postponeCopy has the full copy that the peer asks for wait for a batch.
+func (h *handoff) postponeCopy(m missedItem) {
+	if !slices.Contains(h.missed, m) {
+		h.missed = append(h.missed, m)
+	}
+}
+
+// noteDurableCall records that the stream carries the record of a call.
+func (h *handoff) noteDurableCall(now ownership.Time) { h.callsUntil = now + timing.Deadline }
+
+// isPacedBy reports whether the next batch or Transfer waits for the answer to m.
+func (h *handoff) isPacedBy(m *streamMessage) bool { return m == h.lastBatch || m == h.lastTransfer }
 
 // restIfSlow follows the answer to m. A durable call passes through the driver of its owner and
 // of each replica several times. If a slow peer always had a batch to work on, the call would wait for
 // one each time, and miss its deadline. So the calls get as much of the peer's time as the batch took.
 func (h *handoff) restIfSlow(m *streamMessage, now ownership.Time, roundTrip time.Duration) {
-	if !h.pacesHandoff(m) {
+	if !h.isPacedBy(m) {
 		return
 	}
 	took := now - m.queued - roundTrip
@@ -83,31 +98,51 @@ func (h *handoff) restIfSlow(m *streamMessage, now ownership.Time, roundTrip tim
 
 func (h *handoff) resting() bool { return h.restUntil != 0 }
 
+// endRestsLocked ends the rests that are over.
+func (ho *handoffSender) endRestsLocked() {
+	for _, s := range ho.streams.inTurn {
+		if s.handoff.resting() && ho.now() >= s.handoff.restUntil {
+			s.handoff.restUntil = 0
+		}
+	}
+}
+
+// nextRestEndLocked returns when the first rest ends, or ownership.Never.
+func (ho *handoffSender) nextRestEndLocked() ownership.Time {
+	end := ownership.Never
+	for _, s := range ho.streams.inTurn {
+		if s.handoff.resting() {
+			end = min(end, s.handoff.restUntil)
+		}
+	}
+	return end
+}
+
 // pending reports whether m, which may be nil, has yet to be acknowledged.
 func (m *streamMessage) pending() bool { return m != nil && m.state != acknowledged }
 
 // enqueueBatchLocked queues the next batch, unless the peer has yet to acknowledge the previous one.
-func (ho *handoffSender) enqueueBatchLocked(s *stream, l *link, busy load.Load) {
-	if s.paused || s.lastBatch.pending() || s.resting() {
+func (ho *handoffSender) enqueueBatchLocked(s *stream, roundTrip time.Duration, busy load.Load) {
+	if s.paused || s.handoff.lastBatch.pending() || s.handoff.resting() {
 		return
 	}
 
 	// Waiting for a processor lengthens each round trip as distance does, whatever the size of the batch.
-	roundTrip := l.roundTrip + max(busy.Delay, busy.PeerDelay)
-	room := batchMessages * int(1+roundTrip/batchRoundTrip)
-	for room > 0 && s.deferred.len() > 0 && s.bytes < batchBytes {
-		m := s.deferred.pop()
+	roundTrip += max(busy.Delay, busy.PeerDelay)
+	room := ho.scale.BatchMessages * int(1+roundTrip/batchRoundTrip)
+	for room > 0 && s.handoff.deferred.len() > 0 && s.bytes < batchBytes {
+		m := s.handoff.deferred.pop()
 		if ho.enqueueDeferredLocked(s, m) {
-			s.lastBatch = s.queue[len(s.queue)-1]
+			s.handoff.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
 	}
 
-	for room > 0 && len(s.missed) > 0 && s.bytes < batchBytes {
-		m := s.missed[0]
-		s.missed = s.missed[1:]
+	for room > 0 && len(s.handoff.missed) > 0 && s.bytes < batchBytes {
+		m := s.handoff.missed[0]
+		s.handoff.missed = s.handoff.missed[1:]
 		if ho.enqueueCopyLocked(s, m) {
-			s.lastBatch = s.queue[len(s.queue)-1]
+			s.handoff.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
 	}
@@ -126,7 +161,7 @@ func (ho *handoffSender) enqueueDeferredLocked(s *stream, m *ownership.Message) 
 
 // expediteLocked queues a partition's deferred snapshot or Ack at once, because a call waits for it.
 func (ho *handoffSender) expediteLocked(s *stream, scope ownership.Scope, partition int) {
-	for _, m := range s.deferred.takeAwaited(scopedPartition{scope, partition}) {
+	for _, m := range s.handoff.deferred.takeAwaited(scopedPartition{scope, partition}) {
 		ho.enqueueDeferredLocked(s, m)
 	}
 }
@@ -139,7 +174,7 @@ func (ho *handoffSender) sendAckLocked(ack *ownership.Message) {
 	if s == nil {
 		return
 	}
-	s.deferred.push(ack)
+	s.handoff.postpone(ack)
 
 	p := ack.Body.(ownership.Ack).Partition
 	dropped := ho.holdings.tablesLocked(ack.Scope).partitions[p].copy.Role == ownership.None
@@ -161,15 +196,15 @@ func (ho *handoffSender) noteCallLocked(owner ownership.Process, scope ownership
 func (ho *handoffSender) enqueueTransferLocked(s *stream, m *ownership.Message) {
 	ho.sent++
 	ho.streams.enqueueOwnershipLocked(s, m, ho.holdings.attachmentLocked(m))
-	s.lastTransfer = s.queue[len(s.queue)-1]
+	s.handoff.lastTransfer = s.queue[len(s.queue)-1]
 }
 
 // noteCongestionLocked tells the machine which peers have yet to handle a Transfer, if that has changed.
 func (ho *handoffSender) noteCongestionLocked() (changed bool) {
 	var congested ownership.Congested
-	for id, s := range ho.streams.outgoing {
-		if s.lastTransfer.pending() || s.resting() {
-			congested = append(congested, id)
+	for _, s := range ho.streams.inTurn {
+		if s.handoff.lastTransfer.pending() || s.handoff.resting() {
+			congested = append(congested, s.to.ID)
 		}
 	}
 
@@ -194,7 +229,7 @@ func (ho *handoffSender) enqueueCopyLocked(s *stream, m missedItem) bool {
 
 	ho.holdings.catchUpLocked(m.Partition)
 	t := ho.holdings.scopes[m.Scope]
-	state := t.owned.State(ho.o.Clock.Now(), m.Partition)
+	state := t.owned.State(ho.system.Now(), m.Partition)
 	ho.streams.enqueueLocked(s, &changesItem{
 		Scope:   m.Scope,
 		Version: w.Version,

@@ -67,7 +67,7 @@ func TestLargeSnapshotTravelsInPieces(t *testing.T) {
 		b.update(func() {
 			s := b.streams.toLocked(a.self)
 			b.streams.enqueueLocked(s, &ownershipItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
-			b.streams.breakIfFullLocked(s)
+			b.streams.breakFullLocked()
 			if len(s.queue) == 0 {
 				m.t.Fatal("the stream broke")
 			}
@@ -136,7 +136,7 @@ func TestLargePartitionsAreTransferredInSmallBatches(t *testing.T) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if most := slices.Max(slices.Collect(maps.Values(transfers))); most*perPartition > batchCounters*5/4 || a.o.Table.Len() == 0 {
+		if most := slices.Max(slices.Collect(maps.Values(transfers))); most*perPartition > fullScale.BatchCounters*5/4 || a.o.Table.Len() == 0 {
 			m.t.Errorf("%d partitions of %d counters were transferred at once; %d counters have arrived", most, perPartition, a.o.Table.Len())
 		}
 	})

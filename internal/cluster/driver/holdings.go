@@ -7,7 +7,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // holdings are all counters that a node has, in both scopes. They know nothing of the network or the disk.
@@ -28,18 +27,23 @@ type holdings struct {
 
 	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
 	// Checks read it without the lock.
-	loweredIn [ring.Partitions]atomic.Uint64
+	loweredIn []atomic.Uint64
 }
 
 func newHoldings(e *env) *holdings {
-	primary := &tables{owned: e.o.Table, replicas: e.o.Replicas, tracking: true}
-	return &holdings{env: e, scopes: [2]*tables{ownership.Primary: primary}}
+	n := e.scale.Partitions
+	return &holdings{
+		env:       e,
+		scopes:    [2]*tables{ownership.Primary: newTables(n, e.o.Table, e.o.Replicas)},
+		backlog:   backlog{work: make([][]func(limiter.Instant), n)},
+		loweredIn: make([]atomic.Uint64, n),
+	}
 }
 
 // tablesLocked returns a scope's tables, creating them if necessary.
 func (hs *holdings) tablesLocked(s ownership.Scope) *tables {
 	if hs.scopes[s] == nil {
-		hs.scopes[s] = &tables{owned: limiter.NewTable(hs.o.Table.Options()), tracking: true}
+		hs.scopes[s] = newTables(hs.scale.Partitions, limiter.NewTable(hs.o.Table.Options()), nil)
 	}
 	return hs.scopes[s]
 }
@@ -96,7 +100,7 @@ func (hs *holdings) ownTablesLocked() []*limiter.Table {
 // sweepLocked removes expired counters from the driver's own tables, and frees those that are not in use.
 func (hs *holdings) sweepLocked() {
 	for _, table := range hs.ownTablesLocked() {
-		table.Sweep(hs.o.Clock.Now(), sweepBudget)
+		table.Sweep(hs.system.Now(), sweepBudget)
 	}
 	if hs.changedApart != nil && !hasCounters(hs.changedApart) {
 		hs.changedApart = nil
@@ -122,4 +126,38 @@ func (hs *holdings) clockSetBackLocked(now limiter.Instant) {
 		t.SetBack(now)
 	}
 	hs.o.Ledger.Step((*ledger.Machine).ClockSetBack)
+}
+
+// noteLowered records that a counter of a partition may have been lowered in a term.
+func (hs *holdings) noteLowered(p int, term uint64) { hs.loweredIn[p].Store(term) }
+
+// gatherLocked moves the counters of a partition into the primary table, from which the data directory
+// saves them when the node stops. It reports whether that has changed the partition's headers.
+func (hs *holdings) gatherLocked(p int, config *ownership.Config) (changed bool) {
+	now := hs.system.Now()
+	primary := hs.scopes[ownership.Primary]
+	h := &primary.partitions[p]
+	if provisional := hs.scopes[ownership.Provisional]; provisional != nil {
+		provisional.export(now, p, primary)
+	}
+	if primary.in[p] == nowhere && !h.hasStray {
+		return false
+	}
+
+	primary.move(now, p, inOwned)
+	if h.hasStray {
+		_ = primary.merge(now, p, primary.strayState(now, p))
+	}
+	if config.Lone() && !h.hasStray {
+		return false
+	}
+
+	// Save the counters as a stray, which the next run offers to the owner. If the whole cluster
+	// restarts, the owner may be a node that crashed and lost its ordinary counters.
+	saved := ownership.Stray{Partition: p, Foreign: true, Origin: config.Version}
+	if h.copy.Role != ownership.None {
+		saved = h.copy.AsStray(true)
+	}
+	h.stray = saved.With(h.stray)
+	return true
 }

@@ -37,6 +37,7 @@ func (ps *peers) checkInvariantsLocked() {
 }
 
 func (ss *streamSet) checkInvariantsLocked() {
+	invariants.Check(len(ss.inTurn) == len(ss.outgoing), "streamSet: inTurn has each stream once")
 	for id, s := range ss.outgoing {
 		invariants.Check(s.to.ID == id, "streamSet: outgoing is keyed by the ID of the receiver")
 	}

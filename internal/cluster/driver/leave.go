@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/ring"
 )
 
 const (
@@ -142,7 +141,7 @@ func (d *Driver) Resign(ctx context.Context) error {
 func (hs *holdings) reportUnfinishedLocked() {
 	var owned []int
 	var replicas, strays, counters int
-	for p := range ring.Partitions {
+	for p := range hs.scale.Partitions {
 		h := &hs.scopes[ownership.Primary].partitions[p]
 		switch {
 		case h.copy.Role == ownership.Owner:
@@ -179,7 +178,7 @@ func (d *Driver) Keeps() bool {
 		return true
 	}
 
-	for p := range ring.Partitions {
+	for p := range d.scale.Partitions {
 		h := &d.holdings.scopes[ownership.Primary].partitions[p]
 		hasHeader := h.copy.Role != ownership.None || h.stray != nil
 		if d.disk.store != nil && hasHeader && d.holdings.hasEntries(p) {

@@ -10,6 +10,7 @@ import (
 
 // link is the session to the member with one name, and what the driver has learned over it.
 type link struct {
+	peers   *peers
 	peer    clustertypes.Peer
 	name    string
 	address string
@@ -45,6 +46,28 @@ func (l *link) supersedes(other *link) bool {
 	return l.peer.Reachable()
 }
 
+// A link is the carrier of the stream to its process.
+
+func (l *link) sendOneWay(message []byte) bool { return l.peer.Send(message, answerTimeout) }
+
+func (l *link) post(message []byte, done func(*answer)) {
+	l.peers.transmitLocked(l, message, answerTimeout, done)
+}
+
+func (l *link) connectedFor() time.Duration { return l.peer.Lasts() }
+
+func (l *link) shortestRoundTrip() time.Duration { return l.roundTrip }
+
+// addUnsent queues a heartbeat or a Paxos message. A heartbeat replaces the previous one of its scope.
+func (l *link) addUnsent(m *ownership.Message) {
+	it := &ownershipItem{Message: *m}
+	if _, isHeartbeat := m.Body.(ownership.Heartbeat); isHeartbeat {
+		l.heartbeats[m.Scope] = it
+	} else {
+		l.unsent = appendItem(l.unsent, it)
+	}
+}
+
 // takeUnsent removes the link's heartbeats and Paxos messages, and returns them encoded.
 func (l *link) takeUnsent() (items []byte) {
 	for _, heartbeat := range l.heartbeats {
@@ -61,7 +84,13 @@ func (l *link) takeUnsent() (items []byte) {
 // needsAnswerLocked reports whether the next heartbeat on a link must be answered. The grant comes with
 // the peer's own heartbeat, so an answer only says which process runs there, and what its clocks show.
 func (ps *peers) needsAnswerLocked(l *link) bool {
-	return l.refused || ps.clockSync.machine.WantsAnswer(l.name, ps.now())
+	return l.refused || ps.clockSync.wantsAnswer(l.name)
+}
+
+// postUnorderedLocked posts heartbeats or Paxos messages, and counts them until they are answered.
+func (ps *peers) postUnorderedLocked(l *link, message []byte, within time.Duration) {
+	l.unanswered++
+	ps.transmitLocked(l, message, within, func(*answer) { l.unanswered-- })
 }
 
 // greetInterval is the time between greetings on a link. A peer that becomes active ends the wait by
@@ -81,6 +110,15 @@ func (ps *peers) greetLocked(l *link) {
 	ps.transmitLocked(l, ps.greeting(), answerTimeout, func(*answer) { l.greeting = false })
 }
 
+// noteMessageLocked follows a message from the named node. It has become active, and will now identify
+// itself if it is greeted.
+func (ps *peers) noteMessageLocked(name string) {
+	l := ps.links[name]
+	if l != nil && l.process.ID == 0 && !l.clone {
+		l.greetAt = 0
+	}
+}
+
 // greeting returns a transport message without items.
 func (ps *peers) greeting() []byte {
 	h := header{From: ps.self}
@@ -93,7 +131,7 @@ const answerTimeout = 10 * time.Second
 // exchangeLocked posts a transport message from a new goroutine. That goroutine calls done under the lock,
 // with the answer or with nil after a failure.
 func (ps *peers) exchangeLocked(peer clustertypes.Peer, message []byte, within time.Duration, done func(*answer)) {
-	deadline := time.Now().Add(within)
+	deadline := ps.deadlineIn(within)
 	ps.running.Go(func() {
 		a := post(ps.ctx, peer, deadline, message)
 		ps.parent.update(func() { done(a) })
@@ -147,8 +185,8 @@ const queryTimeout = time.Second
 
 // query posts a transport message without items, and waits for the answer. The caller must not hold
 // the lock.
-func query(ctx context.Context, peer clustertypes.Peer, h *header) (a answer, ok bool) {
-	answered := post(ctx, peer, time.Now().Add(queryTimeout), encode(nil, h.code))
+func (e *env) query(peer clustertypes.Peer, h *header) (a answer, ok bool) {
+	answered := post(e.ctx, peer, e.deadlineIn(queryTimeout), encode(nil, h.code))
 	if answered == nil {
 		return a, false
 	}
@@ -162,7 +200,7 @@ func (ps *peers) noteHeartbeatLocked(m *ownership.Message) {
 	if !isHeartbeat {
 		return
 	}
-	ps.o.Meter.NotePeerDelay(beat.Health.Delay)
+	ps.meter.NotePeerDelay(beat.Health.Delay)
 
 	if beat.Echo == 0 || m.To != ps.self {
 		return

@@ -40,7 +40,7 @@ func TestOnlyAnAnswerOfRelease05MarksThePeerAsTooOld(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			peer := &replyingPeer{reply: c.reply}
-			_, answered := query(t.Context(), peer, new(header))
+			_, answered := newLoneParent(t, nil).query(peer, new(header))
 			if answered != c.answered || peer.tooOld != c.tooOld {
 				t.Errorf("answered: %t, too old: %t; want %t and %t", answered, peer.tooOld, c.answered, c.tooOld)
 			}

@@ -162,7 +162,7 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 		return d.cannotDecide()
 	}
 	d.holdings.catchUpLocked(p)
-	return d.holdings.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
+	return d.holdings.scopes[decision.Scope].copyTable(p).Look(d.system.Now(), call, results)
 }
 
 // ensureOpen runs a partition's backlog now if the partition is still closed, so that a call for a

@@ -44,14 +44,14 @@ func (d *Driver) noteLowering(r *routing, subject limiter.Subject) {
 		return
 	}
 
-	p := ring.Partition(subject.Point())
+	p := d.scale.partitionOf(subject)
 	write, _, owns := r.Header(ownership.Primary, p, ownership.Available)
 	if !owns || d.holdings.loweredIn[p].Load() == write.Term {
 		return
 	}
 
 	d.update(func() {
-		d.holdings.loweredIn[p].Store(write.Term)
+		d.holdings.noteLowered(p, write.Term)
 		d.confirmer.requestLocked(ownership.Primary, p, ownership.Available)
 	})
 }

@@ -64,7 +64,7 @@ func (p *headerPage) code(c *coder) {
 func (t *tables) encodePage(page int) []byte {
 	headers := headerPage{copies: make([]ownership.Copy, 0, partitionsPerPage)}
 	first := page * partitionsPerPage
-	for p := first; p < min(first+partitionsPerPage, ring.Partitions); p++ {
+	for p := first; p < min(first+partitionsPerPage, len(t.partitions)); p++ {
 		h := &t.partitions[p]
 		if h.copy.Role != ownership.None {
 			headers.copies = append(headers.copies, h.copy)

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -26,6 +27,8 @@ const (
 	oneWay    = 100 * time.Microsecond
 	diskDelay = time.Millisecond
 )
+
+var errLost = errors.New("lost")
 
 // mesh is a cluster of drivers on virtual time, without a membership or a transport.
 // The nodes have the IDs 1, 2 and so on. Of two, "a" holds the tie-break.
@@ -271,6 +274,8 @@ type memoryDisk struct {
 	stalled atomic.Bool
 	// fails is the result of those writes.
 	fails error
+	// stateFails makes the writes of the state fail.
+	stateFails atomic.Bool
 	// countersWritten counts the changes of counters.
 	countersWritten atomic.Int64
 
@@ -321,6 +326,9 @@ func (d *memoryDisk) LoadState(string) (map[string][]byte, error) {
 
 func (d *memoryDisk) SaveState(_ string, parts map[string][]byte) error {
 	time.Sleep(diskDelay)
+	if d.stateFails.Load() {
+		return errLost
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.state == nil {

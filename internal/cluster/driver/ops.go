@@ -28,7 +28,7 @@ func (d *Driver) applyLocked(op ownership.Op, in input) {
 
 	opensEmpty := op.Kind == ownership.OpOpen && h.stray == nil
 	if opensEmpty && op.Copy.Span.Since < op.Copy.GapEpoch {
-		d.reporter.reopened++
+		d.reporter.noteReopenedLocked()
 	}
 
 	d.progressAt = d.now()
@@ -177,9 +177,9 @@ func (hs *holdings) attachmentLocked(m *ownership.Message) *payload {
 		table = t.spare(&t.strays)
 	}
 
-	counters := &payload{Partition: p, State: table.State(hs.o.Clock.Now(), p), LastChange: t.lastChange[p]}
+	counters := &payload{Partition: p, State: table.State(hs.system.Now(), p), LastChange: t.lastChange[p]}
 	if hs.published.Load().Apart(m.Scope) {
-		counters.ChangedApart = hs.apartTableLocked().State(hs.o.Clock.Now(), p)
+		counters.ChangedApart = hs.apartTableLocked().State(hs.system.Now(), p)
 	}
 
 	if m.Scope == ownership.Primary {

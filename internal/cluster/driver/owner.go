@@ -21,7 +21,7 @@ import (
 type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
-	// Clock supplies the time for the counters. Required.
+	// Clock supplies the time for the counters. Required, unless the Driver is in a Simulation.
 	Clock *clustertypes.Clock
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
@@ -61,7 +61,7 @@ func NewOwner(o OwnerOptions) *Owner {
 
 	if d := o.Driver; d != nil {
 		owner.ledger = d.o.Ledger
-		d.update(func() { d.escrow.share = o.Share })
+		d.update(func() { d.escrow.setShareLocked(o.Share) })
 		if o.Share != nil {
 			o.Share.Follow(d)
 		}
@@ -80,7 +80,7 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 		return
 	}
 
-	d.turbulence.wait.Store(int64(latereply.Patience(deadline)))
+	d.turbulence.setWait(latereply.Patience(deadline))
 	if deadline > 0 {
 		d.update(func() {
 			d.timing.Deadline = deadline

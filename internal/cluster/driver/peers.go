@@ -18,7 +18,9 @@ type peers struct {
 	clockSync *clockSync
 
 	links map[string]*link
-	byID  map[ownership.ID]*link
+	// inTurn has the same links, in the order in which they are served.
+	inTurn []*link
+	byID   map[ownership.ID]*link
 	// unidentified counts the links whose process is not known yet.
 	unidentified int
 	// dead are the members whose process seems to have ended.
@@ -53,8 +55,16 @@ func (ps *peers) followSessionsLocked(v *clustertypes.View) {
 
 	for name, peer := range v.Sessions {
 		if ps.links[name] == nil {
-			ps.links[name] = &link{peer: peer, name: name, address: v.Addresses[name]}
+			ps.links[name] = &link{peers: ps, peer: peer, name: name, address: v.Addresses[name]}
 		}
+	}
+
+	// The order begins after this node's own name, so that the nodes do not all serve the same peer first.
+	names := slices.Sorted(maps.Keys(ps.links))
+	first, _ := slices.BinarySearch(names, v.Self)
+	ps.inTurn = nil
+	for _, name := range slices.Concat(names[first:], names[:first]) {
+		ps.inTurn = append(ps.inTurn, ps.links[name])
 	}
 	ps.tellMachineLocked()
 }
@@ -63,7 +73,7 @@ func (ps *peers) followSessionsLocked(v *clustertypes.View) {
 func (ps *peers) tellMachineLocked() {
 	clear(ps.byID)
 	ps.unidentified = 0
-	for _, l := range ps.links {
+	for _, l := range ps.inTurn {
 		if l.process.ID == 0 {
 			ps.unidentified++
 			continue
@@ -166,6 +176,10 @@ func (ps *peers) noteEndedLocked(p ownership.Process) {
 		ps.exited[p.ID] = true
 	}
 }
+
+// noteRefusedLocked records that a member's address refuses connections. A firewall can do that too, so
+// it is no proof of an exit.
+func (ps *peers) noteRefusedLocked(id ownership.ID) { ps.dead[id] = true }
 
 // noteAliveLocked withdraws all evidence of a member's end.
 func (ps *peers) noteAliveLocked(id ownership.ID) {

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
@@ -66,7 +67,8 @@ func (p *probes) runIfDueLocked() {
 	}
 
 	p.scheduleLocked()
-	for id, m := range wanted {
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
+		m := wanted[id]
 		peer := p.sessions[id]
 		switch {
 		case m.Address == settings.Address, peer != nil && peer.Exited():
@@ -75,8 +77,7 @@ func (p *probes) runIfDueLocked() {
 		case peer == nil:
 			p.sessions[id] = settings.Connect(clustertypes.Member{ID: m.Name, Address: m.Address, Role: clustertypes.RoleOwner})
 		case clustertypes.Refuses(peer):
-			// A firewall can refuse connections too, so this is no proof of an exit.
-			p.peers.dead[id] = true
+			p.peers.noteRefusedLocked(id)
 		default:
 			p.peers.exchangeLocked(peer, p.peers.greeting(), probeInterval, func(a *answer) {
 				anotherAnswers := a != nil && a.Process.ID != 0 && a.Process.ID != id

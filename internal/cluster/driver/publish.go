@@ -56,7 +56,7 @@ func (d *Driver) reconfiguredLocked(r *routing) {
 	d.holdings.updateTrackingLocked(r)
 	d.peers.forgetUnknownLocked(r)
 	d.probes.scheduleLocked()
-	d.streams.forgetUnneededLocked(r)
+	d.streams.forgetUnneededLocked(r, func(id ownership.ID) bool { return d.peers.knowsLocked(r, id) })
 	d.noteTimeoutLocked()
 	clustertypes.Signal(d.chores)
 }

@@ -46,11 +46,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 			d.receiveForStreamLocked(&h, items, &a)
 		}
 
-		// A peer that sends messages has become active, and will now identify itself if it is greeted.
-		l := d.peers.links[from]
-		if l != nil && l.process.ID == 0 && !l.clone {
-			l.greetAt = 0
-		}
+		d.peers.noteMessageLocked(from)
 	})
 	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }

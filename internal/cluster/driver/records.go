@@ -3,7 +3,6 @@ package driver
 import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -22,7 +21,7 @@ func (rp *replicator) sendRecordsLocked() {
 			rp.handoffs.expediteLocked(s, ownership.Primary, m.Records[i].Partition)
 		}
 		rp.streams.enqueueLocked(s, (*recordsItem)(m))
-		s.callsUntil = rp.now() + timing.Deadline
+		s.handoff.noteDurableCall(rp.now())
 	}
 }
 

@@ -68,6 +68,7 @@ var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush tableflush.Flush) {
 	t := rp.holdings.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
+	var receivers []ownership.ID // in a fixed order, unlike the map
 	enqueue := func(id ownership.ID, b *changeBatch) {
 		if s := rp.streams.toReplicaLocked(r, scope, id); s != nil {
 			rp.streams.enqueueLocked(s, &b.changesItem) // which encodes it at once
@@ -82,7 +83,7 @@ func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush
 	// While the scope is apart, the changedApart table has nothing to apply edits to.
 	flush.TakesEdits = func(int) bool { return !r.Apart(scope) }
 	flush.Visit = func(p int, state []byte) {
-		t.lastChange[p]++
+		number := t.countChange(p)
 		rp.holdings.noteChangesLocked(r, scope, p, state)
 		if len(state) >= worthAPause && r.Apart(scope) {
 			rp.noteFlushed(len(state))
@@ -95,8 +96,9 @@ func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush
 				b.Scope = scope
 				b.Version = w.Version
 				batches[id] = b
+				receivers = append(receivers, id)
 			}
-			b.Changes = append(b.Changes, change{Partition: p, Term: w.Term, Number: t.lastChange[p], State: state})
+			b.Changes = append(b.Changes, change{Partition: p, Term: w.Term, Number: number, State: state})
 			b.bytes += len(state)
 			if b.bytes >= fullMessageBytes {
 				enqueue(id, b)
@@ -104,20 +106,12 @@ func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush
 		}
 	}
 
-	t.owned.Flush(rp.o.Clock.Now(), flush)
-	for id, b := range batches {
-		enqueue(id, b)
+	t.owned.Flush(rp.system.Now(), flush)
+	for _, id := range receivers {
+		if b := batches[id]; b != nil { // a full batch has left already
+			enqueue(id, b)
+		}
 	}
-}
-
-// toReplicaLocked returns the stream to a replica, or nil if that is broken in this epoch.
-func (ss *streamSet) toReplicaLocked(r *routing, scope ownership.Scope, id ownership.ID) *stream {
-	c := r.Config(scope)
-	s := ss.toLocked(c.Member(id).Process)
-	if s == nil || s.broken[scope] == c.Version {
-		return nil
-	}
-	return s
 }
 
 // changesPerPrefetch is how many changes a replica prefetches in one loop. Nearly every change
@@ -128,7 +122,7 @@ const changesPerPrefetch = 32
 func (rp *replicator) receiveChangesLocked(from ownership.Process, it *changesItem) {
 	r := rp.parent.authorityLocked()
 	t := rp.holdings.scopes[it.Scope]
-	now := rp.o.Clock.Now()
+	now := rp.system.Now()
 
 	// Ignore the changes if either node has been removed since they were sent.
 	write := ownership.Write{From: from, Scope: it.Scope, Version: it.Version}

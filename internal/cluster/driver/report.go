@@ -98,6 +98,12 @@ func (rep *reporter) reportEvictionsLocked(before, after *ownership.Config) {
 // reportAfter is how long partitions must have been at rest before their moves are logged.
 const reportAfter = 250 * time.Millisecond
 
+// noteHandoffLocked counts a partition that this node hands off.
+func (rep *reporter) noteHandoffLocked() { rep.handedOff++ }
+
+// noteReopenedLocked counts a partition that this node opens without a copy.
+func (rep *reporter) noteReopenedLocked() { rep.reopened++ }
+
 // hasMovesLocked reports whether reportMovesLocked has anything to log.
 func (rep *reporter) hasMovesLocked() bool { return rep.handedOff+rep.reopened > 0 }
 

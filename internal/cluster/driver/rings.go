@@ -50,7 +50,7 @@ func (rs *rings) placeWantedLocked() {
 			continue
 		}
 		rs.last = r
-		rs.parent.postLocked(placed(request, r))
+		rs.parent.postLocked(rs.placed(request, r))
 		if request.Scope == ownership.Primary {
 			rs.primary = r
 			rs.assign(r)
@@ -108,7 +108,7 @@ func (rs *rings) buildLaterLocked(request *ownership.Place) {
 
 // build returns the ring of the named members. On an error it logs that, and returns nil.
 func (rs *rings) build(names []string) *ring.Ring {
-	r, err := ring.Build(names)
+	r, err := rs.scale.BuildRing(names)
 	if err != nil {
 		rs.log.Error("cannot assign partitions to the members", "error", err)
 		return nil
@@ -117,8 +117,8 @@ func (rs *rings) build(names []string) *ring.Ring {
 }
 
 // placed returns the event that answers request with the ring r.
-func placed(request *ownership.Place, r *ring.Ring) ownership.Placed {
-	homes := make([]string, ring.Partitions)
+func (rs *rings) placed(request *ownership.Place, r *ring.Ring) ownership.Placed {
+	homes := make([]string, rs.scale.Partitions)
 	for p := range homes {
 		homes[p] = r.Members()[r.Owner(p)]
 	}

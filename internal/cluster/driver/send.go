@@ -1,8 +1,6 @@
 package driver
 
 import (
-	"runtime"
-
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -18,11 +16,7 @@ func (d *Driver) dispatchLocked(m ownership.Message) {
 	case m.Ordered():
 		d.dispatchOrderedLocked(&m)
 	case l != nil:
-		if _, isHeartbeat := m.Body.(ownership.Heartbeat); isHeartbeat {
-			l.heartbeats[m.Scope] = &ownershipItem{Message: m}
-		} else {
-			l.unsent = appendItem(l.unsent, &ownershipItem{Message: m})
-		}
+		l.addUnsent(&m)
 		if s := d.streams.outgoing[m.To.ID]; s != nil {
 			s.retry(d.now(), l, d.published.Load().Config(ownership.Primary).Lease)
 		}
@@ -36,7 +30,7 @@ func (d *Driver) sendLocked() {
 	d.publishIfStaleLocked()
 
 	active := d.activeLocked()
-	for _, l := range d.peers.links {
+	for _, l := range d.peers.inTurn {
 		switch {
 		case !active:
 			l.takeUnsent() // discards them
@@ -47,14 +41,13 @@ func (d *Driver) sendLocked() {
 		}
 	}
 
-	if d.confirmer.sendsLater {
-		d.confirmer.sendsLater = false
+	if d.confirmer.takeSendsLaterLocked() {
 		clustertypes.Signal(d.sendWanted)
 		return
 	}
-	for id, s := range d.streams.outgoing {
-		if l := d.peers.byID[id]; active && l != nil && l.process == s.to {
-			d.handoffs.enqueueBatchLocked(s, l, d.load)
+	for _, s := range d.streams.inTurn {
+		if l := d.peers.byID[s.to.ID]; active && l != nil && l.process == s.to {
+			d.handoffs.enqueueBatchLocked(s, l.roundTrip, d.load)
 			d.streams.pumpLocked(s, l)
 		}
 	}
@@ -64,21 +57,16 @@ func (d *Driver) sendLocked() {
 // calls that are ready to run can add theirs. Under load many calls then share a message, and without
 // load none waits.
 func (d *Driver) sendLoop() {
-	for {
-		select {
-		case <-d.ctx.Done():
-			return
-		case <-d.o.Ledger.Messages():
-		case <-d.sendWanted:
-		}
+	for running := true; running; {
+		d.system.Wait(d.sendWanted, clustertypes.Forever)
 
 		// Behind an application's own work a yield takes long, and few calls are waiting to add their items.
-		l := d.o.Meter.Load()
+		l := d.meter.Load()
 		busyWithOtherWork := l.Delay > 0 && l.Queue == load.Empty
 		if !busyWithOtherWork {
-			runtime.Gosched()
+			d.system.Yield()
 		}
-		d.update(func() {}) // every update queues the ledger's records, and sends what is queued
+		running = d.update(func() {}) // every update queues the ledger's records, and sends what is queued
 	}
 }
 
@@ -106,8 +94,7 @@ func (d *Driver) sendUnorderedLocked(l *link) {
 		return
 	}
 
-	l.unanswered++
-	d.peers.transmitLocked(l, message, within, func(*answer) { l.unanswered-- })
+	d.peers.postUnorderedLocked(l, message, within)
 }
 
 // dispatchOrderedLocked queues an ownership message on its stream, or defers it to a batch. If the
@@ -120,12 +107,12 @@ func (d *Driver) dispatchOrderedLocked(m *ownership.Message) {
 
 	switch m.Body.(type) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
-		s.deferred.push(m)
+		s.handoff.postpone(m)
 	case ownership.Ack:
 		d.disk.acknowledgeLocked(m)
 	case ownership.Transfer:
 		d.replicator.sendLastRecordsLocked() // the new owner must have every record before it decides a call
-		d.reporter.handedOff++
+		d.reporter.noteHandoffLocked()
 		d.handoffs.enqueueTransferLocked(s, m)
 	default:
 		d.streams.enqueueOwnershipLocked(s, m, nil)

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -44,9 +45,10 @@ type stream struct {
 	// paused is set after a failure, until the next heartbeat.
 	paused bool
 
-	handoff
-	// waiting are the calls that wait for this replica, by request number.
-	waiting map[uint64]*confirmation
+	// The handoffSender and the confirmer keep these. They end with the messages that they refer to.
+	handoff handoff
+	replies awaitedReplies
+
 	// By scope: the latest configuration that the stream has carried, and the one in
 	// which it broke.
 	carried, broken [2]ownership.Version
@@ -79,34 +81,44 @@ const (
 //
 // Invariants:
 //   - outgoing and inboxes are keyed by the ID of the process at the other end.
+//   - inTurn has each stream of outgoing once.
 type streamSet struct {
 	*env
-	peers *peers
 
 	outgoing map[ownership.ID]*stream
-	inboxes  map[ownership.ID]*inbox
+	// inTurn has the same streams, in the order in which they are served.
+	inTurn  []*stream
+	inboxes map[ownership.ID]*inbox
 	// opened counts the streams that this process has opened.
 	opened uint64
 }
 
-func newStreamSet(e *env, peers *peers) *streamSet {
+func newStreamSet(e *env) *streamSet {
 	return &streamSet{
 		env:      e,
-		peers:    peers,
 		outgoing: make(map[ownership.ID]*stream),
 		inboxes:  make(map[ownership.ID]*inbox),
 	}
 }
 
-// forgetUnneededLocked drops the streams and inboxes that the configurations no longer need.
-func (ss *streamSet) forgetUnneededLocked(r *routing) {
-	maps.DeleteFunc(ss.inboxes, func(id ownership.ID, _ *inbox) bool { return !ss.peers.knowsLocked(r, id) })
-	maps.DeleteFunc(ss.outgoing, func(_ ownership.ID, s *stream) bool {
-		needed := r.IsVoter() && r.Votes(s.to)
-		if !needed {
+// forgetUnneededLocked drops the streams and inboxes that the configurations no longer need. isKnown
+// reports whether a node is a member or has a link.
+func (ss *streamSet) forgetUnneededLocked(r *routing, isKnown func(ownership.ID) bool) {
+	maps.DeleteFunc(ss.inboxes, func(id ownership.ID, _ *inbox) bool { return !isKnown(id) })
+	for _, s := range ss.inTurn {
+		if !r.IsVoter() || !r.Votes(s.to) {
 			s.abandon()
+			delete(ss.outgoing, s.to.ID)
 		}
-		return !needed
+	}
+	ss.orderLocked()
+}
+
+// orderLocked replaces inTurn. The order begins after this node's own ID, so that the nodes do not all
+// serve the same peer first. A loop over the previous slice can go on.
+func (ss *streamSet) orderLocked() {
+	ss.inTurn = slices.SortedFunc(maps.Values(ss.outgoing), func(a, b *stream) int {
+		return cmp.Compare(a.to.ID-ss.self.ID, b.to.ID-ss.self.ID)
 	})
 }
 
@@ -125,17 +137,15 @@ func (ss *streamSet) toLocked(to ownership.Process) *stream {
 
 	// Its numbers are above those of all earlier streams, so the receiver skips to them.
 	ss.opened++
-	s = &stream{to: to, next: ss.opened << streamNumberShift, waiting: make(map[uint64]*confirmation)}
+	s = &stream{to: to, next: ss.opened << streamNumberShift}
 	ss.outgoing[to.ID] = s
+	ss.orderLocked()
 	return s
 }
 
 // abandon drops everything that is queued, and fails the calls that wait for this replica.
 func (s *stream) abandon() {
-	for _, c := range s.waiting {
-		c.answer(false)
-	}
-	clear(s.waiting)
+	s.replies.failAll()
 	s.queue = nil
 	s.bytes = 0
 	s.largest = 0
@@ -190,12 +200,11 @@ func (ss *streamSet) enqueueOwnershipLocked(s *stream, m *ownership.Message, att
 	ss.enqueueLocked(s, it)
 }
 
-// pollLocked breaks the streams that are full, and ends the rests that are over.
-func (ss *streamSet) pollLocked() {
-	for _, s := range ss.outgoing {
-		ss.breakIfFullLocked(s)
-		if s.resting() && ss.now() >= s.restUntil {
-			s.restUntil = 0
+// breakFullLocked breaks the streams that are full.
+func (ss *streamSet) breakFullLocked() {
+	for _, s := range ss.inTurn {
+		if s.bytes > maxQueuedBytes+s.largest {
+			ss.breakLocked(s)
 		}
 	}
 }
@@ -211,12 +220,8 @@ func (ss *streamSet) lagLocked() (lag time.Duration) {
 	return lag
 }
 
-// breakIfFullLocked gives up on a peer that cannot keep up. The next epoch starts afresh.
-func (ss *streamSet) breakIfFullLocked(s *stream) {
-	if s.bytes <= maxQueuedBytes+s.largest {
-		return
-	}
-
+// breakLocked gives up on a peer that cannot keep up. The next epoch starts afresh.
+func (ss *streamSet) breakLocked(s *stream) {
 	s.abandon()
 	for scope := range s.broken {
 		if c := ss.parent.authorityLocked().Config(ownership.Scope(scope)); c != nil {
@@ -227,4 +232,14 @@ func (ss *streamSet) breakIfFullLocked(s *stream) {
 	s.carried = [2]ownership.Version{}
 	ss.log.Warn("a replica cannot keep up; it will get new snapshots", "member", ss.parent.authorityLocked().name(s.to.ID))
 	ss.parent.postLocked(ownership.StreamBroken{Peer: s.to.ID})
+}
+
+// toReplicaLocked returns the stream to a replica, or nil if that is broken in this epoch.
+func (ss *streamSet) toReplicaLocked(r *routing, scope ownership.Scope, id ownership.ID) *stream {
+	c := r.Config(scope)
+	s := ss.toLocked(c.Member(id).Process)
+	if s == nil || s.broken[scope] == c.Version {
+		return nil
+	}
+	return s
 }

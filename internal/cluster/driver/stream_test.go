@@ -1,123 +1,144 @@
 package driver
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/limiter"
 )
 
-var errLost = errors.New("lost")
-
-// lossyPeer is an inbox behind a network that loses, repeats and reorders transport messages, and
-// loses answers. The fate of an attempt depends only on the seed and the transport message's number.
-type lossyPeer struct {
-	clustertest.Peer
-	seed       uint64
-	duplicates sync.WaitGroup
-
-	mu        sync.Mutex
+// lossyCarrier is an inbox behind a network that loses, repeats and reorders transport messages, and
+// loses answers. It works in steps of a millisecond.
+type lossyCarrier struct {
+	random    *rand.Rand
+	step      int
+	due       map[int][]func() // by step
 	inbox     inbox
-	attempts  map[uint64]uint64
 	delivered []uint64
 }
 
-func (p *lossyPeer) Send(message []byte, _ time.Duration) bool {
-	p.duplicates.Go(func() { _, _ = p.Post(context.Background(), time.Time{}, message) })
+// within schedules do for one of the next steps.
+func (c *lossyCarrier) within(steps int, do func()) {
+	at := c.step + 1 + c.random.IntN(steps)
+	c.due[at] = append(c.due[at], do)
+}
+
+func (c *lossyCarrier) advance() {
+	c.step++
+	for _, do := range c.due[c.step] {
+		do()
+	}
+	delete(c.due, c.step)
+}
+
+func (c *lossyCarrier) sendOneWay(message []byte) bool {
+	c.post(message, func(*answer) {})
 	return true
 }
 
-// next returns what the receiver would acknowledge.
-func (p *lossyPeer) next() uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.inbox.next
-}
-
-func (p *lossyPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte, error) {
-	var h header
-	items, _ := decodePrefix(message, h.code)
-	p.mu.Lock()
-	p.attempts[h.Number]++
-	fate := rand.New(rand.NewPCG(p.seed<<32|p.attempts[h.Number], h.Number))
-	p.mu.Unlock()
-	if fate.IntN(5) == 0 {
-		delay := time.Duration(fate.Int64N(int64(200 * time.Millisecond)))
-		p.duplicates.Go(func() {
-			time.Sleep(delay)
-			p.arrive(&h, items)
-		})
+func (c *lossyCarrier) post(message []byte, done func(*answer)) {
+	if c.random.IntN(5) == 0 {
+		c.within(200, func() { c.arrive(message) })
 	}
-	time.Sleep(time.Duration(fate.Int64N(int64(20 * time.Millisecond))))
-	if fate.IntN(5) == 0 {
-		return nil, errLost
-	}
-	a := answer{Accepted: p.arrive(&h, items)}
-	a.Delivered = p.next()
-	if fate.IntN(5) == 0 {
-		return nil, errLost
-	}
-	return encode(nil, a.code), nil
-}
-
-func (p *lossyPeer) arrive(h *header, items []byte) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.inbox.accept(h, items, func(items []byte) {
-		for it := range decodeItems(items) {
-			p.delivered = append(p.delivered, it.(*confirmItem).Number)
+	c.within(20, func() {
+		var a *answer
+		if c.random.IntN(5) != 0 {
+			a = c.arrive(message)
 		}
+		if c.random.IntN(5) == 0 {
+			a = nil
+		}
+		done(a)
 	})
 }
+
+func (c *lossyCarrier) arrive(message []byte) *answer {
+	var h header
+	items, _ := decodePrefix(message, h.code)
+	accepted := c.inbox.accept(&h, items, func(items []byte) {
+		for it := range decodeItems(items) {
+			c.delivered = append(c.delivered, it.(*confirmItem).Number)
+		}
+	})
+	return &answer{Accepted: accepted, Delivered: c.inbox.next}
+}
+
+func (*lossyCarrier) connectedFor() time.Duration { return time.Hour }
+
+func (*lossyCarrier) shortestRoundTrip() time.Duration { return 0 }
 
 func TestStreamDeliversOnceInOrder(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
-				d := New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 1}), Clock: clustertypes.NewClock()})
-				defer d.Close()
-				s := d.streams.toLocked(ownership.Process{ID: 2, Instance: 1})
-				l := &link{peer: peer}
-				var sent []uint64
-				for tick, done := uint64(0), false; !done; tick++ {
-					if tick > 100_000 {
-						t.Fatal("the stream makes no progress")
-					}
-					d.update(func() {
-						if tick < 500 {
-							d.streams.enqueueLocked(s, &confirmItem{Number: tick})
-							sent = append(sent, tick)
-						}
-						if tick%5 == 0 { // as heartbeats do
-							s.retry(d.now(), l, 300*time.Millisecond)
-						}
-						if tick%50 == 0 {
-							s.acknowledgeBefore(peer.next())
-						}
-						d.streams.pumpLocked(s, l)
-						done = tick >= 500 && len(s.queue) == 0
-					})
-					time.Sleep(time.Millisecond)
-				}
-				peer.duplicates.Wait()
-				if !slices.Equal(peer.delivered, sent) || s.bytes != 0 {
-					t.Errorf("%d bytes count as queued; delivered %v, want 0 to 499", s.bytes, peer.delivered)
-				}
-			})
+			synctest.Test(t, func(t *testing.T) { playLossyStream(t, seed) })
 		})
+	}
+}
+
+func playLossyStream(t *testing.T, seed uint64) {
+	t.Helper()
+	const items = 500
+	c := &lossyCarrier{random: rand.New(rand.NewPCG(seed, 0)), due: make(map[int][]func()), inbox: inbox{early: make(map[uint64][]byte)}}
+	streams := newStreamSet(newLoneParent(t, nil).env)
+	s := streams.toLocked(loneReplica)
+
+	var sent []uint64
+	for c.step < items || len(s.queue) > 0 || len(c.due) > 0 {
+		if c.step > 100_000 {
+			t.Fatal("the stream makes no progress")
+		}
+		if c.step < items {
+			streams.enqueueLocked(s, &confirmItem{Number: uint64(c.step)})
+			sent = append(sent, uint64(c.step))
+		}
+		if c.step%5 == 0 { // as heartbeats do
+			s.retry(streams.now(), c, 300*time.Millisecond)
+		}
+		if c.step%50 == 0 {
+			s.acknowledgeBefore(c.inbox.next)
+		}
+		streams.pumpLocked(s, c)
+		time.Sleep(time.Millisecond)
+		c.advance()
+	}
+	if !slices.Equal(c.delivered, sent) || s.bytes != 0 {
+		t.Errorf("%d bytes count as queued; delivered %v, want 0 to 499", s.bytes, c.delivered)
+	}
+}
+
+func TestAFullStreamBreaksForItsEpoch(t *testing.T) {
+	t.Parallel()
+	parent := newLoneParent(t, nil)
+	parent.become(t, ownership.Owner)
+	streams := newStreamSet(parent.env)
+	s := streams.toLocked(loneReplica)
+	waiting := newConfirmation(ownership.Write{})
+	waiting.missing = 1
+	s.replies.add(1, waiting)
+
+	piece := &pieceItem{Bytes: make([]byte, fullMessageBytes)}
+	for s.bytes <= maxQueuedBytes {
+		streams.breakFullLocked()
+		if len(parent.events) > 0 {
+			t.Fatal("the stream broke before it was full")
+		}
+		streams.enqueueLocked(s, piece)
+	}
+	streams.breakFullLocked()
+
+	if want := []ownership.Event{ownership.StreamBroken{Peer: loneReplica.ID}}; !slices.Equal(parent.events, want) {
+		t.Errorf("the machine was told %v, want %v", parent.events, want)
+	}
+	if s.bytes != 0 || streams.toReplicaLocked(parent.authorityLocked(), ownership.Primary, loneReplica.ID) != nil {
+		t.Errorf("the stream has kept %d bytes, or still takes changes", s.bytes)
+	}
+	if !waiting.ended() || waiting.err == nil {
+		t.Error("the call that waits for the replica has not failed")
 	}
 }
 

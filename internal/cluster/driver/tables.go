@@ -6,7 +6,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // tables are the counters of one scope. Only a partition that the node owns is open in
@@ -24,16 +23,28 @@ type tables struct {
 	// These are made when they are first needed. scratch is empty, except during a merge.
 	replicas, strays, scratch *limiter.Table
 	tracking                  bool // whether owned records its changes
-	partitions                [ring.Partitions]holding
+	partitions                []holding
 
 	// in says which table has each copy. It lags while a partition has a backlog. It is separate from
 	// holding so that it stays in the CPU cache: a replica reads it for every change.
-	in [ring.Partitions]location
+	in []location
 	// lastChange is the number of the last change that a copy has sent, or has applied without a gap.
 	// A new owner goes on from there.
-	lastChange [ring.Partitions]uint64
+	lastChange []uint64
 	// repairs has the replicas that wait for a full copy.
 	repairs map[int]repair
+}
+
+// newTables returns the tables of a scope that has no copies. replicas may be nil.
+func newTables(partitions int, owned, replicas *limiter.Table) *tables {
+	return &tables{
+		owned:      owned,
+		replicas:   replicas,
+		tracking:   true,
+		partitions: make([]holding, partitions),
+		in:         make([]location, partitions),
+		lastChange: make([]uint64, partitions),
+	}
 }
 
 // holding is what a node has of one partition.
@@ -59,13 +70,13 @@ const (
 // spare returns *table, and first creates it, with all partitions closed, if it is nil.
 func (t *tables) spare(table **limiter.Table) *limiter.Table {
 	if *table == nil {
-		*table = newClosedTable(t.owned.Options().MaxKeys)
+		*table = t.newClosedTable(t.owned.Options().MaxKeys)
 	}
 	return *table
 }
 
-func newClosedTable(maxKeys int) *limiter.Table {
-	return nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
+func (t *tables) newClosedTable(maxKeys int) *limiter.Table {
+	return nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: len(t.partitions), Closed: true})
 }
 
 // copyTable returns the table that has the copy of a partition. Without a copy, the
@@ -78,11 +89,11 @@ func (t *tables) copyTable(p int) *limiter.Table {
 }
 
 // ownedPerBatch returns how many of the partitions in owned have about batchCounters counters.
-func (t *tables) ownedPerBatch() int {
+func (t *tables) ownedPerBatch(batchCounters int) int {
 	counters := t.owned.Len()
 	partitions := 0
 	if counters <= batchCounters {
-		return ring.Partitions
+		return len(t.partitions)
 	}
 	for p := range t.partitions {
 		if t.in[p] == inOwned {
@@ -113,7 +124,7 @@ func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int
 		t.partitions[s.Partition].stray = &stored.Strays[i]
 	}
 	for _, p := range remains {
-		exists := p >= 0 && p < ring.Partitions
+		exists := p >= 0 && p < len(t.partitions)
 		if exists && t.partitions[p].stray == nil && t.in[p] == nowhere {
 			t.partitions[p].stray = &ownership.Stray{Partition: p, Foreign: true}
 		}
@@ -198,7 +209,7 @@ func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 
 	// Deposit opens a partition, and checks would then use it too early. So merge in a scratch table.
 	if t.scratch == nil {
-		t.scratch = newClosedTable(1) // Deposit ignores the bound on keys
+		t.scratch = t.newClosedTable(1) // Deposit ignores the bound on keys
 	}
 	scratch := t.scratch
 	_ = scratch.Deposit(now, p, t.withdraw(now, p))
@@ -208,7 +219,7 @@ func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
 }
 
 // hasReplicas reports whether any partition is in t.replicas.
-func (t *tables) hasReplicas() bool { return slices.Contains(t.in[:], inReplicas) }
+func (t *tables) hasReplicas() bool { return slices.Contains(t.in, inReplicas) }
 
 // hasStrays reports whether any partition is in t.strays.
 func (t *tables) hasStrays() bool {

@@ -25,6 +25,8 @@ type turbulence struct {
 	leased atomic.Bool
 }
 
+func (t *turbulence) setWait(wait time.Duration) { t.wait.Store(int64(wait)) }
+
 // note compares a new authority with the previous one, which may be nil.
 func (t *turbulence) note(now ownership.Time, previous, next *routing) {
 	leased := next.HasLease(ownership.Primary, now)
@@ -48,7 +50,7 @@ func (t *turbulence) recentlyChanged() bool {
 // isRecent reports whether at is within turbulence.wait plus the load's slack.
 func (t *turbulence) isRecent(at ownership.Time) bool {
 	wait := time.Duration(t.wait.Load())
-	return t.now()-at < wait+t.o.Meter.Load().Slack()
+	return t.now()-at < wait+t.meter.Load().Slack()
 }
 
 // awaitsCounts reports whether a call should try again, although the owner of a partition with a gap
@@ -67,7 +69,7 @@ func (t *turbulence) shouldRetry(r *routing, call *limiter.Call) bool {
 	}
 
 	// Busy nodes can lack an ownership lease for as long as their load lasts, although a quorum of them is alive.
-	slack := t.o.Meter.Refresh().Slack()
+	slack := t.meter.Refresh().Slack()
 	onlySlow := slack > 0 && r.AwaitsLease(t.now())
 	if onlySlow || t.recentlyChanged() {
 		return true

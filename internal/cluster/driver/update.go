@@ -65,7 +65,7 @@ func (d *Driver) noteLoadLocked() {
 	if d.machine == nil {
 		return
 	}
-	if current := d.o.Meter.Refresh(); current != d.load {
+	if current := d.meter.Refresh(); current != d.load {
 		d.load = current
 		d.postLocked(ownership.Load{Delay: current.Delay, PeerDelay: current.PeerDelay, ShortOfCPU: current.ShortOfCPU()})
 	}
@@ -76,7 +76,8 @@ func (d *Driver) collectEventsLocked() {
 	d.escrow.checkReconciledLocked()
 	d.probes.runIfDueLocked()
 	d.exits.checkLocked()
-	d.streams.pollLocked()
+	d.streams.breakFullLocked()
+	d.handoffs.endRestsLocked()
 }
 
 // advanceLocked steps the machine until it has nothing left to do, and publishes the result.
@@ -131,6 +132,10 @@ func (d *Driver) runLocked() {
 // they leave after the new authority is published.
 func (d *Driver) stepLocked(in input) error {
 	out := d.machine.Step(d.now(), in.event)
+	if s := d.o.Simulation; s != nil {
+		s.Observe(out)
+	}
+
 	d.stale = true
 	d.wake = out.Wake
 	for _, op := range out.Ops {
@@ -175,17 +180,13 @@ func (d *Driver) setTimerLocked() {
 	if d.probes.next != 0 {
 		wake = min(wake, d.probes.next)
 	}
-	for _, s := range d.streams.outgoing {
-		if s.resting() {
-			wake = min(wake, s.restUntil)
-		}
-	}
+	wake = min(wake, d.handoffs.nextRestEndLocked())
 
 	// If the time has passed, the timer may have fired already, and must be set again.
 	if wake != d.timerAt || wake <= now {
 		d.timerAt = wake
 		d.timer.Reset(wake - now)
-		d.o.Meter.Expect(wake - now)
+		d.meter.Expect(wake - now)
 	}
 }
 
@@ -204,7 +205,7 @@ func (d *Driver) timerFired() {
 // tickLocked wakes the machine. It also tells it how many partitions to hand off at a time, which depends
 // on how many counters they have now.
 func (d *Driver) tickLocked() {
-	if n := d.holdings.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
+	if n := d.holdings.scopes[ownership.Primary].ownedPerBatch(d.scale.BatchCounters); n != d.maxTransfers {
 		d.maxTransfers = n
 		d.postLocked(ownership.MaxTransfers(n))
 	}

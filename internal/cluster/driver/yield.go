@@ -106,7 +106,7 @@ func (d *Driver) replaceMachineLocked() {
 	d.events = nil
 	d.clockSync.syncClient()
 
-	d.self.ID = newMemberID()
+	d.self.ID = d.newMemberID()
 	d.machine = d.machine.Anew(d.now(), d.self.ID)
 	d.peers.forgetAllLocked()
 	d.postLocked(ownership.Tick{})
