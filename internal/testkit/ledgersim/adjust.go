@@ -103,7 +103,7 @@ func (n *node) adjust(c *customer, a *adjustment) {
 // sendAdjustment calls answered with the allowance's result, if the call succeeds.
 func (n *node) sendAdjustment(a *adjustment, change *durable.Adjustment, answered func(*limiter.Result)) {
 	o := &operation{attempt: n.newAttempt(), key: a.key}
-	o.call = a.key.call(limiter.Adjust, 0, durable.Stamp{Ticket: n.takeTicket(a.key.subject), CheckedAt: n.now().Wall, Adjustment: change})
+	o.call = a.key.call(limiter.Adjust, 0, durable.Stamp{Ticket: n.takeTicket(a.key.subject), CheckedAt: n.Now().Wall, Adjustment: change})
 	o.call.ID = a.id
 	a.latest = o
 	n.route(&o.exchange, func() {

@@ -23,7 +23,7 @@ func (n *node) soleOwner(p int) *node {
 	if d.Mode != ownership.Full || d.Incomplete {
 		return nil
 	}
-	owner.update(func() { owner.catchUp(p) })
+	owner.update(func() { owner.inspector.CatchUp(p) })
 	return owner
 }
 
@@ -37,7 +37,7 @@ func (b *business) backUp(n *node, p int) {
 		return
 	}
 	owner.update(func() {
-		entries, err := owner.ledger.Export(owner.now(), p)
+		entries, err := owner.ledger.Export(owner.Now(), p)
 		if err != nil {
 			b.failf("%s cannot export p%d: %w", owner.Name, p, err)
 		}
@@ -48,11 +48,7 @@ func (b *business) backUp(n *node, p int) {
 				b.backups = append(b.backups, backup{p, entries})
 			}
 		}
-		if stored, err := owner.ledger.NoteBackup(owner.now(), p); stored != nil {
-			owner.awaitRecord(stored, save)
-		} else {
-			save(err)
-		}
+		owner.commit(func() (*ledger.Pending, error) { return owner.ledger.NoteBackup(owner.Now(), p) }, save)
 	})
 }
 
@@ -68,17 +64,19 @@ func (b *business) restore(n *node) {
 		return
 	}
 	hasFallen := slices.ContainsFunc(saved.entries, func(e ledger.Entry) bool {
-		isOpen := e.Key.Algorithm.Windowed() && e.End > owner.now().Wall
-		return isOpen && owner.ledger.Estimate(owner.now(), e.Key).Used < e.Units
+		isOpen := e.Key.Algorithm.Windowed() && e.End > owner.Now().Wall
+		return isOpen && owner.ledger.Estimate(owner.Now(), e.Key).Used < e.Units
 	})
 	owner.update(func() {
 		b.tracef("%s p%d restores backup %d", owner.Name, saved.partition, number)
-		stored, err := owner.ledger.Restore(owner.now(), saved.partition, saved.entries, true, make([]bool, len(saved.entries)))
-		if err != nil {
-			b.failf("%s cannot restore p%d: %w", owner.Name, saved.partition, err)
-			return
+		restore := func() (*ledger.Pending, error) {
+			stored, err := owner.ledger.Restore(owner.Now(), saved.partition, saved.entries, true, make([]bool, len(saved.entries)))
+			if err != nil {
+				b.failf("%s cannot restore p%d: %w", owner.Name, saved.partition, err)
+			}
+			return stored, err
 		}
-		owner.awaitRecord(stored, func(err error) {
+		owner.commit(restore, func(err error) {
 			switch {
 			case err != nil:
 			case hasFallen:

@@ -170,7 +170,7 @@ func (w *world) newPurchase() *purchase {
 
 func (n *node) reset(k *key) {
 	o := &operation{attempt: n.newAttempt(), key: k}
-	o.call = k.call(limiter.Reset, 0, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: n.now().Wall})
+	o.call = k.call(limiter.Reset, 0, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: n.Now().Wall})
 	n.w.resets = append(n.w.resets, o)
 	n.route(&o.exchange, func() {
 		if o.err == nil {

@@ -39,7 +39,7 @@ type part struct {
 }
 
 func (n *node) check(p *purchase) {
-	now := n.now().Wall
+	now := n.Now().Wall
 	c := &check{attempt: n.newAttempt()}
 	p.checks = append(p.checks, c)
 	switch {
@@ -162,7 +162,7 @@ func (c *check) useShare(p *part) {
 		c.void(p)
 	}
 	p.results = make([]limiter.Result, len(p.call.Charges))
-	p.claim, p.err = n.share.Check(n.now(), share.Check{Call: &p.call, Nodes: len(n.config().Members)}, p.results)
+	p.claim, p.err = n.share.Check(n.Now(), share.Check{Call: &p.call, Nodes: len(n.config().Members)}, p.results)
 	n.traceCall("shares", &p.call, p.results, p.err)
 	if p.claim == nil {
 		c.refused = true
@@ -194,7 +194,7 @@ func (c *check) keep() {
 	for _, p := range c.parts {
 		if p.claim != nil {
 			p.setIntent(in)
-			c.node.share.Keep(c.node.now(), p.claim, &p.call)
+			c.node.share.Keep(c.node.Now(), p.claim, &p.call)
 		}
 	}
 	c.node.syncShare(func(err error) {

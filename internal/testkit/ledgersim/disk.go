@@ -3,10 +3,8 @@ package ledgersim
 import (
 	"errors"
 	"maps"
-	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
 var errDiskFull = errors.New("the disk is full")
@@ -14,8 +12,9 @@ var errDiskFull = errors.New("the disk is full")
 // disk is what outlives a process. Its three parts are written independently.
 type disk struct {
 	entries map[ledger.Key]ledger.Value
-	member  memberRecord
-	share   map[string][]byte
+	// member has the parts of the driver's member record.
+	member map[string][]byte
+	share  map[string][]byte
 
 	// highest has the most Units ever stored under each tag. For a slot, that is its latest ticket.
 	highest map[uint64]int64
@@ -23,78 +22,25 @@ type disk struct {
 	full, damaged bool
 }
 
+func newDisk() disk {
+	return disk{
+		entries: make(map[ledger.Key]ledger.Value), member: make(map[string][]byte), share: make(map[string][]byte),
+		highest: make(map[uint64]int64),
+	}
+}
+
 func (d *disk) clone() *disk {
 	c := *d
 	c.entries = maps.Clone(d.entries)
+	c.member = maps.Clone(d.member)
 	c.share = maps.Clone(d.share)
 	c.full = false
 	return &c
 }
 
-type memberRecord struct {
-	ownership.Disk
-	strays []ownership.Stray
-}
-
-// storage is a process's state for its disk.
+// storage counts the writes that a process has in progress, before and after they take effect.
 type storage struct {
-	state   ownership.State
-	unsaved pendingSave
-	// dirty is set if the member record has changed since the latest save began.
-	dirty, saving, committing bool
-	// uncommitted and unreported count the writes in progress, before and after they take effect.
 	uncommitted, unreported int
-	// failing is set if the latest write has failed, and badRounds counts the chores since then.
-	failing   bool
-	badRounds int
-	diskState ownership.DiskState
-}
-
-// pendingSave is what waits for the next save of the member record.
-type pendingSave struct {
-	acks    []*ownership.Message
-	dropped []int
-}
-
-func (n *node) load() {
-	for key, value := range n.disk.entries {
-		n.ledger.Load(ledger.Entry{Key: key, Value: value})
-	}
-	stored := n.disk.member
-	stored.Copies = slices.Clone(stored.Copies)
-	for _, c := range stored.Copies {
-		c.Role = ownership.Replica
-		n.holdings[c.Partition].copy = c
-	}
-	for _, s := range stored.strays {
-		n.holdings[s.Partition].stray = &s
-	}
-	for _, p := range n.ledger.Loaded(n.now(), n.disk.damaged) {
-		if h := &n.holdings[p]; h.stray == nil && h.copy.Role == ownership.None {
-			h.stray = &ownership.Stray{Partition: p, Foreign: true}
-		}
-	}
-	for i, c := range stored.Copies {
-		stored.Copies[i].Records = n.ledger.Records(c.Partition)
-	}
-	strays := n.memberRecord().strays
-	for _, s := range strays {
-		n.holdings[s.Partition].hasStray = true
-	}
-	n.state = stored.State
-	n.state.Serial = 0
-
-	options := ownership.Options{Self: n.Identity, Partitions: partitions, Timing: n.w.timing, Strays: strays}
-	if !n.Diskless() {
-		options.Disk = &stored.Disk
-	}
-	var err error
-	n.machine, err = ownership.New(n.clock(), options)
-	if err != nil {
-		panic(err)
-	}
-	n.authority = n.machine.Authority()
-	n.w.after(0, n, n.noteQuotas)
 }
 
 // write changes the disk whole or not at all. A crash can come before the change, or between it and done.
@@ -113,138 +59,61 @@ func (n *node) write(change func(), done func(error)) {
 		n.unreported++
 		n.within(n.w.diskLatency, func() {
 			n.unreported--
-			n.failing = err != nil
 			done(err)
 		})
 	})
 }
 
-// commit writes the ledger's next batch, if it is due.
-func (n *node) commit() {
-	if n.committing || !n.ledger.WantsWrite() {
-		return
+// replaceParts stores the parts that are not nil, and deletes the others.
+func replaceParts(stored, parts map[string][]byte) {
+	for name, part := range parts {
+		if part == nil {
+			delete(stored, name)
+		} else {
+			stored[name] = part
+		}
 	}
-	batch := n.ledger.TakeBatch()
-	n.committing = true
-	written := func(err error) {
-		n.committing = false
-		n.ledger.Written(n.now(), err)
+}
+
+// store is the [ledger.Store] of a process.
+type store struct{ n *node }
+
+func (s store) Load(visit func(ledger.Entry)) (damaged bool, err error) {
+	for key, value := range s.n.disk.entries {
+		visit(ledger.Entry{Key: key, Value: value})
 	}
-	if len(batch) == 0 {
-		n.w.after(0, n, func() { written(nil) })
-		return
-	}
-	n.write(func() {
-		n.disk.damaged = false
-		for key, value := range batch {
+	return s.n.disk.damaged, nil
+}
+
+func (s store) Write(entries map[ledger.Key]ledger.Value) error {
+	d := &s.n.disk
+	return s.writeAndWait(func() {
+		d.damaged = false
+		for key, value := range entries {
 			if value.Exists() {
-				n.disk.entries[key] = value
-				n.disk.highest[key.Tag] = max(n.disk.highest[key.Tag], value.Units)
+				d.entries[key] = value
+				d.highest[key.Tag] = max(d.highest[key.Tag], value.Units)
 			} else {
-				delete(n.disk.entries, key)
+				delete(d.entries, key)
 			}
 		}
-	}, written)
-}
-
-func (n *node) memberRecord() (r memberRecord) {
-	r.State = n.state
-	for p := range n.holdings {
-		h := &n.holdings[p]
-		if h.copy.Role != ownership.None {
-			r.Copies = append(r.Copies, h.copy)
-		}
-		if h.stray != nil {
-			r.strays = append(r.strays, *h.stray)
-		}
-	}
-	return r
-}
-
-func (n *node) dropHeader(p int) {
-	n.holdings[p].dropping++
-	n.unsaved.dropped = append(n.unsaved.dropped, p)
-}
-
-func (n *node) saveSoon() {
-	n.dirty = true
-	if !n.saving {
-		n.saving = true
-		n.w.after(0, n, n.save)
-	}
-}
-
-// save writes the member record, after the books that its headers describe.
-func (n *node) save() {
-	record := n.memberRecord()
-	pending := n.unsaved
-	n.unsaved = pendingSave{}
-	n.dirty = false
-	done := func(err error) {
-		if err == nil {
-			n.saved(pending, record.State.Serial)
-			return
-		}
-		n.unsaved.acks = slices.Concat(pending.acks, n.unsaved.acks)
-		n.unsaved.dropped = append(n.unsaved.dropped, pending.dropped...)
-		n.w.after(choreInterval, n, n.save)
-	}
-	n.when(n.ledger.Sync(), func(err error) {
-		if err != nil {
-			done(err)
-			return
-		}
-		n.write(func() { n.disk.member = record }, done)
 	})
 }
 
-func (n *node) saved(pending pendingSave, serial uint64) {
-	n.saving = false
-	if n.dirty {
-		n.saveSoon()
-	}
-	for _, ack := range pending.acks {
-		if s := n.streamTo(ack.To); s != nil {
-			s.sendLater(ack)
-		}
-	}
-	for _, p := range pending.dropped {
-		h := &n.holdings[p]
-		h.dropping--
-		n.later(p, func() {
-			if h.stray == nil && !h.hasStray && h.dropping == 0 {
-				n.ledger.Release(p, h.copy.Role != ownership.None)
-			}
-		})
-	}
-	n.step(ownership.Saved{Serial: serial}, nil)
+func (store) TimedOut() {}
+
+func (s store) LoadState(string) (map[string][]byte, error) { return maps.Clone(s.n.disk.member), nil }
+
+func (s store) SaveState(_ string, parts map[string][]byte) error {
+	return s.writeAndWait(func() { replaceParts(s.n.disk.member, parts) })
 }
 
-// stop ends a process that has left, once it has saved that.
-func (n *node) stop() {
-	if !n.saving || n.failing {
-		n.w.count("departure")
-		n.kill()
-	}
-}
-
-// watchDisk tells the ownership machine whether the disk works. It has less patience than the driver.
-func (n *node) watchDisk() {
-	const roundsToBreak = 3
-	state := ownership.DiskWorks
-	if n.failing {
-		n.badRounds++
-		state = ownership.DiskSuspect
-		n.saveSoon()
-	} else {
-		n.badRounds = 0
-	}
-	if n.badRounds >= roundsToBreak {
-		state = ownership.DiskBroken
-		n.w.count("round with a broken disk")
-	}
-	if state != n.diskState {
-		n.diskState = state
-		n.step(state, nil)
-	}
+func (s store) writeAndWait(change func()) (err error) {
+	ended := false
+	s.n.write(change, func(outcome error) {
+		err = outcome
+		ended = true
+	})
+	s.n.block(func() bool { return ended })
+	return err
 }

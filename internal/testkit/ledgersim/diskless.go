@@ -28,7 +28,7 @@ func Mixed(seed uint64, tracer io.Writer) Report {
 
 // instanceFaults lists what can happen to a running host without a disk.
 var instanceFaults = []func(*host){
-	(*host).stall, (*host).isolate, (*host).splitNetwork, (*host).breakStream, (*host).holdStream,
+	(*host).stall, (*host).isolate, (*host).splitNetwork, (*host).breakConnection, (*host).breakStream, (*host).holdStream,
 	(*host).crash, (*host).crashWithOthers, (*host).leave, (*host).isolateCopies,
 }
 
@@ -68,13 +68,6 @@ func (w *world) addQuotas() {
 
 func (n *node) noteQuotas() {
 	if !n.w.beforeQuotas && !n.Diskless() {
-		n.step(ownership.KeepsDurable(true), nil)
+		n.driver.SetDurableLimits(true)
 	}
-}
-
-// yield ends the member. The process would go on as a client.
-func (n *node) yield() {
-	n.w.count("yield")
-	n.kill()
-	n.refuses = true
 }

@@ -1,13 +1,14 @@
-// Package ledgersim runs the ledger of a whole cluster in one goroutine, on simulated clocks, disks and
-// links. A seed determines a run completely.
+// Package ledgersim runs the drivers and ledgers of a whole cluster on simulated clocks, disks and
+// links. Only one goroutine runs at a time, so a seed determines a run completely.
 //
-// Each node has the product's ownership machine, ledger, share and counter table. Books, records and
-// shares pass through their real encodings. The driver (node.go, stream.go, disk.go) and the router
-// (router.go, check.go, share.go) are models.
+// Each node (node.go) is the product's driver, with its streams, replication and disk, and the product's
+// ledger, share and counter tables. The simulator supplies their time and goroutines (system.go), their
+// sessions (network.go) and their store (disk.go). The membership (gossip.go) and the router (router.go,
+// check.go, share.go) are models. The clocks are not synchronized, and no limit is conserved.
 //
 // Callers (callers.go) make checks, settlements and resets during faults (faults.go). Then the faults
 // end, the callers repeat their open calls, and package audit compares what they saw with the
-// usage that the owners report (judge.go).
+// usage that the owners report (judge.go). Ordinary counters must have reached their replicas (ordinary.go).
 //
 // [Invoices] has the same faults, but its callers are customers (customer.go) whose plans change (plan.go),
 // and an operator who adjusts (adjust.go) and restores (backup.go). A job bills the final rows (billing.go),
@@ -16,8 +17,8 @@
 // [Mistakes] adds one mistake of an operator (mistakes.go) to the faults of [Random].
 // [Mixed] adds members without a disk (diskless.go).
 //
-//	go test ./internal/testkit/ledgersim -run TestMistakes -seeds 20000 -v
-//	go test ./internal/testkit/ledgersim -run TestInvoices -seeds 50000 -v
-//	go test ./internal/testkit/ledgersim -run TestRandom -seeds 100000 -v
+//	go test ./internal/testkit/ledgersim -run TestMistakes -seeds 5000 -v
+//	go test ./internal/testkit/ledgersim -run TestInvoices -seeds 10000 -v
+//	go test ./internal/testkit/ledgersim -run TestRandom -seeds 20000 -v
 //	go test ./internal/testkit/ledgersim -run TestRandom -seed 42 -seeds 1 -args -trace
 package ledgersim

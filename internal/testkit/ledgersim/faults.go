@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
@@ -14,7 +15,7 @@ const maxHosts = 5
 
 // faults lists what can happen to a running host.
 var faults = []func(*host){
-	(*host).stall, (*host).isolate, (*host).splitNetwork, (*host).breakStream, (*host).holdStream,
+	(*host).stall, (*host).isolate, (*host).splitNetwork, (*host).breakConnection, (*host).breakStream, (*host).holdStream,
 	(*host).crash, (*host).crashWithOthers, (*host).crashAll, (*host).addPeer, (*host).leave, (*host).evict,
 	(*host).fillDisk, (*host).loseDisk, (*host).damageDisk, (*host).isolateCopies, (*host).closePartitions,
 }
@@ -48,6 +49,7 @@ func (h *host) stall() {
 func (h *host) moveTo(side int) {
 	h.w.tracef("%s is on side %d", h.Name, side)
 	h.side = side
+	h.movedAt = h.w.now
 	h.w.gossip()
 }
 
@@ -68,33 +70,44 @@ func (h *host) splitNetwork() {
 func (h *host) isolateCopies() {
 	p := h.w.rand.IntN(partitions)
 	for _, other := range h.w.running() {
-		if other.node.holdings[p].copy.Role != ownership.None {
+		if other.node.inspector.Holding(p).Copy.Role != ownership.None {
 			other.isolate()
 		}
 	}
 }
 
-// anyStream returns one of the host's streams, or nil.
-func (h *host) anyStream() *stream { return h.node.streams[pick(h.w, h.w.running()).node] }
+// anySession returns one of the host's sessions, or nil.
+func (h *host) anySession() *session { return h.node.sessions[pick(h.w, h.w.running()).Name] }
+
+// breakConnection loses messages in flight, again and again.
+func (h *host) breakConnection() {
+	const times = 8
+	s := h.anySession()
+	if s == nil {
+		return
+	}
+	h.note("broken connection")
+	for range times {
+		h.w.after(h.w.upTo(300*time.Millisecond), nil, func() { s.brokeAt = h.w.now })
+	}
+}
 
 func (h *host) breakStream() {
 	n := h.node
-	if s := h.anyStream(); s != nil {
-		n.update(func() {
+	other := pick(h.w, h.w.running())
+	n.update(func() {
+		if n.inspector.BreakStream(other.ID) {
 			h.note("broken stream")
-			s.underway = nil
-			s.deferred = nil
-			s.broken = n.config().Version
-			n.step(ownership.StreamBroken{Peer: s.to.ID}, nil)
-		})
-	}
+		}
+	})
 }
 
 // holdStream delays records and books, while heartbeats still pass.
 func (h *host) holdStream() {
-	if s := h.anyStream(); s != nil {
+	if s := h.anySession(); s != nil {
 		h.note("slow stream")
 		s.heldUntil = h.w.now + h.w.upTo(time.Second)
+		h.w.quietAt = max(h.w.quietAt, s.heldUntil)
 	}
 }
 
@@ -106,11 +119,7 @@ func (h *host) closePartitions() {
 	h.holdStream()
 	n := h.node
 	for range times {
-		p := h.w.rand.IntN(partitions)
-		n.within(time.Second, func() {
-			n.table.Close(p)
-			n.later(p, func() {}) // the end of the backlog opens it again
-		})
+		n.within(time.Second, n.inspector.ClosePartitions)
 	}
 	h.w.quietAt = max(h.w.quietAt, h.w.now+time.Second)
 }
@@ -150,15 +159,17 @@ func (h *host) leave() {
 		return
 	}
 	h.note("leave")
-	n.update(func() { n.step(ownership.Leave{}, nil) })
-	h.w.soon(func() { n.update(func() { n.step(ownership.Resign{}, nil) }) })
+	n.toldToLeave = true
+	n.update(func() { n.inspector.Post(ownership.Leave{}) })
+	h.w.soon(func() { n.update(func() { n.inspector.Post(ownership.Resign{}) }) })
 }
 
 // stays reports whether the host is an active member that has no plans to go.
 func (h *host) stays() bool {
 	m := h.w.latest.Member(h.ID)
 	active := m != nil && m.Status == ownership.Active
-	return active && h.node != nil && !h.Diskless() && !h.expendable && h.node.authority.Departure() == ownership.Staying
+	staying := h.node != nil && !h.node.toldToLeave && h.node.authority.Departure() == ownership.Staying
+	return active && staying && !h.Diskless() && !h.expendable
 }
 
 // hasStoredCopy reports whether the headers promise that the host's disk has all confirmed records of a partition.
@@ -168,8 +179,8 @@ func (h *host) hasStoredCopy(p int) bool {
 		span := ownership.Span{Chain: latest.Chain, Since: latest.Member(h.ID).Since}
 		return c.Partition == p && c.Gap != ownership.AllLost && c.Span == span
 	}
-	keepsIt := h.stays() && !h.node.holdings[p].dismissed
-	return keepsIt && current(h.node.holdings[p].copy) && slices.ContainsFunc(h.disk.member.Copies, current)
+	keepsIt := h.stays() && !h.node.dismissed[p]
+	return keepsIt && current(h.node.inspector.Holding(p).Copy) && slices.ContainsFunc(driver.ReadMemberRecord(h.disk.member).Copies, current)
 }
 
 // giveUp marks the host as expendable, provided that other members have every partition.
@@ -192,7 +203,7 @@ func (h *host) evict() {
 	w.after(wait, nil, func() {
 		if h.giveUp() {
 			h.note("eviction")
-			w.atAnyNode(func(n *node) { n.step(ownership.Evict{Name: h.Name}, nil) })
+			w.atAnyNode(func(n *node) { n.inspector.Post(ownership.Evict{Name: h.Name}) })
 		}
 		w.soon(func() { h.moveTo(0) })
 	})
@@ -239,5 +250,8 @@ func (h *host) damageDisk() {
 	maps.DeleteFunc(h.disk.entries, func(key ledger.Key, _ ledger.Value) bool {
 		return (key.Subject.Hi+key.Subject.Lo+key.Tag+uint64(key.Algorithm))*salt>>62 == 0
 	})
-	h.replace().disk = disk{entries: h.disk.entries, share: h.disk.share, highest: h.disk.highest, damaged: true}
+	rest := h.disk.clone()
+	clear(rest.member)
+	rest.damaged = true
+	h.replace().disk = *rest
 }

@@ -17,8 +17,11 @@ type host struct {
 	// refuses says whether peers can tell that the process has ended.
 	refuses bool
 	endedAt time.Duration
-	// side is the host's part of a split network.
-	side int
+	// side is the host's part of a split network, and movedAt when it last changed.
+	side    int
+	movedAt time.Duration
+	// clockOffset sets the monotonic clocks of the host apart from those of others.
+	clockOffset time.Duration
 	// lost is set once the member cannot return, and expendable once its copies may be given up.
 	lost, expendable bool
 	// unmounted is set while the disk is missing, and unready while callers do not use the host.
@@ -28,8 +31,7 @@ type host struct {
 }
 
 func (w *world) addHost(name string) *host {
-	h := &host{w: w, disk: disk{entries: make(map[ledger.Key]ledger.Value), share: make(map[string][]byte)}}
-	h.disk.highest = make(map[uint64]int64)
+	h := &host{w: w, disk: newDisk(), clockOffset: w.upTo(time.Hour)}
 	w.hosts = append(w.hosts, h)
 	h.ID = ownership.ID(len(w.hosts))
 	h.Name = name
@@ -54,9 +56,6 @@ func (h *host) start() {
 		return
 	}
 	h.w.tracef("%s starts as member %d", h.Name, h.ID)
-	if !h.Diskless() {
-		h.Instance++
-	}
 	h.refuses = false
 	h.node = newNode(h)
 	h.w.gossip()
@@ -70,30 +69,14 @@ func (h *host) kill() {
 	if h.node.uncommitted > 0 {
 		h.w.count("crash before a commit")
 	}
+	hasYielded := h.node.exits && !h.node.closing
+	if !hasYielded && h.node.authority.Departure() != ownership.Departed {
+		h.w.hadFailover = true
+	}
+	h.node.killTasks()
 	h.node = nil
 	h.lost = h.lost || h.Diskless()
 	h.refuses = !h.w.oneIn(4)
 	h.endedAt = h.w.now
 	h.w.gossip()
-}
-
-// gossip tells every process, a moment later, which others run and which are known to be dead.
-func (w *world) gossip() {
-	for _, h := range w.running() {
-		n := h.node
-		n.within(w.latency, func() {
-			var peers ownership.Peers
-			for _, other := range w.hosts {
-				if other.node != nil {
-					peers.Live = append(peers.Live, other.ID)
-				} else if other.refuses && other.side == h.side {
-					peers.Dead = append(peers.Dead, other.ID)
-					if other.Diskless() && n.startedAt < other.endedAt {
-						peers.Exited = append(peers.Exited, other.ID)
-					}
-				}
-			}
-			n.step(peers, nil)
-		})
-	}
 }

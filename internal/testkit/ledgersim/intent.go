@@ -13,15 +13,15 @@ import (
 // newIntent returns an intent that is often due while its node still works on the request.
 func (n *node) newIntent(calls []*limiter.Call) durable.Intent {
 	in := intent.New(calls, 0)
-	in.DueAt = n.now().Wall + int64(n.w.upTo(4*time.Second))
+	in.DueAt = n.Now().Wall + int64(n.w.upTo(4*time.Second))
 	return in
 }
 
 // completeIntents is a model of [intent.Source].
 func (n *node) completeIntents() {
-	for _, due := range n.ledger.TakeDueIntents(n.now(), math.MaxInt) {
+	for _, due := range n.ledger.TakeDueIntents(n.Now(), math.MaxInt) {
 		n.completing++
-		n.complete(due, intent.Complete(due, n.now().Wall))
+		n.complete(due, intent.Complete(due, n.Now().Wall))
 	}
 }
 
@@ -29,7 +29,7 @@ func (n *node) complete(due ledger.DueIntent, c *intent.Completion) {
 	if len(c.Jobs) == 0 {
 		n.completing--
 		if !c.Failed {
-			n.ledger.DropIntent(n.now(), due)
+			n.ledger.DropIntent(n.Now(), due)
 		}
 		return
 	}

@@ -39,14 +39,17 @@ func Invoices(seed uint64, tracer io.Writer) Report {
 	for range customerCount {
 		b.addCustomer()
 	}
-	w.form(b.founders)
+	return w.report(b.playAndAudit)
+}
+
+func (b *business) playAndAudit() {
+	b.form(b.founders)
 	b.listNowAndThen()
-	for i := 0; i < rounds && w.Err == nil; i++ {
+	for i := 0; i < rounds && b.Err == nil; i++ {
 		b.playRound()
 	}
 	b.passTime(week + day)
 	b.auditBills()
-	return w.Report
 }
 
 func (b *business) playRound() {

@@ -1,49 +1,16 @@
 package ledgersim
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// noteConfig keeps the latest configuration.
-func (w *world) noteConfig(c *ownership.Config) {
-	if c.Epoch == 0 || w.configs[c.Version] {
-		return
-	}
-	w.configs[c.Version] = true
-	w.latest = c
-	if w.tracer != nil {
-		var members []string
-		for _, m := range c.Members {
-			members = append(members, fmt.Sprint(m.Name, "#", m.ID, ":", [...]string{"active", "leaving", "down", "left"}[m.Status]))
-		}
-		w.tracef("EPOCH %d of rank %d: %v", c.Epoch, c.Chain.Rank, members)
-	}
-}
-
-// noteReleasedReplicas records the replicas that the node's next authority no longer lists.
-func (n *node) noteReleasedReplicas(next *ownership.Authority) {
-	for p := range n.holdings {
-		h := &n.holdings[p]
-		if h.released == nil {
-			h.released = make(map[ownership.ID]time.Duration)
-		}
-		_, before, _ := n.authority.Header(ownership.Primary, p, ownership.Durable)
-		_, after, _ := next.Header(ownership.Primary, p, ownership.Durable)
-		for _, id := range before {
-			if !slices.Contains(after, id) {
-				h.released[id] = n.w.now
-			}
-		}
-	}
-}
 
 // checkStored requires that a call which has just succeeded is on the disks of its owner and of the
 // replicas that it still has. The books would show a breach only if a crash followed at once.
@@ -60,11 +27,23 @@ func (n *node) checkStored(call *limiter.Call, d *ownership.Decision, decidedAt 
 	ticket := call.Stamp.Ticket
 	for _, h := range w.hosts {
 		// A replica that has dropped its copy since can only return with a snapshot, which has the call.
-		stayedReplica := slices.Contains(d.Replicas, h.ID) && n.holdings[p].released[h.ID] < decidedAt
+		stayedReplica := slices.Contains(d.Replicas, h.ID) && n.released[p][h.ID] < decidedAt
 		needed := h == n.host || (stayedReplica && !h.Diskless())
 		if needed && h.disk.highest[ticket.Slot] < int64(ticket.Number) {
 			w.failf("%s confirms a call of p%d that is not on the disk of %s", n.Name, p, h.Name)
 		}
+	}
+}
+
+// checkReceiver requires that a node hands a partition only to one that would find it after a crash.
+func (n *node) checkReceiver(transfer *ownership.Message, p int) {
+	to := n.w.process(transfer.To.ID)
+	if to == nil || to.Diskless() || transfer.Scope != ownership.Primary {
+		return
+	}
+	stored := driver.ReadMemberRecord(to.disk.member).Copies
+	if !slices.ContainsFunc(stored, func(c ownership.Copy) bool { return c.Partition == p }) {
+		n.w.failf("%s hands p%d to %s, whose disk has no header of it", n.Name, p, to.Name)
 	}
 }
 
@@ -112,11 +91,11 @@ func (w *world) judge() {
 // peek returns the owner's results for a key, as they are once all holds have lapsed.
 func (w *world) peek(k *key) []limiter.Result {
 	owner := w.running()[0].node.locate(partitionOf(k.subject))
-	owner.table.Withdraw(owner.now(), partitionOf(k.subject))
+	owner.table.Withdraw(owner.Now(), partitionOf(k.subject))
 	owner.table.Open(partitionOf(k.subject))
 	call := k.call(limiter.Peek, 0, durable.Stamp{})
 	results := make([]limiter.Result, len(call.Charges))
-	if _, err := owner.ledger.Decide(owner.now(), &call, results); err != nil {
+	if _, err := owner.ledger.Decide(owner.Now(), &call, results); err != nil {
 		w.failf("%s cannot be read: %w", k.name(), err)
 	}
 	return results

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
@@ -46,7 +47,7 @@ func (w *world) restoreOldDisk() {
 }
 
 // replaceWithClone starts an earlier copy of a disk under a new name, in place of its member. While the
-// member runs, a driver ignores its clone, which therefore needs no model.
+// member runs, a driver ignores its clone, so that case is left out.
 func (w *world) replaceWithClone() {
 	if h := w.goBackInTime(); h != nil {
 		h.note("cloned disk")
@@ -86,9 +87,15 @@ func (w *world) goBackInTime() *host {
 	return h
 }
 
-// mayDecideAlone reports whether the host could be a quorum by itself in the configuration on a disk.
+// mayDecideAlone reports whether the host could be a quorum by itself in the configuration on a disk,
+// or in the one that it has voted for.
 func (h *host) mayDecideAlone(d *disk) bool {
-	c := d.member.State.Config
+	stored := driver.ReadMemberRecord(d.member).State
+	return h.isOnlyVoter(stored.Config) || h.isOnlyVoter(stored.Vote.Value)
+}
+
+// isOnlyVoter reports whether c, which may be nil, has no other voter.
+func (h *host) isOnlyVoter(c *ownership.Config) bool {
 	if c == nil {
 		return false
 	}
@@ -101,8 +108,8 @@ func (h *host) mayDecideAlone(d *disk) bool {
 // isVoting reports whether a member has a vote or a configuration that some disk lacks.
 func (w *world) isVoting() bool {
 	return slices.ContainsFunc(w.running(), func(h *host) bool {
-		stored := h.disk.member.State
-		return stored.Config == nil || stored.Config.Version != w.latest.Version || h.node.state.Vote.Value != nil
+		stored := driver.ReadMemberRecord(h.disk.member).State
+		return stored.Config == nil || stored.Config.Version != w.latest.Version || h.node.vote.Value != nil
 	})
 }
 
@@ -120,7 +127,7 @@ func (w *world) meetOldDisk(h *host) {
 // inSync reports whether every node has recovered, and no owner has counters left to copy.
 func (w *world) inSync() bool {
 	return !slices.ContainsFunc(w.running(), func(h *host) bool {
-		p := h.node.machine.Progress()
+		p := h.node.inspector.Progress()
 		return !p.Recovered || p.Unsynced+p.Incoming+p.Outgoing > 0
 	})
 }
@@ -133,7 +140,7 @@ func (w *world) restartWithoutVolume() {
 	for running := w.running(); len(running) > 0 && w.Err == nil; running = w.running() {
 		last = pick(w, running)
 		n := last.node
-		n.update(func() { n.step(ownership.Leave{}, nil) })
+		n.update(func() { n.inspector.Post(ownership.Leave{}) })
 		w.await("an orderly stop", func() bool { return last.node == nil })
 	}
 	if w.Err != nil || !slices.ContainsFunc(w.hosts, func(h *host) bool { return h != last && !h.lost }) {
@@ -142,6 +149,12 @@ func (w *world) restartWithoutVolume() {
 
 	last.note("missing volume of the last node")
 	w.missing = w.confirmed
+
+	// A member that has left beside a failing disk keeps its configuration, which needs the missing volume's vote.
+	awaitsVolume := slices.ContainsFunc(w.hosts, func(h *host) bool {
+		stored := driver.ReadMemberRecord(h.disk.member).State
+		return h != last && !h.lost && stored.Config != nil && !stored.Departed
+	})
 	standIn := last.unmount()
 	standIn.unready = true // it may start alone, and would then count from zero
 	for _, h := range w.hosts {
@@ -153,15 +166,19 @@ func (w *world) restartWithoutVolume() {
 		})
 	}
 	w.run(600 * time.Millisecond)
-	w.await("one cluster", func() bool {
-		return !slices.ContainsFunc(w.running(), func(h *host) bool {
-			return h.node.config().Version != w.latest.Version || !h.node.machine.Progress().Recovered
-		})
-	})
-	standIn.unready = false
+	if !awaitsVolume {
+		w.await("one cluster", w.isOneCluster)
+		standIn.unready = false
+	}
 
 	w.disturb(w.request)
 	w.remount()
+}
+
+func (w *world) isOneCluster() bool {
+	return !slices.ContainsFunc(w.running(), func(h *host) bool {
+		return h.node.config().Version != w.latest.Version || !h.node.inspector.Progress().Recovered
+	})
 }
 
 // crashWithoutVolumes has the hosts with the copies of a partition, or one of them, come back from a crash with their volumes missing.
@@ -169,7 +186,7 @@ func (w *world) crashWithoutVolumes() {
 	w.disturbAndMend()
 	w.await("all copies", w.inSync)
 	w.serve()
-	hasCopy := func(h *host, p int) bool { return h.node.holdings[p].copy.Role != ownership.None }
+	hasCopy := func(h *host, p int) bool { return h.node.inspector.Holding(p).Copy.Role != ownership.None }
 	for _, h := range w.running() {
 		isLast := len(w.running()) == 1 // without it, nothing would remember the cluster
 		if hasCopy(h, 0) && !isLast && !w.oneIn(5) {
@@ -228,7 +245,7 @@ func (w *world) admitStranger() {
 	h.start()
 	n := h.node
 	n.update(n.bootstrap)
-	w.await("a second cluster", func() bool { return n.machine.Progress().Recovered })
+	w.await("a second cluster", func() bool { return n.inspector.Progress().Recovered })
 
 	// The callers' books have only the usage after the reset.
 	k := pick(w, w.keys)

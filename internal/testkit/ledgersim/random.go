@@ -3,11 +3,14 @@ package ledgersim
 import (
 	"io"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 const faultsFor = 1500 * time.Millisecond
@@ -20,7 +23,7 @@ type Report struct {
 	Counts map[string]int
 }
 
-var calm = conditions{latency: time.Millisecond, diskLatency: time.Millisecond, pacing: time.Millisecond}
+var calm = conditions{latency: time.Millisecond, diskLatency: time.Millisecond, scheduling: time.Millisecond}
 
 // Random plays the run of a seed: a cluster of 2 to 5 nodes under load, 1.5 s of faults, and
 // the recovery from them. tracer may be nil.
@@ -31,29 +34,61 @@ func Random(seed uint64, tracer io.Writer) Report {
 
 // play forms a cluster, calls trouble, and judges the counts once the cluster has recovered.
 func (w *world) play(trouble func()) Report {
+	return w.report(func() { w.playAndJudge(trouble) })
+}
+
+func (w *world) playAndJudge(trouble func()) {
 	noon := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 	w.began = noon.Add(-wallSpeed * w.upTo(faultsFor))
 	w.skew = w.milliseconds(1, 1, 200)
 	for range keyCount {
 		w.addKey()
 	}
+	for range ordinaryKeyCount {
+		w.addOrdinaryKey()
+	}
 	w.form(pick(w, []int{2, 2, 3, 3, 3, 3, 3, 3, 4, 5}))
 	trouble()
 	w.mend()
+	w.judgeOrdinary()
 	w.judge() // before the repeats, which would make up for a lost settlement
 	w.settleAgain()
 	w.judge()
-	return w.Report
 }
 
 func newWorld(seed uint64, tracer io.Writer) *world {
-	return &world{
+	w := &world{
 		Report: Report{Counts: make(map[string]int)}, tracer: tracer, conditions: calm, latest: new(ownership.Config),
 		rand:    rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // runs must be repeatable
 		callers: callers{notified: make(map[limiter.Subject]bool)},
 		configs: make(map[ownership.Version]bool),
-		timing:  coreTiming,
+		rings:   make(map[string]*ring.Ring),
+		timing:  ownership.Timing{Deadline: 50 * time.Millisecond, DeadAfter: 700 * time.Millisecond, FullAfter: time.Hour, EvictAfter: time.Hour},
 	}
+	w.scale = driver.Scale{
+		Partitions:    partitions,
+		BatchCounters: pick(w, []int{1, 1, 2048}),
+		BatchMessages: pick(w, []int{1, 48}),
+		DiskRound:     w.milliseconds(60, 60, 100),
+		NewTiming:     func(_, _ time.Duration) ownership.Timing { return w.timing },
+		BuildRing:     w.buildRing,
+	}
+	return w
+}
+
+// report plays a scenario, and ends all processes. A panic, such as that of a broken invariant, fails the run.
+func (w *world) report(scenario func()) (r Report) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			w.failf("panic: %v\n%s", cause, debug.Stack())
+		}
+		for _, h := range w.running() {
+			h.node.killTasks()
+		}
+		r = w.Report
+	}()
+	scenario()
+	return w.Report
 }
 
 func (w *world) form(size int) {
@@ -68,11 +103,12 @@ func (w *world) form(size int) {
 // disturb causes faults, while callers make requests.
 func (w *world) disturb(request func(*node)) {
 	w.conditions = conditions{
-		latency: w.milliseconds(1, 5, 20), diskLatency: w.milliseconds(1, 5, 30), pacing: w.milliseconds(1, 10, 100),
+		latency: w.milliseconds(1, 5, 20), diskLatency: w.milliseconds(1, 5, 30), scheduling: w.milliseconds(1, 10, 100),
 		loss: pick(w, []float64{0, 0.02, 0.1}),
 	}
 	end := w.now + faultsFor
 	w.load(end+faultsFor/8, request)
+	w.load(end+faultsFor/8, (*node).takeOrdinary)
 
 	// Each run has only some kinds of fault, so that those are dense.
 	chosen := make([]func(*host), 1+w.rand.IntN(5))
@@ -135,7 +171,7 @@ func (w *world) evictLost() {
 	w.atAnyNode(func(n *node) {
 		// The operator sees what the node lists. A later chain may have ended before any disk had it.
 		if h.lost && n.config().Member(h.ID) != nil {
-			n.step(ownership.Evict{Name: h.Name, Force: true}, nil)
+			n.inspector.Post(ownership.Evict{Name: h.Name, Force: true})
 		}
 	})
 }
@@ -146,7 +182,7 @@ func (w *world) evictReplaced() {
 	w.atAnyNode(func(n *node) {
 		for _, m := range n.config().Members {
 			if m.Replaced {
-				n.step(ownership.Evict{Name: m.Name}, nil)
+				n.inspector.Post(ownership.Evict{Name: m.Name})
 			}
 		}
 	})
@@ -164,7 +200,7 @@ func (w *world) settled() bool {
 		}
 		for p := range partitions {
 			owner := n.locate(p)
-			if owner == nil || n.holdings[p].stray != nil || len(n.holdings[p].backlog) > 0 {
+			if held := n.inspector.Holding(p); owner == nil || held.HasStray || held.Behind {
 				return false
 			}
 			if owner.authority.Decide(p, ownership.Durable, owner.clock()).Mode != ownership.Full {
@@ -180,6 +216,6 @@ func (w *world) delivered() bool {
 	return !slices.ContainsFunc(w.running(), func(h *host) bool {
 		n := h.node
 		hasIntents := n.ledger.Intents() > 0 || n.completing > 0
-		return hasIntents || n.share.Pending() > 0 || len(n.waiters) > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
+		return hasIntents || n.share.Pending() > 0 || n.openWaits > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
 	})
 }

@@ -100,13 +100,14 @@ func TestRandom(t *testing.T) {
 		return
 	}
 	s.wantCoverage(t,
-		"stall", "split", "broken stream", "slow stream", "crash", "crash of all nodes", "join", "departure", "eviction",
-		"lost disk", "damaged disk", "failed write", "round with a broken disk", "crash before a commit",
+		"stall", "split", "broken connection", "broken stream", "lost message of a driver", "slow stream", "crash", "crash of all nodes", "join", "departure", "eviction",
+		"lost disk", "damaged disk", "failed write", "broken disk", "crash before a commit",
 		"crash after a commit, before its result", "lost request or reply", "late request or reply", "handoff", "merge",
 		"failed record", "retry of a call in doubt", "void", "recognized repeat", "denial", "reset", "settlement",
 		"admitted check of several policies", "check of several policies that a crash has interrupted",
 		"probe that found no charge", "settlement by an intent", "late repeat of a settlement",
 		"admission by a share", "settlement by a share", "threshold event", "merge into a gap",
+		"ordinary key with a replica", "ordinary key without a failover",
 	)
 	if exact := s.counts["key with one possible daily sum"]; exact < s.counts["key"]/2 {
 		t.Errorf("only %d of %d keys had one possible sum", exact, s.counts["key"])
@@ -117,6 +118,8 @@ func TestASeedIsOneRun(t *testing.T) {
 	t.Parallel()
 	wantOneRun(t, Random, testkit.Pick(t, 2, 30))
 	wantOneRun(t, Invoices, testkit.Pick(t, 1, 5))
+	wantOneRun(t, Mistakes, testkit.Pick(t, 1, 5))
+	wantOneRun(t, Mixed, testkit.Pick(t, 1, 10))
 }
 
 func wantOneRun(t *testing.T, run func(uint64, io.Writer) Report, seeds int) {

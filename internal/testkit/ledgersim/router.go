@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -157,57 +156,46 @@ func (n *node) carry(to *node, arrive func()) {
 	}
 }
 
-// decide is the owner's part of a try, as in [ledger.Runner.Do].
+// decide is the owner's part of a try.
 func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Result, error)) {
 	if n.Diskless() {
 		n.w.count("call at an owner without a disk")
-		reply(nil, clustertypes.ErrNotKept)
-		return
 	}
-	p := partitionOf(call.Subject)
-	decision := n.authority.Decide(p, ownership.Durable, n.clock())
-	if decision.Mode == ownership.Full {
-		n.catchUp(p)
-	}
-	x.lastSeen = n.w.wall()
-	results := make([]limiter.Result, len(call.Charges))
-	c, err := n.ledger.Decide(n.now(), call, results)
-	n.traceCall("decides", call, results, err)
-	if err == nil && call.Op != limiter.Hold {
-		x.decisions = append(x.decisions, x.lastSeen)
-	}
-	switch {
-	case errors.Is(err, ledger.ErrDiskSuspect):
-		n.when(n.ledger.Sync(), func(err error) {
-			if err != nil {
-				reply(nil, err)
-				return
-			}
-			n.decide(x, call, reply)
-		})
-	case c == nil:
-		reply(results, err)
-	default:
-		decidedAt := n.w.now
-		n.awaitRecord(c, func(err error) {
-			n.traceCall("finishes", call, results, err)
-			if errors.Is(err, ledger.ErrAgain) {
-				n.decide(x, call, reply)
-				return
-			}
-			if err != nil {
-				n.w.count("failed record")
-			} else if !slices.ContainsFunc(results, clustertypes.Denied) {
-				n.checkStored(call, &decision, decidedAt)
-			}
-			reply(results, err)
-		})
-	}
-}
 
-func (n *node) awaitRecord(c *ledger.Pending, then func(error)) {
-	n.when(c, then)
-	n.within(patience, func() { n.ledger.Abandon(n.now(), c) })
+	// The ledger may decide a call again after a wait. It then waits again, unless it denies the call.
+	var decision ownership.Decision
+	var decidedAt time.Duration
+	noteDecision := func() {
+		decision = n.authority.Decide(partitionOf(call.Subject), ownership.Durable, n.clock())
+		decidedAt = n.w.now
+		x.lastSeen = n.w.wall()
+		if call.Op != limiter.Hold {
+			x.decisions = append(x.decisions, x.lastSeen)
+		}
+	}
+
+	results := make([]limiter.Result, len(call.Charges))
+	n.await(func() error {
+		x.lastSeen = n.w.wall()
+		stored, err := n.owner.Do(call, results)
+		n.traceCall("decides", call, results, err)
+		if stored == nil {
+			if err == nil {
+				noteDecision()
+			}
+			return err
+		}
+
+		n.current.onWait = noteDecision
+		err = stored(n.w.upTo(patience))
+		n.traceCall("finishes", call, results, err)
+		if err != nil {
+			n.w.count("failed record")
+		} else if call.Op != limiter.Hold && !slices.ContainsFunc(results, clustertypes.Denied) {
+			n.checkStored(call, &decision, decidedAt)
+		}
+		return err
+	}, func(err error) { reply(results, err) })
 }
 
 func (n *node) traceCall(verb string, call *limiter.Call, results []limiter.Result, err error) {

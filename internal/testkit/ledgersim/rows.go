@@ -39,7 +39,7 @@ func (b *business) list(n *node) (rows []listedRow, ok bool) {
 		if int(owner.ID) > b.founders {
 			b.count("list from a new node")
 		}
-		reader.Copy(owner.ledger, owner.now(), p)
+		reader.Copy(owner.ledger, owner.Now(), p)
 		for a := range reader.Accounts {
 			for _, period := range a.Periods {
 				final := period.End <= horizon && !reader.IsUnsettled(a, &period)
@@ -61,7 +61,7 @@ func (b *business) rowOf(a *ledger.Account, p *ledger.UsagePeriod) row {
 
 // horizon returns a time before which no check is pending, or 0 if a host that may have some does not answer.
 func (b *business) horizon(n *node) int64 {
-	oldest := n.now().Wall
+	oldest := n.Now().Wall
 	for _, h := range b.hosts {
 		if h.lost {
 			continue
@@ -69,7 +69,7 @@ func (b *business) horizon(n *node) int64 {
 		if !n.reaches(h.node) {
 			return 0
 		}
-		oldest = min(oldest, h.node.share.OldestPending(h.node.now()), h.node.ledger.OldestIntent())
+		oldest = min(oldest, h.node.share.OldestPending(h.node.Now()), h.node.ledger.OldestIntent())
 	}
 
 	// The product allows for its deadline instead, but the model of the router has none.

@@ -70,7 +70,7 @@ func (n *node) sendSettlement(o *operation, done func(audit.Outcome)) {
 // postpone leaves a settlement to the share.
 func (n *node) postpone(o *operation, done func(audit.Outcome)) {
 	n.w.count("settlement by a share")
-	if _, err := n.share.Settle(n.now(), &o.call); err != nil {
+	if _, err := n.share.Settle(n.Now(), &o.call); err != nil {
 		n.w.failf("%s cannot store a settlement: %w", n.Name, err)
 	}
 	n.syncShare(func(err error) {

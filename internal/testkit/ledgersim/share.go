@@ -17,7 +17,7 @@ type sharing struct {
 
 func (n *node) openShare() {
 	var err error
-	n.share, err = share.Open(n.now(), share.Options{Partitions: partitions, Sender: n.w.rand.Uint64()}, n.disk.share)
+	n.share, err = share.Open(n.Now(), share.Options{Partitions: partitions, Sender: n.w.rand.Uint64()}, n.disk.share)
 	if err != nil {
 		panic(err)
 	}
@@ -37,15 +37,7 @@ func (n *node) writeShare() {
 	waiters := n.shareWaiters
 	n.shareWaiters = nil
 	changes := n.share.StartWrite()
-	n.write(func() {
-		for key, value := range changes {
-			if value == nil {
-				delete(n.disk.share, key)
-			} else {
-				n.disk.share[key] = value
-			}
-		}
-	}, func(err error) {
+	n.write(func() { replaceParts(n.disk.share, changes) }, func(err error) {
 		n.share.EndWrite(err)
 		n.writingShare = false
 		for _, then := range waiters {
@@ -70,7 +62,7 @@ func (n *node) void(call limiter.Call) {
 	n.w.count("void")
 	call.Op = limiter.Refund
 	call.Hold = limiter.HoldID{}
-	if err := n.share.Void(n.now(), &call); err != nil {
+	if err := n.share.Void(n.Now(), &call); err != nil {
 		n.w.failf("%s cannot void a call: %w", n.Name, err)
 	}
 }
@@ -80,7 +72,7 @@ func (n *node) reconcile() {
 	if n.reconciling {
 		return
 	}
-	batch := n.share.Next(n.now())
+	batch := n.share.Next(n.Now())
 	if n.share.Dirty() {
 		n.syncShare(func(err error) {
 			if err == nil {
@@ -91,7 +83,7 @@ func (n *node) reconcile() {
 	n.reconciling = len(batch.Jobs) > 0
 	n.askEach(batch.Jobs, func() {
 		n.reconciling = false
-		if n.share.Answered(n.now(), batch) > 0 {
+		if n.share.Answered(n.Now(), batch) > 0 {
 			n.reconcile()
 		}
 	})

@@ -20,7 +20,7 @@ func (w *world) judgeUsage(k *key) {
 	p := partitionOf(k.subject)
 	owner := w.running()[0].node.locate(p)
 	reader := ledger.UsageReader{Scope: scope}
-	reader.Copy(owner.ledger, owner.now(), p)
+	reader.Copy(owner.ledger, owner.Now(), p)
 	sums := make(map[uint64]int64)
 	for a := range reader.Accounts {
 		if a.Fingerprint != k.subject {

@@ -8,8 +8,10 @@ import (
 	"sort"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 const (
@@ -33,7 +35,10 @@ type world struct {
 	skew  time.Duration
 	conditions
 
+	// timing has the default ownership lease. Only an operator evicts a member, unless the scenario changes it.
 	timing ownership.Timing
+	scale  driver.Scale
+	rings  map[string]*ring.Ring // by their members
 	// beforeQuotas is set while no node has durable limits.
 	beforeQuotas bool
 
@@ -42,6 +47,9 @@ type world struct {
 	latest  *ownership.Config
 	configs map[ownership.Version]bool // all so far
 	callers
+	ordinaryKeys []*ordinaryKey
+	// hadFailover is set once a process has ended without a handoff, or a member was taken for down.
+	hadFailover bool
 	// confirmed says of which partitions an owner has confirmed a call.
 	confirmed [partitions]bool
 	// missing says of which partitions every copy is on a volume that is not mounted.
@@ -53,8 +61,8 @@ type world struct {
 // conditions describe the network and the disks. Each delay is random, up to the given time.
 type conditions struct {
 	latency, diskLatency time.Duration
-	// pacing delays the work that the driver does in the background.
-	pacing time.Duration
+	// scheduling delays a goroutine that can run.
+	scheduling time.Duration
 	// loss is the probability that a request or a reply is lost, and also that it is very late.
 	loss float64
 }
