@@ -28,6 +28,15 @@
 //   - disk saves the machine's state and the partition headers.
 //   - reporter logs the changes of the cluster.
 //
+// No part writes a field of another.
+//
+// # Time and I/O
+//
+// The parts get their time and goroutines from a [clustertypes.System], and do their I/O through a
+// [clustertypes.Peer] or the ledger's store. Package ledgersim replaces those three (simulation.go), and so
+// replays this code exactly from a seed. What it does not run may use package time: the calls that wait
+// for a confirmation, the client role, and the waits of a stopping node.
+//
 // # Locking
 //
 // One mutex, Driver.mu, guards the machine and all parts. A method whose name ends in Locked needs it, and so
