@@ -17,18 +17,18 @@ const Forever time.Duration = math.MaxInt64
 // the network through [Peer], and the disk through the ledger's Store. A simulator supplies all three,
 // so that a seed determines every step of the real code.
 //
-// That holds only while they block in no other way: in Wait, Yield, Group.Wait and the I/O, and never
-// while they hold a lock. Nor may the order of a map decide what they send or write.
+// For that, they may block only in Wait, Yield, Group.Wait and that I/O, and never while they hold
+// a lock. The order of a map must not decide what they send or write.
 type System interface {
 	// Now reads the clock. Mono starts from the Unix time at which the process began.
 	Now() limiter.Instant
-	// TimeAt returns the time at which Mono is mono, as a deadline for a [Peer].
+	// TimeAt converts a value of Instant.Mono to a deadline for a [Peer].
 	TimeAt(mono int64) time.Time
 	// Random returns a random number that need not be secret.
 	Random() uint64
 	// AfterFunc is [time.AfterFunc]. f must not block.
 	AfterFunc(d time.Duration, f func()) Timer
-	// NewGroup returns a Group without goroutines.
+	// NewGroup returns an empty Group.
 	NewGroup() Group
 	// Wait receives from signal, and reports false if that takes longer than within.
 	Wait(signal <-chan struct{}, within time.Duration) bool

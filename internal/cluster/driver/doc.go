@@ -9,6 +9,8 @@
 // wait for the replicas to confirm it (confirmation.go). Package ledger decides durable calls
 // (durable.go), and its records travel on the same stream (records.go).
 //
+// The terms are explained at the end.
+//
 // # Parts
 //
 // [Driver] steps the machine (update.go), publishes its authority (publish.go), and passes messages between
@@ -17,8 +19,8 @@
 //
 //   - turbulence knows whether the cluster has just changed, so that calls should wait.
 //   - holdings are the counters: the tables of both scopes, and the backlog of work on them.
-//   - escrow knows whether the node has conserved usage that the owners have yet to be charged.
-//   - clockSync keeps the time of windows equal on all nodes.
+//   - escrow knows whether the node has admitted conserved calls that it has yet to report to their owners.
+//   - clockSync makes all nodes agree on the time at which windows begin and end.
 //   - rings builds the hash rings, and ownerFollower gets the ring for a node in the client role.
 //   - peers knows which owners are reachable. probes (probe.go) and exitWatch (exits.go) find out which have ended.
 //   - streamSet delivers items to each peer, once and in order.
@@ -34,8 +36,8 @@
 //
 // The parts get their time and goroutines from a [clustertypes.System], and do their I/O through a
 // [clustertypes.Peer] or the ledger's store. Package ledgersim replaces those three (simulation.go), and so
-// replays this code exactly from a seed. What it does not run may use package time: the calls that wait
-// for a confirmation, the client role, and the waits of a stopping node.
+// replays this code exactly from a seed. Some code never runs there, and may use package time and
+// ring.Partition: the calls with ordinary limits, backups, clockSync, the client role, and the waits of a stopping node.
 //
 // # Locking
 //
@@ -48,14 +50,14 @@
 //
 // # Terms
 //
-//   - The machine is the node's [ownership.Machine]. It is created from the first membership
+//   - The machine, or ownership core, is the node's [ownership.Machine]. It is created from the first membership
 //     view. A node in the client role has none.
 //   - The authority is the machine's immutable account of which partitions this node may decide. The
-//     driver publishes it, so that checks can read it without the lock.
+//     driver publishes it, in a routing, so that checks can read it without the lock.
+//   - A copy is the counters of a partition that a node holds as its owner or replica.
 //   - A replica is a copy that follows the owner's. Usually a partition has one, at its standby. During
 //     a handoff it can have more.
 //   - A conserved call has a limit that must hold across a network split (on_cut: conserve).
-//   - A copy is the counters of a partition that a node holds as its owner or replica.
 //   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
 //     down. It is kept until it is merged into the owner's copy or discarded.
 //   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.

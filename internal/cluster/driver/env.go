@@ -13,7 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
-// env is what a Driver shares with all of its parts. They have no other source of time or goroutines.
+// env is what a Driver shares with all of its parts. The package comment says how they use system.
 type env struct {
 	o      Options
 	log    *slog.Logger
@@ -51,7 +51,7 @@ type meter interface {
 	NotePeerDelay(time.Duration)
 }
 
-// newEnv returns the env of parts that run until ctx ends.
+// newEnv returns the env for a Driver. The goroutines of its parts run until ctx ends.
 func newEnv(ctx context.Context, o Options, p parent) *env {
 	e := &env{o: o, log: o.Logger, parent: p, ctx: ctx}
 	if s := o.Simulation; s != nil {

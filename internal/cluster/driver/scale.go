@@ -9,20 +9,20 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Scale has the sizes and times that a simulation reduces, so that a few counters and seconds reach
-// the code for large tables and long faults.
+// Scale has the sizes and times of a Driver. A simulation reduces them, so that a few counters and
+// seconds reach the code for large tables and long faults.
 type Scale struct {
-	// Partitions is that of the tables and the ledger. It is at most ring.Partitions.
+	// Partitions is the number of partitions, which the tables and the ledger must have too. It is at most ring.Partitions.
 	Partitions int
 	// BatchCounters is about how many counters are moved without releasing the lock.
 	BatchCounters int
-	// BatchMessages is how many messages a batch of a handoff has, if the peer is near.
+	// BatchMessages is how many messages a batch of a handoff has. A long round trip adds more.
 	BatchMessages int
-	// DiskRound is the time between two judgments of the disk. It is longer than a tick.
+	// DiskRound is how often the disk's recent writes are checked for failures. It is longer than a tick.
 	DiskRound time.Duration
-	// NewTiming is like [ownership.NewTiming].
+	// NewTiming returns the machine's timeouts, as [ownership.NewTiming] does.
 	NewTiming func(deadline, evictAfter time.Duration) ownership.Timing
-	// BuildRing is like [ring.Build].
+	// BuildRing is [ring.Build], which a simulation caches.
 	BuildRing func(names []string) (*ring.Ring, error)
 }
 
@@ -36,7 +36,7 @@ var fullScale = Scale{
 	BuildRing:     ring.Build,
 }
 
-// partitionOf is [ring.Partition] for this number of partitions.
+// partitionOf is [ring.Partition] for this number of partitions. Code that a simulation runs must use it.
 func (s *Scale) partitionOf(subject limiter.Subject) int {
 	p, _ := bits.Mul64(subject.Point(), uint64(s.Partitions))
 	return int(p)

@@ -11,10 +11,10 @@ import (
 
 // This file has what only a simulator needs: to replace the process, and to see inside.
 
-// Simulation replaces Options.Clock and Options.Meter. A simulated node is never busy, and leaves its
-// clock as the simulator has set it. Its [Owner] decides only durable calls.
+// Simulation replaces Options.Clock and Options.Meter. A simulated node is never busy, and does not
+// synchronize its clock. Its [Owner] decides only durable calls.
 type Simulation struct {
-	// System must be that of the ledger.
+	// System must be the one that Options.Ledger uses.
 	System clustertypes.System
 	Scale  Scale
 	// Observe sees each output of the machine before it is carried out. It must not call the Driver.
@@ -29,7 +29,7 @@ func (idleMeter) Refresh() load.Load          { return load.Load{} }
 func (idleMeter) Expect(time.Duration)        {}
 func (idleMeter) NotePeerDelay(time.Duration) {}
 
-// Inspector shows a simulator the state of a Driver that has a machine.
+// Inspector lets a simulator read the state of a Driver that has a machine, and cause rare events in it.
 type Inspector struct{ d *Driver }
 
 // Inspect returns the Inspector of d.
@@ -77,7 +77,7 @@ func (i Inspector) ClosePartitions() {
 	})
 }
 
-// BreakStream treats the stream to a member as full. It reports false if there is none.
+// BreakStream drops the stream to a member, as if its queue had overflowed. It reports false if there is none.
 func (i Inspector) BreakStream(to ownership.ID) (exists bool) {
 	i.d.update(func() {
 		if s := i.d.streams.outgoing[to]; s != nil {
@@ -98,7 +98,7 @@ func InStream(message []byte) bool {
 	return ok && h.Number != 0
 }
 
-// ReadMemberRecord returns the vote and the copies in the parts of a member record.
+// ReadMemberRecord decodes what a Driver has stored with SaveState.
 func ReadMemberRecord(parts map[string][]byte) ownership.Disk {
 	s, _ := decodeMemberRecord(parts) // a malformed record is empty
 	return s.Disk

@@ -4,15 +4,18 @@
 // Each node (node.go) is the product's driver, with its streams, replication and disk, and the product's
 // ledger, share and counter tables. The simulator supplies their time and goroutines (system.go), their
 // sessions (network.go) and their store (disk.go). The membership (gossip.go) and the router (router.go,
-// check.go, share.go) are models. The clocks are not synchronized, and no limit is conserved.
+// check.go, share.go) are models. The nodes do not synchronize their clocks, and no limit has
+// on_cut: conserve. docs/internals/ledger.md explains the terms.
 //
 // Callers (callers.go) make checks, settlements and resets during faults (faults.go). Then the faults
 // end, the callers repeat their open calls, and package audit compares what they saw with the
-// usage that the owners report (judge.go). Ordinary counters must have reached their replicas (ordinary.go).
+// usage that the owners report (judge.go).
+// Counters that are not durable must have reached their replicas (ordinary.go).
 //
 // [Invoices] has the same faults, but its callers are customers (customer.go) whose plans change (plan.go),
 // and an operator who adjusts (adjust.go) and restores (backup.go). A job bills the final rows (billing.go),
-// and package audit judges each invoice (statement.go). restraint.go lists the calls that are left out.
+// and package audit judges each invoice (statement.go).
+// restraint.go says when a customer avoids a call, because its invoice would be uncertain.
 //
 // [Mistakes] adds one mistake of an operator (mistakes.go) to the faults of [Random].
 // [Mixed] adds members without a disk (diskless.go).

@@ -13,11 +13,11 @@ import (
 var errNoAnswer = errors.New("no answer")
 
 // session is a node's [clustertypes.Peer] for another. It is worse than a real one, because each message
-// has a delay of its own, and can overtake others. The methods that only a router needs are missing.
+// has a delay of its own, and can overtake others. Peer is nil, so the methods that only a router needs panic.
 type session struct {
 	clustertypes.Peer
 	from *node
-	// to is the process at the other end. A probe has none, and reaches whichever has the address.
+	// to is the process at the other end. It is nil in a probe's session, which reaches any process at the address.
 	to      *node
 	address string
 	// brokeAt is when the connection was last lost, or first made.
@@ -71,7 +71,7 @@ func (s *session) Refused() bool {
 	return h.node == nil && h.refuses && h.side == s.from.side
 }
 
-// Exited needs a connection that was open when the process ended.
+// Exited reports true only if the session was open when the process ended.
 func (s *session) Exited() bool { return s.to != nil && s.Refused() && s.brokeAt < s.to.endedAt }
 
 func (s *session) Idle() clustertypes.Peer { return s.from.connect(s.address, s.to) }
@@ -123,7 +123,7 @@ func (s *session) carry(to *node, message []byte, answered func([]byte)) {
 		delay += s.heldUntil - w.now
 	}
 	w.after(delay, to, func() {
-		// What had left the sender may still arrive, even after a later connection has carried its repeat.
+		// A message of a broken connection may be lost, or may still arrive, even after it was sent again.
 		isDoubtful := s.hasLost(to, sentAt) || !s.from.alive()
 		if to.side != s.from.side || (isDoubtful && w.oneIn(2)) {
 			w.count("lost message of a driver")

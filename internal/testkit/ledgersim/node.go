@@ -82,6 +82,7 @@ func (n *node) startDriver() {
 	n.w.after(0, n, n.noteQuotas)
 }
 
+// alive reports whether n is still the process of its host.
 func (n *node) alive() bool { return n.node == n }
 
 func (n *node) config() *ownership.Config { return n.authority.Config(ownership.Primary) }
@@ -126,7 +127,7 @@ func (n *node) close() {
 	})
 }
 
-// exit ends a process that has left, or has yielded. The latter would go on as a client.
+// exit ends a process that has left the cluster, or has taken the client role, which is not simulated.
 func (n *node) exit() {
 	if n.closing {
 		n.w.count("departure")
@@ -141,7 +142,7 @@ func (n *node) exit() {
 // bootstrap founds a cluster, unless the node knows one.
 func (n *node) bootstrap() { n.inspector.Post(ownership.Bootstrap{Wall: n.Now().Wall}) }
 
-// enterCluster drops the resets that a stranger has made in its own cluster.
+// enterCluster drops the resets of policies that the node has made while it was a cluster by itself.
 func (n *node) enterCluster(uint64, bool) {
 	if n.ownResets != nil {
 		n.ledger.ReplaceResets(n.Now(), n.ownResets, nil)

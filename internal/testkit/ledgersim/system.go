@@ -11,8 +11,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A process is the [clustertypes.System] of the product's code. Each of that code's goroutines is a coroutine
-// here, which runs only while the world waits for it. So the seed alone decides what happens in which order.
+// A node implements [clustertypes.System] for the product's code. Each of that code's goroutines is a coroutine
+// here, which the event loop in world.go resumes. So the seed alone decides what happens in which order.
 
 // task is a goroutine of a process.
 type task struct {
@@ -57,13 +57,13 @@ func (*node) TimeAt(mono int64) time.Time { return time.Unix(0, mono) }
 // Random returns the next number of the seed.
 func (n *node) Random() uint64 { return n.w.rand.Uint64() }
 
-// afterOwn schedules do for when the node's own clock has advanced by d.
-func (n *node) afterOwn(d time.Duration, do func()) {
-	const roundingError = 2
+// afterByOwnClock schedules do for when the node's own clock has advanced by d.
+func (n *node) afterByOwnClock(d time.Duration, do func()) {
+	const roundingError = 2 * time.Nanosecond
 	n.w.after(max(time.Duration(float64(d)/n.rate), 0)+roundingError, n, do)
 }
 
-// schedule has do wait for a processor. That is usually brief, but now and then takes long.
+// schedule runs do after a wait for a processor. That wait is usually brief, but now and then takes long.
 func (n *node) schedule(do func()) {
 	longest := n.w.scheduling
 	if !n.w.oneIn(32) {
@@ -132,7 +132,7 @@ func (n *node) Wait(signal <-chan struct{}, within time.Duration) bool {
 
 	var received, timedOut bool
 	if within != clustertypes.Forever {
-		n.afterOwn(within, func() { timedOut = true })
+		n.afterByOwnClock(within, func() { timedOut = true })
 	}
 	n.block(func() bool {
 		select {
@@ -177,7 +177,7 @@ type timer struct {
 	node  *node
 	fire  func()
 	isSet bool
-	// resets tells the latest event of the timer from those that it has replaced.
+	// resets counts the calls of Reset and Stop. An event that was scheduled under an earlier count does nothing.
 	resets int
 }
 
@@ -185,7 +185,7 @@ func (t *timer) Reset(d time.Duration) bool {
 	wasSet := t.Stop()
 	t.isSet = true
 	resets := t.resets
-	t.node.afterOwn(d, func() {
+	t.node.afterByOwnClock(d, func() {
 		if t.resets == resets {
 			t.isSet = false
 			t.fire()
