@@ -9,7 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
@@ -184,9 +184,9 @@ func (l *Limit) Validate() error {
 
 	countsDays := l.Calendar >= Day && l.Calendar != Lifetime
 	switch {
-	case billingcycle.Is(l.Anchor):
+	case billinganchor.Is(l.Anchor):
 		check(countsDays, errAnchor)
-		check(l.Calendar != Week || billingcycle.Day(l.Anchor) <= 7, errWeekday)
+		check(l.Calendar != Week || billinganchor.Day(l.Anchor) <= 7, errWeekday)
 	case l.Calendar == Week:
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
 	case l.Anchor != 0:

@@ -1,7 +1,7 @@
 package limiter
 
 import (
-	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
@@ -105,7 +105,7 @@ func (c *Charge) sketchable() bool {
 		return timeToDrain <= MaxPeriod
 	case FixedWindow, SlidingWindow:
 		// A sketch covers one window, so that window must be the same for all keys.
-		return !l.Durable && l.Align != AlignFirst && !billingcycle.Is(l.Anchor)
+		return !l.Durable && l.Align != AlignFirst && !billinganchor.Is(l.Anchor)
 	case SlidingLog, Concurrency, Quota: // a sketch cannot hold a list, and a quota must be exact
 	}
 	return false

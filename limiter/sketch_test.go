@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -95,7 +95,7 @@ func TestFullTableRefusesUnsketchableCalls(t *testing.T) {
 		"a billing cycle": other(func(l *limiter.Limit) {
 			l.Align = limiter.AlignCalendar
 			l.Calendar = limiter.Day
-			l.Anchor = billingcycle.Start{Month: time.May, Day: 1}.Anchor()
+			l.Anchor = billinganchor.Start{Month: time.May, Day: 1}.Anchor()
 		}),
 		"a bucket for 1000 years": other(func(l *limiter.Limit) {
 			*l = limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: limiter.MaxPeriod, Burst: 1000}

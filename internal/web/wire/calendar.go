@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billingcycle"
+	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -36,7 +36,7 @@ func (c *coder) calendar(l *policy.LimitResult) {
 		return
 	}
 	w := windows{limit.Algorithm, limit.Align, limit.Calendar, limit.Period, limit.Anchor + int(limit.StartsAt/time.Minute)*anchorRange, ""}
-	if billingcycle.Is(limit.Anchor) {
+	if billinganchor.Is(limit.Anchor) {
 		w.anchor = limit.Anchor
 	}
 	if limit.Zone != nil {
@@ -64,7 +64,7 @@ const maxTemplates = 4096
 // template returns a result whose definition has the windows w. A time zone that this
 // machine does not know is taken for UTC.
 func (w windows) template() policy.LimitResult {
-	if billingcycle.Is(w.anchor) {
+	if billinganchor.Is(w.anchor) {
 		return w.cycleTemplate()
 	}
 	if cached, ok := templates.Load(w); ok {

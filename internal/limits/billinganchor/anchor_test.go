@@ -1,4 +1,4 @@
-package billingcycle
+package billinganchor
 
 import (
 	"testing"
