@@ -12,7 +12,7 @@ import (
 //   - peers is sorted by ID, without duplicates.
 //   - Only a voter that has not resigned has a lease.
 //   - A proposal belongs to this process, and its round is at most the highest seen.
-//   - An acceptance waits to be sent only if a value has been accepted.
+//   - An acceptance that waits to be sent is that of the value that was accepted last.
 //   - The partitions are recovered only after they have been placed.
 //   - The node watches watchersEach neighbors, or none.
 type group struct {
@@ -191,7 +191,7 @@ func (g *group) unsaved() bool { return g.saved < g.configSerial }
 func (g *group) noteSaved(serial uint64) {
 	wasUnsaved := g.unsaved()
 	g.saved = max(g.saved, serial)
-	if g.reply != nil {
+	if g.heldPromise != nil || g.heldAcceptance != nil {
 		g.yield() // the time spent on the disk does not count against the ballot
 	}
 	if wasUnsaved && !g.unsaved() && g.peerWaitsToStop() {

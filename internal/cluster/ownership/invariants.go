@@ -37,12 +37,15 @@ func (g *group) checkInvariants() {
 		invariants.Check(g.joined() && !g.resigned, "group: only a voter that has not resigned has a lease")
 	}
 
-	if p := g.proposal; p != nil {
-		invariants.Check(p.ballot.Proposer == g.self.Process, "group: the proposal belongs to this process")
-		invariants.Check(p.ballot.Round <= g.round, "group: the proposal's round is at most the highest seen")
+	if g.preparing != nil {
+		g.checkProposal(g.preparing)
 	}
-	if _, accepts := g.reply.(Accepted); accepts {
-		invariants.Check(g.vote.Value != nil, "group: an acceptance has a value")
+	for _, p := range g.proposed {
+		g.checkProposal(p)
+	}
+	if a := g.heldAcceptance; a != nil {
+		isLatest := g.vote.Value != nil && a.body == Accepted{Ballot: g.vote.Accepted}
+		invariants.Check(isLatest, "group: a held acceptance is that of the accepted value")
 	}
 
 	invariants.Check(g.placed || !g.recovered, "group: recovery follows placement")
@@ -53,6 +56,11 @@ func (g *group) checkInvariants() {
 		i := int(mix(uint64(g.now)) % uint64(len(g.partitions)))
 		invariants.Check(g.routeOf(i) == g.routes.table.at(i), "routeCache: a route that was not invalidated is up to date")
 	}
+}
+
+func (g *group) checkProposal(p *proposal) {
+	invariants.Check(p.ballot.Proposer == g.self.Process, "group: the proposal belongs to this process")
+	invariants.Check(p.ballot.Round <= g.round, "group: the proposal's round is at most the highest seen")
 }
 
 func (g *group) checkPartition(i int) {

@@ -7,13 +7,16 @@ import (
 
 // agreement is the instance of single-decree Paxos in which the voters of one
 // epoch choose the next configuration.
+//
+// A new ballot does not cancel the second phase of an earlier one. Once a quorum has saved its acceptance, no
+// lease is renewed until the proposer hears of that. If the acceptances were dropped for a new ballot,
+// the leases would have to last for two more writes.
 type agreement struct {
 	vote Vote
 	// acceptSerial is the serial number of the State with the first accepted value.
 	acceptSerial uint64
-	// reply is the answer to the latest request, until it may be sent.
-	reply   Body
-	replyTo Process
+	// heldPromise and heldAcceptance answer the latest Prepare and Accept. Each is nil once it has been sent.
+	heldPromise, heldAcceptance *answer
 
 	// applied says that this node has asked to be admitted in this epoch.
 	applied bool
@@ -25,7 +28,18 @@ type agreement struct {
 
 	round     uint64 // the highest seen
 	proposeAt Time   // when the first voter in turn starts a ballot; 0 while nothing needs to change
-	proposal  *proposal
+	// preparing is this node's ballot that collects promises, or nil.
+	preparing *proposal
+	// proposed are its ballots that collect acceptances.
+	proposed []*proposal
+}
+
+// answer is a Promise or an Accepted that may not be sent yet.
+type answer struct {
+	to   Process
+	body Body
+	// serial is the serial number of the State that has the vote, or 0 if there is no write to wait for.
+	serial uint64
 }
 
 // Vote is the state of a Paxos acceptor.
@@ -34,13 +48,12 @@ type Vote struct {
 	Value              *Config // nil until one is accepted
 }
 
-// proposal is this node's ballot. It collects promises until value is set, and
-// acceptances from then on.
+// proposal is one phase of this node's ballot.
 type proposal struct {
 	ballot   Ballot
 	answered []ID
-	highest  Vote // the promise with the highest accepted ballot
-	value    *Config
+	highest  Vote    // in the first phase, the promise with the highest accepted ballot
+	value    *Config // in the second phase
 }
 
 func (b Ballot) before(o Ballot) bool {
@@ -54,39 +67,36 @@ func (g *group) receivePaxos(from Process, body Body) {
 	switch b := body.(type) {
 	case Prepare:
 		if g.promise(from, b.Ballot) {
-			g.reply = Promise{Vote: g.vote}
-			g.save()
+			g.heldPromise = &answer{to: from, body: Promise{Vote: g.vote}, serial: g.save()}
 		}
 	case Accept:
 		if g.promise(from, b.Ballot) {
-			g.accept(b)
+			g.accept(from, b)
 		}
 	case Refusal:
 		g.round = max(g.round, b.Round)
 	case Promise:
-		p := g.proposal
-		collectsPromises := p != nil && p.value == nil
-		if collectsPromises && p.ballot == b.Vote.Promised {
+		if p := g.preparing; p != nil && p.ballot == b.Vote.Promised {
 			g.countPromise(p, from.ID, b.Vote)
 		}
 	case Accepted:
-		p := g.proposal
-		collectsAcceptances := p != nil && p.value != nil
-		if collectsAcceptances && p.ballot == b.Ballot {
-			g.countAcceptance(p, from.ID)
+		isAnswered := func(p *proposal) bool { return p.ballot == b.Ballot }
+		if i := slices.IndexFunc(g.proposed, isAnswered); i >= 0 {
+			g.countAcceptance(g.proposed[i], from.ID)
 		}
 	}
 }
 
-// accept votes for a proposed configuration. The answer is sent once mayReply allows it.
-func (g *group) accept(a Accept) {
+// accept votes for a proposed configuration. sendAnswers confirms that later.
+func (g *group) accept(from Process, a Accept) {
 	first := g.vote.Value == nil
 	g.vote.Accepted = a.Ballot
 	g.vote.Value = a.Value
-	g.reply = Accepted{Ballot: a.Ballot}
 	g.revokeWatches(a.Value)
 
 	serial := g.save()
+	g.heldAcceptance = &answer{to: from, body: Accepted{Ballot: a.Ballot}, serial: serial}
+	g.heldPromise = nil // its ballot has a quorum already, or has been outbid
 	if first {
 		// A later acceptance must not raise this, or the node would grant leases again during that write.
 		g.acceptSerial = serial
@@ -100,7 +110,6 @@ func (g *group) promise(from Process, b Ballot) bool {
 		return false
 	}
 	g.vote.Promised = b
-	g.replyTo = from
 	g.round = max(g.round, b.Round)
 	g.yield()
 	g.pauseTransfers()
@@ -131,12 +140,13 @@ func (g *group) countPromise(p *proposal, from ID, v Vote) {
 	}
 
 	// A value that a voter has accepted may already have been chosen, so it must be proposed again.
-	p.value = p.highest.Value
-	p.answered = nil
-	if p.value == nil {
-		p.value, _ = g.nextConfig()
+	value := p.highest.Value
+	if value == nil {
+		value, _ = g.nextConfig()
 	}
-	g.sendToVoters(Accept{Ballot: p.ballot, Value: p.value})
+	g.preparing = nil
+	g.proposed = append(g.proposed, &proposal{ballot: p.ballot, value: value})
+	g.sendToVoters(Accept{Ballot: p.ballot, Value: value})
 }
 
 // countAcceptance records an acceptance, and starts the next epoch once a quorum has accepted.
@@ -156,12 +166,9 @@ func (g *group) sendToVoters(b Body) {
 	}
 }
 
-// advanceAgreement sends the answer that was held back, and starts a ballot, if either is due.
+// advanceAgreement sends the answers that were held back, and starts a ballot, if either is due.
 func (g *group) advanceAgreement() {
-	if g.reply != nil && g.mayReply() {
-		g.send(g.replyTo, g.reply)
-		g.reply = nil
-	}
+	g.sendAnswers()
 
 	if !g.wantsBallot() {
 		g.proposeAt = 0
@@ -178,8 +185,8 @@ func (g *group) advanceAgreement() {
 
 	// A new ballot would replace the answer that waits for the disk, and need another write. With a
 	// slow disk, no answer would then ever be sent.
-	replyAwaitsDisk := g.reply != nil && g.scope == Primary && g.saved != g.written
-	if g.passed(g.proposeAt+g.proposerTurn()) && !replyAwaitsDisk {
+	answerAwaitsDisk := g.awaitsDisk(g.heldPromise) || g.awaitsDisk(g.heldAcceptance)
+	if g.passed(g.proposeAt+g.proposerTurn()) && !answerAwaitsDisk {
 		g.startBallot()
 	}
 }
@@ -187,24 +194,28 @@ func (g *group) advanceAgreement() {
 func (g *group) startBallot() {
 	g.round = max(g.round, g.vote.Promised.Round) + 1
 	ballot := Ballot{Round: g.round, Proposer: g.self.Process}
-	g.proposal = &proposal{ballot: ballot}
+	g.preparing = &proposal{ballot: ballot}
 	g.sendToVoters(Prepare{Ballot: ballot})
 
 	g.yield()
 	g.wakeAt(g.proposeAt)
 }
 
-// mayReply reports whether the answer in reply may be sent.
-func (g *group) mayReply() bool {
-	// A voter that answered first and then crashed could contradict its answer after the restart.
-	if g.scope == Primary && g.saved < g.written {
-		return false
+// sendAnswers sends the held answers that need not wait any longer.
+func (g *group) sendAnswers() {
+	if a := g.heldAcceptance; a != nil && !g.awaitsDisk(a) && g.config.count(g.delaysAcceptance) == 0 {
+		g.send(a.to, a.body)
+		g.heldAcceptance = nil
 	}
-	if _, accepts := g.reply.(Accepted); !accepts {
-		return true
+	if a := g.heldPromise; a != nil && !g.awaitsDisk(a) {
+		g.send(a.to, a.body)
+		g.heldPromise = nil
 	}
-	return g.config.count(g.delaysAcceptance) == 0
 }
+
+// awaitsDisk reports whether the vote in a, which may be nil, has yet to be saved. A voter that
+// answered first and then crashed could contradict its answer after the restart.
+func (g *group) awaitsDisk(a *answer) bool { return a != nil && g.saved < a.serial }
 
 // delaysAcceptance reports whether the accepted configuration removes m while m may still use a
 // lease. If that configuration took effect now, m's partitions could have two owners.

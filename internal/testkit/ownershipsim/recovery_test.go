@@ -229,18 +229,23 @@ func TestARestartUnderANewNameFreesTheOld(t *testing.T) {
 	w.Await(2*time.Second, w.Healed)
 }
 
+// A write takes up to one lease, or up to two. That is longer than a ballot may take, so ballots compete.
 func TestJoinsAreExactOnSlowDisks(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(20) {
-		w, _ := form(t, 3, func(o *Options) {
-			o.Disks = true
-			o.Seed = seed
-		})
-		w.DiskLatency = 300 * time.Millisecond
-		w.Exact = true
-		w.Load(3*time.Second, 5*time.Millisecond)
-		w.Start("", "")
-		w.Recover()
+	for _, latency := range []time.Duration{300 * time.Millisecond, 600 * time.Millisecond} {
+		for seed := *firstSeed; seed < *firstSeed+testkit.Pick(t, 20, *seeds); seed++ {
+			t.Run(fmt.Sprintf("%v/seed=%d", latency, seed), func(t *testing.T) {
+				w, _ := form(t, 3, func(o *Options) {
+					o.Disks = true
+					o.Seed = seed
+				})
+				w.DiskLatency = latency
+				w.Exact = true
+				w.Load(3*time.Second, 5*time.Millisecond)
+				w.Start("", "")
+				w.Recover()
+			})
+		}
 	}
 }
 
