@@ -30,9 +30,12 @@ type agreement struct {
 	proposeAt Time   // when the first voter in turn starts a ballot; 0 while nothing needs to change
 	// preparing is this node's ballot that collects promises, or nil.
 	preparing *proposal
-	// proposed are its ballots that collect acceptances.
+	// proposed are its latest ballots that collect acceptances.
 	proposed []*proposal
 }
+
+// maxProposed bounds agreement.proposed in an epoch whose ballots keep failing.
+const maxProposed = 16
 
 // answer is a Promise or an Accepted that may not be sent yet.
 type answer struct {
@@ -146,6 +149,9 @@ func (g *group) countPromise(p *proposal, from ID, v Vote) {
 	}
 	g.preparing = nil
 	g.proposed = append(g.proposed, &proposal{ballot: p.ballot, value: value})
+	if len(g.proposed) > maxProposed {
+		g.proposed = g.proposed[1:]
+	}
 	g.sendToVoters(Accept{Ballot: p.ballot, Value: value})
 }
 
