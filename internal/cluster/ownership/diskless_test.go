@@ -90,3 +90,26 @@ func TestAClusterWithoutDisksGivesWayToALoneYoungerDisk(t *testing.T) {
 		}
 	}
 }
+
+// A ring can make a member without a disk the target just before that member says that it will yield.
+func TestDurableCountsAreNotHandedToAMemberThatYields(t *testing.T) {
+	t.Parallel()
+	for says, want := range map[Storage]Role{Yields: Owner, Unconcerned: Replica} {
+		o := options()
+		o.Disk = new(Disk)
+		d := newDriver(t, o)
+		d.do(t, KeepsDurable(true))
+		c := mixedConfig(1000, withDisk(1, Active), withoutDisk(7))
+		d.meets(t, c, 7, says)
+
+		g := d.primary
+		g.peer(7).serving = true
+		p := &g.partitions[0]
+		p.Copy = Copy{Role: Owner}
+		p.target = 7
+		g.transfer(0)
+		if p.Role != want {
+			t.Errorf("the target says %d: this node has role %d, want %d", says, p.Role, want)
+		}
+	}
+}

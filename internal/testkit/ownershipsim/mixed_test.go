@@ -36,7 +36,6 @@ func TestMixedSeedsThatFailed(t *testing.T) {
 		"the disks are in two chains that do not work":            {1009, 2436, 20800, 21125, 22876, 23851},
 		"a handoff waits for a Drop, which waits for the handoff": {25531},
 		"an instance spends escrow after it has drained":          {10998},
-		"a disk hands its only copy to an instance":               {19576},
 		"a disk discards a stray that only instances have merged": {18267},
 		"a successor leaves out disks that were about to join":    {18897},
 		"an instance has spent the escrow of another chain":       {25596},
