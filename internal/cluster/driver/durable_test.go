@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
@@ -122,4 +123,22 @@ func checkRefusals(t *testing.T) {
 			t.Errorf("the refused call was charged, want 10 left: %+v", look[1])
 		}
 	}
+}
+
+func TestRecordWaitsForTheBacklogOfItsPartition(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := a.counter(m.t, ownership.Durable)
+		var ran, overtaken bool
+		b.mu.Lock() // an update would run so short a backlog at once
+		b.holdings.laterLocked(c.partition(), func(limiter.Instant) {
+			ran = true
+			overtaken = b.holdings.hasEntries(c.partition())
+		})
+		b.mu.Unlock()
+
+		a.mustTake(m.t, c, 30)
+		if used := b.disk.used(c.id()); used != 30 || !ran || overtaken {
+			m.t.Errorf("the standby has stored %d units, want 30; the backlog has run: %t, after the record: %t", used, ran, overtaken)
+		}
+	})
 }
