@@ -63,6 +63,7 @@ ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 internal/cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
+internal/base/socket < golang.org/x/sys
 internal/base/suspend < golang.org/x/sys
 journal/internal/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // shortDeadline is the time within which a busy process may not get round to polling. With less
@@ -32,6 +34,8 @@ type conn struct {
 	out     sender
 	send    func(fd uintptr) bool // out.send, allocated once
 
+	readDeadline, writeDeadline deadline
+
 	// reads counts the reads, and answered is its value before the last successful write.
 	reads, answered atomic.Uint64
 	hurried         atomic.Bool // the read deadline was short when it was set
@@ -45,6 +49,8 @@ func New(c *net.TCPConn) Conn {
 		return c
 	}
 	s := &conn{Conn: c, raw: raw}
+	s.readDeadline = deadline{raw: raw, ready: unix.POLLIN, apply: c.SetReadDeadline}
+	s.writeDeadline = deadline{raw: raw, ready: unix.POLLOUT, apply: c.SetWriteDeadline}
 	s.send = s.out.send
 	s.next, s.stop = iter.Pull(s.receive)
 	return s
@@ -58,6 +64,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	defer c.readMu.Unlock()
 	c.in.buf = p
 	err, open := c.next()
+	if err != nil && c.readDeadline.restart(err) {
+		err, open = c.next()
+	}
 	c.in.buf = nil
 	c.reads.Add(1)
 	switch {
@@ -109,6 +118,9 @@ func (c *conn) Write(p []byte) (int, error) {
 	reads := c.reads.Load()
 	c.out = sender{rest: p}
 	err := c.raw.Write(c.send)
+	if err != nil && c.writeDeadline.restart(err) {
+		err = c.raw.Write(c.send)
+	}
 	n := len(p) - len(c.out.rest)
 	c.out.rest = nil
 	switch {
@@ -127,8 +139,10 @@ func (c *conn) SetDeadline(t time.Time) error {
 
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.hurried.Store(!t.IsZero() && time.Until(t) < shortDeadline)
-	return c.Conn.SetReadDeadline(t)
+	return c.readDeadline.set(t)
 }
+
+func (c *conn) SetWriteDeadline(t time.Time) error { return c.writeDeadline.set(t) }
 
 // Close needs two goroutines: closing waits for receive to leave raw.Read, and stopping receive
 // waits for a Read in progress, which only closing interrupts.

@@ -71,9 +71,13 @@ func (c *conn) serve() {
 	defer c.flush()
 	defer c.recoverPanic()
 	start := time.Now()
-	c.setReadDeadline(start.Add(c.server.opts.HTTP.ReadHeaderTimeout))
+	deadline := start.Add(c.server.opts.HTTP.ReadHeaderTimeout)
+	c.setReadDeadline(deadline)
 	if c.in.fillTo(1) != nil {
 		return
+	}
+	if now := time.Now(); now.After(deadline) {
+		start = now // this process was late, so the socket has restarted the deadline
 	}
 	for c.serveRequest(start) && c.awaitRequest() {
 		start = time.Now()
