@@ -49,9 +49,11 @@ func TestMissedDeadline(t *testing.T) {
 			poll()
 			wantTimeout(t, read(server))
 		},
-		"ends a silent peer's time": func(t *testing.T, server, client Conn) {
+		"ends a silent peer's time": func(t *testing.T, server, _ Conn) {
 			missDeadline(t, server.SetReadDeadline)
-			time.AfterFunc(100*time.Millisecond, func() { client.Write([]byte("late")) })
+			if server.(*conn).readDeadline.restart(os.ErrDeadlineExceeded) {
+				t.Error("the deadline has started again, although no input is waiting")
+			}
 			wantTimeout(t, read(server))
 		},
 		"does not undo an interrupt": func(t *testing.T, server, client Conn) {
