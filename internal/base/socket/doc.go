@@ -7,9 +7,9 @@
 //     the runtime's monitor thread, which then polls every 20 µs. These calls never block.
 //
 // A connection still waits in the runtime's poller, so deadlines, Close and errors are those of
-// package net, and TLS works on top of it. The one difference is that a deadline starts again, once,
-// if the socket is ready when it is found to have passed. A throttled process would otherwise drop
-// requests that had arrived in time.
+// package net, and TLS works on top of it. There is one difference. If a read or a write times out
+// although the socket is ready for it, the deadline starts again, once. A throttled process would
+// otherwise drop requests that had arrived in time.
 //
 // Only Linux on amd64 and arm64 has the fast path.
 package socket
