@@ -63,8 +63,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
 	c.in.buf = p
+	began := time.Now()
 	err, open := c.next()
-	if err != nil && c.readDeadline.restart(err) {
+	if err != nil && c.readDeadline.restart(err, began) {
 		err, open = c.next()
 	}
 	c.in.buf = nil
@@ -118,7 +119,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	reads := c.reads.Load()
 	c.out = sender{rest: p}
 	err := c.raw.Write(c.send)
-	if err != nil && c.writeDeadline.restart(err) {
+	if err != nil && c.writeDeadline.restart(err, c.out.fullAt) {
 		err = c.raw.Write(c.send)
 	}
 	n := len(p) - len(c.out.rest)

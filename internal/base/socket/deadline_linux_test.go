@@ -50,11 +50,37 @@ func TestMissedDeadline(t *testing.T) {
 			wantTimeout(t, read(server))
 		},
 		"ends a silent peer's time": func(t *testing.T, server, _ Conn) {
+			began := time.Now()
 			missDeadline(t, server.SetReadDeadline)
-			if server.(*conn).readDeadline.restart(os.ErrDeadlineExceeded) {
-				t.Error("the deadline has started again, although no input is waiting")
+			if server.(*conn).readDeadline.restart(os.ErrDeadlineExceeded, began) {
+				t.Error("the deadline has started again, although the peer had its time and sent nothing")
 			}
 			wantTimeout(t, read(server))
+		},
+		"gives the peer time for a read that begins late": func(t *testing.T, server, client Conn) {
+			missDeadline(t, server.SetReadDeadline)
+			time.AfterFunc(20*time.Millisecond, func() { _, _ = client.Write([]byte("next step")) })
+			expect(t, server, "next step")
+		},
+		"gives the peer time for a write that fills the socket late": func(t *testing.T, server, _ Conn) {
+			// As after a pause: the deadline has passed, but its timer has yet to fire.
+			const allowed = 200 * time.Millisecond
+			c := server.(*conn)
+			c.writeDeadline.at = time.Now()
+			c.writeDeadline.spare = time.Hour
+			restarts := 0
+			c.writeDeadline.apply = func(time.Time) error {
+				restarts++
+				return c.Conn.SetWriteDeadline(time.Now().Add(allowed))
+			}
+			tooMuch := make([]byte, 64<<20)
+			testkit.Must(t, c.Conn.SetWriteDeadline(time.Now().Add(allowed)))
+
+			_, err := server.Write(tooMuch)
+			wantTimeout(t, err)
+			if restarts != 1 {
+				t.Errorf("the deadline has started again %d times, want once", restarts)
+			}
 		},
 		"does not undo an interrupt": func(t *testing.T, server, client Conn) {
 			send(t, client, "request")

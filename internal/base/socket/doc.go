@@ -7,11 +7,12 @@
 //     the runtime's monitor thread, which then polls every 20 µs. These calls never block.
 //
 // A connection still waits in the runtime's poller, so deadlines, Close and errors are those of
-// package net, and TLS works on top of it. There is one difference. If a read or a write times out
-// although the socket is ready for it, the deadline starts again, once. A throttled process would
-// otherwise drop requests that had arrived in time.
+// package net, and TLS works on top of it. There is one difference: a deadline starts again, once,
+// if this process has missed it and not the peer. That is so if the socket is ready when the timeout
+// is noticed, or if the wait for the peer began only after the deadline. A process that is short of
+// CPU time would otherwise drop prompt clients.
 //
-// Only Linux on amd64 and arm64 has the fast path.
+// All of this needs Linux on amd64 or arm64. Elsewhere, a connection is that of package net.
 package socket
 
 import "net"

@@ -96,8 +96,9 @@ func (r *receiver) receive(fd uintptr) (done bool) {
 
 // sender is one write.
 type sender struct {
-	rest  []byte
-	errno syscall.Errno
+	rest   []byte
+	errno  syscall.Errno
+	fullAt time.Time // when send last filled the socket
 }
 
 // send reports false if the socket has no room for the rest yet.
@@ -115,6 +116,7 @@ func (s *sender) send(fd uintptr) (done bool) {
 			s.rest = s.rest[n:]
 		case syscall.EINTR:
 		case syscall.EAGAIN:
+			s.fullAt = time.Now()
 			return false
 		default:
 			s.errno = errno

@@ -48,9 +48,6 @@ type conn struct {
 	ctx      watchContext
 	resume   chan struct{} // signals that net/http is done with the connection
 
-	// handshakeBy is the deadline of the TLS handshake, for as long as that can start again.
-	handshakeBy time.Time
-
 	renewAt   time.Time // when to renew the idle and write deadlines; zero if others are set
 	afterPost bool      // the last request was a POST
 }
@@ -93,11 +90,8 @@ func (c *conn) serve() {
 func (c *conn) handshake() bool {
 	secure := tls.Server(ownedSocket{c.socket, c}, c.server.opts.TLS)
 	c.stream = secure
-	c.handshakeBy = time.Now().Add(c.server.opts.HTTP.ReadHeaderTimeout)
-	_ = secure.SetDeadline(c.handshakeBy)
-	err := secure.HandshakeContext(c.server.ctx)
-	c.handshakeBy = time.Time{}
-	if err != nil {
+	_ = secure.SetDeadline(time.Now().Add(c.server.opts.HTTP.ReadHeaderTimeout))
+	if secure.HandshakeContext(c.server.ctx) != nil {
 		return false
 	}
 	c.tls = new(secure.ConnectionState())
@@ -106,19 +100,6 @@ func (c *conn) handshake() bool {
 		c.memory.connection.Grow(http2Bytes)
 	}
 	return !c.http2
-}
-
-// Read restarts the handshake's deadline, once, if it reads input after that has passed. A process
-// that was paused can get the input before its timer fires. The socket then sees no timeout until the
-// next read, for which the client has had no time.
-func (s ownedSocket) Read(p []byte) (int, error) {
-	n, err := s.Conn.Read(p)
-	c := s.owner
-	if n > 0 && !c.handshakeBy.IsZero() && time.Now().After(c.handshakeBy) {
-		c.handshakeBy = time.Time{}
-		_ = s.SetDeadline(time.Now().Add(c.server.opts.HTTP.ReadHeaderTimeout))
-	}
-	return n, err
 }
 
 // recoverPanic keeps a handler's panic from ending the process. The connection closes.
