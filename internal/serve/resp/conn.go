@@ -84,9 +84,7 @@ func (c *conn) release() {
 
 func (c *conn) start() {
 	if secure, ok := c.socket.(*tls.Conn); ok {
-		timer := time.AfterFunc(stallTimeout, func() { abort(secure) })
-		err := secure.HandshakeContext(c.server.ctx)
-		timer.Stop()
+		err := c.handshake(secure)
 		c.closing = err != nil
 		if c.closing && !errors.Is(err, io.EOF) && !c.draining.Load() {
 			c.warn("TLS handshake with a Redis client failed", "error", err)
@@ -94,6 +92,21 @@ func (c *conn) start() {
 	}
 	c.resize(readSize)
 	c.serve()
+}
+
+// handshake runs the TLS handshake, which drain interrupts. It is bounded by a deadline and not by a
+// timer, because the socket restarts a deadline that passes while this process is paused.
+func (c *conn) handshake(secure *tls.Conn) error {
+	_ = secure.SetDeadline(time.Now().Add(stallTimeout))
+	if c.draining.Load() {
+		_ = secure.SetReadDeadline(longAgo) // the line above may have undone the deadline of drain
+	}
+	err := secure.HandshakeContext(c.server.ctx)
+	if errors.Is(err, os.ErrDeadlineExceeded) && !c.draining.Load() {
+		abort(secure) // a stalled client is owed no time to read a reply
+	}
+	_ = secure.SetDeadline(time.Time{})
+	return err
 }
 
 // serve answers commands until the connection closes or another goroutine has taken over.
