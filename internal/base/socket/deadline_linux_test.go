@@ -26,6 +26,15 @@ func wantTimeout(t *testing.T, err error) {
 	}
 }
 
+// afterRestart calls f each time that the deadline has started again.
+func afterRestart(d *deadline, f func()) {
+	apply := d.apply
+	d.apply = func(t time.Time) error {
+		defer f()
+		return apply(t)
+	}
+}
+
 func TestMissedDeadline(t *testing.T) {
 	read := func(c Conn) error {
 		_, err := c.Read(make([]byte, 1))
@@ -50,16 +59,22 @@ func TestMissedDeadline(t *testing.T) {
 			wantTimeout(t, read(server))
 		},
 		"ends a silent peer's time": func(t *testing.T, server, _ Conn) {
-			began := time.Now()
-			missDeadline(t, server.SetReadDeadline)
-			if server.(*conn).readDeadline.restart(os.ErrDeadlineExceeded, began) {
-				t.Error("the deadline has started again, although the peer had its time and sent nothing")
+			// The deadline is set from within the read, so the read has begun in time on any machine.
+			c := server.(*conn)
+			next := c.next
+			c.next = func() (error, bool) {
+				c.next = next
+				testkit.Must(t, server.SetReadDeadline(time.Now().Add(200*time.Millisecond)))
+				afterRestart(&c.readDeadline, func() {
+					t.Error("the deadline has started again, although the peer had its time and sent nothing")
+				})
+				return next()
 			}
 			wantTimeout(t, read(server))
 		},
 		"gives the peer time for a read that begins late": func(t *testing.T, server, client Conn) {
 			missDeadline(t, server.SetReadDeadline)
-			time.AfterFunc(20*time.Millisecond, func() { _, _ = client.Write([]byte("next step")) })
+			afterRestart(&server.(*conn).readDeadline, func() { send(t, client, "next step") })
 			expect(t, server, "next step")
 		},
 		"gives the peer time for a write that fills the socket late": func(t *testing.T, server, _ Conn) {
