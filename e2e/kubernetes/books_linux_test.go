@@ -121,15 +121,24 @@ func (b *books) callLarge(client *http.Client, host string, key int) answer {
 	return a
 }
 
+// clusterState says which pods are known to be up during an audit.
+type clusterState int
+
+const (
+	whole    clusterState = iota // all, so only a key's owner may answer
+	starting                     // only the audited one, so a standby may answer for an owner that is still down
+)
+
 // audit asks a host about every key, and compares its counts with the books. No other call may be in flight.
-func (b *books) audit(host string) {
+func (b *books) audit(host string, state clusterState) {
 	for key := range bookKeys {
 		b.callSmall(b.row.front.unpooled, host, key)
 		a := b.callLarge(b.row.front.unpooled, host, key)
 		if !a.admitted() {
 			continue
 		}
-		if a.estimated() {
+		takenOver := state == starting && a.fromStandby()
+		if a.estimated() && !takenOver {
 			b.tally.estimated++
 			b.row.steps.Printf("ESTIMATED: key %d, at %s: %v", b.first+key, host, a)
 			continue
@@ -165,7 +174,7 @@ func (b *books) verdict(step string) {
 func (b *books) auditPods(step string) {
 	b.row.t.Helper()
 	for _, p := range b.row.readyPods() {
-		b.audit(p.Status.PodIP)
+		b.audit(p.Status.PodIP, whole)
 	}
 	b.verdict(step)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strconv"
 	"strings"
 	"time"
@@ -99,10 +100,16 @@ func (a answer) denied() bool {
 	return a.status == http.StatusTooManyRequests || a.status == http.StatusForbidden
 }
 
-// estimated is true if a daemon has decided from a share of the limit or from a local counter.
+// estimated is true if a daemon has decided without the key's owner.
 func (a answer) estimated() bool {
 	var decision harness.Answer
 	return json.Unmarshal([]byte(a.body), &decision) == nil && !decision.Exact()
+}
+
+// fromStandby is true if the decision is that of a daemon that has taken over from the key's owner.
+func (a answer) fromStandby() bool {
+	var decision harness.Answer
+	return json.Unmarshal([]byte(a.body), &decision) == nil && decision.Source == "standby"
 }
 
 func (a answer) String() string {
@@ -122,9 +129,15 @@ func (f *front) request(method, host, path, body string) *http.Request {
 }
 
 func send(client *http.Client, request *http.Request) answer {
-	response, err := client.Do(request)
+	// The connection's history tells a dropped request from one that was sent as the node closed an unused connection.
+	began := time.Now()
+	connection := "no connection"
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
+		connection = fmt.Sprintf("connected after %v, reused: %t, idle for %v", time.Since(began), c.Reused, c.IdleTime)
+	}}
+	response, err := client.Do(request.WithContext(httptrace.WithClientTrace(request.Context(), trace)))
 	if err != nil {
-		return answer{err: err}
+		return answer{err: fmt.Errorf("%w (after %v; %s)", err, time.Since(began), connection)}
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)

@@ -103,7 +103,7 @@ func (r *row) auditEachWhenReady(b *books, n int) {
 			return fmt.Errorf("the pods are %v", r.pods())
 		})
 		step := fmt.Sprintf("%s, ready after %.1f s", next.name(), time.Since(began).Seconds())
-		b.audit(next.Status.PodIP)
+		b.audit(next.Status.PodIP, starting)
 		b.verdict(step)
 		audited = append(audited, next.name())
 	}
