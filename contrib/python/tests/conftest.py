@@ -1,5 +1,6 @@
 import asyncio
 import os
+import weakref
 from collections.abc import Callable, Iterator
 
 import echo
@@ -9,6 +10,7 @@ from harness import STRICT, Blocking, start_node, start_proxy
 
 import murmurate
 from murmurate import AsyncClient, Client, _names
+from murmurate._transport import Transport, _end_probes
 
 
 def hourly(count, **more):
@@ -68,6 +70,29 @@ def node(tmp_path_factory):
 def echo_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with start_node(tmp_path_factory.mktemp("echo"), echo.CONFIG) as address:
         yield address
+
+
+@pytest.fixture(scope="session")
+def transports():
+    """Holds the transport of every client, for as long as that exists."""
+    existing = weakref.WeakSet()
+    initialize = Transport.__init__
+
+    def register(transport, *args, **options):
+        initialize(transport, *args, **options)
+        existing.add(transport)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Transport, "__init__", register)
+        yield existing
+
+
+@pytest.fixture(autouse=True)
+def end_probes(transports):
+    """Ends the probes of clients that a test leaves open, which would warn in the log of a later test."""
+    yield
+    for transport in list(transports):
+        _end_probes(transport._nodes)
 
 
 @pytest.fixture
