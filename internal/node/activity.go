@@ -20,24 +20,39 @@ type reporter struct {
 	origin  time.Time // of the timeline
 }
 
-// startReporting returns where the engine must count its checks. Both are nil if no member can ask for
-// them, or if the node belongs to a server, which reports by itself.
-func (n *Node) startReporting() (*activity.Counts, *topkeys.Recorder) {
+// newReporter returns nil if no member can ask for a report, or if the node belongs to a server, which
+// reports by itself.
+func (n *Node) newReporter() *reporter {
 	if _, hasServer := n.options.Observer.(decide.CheckObserver); hasServer || n.options.Alone {
-		return nil, nil
+		return nil
 	}
 	now := time.Now()
-	r := &reporter{
+	return &reporter{
 		node: n, top: topkeys.NewRecorder(topkeys.Settings{Enabled: true}, now),
 		records: activity.NewRecorder(0), process: activity.ProcessID(activity.RandomID()), origin: now,
 	}
-	n.calls.Go(func(ctx context.Context) { r.top.Run(ctx.Done()) })
-	n.calls.Go(r.recordEachTick)
-	n.calls.Handle(topkeys.Service, func(_ context.Context, _ string, request []byte) ([]byte, error) {
+}
+
+// recorders returns where the engine must count its checks. Both are nil if r is.
+func (r *reporter) recorders() (*activity.Counts, *topkeys.Recorder) {
+	if r == nil {
+		return nil, nil
+	}
+	return &r.counts, r.top
+}
+
+// start begins to answer members, unless r is nil. The node must have all its parts.
+func (r *reporter) start() {
+	if r == nil {
+		return
+	}
+	calls := r.node.calls
+	calls.Go(func(ctx context.Context) { r.top.Run(ctx.Done()) })
+	calls.Go(r.recordEachTick)
+	calls.Handle(topkeys.Service, func(_ context.Context, _ string, request []byte) ([]byte, error) {
 		return r.top.Serve(request, time.Now())
 	})
-	n.calls.Handle(activity.Service, r.serveUpdate)
-	return &r.counts, r.top
+	calls.Handle(activity.Service, r.serveUpdate)
 }
 
 // AddInlineTotals adds the decisions of each one-line limit to the totals that the node records.

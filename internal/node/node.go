@@ -105,6 +105,19 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := o.resolveAdvertise(ctx); err != nil {
 		return nil, err
 	}
+	n := newNode(o)
+	if err := n.start(ctx); err != nil {
+		// The start may have consumed saved counters. They are saved again even if ctx has ended.
+		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
+		defer cancel()
+		_ = n.close(ctx, saving, reserves{}) // err is the one to report
+		return nil, err
+	}
+	return n, nil
+}
+
+// newNode returns a node that has not started. o has its defaults, and is valid.
+func newNode(o Options) *Node {
 	n := &Node{
 		options: o, clock: clustertypes.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
@@ -120,14 +133,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()
 	}
-	if err := n.start(ctx); err != nil {
-		// The start may have consumed saved counters. They are saved again even if ctx has ended.
-		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
-		defer cancel()
-		_ = n.close(ctx, saving, reserves{}) // err is the one to report
-		return nil, err
-	}
-	return n, nil
+	return n
 }
 
 func (n *Node) start(ctx context.Context) (err error) {
@@ -153,7 +159,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.startReconciling()
 	n.startEvents(events)
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
-	counts, top := n.startReporting()
+	reports := n.newReporter()
+	counts, top := reports.recorders()
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
@@ -180,6 +187,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		n.inline.Sweep(time.Now())
 	}))
 	n.watchForTwoOwners()
+
+	// Peers have been calling since the join. These services read the whole node, so they come last.
+	reports.start()
 	n.calls.Handle(doctorService, n.serveDoctor)
 	return nil
 }
