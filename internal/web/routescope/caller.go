@@ -67,11 +67,22 @@ var closureNumbers = regexp.MustCompile(`(\.func|\.|-range)\d+`)
 
 func withoutNumbers(function string) string { return closureNumbers.ReplaceAllString(function, "") }
 
+// The handler of a limit with a name is a function literal. Earlier releases, built with Go 1.26,
+// knew it by a longer name, which is part of the name of a limit around it.
+const (
+	namedLimitHandler         = httpapiPrefix + "(*rateLimit).wrapNamed"
+	releasedNamedLimitHandler = httpapiPrefix + "(*rateLimit).wrapNamed-fm.(*rateLimit).wrapNamed"
+)
+
 // nameOf returns the qualified name of a function, or that of the type of any other value but nil.
 func nameOf(v any) string {
 	value := reflect.ValueOf(v)
 	if value.Kind() != reflect.Func {
 		return value.Type().String()
 	}
-	return withoutNumbers(runtime.FuncForPC(value.Pointer()).Name())
+	name := withoutNumbers(runtime.FuncForPC(value.Pointer()).Name())
+	if name == namedLimitHandler {
+		return releasedNamedLimitHandler
+	}
+	return name
 }
