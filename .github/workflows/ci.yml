@@ -27,5 +27,5 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true} # as in release.yml
+        with: {go-version: "1.27", check-latest: true} # as in release.yml
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -24,10 +24,10 @@ jobs:
           fi
       - uses: actions/setup-go@v6
         # The newest patch release has the standard library's security fixes.
-        with: {go-version: "1.26", check-latest: true, cache: false}
+        with: {go-version: "1.27", check-latest: true, cache: false}
       # GoReleaser's hooks build the npm packages and the wheels.
       - uses: actions/setup-node@v6
-        with: {node-version: 22}
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - uses: goreleaser/goreleaser-action@v7

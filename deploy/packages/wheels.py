@@ -31,10 +31,10 @@ RELEASE = f"murmurate-{VERSION}"
 # `pip install --platform` compares these names literally, so list the usual ones.
 LINUX = ["manylinux2014", "manylinux_2_17", "musllinux_1_1", "musllinux_1_2"]
 
-# Go 1.26 needs macOS 12.
+# Go 1.27 needs macOS 13.
 PLATFORM_TAGS = {
-    "darwin/amd64": ["macosx_12_0_x86_64"],
-    "darwin/arm64": ["macosx_12_0_arm64"],
+    "darwin/amd64": ["macosx_13_0_x86_64"],
+    "darwin/arm64": ["macosx_13_0_arm64"],
     "linux/amd64": [f"{libc}_x86_64" for libc in LINUX],
     "linux/arm64": [f"{libc}_aarch64" for libc in LINUX],
     "windows/amd64": ["win_amd64"],

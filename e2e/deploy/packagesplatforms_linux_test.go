@@ -21,7 +21,7 @@ import (
 var packagePlatforms = []struct{ target, npm, pip, program string }{
 	{"linux/amd64", "--os linux --cpu x64", "manylinux_2_17_x86_64 musllinux_1_1_x86_64", "murmurate"},
 	{"linux/arm64", "--os linux --cpu arm64 --libc musl", "manylinux2014_aarch64 musllinux_1_2_aarch64", "murmurate"},
-	{"darwin/amd64", "--os darwin --cpu x64", "macosx_12_0_x86_64", "murmurate"},
+	{"darwin/amd64", "--os darwin --cpu x64", "macosx_13_0_x86_64", "murmurate"},
 	{"darwin/arm64", "--os darwin --cpu arm64", "macosx_15_0_arm64", "murmurate"},
 	{"windows/amd64", "--os win32 --cpu x64", "win_amd64", "murmurate.exe"},
 	{"windows/arm64", "--os win32 --cpu arm64", "win_arm64", "murmurate.exe"},

@@ -3,13 +3,15 @@ package routers
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/murmurate/murmurate/httpapi"
@@ -17,22 +19,28 @@ import (
 )
 
 // callConnect makes a unary and a streaming call to h, and returns their errors.
-func callConnect(t *testing.T, h http.Handler, opts ...connect.ClientOption) []error {
+func callConnect(t *testing.T, h http.Handler, opts ...connecthttp.Option) []error {
 	t.Helper()
 	server := httptest.NewServer(h)
 	defer server.Close()
-	c := connect.NewClient[emptypb.Empty, emptypb.Empty](server.Client(), server.URL+"/test.Service/Call", opts...)
-	_, unary := c.CallUnary(t.Context(), connect.NewRequest(new(emptypb.Empty)))
-	stream := testkit.Value(c.CallServerStream(t.Context(), connect.NewRequest(new(emptypb.Empty))))
+	c := connect.NewClient(connecthttp.NewTransport(server.Client(), server.URL, opts...))
+	// Only a call without side effects may be sent as a GET.
+	spec := connect.Spec{Procedure: "/test.Service/Call", IdempotencyLevel: connect.IdempotencyNoSideEffects}
+
+	spec.StreamType = connect.StreamTypeUnary
+	unary := c.CallUnary(t.Context(), spec, new(emptypb.Empty), new(emptypb.Empty))
+
+	spec.StreamType = connect.StreamTypeServer
+	stream := testkit.Value(c.CallServerStream(t.Context(), spec, new(emptypb.Empty)))
 	defer stream.Close()
-	stream.Receive()
-	return []error{unary, stream.Err()}
+	return []error{unary, stream.Receive(new(emptypb.Empty))}
 }
 
 func wantCode(t *testing.T, errs []error, want connect.Code) {
 	t.Helper()
 	for i, err := range errs {
-		if connect.CodeOf(err) != want || !connect.IsWireError(err) {
+		got, ok := errors.AsType[*connect.Error](err)
+		if !ok || got.Code() != want || !got.IsRemote() {
 			t.Errorf("call %d: got %v, want %v", i, err, want)
 		}
 	}
@@ -42,11 +50,11 @@ func TestDeniedConnectCall(t *testing.T) {
 	t.Parallel()
 	node, _ := loggingNode(t)
 	denyAll := node.Limit("0/min")(http.HandlerFunc(welcome))
-	for name, opts := range map[string][]connect.ClientOption{
+	for name, opts := range map[string][]connecthttp.Option{
 		"binary":   nil,
-		"JSON":     {connect.WithProtoJSON()},
-		"GET":      {connect.WithHTTPGet(), connect.WithIdempotency(connect.IdempotencyNoSideEffects)},
-		"gRPC-Web": {connect.WithGRPCWeb()},
+		"JSON":     {connecthttp.WithProtoJSON()},
+		"GET":      {connecthttp.WithHTTPGet()},
+		"gRPC-Web": {connecthttp.WithGRPCWeb()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -92,6 +100,6 @@ func TestConnectCallThatAdmitDenies(t *testing.T) {
 			w.WriteHeader(answer.Status)
 			_, _ = io.WriteString(w, answer.Body)
 		})
-		wantCode(t, callConnect(t, relay, connect.WithProtoJSON()), connect.CodeResourceExhausted)
+		wantCode(t, callConnect(t, relay, connecthttp.WithProtoJSON()), connect.CodeResourceExhausted)
 	}
 }

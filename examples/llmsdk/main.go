@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/anthropics/anthropic-sdk-go/v2"
-	"github.com/openai/openai-go/v3"
+	"github.com/openai/openai-go/v4"
 
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/policy"

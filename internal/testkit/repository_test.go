@@ -39,7 +39,7 @@ func TestABrokenProgramFailsACachedTest(t *testing.T) {
 		out, _ := cmd.CombinedOutput()
 		return string(out)
 	}
-	write("go.mod", "module example.com/app\ngo 1.26\n")
+	write("go.mod", "module example.com/app\ngo 1.27\n")
 	write("cmd/app/main.go", "package main\nfunc main() {}\n")
 	write("check/repository.go", string(Value(os.ReadFile("repository.go"))))
 	write("check/program_test.go", testOfAProgram)
