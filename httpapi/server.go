@@ -39,6 +39,8 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
+		// Gateways pass on all of a client's header lines, so only their size is limited.
+		MaxHeaderValueCount: maxHeaderBytes,
 	}
 }
 

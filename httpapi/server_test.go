@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,6 +93,25 @@ func TestSlowClientsAreDisconnected(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// By default net/http refuses more than 500 lines, and such a request would not be counted.
+func TestManyShortHeaderLinesAreServed(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewUnstartedServer(nil)
+	server.Config = NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, len(r.Header["A"]))
+	}), slog.New(slog.DiscardHandler))
+	server.Start()
+	defer server.Close()
+
+	request := testkit.Value(http.NewRequest(http.MethodGet, server.URL, nil))
+	request.Header["A"] = slices.Repeat([]string{"1"}, 5000)
+	response := testkit.Value(server.Client().Do(request))
+	defer response.Body.Close()
+	if body := testkit.Value(io.ReadAll(response.Body)); string(body) != "5000" {
+		t.Errorf("status %d, body %q, want 5000", response.StatusCode, body)
 	}
 }
 

@@ -95,6 +95,7 @@ var conversations = []struct{ name, sent, paths string }{
 	{"longer head", with("X-A: " + strings.Repeat("a", 30<<10)), "SF"},
 	{"too long a head", with("X-A: " + strings.Repeat("a", 50<<10)), ""},
 	{"many headers", with(slices.Repeat([]string{"X-A: 1"}, maxHeaders)...), "SF"},
+	{"more headers than net/http's default", with(slices.Repeat([]string{"X-A: 1"}, http.DefaultMaxHeaderValueCount)...), "SF"},
 
 	{"close", with("Connection: Close"), "F"},
 	{"keep-alive", with("Connection: keep-alive"), "FF"},
@@ -108,7 +109,8 @@ var conversations = []struct{ name, sent, paths string }{
 	{"not HTTP", "hello\r\n", ""},
 
 	{"HEAD", line("HEAD /gateway HTTP/1.1") + line("HEAD /gateway?empty HTTP/1.1") + line("HEAD /v1/check HTTP/1.1"), "FFFF"},
-	{"odd methods", line("get /gateway HTTP/1.1") + line("PURGE /gateway HTTP/1.1") + line("CONNECT /gateway HTTP/1.1"), "FFSF"},
+	{"odd methods", line("get /gateway HTTP/1.1") + line("PURGE /gateway HTTP/1.1"), "FFF"},
+	{"CONNECT, which ends the connection", line("CONNECT /gateway HTTP/1.1"), "S"},
 	{"OPTIONS *", line("OPTIONS * HTTP/1.1"), "F"},
 	{"absolute target", line("GET http://other/gateway HTTP/1.1"), "SF"},
 	{"dot segments", line("GET /gateway/../a//b/. HTTP/1.1") + line("GET /v1/check/ HTTP/1.1"), "FFF"},
