@@ -43,7 +43,7 @@ func usageCalls(t *testing.T) []apiCall {
 		return apiCall{api: api, method: "POST", path: path, body: body, status: status}
 	}
 	calls := []apiCall{
-		get(open, "/v1/usage?policy=api&period=previous&only_excess=1&page_size=5", 200),
+		get(open, "/v1/usage?policy=api&period=previous&only_excess=true&page_size=5", 200),
 		get(open, "/v1/usage?policy=api&cursor=next", 200),
 		get(open, "/v1/usage?policy=api&ended_since=2026-11-01", 200),
 		get(open, "/v1/usage?policy=api&format=csv", 200),
