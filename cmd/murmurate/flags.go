@@ -3,16 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/murmurate/murmurate/policy"
 )
-
-// flagNames finds the flags in a list of flags as the help has it. Cobra
-// knows them only as types of the module that it parses them with.
-var flagNames = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w-]+)`)
 
 // misspelt is the error of cobra's for a flag that does not exist, and for
 // one with a wrong value.
@@ -39,14 +35,23 @@ func nearestFlag(cmd *cobra.Command, err error) error {
 		name = short // such as -cost
 	}
 	var names []string
-	for _, match := range flagNames.FindAllStringSubmatch(cmd.Flags().FlagUsages(), -1) {
-		names = append(names, match[1])
-	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
 	near := policy.Nearest(name, names)
 	if near == "" {
 		return err
 	}
 	return fmt.Errorf("%w; did you mean --%s?", err, near)
+}
+
+// showWithoutValue makes the help show a Boolean flag as --peek, and not as --peek[=true|false].
+func showWithoutValue(f *pflag.Flag) {
+	if f.Value.Type() == "bool" {
+		f.Value = struct{ pflag.Value }{f.Value} // pflag looks for the method IsBoolFlag, which this hides
+	}
 }
 
 // orVariable ends the help of a flag whose default comes from an environment variable.

@@ -39,6 +39,7 @@ func strictHelp(sh *shell, root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		sh.unhelped = unknownCommand(cmd)
 		if sh.unhelped == nil {
+			cmd.Flags().VisitAll(showWithoutValue)
 			help(cmd, args)
 		}
 	})

@@ -160,6 +160,7 @@ func describeFlags(flags *pflag.FlagSet) (all []flagHelp) {
 		}
 		// pflag formats only whole sets, and it alone knows which defaults the help shows.
 		var single pflag.FlagSet
+		showWithoutValue(f)
 		single.AddFlag(f)
 		line := strings.TrimSpace(single.FlagUsages())
 		syntax, meaning, _ := strings.Cut(line, "   ")
