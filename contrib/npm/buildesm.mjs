@@ -12,7 +12,7 @@ function write(name, text) {
   writeFileSync(file, text);
 }
 
-const compilerOptions = { module: ts.ModuleKind.ES2022, target: ts.ScriptTarget.ES2022 };
+const compilerOptions = { module: ts.ModuleKind.ES2022, target: ts.ScriptTarget.ES2024 };
 const sources = readdirSync('src', { recursive: true }).filter((name) => name.endsWith('.ts'));
 for (const name of sources) {
   const { outputText } = ts.transpileModule(readFileSync(join('src', name), 'utf8'), { compilerOptions });

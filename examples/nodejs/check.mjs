@@ -1,5 +1,5 @@
 // Asks a Murmurate node before each piece of work, and waits when it is denied.
-// Needs Node.js 18 or later and nothing else. contrib/npm has a full client.
+// Needs Node.js 26 or later and nothing else. contrib/npm has a full client.
 //
 //   go run ./cmd/murmurate serve
 //   node examples/nodejs/check.mjs http://127.0.0.1:7380 12

@@ -24,7 +24,7 @@ export function constantCall<Args extends unknown[]>(options: MiddlewareOptions<
 
 /** Runs the functions of the options. Each await has a cost, so absent functions are not awaited. */
 export async function callFor<Args extends unknown[]>(options: MiddlewareOptions<Args, never>, args: Args): Promise<Call> {
-  const charge = (options.charge && (await options.charge(...args))) ?? undefined;
+  const charge = options.charge && (await options.charge(...args));
   if (typeof (charge ?? {}) !== 'object') throw new TypeError('charge: expected it to return an object such as { cost: 3 }');
   const key = options.key && (await options.key(...args));
   const attributes = options.attributes && (await options.attributes(...args));

@@ -3,8 +3,7 @@ import { MurmurateError } from './errors.js';
 /** Counts a client's unfinished calls, so that it can wait for them before it closes. */
 export class InFlight {
   #count = 0;
-  #closed: Promise<void> | undefined;
-  #onEmpty: (() => void) | undefined;
+  #closed: PromiseWithResolvers<void> | undefined;
 
   /** Throws after `close`. Otherwise `end` must follow. */
   begin(): void {
@@ -14,15 +13,13 @@ export class InFlight {
 
   end(): void {
     this.#count--;
-    if (this.#count === 0) this.#onEmpty?.();
+    if (this.#count === 0) this.#closed?.resolve();
   }
 
   /** Refuses further calls, and waits for those that have begun. */
   close(): Promise<void> {
-    this.#closed ??= new Promise((resolve) => {
-      if (this.#count === 0) resolve();
-      else this.#onEmpty = resolve;
-    });
-    return this.#closed;
+    this.#closed ??= Promise.withResolvers();
+    if (this.#count === 0) this.#closed.resolve();
+    return this.#closed.promise;
   }
 }
