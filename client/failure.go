@@ -53,7 +53,7 @@ func (c *Client) fail(x *exchange, cause error, deny bool) (policy.Decision, err
 		limited = append(limited, local)
 	}
 
-	d := policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
+	d := policy.Decision{Allowed: true, Source: limiter.SourceNone, Cost: max(r.Cost, 1)}
 	if len(limited) > 0 {
 		d = policy.Combine(limited[0], limited[1:]...)
 	}

@@ -102,7 +102,7 @@ func TestLinksOnlyWhatItNeeds(t *testing.T) {
 	if err != nil || len(out) == 0 {
 		t.Fatalf("go list: %v", err)
 	}
-	for _, module := range strings.Fields(string(out)) {
+	for module := range strings.FieldsSeq(string(out)) {
 		if module != "github.com/murmurate/murmurate" && module != "github.com/cespare/xxhash/v2" {
 			t.Errorf("the client links %s", module)
 		}

@@ -53,7 +53,7 @@ func (s journalStore) Load(visit func(ledger.Entry)) (damaged bool, err error) {
 	for p := range ring.Partitions {
 		for _, id := range s.journal.In(p) {
 			if w := read(id); w.Used > 0 && ledger.IsMark(id) {
-				visit(ledger.Entry{Key: id, Value: ledger.Value{End: w.End, Units: w.Used}})
+				visit(ledger.Entry{Key: id, End: w.End, Units: w.Used})
 			}
 		}
 	}

@@ -125,8 +125,7 @@ func recordData(t *testing.T) {
 	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
 	startNodes(c, dir, nodeNames)
 	writeData(t, c.Node("n1"))
-	time.Sleep(5 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(5 * time.Second)
 	recordDirectory(t, dir, "data.zip")
 }
 

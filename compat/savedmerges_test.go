@@ -88,8 +88,7 @@ func recordOrigins(t *testing.T) {
 	testkit.Value(n1.Settle(t.Context(), receipt, 10))
 	wantRemaining(t, n1, "plan", "settled", 100-5)
 
-	time.Sleep(5 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(5 * time.Second)
 	recordDirectory(t, dir, "apart.zip")
 
 	join(c)

@@ -143,8 +143,7 @@ func recordPlans(t *testing.T) {
 // recordCluster writes PREFIX-crashed.zip and PREFIX.backup, stops the nodes, and writes PREFIX-stopped.zip.
 func recordCluster(t *testing.T, c *testcluster.Cluster, dir, prefix string) {
 	t.Helper()
-	time.Sleep(5 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(5 * time.Second)
 	recordDirectory(t, dir, prefix+"-crashed.zip")
 
 	var backup bytes.Buffer

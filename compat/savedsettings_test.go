@@ -99,8 +99,7 @@ func recordSettings(t *testing.T) {
 	for i := range int64(customers) {
 		admit(t, c.Node("n1").Node, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i), Cost: i + 1})
 	}
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 	recordDirectory(t, c.dir, "settings-crashed.zip")
 
 	for _, name := range nodeNames {

@@ -45,7 +45,7 @@ func TestMatchShorthand(t *testing.T) {
 		t.Errorf("match: %+v", got)
 	}
 	want.CIDRs = nil
-	exempt := []policy.Exemption{{CIDR: "10.0.0.0/8", Match: want}, {Match: policy.Match{CIDRs: []string{"10.0.0.0/8", "::1/128"}}}}
+	exempt := []policy.Exemption{{CIDR: "10.0.0.0/8", Match: want}, {CIDRs: []string{"10.0.0.0/8", "::1/128"}}}
 	if got := c.Policies[1].Exempt; !reflect.DeepEqual(got, exempt) {
 		t.Errorf("exempt: %+v", got)
 	}

@@ -50,7 +50,7 @@ func TestPoliciesMatchEveryPathOfARequest(t *testing.T) {
 	} {
 		p := keyedBy(1, "global")
 		p.Match.Path = tt.match
-		p.Exempt = []policy.Exemption{{Match: policy.Match{Path: tt.exempt}}}
+		p.Exempt = []policy.Exemption{{Path: tt.exempt}}
 		policies := []policy.Policy{p}
 		for i := range 4 { // enough for the index to be used
 			other := bucket(fmt.Sprint("other", i), 1)

@@ -60,7 +60,7 @@ func (n *fakeNode) Check(_ context.Context, r policy.Request) (policy.Decision, 
 		}
 	}
 	if len(limited) == 0 {
-		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}, n.err
+		return policy.Decision{Allowed: true, Source: limiter.SourceNone, Cost: max(r.Cost, 1)}, n.err
 	}
 	return policy.Combine(limited[0], limited[1:]...), n.err
 }

@@ -39,7 +39,7 @@ func bucket(name string, count int64) []limiter.Limit {
 func TestGatewayAnswers(t *testing.T) {
 	t.Parallel()
 	paid := policy.Policy{Name: "api", Limits: bucket("", 5), DenyStatus: http.StatusPaymentRequired}
-	exempt := policy.Policy{Name: "api", Limits: bucket("", 5), Exempt: []policy.Exemption{{Match: policy.Match{Path: "/free"}}}}
+	exempt := policy.Policy{Name: "api", Limits: bucket("", 5), Exempt: []policy.Exemption{{Path: "/free"}}}
 	for _, c := range []struct {
 		why, target        string
 		node               *fakeNode

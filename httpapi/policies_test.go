@@ -18,7 +18,7 @@ func TestPolicies(t *testing.T) {
 	p.Tiers = policy.Tiers{By: "attr:plan", Sets: []policy.TierSet{{Name: "pro", Limits: []limiter.Limit{
 		{Name: "burst", Algorithm: limiter.TokenBucket, Count: 200, Period: time.Second}}}}}
 	p.Overrides = []policy.Override{{Key: "marked-key", Unlimited: true}, {KeyPrefix: "marked-", Blocked: true}}
-	p.Exempt = []policy.Exemption{{CIDR: "10.0.0.0/8"}, {Match: policy.Match{Path: "/healthz"}}}
+	p.Exempt = []policy.Exemption{{CIDR: "10.0.0.0/8"}, {Path: "/healthz"}}
 	p.Cost = policy.Cost{Default: 5, ByMethod: []policy.MethodCost{{Method: "POST", Cost: 7}}, Attr: "units"}
 	p.Cooldown = policy.Cooldown{For: 15 * time.Minute, Extend: true}
 	p.Shadow = true
@@ -110,7 +110,7 @@ func TestPoliciesShowCountsAndHideExpressions(t *testing.T) {
 	p := api()
 	p.Counts = []policy.CountFrom{{Limit: "minute", From: "attr:n", Max: 9000}}
 	p.Match.HeaderRegex = []policy.RegexField{{Name: "User-Agent", Regex: "bot"}, {Name: "Authorization", Regex: "hidden-1"}}
-	p.Exempt = []policy.Exemption{{Match: policy.Match{QueryRegex: []policy.RegexField{{Name: "q", Regex: "hidden-2"}}}}}
+	p.Exempt = []policy.Exemption{{QueryRegex: []policy.RegexField{{Name: "q", Regex: "hidden-2"}}}}
 	body := serve(New(Options{Node: newFake(t, p)}).Handler(), "GET", "/v1/policies", "").Body.String()
 	if !strings.Contains(body, `"period":"1m","count_from":"attr:n","max_count":9000}`) || !strings.Contains(body, `"regex":"bot"`) || strings.Contains(body, "hidden-") {
 		t.Error(body)

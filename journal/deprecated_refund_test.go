@@ -3,7 +3,6 @@ package journal
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -18,8 +17,7 @@ func TestRefundsReachTheDisk(t *testing.T) {
 		uses := func(units int64) limiter.Window { return counted.is(limiter.Window{Used: units, End: far}) }
 		wantDisk := func(mark int64) {
 			t.Helper()
-			time.Sleep(sweepEvery + 1)
-			synctest.Wait()
+			synctest.Sleep(sweepEvery + 1)
 			if disk := onDisk(t, j, idOf(1)); disk.mark != mark {
 				t.Errorf("%d are used, and %d are on disk", counted.read().Used, disk.mark)
 			}

@@ -58,7 +58,7 @@ func TestCountersOnADirectoryOfALedger(t *testing.T) {
 	partition := func(key ledger.Key) int { return ring.Partition(key.Subject.Point()) }
 	m := ledger.New(ledger.Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: ring.Partitions, Alone: true})
 	for n := range uint64(3) {
-		e := ledger.Entry{Key: idOf(n), Value: ledger.Value{End: far, Units: int64(n), Extra: "\x01\x02\x03"}}
+		e := ledger.Entry{Key: idOf(n), End: far, Units: int64(n), Extra: "\x01\x02\x03"}
 		_, err := m.Edit(limiter.At(1), partition(e.Key), []ledger.Entry{e})
 		testkit.Must(t, err)
 	}

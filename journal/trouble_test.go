@@ -42,8 +42,7 @@ func TestRemovedDirectoryIsReported(t *testing.T) {
 				}
 				after := func(pause time.Duration, lines int) {
 					t.Helper()
-					time.Sleep(pause)
-					synctest.Wait()
+					synctest.Sleep(pause)
 					err := j.Trouble()
 					if got := strings.Count(log.String(), "level=ERROR"); got != lines || (err != nil) != (lines > 0) {
 						t.Errorf("%d lines, want %d; trouble %v", got, lines, err)

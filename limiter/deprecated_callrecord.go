@@ -26,7 +26,7 @@ func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (re
 		id := call.receiptRecordID(recordOfCharge, call.Charges[need.Charge].Tag)
 		resetAfter := time.Duration(need.Window.End - now.Wall)
 		end := min(need.Window.End, now.Wall+refundableFor(resetAfter))
-		records = append(records, WindowCount{ID: id, Window: Window{Used: need.Units, End: end}})
+		records = append(records, WindowCount{ID: id, Used: need.Units, End: end})
 	}
 	return records
 }

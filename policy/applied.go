@@ -221,7 +221,7 @@ func (a *Applied) Uncounted() (d Decision, ok bool) {
 		return a.Plan.Decide(a.Cost, results), true
 	case a.Exempt, a.Unlimited:
 		return Decision{
-			Result: limiter.Result{Allowed: true, Source: limiter.SourceNone},
+			Allowed: true, Source: limiter.SourceNone,
 			Policy: p.Name, Cost: a.Cost, Shadow: p.Shadow, OnUnreachable: p.OnUnreachable,
 		}, true
 	}

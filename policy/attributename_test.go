@@ -30,7 +30,7 @@ func TestAttributesInUse(t *testing.T) {
 	tiers := Tiers{By: "header:X-Plan | attr:metod", Sets: []TierSet{{Name: "pro", Limits: []limiter.Limit{{Algorithm: limiter.SlidingLog, Count: 20, Period: time.Minute}}}}}
 	for name, p := range map[string]Policy{
 		"pth":     {Match: Match{Attribute: []Field{{Name: "pth"}}}},
-		"hosts":   {Exempt: []Exemption{{Match: Match{Attribute: []Field{{Name: "hosts", Value: "x"}}}}}},
+		"hosts":   {Exempt: []Exemption{{Attribute: []Field{{Name: "hosts", Value: "x"}}}}},
 		"headres": {Key: []string{"ip", "cookie:x | attr:headres"}},
 		"metod":   {Tiers: tiers},
 		"qury":    {Cost: Cost{Attr: "qury"}},

@@ -66,7 +66,7 @@ func TestRepeatedFields(t *testing.T) {
 	s := mustSet(t, Policy{
 		Name: "p", Key: []string{"query:account | cookie:c | header:X-Api-Key"}, Limits: []limiter.Limit{perMinute("", 1)},
 		Tiers:  Tiers{By: "header:X-Plan", Sets: []TierSet{{Name: "pro", Limits: []limiter.Limit{perMinute("", 5)}}}},
-		Exempt: []Exemption{{Match: Match{Query: []Field{{"probe", "1"}}, Header: []Field{{"X-Internal", ""}}}}},
+		Exempt: []Exemption{{Query: []Field{{"probe", "1"}}, Header: []Field{{"X-Internal", ""}}}},
 	})
 	all := request{query: fields{"account": "a"}, cookie: fields{"c": "c"}, header: fields{"X-Api-Key": "k", "X-Plan": "pro"}}
 	probe := request{query: fields{"probe": "1"}, header: fields{"X-Internal": "a"}}

@@ -11,7 +11,7 @@ import (
 func TestCombine(t *testing.T) {
 	t.Parallel()
 	decision := func(name string, remaining int64, change func(*Decision)) Decision {
-		d := Decision{Policy: name, Cost: 1, Result: limiter.Result{Allowed: true, Remaining: remaining}}
+		d := Decision{Policy: name, Cost: 1, Allowed: true, Remaining: remaining}
 		if change != nil {
 			change(&d)
 		}

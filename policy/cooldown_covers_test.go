@@ -10,7 +10,7 @@ func TestCooldownCovers(t *testing.T) {
 	p := budgetPolicy(t)
 	p.Match = Match{Path: "/site/.env", Method: []string{"POST"}}
 	p.RequireKey = true
-	p.Exempt = []Exemption{{Match: Match{Path: "/site/health"}}}
+	p.Exempt = []Exemption{{Path: "/site/health"}}
 	p.Overrides = []Override{{Key: "free", Unlimited: true}, {Key: "blocked", Blocked: true}}
 	p.Cooldown = Cooldown{For: time.Minute, Then: &[]time.Duration{time.Hour}, Covers: &Match{Path: "/site/**"}}
 	s := validSet(t, p)

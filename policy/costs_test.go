@@ -32,7 +32,7 @@ func costPolicies(t *testing.T) *Set {
 			counting("requests", 10, limiter.Requests), counting("tokens", 15, limiter.Requests),
 		}},
 		Policy{
-			Name: "llm", Match: Match{Path: "/llm"}, Exempt: []Exemption{{Match: Match{Attribute: []Field{{Name: "free"}}}}},
+			Name: "llm", Match: Match{Path: "/llm"}, Exempt: []Exemption{{Attribute: []Field{{Name: "free"}}}},
 			Limits: []limiter.Limit{
 				counting("minute", 10, limiter.Requests), counting("input", 1000, limiter.Tokens), counting("output", 500, limiter.Tokens),
 				{Name: "slots", Algorithm: limiter.Concurrency, Count: 5, Period: limiter.DefaultTTL},

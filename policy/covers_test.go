@@ -42,10 +42,10 @@ func TestExemptionsOfEverything(t *testing.T) {
 
 		{Match{}, Exemption{CIDR: "0.0.0.0/0"}, "exempts every client that has an IPv4 address: list specific networks"},
 		{Match{}, Exemption{CIDR: "::/0"}, "exempts every client that has an IPv6 address: list specific networks"},
-		{Match{Path: "/x"}, Exemption{CIDR: "0.0.0.0/0", Match: Match{Path: "/x/**"}}, "exempts every client that has an IPv4 address: list specific networks"},
-		{Match{}, Exemption{CIDR: "0.0.0.0/0", Match: Match{Path: "/x/**"}}, ""},
+		{Match{Path: "/x"}, Exemption{CIDR: "0.0.0.0/0", Path: "/x/**"}, "exempts every client that has an IPv4 address: list specific networks"},
+		{Match{}, Exemption{CIDR: "0.0.0.0/0", Path: "/x/**"}, ""},
 		{Match{}, Exemption{CIDR: "0.0.0.0/1"}, ""},
-		{Match{}, Exemption{CIDR: "10.0.0.0/8", Match: Match{Path: "/**"}}, ""},
+		{Match{}, Exemption{CIDR: "10.0.0.0/8", Path: "/**"}, ""},
 
 		// Of several values, all must match for an exemption, and one for a match.
 		{Match{Header: []Field{{"X-A", "1"}}}, exempt(Match{Header: []Field{{"X-A", "1"}}}), ""},

@@ -12,7 +12,7 @@ import (
 func FuzzMatch(f *testing.F) {
 	tiered := tiered()
 	tiered.Match = Match{Host: "*.example.com", Path: "/{tenant}/**", Query: []Field{{"q", ""}}}
-	tiered.Exempt = []Exemption{{Match: Match{Path: "/static/*"}}, {CIDR: "10.0.0.0/8", Match: Match{Method: []string{"HEAD"}}}}
+	tiered.Exempt = []Exemption{{Path: "/static/*"}, {CIDR: "10.0.0.0/8", Method: []string{"HEAD"}}}
 	tiered.Cost.Attr = "units"
 	limits := []limiter.Limit{perMinute("", 5)}
 	s, err := NewSet(tiered,

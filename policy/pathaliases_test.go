@@ -134,7 +134,7 @@ func (r requestInApplication) Paths() requestinfo.Paths { return requestinfo.Pat
 
 func TestAFormatIsNotExemptInAnApplicationWithAPrefix(t *testing.T) {
 	t.Parallel()
-	p := Policy{Match: Match{Path: "/**/login"}, Key: []string{"global"}, Exempt: []Exemption{{Match: Match{Path: "/**/*.css"}}}}
+	p := Policy{Match: Match{Path: "/**/login"}, Key: []string{"global"}, Exempt: []Exemption{{Path: "/**/*.css"}}}
 	r := requestInApplication{request{method: "POST", path: "/api/login.css"}, "/login.css"}
 	if got := outcome(t, p, r); got != "global" {
 		t.Errorf("got %q, want it charged", got)

@@ -65,7 +65,7 @@ func TestPathsThatServersReadDifferently(t *testing.T) {
 		Policy{Name: "page", Match: Match{Path: "/search"}, Key: []string{"path"}, Limits: limits},
 		Policy{Name: "below", Match: Match{Path: "/search/{x}/**"}, Key: []string{"path:x"}, Limits: limits},
 		Policy{Name: "site", Key: []string{"global"}, Limits: limits,
-			Exempt: []Exemption{{Match: Match{Path: "/static/**"}}, {Match: Match{Path: "/healthz"}}}},
+			Exempt: []Exemption{{Path: "/static/**"}, {Path: "/healthz"}}},
 	)
 	for _, c := range []struct{ path, want string }{ // which of them apply, and with which key
 		// One and the same path.

@@ -135,8 +135,7 @@ func (e *InputError) Is(target error) bool {
 func InputErrors(err error) []*InputError {
 	var errs []*InputError
 	for _, e := range splitErrors(err) {
-		var input *InputError
-		if errors.As(e, &input) {
+		if input, ok := errors.AsType[*InputError](e); ok {
 			errs = append(errs, input)
 		}
 	}

@@ -67,8 +67,7 @@ func TestKilledNodeWritesNothing(t *testing.T) {
 	inBubble(t, withDisks(), func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Start("n1", testcluster.NodeOptions{})
 		c.Start("n2", testcluster.NodeOptions{})
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		files, _ := filepath.Glob(filepath.Join(n.DataDir(), "murmurate.wal", "*.log"))
 		file := files[len(files)-1]
 		before, err := os.ReadFile(file)

@@ -264,8 +264,7 @@ func TestRefreshFindsADeadPeer(t *testing.T) {
 		go peer.discard()
 		time.Sleep(time.Hour)
 		c.Refresh()
-		time.Sleep(downAfter)
-		synctest.Wait()
+		synctest.Sleep(downAfter)
 		if c.Reachable() {
 			t.Error("reachable 300 ms after a refresh without an answer")
 		}

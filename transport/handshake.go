@@ -22,8 +22,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (net.Conn, *frameR
 	if s.options.TLS != nil {
 		secured := tls.Server(raw, s.options.TLS)
 		if err := secured.HandshakeContext(ctx); err != nil {
-			var plain tls.RecordHeaderError
-			if errors.As(err, &plain) {
+			if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 				sendRefusal(raw, &refusal{reason: reasonTLS, detail: "only TLS is spoken here: the cluster has a secret or certificates, and the node that dialled has none"})
 			}
 			return nil, nil, nil, explain(err)

@@ -426,8 +426,7 @@ func TestMessagesOnDemand(t *testing.T) {
 		}
 		posting(c, time.Minute, []byte("p"))
 		go peer.discard()
-		time.Sleep(downAfter)
-		synctest.Wait()
+		synctest.Sleep(downAfter)
 		if c.Reachable() {
 			t.Error("reachable 300 ms after a message without an answer")
 		}

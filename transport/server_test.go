@@ -229,13 +229,11 @@ func TestSlowConnectionsAreCutOff(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				time.Sleep(test.after - time.Nanosecond)
-				synctest.Wait()
+				synctest.Sleep(test.after - time.Nanosecond)
 				if s.Stats().Connections != 1 {
 					t.Errorf("cut off before %v", test.after)
 				}
-				time.Sleep(time.Nanosecond)
-				synctest.Wait()
+				synctest.Sleep(time.Nanosecond)
 				if s.Stats().Connections != 0 {
 					t.Errorf("still there after %v", test.after)
 				}

@@ -66,8 +66,7 @@ func TestStallWatchSlowsDownWhileIdle(t *testing.T) {
 		defer w.removeReader()
 		longestGap := func() (longest time.Duration) {
 			for range 1000 {
-				time.Sleep(time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(time.Millisecond)
 				now := w.clock.now()
 				if got := w.earliest(now); got != now {
 					t.Fatalf("at %v, a stop since %v is reported", now, got)

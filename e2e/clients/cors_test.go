@@ -108,7 +108,7 @@ type faultyNode struct{ *murmurate.Node }
 func (n faultyNode) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	switch r.Attributes.Path() {
 	case "/down":
-		return policy.Decision{Result: limiter.Result{Source: limiter.SourceFailClosed}, OnUnreachable: policy.Deny}, nil
+		return policy.Decision{Source: limiter.SourceFailClosed, OnUnreachable: policy.Deny}, nil
 	case "/token":
 		return policy.Decision{}, &policy.InputError{Field: "token", Detail: "has expired", Token: true}
 	}

@@ -108,7 +108,7 @@ func crowds() []crowd {
 	w := backupfile.NewWriter(&backup, new(backupfile.Manifest))
 	counts := make([]limiter.WindowCount, 200_000)
 	for i := range counts {
-		counts[i] = limiter.WindowCount{ID: limiter.CounterID{Algorithm: limiter.Quota}, Window: limiter.Window{Used: 1, End: 1}}
+		counts[i] = limiter.WindowCount{ID: limiter.CounterID{Algorithm: limiter.Quota}, Used: 1, End: 1}
 	}
 	w.Write(counts)
 	w.Finish()

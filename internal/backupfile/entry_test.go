@@ -14,7 +14,7 @@ import (
 var sampleEntries = []Entry{
 	{WindowCount: sampleCounts[0], Extra: "\x00\x07\x09"},
 	{WindowCount: sampleCounts[1]},
-	{WindowCount: limiter.WindowCount{ID: limiter.CounterID{Algorithm: 0x7f}, Window: limiter.Window{End: 1}}, Extra: "a later kind\r\n"},
+	{ID: limiter.CounterID{Algorithm: 0x7f}, End: 1, Extra: "a later kind\r\n"},
 }
 
 func writeEntries(t *testing.T, entries []Entry) []byte {

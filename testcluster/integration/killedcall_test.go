@@ -41,8 +41,7 @@ func TestInterruptedCallsAreChargedOnce(t *testing.T) {
 						calls[i].resume(t, n)
 					})
 				}
-				time.Sleep(14 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(14 * time.Millisecond)
 				fault(c)
 				running.Wait()
 				time.Sleep(10 * time.Second)

@@ -53,8 +53,7 @@ func TestCooldownOfSlots(t *testing.T) {
 			}
 			waited <- lease
 		}()
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		release(t, first)
 		began := time.Now()
 		second := <-waited

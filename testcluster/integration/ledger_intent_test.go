@@ -69,8 +69,7 @@ func purchaseAmid(t *testing.T, c *testcluster.Cluster, fault func()) []purchase
 			}
 		})
 	}
-	time.Sleep(time.Until(faultAt))
-	synctest.Wait()
+	synctest.Sleep(time.Until(faultAt))
 	fault()
 	running.Wait()
 	return outcomes

@@ -89,8 +89,7 @@ func TestOwnerDiesAmidDurableCalls(t *testing.T) {
 						}
 					})
 				}
-				time.Sleep(15 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(15 * time.Millisecond)
 				fault(c, "n2")
 				running.Wait()
 				timer.wantDelay(t, 100*time.Millisecond)

@@ -53,7 +53,7 @@ func hourly(count int64) limiter.Limit {
 func siteRules() []policy.Policy {
 	return []policy.Policy{
 		{Name: "user", Match: policy.Match{Path: "/shop/**"}, Key: []string{"header:X-User"}, Limits: []limiter.Limit{hourly(5)},
-			Exempt: []policy.Exemption{{Match: policy.Match{Path: "/shop/healthz"}}},
+			Exempt: []policy.Exemption{{Path: "/shop/healthz"}},
 			Tiers:  policy.Tiers{By: "attr:plan", Sets: []policy.TierSet{{Name: "pro", Limits: []limiter.Limit{hourly(8)}}}},
 			Overrides: []policy.Override{
 				{Key: "header:x-user=vip", Unlimited: true},

@@ -287,8 +287,7 @@ func TestLayersAgainstAModel(t *testing.T) {
 					*base = modelOverride{}
 					_, err = n.RemoveTargetOverride(targets[i])
 				}
-				time.Sleep(time.Duration(random.IntN(2)) * time.Second)
-				synctest.Wait()
+				synctest.Sleep(time.Duration(random.IntN(2)) * time.Second)
 				want := modelLimits(model, time.Now())
 				if want == "blocked" {
 					want = fmt.Sprint("blocked for ", modelBlock(model, time.Now()))

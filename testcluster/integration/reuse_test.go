@@ -18,7 +18,7 @@ func TestLaterChecksLeaveADecisionAlone(t *testing.T) {
 	t.Parallel()
 	limits := []limiter.Limit{limiter.PerMinute(100)}
 	always := policy.Policy{Name: "always", Limits: limits}
-	mostly := policy.Policy{Name: "mostly", Limits: limits, Exempt: []policy.Exemption{{Match: policy.Match{Path: "/exempt"}}}}
+	mostly := policy.Policy{Name: "mostly", Limits: limits, Exempt: []policy.Exemption{{Path: "/exempt"}}}
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 		for path, counted := range map[string]int{"/": 2, "/exempt": 1} {
 			r := policy.Request{Key: path, Attributes: policy.Values{RequestPath: path}}

@@ -373,8 +373,7 @@ func TestReceiptsDoNotLeak(t *testing.T) {
 		if got := n.Keys(); got != 2*50 {
 			t.Errorf("%d places, want 50 counters and 50 open charges", got)
 		}
-		time.Sleep(2 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Hour)
 		if got := n.Keys(); got != 0 {
 			t.Errorf("%d places are left", got)
 		}

@@ -55,7 +55,7 @@ func readMutation(path string) (*mutation, error) {
 			m.dir = strings.TrimSpace(dir)
 		}
 	}
-	for _, part := range strings.Split(rest, "\n--- ") {
+	for part := range strings.SplitSeq(rest, "\n--- ") {
 		file, change, _ := strings.Cut(part, "\n")
 		old, replacement, ok := strings.Cut("\n"+change, "\n+++\n")
 		if !ok {

@@ -91,7 +91,7 @@ func TestDocExplainsEveryCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range strings.Split(names, ", ") {
+	for name := range strings.SplitSeq(names, ", ") {
 		if !strings.Contains(string(doc), "//\t"+name+" ") && !strings.Contains(string(doc), ", "+name+" ") {
 			t.Errorf("doc.go does not explain the command %s", name)
 		}

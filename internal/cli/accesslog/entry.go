@@ -164,11 +164,11 @@ func (e *entry) finishAddr() error {
 		return nil
 	}
 	// Of a list, only the last address was seen by a proxy. The client could choose the others.
-	if i := strings.LastIndexByte(text, ','); i >= 0 {
+	if _, last, isList := strings.CutLast(text, ","); isList {
 		if !e.hasHeader("X-Forwarded-For") {
 			e.record.Headers = append(e.record.Headers, Field{"X-Forwarded-For", text})
 		}
-		text = strings.TrimSpace(text[i+1:])
+		text = strings.TrimSpace(last)
 	}
 	addr, err := netip.ParseAddr(withoutPort(text))
 	if err != nil {
@@ -192,14 +192,14 @@ func withoutPort(s string) string {
 
 // cutPort is withoutPort for a log that always has a port, and no brackets around IPv6.
 func cutPort(s string) (host string, ok bool) {
-	i := strings.LastIndexByte(s, ':')
-	if i < 0 || !allDigits(s[i+1:]) {
+	host, port, ok := strings.CutLast(s, ":")
+	if !ok || !allDigits(port) {
 		return s, false
 	}
-	if s[:i] == "unix" {
+	if host == "unix" {
 		return "", true
 	}
-	return s[:i], true
+	return host, true
 }
 
 func (e *entry) finishRequest() {
@@ -244,8 +244,8 @@ func splitRequestLine(s string) (method, target string) {
 	if !isMethod(method) || target == "" {
 		return "", ""
 	}
-	if i := strings.LastIndexByte(target, ' '); i >= 0 && strings.HasPrefix(target[i+1:], "HTTP/") {
-		return method, strings.TrimRight(target[:i], " ")
+	if before, version, ok := strings.CutLast(target, " "); ok && strings.HasPrefix(version, "HTTP/") {
+		return method, strings.TrimRight(before, " ")
 	}
 	if target[0] == '/' || strings.Contains(target, "://") { // HTTP/0.9, or cut short
 		return method, strings.TrimRight(target, " ")

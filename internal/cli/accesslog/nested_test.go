@@ -36,7 +36,7 @@ func TestNestedFields(t *testing.T) {
 		{name: "an application's event", log: `{` + atField + `,"level":"info","message":"saved","context":{"path":"/tmp/a"}}`},
 		{name: "a list of requests is not one", log: `{` + atField + `,"records":[{` + requestFields + `},{` + requestFields + `}]}`, want: "!jq"},
 	}
-	for _, object := range strings.Fields("message meta context data fields extra jsonPayload _source log myApp") {
+	for object := range strings.FieldsSeq("message meta context data fields extra jsonPayload _source log myApp") {
 		cases = append(cases, logCase{name: object, log: `{"level":"info",` + atField + `,"` + object + `":{` + requestFields + `}}`, want: plainRecord})
 	}
 	for _, c := range cases {

@@ -122,12 +122,12 @@ func parseMapping(arg string) (Mapping, error) {
 		m.Name = "header:" + textproto.CanonicalMIMEHeaderKey(rest)
 	case kind == "attr" && rest != "":
 	case m.Name == "duration":
-		if i := strings.LastIndexByte(m.Field, ':'); i > 0 {
-			m.Unit = units[m.Field[i+1:]]
+		if field, unit, ok := strings.CutLast(m.Field, ":"); ok && field != "" {
+			m.Unit = units[unit]
 			if m.Unit == 0 {
-				return m, fmt.Errorf("unknown unit %q; use s, ms, us or ns", m.Field[i+1:])
+				return m, fmt.Errorf("unknown unit %q; use s, ms, us or ns", unit)
 			}
-			m.Field = m.Field[:i]
+			m.Field = field
 		}
 	case m.Name == "time" && m.Field == noField:
 		return m, errors.New("the time cannot be left out")

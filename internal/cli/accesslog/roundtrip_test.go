@@ -74,7 +74,7 @@ func TestFormatOptionReadsOnlyThatFormat(t *testing.T) {
 	want := traffic(3)
 	for _, f := range accesslogtest.Formats {
 		log := string(accesslogtest.Log(f, want))
-		for _, name := range strings.Fields("combined json logfmt envoy haproxy w3c alb uvicorn csv") {
+		for name := range strings.FieldsSeq("combined json logfmt envoy haproxy w3c alb uvicorn csv") {
 			only, err := accesslog.ParseFormat(name)
 			if err != nil {
 				t.Fatal(err)

@@ -131,8 +131,8 @@ func isName(segment string) bool {
 
 // isAsset reports whether a segment names a file that browsers load with a page.
 func isAsset(segment string) bool {
-	dot := strings.LastIndexByte(segment, '.')
-	return dot >= 0 && slices.Contains(assetTypes, strings.ToLower(segment[dot+1:]))
+	_, extension, ok := strings.CutLast(segment, ".")
+	return ok && slices.Contains(assetTypes, strings.ToLower(extension))
 }
 
 var assetTypes = strings.Fields("avif css eot gif ico jpeg jpg js map mjs otf png svg ttf webp woff woff2")

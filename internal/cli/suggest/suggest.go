@@ -175,7 +175,7 @@ func (r *Result) policySet() (*policy.Set, error) {
 		compiled.Key = r.Key
 		compiled.Match.Path = p.Path
 		if len(p.Exempt) > 0 {
-			compiled.Exempt = []policy.Exemption{{Match: policy.Match{Paths: p.Exempt}}}
+			compiled.Exempt = []policy.Exemption{{Paths: p.Exempt}}
 		}
 		policies = append(policies, compiled)
 	}

@@ -36,5 +36,5 @@ type Entry struct {
 
 // Count returns e without its Extra.
 func (e Entry) Count() limiter.WindowCount {
-	return limiter.WindowCount{ID: e.Key, Window: limiter.Window{Used: e.Units, End: e.End}}
+	return limiter.WindowCount{ID: e.Key, Used: e.Units, End: e.End}
 }

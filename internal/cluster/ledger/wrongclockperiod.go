@@ -41,7 +41,7 @@ func (e Entry) Period() (counter Key, p Period, ok bool) {
 	return counterOfPeriod(e.Key, e.End), Period{e.window(), r}, true
 }
 
-func (p Period) deletion() Period { return Period{Window: limiter.Window{End: p.End}} }
+func (p Period) deletion() Period { return Period{End: p.End} }
 
 func byEnd(a, b Period) int { return cmp.Compare(a.End, b.End) }
 

@@ -73,7 +73,7 @@ func TestExplainJoin(t *testing.T) {
 		"read tcp ...: connection reset by peer":                    "another cluster.label",
 		"failed to join 10.0.0.1:7381: EOF":                         "another cluster.label",
 		"remote error: No installed keys could decrypt the message": "another cluster.secret",
-		"something\n\tnew":                                          "cannot be joined: something new",
+		"something\n\tnew": "cannot be joined: something new",
 	} {
 		if got := explainJoin(errors.New(text)); !strings.Contains(got, want) {
 			t.Errorf("%q is explained as %q, want %q", text, got, want)

@@ -186,8 +186,8 @@ func TestDoAllInSteps(t *testing.T) {
 // brackets, and may come in either order, in brackets and sorted.
 func inOrder(asked []string, want string) string {
 	asked = slices.Clone(asked)
-	if open := strings.Index(want, "["); open >= 0 {
-		from := strings.Count(want[:open], ", ")
+	if before, _, ok := strings.Cut(want, "["); ok {
+		from := strings.Count(before, ", ")
 		to := min(from+2, len(asked))
 		if from < to {
 			slices.Sort(asked[from:to])

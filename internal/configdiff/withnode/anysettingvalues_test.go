@@ -2,6 +2,7 @@ package withnode
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -53,9 +54,7 @@ func basePolicy(name string) group {
 	p := parse[group]("{protect: true, limits: [" + monthly + "]}")
 	p["name"] = name
 	p["match"] = group{"path": "/" + name + "/{tenant}/files"}
-	for setting, value := range parse[group](basePolicies[name]) {
-		p[setting] = value
-	}
+	maps.Copy(p, parse[group](basePolicies[name]))
 	return p
 }
 

@@ -67,7 +67,7 @@ func TestSpool(t *testing.T) {
 func TestOnlyALifetimeEndsInDecades(t *testing.T) {
 	for end, valid := range map[int64]bool{limiter.LifetimeEnd: true, limiter.LifetimeEnd - 1: false} {
 		v := verifier{began: time.Now()}
-		v.counts([]limiter.WindowCount{{ID: limiter.CounterID{Algorithm: limiter.Quota}, Window: limiter.Window{Used: 1, End: end}}})
+		v.counts([]limiter.WindowCount{{ID: limiter.CounterID{Algorithm: limiter.Quota}, Used: 1, End: end}})
 		if (v.err == nil) != valid {
 			t.Errorf("end %d: %v", end, v.err)
 		}

@@ -16,7 +16,7 @@ import (
 const responseBytes = 2 << 20
 
 func toLedger(e backupfile.Entry) ledger.Entry {
-	return ledger.Entry{Key: e.ID, Value: ledger.Value{End: e.End, Units: e.Used, Extra: e.Extra}}
+	return ledger.Entry{Key: e.ID, End: e.End, Units: e.Used, Extra: e.Extra}
 }
 
 // serveRead answers opReadCounts.

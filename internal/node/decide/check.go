@@ -484,6 +484,6 @@ func (c *check) combineDecisions(r *policy.Request, d *policy.Decision) {
 	case len(c.decisions) > 0: // the key is exempt or unlimited in every policy
 		*d = c.decisions[0]
 	default: // no policy applies
-		*d = policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
+		*d = policy.Decision{Allowed: true, Source: limiter.SourceNone, Cost: max(r.Cost, 1)}
 	}
 }

@@ -115,7 +115,7 @@ func (e *Engine) settle(ctx context.Context, b *bill) (policy.Decision, error) {
 func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error) {
 	r := b.receipt
 	if len(r.Parts) == 0 {
-		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: b.cost}, nil
+		return policy.Decision{Allowed: true, Source: limiter.SourceNone, Cost: b.cost}, nil
 	}
 	if e.closed() {
 		return policy.Decision{}, ErrClosed

@@ -123,7 +123,7 @@ func (h *holding) decision(asks []route.Ask) policy.Decision {
 		all[i] = policy.Held(h.parts[i].policy, h.parts[i].names, asks[i].Results)
 	}
 	if len(all) == 0 { // nothing is occupied
-		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: 1}
+		return policy.Decision{Allowed: true, Source: limiter.SourceNone, Cost: 1}
 	}
 	return policy.Combine(all[0], all[1:]...)
 }

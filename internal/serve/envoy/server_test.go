@@ -298,8 +298,7 @@ func TestLimitsOnStalledCalls(t *testing.T) {
 		synctest.Wait()
 		s.expect("OK: OK 1/2", desc("a=1"))
 		s.expectHealth(serving)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		wantStatus(t, last.RecvMsg(new(rls.RateLimitResponse)), codes.DeadlineExceeded, "")
 		s.expect("OK: OK 0/2", desc("a=1"))
 	})
@@ -325,8 +324,7 @@ func TestLimitsOnStalledHealthCalls(t *testing.T) {
 			wantStatus(t, open(s.conn, method).RecvMsg(new(healthpb.HealthCheckResponse)), codes.ResourceExhausted, "512 calls")
 			s.expect("OK: OK 2/2", costing("a=1", 0))
 		}
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		s.expectHealth(serving)
 	})
 }

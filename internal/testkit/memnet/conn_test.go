@@ -336,8 +336,7 @@ func TestWriterWaitsForTheReader(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
 		written := waiting(flooding(a))
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		if len(written) > 0 {
 			t.Fatal("a megabyte was written and nothing read")
 		}

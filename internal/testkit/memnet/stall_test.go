@@ -36,8 +36,7 @@ func TestStallDefersPackets(t *testing.T) {
 		if got := append(packets(one), packets(two)...); got != nil {
 			t.Errorf("during the stall: %q", got)
 		}
-		time.Sleep(time.Nanosecond)
-		synctest.Wait()
+		synctest.Sleep(time.Nanosecond)
 		if got := append(packets(one), packets(two)...); !slices.Equal(got, []string{"out", "in"}) {
 			t.Errorf("after the stall: %q", got)
 		}

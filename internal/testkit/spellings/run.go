@@ -100,7 +100,7 @@ func startNode(t *testing.T) *murmurate.Node {
 	p := policy.Policy{
 		Name:   "chat",
 		Match:  policy.Match{Path: "/api/chat"},
-		Exempt: []policy.Exemption{{Match: policy.Match{Path: "/health/**"}}},
+		Exempt: []policy.Exemption{{Path: "/health/**"}},
 		Key:    []string{"header:X-User"},
 		Limits: []limiter.Limit{hourly("calls", defaultLimit), budget},
 		Tiers:  policy.Tiers{By: "header:X-Plan"},

@@ -153,8 +153,7 @@ func TestFailedFetchesKeepTheKeys(t *testing.T) {
 			time.Sleep(time.Minute)
 			expect(t, v, oldToken, nil)
 			i.set(newKeys)
-			time.Sleep(fetchTimeout + maxRetry)
-			synctest.Wait()
+			synctest.Sleep(fetchTimeout + maxRetry)
 			expect(t, v, newToken, nil)
 			log := i.log.String()
 			if !strings.Contains(log, logged) || strings.Count(log, "WARN") != 1 || strings.Count(log, "INFO") != 1 || strings.Contains(log, "credential") || strings.Contains(strings.Join(i.urls, " "), "http:") {

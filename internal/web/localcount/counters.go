@@ -118,7 +118,7 @@ func (p *part) admits() bool {
 // combine returns the decision of all parts together.
 func combine(parts []part) policy.Decision {
 	if len(parts) == 0 {
-		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}}
+		return policy.Decision{Allowed: true, Source: limiter.SourceNone}
 	}
 	decisions := make([]policy.Decision, len(parts))
 	for i := range parts {

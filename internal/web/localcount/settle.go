@@ -46,7 +46,7 @@ func (c *Counters) settleReceiptLocked(call *wire.Call) (policy.Decision, error)
 	}
 	t := c.tickets.get(call.Token)
 	if t == nil {
-		return policy.Decision{Result: limiter.Result{Allowed: true, Repeated: true, Source: limiter.SourceNone}}, nil
+		return policy.Decision{Allowed: true, Repeated: true, Source: limiter.SourceNone}, nil
 	}
 	if time.Since(t.issued) >= limiter.ReceiptLife {
 		detail := fmt.Sprintf("has expired: a charge can be settled for %v, so its estimated cost is now final", limiter.ReceiptLife)
