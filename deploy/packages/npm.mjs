@@ -42,7 +42,10 @@ function daemonDependencies(target) {
   }
   // Yarn asks the registry for an optional dependency even if it is given the file. It does not ask for a peer.
   const { name } = platformOf(target);
-  return { peerDependencies: { [name]: manifest.version }, peerDependenciesMeta: { [name]: { optional: true } } };
+  return {
+    peerDependencies: { ...manifest.peerDependencies, [name]: manifest.version },
+    peerDependenciesMeta: { ...manifest.peerDependenciesMeta, [name]: { optional: true } },
+  };
 }
 
 /**

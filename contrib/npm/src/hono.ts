@@ -29,7 +29,7 @@ export function honoMiddleware(options: HonoOptions = {}): MiddlewareHandler {
   const middleware: MiddlewareHandler = async (context: Context, next) => {
     // This is the binding of @hono/node-server.
     const { incoming } = (context.env ?? {}) as { incoming?: IncomingMessage };
-    const placed = limit ? gate.named(honoCounter(limit, context.req)) : gate;
+    const placed = limit ? gate.named(await honoCounter(limit, context)) : gate;
     const response = await limitFetch(placed, [context], {
       request: context.req.raw,
       bindings: context.env,

@@ -1,3 +1,6 @@
+import type { Context } from 'hono';
+import type * as RouteHelper from 'hono/route';
+
 import { NOWHERE, subtreeAddress, type Address } from './lasting.js';
 import { rankOf } from './rank.js';
 import type { UnnamedLimit } from './unnamed.js';
@@ -14,21 +17,31 @@ interface Route {
   handler: object;
 }
 
-export interface RoutedRequest {
-  /** In the order in which they were added. The functions in hono/route fail if this package requires Hono and the application imports it. */
-  matchedRoutes: Route[];
-  routeIndex: number;
-}
-
 /** The limit of each middleware that needs default names. */
 export const limits = new WeakMap<object, UnnamedLimit>();
 
 /** The counter of each route whose handler is a limit's middleware. */
 const counters = new WeakMap<Route, string>();
 
+let routeHelper: typeof RouteHelper | undefined;
+
+/** Returns the routes that match a request, in the order in which they were added. */
+async function matchedRoutesOf(context: Context): Promise<Route[]> {
+  // Hono 4 has two builds, and hono/route fails on a context from the other one. Before 4.8 it does not exist.
+  const { matchedRoutes } = context.req as { matchedRoutes?: Route[] };
+  if (matchedRoutes) return matchedRoutes;
+
+  // With the catch, bundlers accept a Hono that lacks the module.
+  routeHelper ??= await import('hono/route').catch((cause: unknown) => {
+    throw new Error('honoMiddleware cannot import hono/route: install hono beside murmurate, or give the limit a name', { cause });
+  });
+  return routeHelper.matchedRoutes(context);
+}
+
 /** Names the counter of the method and pattern for which a limit's middleware is running. */
-export function honoCounter(limit: UnnamedLimit, { matchedRoutes, routeIndex }: RoutedRequest): string {
-  const route = matchedRoutes[routeIndex];
+export async function honoCounter(limit: UnnamedLimit, context: Context): Promise<string> {
+  const matchedRoutes = await matchedRoutesOf(context);
+  const route = matchedRoutes[context.req.routeIndex];
   if (!limit.application) return limit.nameByOrigin(route ? `${route.method} ${route.path}` : 'not found');
   if (!route) return limit.nameByCreation(NOWHERE);
   if (limitOf(route.handler) !== limit) return limit.nameByCreation(addressOf(route));

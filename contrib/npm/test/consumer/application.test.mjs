@@ -9,6 +9,7 @@ import express5 from 'express';
 import express4 from 'express-4';
 import fastify from 'fastify';
 import { Hono } from 'hono';
+import { Hono as Hono4 } from 'hono-4';
 import Koa from 'koa';
 import { admissionOf, expressMiddleware, fastifyHook, fetchHandler, limitUpgrades, MurmurateStore, startNode } from 'murmurate';
 import { honoMiddleware } from 'murmurate/hono';
@@ -182,15 +183,17 @@ test('Fastify', async (t) => {
   ]);
 });
 
-test('Hono', (t) => {
-  const inner = new Hono().onError((error, c) => c.text('failed', 500)).get('/:id', honoMiddleware(shop), honoMiddleware(shop));
-  const app = new Hono().use(honoMiddleware(shop)).use('/v1/*', honoMiddleware(shop)).route('/v1', inner).all('/any', honoMiddleware(shop));
-  const all = named('', '');
-  return assertNames(t, honoListener(app), [
-    ['HEAD /v1/1', all, named('', '/v1/*'), named('GET', '/v1/:id'), named('GET', '/v1/:id', 2)],
-    ['PURGE /any', all, named('', '/any')],
-  ]);
-});
+for (const [version, App] of [[4, Hono4], [5, Hono]]) {
+  test(`Hono ${version}`, (t) => {
+    const inner = new App().onError((error, c) => c.text('failed', 500)).get('/:id', honoMiddleware(shop), honoMiddleware(shop));
+    const app = new App().use(honoMiddleware(shop)).use('/v1/*', honoMiddleware(shop)).route('/v1', inner).all('/any', honoMiddleware(shop));
+    const all = named('', '');
+    return assertNames(t, honoListener(app), [
+      ['HEAD /v1/1', all, named('', '/v1/*'), named('GET', '/v1/:id'), named('GET', '/v1/:id', 2)],
+      ['PURGE /any', all, named('', '/any')],
+    ]);
+  });
+}
 
 describe('Koa', () => {
   const pass = (ctx, next) => next();
