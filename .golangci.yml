@@ -68,6 +68,9 @@ linters:
         text: 'SA1019: .*\.(Restore|Recall) is deprecated'
       - path: ^config/files\.go$ # whether gosec follows a path to here varies, too
         linters: [nolintlint]
+      - path: ^httpapi/limitwarnings\.go$ # a request's text is only in attributes, which slog quotes
+        linters: [gosec]
+        text: G706
       - path: ^limiter/limitertest/
         linters: [forbidigo]
 formatters:

@@ -107,7 +107,7 @@ func (r *Resolver) resolveSRV(ctx context.Context, name string) ([]netip.AddrPor
 			targets = append(targets, net.JoinHostPort(record.Target, strconv.Itoa(int(record.Port))))
 		}
 	}
-	rand.Shuffle(len(targets), func(i, j int) { //nolint:gosec // spreads load over members, protects nothing
+	rand.Shuffle(len(targets), func(i, j int) { // spreads load over the members
 		targets[i], targets[j] = targets[j], targets[i]
 	})
 	targets = targets[:min(len(targets), maxTargets)]
