@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -93,16 +94,16 @@ func TestNPMClients(t *testing.T) {
 		_, err := exec.LookPath(program)
 		need(t, program, err)
 	}
-	tools, err := filepath.Abs("../contrib/npm/node_modules")
-	testkit.Must(t, err)
-	_, err = os.Stat(tools)
-	need(t, "`npm ci --prefix contrib/npm`", err)
 	for _, file := range clientRecordings(t, "client.txt") { // both clients were first released together
 		release := filepath.Base(filepath.Dir(file))
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(releasedSource(t, file), "contrib/npm")
-			testkit.Symlink(t, tools, filepath.Join(dir, "node_modules"))
+			// A release compiles only with the libraries of its own lock file.
+			install := exec.CommandContext(t.Context(), "npm", "ci", "--prefix", dir, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund")
+			if out, err := install.CombinedOutput(); err != nil {
+				need(t, "the release's libraries from the npm registry", fmt.Errorf("%w\n%s", err, out))
+			}
 			givePairsDisks(t, filepath.Join(dir, "test/consumer/harness.mjs"))
 			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs"}
 			hasMiddleware := release != "069f779"
