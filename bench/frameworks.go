@@ -201,7 +201,7 @@ func takeTurns(loads map[*webApp]*generator, turns int, length time.Duration) (m
 	costs := make(map[appLimiter]appCost)
 	for range turns {
 		// In a fixed order, each application would always find the caches as the same other one has left them.
-		rand.Shuffle(len(apps), func(i, j int) { apps[i], apps[j] = apps[j], apps[i] }) //nolint:gosec // no secret
+		rand.Shuffle(len(apps), func(i, j int) { apps[i], apps[j] = apps[j], apps[i] })
 		for _, app := range apps {
 			requests, inStore, err := app.serve(loads[app], schedule{length: length})
 			if err != nil {
