@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/murmurate/murmurate"
@@ -56,3 +57,6 @@ func _(source config.Source, watch *config.Watch) {
 		_ = []string{s.Path, s.Value}
 	}
 }
+
+// Go 1.27 made json.RawMessage an alias of a type in another package.
+var _ = []*json.RawMessage{&new(policy.Settlement).Usage, &new(policy.ModelCall).Usage}
