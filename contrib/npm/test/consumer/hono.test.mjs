@@ -9,6 +9,7 @@ import { getRequestListener } from '@hono/node-server';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
+import { Hono as Hono4 } from 'hono-4';
 import { fetchHandler } from 'murmurate';
 import { honoMiddleware } from 'murmurate/hono';
 
@@ -25,9 +26,12 @@ const modes = {
 };
 after(() => Promise.all(stops.map((stop) => stop())));
 
+const withHono = (App) => (options, handler) => new App().use(honoMiddleware(options)).all('*', (c) => handler(c.req.raw, c.env)).fetch;
+
 /** A handler gets the request and the server's bindings. */
 const adapters = {
-  Hono: (options, handler) => new Hono().use(honoMiddleware(options)).all('*', (c) => handler(c.req.raw, c.env)).fetch,
+  'Hono 4': withHono(Hono4),
+  'Hono 5': withHono(Hono),
   fetchHandler: (options, handler) => fetchHandler(handler, { ...options, peer: () => '192.0.2.1' }),
 };
 const serve = (t, fetch) => listen(t, getRequestListener(fetch));
