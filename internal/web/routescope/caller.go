@@ -67,8 +67,8 @@ var closureNumbers = regexp.MustCompile(`(\.func|\.|-range)\d+`)
 
 func withoutNumbers(function string) string { return closureNumbers.ReplaceAllString(function, "") }
 
-// The handler of a limit with a name is a function literal. Earlier releases, built with Go 1.26,
-// knew it by a longer name, which is part of the name of a limit around it.
+// A limit's name includes the name of the handler that it wraps, which can be another limit with
+// WithName. Stored counters have the name that Go 1.26 gives that handler, so nameOf must return it.
 const (
 	namedLimitHandler         = httpapiPrefix + "(*rateLimit).wrapNamed"
 	releasedNamedLimitHandler = httpapiPrefix + "(*rateLimit).wrapNamed-fm.(*rateLimit).wrapNamed"
