@@ -154,6 +154,7 @@ func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInsta
 // A kill may lose the calls that were not yet replicated or were in flight. Plain counters are also
 // counted locally until the failover. Only a call in flight may count twice, when its client repeats it.
 func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *harness.Cluster) {
+	const replicatedWithin = 50 * time.Millisecond // the bound in docs/reference/guarantees.md
 	f.Agree()
 	keys := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b")
 	victim := f.Nodes[2]
@@ -192,7 +193,7 @@ func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *harne
 				t.Errorf("%s admitted only %d, with %d calls in flight", k.name, k.admitted, inFlight)
 			}
 			if k.admitted > 100 {
-				recent := k.callsBetween(killed.Add(-20*time.Millisecond-lag), dead)
+				recent := k.callsBetween(killed.Add(-replicatedWithin-lag), dead)
 				t.Logf("%s admitted %d, with %d calls around the kill", k.name, k.admitted, recent)
 				excess += k.admitted - 100
 				unexplained += max(k.admitted-100-recent, 0)
