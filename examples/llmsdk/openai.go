@@ -11,7 +11,11 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-var gpt = openai.NewClient(option.WithBaseURL(providerURL+"/v1"), option.WithAPIKey("unused"))
+var gpt = openai.NewClient(
+	option.WithBaseURL(providerURL+"/v1"),
+	option.WithAPIKey("unused"),
+	option.WithUnsafeAllowHTTP(), // only for the mock provider, which serves plain HTTP on loopback
+)
 
 func chatParams(j job) openai.ChatCompletionNewParams {
 	return openai.ChatCompletionNewParams{
