@@ -77,7 +77,7 @@ func TestNumbersOfThePoliciesPage(t *testing.T) {
 	for _, bound := range []string{
 		fmt.Sprintf("A policy has at most %d.", limiter.MaxCharges),
 		fmt.Sprintf("A period is %d ms to %d days", limiter.MinPeriod.Milliseconds(), limiter.MaxPeriod/(24*time.Hour)),
-		fmt.Sprintf("a count at most 10^%d,", len(strconv.Itoa(limiter.MaxCount))-1),
+		fmt.Sprintf("a count at most 10^%d,", len(strconv.FormatInt(limiter.MaxCount, 10))-1),
 		fmt.Sprintf("at most %d,%03d.", limiter.MaxHolders/1000, limiter.MaxHolders%1000),
 		fmt.Sprintf("exact up to a count of %d,%03d.", limiter.MaxLogCount/1000, limiter.MaxLogCount%1000),
 		fmt.Sprintf("longer than %d,%03d bytes", policy.MaxKeyBytes/1000, policy.MaxKeyBytes%1000),

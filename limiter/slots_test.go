@@ -15,7 +15,7 @@ func TestSizes(t *testing.T) {
 	if s := unsafe.Sizeof(logBlock{}); s != 64 {
 		t.Errorf("a log block has %d bytes", s)
 	}
-	if s := unsafe.Sizeof(shard{}); s != 32*unsafe.Sizeof(uintptr(0)) { // 256 on 64-bit platforms
+	if s := unsafe.Sizeof(shard{}); s != 256 { // the padding rounds up to this on 32-bit platforms too
 		t.Errorf("a shard has %d bytes", s)
 	}
 }

@@ -390,7 +390,7 @@ func TestNumbersOnTheWire(t *testing.T) {
 
 func TestGroupOnTheWire(t *testing.T) {
 	t.Parallel()
-	const group = 0xfeed0001
+	const group uint32 = 0xfeed0001
 	update := countercall.New(limiter.OriginEnvoy, limiter.Subject{Lo: 1}, []counter.Op{{Kind: counter.Get}})
 	var space callBuffer
 	for _, sent := range append(sampleConserving(t), &update) {
