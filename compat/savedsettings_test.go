@@ -91,7 +91,8 @@ func (c rememberingCluster) wantUsage(t *testing.T) {
 	}
 }
 
-func recordSettings(t *testing.T) {
+// startUsedCluster starts a rememberingCluster on new directories, with the usage that wantUsage expects.
+func startUsedCluster(t *testing.T) rememberingCluster {
 	c := newRememberingCluster(t, t.TempDir())
 	c.startEmpty(t, "seed")
 	c.startTogether(nodeNames...)
@@ -100,6 +101,11 @@ func recordSettings(t *testing.T) {
 		admit(t, c.Node("n1").Node, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i), Cost: i + 1})
 	}
 	synctest.Sleep(time.Minute)
+	return c
+}
+
+func recordSettings(t *testing.T) {
+	c := startUsedCluster(t)
 	recordDirectory(t, c.dir, "settings-crashed.zip")
 
 	for _, name := range nodeNames {
@@ -154,6 +160,37 @@ func TestSavedClusterSettings(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Node n3 was rejected, because it had another label by mistake. Then all nodes crashed. With its label
+// back, n3 must be the member that it was, because n2 has no majority without it.
+func TestSavedRejectedLabel(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		synctest.Test(t, recordRejectedLabel)
+		return
+	}
+	eachRecording(t, "rejected-label.zip", func(t *testing.T, file string) {
+		c := newRememberingCluster(t, unzip(t, file))
+		c.Start("n2", c.options("n2"))
+		c.Start("n3", c.options("n3"))
+		time.Sleep(time.Minute)
+		c.wantUsage(t)
+	})
+}
+
+func recordRejectedLabel(t *testing.T) {
+	c := startUsedCluster(t)
+	c.Kill("n1") // so that the others cannot remove n3
+	c.Kill("n3")
+	mistaken := c.options("n3")
+	mistaken.Label = "other"
+	n := c.Start("n3", mistaken)
+	synctest.Sleep(time.Minute)
+	if n.Readiness().Ready {
+		t.Fatal("n3 was not rejected")
+	}
+	recordDirectory(t, c.dir, "rejected-label.zip")
 }
 
 // The nodes stopped in turn, so n1 has handed off all its counts, and n3 has them.
