@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"time"
 )
 
@@ -20,8 +19,7 @@ import (
 const certificateName = "peer.murmurate.invalid"
 
 // The validity of every certificate that derives from a secret. Any holder of the secret can issue
-// a new one, so dates would add no protection, and would cut off a node whose clock is wrong.
-// Release 0.6 checks them, so they cover every date that its clock can show.
+// a new one, so an expiry would add no protection, and would cut off a node whose clock is wrong.
 var (
 	validFrom  = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
 	validUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // RFC 5280, section 4.1.2.5: no expiry
@@ -61,41 +59,9 @@ func SecretTLS(secret string) (*tls.Config, error) {
 		ClientCAs:              trusted,
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own, nil },
 		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil },
+		ClientAuth:             tls.RequireAndVerifyClientCert,
 		SessionTicketsDisabled: true,
-
-		// crypto/tls would compare the peer's certificate with the clock, so both ends verify it in
-		// VerifyConnection instead. crypto/tls still checks that the peer has the certificate's key.
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies
-		ClientAuth:         tls.RequireAnyClientCert,
-		VerifyConnection:   func(s tls.ConnectionState) error { return verifySecretHolder(s, trusted) },
 	}, nil
-}
-
-// verifySecretHolder verifies that one of the trusted authorities has issued the peer's certificate
-// for use between peers, at whatever date.
-func verifySecretHolder(s tls.ConnectionState, trusted *x509.CertPool) error {
-	if len(s.PeerCertificates) == 0 {
-		return errNoCertificate
-	}
-	peer := s.PeerCertificates[0]
-	_, err := peer.Verify(x509.VerifyOptions{
-		Roots:     trusted,
-		DNSName:   certificateName,
-		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-
-		// Release 0.6 issues certificates for a few days around its own clock. Their last moment is
-		// within the authority's validity even if that clock shows 1970, unlike their first.
-		CurrentTime: peer.NotAfter,
-	})
-	if err != nil {
-		return err
-	}
-
-	// The peer may be either end of the connection, and Verify would be content with one of two usages.
-	if !slices.Contains(peer.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
-		return x509.CertificateInvalidError{Cert: peer, Reason: x509.IncompatibleUsage}
-	}
-	return nil
 }
 
 // RotatingSecretTLS is like [SecretTLS], but also accepts peers whose certificates
@@ -109,7 +75,7 @@ func RotatingSecretTLS(secret, secondary string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.RootCAs.AddCert(other.certificate) // ClientCAs and VerifyConnection use the same pool
+	config.RootCAs.AddCert(other.certificate) // ClientCAs is the same pool
 	return config, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"math/big"
 	"strings"
 	"testing"
@@ -34,9 +33,8 @@ func showing(config *tls.Config, own *tls.Certificate) *tls.Config {
 	return config
 }
 
-// certificateOf06 returns the certificate that release 0.6 issues when its clock shows now, after
-// the given changes.
-func certificateOf06(t *testing.T, secret string, now time.Time, changes ...func(*x509.Certificate)) *tls.Certificate {
+// certificateFrom returns a certificate that derives from a secret, after the given changes.
+func certificateFrom(t *testing.T, secret string, changes ...func(*x509.Certificate)) *tls.Certificate {
 	t.Helper()
 	a := testkit.Value(secretAuthority(secret))
 	public, private, err := ed25519.GenerateKey(rand.Reader)
@@ -44,8 +42,8 @@ func certificateOf06(t *testing.T, secret string, now time.Time, changes ...func
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(2),
 		DNSNames:     []string{certificateName},
-		NotBefore:    now.Add(-24 * time.Hour),
-		NotAfter:     now.Add(72 * time.Hour),
+		NotBefore:    validFrom,
+		NotAfter:     validUntil,
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
@@ -55,15 +53,6 @@ func certificateOf06(t *testing.T, secret string, now time.Time, changes ...func
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, public, a.key)
 	testkit.Must(t, err)
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
-}
-
-// configOf06 returns the configuration of release 0.6, which leaves all checks to crypto/tls.
-func configOf06(t *testing.T, secret string, now time.Time) *tls.Config {
-	t.Helper()
-	trusted := x509.NewCertPool()
-	trusted.AddCert(testkit.Value(secretAuthority(secret)).certificate)
-	config := &tls.Config{ServerName: certificateName, RootCAs: trusted, ClientCAs: trusted, ClientAuth: tls.RequireAndVerifyClientCert}
-	return withClock(showing(config, certificateOf06(t, secret, now)), now)
 }
 
 // connectOnce returns nil if a client gets a session with a server, or else the client's error.
@@ -86,12 +75,6 @@ func connectOnce(t *testing.T, server, client *tls.Config) error {
 	return nil
 }
 
-// connectBothWays lets each configuration dial the other.
-func connectBothWays(t *testing.T, a, b *tls.Config) error {
-	t.Helper()
-	return errors.Join(connectOnce(t, a, b), connectOnce(t, b, a))
-}
-
 func TestSecretTLSIgnoresTheClocks(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for _, one := range clockReadings() {
@@ -106,55 +89,35 @@ func TestSecretTLSIgnoresTheClocks(t *testing.T) {
 	})
 }
 
-func TestSecretTLSIgnoresTheDatesOf06(t *testing.T) {
+func TestSecretTLSVerifiesBothEnds(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		for _, issued := range clockReadings() {
-			for _, secret := range []string{"primary", "secondary"} {
-				rotating := testkit.Value(RotatingSecretTLS("primary", "secondary"))
-				old := showing(secretTLS(t, "primary"), certificateOf06(t, secret, issued))
-				if err := connectBothWays(t, rotating, old); err != nil {
-					t.Errorf("issued in %v from the %s secret: %v", issued, secret, err)
-				}
-			}
-		}
-	})
-}
-
-func TestRelease06AcceptsTheCertificateAtAnyDate(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		current := secretTLS(t, "secret")
-		for _, now := range clockReadings() {
-			if err := connectBothWays(t, current, configOf06(t, "secret", now)); err != nil {
-				t.Errorf("0.6 in %v: %v", now, err)
-			}
-		}
-	})
-}
-
-func TestSecretTLSChecksAllButTheDates(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		issue := func(change func(*x509.Certificate)) *tls.Certificate {
-			return certificateOf06(t, "secret", time.Now(), change)
-		}
+		wrongKey := certificateFrom(t, "secret")
+		wrongKey.PrivateKey = certificateFrom(t, "secret").PrivateKey
 		onlyFor := func(use x509.ExtKeyUsage) *tls.Certificate {
-			return issue(func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{use} })
+			return certificateFrom(t, "secret", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{use} })
 		}
-		wrongKey := certificateOf06(t, "secret", time.Now())
-		wrongKey.PrivateKey = certificateOf06(t, "secret", time.Now()).PrivateKey
+		peerWith := func(own *tls.Certificate) *tls.Config { return showing(secretTLS(t, "secret"), own) }
+		good := secretTLS(t, "secret")
 
+		testkit.Must(t, connectOnce(t, good, peerWith(certificateFrom(t, "secret"))))
 		for name, bad := range map[string]*tls.Certificate{
-			"of another secret": certificateOf06(t, "another", time.Now()),
-			"for another name":  issue(func(c *x509.Certificate) { c.DNSNames = []string{"another.invalid"} }),
+			"of another secret": certificateFrom(t, "another"),
 			"only for servers":  onlyFor(x509.ExtKeyUsageServerAuth),
+			"without its key":   wrongKey,
+		} {
+			if connectOnce(t, good, peerWith(bad)) == nil {
+				t.Errorf("a server accepts a certificate %s", name)
+			}
+		}
+
+		testkit.Must(t, connectOnce(t, peerWith(certificateFrom(t, "secret")), good))
+		for name, bad := range map[string]*tls.Certificate{
+			"of another secret": certificateFrom(t, "another"),
+			"for another name":  certificateFrom(t, "secret", func(c *x509.Certificate) { c.DNSNames = []string{"another.invalid"} }),
 			"only for clients":  onlyFor(x509.ExtKeyUsageClientAuth),
 			"without its key":   wrongKey,
 		} {
-			good := secretTLS(t, "secret")
-			peer := showing(secretTLS(t, "secret"), bad)
-			if connectOnce(t, good, peer) == nil {
-				t.Errorf("a server accepts a certificate %s", name)
-			}
-			if connectOnce(t, peer, good) == nil {
+			if connectOnce(t, peerWith(bad), good) == nil {
 				t.Errorf("a client accepts a certificate %s", name)
 			}
 		}
