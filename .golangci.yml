@@ -60,12 +60,6 @@ linters:
         linters: [forbidigo]
       - path: _test\.go$|^e2e/internal/harness/
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]
-      - path: /deprecated\w*\.go$ # deprecated code and its tests use other deprecated code
-        linters: [staticcheck]
-        text: SA1019
-      - path: ^internal/cluster/.*_test\.go$ # these load a table as a released program does
-        linters: [staticcheck]
-        text: 'SA1019: .*\.(Restore|Recall) is deprecated'
       - path: ^config/files\.go$ # whether gosec follows a path to here varies, too
         linters: [nolintlint]
       - path: ^httpapi/limitwarnings\.go$ # a request's text is only in attributes, which slog quotes

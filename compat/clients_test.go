@@ -6,28 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
-
-// nightlyClients are the releases whose clients only the nightly job upgrade tests, so that a new release does not
-// make CI slower. The first release of each client and the latest two are always tested.
-var nightlyClients = []string{"d468645"}
-
-// clientRecordings returns the named recording of each release whose clients this run tests.
-func clientRecordings(t *testing.T, name string) []string {
-	t.Helper()
-	files := recordings(t, name)
-	if os.Getenv("E2E_LONG") != "" {
-		return files
-	}
-	return slices.DeleteFunc(files, func(file string) bool {
-		return slices.Contains(nightlyClients, filepath.Base(filepath.Dir(file)))
-	})
-}
 
 // Each program in testdata, built with a release's Go client, must print for today's node
 // what it printed for that release's node.
@@ -51,7 +34,7 @@ func testGoClient(t *testing.T, name, config string) {
 		runClient("..").compare(t, name+".txt")
 		return
 	}
-	for _, file := range clientRecordings(t, name+".txt") {
+	for _, file := range recordings(t, name+".txt") {
 		runClient(releasedSourceWith(t, file, name)).compareFile(t, file)
 	}
 }
@@ -64,7 +47,7 @@ func TestGoClientsKeepNewerPolicies(t *testing.T) {
 	}
 	t.Parallel()
 	url := serve(t, "testdata/policyclient/policies.yaml", t.TempDir()).url
-	for _, file := range clientRecordings(t, "client.txt") {
+	for _, file := range recordings(t, "client.txt") {
 		got := execute(t, releasedSourceWith(t, file, "policyclient"), nil, "go", "run", "./compat/testdata/policyclient", url)
 		if got != "[quarter unlimited spill priced]\n" {
 			t.Errorf("the client of %s knows only %s", filepath.Dir(file), got)
@@ -94,9 +77,8 @@ func TestNPMClients(t *testing.T) {
 		_, err := exec.LookPath(program)
 		need(t, program, err)
 	}
-	for _, file := range clientRecordings(t, "client.txt") { // both clients were first released together
-		release := filepath.Base(filepath.Dir(file))
-		t.Run(release, func(t *testing.T) {
+	for _, file := range recordings(t, "client.txt") {
+		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(releasedSource(t, file), "contrib/npm")
 			// A release compiles only with the libraries of its own lock file.
@@ -104,27 +86,10 @@ func TestNPMClients(t *testing.T) {
 			if out, err := install.CombinedOutput(); err != nil {
 				need(t, "the release's libraries from the npm registry", fmt.Errorf("%w\n%s", err, out))
 			}
-			givePairsDisks(t, filepath.Join(dir, "test/consumer/harness.mjs"))
-			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs"}
-			hasMiddleware := release != "069f779"
-			if hasMiddleware {
-				line = append(line, "table.test.mjs")
-			}
+			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs", "table.test.mjs"}
 			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary(t)}, line...))
 		})
 	}
-}
-
-// givePairsDisks changes a released test harness so that a cluster of two has data directories. One
-// test needs an answer from a share, but without them the survivor becomes the cluster at once.
-func givePairsDisks(t *testing.T, file string) {
-	t.Helper()
-	source := string(testkit.Value(os.ReadFile(file)))
-	if strings.Contains(source, "--data-dir") {
-		return // since 0.4, that test asks for them
-	}
-	source = strings.Replace(source, "...seed,", "...seed, ...(size === 2 ? ['--data-dir', mkdtempSync('data-')] : []),", 1)
-	testkit.Must(t, os.WriteFile(file, []byte(source), 0o600))
 }
 
 // A release's Python package must pass its own tests of the clients and the middleware's answers
@@ -145,7 +110,7 @@ func TestPythonClients(t *testing.T) {
 	err = exec.CommandContext(t.Context(), python, "-c", "import aiohttp, fastapi, flask, urllib3, uvicorn, wsproto").Run()
 	need(t, "the Python packages in .ci/install", err)
 
-	for _, file := range clientRecordings(t, "plans.txt") { // plans and the package were first released together
+	for _, file := range recordings(t, "client.txt") {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(releasedSource(t, file), "contrib/python")
@@ -154,6 +119,28 @@ func TestPythonClients(t *testing.T) {
 			t.Log(execute(t, dir, env, python, "-m", "pytest", "--basetemp", t.TempDir(), "-k", "not test_wheel",
 				"tests/test_client.py", "tests/test_table.py"))
 		})
+	}
+}
+
+// A release's examples must compile with today's library. The tests in e2e run
+// today's examples and the manual's programs.
+func TestReleasedProgramsCompile(t *testing.T) {
+	testkit.FullOnly(t)
+	if *recordDir != "" {
+		t.Skip("there is nothing to record")
+	}
+	t.Parallel()
+	testkit.DependOnRepository(t)
+	library := testkit.Value(filepath.Abs(".."))
+	for _, file := range recordings(t, "client.txt") {
+		// In a module of their own, they cannot import internal packages.
+		dir := filepath.Join(releasedSource(t, file), "examples")
+		execute(t, dir, nil, "go", "mod", "init", "example.com/released")
+		execute(t, dir, []string{"GOWORK=" + filepath.Join(dir, "go.work")}, "go", "work", "init", ".", library)
+		compiled := execute(t, dir, nil, "go", "list", "-export", "./...")
+		if !strings.Contains(compiled, "example.com/released/quickstart") {
+			t.Errorf("%s: compiled only %s", filepath.Dir(file), compiled)
+		}
 	}
 }
 

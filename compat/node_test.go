@@ -42,7 +42,6 @@ var requests = []struct{ name, method, path, body string }{
 	{"gateway denial", "GET", "/gateway?deny_status=403", ""},
 	{"livez", "GET", "/livez", ""},
 	{"readyz", "GET", "/readyz?verbose", ""},
-	// Since 069f779:
 	{"named costs", "POST", "/v1/check", `{"policy":"uploads","key":"n","costs":{"bytes":10},"receipt":true}`},
 	{"settle named costs", "POST", "/v1/settle", `{"receipt":"RECEIPT","costs":{"bytes":8}}`},
 	{"peek by attributes", "POST", "/v1/peek", `{"policy":"search","attributes":{"ip":"203.0.113.9"}}`},
@@ -60,7 +59,6 @@ var requests = []struct{ name, method, path, body string }{
 	{"envoy health", "GET", "/healthcheck", ""},
 	{"dashboard", "GET", "/ui/", ""},
 	{"profiles", "GET", "/debug/pprof/", ""},
-	// Since 0464bef, whose other routes are in planRequests:
 	{"gateway timeout", "GET", "/gateway/timeout=1s", ""},
 }
 
@@ -70,7 +68,6 @@ var commands = []string{
 	"reset c --policy search", "quota k --policy uploads",
 	"override set c --policy search --limit 9/h --expires 7d", "override list", "override rm c --policy search",
 	"members", "ring", "ring --key c", "healthcheck", "config validate testdata/settings.yaml",
-	// Since 069f779:
 	"peek k --policy uploads", "top --policy search", "reset --policy default --all", "backup FILE", "restore FILE",
 	"explain GET http://h/v1/users --ip 203.0.113.9 --config testdata/policies.yaml",
 }
