@@ -25,7 +25,7 @@ type conn struct {
 	// writeLock holds a token during a write. Unlike a mutex, it passes directly to a waiter, so
 	// a reply waits for at most one part of a message's answer.
 	writeLock chan struct{}
-	peer      string // the peer's ID
+	peer      *hello
 
 	deferred    deferredReplies
 	answers     answerQueue
@@ -76,7 +76,7 @@ func (c *conn) serve() {
 	c.silence.lastArrival = in.source.at
 	c.out = &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
-	c.peer = peer.ID
+	c.peer = peer
 	c.feeder = feeder{feed: s.options.Feed}
 	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
 	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -46,7 +47,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (net.Conn, *frameR
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if r := checkHello(s.options.Self, peer, ""); r != nil {
+	if r := cmp.Or(checkHello(s.options.Self, peer, ""), s.tooOld.checkHello(peer)); r != nil {
 		sendRefusal(conn, r)
 		return nil, nil, nil, r
 	}

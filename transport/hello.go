@@ -11,12 +11,13 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// The protocol versions that this package speaks. Both ends use the highest that they share.
+// The protocol versions that this package speaks. Both ends use the highest that they share. Each release
+// has a version of its own, even if the frames are the same, so that a later one can refuse it here.
 const (
-	// minProtocol is the version of release 0.6, the oldest release from which a rolling upgrade
+	// minProtocol is the version of release 0.7, the oldest release from which a rolling upgrade
 	// is supported. A peer that speaks only earlier versions is refused.
 	minProtocol = 11
-	maxProtocol = 11
+	maxProtocol = 12
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

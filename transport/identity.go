@@ -36,8 +36,8 @@ type refusal struct {
 	remote bool // the other node declined
 }
 
-// upgradeAdvice is for the operator of a node that speaks only protocols before minProtocol.
-const upgradeAdvice = "upgrade all older nodes through the releases up to 0.6 first, or stop them all and then upgrade them; see docs/upgrading-older.md"
+// upgradeAdvice is for the operator of a node of release 0.6 or earlier.
+const upgradeAdvice = "upgrade all older nodes to release 0.7 first, or stop them all and then upgrade them; see docs/upgrading.md#from-06-or-earlier"
 
 func (r *refusal) Error() string {
 	if !r.remote {

@@ -22,6 +22,9 @@ func (c *conn) handleMessagePart(body []byte, arrived time.Duration) error {
 	if next.rest > 0 {
 		return nil
 	}
+	if err := c.server.tooOld.checkMessage(c.peer, whole); err != nil {
+		return err
+	}
 	answer := c.deliverMessage(whole, next.timeLeft()-(c.server.clock.now()-arrived))
 	c.message = reuse(whole)
 	// The answer follows the placement that explains it.
@@ -56,7 +59,7 @@ func (c *conn) deliverMessage(whole []byte, left time.Duration) answer {
 	case handler == nil:
 		return answer{code: CodeInvalid}
 	}
-	return answer{bytes: handler.Receive(c.peer, whole)}
+	return answer{bytes: handler.Receive(c.peer.ID, whole)}
 }
 
 // answerQueue holds a connection's long answers, and any answers behind them, in order. While it

@@ -46,7 +46,7 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 
 // Whichever end dials, a peer below minProtocol is refused with advice for the operator.
 func TestTooOldPeerIsRefused(t *testing.T) {
-	const advice = "upgrade all older nodes through the releases up to 0.6 first, or stop them all"
+	const advice = "upgrade all older nodes to release 0.7 first, or stop them all"
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol < minProtocol; protocol++ {
 			old := newHello(node("old"), "")
@@ -91,6 +91,47 @@ func TestRefusalByAnOldPeerGetsAdvice(t *testing.T) {
 				t.Errorf("reason %d: incompatible %v, %v", why, incompatible(c), c.LastError())
 			}
 		}
+	})
+}
+
+// A peer that speaks minProtocol may be of release 0.6. Only its messages show that.
+func TestPeerIsRefusedOnceAMessageShowsThatItIsTooOld(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var out testkit.Log
+		box := new(postbox)
+		m := newMemory()
+		isTooOld := func(message []byte) bool { return string(message) == "old" }
+		startServer(t, ServerOptions{Listener: m, Parcels: box, IsTooOld: isTooOld, Logger: out.Logger()})
+		greet := func(self Identity) *script {
+			h := newHello(self, "")
+			h.max = minProtocol
+			peer := newScript(t, testkit.Value(m.dial(t.Context(), "", "")))
+			peer.send(encodeHello(h))
+			return peer
+		}
+		message := func(text string) []byte { return (&part{status: 1e6, bytes: []byte(text)}).append(nil, frameMessage) }
+
+		old := node("client")
+		peer := greet(old)
+		peer.expect(frameHello)
+		peer.send(message("old"))
+		if k, _, _, err := peer.in.next(); err == nil || box.n() != 0 {
+			t.Errorf("the old peer got a frame of kind %d, and %d of its messages were delivered", k, box.n())
+		}
+		synctest.Wait()
+		mustLog(t, &out, "runs release 0.6 or earlier")
+
+		refused := testkit.Value(decodeRefusal(greet(old).expect(frameRefuse)))
+		if !refused.Incompatible() || !strings.Contains(refused.detail, upgradeAdvice) {
+			t.Errorf("when it dialed again, it was told: %v", refused)
+		}
+
+		upgraded := old
+		upgraded.Incarnation++
+		peer = greet(upgraded)
+		peer.expect(frameHello)
+		peer.send(message("current"))
+		peer.expect(frameAnswer)
 	})
 }
 

@@ -37,6 +37,9 @@ type ServerOptions struct {
 	// Parcels receives the messages that peers send with [Client.Post]. If it is nil, they are
 	// refused with CodeInvalid.
 	Parcels ParcelHandler
+	// IsTooOld reports whether a message shows that its sender runs a release before 0.7. The server then
+	// closes the connection, and refuses that process in later handshakes. It may be nil.
+	IsTooOld func(message []byte) bool
 	// Feed is this node's feed. It may be nil.
 	Feed Feed
 	// MaxConnections bounds the open connections. The default is 2,048, or a quarter of the open
@@ -54,6 +57,7 @@ type Server struct {
 	clock    clock
 	stalls   *stallWatch
 	zones    zoneCache
+	tooOld   oldReleases
 	stats    serverCounters
 	presence presence
 
@@ -76,6 +80,7 @@ func Listen(o ServerOptions) (*Server, error) {
 	s := &Server{
 		options:  o,
 		listener: o.Listener,
+		tooOld:   oldReleases{isTooOld: o.IsTooOld, most: o.MaxConnections, known: make(map[Identity]bool)},
 		clock:    newClock(),
 		closing:  make(chan struct{}),
 		conns:    make(map[*conn]struct{}),

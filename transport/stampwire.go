@@ -25,7 +25,7 @@ const (
 	trailerFinal
 )
 
-// trailerReserve is limiter.Call.Reserve. No bit is free, and release 0.6 ignores this one in a Take.
+// trailerReserve is limiter.Call.Reserve. No bit is free, and a Take without a stamp has no other use for this one.
 const trailerReserve = trailerRecheck
 
 // maxLabelBytes bounds a stamp's label. That leaves room for the longest key and the names of all limits.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-
 	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/transport"
@@ -164,6 +164,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, pl
 		Handler:   peerHandler{Meter: n.queue.Meter(), Owner: n.owner, Table: n.tables.Owned, Runner: n.runner},
 		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.calls.Intercept(n.driver),
+		IsTooOld:  driver.IsTooOld,
 		Placement: placement,
 		Feed:      n.overrides,
 		TLS:       tlsConfig,

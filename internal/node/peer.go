@@ -86,11 +86,15 @@ func (s *session) Send(message []byte, within time.Duration) bool {
 // NoteEcho implements clustertypes.Peer.
 func (s *session) NoteEcho(age time.Duration) { s.client.NoteEcho(age) }
 
-// NoteTooOld implements clustertypes.Peer.
-func (s *session) NoteTooOld() { s.tooOld.Store(true) }
+// NoteTooOld implements clustertypes.Peer. It closes the connection, over which the two nodes would
+// go on exchanging members and overrides.
+func (s *session) NoteTooOld() {
+	s.tooOld.Store(true)
+	s.client.Close()
+}
 
 // Reachable implements clustertypes.Peer.
-func (s *session) Reachable() bool { return s.client.Reachable() && !s.tooOld.Load() }
+func (s *session) Reachable() bool { return s.client.Reachable() }
 
 // Lasts implements clustertypes.Peer.
 func (s *session) Lasts() time.Duration { return s.client.Lasts() }

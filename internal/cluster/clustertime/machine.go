@@ -24,8 +24,6 @@ type Machine struct {
 	// established, timeline and stopped are as in Stamp.
 	established, timeline int64
 	stopped               bool
-	// cluster is the latest chain whose time the node has had. Unlike established, it is never reset.
-	cluster int64
 	// former is the node's own reading from when it last left a timeline.
 	former reading
 	// lostTo is the node whose time it took then.
@@ -138,7 +136,6 @@ func (m *Machine) Step(now Clocks, c Cluster) Output {
 
 	if c.Leased {
 		m.established = c.Founded
-		m.cluster = c.Founded
 		if m.timeline == 0 {
 			m.beginTimeline()
 		}
@@ -193,7 +190,6 @@ func (m *Machine) readings(c Cluster) []reading {
 			continue
 		}
 		r.votes = votes || c.Client // a client takes each owner's word
-		r.timeline = m.timelineOf(r)
 
 		// A host that resumes several machines may advance their clocks one after another. A node that
 		// caught up in between would get the time twice, and then lead all others astray.
@@ -204,18 +200,6 @@ func (m *Machine) readings(c Cluster) []reading {
 	}
 	slices.SortFunc(all[1:], func(a, b reading) int { return cmp.Compare(a.name, b.name) })
 	return all
-}
-
-// timelineOf returns a peer's timeline. Release 0.6 sends none, so its cluster stands for it.
-func (m *Machine) timelineOf(r reading) int64 {
-	if r.timeline != 0 || r.established == 0 {
-		return r.timeline
-	}
-	// A chain that succeeds another is founded a nanosecond later; see ownership.Chain.Follows.
-	if time.Duration(r.established-m.cluster).Abs() < time.Microsecond {
-		return m.timeline
-	}
-	return r.established
 }
 
 // compare applies the rules to all readings.
@@ -317,9 +301,6 @@ func (m *Machine) enter(chosen *timeline, window reading, out Output) {
 			m.lostTo = window.name
 		}
 		m.timeline = chosen.began
-	}
-	if window.established != 0 && m.established == 0 {
-		m.cluster = window.established
 	}
 	if out.Jump {
 		m.own.window = out.Window

@@ -207,20 +207,19 @@ func TestSuspendedClocksAreTheOnesReported(t *testing.T) {
 	}
 }
 
-// Release 0.6 can keep its time after a suspension.
-func TestOldReleaseThatStaysBehindIsReported(t *testing.T) {
+// A peer that answers, but cannot connect to this node, keeps its time after a suspension.
+func TestPeerThatStaysBehindIsReported(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1)
 	members := w.form(0, right(2)...)
 	n := members[0]
-	old := members[1]
-	old.old = true
-	old.suspended = true
+	behind := members[1]
+	behind.suspended = true
 	w.pass(8 * time.Hour)
 	for range 12 {
 		w.pass(time.Second)
-		old.advance(time.Second)
-		n.NoteAnswer(old.Name, old.stamp(), n.clocks.Mono, n.clocks.Mono)
+		behind.advance(time.Second)
+		n.NoteAnswer(behind.Name, behind.stamp(), n.clocks.Mono, n.clocks.Mono)
 		w.step(n)
 	}
 	if off := w.windowError(n); off.Abs() > 10*time.Millisecond {

@@ -55,13 +55,10 @@ func runHistory(seed uint64) *history {
 		}
 	}
 	members := h.form(0, make([]time.Duration, 1+h.random.IntN(4))...)
-	if h.oneIn(4) {
-		members[0].old = true
-	}
 	if h.oneIn(3) {
 		h.join(members[0], h.clockError(), true)
 	}
-	h.note("%d owners of %d nodes; the first is of release 0.6: %t", len(members), len(h.nodes), members[0].old)
+	h.note("%d owners of %d nodes", len(members), len(h.nodes))
 	h.judge()
 
 	faults := []func(){h.suspendSome, h.suspendSome, h.replaceOne, h.split, h.meetStrangers, h.jumpClocks, h.passDays}
@@ -131,7 +128,7 @@ func (h *history) keepMostClocksRight(among []*node) {
 		case n.client:
 		case h.hasRightClock(n):
 			right++
-		case !h.stoppedClocks[n] || n.old:
+		case !h.stoppedClocks[n]:
 			wrong++
 		}
 	}
@@ -199,7 +196,7 @@ func (h *history) changeMembers(running []*node) {
 	case h.oneIn(3):
 		h.note("the others succeed the chain")
 		h.admit(owners[0].founded+1, owners...)
-	case h.oneIn(3) && !slices.ContainsFunc(h.nodes, func(n *node) bool { return n.old }):
+	case h.oneIn(3):
 		h.replace(owners[0])
 	}
 }
@@ -211,12 +208,7 @@ func (h *history) sleep(n *node) {
 	n.wake(away)
 }
 
-func (h *history) replaceOne() {
-	// A node of release 0.6 cannot pass on its timeline, so the newcomers would begin another.
-	if owners := h.owners(); len(owners) > 1 || !owners[0].old {
-		h.replace(pick(h, owners...))
-	}
-}
+func (h *history) replaceOne() { h.replace(pick(h, h.owners()...)) }
 
 func (h *history) replace(old *node) {
 	wrong := h.clockError()

@@ -28,8 +28,7 @@ type Stamp struct {
 	Window, System time.Duration
 	// Established is Chain.Founded of the node's chain once it has held an ownership lease in that, or else 0.
 	Established int64
-	// Timeline is the window time at which the node's timeline began. It is 0 if the node has none,
-	// or is of release 0.6.
+	// Timeline is the window time at which the node's timeline began. It is 0 if the node has none.
 	Timeline int64
 	// Stopped is set if the system clock has stopped with the node, and is still behind.
 	Stopped bool

@@ -48,7 +48,8 @@ func describeClient(all []reading, window reading) string {
 	return strings.Join(parts, "; ")
 }
 
-// describeDissent names the peers that have kept another window time for long, as release 0.6 can.
+// describeDissent names the peers that have kept another window time for long. A peer does so
+// if it cannot connect to the nodes whose time it should take.
 func describeDissent(all []reading, window reading) (parts []string) {
 	for _, r := range all {
 		if r.steadyFor() > ReadingLife && (r.leads(window) || window.leads(r)) {

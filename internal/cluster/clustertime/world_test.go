@@ -20,8 +20,6 @@ type node struct {
 	last   Output
 
 	client, suspended bool
-	// old is set if the node sends the stamps of release 0.6.
-	old bool
 	// side is the part of the network that it is in.
 	side int
 	// founded identifies its chain, and voter says whether that has admitted it.
@@ -169,13 +167,7 @@ func (w *world) ask(from, to *node) {
 	}
 }
 
-func (n *node) stamp() Stamp {
-	s := n.Stamp(n.clocks)
-	if n.old {
-		return Stamp{Window: s.Window, System: s.System, Established: s.Established}
-	}
-	return s
-}
+func (n *node) stamp() Stamp { return n.Stamp(n.clocks) }
 
 func (w *world) step(n *node) {
 	n.last = n.Step(n.clocks, w.clusterOf(n))

@@ -23,10 +23,8 @@ func codeStamp(c *coder, s *clustertime.Stamp) {
 		number(c, &s.Window)
 		number(c, &s.System)
 		number(c, &s.Established)
-		if c.more() {
-			number(c, &s.Timeline)
-			c.flag(&s.Stopped)
-		}
+		number(c, &s.Timeline)
+		c.flag(&s.Stopped)
 	})
 }
 
@@ -83,7 +81,7 @@ func (s *clockSync) noteAnswer(name string, sent ownership.Time, stamp clusterti
 	}
 }
 
-// noteClient passes on the stamp in a client's question. Release 0.6 sends none.
+// noteClient passes on the stamp in a client's question. stamp may be nil.
 func (s *clockSync) noteClient(name string, stamp *clustertime.Stamp) {
 	if stamp != nil && s.machine.NoteClient(name, *stamp, s.now()) {
 		s.compareAt = 0

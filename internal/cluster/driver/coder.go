@@ -46,9 +46,6 @@ func (c *coder) require(ok bool) {
 // retired codes a zero in place of a field that is no longer used, so that later fields keep their position.
 func (c *coder) retired() { upTo(c, new(uint8), 0) }
 
-// more reports whether to code a field that was appended after release 0.6, whose messages end before it.
-func (c *coder) more() bool { return !c.reading || len(c.in.Rest) > 0 }
-
 type integer interface {
 	~int | ~int64 | ~uint8 | ~uint32 | ~uint64
 }

@@ -148,10 +148,7 @@ func post(ctx context.Context, peer clustertypes.Peer, deadline time.Time, messa
 	if decode(reply, a.code) {
 		return a
 	}
-
-	// Release 0.5 speaks the same transport protocol, so the handshake cannot refuse it. Its answers
-	// end too early, and have only retired capabilities.
-	if a.Capabilities != 0 && a.Capabilities&capabilities == 0 {
+	if a.isTooOld() {
 		peer.NoteTooOld()
 	}
 	return nil

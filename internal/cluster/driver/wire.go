@@ -17,7 +17,7 @@ import (
 // must understand gets a capability bit, and is used only on links where both ends have that bit.
 
 // capabilities are the bits of this node. The only one says that it sets Delivered in its headers and
-// answers, as every node has since release 0.6. Bits 0 to 4 are retired, and the next free bit is 6.
+// answers. Bits 0 to 4 are retired, and the next free bit is 6.
 const capabilities uint64 = 1 << 5
 
 // usualHeaderBytes is enough for most headers and answers.
@@ -51,9 +51,7 @@ func (h *header) code(c *coder) {
 		})
 		c.retired()
 		number(c, &h.Delivered)
-		if c.more() {
-			optional(c, &h.Time, codeStamp)
-		}
+		optional(c, &h.Time, codeStamp)
 	})
 }
 
@@ -93,9 +91,7 @@ func (a *answer) code(c *coder) {
 	list(c, &a.Owners, (*coder).text)
 	number(c, &a.Cluster)
 	number(c, &a.Delivered)
-	if c.more() {
-		c.flag(&a.Vacant)
-	}
+	c.flag(&a.Vacant)
 }
 
 // item is one element of a transport message.

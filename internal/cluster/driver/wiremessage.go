@@ -157,7 +157,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	}
 
 	number(c, &b.Watch)
-	c.flag(new(false)) // no longer used, but release 0.6 sends true, which retired would reject
+	c.retired()
 	list(c, &h.Suspects, number)
 	list(c, &h.Fenced, number)
 	list(c, &h.Slow, number)
@@ -167,9 +167,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	c.flag(&b.Unsaved)
 	number(c, &h.Delay)
 	c.flag(&h.StoppedLast)
-	if c.more() {
-		upTo(c, &h.Storage, ownership.Yields)
-	}
+	upTo(c, &h.Storage, ownership.Yields)
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

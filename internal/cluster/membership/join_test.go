@@ -198,12 +198,12 @@ func TestRefusesANodeOfRelease03(t *testing.T) {
 		}
 		defer old.Shutdown()
 		_, _ = old.Join(seedsOn(1)) // memberlist does not tell the caller of a refusal
-		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all nodes through the releases up to 0.6") })
+		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all older nodes to release 0.7 first") })
 		c.always(time.Minute, "n1 stays alone", formed("n1", n1))
 	})
 }
 
-// incompatibleSession is a session to a node of release 0.4 or 0.5.
+// incompatibleSession is a session to a node of release 0.4 to 0.6.
 type incompatibleSession struct{ clustertypes.Peer }
 
 func (incompatibleSession) Reachable() bool    { return false }
@@ -216,7 +216,7 @@ func TestReadinessNamesANodeOfAnOldRelease(t *testing.T) {
 			connect := o.Connect
 			o.Connect = func(m clustertypes.Member) clustertypes.Peer { return incompatibleSession{connect(m)} }
 		})
-		const advice = "old runs a release too far from this node's: if that is 0.5 or earlier, upgrade all nodes through the releases up to 0.6 first"
+		const advice = "old runs a release too far from this node's: if that is 0.6 or earlier, upgrade all older nodes to release 0.7 first"
 		c.await(time.Second, "the new node says how to upgrade", func() bool {
 			peers := n.Readiness().Conditions[2]
 			return !peers.OK && strings.Contains(peers.Detail, advice)

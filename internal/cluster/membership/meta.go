@@ -12,10 +12,11 @@ import (
 )
 
 // The range of membership protocols that this program speaks. Nodes whose
-// ranges do not overlap cannot be in the same cluster.
+// ranges do not overlap cannot be in the same cluster. Each release has a number
+// of its own, so that a later one can refuse it here.
 const (
 	protocolMin = 3
-	protocolMax = 3
+	protocolMax = 4
 )
 
 // Format and bounds of a node's metadata, which must fit into the 512 bytes
@@ -81,8 +82,8 @@ func (m *meta) encode() []byte {
 }
 
 // upgradeAdvice says how to upgrade from a release that cannot join.
-const upgradeAdvice = "upgrade all nodes through the releases up to 0.6 first, " +
-	"or stop all old nodes before you start new ones; do not evict them (see docs/upgrading-older.md)"
+const upgradeAdvice = "upgrade all older nodes to release 0.7 first, " +
+	"or stop them all before you start new ones; do not evict them (see docs/upgrading.md#from-06-or-earlier)"
 
 var errOldProtocol = errors.New("runs release 0.3 or earlier: " + upgradeAdvice)
 
@@ -125,8 +126,8 @@ func decodeMeta(b []byte) (meta, error) {
 // compatibleWith returns an error if a node with this meta and gossip name cannot be in a cluster
 // with this program and the given Options.Shared.
 func (m *meta) compatibleWith(name string, shared uint64) error {
-	// Releases 0.2 to 0.6 all announce protocol 3. Up to 0.3, their gossip names differ. Releases 0.4
-	// and 0.5 pass, and their sessions are refused instead; see sessions.versionConflict.
+	// Releases 0.2 to 0.7 all announce protocol 3. Up to 0.3, their gossip names differ. Releases 0.4
+	// to 0.6 pass, and their sessions are refused instead; see sessions.versionConflict.
 	tooOld := m.protocols[1] < protocolMin || !strings.Contains(name, bootSeparator)
 	switch {
 	case tooOld:

@@ -63,7 +63,6 @@ func TestDecodeMetaRefuses(t *testing.T) {
 	}
 }
 
-// Older nodes stop reading where the config field begins, and do not send it.
 func TestConfigIsOnlyAppendedToMeta(t *testing.T) {
 	t.Parallel()
 	m := testMeta()
@@ -98,7 +97,7 @@ func TestMetaMustBeCompatible(t *testing.T) {
 		{"the same", [2]uint8{protocolMin, protocolMax}, 42, ""},
 		{"a newer one that speaks ours", [2]uint8{protocolMax, protocolMax + 4}, 42, ""},
 		{"a newer one that does not", [2]uint8{protocolMax + 1, protocolMax + 4}, 42, "too far apart"},
-		{"an older one", [2]uint8{0, protocolMin - 1}, 42, "stop all old nodes"},
+		{"an older one", [2]uint8{0, protocolMin - 1}, 42, "stop them all"},
 		{"another identity", [2]uint8{protocolMin, protocolMax}, 43, "another identity key"},
 	} {
 		m := testMeta()

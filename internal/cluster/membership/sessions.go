@@ -81,7 +81,7 @@ func (s *sessions) versionConflict() string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return slices.Min(ids) + " runs a release too far from this node's: if that is 0.5 or earlier, " + upgradeAdvice
+	return slices.Min(ids) + " runs a release too far from this node's: if that is 0.6 or earlier, " + upgradeAdvice
 }
 
 // trustConflict names an owner with which this node's TLS handshake fails, and says what to do. It

@@ -2,13 +2,13 @@ package ownership
 
 // A member without a disk cannot store a durable count, and its vote ends with its process. So while a
 // voter with a disk has durable limits or counts, such a member yields: it leaves as if it had been told
-// to, and its driver then goes on in the client role. Peers of release 0.6 see an ordinary departure.
+// to, and its driver then goes on in the client role.
 
 // Storage is what a node says about itself and durable counts.
 type Storage uint8
 
 const (
-	// Unconcerned is said by a node with a disk but nothing durable, and stands for release 0.6 too.
+	// Unconcerned is said by a node with a disk but nothing durable. It also stands for a node that has said nothing yet.
 	Unconcerned Storage = iota
 	// StoresDurable means that the node has a disk, and durable limits or counts.
 	StoresDurable
@@ -177,10 +177,8 @@ func storesDurable(said Storage, c *Config) bool {
 // chooseByDisks decides between this node's chain and that of m, if only one stores durable counts.
 // sender is nil unless m is a heartbeat.
 func (g *group) chooseByDisks(m *Message, sender *Health) (adopt, decided bool) {
-	// A node of release 0.6 does not know this rule, so the chains would never become one.
-	senderIgnoresDisks := sender != nil && m.From.Diskless() && sender.Storage != Yields
 	mineStores := g.needsDisks() || storesDurable(g.storage(), g.config)
-	if mineStores && !senderIgnoresDisks && g.config.prevailsByDisks(g.hasQuorum, m.Config) {
+	if mineStores && g.config.prevailsByDisks(g.hasQuorum, m.Config) {
 		return false, true
 	}
 

@@ -58,22 +58,17 @@ func TestADiskMeetsAnOlderClusterWithoutDisks(t *testing.T) {
 	instances := mixedConfig(1000, withoutDisk(7), withoutDisk(8))
 	voter := mixedConfig(5000, withDisk(1, Active), withDisk(2, Active))
 	left := mixedConfig(5000, withDisk(1, Left), withDisk(2, Active))
-	for name, c := range map[string]struct {
-		stored State
-		says   Storage
-		joins  bool
-	}{
-		"as a voter":          {State{Config: voter}, Yields, false},
-		"while it is leaving": {State{Config: left}, Yields, false},
-		"after it has left":   {State{Config: left, Departed: true}, Yields, false},
-		"of release 0.6":      {State{Config: voter}, Unconcerned, true},
+	for name, stored := range map[string]State{
+		"as a voter":          {Config: voter},
+		"while it is leaving": {Config: left},
+		"after it has left":   {Config: left, Departed: true},
 	} {
 		o := options()
-		o.Disk = &Disk{State: c.stored}
+		o.Disk = &Disk{State: stored}
 		d := newDriver(t, o)
 		d.do(t, KeepsDurable(true))
-		if joins := d.meets(t, instances, 7, c.says); joins != c.joins {
-			t.Errorf("%s: it joins: %t, want %t", name, joins, c.joins)
+		if d.meets(t, instances, 7, Yields) {
+			t.Errorf("%s: it joins the cluster without disks", name)
 		}
 	}
 }
