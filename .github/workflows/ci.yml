@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
-        with: {fetch-depth: 0} # e2e builds an earlier release
+        with: {fetch-depth: 0} # e2e builds the last release
       - uses: actions/setup-go@v6
         with: {go-version-file: go.mod}
       - uses: mamba-org/setup-micromamba@v3 # for the test programs that Ubuntu lacks

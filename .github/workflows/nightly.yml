@@ -56,7 +56,7 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6
-        with: {fetch-depth: 0} # some tests build an earlier release
+        with: {fetch-depth: 0} # some tests build the last release
       - uses: actions/setup-go@v6
         with: {go-version-file: go.mod}
       - uses: mamba-org/setup-micromamba@v3 # for the test programs that Ubuntu lacks

@@ -1,9 +1,6 @@
-//go:build full
-
 package upgrade
 
 import (
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -11,37 +8,59 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// Nodes of both versions make a backup half way through an upgrade, and each restores the other's.
-func TestLongBackupDuringAnUpgrade(t *testing.T) {
-	harness.Long(t)
+// Each version restores the other's backups: half way through an upgrade, after it, and after a rollback.
+func TestDeployBackupsAcrossAnUpgradeAndRollback(t *testing.T) {
+	harness.Deployment(t)
 	old := harness.BuildCommit(t, harness.LastRelease)
-	u := newUpgrade(t, old, true)
-	u.unprobed = true
+	u := newUpgrade(t, old)
+	u.unprobed = true // a quota has room between its reset and the restore
+	beforeUpgrade := u.backUp("n1")
+
 	u.stop("n3")
 	u.start(harness.Program(t), "n3")
 	u.settle()
+	u.resetAndRestore("n1", u.backUp("n3"))
+	u.resetAndRestore("n3", u.backUp("n1"))
 
-	for _, pair := range [][2]string{{"n3", "n1"}, {"n1", "n3"}} {
-		from := u.Node(pair[0])
-		to := u.Node(pair[1])
-		file := filepath.Join(t.TempDir(), "quotas.backup")
-		harness.Administer(from, new(any), "backup", file)
-		for _, key := range u.keys {
-			harness.Administer(to, new(any), "reset", "--policy", "plan", key)
-		}
-		var report murmurate.RestoreReport
-		harness.Administer(to, &report, "restore", file)
-		if report.Quotas.Restored != int64(len(u.keys)) {
-			t.Errorf("restoring at %s: %+v", to.Name, report)
-		}
-		u.checkData("after the restore at " + to.Name)
-	}
-	u.KillAll()
+	u.kill()
 	u.startTogether(harness.Program(t))
 	u.checkData("after a crash")
+	u.resetAndRestore("n1", beforeUpgrade)
 
-	backup := exec.Command(old, "backup", filepath.Join(t.TempDir(), "old.backup"), "--server", "http://"+u.Node("n1").HTTP)
-	if out, err := backup.CombinedOutput(); err != nil {
-		t.Errorf("the released command cannot back up the upgraded cluster: %v: %s", err, out)
+	// The command of the last release backs up the upgraded cluster, and restores what that has written.
+	u.charge(1)
+	beforeRollback := filepath.Join(t.TempDir(), "quotas.backup")
+	harness.Run(t, "", old, "backup", beforeRollback, "--server", "http://"+u.Node("n1").HTTP)
+	u.stopTogether()
+	u.startTogether(old)
+	u.resetQuotas("n1")
+	harness.Run(t, "", old, "restore", beforeRollback, "--server", "http://"+u.Node("n1").HTTP)
+	u.checkData("after the rollback")
+}
+
+// backUp has a node make a backup, and returns the file.
+func (u *upgrade) backUp(name string) string {
+	u.T.Helper()
+	file := filepath.Join(u.T.TempDir(), "quotas.backup")
+	harness.Administer(u.Node(name), new(any), "backup", file)
+	return file
+}
+
+func (u *upgrade) resetQuotas(name string) {
+	u.T.Helper()
+	for _, key := range u.keys {
+		harness.Administer(u.Node(name), new(any), "reset", "--policy", "plan", key)
 	}
+}
+
+// resetAndRestore resets every quota through a node, and requires that the file brings all of them back.
+func (u *upgrade) resetAndRestore(name, file string) {
+	u.T.Helper()
+	u.resetQuotas(name)
+	var report murmurate.RestoreReport
+	harness.Administer(u.Node(name), &report, "restore", file)
+	if report.Quotas.Restored != int64(len(u.keys)) {
+		u.T.Errorf("restoring at %s: %+v", name, report)
+	}
+	u.checkData("after the restore at " + name)
 }

@@ -1,3 +1,5 @@
-// Package upgrade tests upgrades and rollbacks with the binaries of earlier releases, which it
-// builds from the git history.
+// Package upgrade tests the upgrade from the last release, the rollback to it, and clusters of both
+// versions. It builds that release from the git history.
+//
+// The data of earlier releases is tested in package compat.
 package upgrade

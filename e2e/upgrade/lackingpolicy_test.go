@@ -42,24 +42,20 @@ func TestDeployNodesWithoutPoliciesBesideTheLastRelease(t *testing.T) {
 		defer app.Close(context.Background())
 		wantNoMismatch(t, daemon)
 	})
-	t.Run("an old node without policies joins", func(t *testing.T) {
-		daemon := start(t, "new", "", config, nil)
-		start(t, "old", old, "", daemon)
-		wantNoMismatch(t, daemon)
-	})
-	t.Run("only an old node has the policy", func(t *testing.T) {
-		has := start(t, "old", old, config, nil)
-		lacks := start(t, "new", "", "", has)
-		has.SetOverride("login", "ana", `{"blocked":true}`)
-		lacks.SetOverride("inline:export", "ana", `{"blocked":true}`)
-		lacks.Eventually("have the override", func() bool { return strings.Contains(string(lacks.Get("/v1/overrides")), "login") })
-		harness.WantOutput(t, lacks, []string{"why", "ana"}, "policies of old (it runs an earlier release)", "!No counter")
-		harness.WantOutput(t, lacks, []string{"override", "list"}, "blocked   unknown", "!NO CHECK FOR")
+	for name, programs := range map[string]struct{ has, lacks string }{
+		"an old node reads the policy of a new one": {has: harness.Program(t), lacks: old},
+		"a new node reads the policy of an old one": {has: old, lacks: harness.Program(t)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			has := start(t, "has", programs.has, config, nil)
+			lacks := start(t, "lacks", programs.lacks, "", has)
+			wantNoMismatch(t, has)
 
-		start(t, "upgraded", "", config, has)
-		lacks.Eventually("read the policy at the upgraded node", func() bool {
-			output, _ := harness.Command(lacks, "why", "ana")
-			return strings.Contains(output, "Policy login") && !strings.Contains(output, "cannot search")
+			has.SetOverride("login", "ana", `{"blocked":true}`)
+			lacks.Eventually("read the policy", func() bool {
+				output, _ := harness.Command(lacks, "why", "ana")
+				return strings.Contains(output, "Policy login") && !strings.Contains(output, "cannot search")
+			})
 		})
-	})
+	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // At each step of an upgrade, its rollback and a second upgrade, every node sets overrides and removes one that
-// another has set. The last release must ignore the serial numbers that it receives and finds on its disk.
+// another has set. Each version must read what the other sends and stores.
 func TestDeployOverridesAcrossAnUpgradeAndRollback(t *testing.T) {
 	harness.Deployment(t)
 	old := harness.BuildCommit(t, harness.LastRelease)

@@ -5,7 +5,6 @@ package upgrade
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -13,40 +12,53 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// TestDeployRedisUpgrade starts on the data of release 0.2, which knows no hash tags.
+// TestDeployRedisUpgrade requires that Redis keys which nobody uses keep their values and expiries
+// through an upgrade and a rollback.
 func TestDeployRedisUpgrade(t *testing.T) {
 	harness.Deployment(t)
-	testTaggedCountersInSnapshot(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), true))
+	old := harness.BuildCommit(t, harness.LastRelease)
+	for name, restartAll := range map[string]func(*redisUpgrade){
+		"handed_off":  func(u *redisUpgrade) { u.Roll(func(*harness.Node) { u.Agree() }) },
+		"in_snapshot": (*redisUpgrade).stopAndStart,
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newRedisUpgrade(t, old)
+			check := u.leaveIdle()
+			for _, binary := range []string{harness.Program(t), old} {
+				u.binary = binary
+				restartAll(u)
+				check()
+			}
+		})
+	}
 }
 
-// TestLongRedisUpgrade goes from release 0.2 through 0.4, 0.5 and 0.6, one node at a time.
-func TestLongRedisUpgrade(t *testing.T) {
-	harness.Long(t)
-	testTaggedCountersRoll(newRedisUpgrade(t, harness.BuildCommit(t, harness.SecondRelease), false))
-}
-
-// redisUpgrade is a cluster that starts with an earlier release.
+// redisUpgrade is a cluster with Redis listeners whose nodes change their binary.
 type redisUpgrade struct {
 	*harness.Cluster
 	binary string // of the nodes that start from now on
 }
 
-func newRedisUpgrade(t *testing.T, old string, disks bool) *redisUpgrade {
+func newRedisUpgrade(t *testing.T, old string) *redisUpgrade {
 	u := &redisUpgrade{binary: old}
 	u.Cluster = harness.StartCluster(t, harness.ClusterOptions{
-		Size:  3,
-		Disks: disks,
-		Args:  []string{"--redis", "127.0.0.1:0"},
-		Env:   []string{fmt.Sprint("MURMURATE_LIMITER_MAX_KEYS=", harness.RedisMaxKeys)},
-		Each: func(s *harness.Setup) {
-			s.Program = u.binary
-			if u.binary == old {
-				s.Env = append(s.Env, oldDeadline)
-			}
-		},
+		Size: 3, Disks: true,
+		Args: []string{"--redis", "127.0.0.1:0"},
+		Each: func(s *harness.Setup) { s.Program = u.binary },
 	})
-	u.binary = harness.Program(t)
 	return u
+}
+
+// stopAndStart stops the nodes in turn, so that the last one saves all keys. That one then starts first.
+func (u *redisUpgrade) stopAndStart() {
+	stopped := slices.Clone(u.Nodes)
+	for _, n := range stopped {
+		u.Stop(n)
+	}
+	for _, n := range slices.Backward(stopped) {
+		u.Start(n.Name)
+	}
+	u.Agree()
 }
 
 // leaveIdle creates pairs of counters with one tag. It returns a function that checks their values,
@@ -73,61 +85,4 @@ func (u *redisUpgrade) leaveIdle() (check func()) {
 			harness.ExpiresAnHourAfter(u.T, c, keys(i)[0], began, created)
 		}
 	}
-}
-
-// Busy counters are used through old and new nodes. Idle ones are first used after three further rounds
-// of restarts, when no node that has met the old release is left.
-func testTaggedCountersRoll(u *redisUpgrade) {
-	ctx := u.T.Context()
-	checkIdle := u.leaveIdle()
-	var busy [31]struct {
-		sync.Mutex
-		count int
-	}
-	key := func(i int) string { return fmt.Sprintf("busy:{%d}", i%len(busy)) }
-	var restarts []string // the binary of each
-	for _, commit := range []string{harness.FourthRelease, harness.FifthRelease, harness.LastRelease} {
-		restarts = append(restarts, slices.Repeat([]string{harness.BuildCommit(u.T, commit)}, len(u.Nodes))...)
-	}
-	restarts = append(restarts, slices.Repeat([]string{harness.Program(u.T)}, len(u.Nodes))...)
-	for _, binary := range restarts {
-		u.binary = binary
-		leaving := u.Nodes[0]
-		staying := u.RedisClients()[1:]
-		stop := harness.SendAtRate(u.T, 300, func(i int) error {
-			b := &busy[i%len(busy)]
-			b.Lock()
-			defer b.Unlock()
-			b.count++
-			return staying[i%2].Incr(ctx, key(i)).Err()
-		})
-		u.Stop(leaving)
-		u.Start(leaving.Name)
-		u.Agree()
-		stop()
-		for n, c := range u.RedisClients() {
-			for i := range busy {
-				if got, err := c.Get(ctx, key(i)).Int(); got != busy[i].count {
-					u.T.Fatalf("after %s restarted, %s at %s is %d (%v), want %d", leaving.Name, key(i), u.Nodes[n].Name, got, err, busy[i].count)
-				}
-			}
-		}
-	}
-	checkIdle()
-}
-
-// The second start reads a snapshot of the new release, in which the counters have not moved yet.
-func testTaggedCountersInSnapshot(u *redisUpgrade) {
-	check := u.leaveIdle()
-	for range 2 {
-		stopped := slices.Clone(u.Nodes)
-		for _, n := range stopped {
-			u.Stop(n)
-		}
-		for _, n := range slices.Backward(stopped) {
-			u.Start(n.Name)
-		}
-		u.Agree()
-	}
-	check()
 }

@@ -25,70 +25,26 @@ import (
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	harness.Deployment(t)
-	r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.LastRelease), plans: true, inline: true})
+	old := harness.BuildCommit(t, harness.LastRelease)
+	r := newRollout(t, old)
 	r.roll(harness.Program(t), r.restart)
 	r.audited.settleOpen(r.Nodes)
-	r.roll(r.old, r.restart)
+	r.roll(old, r.restart)
 	r.audited.settleOpen(r.Nodes)
 }
 
-// TestLongRollingUpgrade has the other ways to upgrade one node at a time.
-// See the job upgrade in e2e/long/jobs.
-func TestLongRollingUpgrade(t *testing.T) {
+// TestLongRollingUpgradeOntoNewDisks gives each new node another name and an empty directory.
+func TestLongRollingUpgradeOntoNewDisks(t *testing.T) {
 	harness.Long(t)
-	fourth := harness.BuildCommit(t, harness.FourthRelease)
-	fifth := harness.BuildCommit(t, harness.FifthRelease)
-	last := harness.BuildCommit(t, harness.LastRelease)
-	t.Run("new_names_and_disks", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: last, plans: true, inline: true})
-		r.roll(harness.Program(t), r.surge)
-		r.audited.settleOpen(r.Nodes)
-	})
-	t.Run("0.5_through_0.6_and_back", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: fifth, plans: true, inline: true})
-		r.roll(last, r.restart)
-		r.roll(harness.Program(t), r.restart)
-		r.audited.settleOpen(r.Nodes)
-		r.roll(last, r.restart)
-		r.roll(fifth, r.restart)
-		r.audited.settleOpen(r.Nodes)
-	})
-	t.Run("0.4_through_each_release_and_back", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: fourth, plans: true, inline: true})
-		r.roll(fifth, r.restart)
-		r.roll(last, r.restart)
-		r.roll(harness.Program(t), r.restart)
-		r.audited.settleOpen(r.Nodes)
-		r.roll(last, r.restart)
-		r.roll(fifth, r.restart)
-		r.roll(fourth, r.restart)
-		r.audited.settleOpen(r.Nodes)
-	})
-	t.Run("0.3_through_each_release_and_back", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.ThirdRelease), plans: true})
-		r.roll(fourth, r.restart)
-		r.roll(fifth, r.restart)
-		r.roll(last, r.restart)
-		r.roll(harness.Program(t), r.restart)
-		r.audited.settleOpen(r.Nodes)
-		r.roll(last, r.restart)
-		r.roll(fifth, r.restart)
-		r.roll(fourth, r.restart)
-		r.roll(r.old, r.goBack)
-		r.audited.settleOpen(r.Nodes)
-	})
-	t.Run("0.2_through_0.4_and_each_later_release", func(t *testing.T) {
-		r := newRollout(t, rolloutOptions{old: harness.BuildCommit(t, harness.SecondRelease), oldEnv: []string{oldDeadline}})
-		r.roll(fourth, r.restart)
-		r.roll(fifth, r.restart)
-		r.roll(last, r.restart)
-		r.roll(harness.Program(t), r.restart)
-	})
+	r := newRollout(t, harness.BuildCommit(t, harness.LastRelease))
+	r.roll(harness.Program(t), r.surge)
+	r.audited.settleOpen(r.Nodes)
 }
 
 const (
 	rolloutLimit    = 100_000
 	rolloutLogLimit = 1000 // also of the slots
+	// The money limit is rolloutLimit millionths. A layer raises each key of "layered" to rolloutLimit.
 	rolloutPolicies = `policies:
   - {name: bucket, match: {path: /bucket}, limits: [{algorithm: token_bucket, rate: 1/24h, burst: 100000}]}
   - {name: window, match: {path: /window}, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
@@ -99,9 +55,7 @@ const (
   - {name: settled, match: {path: /settled}, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
   - {name: slots, match: {path: /slots}, limits: [{algorithm: concurrency, count: 1000, ttl: 1h}]}
   - {name: reloaded, match: {path: /reloaded}, limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]}
-`
-	// The money limit is rolloutLimit millionths. A layer raises each key of "layered" to rolloutLimit.
-	rolloutPlanPolicies = `  - {name: layered, match: {path: /layered}, limits: [{algorithm: quota, rate: 1/lifetime}]}
+  - {name: layered, match: {path: /layered}, limits: [{algorithm: quota, rate: 1/lifetime}]}
   - name: money
     match: {path: /money}
     limits: [{algorithm: quota, rate: 0.10/year, unit: usd, notify_at: [1%]}]
@@ -109,28 +63,20 @@ const (
 `
 )
 
-// rolloutKinds are the policies under load, and "redis" for plain counters.
-var rolloutKinds = []string{"bucket", "window", "sliding", "log", "conserve", "quota", "settled", "slots", "redis"}
-
-// rolloutPlanKinds are those of rolloutPlanPolicies, and "script" for a Redis hash that a script writes.
-var rolloutPlanKinds = []string{"layered", "money", "script"}
-
-type rolloutOptions struct {
-	old    string   // the binary that the cluster starts with
-	oldEnv []string // for the nodes of that binary
-	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than release 0.2
-	inline bool     // also use a one-line limit, which needs more than release 0.3
+// rolloutKinds are the policies under load, and three more: "redis" is a plain Redis counter,
+// "script" a Redis hash that a script writes, and "inline" a one-line limit.
+var rolloutKinds = []string{
+	"bucket", "window", "sliding", "log", "conserve", "quota", "settled", "slots", "layered", "money",
+	"redis", "script", "inline",
 }
 
 // rollout is a cluster of three whose nodes change their binary, and what its callers were told.
 type rollout struct {
 	*harness.Cluster
-	rolloutOptions
 	binary   string // of the nodes that start from now on
-	kinds    []string
 	counters []*rolloutCounter
 	redis    map[*harness.Node]*redis.Client
-	audited  *auditedLoad // nil without plans
+	audited  *auditedLoad
 }
 
 type rolloutCounter struct {
@@ -145,36 +91,26 @@ type rolloutCounter struct {
 
 func (c *rolloutCounter) hashKey() string { return "hash:{" + c.key + "}" }
 
-func newRollout(t *testing.T, o rolloutOptions) *rollout {
-	r := &rollout{rolloutOptions: o, binary: o.old, kinds: rolloutKinds, redis: map[*harness.Node]*redis.Client{}}
-	policies := rolloutPolicies
-	if o.plans {
-		policies += rolloutPlanPolicies + auditload.Policies
-		r.kinds = slices.Concat(rolloutKinds, rolloutPlanKinds)
-	}
-	if o.inline {
-		r.kinds = append(slices.Clone(r.kinds), "inline")
-	}
-	r.Cluster = harness.StartCluster(t, harness.ClusterOptions{Size: 3, Config: policies, Disks: true, Each: func(s *harness.Setup) {
-		s.Program = r.binary
-		s.Args = append(s.Args, "--redis", "127.0.0.1:0")
-		if r.binary == o.old {
-			s.Env = o.oldEnv
-		}
-	}})
+// newRollout starts a cluster of the old binary, and uses every counter.
+func newRollout(t *testing.T, old string) *rollout {
+	r := &rollout{binary: old, redis: map[*harness.Node]*redis.Client{}}
+	r.Cluster = harness.StartCluster(t, harness.ClusterOptions{
+		Size: 3, Disks: true,
+		Config: rolloutPolicies + auditload.Policies,
+		Args:   []string{"--redis", "127.0.0.1:0"},
+		Each:   func(s *harness.Setup) { s.Program = r.binary },
+	})
 	r.Nodes[0].SetOverride("reloaded", "thief", `{"blocked":true}`)
 	keys := harness.NumberedKeys(30)
-	if o.plans {
-		r.setLayers(keys)
-		budgets := []auditload.Budget{auditload.Millions, auditload.Dollars, auditload.SharedDollars, auditload.TwoBudgets}
-		r.audited = newAuditedLoad(t, auditload.Options{Budgets: budgets, Keys: 12})
-	}
+	r.setLayers(keys)
+	budgets := []auditload.Budget{auditload.Millions, auditload.Dollars, auditload.SharedDollars, auditload.TwoBudgets}
+	r.audited = newAuditedLoad(t, auditload.Options{Budgets: budgets, Keys: 12})
 	for _, key := range keys {
-		for _, kind := range r.kinds {
+		for _, kind := range rolloutKinds {
 			r.counters = append(r.counters, &rolloutCounter{kind: kind, key: key})
 		}
 	}
-	r.withAudit("before the upgrade", r.Nodes, r.chargeAll)
+	r.audited.during("before the upgrade", r.Nodes, r.chargeAll)
 	return r
 }
 
@@ -204,21 +140,6 @@ func (r *rollout) surge(n *harness.Node) {
 	r.Stop(n)
 }
 
-// goBack is surge for a return to an earlier release, which must refuse the node's directory.
-func (r *rollout) goBack(n *harness.Node) {
-	r.surge(n)
-	requireRefusedDirectory(r.T, r.SetupOf(n.Name))
-}
-
-// withAudit runs change while the audited callers, if there are any, use the nodes in via.
-func (r *rollout) withAudit(when string, via []*harness.Node, change func()) {
-	if r.audited == nil {
-		change()
-		return
-	}
-	r.audited.during(when, via, change)
-}
-
 // roll replaces each node by one of binary, while the other two are under load.
 func (r *rollout) roll(binary string, replace func(*harness.Node)) {
 	r.binary = binary
@@ -231,7 +152,7 @@ func (r *rollout) roll(binary string, replace func(*harness.Node)) {
 			return r.charge(staying[i%2], r.counters[i/2%len(r.counters)])
 		})
 		when := fmt.Sprintf("after %s was replaced by %s", leaving.Name, binary)
-		r.withAudit(when, staying, func() {
+		r.audited.during(when, staying, func() {
 			replace(leaving)
 			r.Agree()
 			stop()
@@ -363,7 +284,7 @@ func (r *rollout) count(n *harness.Node, c *rolloutCounter) (int64, error) {
 		return r.redis[n].HGet(r.T.Context(), c.hashKey(), "calls").Int64()
 	}
 	if c.kind == "inline" {
-		c.used++ // release 0.4 cannot peek at a one-line limit
+		c.used++ // the call that reads the count is counted too
 		return admitInline(n, c.key)
 	}
 	var a harness.Answer
@@ -381,7 +302,7 @@ func (r *rollout) count(n *harness.Node, c *rolloutCounter) (int64, error) {
 func (r *rollout) checkCounts(when string) {
 	deadline := time.Now().Add(harness.Patience)
 	for i, c := range r.counters {
-		n := r.Nodes[i/len(r.kinds)%len(r.Nodes)]
+		n := r.Nodes[i/len(rolloutKinds)%len(r.Nodes)]
 		for ; ; time.Sleep(20 * time.Millisecond) {
 			got, err := r.count(n, c)
 			if err == nil && got == c.used {

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// listedRow has the fields of a row that the last release has too.
+// listedRow has the fields of a row that a billing job needs.
 type listedRow struct {
 	ID                      string
 	Fingerprint, Name, Unit string
@@ -70,8 +70,8 @@ func TestDeployUsageUpgrade(t *testing.T) {
 	restartAs(old)
 }
 
-// TestLongCreditsUpgrade sells credits as the manual of 0.4 says, while the nodes go from that release
-// through each later one. It settles the receipts of all versions after the upgrade.
+// TestLongCreditsUpgrade sells credits and takes a backup at each step of an upgrade. Afterwards it settles
+// the receipts of both versions, and restores every backup, which must undo no settlement.
 func TestLongCreditsUpgrade(t *testing.T) {
 	harness.Long(t)
 	const config = `policies:
@@ -80,9 +80,7 @@ func TestLongCreditsUpgrade(t *testing.T) {
       - {name: yearly, algorithm: quota, rate: 20/year, spill_to: credits}
       - {name: credits, algorithm: quota, rate: 0/lifetime}
 `
-	fifth := harness.BuildCommit(t, harness.FifthRelease)
-	last := harness.BuildCommit(t, harness.LastRelease)
-	binary := harness.BuildCommit(t, harness.FourthRelease)
+	binary := harness.BuildCommit(t, harness.LastRelease)
 	f := harness.StartCluster(t, harness.ClusterOptions{Size: 3, Config: config, Disks: true, Each: func(s *harness.Setup) { s.Program = binary }})
 	receipts := make(map[string]string)
 	sell := func(round int) {
@@ -94,20 +92,16 @@ func TestLongCreditsUpgrade(t *testing.T) {
 	}
 
 	var backups []string
-	round := 0
-	for _, next := range []string{fifth, last, harness.Program(t)} {
-		binary = next
-		backup := filepath.Join(t.TempDir(), "mixed.backup")
+	binary = harness.Program(t)
+	for round := range len(f.Nodes) {
+		sell(round)
+		leaving := f.Nodes[0]
+		backup := filepath.Join(t.TempDir(), "credits.backup")
+		harness.Administer(leaving, new(any), "backup", backup)
 		backups = append(backups, backup)
-		for range len(f.Nodes) {
-			round++
-			sell(round)
-			leaving := f.Nodes[0]
-			harness.Administer(leaving, new(any), "backup", backup)
-			f.Stop(leaving)
-			f.Start(leaving.Name)
-			f.Agree()
-		}
+		f.Stop(leaving)
+		f.Start(leaving.Name)
+		f.Agree()
 	}
 
 	n := f.Nodes[0]
@@ -115,7 +109,7 @@ func TestLongCreditsUpgrade(t *testing.T) {
 		n.PostJSON("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":30}`, receipt), new(any))
 	}
 	for _, backup := range backups {
-		harness.Administer(n, new(any), "restore", backup) // owners of two versions have made each
+		harness.Administer(n, new(any), "restore", backup)
 	}
 	for key := range receipts {
 		if left := n.Check(fmt.Sprintf(`{"policy":"plan","key":%q,"peek":true}`, key)).Remaining; left != 490 {

@@ -43,7 +43,7 @@ type worker interface {
 	Pause(context.Context, policy.Request, time.Duration) (policy.Decision, error)
 }
 
-// Only this version reserves tokens for callers that wait. The last release ignores the request for that.
+// Callers of this version wait for one bucket, whose owner and relay run different versions.
 func TestDeployWaitBesideTheLastRelease(t *testing.T) {
 	harness.Deployment(t)
 	programs := map[string]string{"old": harness.BuildCommit(t, harness.LastRelease), "new": ""}

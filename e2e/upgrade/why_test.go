@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/e2e/internal/harness"
 )
 
-// A node of the last release records no costs, and ignores those that others have recorded.
+// A node of either version knows the cost of a call that the other has denied.
 func TestDeployWhyAdmitsACostlyCallBesideTheLastRelease(t *testing.T) {
 	harness.Deployment(t)
 	const policies = `
@@ -50,10 +50,9 @@ policies:
 				return answer["allowed"] == false && answer["source"] == "owner"
 			})
 
-			harness.WantOutput(t, old, []string{"why", key}, "DENIALS", "the cost of the last denied call is not known")
+			harness.WantOutput(t, old, []string{"why", key}, "it costs ", "!allowed:")
 			output, _ := harness.Command(upgraded, "why", key)
-			knowsCost := strings.Contains(output, "it costs ")
-			if strings.Contains(output, "allowed:") || knowsCost != (denying == upgraded) {
+			if strings.Contains(output, "allowed:") || !strings.Contains(output, "it costs ") {
 				t.Errorf("%s is denied, but:\n%s", key, output)
 			}
 

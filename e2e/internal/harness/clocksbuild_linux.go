@@ -56,7 +56,6 @@ func (o overlay) changeRuntime() {
 }
 
 // changeReportedSleep replaces the file that asks the operating system how long it has slept.
-// The releases up to 0.6 lack that package, and never import the replacement.
 func (o overlay) changeReportedSleep(source string) {
 	o.t.Helper()
 	path := filepath.Join(source, "internal", "base", "suspend", "total_linux.go")

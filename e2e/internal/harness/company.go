@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// Customers is how many keys use the quota of [PlanConfig].
-	Customers = 300
+	// customers is how many keys use the quota of [PlanConfig].
+	customers = 300
 	// PlanConfig has the quota that the daemons of a [Company] keep.
 	PlanConfig = `policies:
   - name: plan
@@ -40,7 +40,7 @@ type Company struct {
 	DaemonCommit, InstanceCommit string
 
 	// admitted is what the callers have been granted, for each customer.
-	admitted [Customers]atomic.Int64
+	admitted [customers]atomic.Int64
 	users    int // made so far
 }
 
@@ -123,7 +123,7 @@ func (c *Company) charge(via *Node, customer, cost int) (Answer, error) {
 
 // ChargeAll charges each customer once, and requires that all are admitted.
 func (c *Company) ChargeAll(via *Node) {
-	InParallel(Customers, 4, MustSucceed(c.T, func(customer int) error {
+	InParallel(customers, 4, MustSucceed(c.T, func(customer int) error {
 		_, err := c.charge(via, customer, 7)
 		return err
 	}))
@@ -132,17 +132,19 @@ func (c *Company) ChargeAll(via *Node) {
 // Bill charges the customers in turn through the given daemons, until stop is called. Every call must succeed.
 func (c *Company) Bill(daemons []*Node) (stop func()) {
 	return SendAtRate(c.T, 100, func(i int) error {
-		_, err := c.charge(daemons[rand.IntN(len(daemons))], i%Customers, 1)
+		_, err := c.charge(daemons[rand.IntN(len(daemons))], i%customers, 1)
 		return err
 	})
 }
 
-// RefusedQuotas charges each customer once, and returns how many got 503. It requires that the usage of each
-// of the others is what the callers have been granted. No other call of the quota may be in flight.
-func (c *Company) RefusedQuotas(via *Node) int {
+// RequireQuotasKept charges each customer once. It requires that each is admitted, and has the usage that
+// the callers have been granted. No other call of the quota may be in flight.
+func (c *Company) RequireQuotasKept(when string) {
+	c.T.Helper()
+	via := c.Daemons()[0]
 	var refused atomic.Int64
 	// A refusal can take until the deadline, so many calls wait at once.
-	InParallel(Customers, 60, MustSucceed(c.T, func(customer int) error {
+	InParallel(customers, 60, MustSucceed(c.T, func(customer int) error {
 		a, err := c.charge(via, customer, 1)
 		if a.Status == http.StatusServiceUnavailable {
 			refused.Add(1)
@@ -153,14 +155,8 @@ func (c *Company) RefusedQuotas(via *Node) int {
 		}
 		return err
 	}))
-	return int(refused.Load())
-}
-
-// RequireQuotasKept requires that each customer is admitted, and has the usage that the callers have been granted.
-func (c *Company) RequireQuotasKept(when string) {
-	c.T.Helper()
-	if refused := c.RefusedQuotas(c.Daemons()[0]); refused > 0 {
-		c.T.Errorf("%s, %d of %d customers got 503", when, refused, Customers)
+	if refused.Load() > 0 {
+		c.T.Errorf("%s, %d of %d customers got 503", when, refused.Load(), customers)
 	}
 	if c.T.Failed() {
 		c.T.Fatalf("the quotas are not whole %s", when)
