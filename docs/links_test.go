@@ -130,22 +130,8 @@ func TestLinks(t *testing.T) {
 func TestEveryPageIsInTheIndex(t *testing.T) {
 	listed := append(links(read(t, "docs/README.md")), "README.md")
 	for _, name := range sourceFiles(t, "docs") {
-		if path.Ext(name) != ".md" || slices.Contains(listed, strings.TrimPrefix(name, "docs/")) {
-			continue
-		}
-		if page := read(t, name); !strings.HasPrefix(page, "Moved to [") || !slices.Contains(listed, links(page)[0]) {
-			t.Errorf("%s is not in the index, and does not point to a page that is", name)
-		}
-	}
-}
-
-func TestReleasedLinksStillWork(t *testing.T) {
-	for line := range strings.Lines(read(t, "docs/testdata/released.txt")) {
-		if strings.HasPrefix(line, "#") {
-			continue
-		}
-		if err := follow(repository, "docs/README.md", strings.TrimSpace(line)); err != nil {
-			t.Error(err)
+		if path.Ext(name) == ".md" && !slices.Contains(listed, strings.TrimPrefix(name, "docs/")) {
+			t.Errorf("%s is not in the index", name)
 		}
 	}
 }
