@@ -34,9 +34,6 @@ func (l *lab) programAt(commit, dir string) (string, error) {
 	return program, nil
 }
 
-// baselineRelease is the commit, release 0.5, to which the aims for idle nodes, light loads and exports refer.
-const baselineRelease = "9a33d4e"
-
 // at returns c with nodes that are built from a commit.
 func (c *contender) at(commit string) *contender {
 	return &contender{func(l *lab) (*system, error) {

@@ -11,16 +11,16 @@ const everydayRate = 200
 
 const wakeUpsEach = ": wake-ups per check"
 
-// The CPU time of these comparisons is that of the first run as a multiple of that of the second.
 var (
-	everydayApps    = &contender{nodes{count: instances, config: policiesConfig(1), embedded: true, secret: true}.start}
+	everydayApps = &contender{nodes{count: instances, config: policiesConfig(1), embedded: true, secret: true}.start}
+	// The figure of everydayVsRedis is the CPU time of its first run as a multiple of that of its second.
 	everydayVsRedis = comparison{
 		"Everyday traffic, embedded middleware / redis_rate and Redis",
 		run{"Murmurate, three instances at 200 requests a second each", everydayApps, everydayRequests},
 		run{"redis_rate, three instances at 200 requests a second each", embeddedVsRedis.baseline.contender, everydayRequests},
 	}
-	everydayQuotas = run{"Three nodes, 200 quota checks a second", threeQuotas, everydayChecks}.against(baselineRelease)
-	everydaySlots  = run{"Three nodes, 100 slots a second", slotNodes, everydayLeases}.against(baselineRelease)
+	everydayQuotas = run{"Three nodes, 200 quota checks a second", threeQuotas, everydayChecks}
+	everydaySlots  = run{"Three nodes, 100 slots a second", slotNodes, everydayLeases}
 )
 
 func everydayRequests(l *lab, s *system) (driver, error) {
@@ -49,14 +49,37 @@ func (l *lab) atEverydayRate(p protocol, addrs []string) (driver, error) {
 
 // everyday is the group that measures CPU time far below the peak.
 func (l *lab) everyday() error {
-	for _, c := range []comparison{everydayVsRedis, everydayQuotas, everydaySlots} {
-		if !l.only.MatchString(c.name) {
-			continue
-		}
-		if err := l.compareCosts(c); err != nil {
+	if l.only.MatchString(everydayVsRedis.name) {
+		if err := l.compareCosts(everydayVsRedis); err != nil {
 			return err
 		}
 		l.stopAll()
+	}
+	for _, r := range []run{everydayQuotas, everydaySlots} {
+		if !l.only.MatchString(r.name) {
+			continue
+		}
+		if err := l.measureCosts(r); err != nil {
+			return err
+		}
+		l.stopAll()
+	}
+	return nil
+}
+
+// measureCosts makes r once in each round.
+func (l *lab) measureCosts(r run) error {
+	s, err := l.prepare(r)
+	if err != nil {
+		return err
+	}
+	if l.profiles != "" {
+		return l.profile(s)
+	}
+	for range l.rounds {
+		if _, err := l.costPerCheck(s); err != nil {
+			return err
+		}
 	}
 	return nil
 }

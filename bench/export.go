@@ -35,7 +35,6 @@ var exportNodes = &contender{nodes{count: 3, config: exportConfig, disks: true}.
 // The figures of exports.
 const (
 	exportTimeRatio   = "Export of 1,000,000 rows / 100,000: time"
-	exportRateRatio   = "Export of 100,000 rows: rows/s / those at " + baselineRelease
 	exportMemoryRatio = "Export of 1,000,000 rows / 100,000: peak memory of the CLI"
 	exportP99Ratio    = " checks: p99 during an export / without"
 )
@@ -63,9 +62,6 @@ func (l *lab) exports() error {
 	if err != nil {
 		return err
 	}
-	if err := l.exportsAgainstBaseline(small); err != nil {
-		return err
-	}
 	large, err := l.clusterWithRows(manyKeys)
 	if err != nil {
 		return err
@@ -88,26 +84,6 @@ func (l *lab) exports() error {
 	return l.latencyDuringExports(large, "durable", everydayRate)
 }
 
-// exportsAgainstBaseline compares the exports of a cluster that has fewRows with those of baselineRelease.
-func (l *lab) exportsAgainstBaseline(current *system) error {
-	earlier, err := exportNodes.at(baselineRelease).start(l)
-	if err != nil {
-		return err
-	}
-	if err := l.fill(earlier, fewRows/rowsPerKey); err != nil {
-		return err
-	}
-	for range exportRounds {
-		now, err1 := l.exportRows(current, fewRows)
-		before, err2 := l.exportRows(earlier, fewRows)
-		if err := errors.Join(err1, err2); err != nil {
-			return err
-		}
-		l.figures.add(exportRateRatio, before.took.Seconds()/now.took.Seconds())
-	}
-	return earlier.kill()
-}
-
 func exportOf(rows int) string { return "Export of " + digits(float64(rows)) + " rows" }
 
 func (l *lab) clusterWithRows(rows int) (*system, error) {
@@ -123,19 +99,14 @@ func (l *lab) clusterWithRows(rows int) (*system, error) {
 	return s, err
 }
 
-// exportRows is export for a cluster that must have that many rows.
-func (l *lab) exportRows(s *system, rows int) (exported, error) {
-	got, err := l.export(l.ctx, s, "current")
-	if err == nil && got.rows != rows {
-		err = fmt.Errorf("the export has %d rows, want %d", got.rows, rows)
-	}
-	return got, err
-}
-
+// measureExport records one export of a cluster that must have that many rows.
 func (l *lab) measureExport(s *system, rows int) (exported, error) {
-	got, err := l.exportRows(s, rows)
+	got, err := l.export(l.ctx, s, "current")
 	if err != nil {
 		return got, err
+	}
+	if got.rows != rows {
+		return got, fmt.Errorf("the export has %d rows, want %d", got.rows, rows)
 	}
 	name := exportOf(rows)
 	l.figures.add(name+": seconds", got.took.Seconds())

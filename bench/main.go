@@ -1,8 +1,8 @@
 // Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
 // and the README's figures from page.md. It needs Linux, two processors, user namespaces, taskset,
-// redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. The group frameworks
-// also needs npm ci in contrib/npm, and the uvicorn of .ci/install on PATH. It builds the other
-// programs into .bin. From this directory:
+// redis-server 8.8 or later, and npm ci in e2e/testdata/redis. The group frameworks also needs
+// npm ci in contrib/npm, and the uvicorn of .ci/install on PATH. It builds the other programs
+// into .bin. From this directory:
 //
 //	go run .                          # everything, in about 30 minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures

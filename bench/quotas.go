@@ -5,7 +5,6 @@ import (
 	"fmt"
 )
 
-// quotaConfig has a limit so small that release 0.3, too, waits for the disk in every check.
 const quotaConfig = "policies: [{name: default, limits: [{algorithm: quota, rate: 1000/day}]}]\n"
 
 var (
