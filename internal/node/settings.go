@@ -23,7 +23,7 @@ func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, e
 		return nil, nil
 	}
 
-	change := &membership.Change{Accepted: func() { n.data.AcceptSettings(current) }}
+	change := &membership.Change{Accepted: func() { n.data.SaveSettings(current) }}
 	if current.Label != recorded.Label {
 		change.Settings = append(change.Settings, "cluster.label")
 		change.FormerLabel = recorded.Label

@@ -1,13 +1,14 @@
 package integration
 
 import (
-	"bytes"
 	"encoding/hex"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/testcluster"
@@ -66,6 +67,30 @@ func (m memberRecords) addLaterRun(run memberRecords) {
 	maps.Copy(m, run)
 }
 
+// addCopiesOf07 adds what release 0.7 also writes while no peer has accepted a new label: a second copy
+// of the placement, and the same placement and member record under the hash of the former label.
+func (m memberRecords) addCopiesOf07(formerHash string) {
+	placement := m["state"]
+	m["copy-of-state"] = placement
+	m["state-"+formerHash] = slices.Concat(placement[:1], testkit.Value(hex.DecodeString(formerHash)), placement[9:])
+	for name, part := range m.parts(m.latestHash()) {
+		m["member-"+formerHash+name] = part
+	}
+}
+
+// wantOnly checks that m has the placement and the member record for a hash, and nothing else.
+func (m memberRecords) wantOnly(t *testing.T, hash string) {
+	t.Helper()
+	if m.latestHash() != hash || !driver.KnowsMembers(m.parts(hash)) {
+		t.Fatalf("want a placement and a member record for the hash %s, got %q", hash, slices.Sorted(maps.Keys(m)))
+	}
+	for key := range m {
+		if key != "state" && !strings.HasPrefix(key, "member-"+hash) {
+			t.Errorf("the record %s is left over", key)
+		}
+	}
+}
+
 // runAlone returns the directory of a node called n1 that has run without any peer.
 func (r *rollout) runAlone(o testcluster.NodeOptions) (dir string) {
 	o.DataDir = r.t.TempDir()
@@ -121,7 +146,7 @@ func TestDirectoryWithRecordsOfSeveralLabels(t *testing.T) {
 	}
 }
 
-// A repair of damaged data deletes the member record, and release 475bc80 wrote none.
+// A repair of damaged data deletes the member record, and release 0.1 wrote none.
 func TestPlacementOutlastsAChangeOfLabel(t *testing.T) {
 	testkit.FullOnly(t)
 	withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
@@ -142,42 +167,47 @@ func TestPlacementOutlastsAChangeOfLabel(t *testing.T) {
 	})
 }
 
-// Release 0.6 reads only the records for its own label, and trusts them.
-func TestRecordsThatARollbackFinds(t *testing.T) {
+// A node whose new label was rejected still knows its cluster when it has the old label again.
+func TestUndoingARejectedLabel(t *testing.T) {
 	testkit.FullOnly(t)
-	withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
-		label := changedSettings["label"].options
-		r.stopAll()
-		before := readMemberRecords(t, r.dirs["n3"])
-		oldHash := before.latestHash()
+	t.Parallel()
+	for name, edit := range map[string]func(m memberRecords, formerHash string){
+		"this release": func(memberRecords, string) {},
+		"release 0.7":  memberRecords.addCopiesOf07,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
+				dir := r.dirs["n1"]
+				r.Stop("n1")
+				hash := readMemberRecords(t, dir).latestHash()
+				r.start("n1", pinnedKey)
+				r.wantWhole()
 
-		// No peer accepts the new label, so a rollback may come with either.
-		r.startEach([]string{"n3"}, label)
-		r.Stop("n3")
-		onTrial := readMemberRecords(t, r.dirs["n3"])
-		newHash := onTrial.latestHash()
-		record := onTrial.parts(newHash)
-		if newHash == oldHash || len(record) == 0 || bytes.Equal(record[""], before.parts(oldHash)[""]) {
-			t.Fatalf("the run has written no member record for the new label: hashes %s and %s", oldHash, newHash)
-		}
-		if !maps.EqualFunc(onTrial.parts(oldHash), record, bytes.Equal) {
-			t.Error("the member record for the old label differs from that for the new one")
-		}
-		if former := onTrial["state-"+oldHash]; len(former) < 9 || !bytes.Equal(former[9:], onTrial["state"][9:]) {
-			t.Errorf("the placement for the old label is %x, and that for the new one %x", former, onTrial["state"])
-		}
+				r.Kill("n1")
+				wantRejected(t, r.start("n1", changedSettings["label"].options), "cluster.label")
+				r.Stop("n1")
+				rejected := readMemberRecords(t, dir)
+				if rejected.latestHash() == hash {
+					t.Fatal("the label has not changed the hash")
+				}
+				rejected.wantOnly(t, rejected.latestHash())
+				members := driver.ReadMemberRecord(rejected.parts(rejected.latestHash())).State.Config
+				editBucket(t, dir, journal.Placement, func(m map[string][]byte) { edit(m, hash) })
 
-		r.startEach(rolloutNames, label)
-		r.wantWhole()
-		r.stopAll()
-		accepted := readMemberRecords(t, r.dirs["n3"])
-		if len(accepted.parts(newHash)) == 0 {
-			t.Error("there is no member record for the new label")
-		}
-		for key := range accepted {
-			if strings.Contains(key, oldHash) {
-				t.Fatalf("the record %s has outlasted the change", key)
-			}
-		}
-	})
+				// Its peers are down, so only the directory can tell the node of them.
+				killTogether(r)
+				r.startEach([]string{"n1"}, pinnedKey)
+				r.wantWaitingFor("n3")
+				r.Stop("n1")
+				undone := readMemberRecords(t, dir)
+				undone.wantOnly(t, hash)
+				if got := driver.ReadMemberRecord(undone.parts(hash)).State.Config; got.Version != members.Version {
+					t.Errorf("the member record has the configuration %+v, want %+v", got, members)
+				}
+
+				r.startEach(rolloutNames, pinnedKey)
+				r.wantExactQuotas()
+			})
+		})
+	}
 }

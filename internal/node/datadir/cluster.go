@@ -8,7 +8,6 @@ import (
 )
 
 // clusterBucket has what a node needs to recognize and find its cluster.
-// Release 0.5 and earlier keep it without reading it.
 const (
 	clusterBucket journal.Bucket = "cluster"
 	settingsKey   string         = "settings"
@@ -55,15 +54,6 @@ func (d *Dir) SaveSettings(s Settings) {
 	}
 	value, _ := json.Marshal(s) // text and numbers cannot fail
 	d.journal.Bucket(clusterBucket).PutSoon(map[string][]byte{settingsKey: value})
-}
-
-// AcceptSettings is SaveSettings for changed settings with which the node has joined other nodes.
-func (d *Dir) AcceptSettings(s Settings) {
-	if d.journal == nil {
-		return
-	}
-	d.members.dropFormer()
-	d.SaveSettings(s)
 }
 
 // MembersSaver returns a function that records the members' addresses without waiting for the

@@ -46,8 +46,7 @@ func Open(path string, clock *clustertypes.Clock, log *slog.Logger) (*Dir, error
 		return nil, err
 	}
 	entries := j.Entries(ledger.DirectoryOptions{Logger: log, Now: func() int64 { return clock.Now().Wall }})
-	places := j.Bucket(journal.Placement)
-	members := &memberStore{Store: entries, bucket: places, formerKeys: make(map[string]bool)}
+	members := &memberStore{Store: entries}
 	books, err := ledger.Load(ledger.NodeHost(members, clock))
 	if err != nil {
 		entries.Close()
@@ -56,7 +55,7 @@ func Open(path string, clock *clustertypes.Clock, log *slog.Logger) (*Dir, error
 	}
 	return &Dir{
 		path: path, log: log, clock: clock,
-		journal: j, overrides: j.Bucket(journal.Overrides), places: places, members: members,
+		journal: j, overrides: j.Bucket(journal.Overrides), places: j.Bucket(journal.Placement), members: members,
 		entries: entries, loaded: books, stored: books.Stored(),
 	}, nil
 }

@@ -44,7 +44,7 @@ type stranded struct {
 	QuotasEnd int64 `json:"quotas_end"`
 	// Override is the highest overrides.Override.Counter among them.
 	Override uint64 `json:"override"`
-	// By is the check value of the key that has been in use since. Release 0.5 does not store it.
+	// By is the check value of the key that has been in use since. Release 0.5 did not store it.
 	By uint64 `json:"by,omitempty"`
 }
 

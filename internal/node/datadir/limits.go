@@ -33,7 +33,7 @@ func decodeLimits(record []byte) (inForce []configdiff.Counter, orphans []knownL
 	var all []knownLimit
 	_ = json.Unmarshal(record, &all) // the log has checksums, so this fails only if there is no record
 	for _, l := range all {
-		l.Durable = true // earlier releases do not say so
+		l.Durable = true // a record of release 0.5 or earlier does not say so
 		if l.OrphanedUntil == 0 {
 			inForce = append(inForce, l.Counter)
 		} else {

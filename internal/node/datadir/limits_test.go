@@ -3,7 +3,6 @@ package datadir
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,19 +11,17 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// releasedLimit is an element of the record of limits as release 0.5 reads and writes it.
+// releasedLimit is an element of the record of limits as release 0.5 wrote it.
 type releasedLimit struct {
-	Policy        string        `json:"policy"`
-	Key           []string      `json:"key,omitempty"`
-	Name          string        `json:"name"`
-	Counter       string        `json:"counter"`
-	Tag           uint64        `json:"tag"`
-	Kind          string        `json:"kind,omitempty"`
-	Period        time.Duration `json:"period,omitempty"`
-	OrphanedUntil int64         `json:"orphaned_until,omitempty"`
+	Policy  string        `json:"policy"`
+	Name    string        `json:"name"`
+	Counter string        `json:"counter"`
+	Tag     uint64        `json:"tag"`
+	Kind    string        `json:"kind"`
+	Period  time.Duration `json:"period"`
 }
 
-func TestRecordOfLimitsSurvivesARollback(t *testing.T) {
+func TestRecordOfLimitsOfRelease05IsRead(t *testing.T) {
 	t.Parallel()
 	plan := func(limitName string) *policy.Set {
 		l := limiter.Limit{Name: limitName, Algorithm: limiter.Quota, Count: 1000, Period: time.Hour, Durable: true}
@@ -35,17 +32,12 @@ func TestRecordOfLimitsSurvivesARollback(t *testing.T) {
 	d := new(Dir)
 	d.CheckLimits(plan("hour"), log.Logger())
 	if err := d.GuardLimits(plan("other")); !errors.Is(err, policy.ErrProtected) {
-		t.Fatalf("before the rollback: %v", err)
+		t.Fatalf("with the current record: %v", err)
 	}
 
-	var released []releasedLimit
-	testkit.Must(t, json.Unmarshal(d.limits, &released))
+	// The old record has no protection, but is enough for the warning.
 	tag := plan("hour").Policies()[0].Limits[0].Tag()
-	if got, want := fmt.Sprint(released), fmt.Sprintf("[{plan [] hour hour %d algorithm quota, period 1h 1h0m0s 0}]", tag); got != want {
-		t.Errorf("release 0.5 reads %s, want %s", got, want)
-	}
-
-	// That release rewrites the record, which lifts the protection but keeps the warning.
+	released := []releasedLimit{{Policy: "plan", Name: "hour", Counter: "hour", Tag: tag, Kind: "algorithm quota, period 1h", Period: time.Hour}}
 	d.limits = testkit.Value(json.Marshal(released))
 	testkit.Must(t, d.GuardLimits(plan("hour")), d.GuardLimits(plan("other")))
 	d.CheckLimits(plan("other"), log.Logger())
