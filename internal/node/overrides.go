@@ -51,11 +51,7 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 	if err != nil {
 		return policy.RuntimeOverride{}, err
 	}
-	var beneath policy.Override
-	if o.Layer {
-		beneath, _ = n.baseOverride(&t, place.Beneath)
-	}
-	value, err := place.Encode(&o, &beneath, time.Now())
+	value, err := place.Encode(&o, time.Now())
 	if err != nil {
 		return policy.RuntimeOverride{}, err
 	}

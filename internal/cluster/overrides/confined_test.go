@@ -34,7 +34,7 @@ func wantValue(t *testing.T, subject int, want string, nodes ...*Overrides) {
 	}
 }
 
-// Release 0.5 cannot join, but its records still arrive. They do not say in which cluster they were made.
+// A message without a header does not say in which cluster its records were made.
 func TestAConfinedRecordWithoutAHeaderIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := confinedOf(t, "member", 1, nil)

@@ -11,32 +11,11 @@ import (
 
 // A layer is a record of its own, so that it expires without touching the override beneath
 // it. Its subject is derived from the key's, and the key's names are in its Also.
-//
-// A release without layers reads it as a later override of the same names, which wins until
-// it expires. For such a node, the record's ordinary effect is a flattened copy of both.
 
 // layerSubject is the subject of the layer of s. What it hashes is not valid UTF-8, so no
 // key has the same fingerprint.
 func layerSubject(identity cluster.Identity, policyName string, s limiter.Subject) limiter.Subject {
 	return identity.Subject(policyName, "\xfe"+s.String())
-}
-
-// flatten returns a single override that comes closest to layer on top of base. It cannot
-// limit an unlimited key in part, so that stays unlimited.
-func flatten(p *policy.Policy, layer, base *policy.Override) *policy.Override {
-	switch {
-	case len(layer.Limits) == 0:
-		return layer
-	case base.Blocked || base.Unlimited:
-		return base
-	}
-	flat := &policy.Override{Limits: slices.Clone(layer.Limits)}
-	for _, l := range base.Limits {
-		if !slices.ContainsFunc(layer.Limits, func(own limiter.Limit) bool { return p.LimitNamed(own.Name) == p.LimitNamed(l.Name) }) {
-			flat.Limits = append(flat.Limits, l)
-		}
-	}
-	return flat
 }
 
 // Base returns the first of entries that is not a layer, or nil.

@@ -141,7 +141,6 @@ type Placement struct {
 	Beneath *Entry
 
 	policyName string
-	policy     *policy.Policy
 	also       []limiter.Subject // the key's other names, including those of earlier overrides
 	network    networkSize
 	// layer is the subject that a layer of the key has.
@@ -170,7 +169,6 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 		return nil, err
 	}
 	p := &Placement{Subject: selected.subjects[0], policyName: t.Policy, network: selected.network}
-	p.policy, _ = set.Policy(t.Policy) // selectTarget has found it
 	found := ix.find(t.Policy, selected.subjects)
 	if s, isFingerprint := limiter.ParseSubject(t.Key); isFingerprint {
 		switch other := ix.byRecordSubject(ix.recordSubject(t.Policy, s)); {

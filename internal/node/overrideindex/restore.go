@@ -42,8 +42,8 @@ func (ix *Index) SaltOf(r Reset) uint64 {
 	return ix.identity.Subject(r.Node, strconv.FormatUint(r.Counter, 10)).Hi
 }
 
-// RestoredResetRecord is ResetRecord for a reset that was made elsewhere. The original
-// version cannot be used again: a node treats an old version that it does not know as removed.
+// RestoredResetRecord is ResetRecord for a reset that was made elsewhere. The record gets
+// a new version, so its value has the original one, from which the salt is derived.
 func RestoredResetRecord(policyName string, origin Reset) (s limiter.Subject, value []byte) {
 	s, _ = ResetRecord(policyName)
 	value, _ = json.Marshal(overrideValue{Reset: policyName, Origin: origin}) // strings and numbers cannot fail

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
@@ -13,7 +12,7 @@ import (
 )
 
 // overrideValue is the JSON value of an override's record, as replicated and stored. It never
-// contains a key. Later versions may add fields, which older nodes ignore.
+// contains a key. Unknown fields are ignored, so a later release can add some.
 type overrideValue struct {
 	// Policy is the policy's name.
 	Policy string `json:"policy"`
@@ -22,22 +21,23 @@ type overrideValue struct {
 	// Network is set if the override is for a network instead of a key.
 	Network networkSize `json:"network,omitzero"`
 	// Reset is set if the record is not an override but a reset of the policy that
-	// it names. Policy is empty then, so that older nodes cannot remove the record.
+	// it names. Policy is empty then, which IsResetValue relies on.
 	Reset string `json:"reset,omitempty"`
 	// Origin is set if the reset was restored from a backup. It takes the place of the
 	// record's own version, so that the salt is the same as in the backup.
 	Origin Reset `json:"origin,omitzero"`
-	// Earlier has the Scope.Generation of the resets before this one, the oldest first. Release 0.4 leaves it out.
+	// Earlier has the Scope.Generation of the resets before this one, the oldest first.
+	// Records of release 0.4 and earlier lack it.
 	Earlier []uint64 `json:"earlier,omitempty"`
-	// effect is what the override does. For a layer, it is only for older nodes; see flatten.
+	// effect is what the override does. It is empty for a layer; see dropObsolete.
 	effect
 	// Layer is the effect of a layer. It is nil for other overrides.
 	Layer *effect `json:"layer,omitempty"`
 	// Note is policy.Override.Note.
 	Note string `json:"note,omitempty"`
-	// Created is when the override was set, in Unix milliseconds. Older nodes leave it out.
+	// Created is when the override was set, in Unix milliseconds. Old records lack it.
 	Created int64 `json:"created,omitempty"`
-	// Settings says what the limits change. Release 0.3 and earlier ignore it, and leave it out.
+	// Settings says what the limits change. Records of release 0.3 and earlier lack it.
 	Settings *settings `json:"settings,omitempty"`
 }
 
@@ -75,54 +75,53 @@ type effect struct {
 	Blocked   bool         `json:"blocked,omitempty"`
 }
 
-// extendedFlag is set in the algorithm of an effect's first limit if release 0.2 would ignore a
-// setting of any limit. Such a node then warns of an unknown algorithm, and applies no limit.
-const extendedFlag = 0x80
+// ownEffect returns what the override or the layer does.
+func (v *overrideValue) ownEffect() *effect { return cmp.Or(v.Layer, &v.effect) }
+
+// dropObsolete removes what releases up to 0.7 stored for the nodes of release 0.2. So a decoded value
+// is the same whichever release has written it.
+func (v *overrideValue) dropObsolete() {
+	if v.Layer != nil {
+		v.effect = effect{} // it combined the layer with the override beneath it
+	}
+
+	// This bit in the first limit's algorithm made release 0.2 refuse limits with a setting that it lacked.
+	const extendedFlag = 0x80
+	if limits := v.ownEffect().Limits; len(limits) > 0 {
+		limits[0].Algorithm &^= extendedFlag
+	}
+}
 
 func effectOf(o *policy.Override) effect {
 	e := effect{Unlimited: o.Unlimited, Blocked: o.Blocked}
 	for i := range o.Limits {
 		e.Limits = append(e.Limits, valueOf(&o.Limits[i]))
 	}
-	if slices.ContainsFunc(e.Limits, isExtended) {
-		e.Limits[0].Algorithm |= extendedFlag
-	}
 	return e
-}
-
-// isExtended reports whether release 0.2 cannot express v.
-func isExtended(v limitValue) bool {
-	return v.extensions != extensions{} || v.Calendar >= limiter.Lifetime || (v.Calendar == limiter.Week && v.Anchor != 0)
 }
 
 // limitValue is the JSON form of a limiter.Limit. Enums have the same numbers as in the peer
 // protocol.
 type limitValue struct {
-	Name      string            `json:"name,omitempty"`
-	Algorithm limiter.Algorithm `json:"algorithm"`
-	Count     int64             `json:"count"`
-	Period    time.Duration     `json:"period"` // in nanoseconds
-	Burst     int64             `json:"burst,omitempty"`
-	Align     limiter.Align     `json:"align,omitempty"`
-	Calendar  limiter.Calendar  `json:"calendar,omitempty"`
-	Zone      string            `json:"zone,omitempty"`
-	Anchor    int               `json:"anchor,omitempty"`
-	Unit      limiter.Unit      `json:"unit,omitempty"`
-	Durable   bool              `json:"durable,omitempty"`
-	extensions
+	Name      string             `json:"name,omitempty"`
+	Algorithm limiter.Algorithm  `json:"algorithm"`
+	Count     int64              `json:"count"`
+	Period    time.Duration      `json:"period"` // in nanoseconds
+	Burst     int64              `json:"burst,omitempty"`
+	Align     limiter.Align      `json:"align,omitempty"`
+	Calendar  limiter.Calendar   `json:"calendar,omitempty"`
+	Zone      string             `json:"zone,omitempty"`
+	Anchor    int                `json:"anchor,omitempty"`
+	Unit      limiter.Unit       `json:"unit,omitempty"`
+	Durable   bool               `json:"durable,omitempty"`
+	UnitName  string             `json:"unit_name,omitempty"`
+	Soft      bool               `json:"soft,omitempty"`
+	NotifyAt  limiter.Thresholds `json:"notify_at,omitzero"`
+	StartsAt  time.Duration      `json:"starts_at,omitempty"` // in nanoseconds
 }
 
-// extensions holds the fields of a limit that release 0.2 lacks.
-type extensions struct {
-	UnitName string             `json:"unit_name,omitempty"`
-	Soft     bool               `json:"soft,omitempty"`
-	NotifyAt limiter.Thresholds `json:"notify_at,omitzero"`
-	StartsAt time.Duration      `json:"starts_at,omitempty"` // in nanoseconds
-}
-
-// Encode returns the value that is stored and replicated for the override o. base is what
-// lies beneath o if that is a layer, and may be zero.
-func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte, error) {
+// Encode returns the value that is stored and replicated for the override o.
+func (p *Placement) Encode(o *policy.Override, created time.Time) ([]byte, error) {
 	v := overrideValue{
 		Policy: p.policyName, Also: p.also, Network: p.network,
 		effect: effectOf(o), Note: o.Note, Created: created.UnixMilli(),
@@ -132,7 +131,7 @@ func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte,
 	}
 	if o.Layer {
 		v.Layer = new(v.effect)
-		v.effect = effectOf(flatten(p.policy, o, base))
+		v.effect = effect{}
 	}
 	return json.Marshal(&v)
 }
@@ -147,7 +146,8 @@ func decodeOverride(b []byte) (v overrideValue, o policy.Override, err error) {
 	if err := json.Unmarshal(b, &v); err != nil {
 		return v, o, err
 	}
-	e := cmp.Or(v.Layer, &v.effect)
+	v.dropObsolete()
+	e := v.ownEffect()
 	o = policy.Override{Unlimited: e.Unlimited, Blocked: e.Blocked, Layer: v.Layer != nil, Note: v.Note}
 	for i := range e.Limits {
 		l, err := e.Limits[i].limit()
@@ -169,7 +169,7 @@ func valueOf(l *limiter.Limit) limitValue {
 	v := limitValue{
 		Name: l.Name, Algorithm: l.Algorithm, Count: l.Count, Period: l.Period, Burst: l.Burst,
 		Align: l.Align, Calendar: l.Calendar, Anchor: l.Anchor, Unit: l.Unit, Durable: l.Durable,
-		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt},
+		UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt,
 	}
 	if l.Zone != nil {
 		v.Zone = l.Zone.String()
@@ -179,7 +179,7 @@ func valueOf(l *limiter.Limit) limitValue {
 
 func (v *limitValue) limit() (limiter.Limit, error) {
 	l := limiter.Limit{
-		Name: v.Name, Algorithm: v.Algorithm &^ extendedFlag, Count: v.Count, Period: v.Period, Burst: v.Burst,
+		Name: v.Name, Algorithm: v.Algorithm, Count: v.Count, Period: v.Period, Burst: v.Burst,
 		Align: v.Align, Calendar: v.Calendar, Anchor: v.Anchor, Unit: v.Unit, Durable: v.Durable,
 		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt,
 	}

@@ -12,7 +12,7 @@ func (r *Replica) hasEnded(subject limiter.Subject, held *record) bool {
 	if held.serial != (serial{}) && r.ended.find(held.serial) != nil {
 		return true
 	}
-	// The node that saw it end may have had it from release 0.6, without its serial number.
+	// The node that saw it end may have had it without a serial number; see record.serial.
 	return r.ended.find(derivedSerial(subject, held.version)) != nil
 }
 

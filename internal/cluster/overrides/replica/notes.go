@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A note is an entry of a message that is no update. It has the form of a tombstone that is too old to keep, so
-// release 0.6 ignores it. Its version counter is 0, which no update has. In place of a node's name it has its kind
+// A note is an entry of a message that is no update. It has the form of a tombstone that is too old to keep.
+// Its version counter is 0, which no update has. In place of a node's name it has its kind
 // and a decimal number, and its subject depends on the kind. A node ignores kinds that it does not know.
 const (
 	// noteSerial has the serial number of the preceding update, as process and number in the subject.

@@ -40,7 +40,7 @@ const (
 type record struct {
 	version
 	state  state
-	serial serial // zero if the record has passed through release 0.6 or earlier
+	serial serial // zero if release 0.6 or earlier has stored this copy, or has passed it on
 	value  []byte // nil unless it is in force
 	// expires is when the override ends or has ended, or Never.
 	expires time.Duration

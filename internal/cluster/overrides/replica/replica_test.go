@@ -303,7 +303,7 @@ func TestANodeThatRunsByDayDeletesDormantRecords(t *testing.T) {
 	}
 }
 
-// oldRecord returns an override as release 0.6 stores it.
+// oldRecord returns an override as release 0.6 stored it.
 func oldRecord(subject int) (key string, value []byte) {
 	u := update{subject: numbered(subject), version: version{uint64(epoch.UnixMilli()), "old"}, value: []byte("old")}
 	return recordKey(u.subject), appendEntry(beginStored(epoch), &u)
@@ -333,11 +333,11 @@ func TestDirectoriesOfEarlierReleases(t *testing.T) {
 
 	wantShown(t, w, "2=old 3=old 4=new")
 	if o, _ := upgraded.replica.Get(numbered(4)); o.Counter <= floor {
-		t.Error("a peer of release 0.6 with the same floor would refuse the new override")
+		t.Error("the new override would lose against a removed one that a stopped node still has")
 	}
 }
 
-// During a rolling upgrade, a node can get an override from release 0.6 first, which drops its serial number.
+// A node may have stored an override that it got through release 0.6, which dropped the serial number.
 func TestASerialNumberIsRecoveredFromAPeer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1)

@@ -16,7 +16,7 @@ import (
 const (
 	// dormantKey has the running time for which each dormant record has been kept.
 	dormantKey = "dormant"
-	// floorKey is written by release 0.6 and earlier; see Load.
+	// floorKey has the highest version counter of a deleted tombstone (8 bytes). Releases up to 0.6 wrote it.
 	floorKey = "floor"
 
 	// SaveBatch is the maximum number of records that TakeUnsaved returns.
@@ -65,7 +65,7 @@ func (r *Replica) Load(now time.Duration, wall time.Time, saved map[string][]byt
 	var waits []dormantWait
 	for _, key := range slices.Sorted(maps.Keys(saved)) {
 		if key == floorKey {
-			// Peers of release 0.6 may have the same floor, and refuse a new override at or below it.
+			// A stopped node may still have a record with that counter, and later changes must win; see passOnCounter.
 			floor := codec.Reader{Rest: saved[key]}
 			r.counter = max(r.counter, min(floor.BigUint64(), maxCounter))
 			continue
