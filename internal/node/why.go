@@ -134,11 +134,6 @@ func (n *Node) doubtUnseenBlock(k *policyKey, s *policy.KeyStatus) {
 // s has its denials and overrides.
 func (n *Node) judge(ctx context.Context, k *policyKey, s *policy.KeyStatus, recorded *denials.Call) {
 	options := *n.index.MatchOptions(true)
-	costUnknown := lacksCost(s.Denials, recorded)
-	if costUnknown {
-		recorded = nil // it is not the last one
-	}
-
 	asked, isDescribed := k.describedTrial()
 	again := asked.withCostsOf(recorded)
 	if !isDescribed {
@@ -178,21 +173,12 @@ func (n *Node) judge(ctx context.Context, k *policyKey, s *policy.KeyStatus, rec
 		}
 	}
 
-	found := e.obstacles(c)
-	if costUnknown && !isDescribed && !overriddenSince(s, s.Denials[0].Last) {
-		found = append(e.doubtUnknownCost(c), found...) // first, because its remedy leaves more room
-	}
 	if !p.Shadow {
-		s.Remedies = remediesFor(p, c, found)
+		s.Remedies = remediesFor(p, c, e.obstacles(c))
 	}
 }
 
 func isOwnBlock(o policy.RuntimeOverride) bool { return o.Override.Blocked && o.Network == "" }
-
-// overriddenSince reports whether an override of s was set after the given time.
-func overriddenSince(s *policy.KeyStatus, at time.Time) bool {
-	return slices.ContainsFunc(s.Overrides, func(o policy.RuntimeOverride) bool { return o.Created.After(at) })
-}
 
 // peekAt returns what t would meet, or nil unless an owner or a share has read the counters.
 func (n *Node) peekAt(ctx context.Context, t *trial, options policy.MatchOptions) *policy.Counters {

@@ -3,7 +3,7 @@ package denials
 import "slices"
 
 // Call is what a denied call asked of one policy. A key does not show that: calls bring their own costs, tiers
-// and counts. Nodes of release 0.6 record no calls.
+// and counts.
 type Call struct {
 	// At is the Unix time of the denial in nanoseconds.
 	At int64
