@@ -14,7 +14,7 @@ import (
 // has not reported it. d is the decision of a peek at l.
 //
 // A result's Remaining stops at 0, so a window is read again with the highest count. That
-// is the same counter, and owners of every release can answer.
+// is the same counter.
 func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 	for i := range d.Limits {
 		r := &d.Limits[i]

@@ -14,10 +14,9 @@ import (
 // whose receipt would be too long is refused without being charged.
 func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, error) {
 	draft := &receipt.Receipt{
-		ID:              token.RandomID[limiter.ReceiptID](),
-		Expires:         e.Now().Add(limiter.ReceiptLife),
-		Node:            e.options.Name,
-		HasFingerprints: true,
+		ID:      token.RandomID[limiter.ReceiptID](),
+		Expires: e.Now().Add(limiter.ReceiptLife),
+		Node:    e.options.Name,
 	}
 
 	for _, counted := range c.counted {

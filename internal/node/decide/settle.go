@@ -146,9 +146,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		s := &parts[i]
 		e.options.Router.ReturnTicket(&s.call)
 		e.logCappedDebt(s, b.actual[i])
-		if r.HasFingerprints {
-			e.showCurrentCounters(ctx, s)
-		}
+		e.showCurrentCounters(ctx, s)
 		e.finishSettlement(s, b.actual[i], &decisions[i])
 	}
 
@@ -279,7 +277,7 @@ type settlement struct {
 //
 // A call has one Charged for all its limits, and the owner applies only each cost's
 // difference from it. So Charged is the highest estimate, and each cost is raised by
-// as much as its own estimate is lower. Nodes of every version understand that.
+// as much as its own estimate is lower.
 func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
 	s.part = &r.Parts[i]
 	s.plan = policy.NewPlan(&policy.Policy{Name: s.part.Policy, Shadow: s.part.Shadow, Limits: s.part.Limits})

@@ -86,7 +86,7 @@ func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
 	fingerprint := cmp.Or(s.part.Client.Fingerprint, s.part.Subject)
 	s.stamp.Salt = s.part.Subject.Hi ^ fingerprint.Hi
 	resetSince := s.stamp.Salt != e.options.Overrides.Salt(s.part.Policy)
-	if r.HasFingerprints && !resetSince {
+	if !resetSince {
 		s.stamp.Scope = e.options.Overrides.Scope(s.part.Policy) // in case the settlement overtakes its check
 	}
 

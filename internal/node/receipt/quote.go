@@ -15,17 +15,15 @@ import (
 //	for each step: input tokens (uvarint), per (uvarint), and the price of each named item
 //
 // An item without a name is not a cost. If its price is stepsMark, its units are the number of steps.
-// Otherwise its price is the checksum of the set's name, and it has no units, so that release 0.3
-// charges nothing for it.
+// Otherwise its price is the checksum of the set's name, and it has no units.
 //
-// Release 0.3 reads each mark as an invalid price, and so refuses the receipt instead of charging a wrong amount.
+// The marks are below policy.NoPrice, so no price can be taken for one.
 const (
 	exactMark = -2
 	stepsMark = -3
 )
 
-// IsPricedBy reports whether the Quote of p, a part of an opened receipt, is that of the named price
-// set. It is false for a receipt of release 0.3.
+// IsPricedBy reports whether the Quote of p, a part of an opened receipt, is that of the named price set.
 func (p *Part) IsPricedBy(set string) bool { return p.setChecksum == checksum(set) }
 
 func checksum(set string) uint32 { return crc32.ChecksumIEEE([]byte(set)) }

@@ -42,11 +42,8 @@ type Receipt struct {
 	Expires time.Time
 	// Node is the ID of the node that issued the receipt.
 	Node string
-	// Parts are the policies that applied.
+	// Parts are the policies that applied. Each has its key's fingerprint: in Client, or else as its Subject.
 	Parts []Part
-	// HasFingerprints says that each part of a policy has its key's fingerprint: in Client, or else as its
-	// Subject. Receipts of release 0.3 do not.
-	HasFingerprints bool
 }
 
 // CheckedAt returns the time of the check in Unix ns, which is the same before Sign and after Open.

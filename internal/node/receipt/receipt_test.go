@@ -182,11 +182,10 @@ func TestNamedCostsAreKept(t *testing.T) {
 	}
 }
 
-// Nodes with and without named costs settle each other's receipts. The text was
-// signed by a node without.
-func TestReceiptWithoutNamedCostsKeepsItsFormat(t *testing.T) {
+// This release and release 0.7 settle each other's receipts. The text was signed by release 0.7.
+func TestReceiptKeepsItsFormat(t *testing.T) {
 	t.Parallel()
-	const released = "AgH__________wEAAAAAAAAA-9CV_7wxCWhvc3QtNzM4MQIDAAAAAAAAAP__________QWQGdG9rZW5zAgZtaW51dGUAAQCw6gGAsJ3C3wEABW1vbnRoAgOBgICapuqv4wGAgIi6kK3NBAAFHwNVVEMAAAAAAAAAAAUAAAAAAAAAggAEc2VlbgEEc2VlbgAFAAWAlOvcAwDYGqo4WwVa2nrvcrhx9KtX"
+	const released = "AgH__________wEAAAAAAAAA-9CV_7yxAAlob3N0LTczODECAwAAAAAAAAD__________0FkBnRva2VucwIGbWludXRlAAEAsOoBgLCdwt8BAAVtb250aAIDgYCAmqbqr-MBgICIupCtzQQABR8DVVRDAAAAAAAAAAAFAAAAAAAAAIIABHNlZW4BBHNlZW4ABQAFgJTr3AMA8p8GXBXN-wuaAUlihOXhIw"
 	if text, err := signer("key").Sign(sample()); err != nil || text != released {
 		t.Errorf("signed %q, %v", text, err)
 	}

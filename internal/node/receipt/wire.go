@@ -14,7 +14,7 @@ import (
 // The version is the first byte of a receipt. Numbers are little-endian or
 // varints, and a text follows its length (uint8):
 //
-//	version, id (2 x uint64), expiry in Unix ms (uvarint, flagged for HasFingerprints),
+//	version, id (2 x uint64), expiry in Unix ms (uvarint, always flagged),
 //	node, parts (uint8)
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
@@ -40,7 +40,8 @@ const (
 func (r *Receipt) encode() ([]byte, error) {
 	b := []byte{version}
 	b = appendPair(b, r.ID.Hi, r.ID.Lo)
-	b = codec.AppendFlagged(b, uint64(r.Expires.UnixMilli()), r.HasFingerprints)
+	// Without the flag, a node of release 0.7 would not trust the fingerprints of the parts.
+	b = codec.AppendFlagged(b, uint64(r.Expires.UnixMilli()), true)
 	b = codec.AppendShort(b, r.Node)
 	b = append(b, byte(len(r.Parts)))
 	for i := range r.Parts {
@@ -105,8 +106,8 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// countOffset is where the output of transport.AppendLimit has the count, a uvarint. Release 0.3 ignores
-// a flag in it, but would refuse a receipt with a new flag beside the Place.
+// countOffset is where the output of transport.AppendLimit has the count, a uvarint. The flag for Recorded
+// is there because a node of release 0.7 looks for it there.
 const countOffset = 2
 
 // flagCount flags the count of the encoded limit at b[start:]; see codec.AppendFlagged.
@@ -139,9 +140,8 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 	r := new(Receipt)
 	r.ID.Hi = d.Uint64()
 	r.ID.Lo = d.Uint64()
-	expires, flagged := d.Flagged()
+	expires, _ := d.Flagged()
 	r.Expires = time.UnixMilli(int64(expires))
-	r.HasFingerprints = flagged
 	r.Node = string(d.Short())
 	r.Parts = make([]Part, d.Uint8())
 	for i := range r.Parts {
