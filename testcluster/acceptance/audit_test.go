@@ -41,7 +41,7 @@ func TestAuditedMoneyUnderShare(t *testing.T) {
 // This test adds checks without an id, resets, denials, short periods and calls with two budgets.
 func TestAuditedAllBudgets(t *testing.T) {
 	testkit.FullOnly(t)
-	auditFaults(t, auditload.Options{Budgets: auditload.AllBudgets, Keys: 6, ResetKeysSettle: true})
+	auditFaults(t, auditload.Options{Budgets: auditload.AllBudgets, Keys: 6})
 }
 
 // auditedFaults each affect a node with a disk for about d, and end with all nodes running and connected.

@@ -34,9 +34,6 @@ type Options struct {
 	AlwaysID bool
 	// NoResets leaves out resets. Otherwise another third of the keys are reset now and then.
 	NoResets bool
-	// ResetKeysSettle lets those keys use receipts too. Release 0.3 charges a settlement even if
-	// its check came before a reset.
-	ResetKeysSettle bool
 	// TrustErrors takes a failed check as not charged, unless its error says that it may have been.
 	TrustErrors bool
 }
@@ -132,7 +129,7 @@ func (c *Callers) newJob() *job {
 		j.id = fmt.Sprint("call-", c.jobs)
 	}
 	j.resets = mayReset && j.oneIn(10)
-	j.wantsReceipt = j.oneIn(2) && (!mayReset || o.ResetKeysSettle)
+	j.wantsReceipt = j.oneIn(2)
 	j.chooseCosts()
 	return j
 }
