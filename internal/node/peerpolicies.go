@@ -28,7 +28,7 @@ func (n *Node) policyDigests() map[string]uint64 {
 		return nil
 	}
 	digests := n.members.ConfigDigests()
-	maps.DeleteFunc(digests, func(_ string, digest uint64) bool { return peerpolicies.Comparable(digest) == 0 })
+	maps.DeleteFunc(digests, func(_ string, digest uint64) bool { return digest == 0 })
 	return digests
 }
 

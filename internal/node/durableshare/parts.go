@@ -21,7 +21,7 @@ type part struct {
 }
 
 // durableReceiptBit distinguishes the receipt of the durable part, because the table of an owner settles
-// each ID only once. Nodes of earlier releases settle a share's receipts under the same ID.
+// each ID only once. The ID is stored, and any node may settle the receipt, so the bit must not change.
 const durableReceiptBit = 1
 
 func split(call *limiter.Call) *parts {

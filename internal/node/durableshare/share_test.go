@@ -167,7 +167,7 @@ func TestSplitSettlement(t *testing.T) {
 		t.Errorf("the quota has the estimates %v, want 9", got.Stamp.Estimates)
 	}
 	if want := (limiter.ReceiptID{Hi: 4, Lo: 7}); got.Receipt != want {
-		t.Errorf("the quota has the receipt %v, but earlier releases use %v", got.Receipt, want)
+		t.Errorf("the quota has the receipt %v, but stored calls have %v", got.Receipt, want)
 	}
 }
 

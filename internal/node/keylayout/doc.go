@@ -1,6 +1,6 @@
 // Package keylayout lets the members of a cluster agree on where Redis keys are stored.
 //
-// Release 0.2 places a counter by its whole key. Later releases place it by its hash tag, so an
+// Release 0.2 placed a counter by its whole key. Later releases place it by its hash tag, so an
 // upgrade has to move some counters. Tables hold only fingerprints, so a counter can move only
 // when a client names its key. The cluster is in the Moving phase while any may be left.
 //

@@ -84,7 +84,8 @@ func (t *Tracker) followUpgradeLocked(others map[string]string) {
 	for _, text := range others {
 		n := decodeNote(text)
 		if n.until == Unknown {
-			// Only release 0.4 says so. It cannot join, but its gossip arrives, and the phase would never end.
+			// A node of release 0.4 gossips this. Only its sessions are refused, so its note arrives.
+			// The members would pass the value on to each other, and the phase would never end.
 			continue
 		}
 		until = max(until, n.until)

@@ -98,11 +98,8 @@ func call(ctx context.Context, peer clustertypes.Peer, service string, request [
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 		}
-		answer, understood := bytes.CutPrefix(answer, []byte(prefix))
-		switch {
-		case !understood:
-			return nil, ErrNoService
-		case len(answer) == 0:
+		answer, hasPrefix := bytes.CutPrefix(answer, []byte(prefix))
+		if !hasPrefix || len(answer) == 0 {
 			return nil, errMalformed
 		}
 

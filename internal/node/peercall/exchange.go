@@ -13,8 +13,7 @@ import (
 const MaxBytes = 16 << 20
 
 var (
-	// ErrNoService means that the member runs an older release, has no handler for the
-	// service, or has not registered it yet.
+	// ErrNoService means that the member has no handler for the service, or has not registered it yet.
 	ErrNoService = errors.New("it does not offer this service")
 	// ErrUnreachable means that the member is unknown, or did not answer in time.
 	ErrUnreachable = errors.New("it is unreachable")

@@ -11,10 +11,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -37,21 +33,6 @@ func callerOf(handler transport.ParcelHandler) *Exchange {
 		return map[string]clustertypes.Peer{"n2": directPeer{handler: handler}}
 	}})
 	return x
-}
-
-// An older node gives every message to its ownership protocol.
-func TestOlderNodeIsRecognized(t *testing.T) {
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
-	custody := driver.New(driver.Options{Table: table, Clock: clustertypes.NewClock()})
-	defer custody.Close()
-	view, _ := clustertypes.AloneView("n2")
-	custody.Follow(view)
-	if _, err := callerOf(custody).Call(t.Context(), "n2", "echo", []byte("{}"), time.Minute); !errors.Is(err, ErrNoService) {
-		t.Errorf("got %v", err)
-	}
-	if !custody.Rules(0) {
-		t.Error("the node has lost a partition")
-	}
 }
 
 func TestRefusals(t *testing.T) {

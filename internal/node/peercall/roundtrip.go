@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// probeService has no handler. Every release says so at once, which takes one round trip.
+	// probeService has no handler. A member says so at once, which takes one round trip.
 	probeService = "round-trip"
 	// probePause spreads the probes out, so that one burst of work does not delay them all.
 	probePause = 20 * time.Millisecond

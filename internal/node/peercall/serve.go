@@ -10,8 +10,7 @@ import (
 	"github.com/murmurate/murmurate/transport"
 )
 
-// prefix begins with an empty header of the ownership protocol. A node of a release without
-// this package therefore ignores the message, and its answer lacks the prefix.
+// prefix begins with an empty header of the ownership protocol, which no message of that protocol has.
 const prefix = "\x00call1"
 
 // The statuses of an answer. They travel between nodes.

@@ -21,16 +21,11 @@ func Announced(set *policy.Set) uint64 {
 	if len(set.Policies()) == 0 {
 		return 0
 	}
-	return Comparable(policyDigest(set))
-}
-
-// Comparable returns the digest that a member has announced, or 0 if it has no policies. Such a member of
-// an earlier release announces the digest of the built-in policy.
-func Comparable(announced uint64) uint64 {
-	if announced == builtInDigest() {
+	digest := policyDigest(set)
+	if digest == builtInDigest() {
 		return 0
 	}
-	return announced
+	return digest
 }
 
 // policyDigest hashes set, so that nodes can tell whether they have the same policies. It is

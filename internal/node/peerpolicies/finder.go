@@ -29,7 +29,7 @@ var errUnencrypted = errors.New("it sends them only if the cluster has a secret,
 type Options struct {
 	// Own returns the node's policies.
 	Own func() *policy.Set
-	// Digests returns the Comparable digest of each other member whose policies differ from Own, by name.
+	// Digests returns the Announced digest of each other member whose policies differ from Own, by name.
 	Digests func() map[string]uint64
 	Calls   *peercall.Exchange
 	// Encrypted is set if members are authenticated, and their traffic is encrypted.
@@ -177,7 +177,7 @@ func (f *Finder) fetch(ctx context.Context, digest uint64, members []string) *fe
 		}
 		failures = append(failures, policy.MissingMember{Member: member, Reason: explain(err)})
 
-		// A member that is down, or of an earlier release, fails at once, so all of those can be tried.
+		// A member that is down or still starting fails at once, so all of those can be tried.
 		if time.Since(began) >= timeout {
 			waits++
 		}
@@ -206,7 +206,7 @@ func (f *Finder) ask(ctx context.Context, member string, digest uint64) ([]polic
 func explain(err error) string {
 	switch {
 	case errors.Is(err, peercall.ErrNoService):
-		return "it runs an earlier release"
+		return "it is still starting"
 	case errors.Is(err, peercall.ErrUnreachable):
 		return peercall.ErrUnreachable.Error()
 	}

@@ -39,7 +39,7 @@ type cursor struct {
 
 func (c cursor) checksum(q *policy.UsageQuery) uint32 {
 	text := fmt.Sprintln(c.Began, c.Partition, c.After, q.Policy, q.Period, q.LimitName, q.OnlyExcess, q.Key)
-	if !q.EndedSince.IsZero() { // as in release 0.6, whose nodes can continue the list
+	if !q.EndedSince.IsZero() { // a node of release 0.7 may continue the list, and computes the same
 		text += fmt.Sprintln(q.EndedSince.UnixNano())
 	}
 	return uint32(xxhash.Sum64String(text))

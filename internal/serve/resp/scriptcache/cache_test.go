@@ -79,7 +79,7 @@ func TestMembersShareScripts(t *testing.T) {
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		ctx := t.Context()
 		a := serve(c.Node("n1"))
-		b := serve(c.Node("n2")) // n3 has no cache, like release 0.2
+		b := serve(c.Node("n2")) // n3 has no cache, like a node without a Redis listener
 		client := serve(c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient}))
 		time.Sleep(5 * time.Second)
 		a.Load(ctx, large(1))
