@@ -17,7 +17,6 @@ import (
 type target struct {
 	Policy string `json:"policy"`
 	Key    string `json:"key,omitempty"`
-	Limit  string `json:"limit,omitempty"`
 	All    bool   `json:"all,omitempty"`
 	Layer  bool   `json:"layer,omitempty"`
 }

@@ -20,10 +20,7 @@ const (
 	maxRepeats = 2
 )
 
-var (
-	errRounds = errors.New("the nodes keep asking for more of the request")
-	errNoIDs  = errors.New("the next node is too old to recognize a repeated call")
-)
+var errRounds = errors.New("the nodes keep asking for more of the request")
 
 // exchange is one call, from its first sending to its reply.
 type exchange struct {
@@ -91,14 +88,6 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 				repeatable := round < maxRepeats && x.call.Idempotent() && errors.Is(x.err, ErrUncertain)
 				if repeatable && ctx.Err() == nil && c.hasTime(waited) {
 					x.resent = true
-					again = append(again, x)
-				}
-			case x.call.Request.ID != "" && x.reply.Unsupported():
-				if x.resent {
-					x.err = &unavailableError{errNoIDs, true}
-				} else { // an older node has refused the ID, and charged nothing
-					x.call.Request.ID = ""
-					x.named = false
 					again = append(again, x)
 				}
 			case len(x.reply.Missing) == 0:
@@ -231,10 +220,6 @@ func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([]
 		c.flood.end()
 	}
 	if err == nil && response.Resent {
-		var first wire.Reply
-		if first.Decode(answer.Replies[0]) == nil && first.Unsupported() {
-			return nil, &unavailableError{errNoIDs, true}
-		}
 		markResent(answer.Replies)
 	}
 	if failure, ok := errors.AsType[*remote.Error](err); ok && len(calls) == 1 && !failure.Uncertain &&
@@ -268,11 +253,11 @@ func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answe
 	}
 }
 
-// unexpected describes a response that is not an answer. An older node expects and sends JSON.
+// unexpected describes a response that is not an answer.
 func unexpected(r *remote.Response) error {
 	err := statusError(r)
-	if r.Status == http.StatusOK || (r.Status == http.StatusBadRequest && isProblem(r.Header)) {
-		err.Detail = "the server is not a Murmurate node, or is older than this client"
+	if r.Status == http.StatusOK {
+		err.Detail = "the server is not a Murmurate node"
 	}
 	return err
 }

@@ -131,7 +131,7 @@ func TestUnreadCheckGoesToTheNextAddress(t *testing.T) {
 		"refused":        "http://" + testkit.FreeAddr(t),
 		"starting":       problem(503),
 		"wrong token":    problem(401),
-		"older node":     problem(400),
+		"bad request":    problem(400),
 		"not a node":     serve(t, http.NotFoundHandler()),
 		"redirect":       serve(t, http.RedirectHandler(elsewhere, http.StatusTemporaryRedirect)),
 		"certificate":    untrusted.URL,

@@ -66,7 +66,7 @@ func TestWorkersShareAFastBucket(t *testing.T) {
 	}
 }
 
-// Python's client and the nodes of release 0.6 wait in this way.
+// Python's client waits in this way.
 func TestReservationsLeaveTurnsToACallerThatPolls(t *testing.T) {
 	t.Parallel()
 	s := sharing{bucket: fastBucket(1000), workers: 2, callers: []int{32, 0}, step: 100 * microsecond}

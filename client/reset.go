@@ -42,34 +42,8 @@ func (c *Client) resetLimiter(ctx context.Context, p *policy.Inline, key string)
 	}
 	call := wire.ResetCall(p, key)
 	_, err := c.sendTarget(ctx, "/v1/reset", &call)
-
-	// A node of release 0.6 refuses the body because it is not JSON.
-	if refusal, ok := errors.AsType[*StatusError](err); ok && refusal.Status == http.StatusBadRequest {
-		err = c.resetEachPeriod(ctx, p, &call)
-	}
 	c.resetLocally(&call.Request, err)
 	return err
-}
-
-// resetEachPeriod is resetLimiter for a node of release 0.6. That node selects limits only by their period,
-// so it cannot tell a limiter with a burst from one without.
-func (c *Client) resetEachPeriod(ctx context.Context, p *policy.Inline, call *wire.Call) error {
-	set, err := p.Set()
-	if err != nil {
-		return err
-	}
-	// The node knows the limits only from a recent check.
-	if _, err := c.do(ctx, *call); err != nil {
-		return err
-	}
-	key := call.Request.Key
-	for _, limit := range set.Policies()[0].Limits {
-		body := target{Policy: p.Name, Key: key, Limit: limit.Name}
-		if err := c.admin(ctx, "/v1/reset", key, body, new(struct{})); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // resetLocally clears the counters that [FailLocal] has for r, after a reset that has ended with err.

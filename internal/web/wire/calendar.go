@@ -16,10 +16,8 @@ type windows struct {
 	align     limiter.Align
 	calendar  limiter.Calendar
 	period    time.Duration
-	// anchor is the limit's Anchor, plus anchorRange for each minute of its StartsAt. To a
-	// client of release 0.2 such an anchor is invalid, so it computes no windows rather than
-	// wrong ones. The anchor of a billing cycle is sent unchanged. It exceeds all those sums, and so
-	// is invalid to clients up to release 0.4.
+	// anchor is the limit's Anchor, plus anchorRange for each minute of its StartsAt. The anchor of a
+	// billing cycle exceeds all those sums, and is sent unchanged.
 	anchor int
 	zone   string
 }

@@ -31,22 +31,21 @@ const (
 	SettleUsage
 )
 
-// withID is set in the Op of a call that ends with its request's ID. A node that knows no IDs
-// would ignore the field, and then a repeat would be charged again. It refuses the unknown Op.
-const withID Op = 0x20
+// These flags are added to the Op of an encoded call, and say which optional fields end it. A node
+// ignores unknown fields at the end of a call, but refuses an unknown Op.
+const (
+	// withCalls announces Partial and Calls of a settlement.
+	withCalls Op = 0x10
+	// withID announces the request's ID.
+	withID Op = 0x20
+	// withSettings announces the laterSettings of the inline limit.
+	withSettings Op = 0x40
+	// withMoreLimits announces further inline limits.
+	withMoreLimits Op = 0x80
+)
 
-// withSettings is set, for the same reason, in the Op of a call that ends with the laterSettings
-// of its inline limit.
-const withSettings Op = 0x40
-
-// withCalls is set, for the same reason, in the Op of a settlement that ends with Partial and Calls.
-const withCalls Op = 0x10
-
-// withMoreLimits is set, for the same reason, in the Op of a call that ends with further inline limits.
-const withMoreLimits Op = 0x80
-
-// laterSettings are the settings of a limit that release 0.2 lacks, and those that may have a
-// fraction in a money limit.
+// laterSettings are the settings of a limit that come later in a call than the others. They repeat
+// count and burst as text, because those may have a fraction in a money limit.
 var laterSettings = [...]string{"count", "burst", "soft", "notify_at", "starts_at"}
 
 // Call is one operation in a batch.
@@ -56,7 +55,7 @@ type Call struct {
 	Request  policy.Request
 	Snapshot *Snapshot
 	Token    string
-	// Reserve is set in the Check of a caller that waits; see limiter.Call.Reserve. Release 0.6 ignores it.
+	// Reserve is set in the Check of a caller that waits; see limiter.Call.Reserve.
 	Reserve bool
 	// The remaining fields are those of a policy.Settlement.
 	Usage, Model string

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -31,30 +30,18 @@ type Outline struct {
 
 // EncodeOutline returns the outline of policies, whose secret values must be Redacted.
 func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
-	public := make([]outlinePolicy, len(policies))
+	public := make([]policy.Policy, len(policies))
 	for i := range policies {
 		p := &policies[i]
-		public[i].Policy = policy.Policy{ // field by field, so that a new one is not published by accident
+		public[i] = policy.Policy{ // field by field, so that a new one is not published by accident
 			Name: p.Name, Match: p.Match, Key: p.Key, Limits: withoutZones(p.Limits), Counts: p.Counts,
-			Tiers: policy.Tiers{By: p.Tiers.By}, Exempt: p.Exempt, Cost: p.Cost, OnUnreachable: p.OnUnreachable,
-			OnCut: p.OnCut, Shadow: p.Shadow, Cooldown: p.Cooldown, DenyStatus: p.DenyStatus, Deny: p.Deny,
-			Prices: p.Prices,
-		}
-		for _, a := range p.Anchors {
-			if a.Cycle {
-				public[i].Cycles = append(public[i].Cycles, a)
-			} else {
-				public[i].Anchors = append(public[i].Anchors, a)
-			}
-		}
-		if p.OnUnreachable == policy.Share {
-			public[i].OnUnreachable = policy.Local
-			public[i].Share = true
+			Anchors: p.Anchors, Tiers: policy.Tiers{By: p.Tiers.By}, Exempt: p.Exempt, Cost: p.Cost,
+			OnUnreachable: p.OnUnreachable, OnCut: p.OnCut, Shadow: p.Shadow, Cooldown: p.Cooldown,
+			DenyStatus: p.DenyStatus, Deny: p.Deny, Prices: p.Prices,
 		}
 		for _, tier := range p.Tiers.Sets {
 			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits), Unlimited: tier.Unlimited})
 		}
-		public[i].simplify()
 	}
 	data, _ = json.Marshal(public) // strings and numbers cannot fail
 	sum := sha256.Sum256(data)
@@ -79,13 +66,7 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	}
 	policies := make([]policy.Policy, len(public))
 	for i := range public {
-		// The form for a release is left out if it equals that for the release before.
-		newest := cmp.Or(public[i].Trimmed, public[i].Full, public[i].Exact, &public[i].Policy)
-		policies[i] = *newest
-		policies[i].Anchors = append(policies[i].Anchors, public[i].Cycles...)
-		if public[i].Share {
-			policies[i].OnUnreachable = policy.Share
-		}
+		policies[i] = public[i].exact()
 	}
 	o := &Outline{Version: version, always: sharedSecrets(policies)}
 	for i := range policies {

@@ -47,12 +47,6 @@ func (r *Reply) CopyCharged(attributes policy.Attributes) {
 	}
 }
 
-// Unsupported reports whether the node could not read the call, and so did not execute it.
-func (r *Reply) Unsupported() bool {
-	input, ok := errors.AsType[*policy.InputError](r.Err)
-	return ok && input.Field == "call"
-}
-
 // Append appends the encoded reply to b.
 func (r *Reply) Append(b []byte) []byte {
 	c := coder{out: b}
@@ -97,7 +91,7 @@ func (r *Reply) code(c *coder) {
 
 func isPooled(l policy.LimitResult) bool { return l.Details != nil && l.Details.Pooled }
 
-// spills codes the details of limits that spill, which release 0.3 lacks.
+// spills codes the details of limits that spill.
 func (c *coder) spills(d *policy.Decision) {
 	for i := range d.Limits {
 		if details := d.Limits[i].Details; details != nil {
@@ -111,7 +105,7 @@ func (c *coder) failure(err *error, maybeCharged *bool) {
 	failed := *err != nil
 	lapsed := errors.Is(*err, policy.ErrLapsed)
 	input, invalid := errors.AsType[*policy.InputError](*err)
-	overloaded := errors.Is(*err, policy.ErrOverloaded) // clients up to release 0.4 ignore this flag
+	overloaded := errors.Is(*err, policy.ErrOverloaded)
 	c.flags(&failed, &lapsed, &invalid, maybeCharged, &overloaded)
 	switch {
 	case invalid:
@@ -191,8 +185,7 @@ func hasBilling(d *policy.Decision) bool {
 	return false
 }
 
-// billing codes the fields of d that release 0.2 lacks. They end a reply, where its clients
-// ignore them, and are left out if all are zero.
+// billing codes the excess, the thresholds and the details of d and its limits.
 func (c *coder) billing(d *policy.Decision) {
 	c.int(&d.Excess)
 	number(c, &d.Crossed)

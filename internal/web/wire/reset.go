@@ -3,9 +3,8 @@ package wire
 import "github.com/murmurate/murmurate/policy"
 
 // ResetCall returns the call that carries a key and the limits of p to /v1/reset. p must have a limit.
-// In a batch of checks it is a peek for a receipt, which charges nothing and has the node list the limits.
 func ResetCall(p *policy.Inline, key string) Call {
-	r := policy.Request{Key: key, Peek: true, Receipt: true, Limit: &p.Limits[0], Isolated: true}
+	r := policy.Request{Key: key, Limit: &p.Limits[0], Isolated: true}
 	if len(p.Limits) > 1 {
 		r.MoreLimits = new(p.Limits[1:])
 	}

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/json"
 	"reflect"
 	"testing"
 	"time"
@@ -100,17 +99,6 @@ func TestWindowsArriveWhole(t *testing.T) {
 	}
 }
 
-func TestOutlineWithShare(t *testing.T) {
-	version, data := EncodeOutline([]policy.Policy{{Name: "p", Limits: []limiter.Limit{limiter.PerMinute(1)}, OnUnreachable: policy.Share}})
-	if o, err := DecodeOutline(version, data); err != nil || o.Set.Policies()[0].OnUnreachable != policy.Share {
-		t.Errorf("got %+v, %v; want the mode share", o, err)
-	}
-	var older []policy.Policy // as a client without that mode reads it
-	if err := json.Unmarshal(data, &older); err != nil || older[0].Name != "p" || older[0].OnUnreachable != policy.Local {
-		t.Errorf("an older client gets %+v, %v; want the mode local", older, err)
-	}
-}
-
 func FuzzDecode(f *testing.F) {
 	snapshot := &Snapshot{path: "/", entries: []entry{{Lookup{partClaim, "sub"}, []string{claimVerified, "ana"}}}}
 	call := (&Call{Op: Check, Snapshot: snapshot, Request: policy.Request{Costs: &policy.Costs{"a": 1}}}).Encode()
@@ -149,21 +137,5 @@ func TestLaterSettingsOfInlineLimits(t *testing.T) {
 		if err := got.Decode(sent.Encode()); err != nil || !reflect.DeepEqual(got, sent) {
 			t.Errorf("%v\n got %+v\nwant %+v", err, got.Request.Limit, limit)
 		}
-		if op := Op(reader(sent.Encode()).in.Varint()); op&^withID <= Release {
-			t.Errorf("an older node would accept %+v and ignore its settings", limit)
-		}
-	}
-}
-
-func TestOutlineWithMoney(t *testing.T) {
-	t.Parallel()
-	budget := limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: time.Hour, Durable: true, Unit: limiter.Money, UnitName: "usd"}
-	version, data := EncodeOutline([]policy.Policy{{Name: "p", Limits: []limiter.Limit{budget}}})
-	if o, err := DecodeOutline(version, data); err != nil || o.Set.Policies()[0].Limits[0].UnitName != "usd" {
-		t.Errorf("got %+v, %v; want the currency", o, err)
-	}
-	var older []policy.Policy
-	if err := json.Unmarshal(data, &older); err != nil || older[0].Validate() != nil || older[0].Limits[0].Unit != limiter.Requests || !older[0].Limits[0].Durable {
-		t.Errorf("an older client gets %+v, %v; want a durable limit of requests", older, err)
 	}
 }
