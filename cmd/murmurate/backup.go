@@ -96,7 +96,8 @@ func (sh *shell) download(ctx context.Context, node *client, out io.Writer) (bac
 	if err != nil {
 		return backupfile.Summary{}, err
 	}
-	request.Header.Set("User-Agent", "murmurate") // or the node takes this for an earlier release
+	// A node of release 0.7 leaves out the receipts if the request has Go's default User-Agent.
+	request.Header.Set("User-Agent", "murmurate")
 	body, err := node.transfer(request, "application/octet-stream")
 	if err != nil {
 		return backupfile.Summary{}, err

@@ -44,11 +44,36 @@ func count(hi, tag uint64, a limiter.Algorithm, used int64) limiter.WindowCount 
 	}
 }
 
+func entriesOf(counts []limiter.WindowCount) (entries []Entry) {
+	for _, c := range counts {
+		entries = append(entries, Entry{WindowCount: c})
+	}
+	return entries
+}
+
+// withCountsBlock returns a file that has c in the kind of block that format 1 uses.
+func withCountsBlock(c limiter.WindowCount) []byte {
+	var file bytes.Buffer
+	w := NewWriter(&file, sampleManifest)
+	w.block(blockCounts, appendCount(nil, &c))
+	w.Finish()
+	return file.Bytes()
+}
+
+func recordedFormat1(t testing.TB) []byte {
+	t.Helper()
+	file, err := os.ReadFile("testdata/format-1.backup")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
 func write(t testing.TB, m *Manifest, counts []limiter.WindowCount) []byte {
 	t.Helper()
 	var file bytes.Buffer
 	w := NewWriter(&file, m)
-	w.Write(counts)
+	w.WriteEntries(entriesOf(counts))
 	if s, err := w.Finish(); err != nil || s.Bytes != int64(file.Len()) || s.Quotas != int64(len(counts)) {
 		t.Fatalf("%+v, %v", s, err)
 	}
@@ -62,10 +87,7 @@ func read(file []byte) (m *Manifest, counts []limiter.WindowCount, err error) {
 
 // Every later release must read this file. Do not record it again.
 func TestRecordedFormat1(t *testing.T) {
-	file, err := os.ReadFile("testdata/format-1.backup")
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := recordedFormat1(t)
 	m, counts, err := read(file)
 	if err != nil || !reflect.DeepEqual(m, sampleManifest) || !slices.Equal(counts, sampleCounts) {
 		t.Errorf("%+v, %+v, %v", m, counts, err)
@@ -74,13 +96,11 @@ func TestRecordedFormat1(t *testing.T) {
 	if want := (Summary{Created: sampleManifest.Created, Nodes: 5, Quotas: 3, Overrides: 2, PolicyResets: 1, Bytes: int64(len(file))}); err != nil || summary != want {
 		t.Errorf("%+v, %v; want %+v", summary, err, want)
 	}
-	if !bytes.Equal(write(t, sampleManifest, sampleCounts), file) {
-		t.Error("Writer no longer writes format 1 as it was recorded")
-	}
 }
 
 func TestCountsSpanBlocks(t *testing.T) {
-	for _, size := range []int{0, blockCountsMax, 2*blockCountsMax + 1} {
+	const perBlock = entryBlockBytes / 32 // at most, because a count has more than 32 bytes
+	for _, size := range []int{0, perBlock, 2*perBlock + 1} {
 		want := make([]limiter.WindowCount, size)
 		for i := range want {
 			want[i] = count(uint64(i), 1, limiter.Quota, int64(i+1))
@@ -92,7 +112,12 @@ func TestCountsSpanBlocks(t *testing.T) {
 }
 
 func TestEveryTruncationAndBitFlipIsRefused(t *testing.T) {
-	file := write(t, sampleManifest, sampleCounts)
+	t.Run("format 1", func(t *testing.T) { wantAllDamageRefused(t, recordedFormat1(t)) })
+	t.Run("format 2", func(t *testing.T) { wantAllDamageRefused(t, write(t, sampleManifest, sampleCounts)) })
+}
+
+func wantAllDamageRefused(t *testing.T, file []byte) {
+	t.Helper()
 	for i := range file {
 		if _, _, err := read(file[:i]); !errors.Is(err, ErrInvalid) || (i > 0 && !strings.Contains(err.Error(), "truncated")) {
 			t.Errorf("the first %d bytes: %v", i, err)
@@ -135,7 +160,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 		{later, "format 3"},
 		{slices.Concat(file, file), "extra data"},
 		{aborted.Bytes(), `"node n2 is unreachable\x1b[2J"`},
-		{write(t, sampleManifest, []limiter.WindowCount{count(1, 1, limiter.TokenBucket, 1)}), "a quota count"},
+		{withCountsBlock(count(1, 1, limiter.TokenBucket, 1)), "a quota count"},
+		{withCountsBlock(count(1, 1, limiter.Quota, -1)), "a quota count"},
 		{write(t, sampleManifest, []limiter.WindowCount{count(1, 1, limiter.Quota, -1)}), "a quota count"},
 		{write(t, &Manifest{Overrides: []Override{{Value: make([]byte, maxOverrideBytes+1)}}}, nil), "an override"},
 	} {
@@ -157,8 +183,9 @@ func TestErrorsOfTheSourceAreNoDamage(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	file := write(f, sampleManifest, sampleCounts)
-	f.Add(file[:len(file)-5-32])
+	for _, file := range [][]byte{recordedFormat1(f), write(f, sampleManifest, sampleCounts)} {
+		f.Add(file[:len(file)-5-32])
+	}
 	f.Add([]byte(signature + "\x00\x01H\x00\x00\x00\x02{}"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if _, _, err := read(content); err != nil && !errors.Is(err, ErrInvalid) {
@@ -177,7 +204,7 @@ func FuzzRead(f *testing.F) {
 		}
 		var again bytes.Buffer
 		w = NewWriter(&again, m)
-		w.Write(counts)
+		w.WriteEntries(entriesOf(counts))
 		if _, err := w.Finish(); err != nil {
 			return // Go reads some times that it does not write
 		}

@@ -39,7 +39,7 @@ func Counts(entries []Entry) (counts []limiter.WindowCount) {
 
 // AppendEntry encodes e as a block of a file has it.
 func AppendEntry(b []byte, e Entry) []byte {
-	b = AppendCounts(b, []limiter.WindowCount{e.WindowCount})
+	b = appendCount(b, &e.WindowCount)
 	b = binary.AppendUvarint(b, uint64(len(e.Extra)))
 	return append(b, e.Extra...)
 }
@@ -58,8 +58,8 @@ func DecodeEntries(entries []Entry, b []byte) (all []Entry, ok bool) {
 	return entries, true
 }
 
-// DecodeCounts appends what AppendCounts has encoded to entries.
-func DecodeCounts(entries []Entry, b []byte) (all []Entry, ok bool) {
+// decodeCounts appends the content of a blockCounts to entries.
+func decodeCounts(entries []Entry, b []byte) (all []Entry, ok bool) {
 	for d := (codec.Reader{Rest: b}); len(d.Rest) > 0; {
 		e := Entry{WindowCount: readCount(&d)}
 		if d.Bad || !e.IsCount() || e.End <= 0 || e.Used <= 0 {
@@ -68,6 +68,12 @@ func DecodeCounts(entries []Entry, b []byte) (all []Entry, ok bool) {
 		entries = append(entries, e)
 	}
 	return entries, true
+}
+
+func appendCount(b []byte, c *limiter.WindowCount) []byte {
+	b = binary.BigEndian.AppendUint64(appendSubject(b, c.ID.Subject), c.ID.Tag)
+	b = binary.BigEndian.AppendUint64(append(b, byte(c.ID.Algorithm)), uint64(c.End))
+	return binary.AppendUvarint(b, uint64(c.Used))
 }
 
 func readCount(d *codec.Reader) limiter.WindowCount {

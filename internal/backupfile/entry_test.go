@@ -20,7 +20,7 @@ var sampleEntries = []Entry{
 func writeEntries(t *testing.T, entries []Entry) []byte {
 	t.Helper()
 	var file bytes.Buffer
-	w := NewEntryWriter(&file, sampleManifest)
+	w := NewWriter(&file, sampleManifest)
 	w.WriteEntries(entries)
 	if s, err := w.Finish(); err != nil || s.Quotas != int64(len(Counts(entries))) {
 		t.Fatalf("%+v, %v", s, err)

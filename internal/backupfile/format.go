@@ -10,7 +10,7 @@ import (
 
 // The numbers of the formats.
 const (
-	// formatCounts is that of release 0.3.
+	// formatCounts has its counts in blockCounts, and no other entries. It is only read.
 	formatCounts = 1
 	// formatEntries adds blockEntries.
 	formatEntries = 2
@@ -38,8 +38,6 @@ const (
 	maxBlockBytes = 1 << 20
 	// maxManifestBytes bounds the blocks before the counts, which a reader keeps in memory.
 	maxManifestBytes = 128 << 20
-	// blockCountsMax is how many counts Writer puts in a block.
-	blockCountsMax = 4096
 	// entryBlockBytes is the size at which Writer ends a block of entries.
 	entryBlockBytes = 256 << 10
 	// maxOverrideBytes bounds the value of an override.
@@ -111,15 +109,4 @@ func decodeOverride(b []byte) (o Override, ok bool) {
 	o.Expires = int64(d.BigUint64())
 	o.Value = d.Rest
 	return o, !d.Bad && o.Expires >= 0 && len(o.Value) > 0 && len(o.Value) <= maxOverrideBytes
-}
-
-// AppendCounts encodes counts as a block of a file has them.
-func AppendCounts(b []byte, counts []limiter.WindowCount) []byte {
-	for i := range counts {
-		c := &counts[i]
-		b = binary.BigEndian.AppendUint64(appendSubject(b, c.ID.Subject), c.ID.Tag)
-		b = binary.BigEndian.AppendUint64(append(b, byte(c.ID.Algorithm)), uint64(c.End))
-		b = binary.AppendUvarint(b, uint64(c.Used))
-	}
-	return b
 }

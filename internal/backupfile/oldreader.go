@@ -1,13 +1,25 @@
 package backupfile
 
-import "context"
+import (
+	"context"
+	"io"
 
-type oldReaderKey struct{}
+	"github.com/murmurate/murmurate/limiter"
+)
 
-// ForOldReader returns a context in which a backup is made in format 1.
-func ForOldReader(ctx context.Context) context.Context {
-	return context.WithValue(ctx, oldReaderKey{}, true)
+// This file only keeps callers in other packages compiling. Delete it with their last use.
+
+// IsForOldReader reports false.
+func IsForOldReader(context.Context) bool { return false }
+
+// NewEntryWriter is [NewWriter].
+func NewEntryWriter(out io.Writer, m *Manifest) *Writer { return NewWriter(out, m) }
+
+// Write is [Writer.WriteEntries] for plain counts.
+func (w *Writer) Write(counts []limiter.WindowCount) error {
+	entries := make([]Entry, len(counts))
+	for i, c := range counts {
+		entries[i].WindowCount = c
+	}
+	return w.WriteEntries(entries)
 }
-
-// IsForOldReader reports whether ctx is from [ForOldReader].
-func IsForOldReader(ctx context.Context) bool { return ctx.Value(oldReaderKey{}) != nil }

@@ -88,7 +88,7 @@ func Scan(in io.Reader, v Visitor) (Summary, error) {
 	for r.kind == blockCounts || (r.kind == blockEntries && r.format >= formatEntries) {
 		decode := DecodeEntries
 		if r.kind == blockCounts {
-			decode = DecodeCounts
+			decode = decodeCounts
 		}
 		var ok bool
 		entries, ok = decode(entries[:0], r.content)

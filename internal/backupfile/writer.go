@@ -8,9 +8,6 @@ import (
 	"errors"
 	"hash"
 	"io"
-	"slices"
-
-	"github.com/murmurate/murmurate/limiter"
 )
 
 var errTooLarge = errors.New("the policies and overrides are too large for a backup file")
@@ -18,22 +15,16 @@ var errTooLarge = errors.New("the policies and overrides are too large for a bac
 // Writer writes a file. After an error, every method returns that error.
 type Writer struct {
 	out     *bufio.Writer
-	format  uint16
 	sum     hash.Hash
 	content []byte
 	summary Summary
 	err     error
 }
 
-// NewWriter begins a file with m. The file has only counts, and release 0.3 can read it.
-func NewWriter(out io.Writer, m *Manifest) *Writer { return newWriter(out, m, formatCounts) }
-
-// NewEntryWriter begins a file with m that can have any entry.
-func NewEntryWriter(out io.Writer, m *Manifest) *Writer { return newWriter(out, m, formatEntries) }
-
-func newWriter(out io.Writer, m *Manifest, format uint16) *Writer {
-	w := &Writer{out: bufio.NewWriterSize(out, 64<<10), format: format, sum: sha256.New(), summary: m.summary()}
-	w.write(binary.BigEndian.AppendUint16([]byte(signature), format))
+// NewWriter begins a file with m.
+func NewWriter(out io.Writer, m *Manifest) *Writer {
+	w := &Writer{out: bufio.NewWriterSize(out, 64<<10), sum: sha256.New(), summary: m.summary()}
+	w.write(binary.BigEndian.AppendUint16([]byte(signature), formatEntries))
 	w.json(blockHeader, m.Header)
 	for _, p := range m.Policies {
 		w.json(blockPolicy, p)
@@ -47,21 +38,8 @@ func newWriter(out io.Writer, m *Manifest, format uint16) *Writer {
 	return w
 }
 
-// Write adds counts to the file.
-func (w *Writer) Write(counts []limiter.WindowCount) error {
-	for chunk := range slices.Chunk(counts, blockCountsMax) {
-		w.content = AppendCounts(w.content[:0], chunk)
-		w.block(blockCounts, w.content)
-	}
-	w.summary.Quotas += int64(len(counts))
-	return w.err
-}
-
-// WriteEntries adds as much of entries as the file's format holds.
+// WriteEntries adds entries to the file.
 func (w *Writer) WriteEntries(entries []Entry) error {
-	if w.format == formatCounts {
-		return w.Write(Counts(entries))
-	}
 	w.content = w.content[:0]
 	w.summary.count(entries)
 	for i, e := range entries {

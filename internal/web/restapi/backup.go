@@ -35,11 +35,7 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out.setDeadlines(time.Time{})
-	ctx := r.Context()
-	if isOldBackupCommand(r) {
-		ctx = backupfile.ForOldReader(ctx)
-	}
-	s, err := a.node.(backupNode).Backup(ctx, out)
+	s, err := a.node.(backupNode).Backup(r.Context(), out)
 	if err == nil {
 		a.audit(r, slog.LevelInfo, "backup made", "quotas", s.Quotas, "overrides", s.Overrides, "policy_resets", s.PolicyResets,
 			"receipts", s.Receipts, "bytes", s.Bytes)
@@ -50,12 +46,6 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // the status is sent, so only a broken transfer tells the client
 	}
 	problem.Write(w, problem.Of(err))
-}
-
-// isOldBackupCommand reports whether r has the headers of "murmurate backup" up to release 0.3.
-// That command verifies the file, and refuses a later format.
-func isOldBackupCommand(r *http.Request) bool {
-	return r.Header.Get("Accept") == "application/octet-stream" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 }
 
 // restoreEvent is one line of the response to a restore that accepts application/x-ndjson.
