@@ -39,7 +39,7 @@ type Counter struct {
 	TierBy         string   `json:"tier_by,omitempty"`
 	UnlimitedTiers []string `json:"unlimited_tiers,omitempty"`
 
-	// Release 0.6 has only the fields above.
+	// Data directories of release 0.6 have only the fields above.
 
 	// Paths is a hash of the policy's conditions on the path, if its key reads the path.
 	Paths string `json:"paths,omitempty"`

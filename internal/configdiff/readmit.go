@@ -30,9 +30,7 @@ func readmissions(d *Diff, running, next Outline, e settingsEdit) (warnings []Wa
 				causes = append(causes, c.Setting)
 			}
 		}
-		if len(changes[p.Name]) > 0 { // the command of release 0.6 sends no Terms
-			causes = append(causes, loosenedLimits(old, now)...)
-		}
+		causes = append(causes, loosenedLimits(old, now)...)
 		if choosesByClaim(p) {
 			causes = append(causes, claimSettings...)
 		}

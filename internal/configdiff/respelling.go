@@ -82,8 +82,8 @@ func tierPairs(old *Counter, now policyCounters) (pairs []sourceEdit, ok bool) {
 }
 
 // mayLeaveTier reports whether the requests of a tier may get the policy's own limits instead, and
-// find old's counts there. Release 0.6 assumes so if the functions in tiers.by change, and a file with
-// which that release starts must not be refused.
+// find old's counts there. They may if the functions in tiers.by change, because a value can then
+// stop naming its tier. The loss is then only possible, so a node does not refuse the file.
 func mayLeaveTier(old *Counter, now policyCounters) bool {
 	pairs, _ := tierPairs(old, now)
 	own := now.inTier(noTier, old.Tag)

@@ -126,13 +126,7 @@ func compareTokens(e settingsEdit) tokensEdit {
 	edit := tokensEdit{place: changed("header", "cookie"), validity: changed("unverified", "leeway")}
 	ofIssuers := changed("secret", "public_key", "jwks_file", "jwks_url", "issuer", "audience", "issuers")
 
-	list := find(e.next, issuersPath)
-	switch {
-	case len(ofIssuers) == 0:
-	case list.Value != "" && len(list.Issuers) == 0:
-		// The command of release 0.6 sends only a hash of the whole list.
-		edit.issuersEdit = issuersEdit{someSubjects: e.changes(issuersPath), newURL: e.changes(jwksURLPath), acceptance: true}
-	default:
+	if len(ofIssuers) > 0 {
 		edit.issuersEdit = compareIssuers(issuersIn(e.running), issuersIn(e.next))
 	}
 	if edit.acceptance {

@@ -131,20 +131,6 @@ func TestIssuerOfAnUnprotectedPolicyMoves(t *testing.T) {
 	}
 }
 
-func TestOutlineOfRelease06HasNoIssuers(t *testing.T) {
-	t.Parallel()
-	n := startNode(t, plan(listedIssuer, "key: ['jwt:sub']"))
-	for issuer, want := range map[string]string{listedIssuer: keeps, sharedIssuer: mayLose, mainIssuer: refuses} {
-		outline := n.outline(plan(issuer, "key: ['jwt:sub']"))
-		for i := range outline.Settings {
-			outline.Settings[i].Issuers = nil
-		}
-		if got := verdict(n.compare(outline)); got != want {
-			t.Errorf("%s: the comparison %s, want %s", issuer, got, want)
-		}
-	}
-}
-
 func TestEditsThatRespellValues(t *testing.T) {
 	t.Parallel()
 	tiers := func(by, name, rate string) string {
