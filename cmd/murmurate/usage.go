@@ -65,7 +65,7 @@ It needs an admin token, unless the node listens on loopback and has no tokens.`
 					return err
 				}
 			}
-			return sh.printUsage(ctx, node.usagePage, q, output.encoder(&q))
+			return sh.printUsage(ctx, node.usagePage, q, output.encoder(q.Policy))
 		}),
 	}
 	node.flags(sh, cmd)

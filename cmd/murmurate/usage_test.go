@@ -94,7 +94,7 @@ func TestIncompleteUsageFails(t *testing.T) {
 				return policy.UsagePage{}, &problem{status: http.StatusServiceUnavailable}
 			}
 			sh := &shell{stdout: &stdout, stderr: io.Discard}
-			err := sh.printUsage(t.Context(), read, policy.UsageQuery{}, f.encoder(&policy.UsageQuery{Policy: "plan"}))
+			err := sh.printUsage(t.Context(), read, policy.UsageQuery{}, f.encoder("plan"))
 			if exitCode(err) != exitUnreachable || !strings.Contains(err.Error(), "incomplete after 1 row") {
 				t.Errorf("%s: %v", f, err)
 			}
@@ -151,7 +151,7 @@ func BenchmarkUsagePage(b *testing.B) {
 	})
 	for _, f := range listFormats {
 		b.Run(string(f), func(b *testing.B) {
-			encoder := f.encoder(&policy.UsageQuery{Policy: "plan"})
+			encoder := f.encoder("plan")
 			var text []byte
 			for b.Loop() {
 				text = encoder.appendRows(text[:0], page.Rows)

@@ -29,12 +29,12 @@ func (f *listFormat) Set(s string) error {
 }
 
 // encoder returns an encoder for one list.
-func (f *listFormat) encoder(q *policy.UsageQuery) usageEncoder {
+func (f *listFormat) encoder(policyName string) usageEncoder {
 	switch format(*f) {
 	case formatCSV:
-		return &usageCSV{columns: usagelist.CSVFor(q)}
+		return new(usageCSV)
 	case formatJSON:
-		return &usageJSON{policyName: q.Policy}
+		return &usageJSON{policyName: policyName}
 	default:
 		return new(usageTable)
 	}
@@ -49,16 +49,15 @@ type usageEncoder interface {
 }
 
 type usageCSV struct {
-	columns usagelist.CSV
 	started bool
 }
 
 func (e *usageCSV) appendRows(b []byte, rows []policy.UsageRow) []byte {
 	if !e.started {
 		e.started = true
-		b = append(b, e.columns.Header()...)
+		b = append(b, usagelist.CSVHeader...)
 	}
-	return e.columns.Append(b, rows)
+	return usagelist.AppendCSV(b, rows)
 }
 
 func (*usageCSV) end(complete bool) string {

@@ -68,13 +68,12 @@ func (a *API) streamUsage(w http.ResponseWriter, r *http.Request, q *policy.Usag
 	}
 	file := map[string]string{"filename": "usage-" + q.Policy + ".csv"}
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", file))
-	columns := usagelist.CSVFor(q)
-	_, err = io.WriteString(out, columns.Header())
+	_, err = io.WriteString(out, usagelist.CSVHeader)
 	if r.Method == http.MethodHead {
 		return
 	}
 	for err == nil {
-		if err = columns.Write(out, page.Rows); err != nil {
+		if err = usagelist.WriteCSV(out, page.Rows); err != nil {
 			break
 		}
 		if page.NextCursor == "" {

@@ -11,21 +11,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// CSV has the columns of one list.
-type CSV struct{ hasID bool }
-
-// CSVFor returns the columns for a query. Programs read them by position and may count them, so only a
-// query that release 0.4 did not accept has the further column id.
-func CSVFor(q *policy.UsageQuery) CSV { return CSV{hasID: !q.EndedSince.IsZero()} }
-
-// Header returns the first line of the list.
-func (c CSV) Header() string {
-	const columns = "key,fingerprint,name,unit,limit,used,excess,period_start,period_end,final"
-	if c.hasID {
-		return columns + ",id\n"
-	}
-	return columns + "\n"
-}
+// CSVHeader is the first line of a list. Programs read the columns by position, so a new one goes last.
+const CSVHeader = "key,fingerprint,name,unit,limit,used,excess,period_start,period_end,final,id\n"
 
 // CSVIncomplete ends a list that has failed midway. A pipe or a proxy can hide the failure, so this
 // line opens a quote and never closes it, which makes an import fail too.
@@ -35,8 +22,8 @@ const CSVIncomplete = "\"error: this list is incomplete\n"
 // forms. The apostrophe is included so that a reader can always remove the first one.
 const formulaStarts = "=+-@＝＋－＠'"
 
-// Append appends a line for each row. Money is in decimals, with its currency as the unit.
-func (c CSV) Append(b []byte, rows []policy.UsageRow) []byte {
+// AppendCSV appends a line for each row. Money is in decimals, with its currency as the unit.
+func AppendCSV(b []byte, rows []policy.UsageRow) []byte {
 	for i := range rows {
 		row := &rows[i]
 		b = appendTextCell(b, row.Key)
@@ -49,9 +36,7 @@ func (c CSV) Append(b []byte, rows []policy.UsageRow) []byte {
 		b = appendTimeCell(append(b, ','), row.Start)
 		b = appendTimeCell(append(b, ','), row.End)
 		b = strconv.AppendBool(append(b, ','), row.Final)
-		if c.hasID {
-			b = appendTextCell(append(b, ','), row.ID)
-		}
+		b = appendTextCell(append(b, ','), row.ID)
 		b = append(b, '\n')
 	}
 	return b

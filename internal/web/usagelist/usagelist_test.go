@@ -26,24 +26,15 @@ func exampleRows() []policy.UsageRow {
 
 func TestCSV(t *testing.T) {
 	t.Parallel()
-	const want = `key,fingerprint,name,unit,limit,used,excess,period_start,period_end,final
-acme,fp:00000000000000010000000000000002,month,requests,100,124,24,2026-11-15T00:00:00Z,2026-12-15T00:00:00Z,true
-,fp:00000000000000000000000000000000,credits,usd,5.00,0.000105,0.00,,,false
+	const want = `key,fingerprint,name,unit,limit,used,excess,period_start,period_end,final,id
+acme,fp:00000000000000010000000000000002,month,requests,100,124,24,2026-11-15T00:00:00Z,2026-12-15T00:00:00Z,true,ab12
+,fp:00000000000000000000000000000000,credits,usd,5.00,0.000105,0.00,,,false,
 `
-	if got := string(CSV{}.Append([]byte(CSV{}.Header()), exampleRows())); got != want {
+	if got := string(AppendCSV([]byte(CSVHeader), exampleRows())); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	if _, err := csv.NewReader(strings.NewReader(want + CSVIncomplete)).ReadAll(); err == nil {
 		t.Error("an incomplete list can be imported")
-	}
-}
-
-func TestCSVEndsWithTheIDForEndedSince(t *testing.T) {
-	t.Parallel()
-	columns := CSVFor(&policy.UsageQuery{EndedSince: time.Unix(0, 0)})
-	got := string(columns.Append([]byte(columns.Header()), exampleRows()[:1]))
-	if !strings.Contains(got, ",final,id\nacme,") || !strings.HasSuffix(got, ",true,ab12\n") {
-		t.Errorf("got %q", got)
 	}
 }
 
@@ -65,11 +56,11 @@ func TestKeysStayTextInCSV(t *testing.T) {
 		"a,=1": `"a,=1"`, "a;=1": `"a;=1"`, `",=1`: `""",=1"`,
 		"\x1b[2J\u009b\u202e\xff": `\x1b[2J\u009b\u202e\xff`, "zoë@example.com": "zoë@example.com",
 	} {
-		line := string(CSV{}.Append(nil, []policy.UsageRow{{Key: key}}))
+		line := string(AppendCSV(nil, []policy.UsageRow{{Key: key}}))
 		if !strings.HasPrefix(line, want+",fp:") {
 			t.Errorf("%q: got %q, want the cell %q", key, line, want)
 		}
-		if records, err := csv.NewReader(strings.NewReader(CSV{}.Header() + line)).ReadAll(); len(records) != 2 {
+		if records, err := csv.NewReader(strings.NewReader(CSVHeader + line)).ReadAll(); len(records) != 2 {
 			t.Errorf("%q: read back as %q, %v", key, records, err)
 		}
 	}

@@ -26,9 +26,9 @@ func writeRows(w io.Writer, b []byte, n int, appendRow func(b []byte, i int) []b
 	return b, err
 }
 
-// Write is [CSV.Append] for a node, which must go on deciding checks meanwhile.
-func (c CSV) Write(w io.Writer, rows []policy.UsageRow) error {
-	rest, err := writeRows(w, nil, len(rows), func(b []byte, i int) []byte { return c.Append(b, rows[i:i+1]) })
+// WriteCSV is [AppendCSV] for a node, which must go on deciding checks meanwhile.
+func WriteCSV(w io.Writer, rows []policy.UsageRow) error {
+	rest, err := writeRows(w, nil, len(rows), func(b []byte, i int) []byte { return AppendCSV(b, rows[i:i+1]) })
 	if err == nil {
 		_, err = w.Write(rest)
 	}
