@@ -78,7 +78,7 @@ admin token, unless the node listens on loopback and has no tokens.`,
 // noteShortfall follows a subtraction that has left no usage. asked is nil unless it had a plain cost.
 func noteShortfall(sh *shell, asked *int64, applied int64) {
 	switch {
-	case asked == nil || applied == 0: // a node of release 0.4 does not say what it has applied
+	case asked == nil || applied == 0: // applied is for the closest limit, which may take another cost
 		sh.note("usage stops at 0, so less may have been subtracted than you asked for; the rest is not carried over")
 	case applied != *asked:
 		sh.note(fmt.Sprintf("subtracted %d of %d, because usage stops at 0; the rest is not carried over", -applied, -*asked))

@@ -28,7 +28,7 @@ func TestFailedTransfers(t *testing.T) {
 		{"backup", 200, binary, aborted.String(), "node n2 is unreachable"},
 		{"backup", 200, binary, good.String()[:good.Len()-1], "truncated"},
 		{"backup", 200, "text/html", "<html>", "a murmurate node"},
-		{"backup", 404, "application/problem+json", "{}", "upgrade"},
+		{"backup", 404, "application/problem+json", `{"detail":"there is no such path"}`, "check --server"},
 		{"restore", 413, "text/html", "<html>", "proxy"},
 		{"restore", 200, lines, progress, "interrupted"},
 		{"restore", 200, lines, progress + `{"problem":{"detail":"the table is full"}}`, "the table is full"},

@@ -56,7 +56,7 @@ func TestAnswersBecomeExitCodes(t *testing.T) {
 			exitOK, "allowed without counting (policy p, source fail_open, cause owner_slow)"},
 		"a quota by a share": {"quota k --policy p", 200, jsonType, `{"allowed":true,"source":"share","limits":[{"name":"p","algorithm":"quota","limit":9,"remaining":3}]}`,
 			exitUnreachable, "is not known: the node that counts it is out of reach (source share)"},
-		"a quota beside a limit that a sketch counts": {"quota k --policy p", 200, jsonType, `{"allowed":true,"source":"sketch","limits":[{"name":"p","algorithm":"quota","limit":9,"remaining":3,"used":6,"unit":"bytes"}]}`,
+		"a quota that a standby counts": {"quota k --policy p", 200, jsonType, `{"allowed":true,"source":"standby","limits":[{"name":"p","algorithm":"quota","limit":9,"remaining":3,"used":6,"unit":"bytes"}]}`,
 			exitOK, "p      6     3     9   bytes"},
 		"a quota from the first call on": {"quota k --policy p", 200, jsonType, `{"allowed":true,"source":"owner","limits":[{"name":"p","algorithm":"quota","limit":9,"remaining":9,"used":0,"unit":"bytes"}]}`,
 			exitOK, "p      0     9     9   bytes  with the next call"},

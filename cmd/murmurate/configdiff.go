@@ -78,8 +78,7 @@ func explainDiffRefusal(err error) error {
 	refusal, ok := errors.AsType[*problem](err)
 	switch {
 	case ok && refusal.status == http.StatusNotFound && refusal.wrongAddress == "":
-		return errors.New("the node cannot compare configurations: it runs release 0.5 or earlier, or is embedded without a configuration file; " +
-			"upgrade it first, or name another with --server")
+		return errors.New("the node cannot compare configurations, because it is embedded without a configuration file; name another with --server")
 	case ok && refusal.status == http.StatusRequestEntityTooLarge:
 		return errors.New("the configuration has too many policies and tiers to send; reload it on one node first, and read the comparison in that node's log")
 	}

@@ -31,7 +31,7 @@ func TestConfigDiffExitCodes(t *testing.T) {
 		{200, `{"changes":[],"losses":[{"policy":"p","limit":"l","setting":"s","durable":true,"possible":true}]}`, "may lose durable counts: policy p, limit l, because of s\n", exitConfig},
 		{200, `{"changes":[],"losses":[{"policy":"p","limit":"l","possible":true}]}`, "may lose counts that are not durable", exitOK},
 		{200, `{}`, "not a comparison", exitError},
-		{404, `{"detail":"there is no such path; GET / lists the endpoints"}`, "release 0.5 or earlier", exitError},
+		{404, `{"detail":"there is no such path; GET / lists the endpoints"}`, "embedded without a configuration file", exitError},
 		{413, `{}`, "too many policies", exitError},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

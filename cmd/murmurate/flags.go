@@ -35,11 +35,7 @@ func nearestFlag(cmd *cobra.Command, err error) error {
 		name = short // such as -cost
 	}
 	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, f.Name)
-		}
-	})
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	near := policy.Nearest(name, names)
 	if near == "" {
 		return err

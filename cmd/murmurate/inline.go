@@ -10,8 +10,8 @@ import (
 )
 
 // countersElsewhere returns the counters of t under one-line limits and under policies that only other members
-// have, those that deny first. It returns none if the node does not tell, because it is older or the caller
-// is no administrator.
+// have, those that deny first. It returns none if the node does not tell, as when the caller is no
+// administrator.
 func (c *client) countersElsewhere(ctx context.Context, t target) (found []counters) {
 	t.Policy = ""
 	report, _ := c.why(ctx, t)

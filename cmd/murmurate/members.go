@@ -53,7 +53,7 @@ type memberStatus struct {
 	Version   string  `json:"version"`
 	Owned     float64 `json:"owned"` // share of all keys, 0 to 1
 	Keys      *int    `json:"keys"`  // nil: only the member itself knows
-	Role      string  `json:"role"`  // empty if the asked node runs release 0.4
+	Role      string  `json:"role"`
 }
 
 // cluster asks how the node sees its cluster.
@@ -107,12 +107,7 @@ func (m *memberStatus) reach() string {
 	return yesNo(m.Reachable)
 }
 
-func (m *memberStatus) isClient() bool {
-	if m.Role == "" {
-		return m.State == "active" && m.Owned == 0 // in release 0.4, every active owner has keys
-	}
-	return m.Role == "client"
-}
+func (m *memberStatus) isClient() bool { return m.Role == "client" }
 
 func (m *memberStatus) keys() string {
 	if m.Keys == nil {

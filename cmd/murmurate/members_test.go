@@ -5,9 +5,9 @@ import "testing"
 func TestOnlyOwnersAreOutOfReach(t *testing.T) {
 	t.Parallel()
 	for want, m := range map[string]memberStatus{
-		"yes": {State: "active", Owned: 0.5, Reachable: true},
-		"no":  {State: "active", Owned: 0.5},
-		"-":   {State: "active"},
+		"yes": {State: "active", Role: "owner", Owned: 0.5, Reachable: true},
+		"no":  {State: "active", Role: "owner", Owned: 0.5},
+		"-":   {State: "active", Role: "client"},
 	} {
 		if got := m.reach(); got != want {
 			t.Errorf("%+v: %q, want %q", m, got, want)

@@ -122,8 +122,6 @@ separately, not to the network as a whole.`,
 	cmd.Flags().StringArrayVar(&limits, "limit", nil, "a `LIMIT` such as minute=600/min or burst=200/s,burst=400; can be repeated")
 	cmd.Flags().BoolVar(&body.Unlimited, "unlimited", false, "allow every request without counting it")
 	cmd.Flags().BoolVar(&body.Blocked, "blocked", false, "deny every request")
-	cmd.Flags().BoolVar(&body.Blocked, "block", false, "same as --blocked")
-	_ = cmd.Flags().MarkHidden("block") // the flag exists
 	cmd.Flags().StringVar(&body.ExpiresIn, "expires", "", "remove the override after a `TIME` such as 30m, 24h or 7d (default never)")
 	cmd.Flags().BoolVar(&body.Layer, "layer", false, "add a temporary layer on top of the existing override instead of replacing it; needs --expires")
 	cmd.Flags().StringVar(&body.Note, "note", "", "a `TEXT` of at most 200 characters that says why")

@@ -86,7 +86,7 @@ func (p peeked) text(w *strings.Builder) {
 		p.decision.text(w)
 	}
 	w.WriteString(p.notes(noCounter) + p.verdictFlags(p.byKey))
-	if p.DependsOn == nil && len(p.Tiers) > 0 { // a node of an earlier release
+	if p.DependsOn == nil && len(p.Tiers) > 0 { // the API has a Node that is no httpapi.CounterAdmin
 		w.WriteString(withoutTier(p.Tiers))
 	}
 }

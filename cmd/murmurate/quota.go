@@ -47,7 +47,7 @@ The exit code is 5 if the node that owns KEY is unreachable.`,
 			if err != nil {
 				return err
 			}
-			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()} // a sketch counts no quota
+			known := []string{limiter.SourceOwner.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()}
 			if !slices.Contains(known, c.Source) {
 				return c.unavailable("the key's quota use is not known: the node that counts it is out of reach")
 			}

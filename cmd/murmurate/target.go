@@ -20,7 +20,7 @@ and the other request flags. The command then acts on the key that the policy
 builds from them. Do that if the policy's key has several parts.`
 
 // target selects a client of a policy. It is the body of POST /v1/peek, /v1/reset and
-// /v1/overrides/remove. A key is sent in the path instead, which older nodes understand.
+// /v1/overrides/remove. A key is sent in the path instead, which every httpapi.Node serves.
 type target struct {
 	Policy     string         `json:"policy"`
 	Attributes map[string]any `json:"attributes,omitempty"`

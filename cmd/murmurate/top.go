@@ -74,7 +74,7 @@ func whyMissing(reason topkeys.Reason) string {
 	case topkeys.Unreachable:
 		return "it is down or slow"
 	case topkeys.Unsupported:
-		return "it runs an older release, is still starting, or is embedded without package server"
+		return "it is still starting, or is embedded without package server"
 	case topkeys.Disabled:
 		return "it has top.enabled: false"
 	}
@@ -95,7 +95,7 @@ func (c *client) top(ctx context.Context, q topkeys.Query) (topReport, error) {
 	}
 	a, err := c.get(ctx, "/v1/top?"+query.Encode())
 	if p, ok := errors.AsType[*problem](err); ok && p.lacksPath() && p.wrongAddress == "" {
-		return topReport{}, errors.New("this node does not serve /v1/top: upgrade it, or name another with --server")
+		return topReport{}, errors.New("this node does not serve /v1/top, because it is embedded without package server: name another with --server")
 	}
 	if err != nil {
 		return topReport{}, err

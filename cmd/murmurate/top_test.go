@@ -58,10 +58,10 @@ func TestTopNamesMissingMembers(t *testing.T) {
 	}
 }
 
-func TestTopAtAnOlderNode(t *testing.T) {
+func TestTopAtAnEmbeddedNode(t *testing.T) {
 	t.Parallel()
 	server := serveDocumented(t, "") // has no /v1/top
-	if code, _, stderr := invoke(t, nil, "top", "--server", server.URL); code == exitOK || !strings.Contains(stderr, "upgrade it") {
+	if code, _, stderr := invoke(t, nil, "top", "--server", server.URL); code == exitOK || !strings.Contains(stderr, "embedded without package server") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

@@ -58,11 +58,7 @@ func (c *client) transfer(request *http.Request, want string) (io.ReadCloser, er
 	if err != nil {
 		return nil, c.unreachable(err)
 	}
-	refusal := c.newProblem(a)
-	if refusal.status == http.StatusNotFound && refusal.wrongAddress == "" {
-		return nil, fmt.Errorf("%s runs a release without backups: upgrade it first", c.server)
-	}
-	return nil, refusal
+	return nil, c.newProblem(a)
 }
 
 // stalled reports whether a transfer was canceled for lack of progress. The errors of HTTP/2

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -76,12 +75,11 @@ type keyStatus struct {
 	Policy      string           `json:"policy"`
 	Fingerprint string           `json:"fingerprint"`
 	Shared      bool             `json:"shared"`
-	Durable     bool             `json:"durable"`
 	Counters    *nestedCounters  `json:"counters"` // nil: they cannot be read
 	DeniedCall  *deniedCall      `json:"denied_call"`
 	Overrides   []overrideStatus `json:"overrides"`
 	Denials     []denialSeries   `json:"denials"`
-	Remedies    []policy.Remedy  `json:"remedies"` // nil: the node is of an earlier release
+	Remedies    []policy.Remedy  `json:"remedies"`
 }
 
 // nestedCounters is the answer to a peek inside another answer.
@@ -105,14 +103,10 @@ type denialSeries struct {
 
 // decidedBy returns what has decided the denials, and why the key's owner has not.
 func (d *denialSeries) decidedBy() string {
-	switch {
-	case d.Cause != "":
-		return fmt.Sprintf("fallback (%s: %s)", d.Source, d.Cause)
-	case d.Source == limiter.SourceShare.String(), d.Source == limiter.SourceFailClosed.String():
-		return fmt.Sprintf("fallback (%s)", d.Source) // release 0.5 gives no cause
-	default:
+	if d.Cause == "" {
 		return d.Source
 	}
+	return fmt.Sprintf("fallback (%s: %s)", d.Source, d.Cause)
 }
 
 func (c *client) why(ctx context.Context, t target) (keyReport, error) {

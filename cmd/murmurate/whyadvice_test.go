@@ -202,22 +202,6 @@ func TestWhyRaisesOnlyTheQuotaThatDenies(t *testing.T) {
 	}
 }
 
-// A node of an earlier release names no remedies.
-func TestWhyAdviceWithoutRemedies(t *testing.T) {
-	t.Parallel()
-	const denied = `"counters":{"allowed":false,"limit":5,"source":"owner","limits":[{"limit":5,"used":5,"retry_after_ms":9,"reset_after_ms":9}]}`
-	for fields, want := range map[string]string{
-		denied:                     "To let this user in:\n  murmurate reset ana --policy api\n",
-		denied + `,"durable":true`: "This stops billing.\nTo let this user in:\n  murmurate override set ana --policy api --unlimited",
-	} {
-		var status keyStatus
-		testkit.Must(t, json.Unmarshal([]byte(`{"policy":"api",`+fields+`}`), &status))
-		var output strings.Builder
-		remedy{key: "ana"}.text(&output, []keyStatus{status})
-		wantText(t, output.String(), want)
-	}
-}
-
 func TestWhyWithSeveralRatesUnderOneName(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, "  - {name: other, limits: [{algorithm: sliding_log, rate: 1/h}]}", murmurate.Options{})

@@ -23,16 +23,8 @@ type callLimit struct {
 	OverMax   bool   `json:"over_max"`
 }
 
-// lacksCost reports whether a limit has denied the last call, and the report does not say what that call cost.
-func (s *keyStatus) lacksCost() bool {
-	return s.DeniedCall == nil && len(s.Denials) > 0 && s.Denials[0].Reason == "limit"
-}
-
 // callText compares the last denied call with each limit, if that adds to the verdict. s has counters.
 func (s *keyStatus) callText(w *strings.Builder) {
-	if s.lacksCost() {
-		w.WriteString("the cost of the last denied call is not known, and may be more than is left; nodes of release 0.6 do not record it\n")
-	}
 	call := s.DeniedCall
 	if call == nil {
 		return

@@ -83,22 +83,6 @@ func (s *keyStatus) mayBeInBlockedNetwork() bool {
 	return wasBlocked && s.Counters != nil && slices.Contains(s.Counters.DependsOn, "attributes.ip")
 }
 
-// remedies returns the node's, or else what is safe without knowing the limits.
-func (s *keyStatus) remedies() []policy.Remedy {
-	c := s.Counters
-	if s.Remedies != nil || c == nil || c.Allowed || (s.blocked() && c.notFound()) {
-		return s.Remedies
-	}
-	mayBeBilled := slices.ContainsFunc(c.Limits, func(l limitOutcome) bool { return l.Soft || l.Money != nil })
-	switch {
-	case !s.Durable && !mayBeBilled && c.Limit > 0:
-		return []policy.Remedy{{Action: "reset"}}
-	case s.blocked():
-		return nil
-	}
-	return []policy.Remedy{{Action: "exempt"}}
-}
-
 func (s *keyStatus) blocked() bool {
 	// A layer of limits does not lift the block beneath it.
 	i := slices.IndexFunc(s.Overrides, func(o overrideStatus) bool { return !o.Layer || len(o.Limits) == 0 })
@@ -129,13 +113,12 @@ func (r remedy) exempt(a *advice, s *keyStatus) {
 
 // letIn adds the commands that let the key into one policy, if it is denied there.
 func (r remedy) letIn(a *advice, s *keyStatus) {
-	remedies := s.remedies()
 	var blocks []overrideStatus
 	if s.blocked() {
 		blocks = slices.DeleteFunc(slices.Clone(s.Overrides), func(o overrideStatus) bool { return !o.Blocked })
 	}
 	canUnblock := len(blocks) == 1 && !blocks[0].Configured && blocks[0].Network == "" // for this key alone
-	needsExemption := slices.ContainsFunc(remedies, func(change policy.Remedy) bool { return change.Action == "exempt" })
+	needsExemption := slices.ContainsFunc(s.Remedies, func(change policy.Remedy) bool { return change.Action == "exempt" })
 	if needsExemption || (len(blocks) > 0 && !canUnblock) {
 		r.exempt(a, s)
 		return
@@ -149,7 +132,7 @@ func (r remedy) letIn(a *advice, s *keyStatus) {
 		a.commands = append(a.commands, r.command(unblock...))
 	}
 	var raises []policy.Remedy
-	for _, change := range remedies {
+	for _, change := range s.Remedies {
 		switch change.Action {
 		case "reset":
 			a.commands = append(a.commands, r.reset(s, change.Limit))
@@ -159,9 +142,6 @@ func (r remedy) letIn(a *advice, s *keyStatus) {
 	}
 	if len(raises) > 0 {
 		a.commands = append(a.commands, r.raise(s, raises, canUnblock))
-		if s.lacksCost() {
-			a.notes = append(a.notes, "The cost of the denied call is not known, so a lower limit in policy "+printable(s.Policy)+" may be enough, or a higher one needed.")
-		}
 	}
 }
 
