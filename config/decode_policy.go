@@ -9,7 +9,7 @@ import (
 )
 
 // decodeSetting is decode for the setting s of a group. Some settings of a policy can be written in
-// forms that their released Go fields cannot hold, so it stores those elsewhere in the group.
+// forms that their Go fields cannot hold, so it stores those elsewhere in the group.
 func (d *document) decodeSetting(n *configfile.Node, s *schema, path string, group reflect.Value) bool {
 	switch {
 	case s.kind == priceMap && n.Kind != configfile.Null:

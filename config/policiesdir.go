@@ -50,7 +50,7 @@ func (d *document) readPolicy(file string, data []byte, err error) {
 	tree, syntax := configfile.Parse(file, data)
 	nested := tree.Get("policies") != nil
 	if strings.EqualFold(filepath.Ext(file), ".toml") && len(tree.Children) > 0 && !nested && !hasSetting(&tree, s) {
-		// Earlier releases ignored TOML files, so other tools' files may be here.
+		// Other tools may keep their TOML files in the same directory.
 		d.warnings = append(d.warnings, Fault{File: file, Detail: "ignored: the file has no policy settings, such as name and limits"})
 		return
 	}

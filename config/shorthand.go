@@ -7,7 +7,7 @@ import (
 )
 
 // A match may be written with a list under host, path or cidr, and with regex in place of a
-// field's value. policy.Match has separate settings for those, because its released
+// field's value. policy.Match has separate settings for those, because its
 // fields hold one string each.
 var (
 	plurals    = map[string]string{"host": "hosts", "path": "paths", "cidr": "cidrs"}

@@ -58,7 +58,7 @@ func TestOverloadIsAnsweredBeforeTheCallerGivesUp(t *testing.T) {
 			{"/v1/admit/batch", `{"admissions":[` + admit + `]}`, nil, half, `"Retry-After"`},
 			{"/v1/check/batch", checks, nil, admission.MaxWait, "overloaded"},
 			{"/v1/check/batch", checks, []string{wire.TimeoutHeader, "1000"}, half, "overloaded"},
-			{"/v1/check/batch", checks, []string{"Connection", "keep-alive"}, half, "overloaded"},
+			{"/v1/check/batch", checks, []string{"Connection", "keep-alive"}, admission.MaxWait, "overloaded"},
 			{"/gateway/timeout=1s", "", []string{"X-Forwarded-Uri", "/a"}, 425 * time.Millisecond, ""},
 			{"/a", "", nil, admission.MaxWait, ""},
 		} {

@@ -94,11 +94,11 @@ func (l *LimitResult) Aligned() bool {
 func (l *LimitResult) Paused() bool { return l.Cooling && (l.Remaining > 0 || l.Soft) }
 
 // Used returns the number of units in use, at most Capacity; Excess holds the rest. ok is
-// false if the usage is unknown: the key's own counter was not read, the key is counted
-// in a sketch, or it is blocked or in a cooldown.
+// false if the usage is unknown: the key's own counter was not read, or the key is
+// blocked or in a cooldown.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
-	if !l.Source.Whole() || l.Source == limiter.SourceSketch || (l.Cooling && !l.Paused()) || blocked {
+	if !l.Source.Whole() || (l.Cooling && !l.Paused()) || blocked {
 		return 0, false
 	}
 	return max(l.Capacity-l.Remaining, 0), true

@@ -33,8 +33,7 @@ type KeyStatus struct {
 	// is global or the request lacks a part of it.
 	Shared bool
 	// Counters is what a peek returns, or nil if they cannot be read. The peek has the costs of DeniedCall,
-	// unless the target's attributes give others. Its DependsOn has "cost" if the last denied call may have
-	// cost more than is left, and a node of release 0.6 has denied it without recording its cost.
+	// unless the target's attributes give others.
 	Counters *Counters
 	// DeniedCall is the key's last denied call. It is nil if that is not known, or if Counters is nil.
 	DeniedCall *DeniedCall

@@ -104,7 +104,7 @@ func (c *CompiledOverride) Limits() []limiter.Limit {
 			add(*applied)
 
 			// The limit as given has the algorithm of the override beneath a layer, or the one
-			// that the policy had before a reload. Earlier releases charge that counter too.
+			// that the policy had before a reload. That counter may hold counts too.
 			form := replacement(*given, applied)
 			form.Durable = applied.Durable && form.Algorithm.Windowed()
 			if form.Tag() != applied.Tag() {

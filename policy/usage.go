@@ -62,7 +62,7 @@ type UsagePage struct {
 // UsageRow is what one key has used of one limit in one period. A period without usage has no row.
 type UsageRow struct {
 	// ID identifies the row among those of all policies. It never changes, and is the same on every node and
-	// after a restore. It is empty if the node is of release 0.4.
+	// after a restore.
 	ID string
 	// Key is empty unless the policy has StoreKeys. If the policy's key has only one source, this is its
 	// value, such as acme for attr:customer=acme.

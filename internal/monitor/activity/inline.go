@@ -12,7 +12,7 @@ import (
 const MaxInlineNames = 500
 
 // inlineKindPrefix and an outcome make the Kind of a one-line limit's decisions, whose Key.Name is the limit's
-// name. An earlier release ignores these kinds, and so does not show the names to callers without an admin token.
+// name. Only administrators may see those names.
 const inlineKindPrefix = "inline."
 
 // InlineKey returns the key that counts the decisions of the named one-line limit with one outcome.

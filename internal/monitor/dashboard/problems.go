@@ -78,7 +78,7 @@ var explanations = []struct {
 	},
 	{
 		faultSilent, severityWarning, "The charts lack the checks of NODES.",
-		"Limits are not affected. A node sends no numbers if it runs an older release, or does not answer on its peer port.",
+		"Limits are not affected. A node sends no numbers if it does not answer on its peer port.",
 	},
 }
 

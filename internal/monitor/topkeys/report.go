@@ -60,7 +60,7 @@ type Reason string
 // The reasons.
 const (
 	Unreachable Reason = "unreachable" // it is down, or gave no valid answer in time
-	Unsupported Reason = "unsupported" // it runs an older release
+	Unsupported Reason = "unsupported" // it is still starting, or is embedded without package server
 	Disabled    Reason = "disabled"    // it records nothing
 )
 

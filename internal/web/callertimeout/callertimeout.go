@@ -28,10 +28,8 @@ func IsBulk(r *http.Request) bool {
 	if r.URL.Path != "/v1/check/batch" || r.Header.Get("Content-Type") == wire.MediaType {
 		return false
 	}
-	// Up to release 0.4, the Node.js client sends all its checks here, with only the default headers of node:http.
-	fromNodeJS := r.Header["User-Agent"] == nil && r.Header.Get("Connection") == "keep-alive"
 	_, stated := Stated(r)
-	return !stated && !fromNodeJS
+	return !stated
 }
 
 // Delayed is a request body that may have waited for memory.

@@ -35,10 +35,9 @@ type gatewayURL struct {
 
 // parseGatewayURL reads the URL of a request at or below /gateway.
 //
-// The timeout is in the path because nothing else is safe: many gateways pass on their
-// client's headers, and older nodes refuse unknown parameters. Some gateways append the client's
-// path to /gateway, so the timeout counts only if a header gives that path. No gateway may
-// take that header from its client, and older nodes ignore the path if it is present.
+// The timeout is in the path because many gateways pass on their client's headers. Some gateways
+// append the client's path to /gateway, so the timeout counts only if a header gives that path.
+// No gateway may take that header from its client.
 func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 	u := gatewayURL{wait: defaultGatewayWait}
 	if r.URL.Path == gatewayPath {

@@ -91,8 +91,8 @@ func (a *API) peekFields(policyName string, c *policy.Counters) []byte {
 }
 
 // appendDependencies appends the "depends_on" and "in_use" fields. For a policy with tiers it
-// also appends an empty "depends_on", so that callers can tell it from the response of an
-// older node, which omits the field.
+// also appends an empty "depends_on", because the command takes a missing field to mean that the
+// tier is not known.
 func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters) []byte {
 	if len(c.DependsOn) == 0 {
 		if p, err := a.policiesFor(policyName).Policy(policyName); err == nil && len(p.Tiers.Sets) > 0 {

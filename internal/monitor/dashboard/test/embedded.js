@@ -33,7 +33,7 @@ describe('the dashboard of an embedded fleet', { concurrency: 1 }, () => {
       return problems.length === 0 && members.filter(({ reporting }) => reporting).length === 4;
     });
     await tab.sees('.status', 'Healthy');
-    assert.doesNotMatch(await tab.page.locator('main').textContent(), /older release|Nobody was denied|No checks/);
+    assert.doesNotMatch(await tab.page.locator('main').textContent(), /starting, or embedded|Nobody was denied|No checks/);
     await tab.audit('embedded');
   });
 });

@@ -16,7 +16,6 @@ const reasons = {
 /** @type {Record<string, string>} */
 const deciders = {
   owner: "the key's owner",
-  sketch: 'an owner whose table was full',
   standby: "a fallback: the owner's standby",
   share: "a fallback: one node's share",
   fail_closed: 'a fallback that denies every request',

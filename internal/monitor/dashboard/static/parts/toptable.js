@@ -108,7 +108,7 @@ export class TopTable extends Component {
   }
 }
 
-const reasons = { unreachable: 'unreachable', unsupported: 'older release', disabled: 'top.enabled is false' };
+const reasons = { unreachable: 'unreachable', unsupported: 'starting, or embedded', disabled: 'top.enabled is false' };
 
 /** @param {Top} top */
 function missingText({ missing }) {

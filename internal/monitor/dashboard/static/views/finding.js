@@ -11,7 +11,6 @@ import { Badge, Field, Notice } from '../parts/widgets.js';
 
 /** @type {Partial<Record<Decision['source'], string>>} */
 const caveats = {
-  sketch: "The owner's table is full, so these numbers are estimates.",
   standby: "The key's owner is down. These numbers are from its replica.",
   share: "The key's owner is unreachable. These numbers are of this node's share only.",
   fail_open: "The key's owner is unreachable, so its requests are admitted without counting.",
@@ -31,7 +30,6 @@ function State({ decision }) {
 function adviceOn(field) {
   if (field === 'tier') return 'A key does not show its tier. Choose it above for a verdict.';
   if (field === 'rate') return 'Checks bring several rates under this name, and a key does not show which is its own.';
-  if (field === 'cost') return 'The last denied call may have cost more than is left. A node of release 0.6 has denied it, and does not record costs.';
   if (field.startsWith('counts.')) return `Requests bring the count of ${field.slice('counts.'.length)}. Enter it above for a verdict.`;
   if (field === 'key') return 'The usage fits an override for a prefix, which a fingerprint does not show. Look up the key itself for a verdict.';
   return "An override for a network may apply. For a verdict, try a request with the client's address under Policies.";
