@@ -1,7 +1,7 @@
 import { Batcher, type Pending } from './batcher.js';
 import { RefusedError, type UnavailableError } from './errors.js';
 import { isolatingStragglers } from './stragglers.js';
-import { errorOf, isDecision, isObject, isProblem, withoutId, type Route, type Transport } from './transport.js';
+import { errorOf, isDecision, isObject, isProblem, type Route, type Transport } from './transport.js';
 import type { Decision, Problem } from './types.js';
 import { isAdmitAnswer, type AdmitAnswer } from './verdict.js';
 
@@ -11,12 +11,12 @@ export const MAX_CALL_BYTES = 1 << 20;
 export const SMALL_CALL_BYTES = 3 << 10;
 /** For the commas and the enclosing object of a batch. */
 const ENVELOPE_BYTES = 1024;
-/** How long admissions go alone after an older node or a proxy has refused a batch. */
+/** How long admissions go alone after a proxy has refused a batch. */
 const AVOID_MS = 60_000;
 /** Part of the detail of a node that has no room for a call. */
 const NO_MEMORY = 'no memory left for requests';
 
-export const ADMIT: Route<AdmitAnswer> = { path: '/v1/admit', idempotent: true, isResult: isAdmitAnswer, recent: true };
+export const ADMIT: Route<AdmitAnswer> = { path: '/v1/admit', idempotent: true, isResult: isAdmitAnswer, missingIsOutage: true };
 
 export type AdmitBatcher = Batcher<AdmitAnswer>;
 
@@ -26,14 +26,11 @@ interface Results<T> {
 
 /** Returns a batcher of checks. `idempotent` says that each has an id, so that a batch is safe to repeat. */
 export function checkBatcher(transport: Transport, idempotent: boolean): Batcher<Decision> {
-  const bodyOf = (checks: string[]): string => `{"checks":[${checks.join()}]}`;
-
   async function send(batch: Pending<Decision>[]): Promise<void> {
     const route = { path: '/v1/check/batch', idempotent, skipsHung: true, isResult: hasResults(batch, isDecision) };
     const checks = batch.map(({ json }) => json);
-    const withoutIds = idempotent ? () => bodyOf(checks.map(withoutId)) : undefined;
     try {
-      const answer = await transport.send(route, bodyOf(checks), withoutIds);
+      const answer = await transport.send(route, `{"checks":[${checks.join()}]}`);
       handOut(batch, answer, isDecision);
     } catch (error) {
       if (batch.length > 1 && isAboutContent(error)) {
@@ -76,7 +73,7 @@ export function admitBatcher(transport: Transport, idempotent: boolean): AdmitBa
       handOut(batch, answer, isAdmitAnswer);
     } catch (error) {
       if (error instanceof RefusedError) {
-        // Nothing was charged, so each caller can get an answer of its own. An older node lacks the route.
+        // Nothing was charged, so each caller can get an answer of its own. A proxy may pass only /v1/admit.
         if (!isAboutContent(error)) singlyUntil = performance.now() + AVOID_MS;
         await sendSingly(batch);
         return;

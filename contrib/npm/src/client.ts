@@ -2,13 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ADMIT, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
-import { admitCallAfter, withPortableLimit } from './checklimit.js';
-import { RefusedError, UnavailableError } from './errors.js';
+import { UnavailableError } from './errors.js';
 import { InFlight } from './inflight.js';
 import { keepAlive } from './lease.js';
+import { ratesOf } from './limit/rates.js';
 import { throttledLog } from './log.js';
 import { Nodes } from './nodes.js';
-import { encode, isDecision, isObject, unknownField, withoutId, type Route, type Transport } from './transport.js';
+import { encode, isDecision, isObject, type Route, type Transport } from './transport.js';
 import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, type AdmitAnswer } from './verdict.js';
 import type {
   Acquisition,
@@ -50,6 +50,7 @@ export interface ClientOptions {
 }
 
 const OPTION_NAMES = ['addresses', 'token', 'timeoutMs', 'failureMode', 'retryChecks', 'onError', 'tls'];
+const ONE_LINE_FIELDS = ['rate', 'name', 'burst'];
 const FAILURE_MODES = ['allow', 'deny', 'throw'];
 /** What the log says of requests under each failure mode. */
 const OUTCOMES = { allow: 'allowed without a limit', deny: 'denied', local: 'counted locally, by each process alone' };
@@ -58,14 +59,12 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 const REPEAT_FOR_MS = 30_000;
 /** The most refunds that run in the background. In an outage, every check could start one. */
 const MAX_REFUNDS = 1024;
-/** The fields of /v1/admit that release 0.3 refuses. */
-const NEWER_FIELDS = ['charged', 'request.app_path', 'request.other_paths', 'request.body_error'];
 
 const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, skipsHung: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
 const SETTLE: Route<Decision> = { path: '/v1/settle', idempotent: true, isResult: isDecision };
-const PAUSE: Route<Decision> = { path: '/v1/pause', idempotent: true, isResult: isDecision, recent: true };
-const ADJUST: Route<Decision> = { path: '/v1/adjust', idempotent: true, isResult: isDecision, recent: true };
+const PAUSE: Route<Decision> = { path: '/v1/pause', idempotent: true, isResult: isDecision };
+const ADJUST: Route<Decision> = { path: '/v1/adjust', idempotent: true, isResult: isDecision };
 const PEEK: Route<Decision> = { path: '/v1/peek', idempotent: true, isResult: isDecision };
 const RELEASE: Route<{ released: boolean }> = {
   path: '/v1/release',
@@ -80,7 +79,6 @@ const RESET: Route<Decision | PolicyReset> = {
 const ERASE: Route<{ found: boolean }> = {
   path: '/v1/erase',
   idempotent: false, // like a reset
-  recent: true,
   isResult: (body): body is { found: boolean } => isObject(body) && typeof body.found === 'boolean',
 };
 
@@ -101,7 +99,6 @@ export class Client {
   private readonly background = new Set<Promise<unknown>>();
   private readonly logFailure = { allow: throttledLog(), deny: throttledLog(), local: throttledLog() };
   private readonly logFullNode = throttledLog();
-  private readonly logOldNode = throttledLog();
   private readonly logUnpriced = throttledLog();
   private readonly logDroppedRefund = throttledLog();
   private refunds = 0;
@@ -137,12 +134,12 @@ export class Client {
     return this.decide(
       check,
       this.track(() => {
+        validateRate(check);
         const call = this.retryChecks ? withId(check) : check;
-        const json = encode(withPortableLimit(call));
+        const json = encode(call);
         const hasId = typeof call.id === 'string';
         const { checks, checksWithIds } = this.nodes.link();
-        const decision = (hasId ? checksWithIds : checks).add(json);
-        return call.limit ? decision.catch((error: unknown) => this.checkAtOldNode(admitCallAfter(error, call), hasId)) : decision;
+        return (hasId ? checksWithIds : checks).add(json);
       }),
     );
   }
@@ -203,13 +200,7 @@ export class Client {
 
   /** Takes a slot of a concurrency limit. The decision has a `lease` if a slot was taken. */
   acquire(acquisition: Acquisition): Promise<Decision> {
-    return this.decide(
-      acquisition,
-      this.track(() => {
-        const json = encode(withId(acquisition));
-        return this.transport.send(ACQUIRE, json, () => withoutId(json));
-      }),
-    );
+    return this.decide(acquisition, this.post(ACQUIRE, withId(acquisition)));
   }
 
   /** Extends a lease. Rejects with status 410 if the lease has ended. */
@@ -275,7 +266,7 @@ export class Client {
     // The node would close the connection during the upload, which looks like an outage.
     if (size > MAX_CALL_BYTES) return TOO_LARGE;
     try {
-      return await this.postAdmit(json, (text) => batcher.add(text, size));
+      return await this.track(() => batcher.add(json, size));
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       // A caller must not get free requests by filling the node's memory with large ones. A full node can also hold a
@@ -301,21 +292,10 @@ export class Client {
 
   /** @internal Settles for the middleware, whose handler can no longer correct a cost that has no price. */
   async settlePriced(settlement: Settlement): Promise<void> {
-    try {
-      await this.settle(settlement);
-    } catch (refused) {
-      const isInvalid = refused instanceof RefusedError && refused.status === 400;
-      if (!isInvalid) throw refused;
-      const lenient = { ...settlement, skip_unpriced: true };
-      const answer: Decision & { unpriced?: string[] } = await this.post(SETTLE, lenient).catch((error: unknown) => {
-        // Release 0.3 does not know the field, so its first answer has the cause.
-        throw unknownField(error) === undefined ? error : refused;
-      });
-      if (answer.unpriced?.length) {
-        const names = JSON.stringify(answer.unpriced);
-        this.logUnpriced(`the costs ${names} were not charged: give them a price or a limit, or do not report them`);
-      }
-    }
+    const answer = await this.settle({ ...settlement, skip_unpriced: true });
+    if (!answer.unpriced?.length) return;
+    const names = JSON.stringify(answer.unpriced);
+    this.logUnpriced(`the costs ${names} were not charged: give them a price or a limit, or do not report them`);
   }
 
   /** @internal Runs work that `close` waits for, and repeats it while no node answers. It logs a failure. */
@@ -341,14 +321,6 @@ export class Client {
     return done;
   }
 
-  /** Has /v1/admit decide a check. */
-  private async checkAtOldNode(call: Record<string, unknown>, idempotent: boolean): Promise<Decision> {
-    const answer = await this.transport.send({ ...ADMIT, idempotent, skipsHung: true }, encode(call));
-    if ('decision' in answer && answer.decision) return answer.decision;
-    const detail = `the node refused the check: ${'body' in answer ? answer.body : 'it needs a request'}`;
-    throw new RefusedError({ type: 'about:blank', title: 'Bad Request', status: 400, detail });
-  }
-
   /** Repeats an unanswered call to get its receipt and lease, and gives both back. */
   private async refund(json: string): Promise<void> {
     if (this.refunds >= MAX_REFUNDS) {
@@ -357,7 +329,7 @@ export class Client {
     }
     this.refunds++;
     await this.deliver('a refund', async () => {
-      const answer = await this.postAdmit(json, (text) => this.transport.send(ADMIT, text));
+      const answer = await this.track(() => this.transport.send(ADMIT, json));
       if ('needs' in answer) return;
       const { decision, lease, receipt } = answer;
       if (decision?.source === 'fail_closed') throw new UnavailableError("the key's owner is unreachable", true);
@@ -367,23 +339,6 @@ export class Client {
       ]);
     });
     this.refunds--;
-  }
-
-  /** Sends a call to /v1/admit, and again without the newer fields if the node has yet to be upgraded. */
-  private async postAdmit(json: string, send: (json: string) => Promise<AdmitAnswer>): Promise<AdmitAnswer> {
-    this.inFlight.begin();
-    try {
-      return await send(json);
-    } catch (error) {
-      const field = unknownField(error) ?? '';
-      if (!NEWER_FIELDS.includes(field)) throw error;
-      this.logOldNode(`a node does not know ${field}, so a policy may be missed or charged twice; upgrade the node`);
-      const call = JSON.parse(json) as { request: object };
-      const request = { ...call.request, app_path: undefined, other_paths: undefined, body_error: undefined };
-      return await send(encode({ ...call, request, charged: undefined }));
-    } finally {
-      this.inFlight.end();
-    }
   }
 
   private post<T>(route: Route<T>, body: unknown): Promise<T> {
@@ -432,6 +387,20 @@ export class Client {
       };
     }
   }
+}
+
+/** Throws a TypeError if a check's one-line limit has an invalid rate, so that the mistake shows even if no node runs. */
+function validateRate(check: unknown): void {
+  const limit = isObject(check) ? check.limit : undefined;
+  if (typeof limit === 'string') ratesOf(limit);
+  // A limit with other settings is left to the node, because its rate may be one of money or of a calendar period.
+  if (isOneLineLimit(limit)) ratesOf(limit.rate);
+}
+
+/** Whether a limit is an object with a rate, and with nothing that a one-line limit lacks. */
+function isOneLineLimit(limit: unknown): limit is { rate: string } {
+  if (!isObject(limit) || typeof limit.rate !== 'string') return false;
+  return Object.entries(limit).every(([name, value]) => ONE_LINE_FIELDS.includes(name) || value === undefined || value === null);
 }
 
 /** Gives a call a random id unless it has one. What is not an object is left for `encode` to refuse. */

@@ -9,7 +9,7 @@ const MODULUS = 1e8;
 export const MAX_HITS = 4e7;
 
 /** Other sources have only a part of the capacity, so their `remaining` does not give the usage. */
-const WHOLE_SOURCES: Decision['source'][] = ['owner', 'standby', 'sketch', 'denied_cache'];
+const WHOLE_SOURCES: Decision['source'][] = ['owner', 'standby', 'denied_cache'];
 
 export interface Count {
   hits: number;

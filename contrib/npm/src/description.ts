@@ -56,7 +56,7 @@ export class Description {
   }
 
   /** Adds the parts that a node has asked for. It throws OverBudget if there is no room for the body. */
-  async add({ headers = [], query = false, body: limit, fields }: Needs): Promise<void> {
+  async add({ headers = [], query = false, body: limit, fields = [] }: Needs): Promise<void> {
     for (const name of headers) this.disclosed.headers.add(name);
     this.disclosed.query ||= query;
     this.#disclosesEncoding ||= headers.includes('content-encoding');
@@ -69,7 +69,7 @@ export class Description {
       this.#body = { body: excerpt(body, contentType, limit, fields) };
     } catch (error) {
       if (!(error instanceof UnreadableBody)) throw error;
-      this.#body = { body: false, body_error: fields && error.message };
+      this.#body = { body: false, body_error: error.message };
     }
   }
 

@@ -90,7 +90,7 @@ export class Endpoint {
     const missing = `${this.#origin}${prefix}${path} does not exist`;
     const at = `${prefix}/`.lastIndexOf('/v1/');
     if (at >= 0) return `${missing}; remove ${prefix.slice(at)} from the server's address, because the client adds the API's path`;
-    return `${missing}; remove ${prefix} from the server's address, or if a proxy needs it, check that the node is not older than this client`;
+    return `${missing}; remove ${prefix} from the server's address, or if a proxy needs it, check that the proxy passes this path on`;
   }
 
   /** Like `close`, but lets the requests in flight finish. */

@@ -12,7 +12,6 @@ import type { Rates } from './limit/rates.js';
 import { LocalLimit } from './local/limit.js';
 import { throttledLog } from './log.js';
 import { checkOptions, methodsOf, type GateOptions } from './options.js';
-import { unknownField } from './transport.js';
 import { forOnDenied, NO_ROOM, refusal, TOO_LARGE, UNDECIDED, UNLIMITED, withByteHeaders, type Verdict } from './verdict.js';
 import { Warnings, type Proxies } from './warnings.js';
 
@@ -120,7 +119,7 @@ export class Gate<Args extends [object, ...unknown[]]> {
       }
       return { verdict: UNSATISFIED, sentAt: 0 };
     } catch (error) {
-      return { verdict: this.#refused(error, call), sentAt: 0 };
+      return { verdict: this.#refused(error), sentAt: 0 };
     } finally {
       description.release();
     }
@@ -154,19 +153,11 @@ export class Gate<Args extends [object, ...unknown[]]> {
   }
 
   /** Admitting a request whose call was refused would silently disable the limits. */
-  #refused(error: unknown, { rates }: Call): Verdict {
+  #refused(error: unknown): Verdict {
     if (error instanceof OverBudget) return NO_ROOM;
     if (!(error instanceof RefusedError)) throw error;
     if (error.status === 413) return TOO_LARGE;
-    const limit = rates?.text ?? '';
-    const reason = isFromOldNode(error) ? `the node is too old for the limit '${limit}': upgrade it` : error.message;
-    this.#log(`the middleware answers with 500: ${reason}`);
-    return refusal(500, reason);
+    this.#log(`the middleware answers with 500: ${error.message}`);
+    return refusal(500, error.message);
   }
-}
-
-/** The rate has passed `parseRates`, so a current node refuses it only if inline limits are disabled. */
-function isFromOldNode(error: RefusedError): boolean {
-  if (error.problem.field === 'rate') return !error.message.includes('http.inline_limits');
-  return unknownField(error) === 'name';
 }

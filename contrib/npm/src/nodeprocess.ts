@@ -84,7 +84,6 @@ export class NodeProcess {
   }
 
   #explainExit(): string {
-    if (this.#log.includes('unknown flag: --private')) return 'it is too old to run a private node; upgrade it';
     const { signalCode, exitCode } = this.#child;
     const cause = signalCode ?? `exit status ${String(exitCode)}`;
     return `${this.#log.trim()} (${cause})`.trimStart();

@@ -69,8 +69,7 @@ export class Reports {
     // A provider sends its counts last, so a handler that aborts has probably missed them. The costs
     // that it has counted itself are right at any time.
     const partial = this.#partial ?? (aborted && this.hasUsage);
-    // Older nodes refuse the field even if it is false.
-    return { receipt, ...this.#named, model: this.#model, partial: partial || undefined } as Settlement;
+    return { receipt, ...this.#named, model: this.#model, partial } as Settlement;
   }
 }
 

@@ -15,8 +15,11 @@ export interface Route<T> {
   minTimeoutMs?: number;
   /** Whether sending the call twice has the same effect as sending it once. */
   idempotent: boolean;
-  /** Whether an earlier release lacks the route. During an upgrade, another node may have it. */
-  recent?: boolean;
+  /**
+   * Whether an address without the route counts as unavailable. The next address or the failure mode then decides,
+   * whereas a refusal would make the middleware answer every request with 500.
+   */
+  missingIsOutage?: boolean;
   /** Whether the caller can do without the route. A proxy that does not pass it then gives a refusal, not an outage. */
   optional?: boolean;
   /** Whether the call has a failure mode, which is better than waiting for a hung node. */
@@ -39,15 +42,10 @@ export class Transport {
     this.#turn = Math.floor(Math.random() * hosts.length);
   }
 
-  /**
-   * Sends a call, as a GET if it has no body.
-   *
-   * `withoutIds` is the same body without its ids, for a node that is too old to
-   * know them. It is used only while no attempt may have taken effect, and is not repeated.
-   */
-  send<T>(route: Route<T>, body?: string, withoutIds?: () => string): Promise<T> {
+  /** Sends a call, as a GET if it has no body. */
+  send<T>(route: Route<T>, body?: string): Promise<T> {
     const timeoutMs = Math.max(this.#timeoutMs, route.minTimeoutMs ?? 0);
-    return new Attempts(this.#inTurn(), timeoutMs, route, body, withoutIds).run();
+    return new Attempts(this.#inTurn(), timeoutMs, route, body).run();
   }
 
   close(): void {
@@ -76,17 +74,13 @@ class Attempts<T> {
   readonly #failures: string[] = [];
   /** The requests that have been sent, or may have been, and have not certainly failed. */
   #open = 0;
-  #idempotent: boolean;
 
   constructor(
     private readonly hosts: Host[],
     private readonly timeoutMs: number,
     private readonly route: Route<T>,
     private readonly body: string | undefined,
-    private readonly withoutIds: (() => string) | undefined,
-  ) {
-    this.#idempotent = route.idempotent;
-  }
+  ) {}
 
   async run(): Promise<T> {
     const lookups = this.hosts.map((host) => host.refresh()?.wait()).filter((lookup) => lookup !== undefined);
@@ -107,7 +101,7 @@ class Attempts<T> {
   }
 
   get #isSafeToSend(): boolean {
-    return this.#idempotent || this.#open === 0;
+    return this.route.idempotent || this.#open === 0;
   }
 
   /** Tries the known addresses that the call has yet to try, the suspect ones last. */
@@ -127,7 +121,7 @@ class Attempts<T> {
     const halfMs = leftMs / 2;
     const tryRest = async (): Promise<Answer<T>> => this.#tryKnown(Math.max(this.#budget.leftMs, halfMs));
     const first = this.#attempt(endpoint, halfMs, leftMs);
-    if (!this.#idempotent || (await settlesWithin(first, halfMs))) return (await first) ?? tryRest();
+    if (!this.route.idempotent || (await settlesWithin(first, halfMs))) return (await first) ?? tryRest();
     // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
     endpoint.health.suspect();
     const rest = tryRest();
@@ -167,17 +161,10 @@ class Attempts<T> {
   async #attempt(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Answer<T>> {
     this.#open++;
     try {
-      let outcome = await this.#send(endpoint, this.body, turnMs, totalMs);
-      const resends = isBroken(outcome) && this.#idempotent && this.#budget.leftMs > 0;
+      let outcome = await this.#send(endpoint, turnMs, totalMs);
+      const resends = isBroken(outcome) && this.route.idempotent && this.#budget.leftMs > 0;
       if (resends) outcome = await this.#resend(endpoint, turnMs);
-      let reply = replyOf(outcome, endpoint);
-      if (this.withoutIds && refusesIds(reply)) {
-        if (this.#open > 1) throw new UnavailableError(`${endpoint.label}: too old to recognize a repeated call`, true);
-        this.#idempotent = false;
-        const { leftMs } = this.#budget;
-        reply = replyOf(await this.#send(endpoint, this.withoutIds(), leftMs, leftMs), endpoint);
-      }
-      const result = interpret(this.route, reply, endpoint);
+      const result = interpret(this.route, replyOf(outcome, endpoint), endpoint);
       endpoint.health.trust();
       return { result };
     } catch (error) {
@@ -189,11 +176,11 @@ class Attempts<T> {
     }
   }
 
-  #send(endpoint: Endpoint, body: string | undefined, turnMs: number, totalMs: number): Promise<Reply | Failure> {
+  #send(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Reply | Failure> {
     // An overloaded node must answer before the call fails open, or is repeated at the next address.
-    const patienceMs = this.#idempotent ? turnMs : totalMs;
-    const reuse = this.#idempotent ? 'at once' : 'checked';
-    return endpoint.send({ path: targetOf(this.route), body, connectMs: turnMs, totalMs, patienceMs, reuse });
+    const patienceMs = this.route.idempotent ? turnMs : totalMs;
+    const reuse = this.route.idempotent ? 'at once' : 'checked';
+    return endpoint.send({ path: targetOf(this.route), body: this.body, connectMs: turnMs, totalMs, patienceMs, reuse });
   }
 
   /** Sends an idempotent call once more after its connection has broken. */
@@ -229,9 +216,6 @@ function rotate<T>(items: T[], by: number): T[] {
 /** Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing. */
 const NOT_CHARGED = 'nothing was charged';
 
-/** Part of a node's detail for a field that it does not know. */
-const UNKNOWN_FIELD = 'unknown field';
-
 /** Goes by the body, not the status, because a policy can deny with any status. */
 function interpret<T>(route: Route<T>, { status, text }: Reply, endpoint: Endpoint): T {
   const origin = endpoint.label;
@@ -250,7 +234,7 @@ function interpret<T>(route: Route<T>, { status, text }: Reply, endpoint: Endpoi
   if (!isProblem(body)) throw new UnavailableError(wrongAddress ?? `${origin}: unexpected response with status ${status}`, true);
   // A node also answers 404 for an unknown policy, and then names the field.
   const lacksPath = status === 404 && body.field === undefined;
-  if (lacksPath && route.recent) throw new UnavailableError(wrongAddress ?? `${origin}: has no ${route.path}; upgrade the node`, false);
+  if (lacksPath && route.missingIsOutage) throw new UnavailableError(wrongAddress ?? `${origin}: has no ${route.path}`, false);
   if (lacksPath && wrongAddress) throw new RefusedError({ ...body, detail: wrongAddress });
   throw errorOf(body, origin, status);
 }
@@ -259,24 +243,6 @@ function interpret<T>(route: Route<T>, { status, text }: Reply, endpoint: Endpoi
 export function errorOf(problem: Problem, origin: string, status = problem.status): RefusedError | UnavailableError {
   if (status < 500) return new RefusedError(problem);
   return new UnavailableError(`${origin}: ${problem.detail}`, !problem.detail.endsWith(NOT_CHARGED));
-}
-
-/** Whether a node has refused a call, or every check of a batch, because it does not know the field `id`. */
-function refusesIds({ text }: Reply): boolean {
-  if (!text.includes(UNKNOWN_FIELD)) return false;
-  const body = parse(text);
-  const problems: unknown[] =
-    isObject(body) && Array.isArray(body.results)
-      ? body.results.map((item: unknown) => (isObject(item) ? item.error : undefined))
-      : [body];
-  const isAboutId = (problem: unknown): boolean =>
-    isProblem(problem) && /^(checks\[\d+\]\.)?id$/.test(problem.field ?? '') && problem.detail.includes(UNKNOWN_FIELD);
-  return problems.every(isProblem) && problems.some(isAboutId);
-}
-
-/** Returns the field for which a node has refused a call because it does not know it, if any. */
-export function unknownField(error: unknown): string | undefined {
-  return error instanceof RefusedError && error.message.includes(UNKNOWN_FIELD) ? error.problem.field : undefined;
 }
 
 function parse(text: string): unknown {
@@ -310,9 +276,4 @@ export function encode(body: unknown): string {
       throw new TypeError(`${name}: expected a finite number, got ${value}`);
     return value;
   });
-}
-
-/** Removes the id from an encoded check or acquisition. */
-export function withoutId(json: string): string {
-  return JSON.stringify({ ...(JSON.parse(json) as object), id: undefined });
 }

@@ -23,7 +23,6 @@ export function usageRoute(query: UsageQuery, cursor: string | undefined): Route
     path: '/v1/usage',
     query: parameters,
     idempotent: true,
-    recent: true,
     minTimeoutMs: PAGE_TIMEOUT_MS,
     isResult: (body): body is UsagePage => isObject(body) && Array.isArray(body.rows),
   };

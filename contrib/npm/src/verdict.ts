@@ -19,7 +19,7 @@ export interface Verdict {
   decision?: Decision;
   /** Whether the request was counted by an address that seems to be a proxy's. */
   untrusted_proxy?: boolean;
-  /** Whether the request was counted by its address although it has none. Nodes of release 0.6 do not say. */
+  /** Whether the request was counted by its address although it has none. */
   no_address?: boolean;
   /** @internal What the local failure mode has counted. */
   localCharges?: LocalCharge[];
@@ -32,7 +32,7 @@ export interface Needs {
   headers?: string[];
   query?: boolean;
   body?: number;
-  /** The fields of the body that policies read. */
+  /** With `body`: the fields of the body that policies read. */
   fields?: string[];
 }
 

@@ -14,15 +14,15 @@ const UNKNOWN_FORMAT = 'the body is neither a JSON object in UTF-8 nor a form';
 
 /**
  * Returns at most `limit` bytes, one in each character, in which a node finds the same fields as in the body.
- * The body is bytes, or what a parser has made of them. A node of release 0.3 gives no `names`.
+ * The body is bytes, or what a parser has made of them.
  */
-export function excerpt(body: unknown, contentType: string, limit: number, names: string[] | undefined): string {
-  const fields = names && new Fields(names);
+export function excerpt(body: unknown, contentType: string, limit: number, names: string[]): string {
+  const fields = new Fields(names);
   const isUnparsed = typeof body === 'string' || body instanceof Uint8Array;
   const content = isUnparsed ? body : serialize(body, contentType, fields);
   checkSize(Buffer.byteLength(content));
   let text = (Buffer.isBuffer(content) ? content : Buffer.from(content)).toString('latin1');
-  if (text.length > limit && isUnparsed && fields) text = reduce(text, contentType, fields);
+  if (text.length > limit && isUnparsed) text = reduce(text, contentType, fields);
   if (text.length > limit) throw new UnreadableBody('the fields of the body that rate limits depend on are too large');
   return text;
 }
@@ -44,13 +44,13 @@ function reduce(text: string, contentType: string, fields: Fields): string {
 }
 
 /** Encodes the fields of a parsed body. A node reads a JSON object under any Content-Type. */
-function serialize(body: unknown, contentType: string, fields: Fields | undefined): string {
+function serialize(body: unknown, contentType: string, fields: Fields): string {
   if (body === undefined) throw new UnreadableBody(CONSUMED);
   // Lists, maps and streams do not have their content in named members.
   if (!isObject(body) || Symbol.iterator in body || Symbol.asyncIterator in body) {
     throw new UnreadableBody(UNKNOWN_FORMAT);
   }
-  const kept = fields ? pick(body, '', fields) : body;
+  const kept = pick(body, '', fields);
   if (FORM_TYPE.test(contentType)) return encodeForm(kept).toString();
   // No text within a string may pass for a pair of a form, or for a multipart delimiter.
   return JSON.stringify(kept).replace(/[&;]|-(?=-)/g, (character) => `\\u00${character.charCodeAt(0).toString(16)}`);

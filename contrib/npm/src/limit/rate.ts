@@ -37,7 +37,7 @@ const UNITS = new Map(UNIT_SPELLINGS.flatMap(([length, names]) => names.split(' 
 const SUFFIX_EXPONENTS: Record<string, number> = { k: 3, K: 3, M: 6, g: 9, G: 9 };
 
 /** A comma between two digits belongs to a number, as in 1,000,000/day: a rate never ends in a digit. */
-export const BETWEEN_RATES = /;|(?<!\d),|,(?!\d)/g;
+const BETWEEN_RATES = /;|(?<!\d),|,(?!\d)/;
 const SEPARATOR = / ?\/ ?| per | every | ?rp(?=[sm]$)/i;
 const NOUN = / ?(r|reqs?|requests?)$/i;
 const COUNT = /^(?<whole>0|[1-9]\d*(?:_\d+)*)(?:\.(?<fraction>\d+))?(?:e(?<exponent>[+-]?\d{1,3})| ?(?<suffix>[kmg]))?$/i;

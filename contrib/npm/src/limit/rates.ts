@@ -1,11 +1,11 @@
-import { BETWEEN_RATES, parseRates, type Rate } from './rate.js';
+import { parseRates, type Rate } from './rate.js';
 
 /** A function can compute any number of different limits. */
 const MAX_CACHED = 1000;
 
 /** A valid value of the option `limit`. */
 export interface Rates {
-  /** With semicolons between the rates, because a node of release 0.6 refuses commas. */
+  /** As it is sent to a node. */
   text: string;
   shortestMs: number;
   /** In the order of their periods. */
@@ -21,7 +21,7 @@ export function ratesOf(limit: unknown): Rates {
   if (cached) return cached;
 
   const list = parseRates(text);
-  const rates = { text: String(text).replace(BETWEEN_RATES, ';'), shortestMs: list[0].periodMs, list };
+  const rates = { text: String(text), shortestMs: list[0].periodMs, list };
   if (cache.size === MAX_CACHED) cache.clear();
   cache.set(text, rates);
   return rates;

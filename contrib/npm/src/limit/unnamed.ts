@@ -22,7 +22,7 @@ interface Options {
  * A `limit` without a `name`. It has a counter for each place where it is used.
  *
  * If the application has chosen a name, the adapters call `nameByAddress`, or `nameByCreation` where they find no address.
- * Otherwise they call `nameAt` and `nameByOrigin`, which derive the names that earlier releases did.
+ * Otherwise they call `nameAt` and `nameByOrigin`, which derive a name from the place and the code.
  *
  * All instances must arrive at the same names, also while they run different releases of this
  * package. So a name contains nothing that a caller has sent, and its derivation must not change.

@@ -69,17 +69,17 @@ test('concurrent admissions', async (t) => {
   });
 
   for (const [key, status, refusal] of [
-    ['an older node', 404, '{"status":404,"detail":"no such route"}'],
+    ['a proxy that answers with a problem', 404, '{"status":404,"detail":"no such route"}'],
     ['a proxy that lists the routes', 403, '<h1>Forbidden</h1>'],
   ]) {
     await t.test(`go singly to ${key}`, async (t) => {
       let batches = 0;
-      const old = await gateway(t, (path, _, response) => {
+      const selective = await gateway(t, (path, _, response) => {
         if (path !== '/v1/admit/batch') return;
         batches++;
         response.writeHead(status).end(refusal);
       });
-      const client = connect(t, [old]);
+      const client = connect(t, [selective]);
       await times(2, () => visit(client, key));
       const answers = await times(2, () => visit(client, key));
       assert.deepEqual(answers.sort(), ['200 96', '200 97']);

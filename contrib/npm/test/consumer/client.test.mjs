@@ -238,7 +238,6 @@ test('an address that ends in /v1 gets the full URL and the cause', async (t) =>
   await fetchHandler(() => new Response(), { client, limit: '1/h', key: () => 'k' })(new Request('http://127.0.0.1/'));
   const log = logged.mock.calls.map((call) => call.arguments.join(' ')).join('\n');
   assert.ok(log.includes(cause('/v1/admit')), log);
-  assert.doesNotMatch(log, /upgrade/);
 });
 
 test('tokens and TLS', async (t) => {

@@ -340,18 +340,12 @@ test('wrong options say what to change', async (t) => {
 
 test('a node that refuses the rate gives 500, and the log says what to change', async (t) => {
   const log = t.mock.method(console, 'error', () => undefined);
-  const upgrade = /too old for the limit '50k\/day': upgrade it/;
-  for (const [detail, advice] of [
-    ['rate: unknown field', upgrade], // release 0.3
-    ['rate: the count must be at most 10000, got 50000', upgrade], // release 0.4
-    ['rate: needs inline limits, which are disabled: set http.inline_limits to true', /set http.inline_limits/],
-  ]) {
-    const problem = JSON.stringify({ status: 400, field: 'rate', detail });
-    const refuser = await listen(t, (request, response) => response.writeHead(400).end(problem));
-    const app = await frameworks.express(t, [{ limit: '50k/day', client: connect(t, [refuser]) }], () => 'ok');
-    assert.equal((await send(app)).status, 500);
-    assert.match(log.mock.calls.at(-1).arguments[0], advice);
-  }
+  const detail = 'rate: needs inline limits, which are disabled: set http.inline_limits to true';
+  const problem = JSON.stringify({ status: 400, field: 'rate', detail });
+  const refuser = await listen(t, (request, response) => response.writeHead(400).end(problem));
+  const app = await frameworks.express(t, [{ limit: '50k/day', client: connect(t, [refuser]) }], () => 'ok');
+  assert.equal((await send(app)).status, 500);
+  assert.match(log.mock.calls.at(-1).arguments[0], /set http.inline_limits/);
 });
 
 test('adding a rate with a longer period keeps the counter', async (t) => {

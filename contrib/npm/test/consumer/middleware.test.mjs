@@ -247,8 +247,8 @@ describe('middleware', { concurrency: 4 }, () => {
     });
   }
 
-  test('passes over a node that lacks the route', async (t) => {
-    const client = connect(t, [{ address: `${node.address}/old` }, node]);
+  test('passes over an address that lacks the route', async (t) => {
+    const client = connect(t, [{ address: `${node.address}/wrong` }, node]);
     const app = await frameworks.express(t, [{ client, policy: 'keyed' }], () => 'ok');
     for (let i = 0; i < 2; i++) assert.equal((await send(app)).headers['ratelimit-limit'], '1000');
   });

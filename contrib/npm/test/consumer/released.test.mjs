@@ -6,10 +6,10 @@ import { test } from 'node:test';
 
 import { runNode, writeFiles } from './harness.mjs';
 
-for (const [release, program] of [['0.4', 'app.mjs'], ['0.5', 'adapters.mjs']]) {
-  test(`an application that was written for release ${release} keeps its counters`, async () => {
-    const directory = writeFiles({ 'package.json': '{ "name": "shop" }', 'main.mjs': readFileSync(`released/${program}`) });
+for (const program of ['app', 'adapters']) {
+  test(`${program}.mjs keeps the counters that it has with the released package`, async () => {
+    const directory = writeFiles({ 'package.json': '{ "name": "shop" }', 'main.mjs': readFileSync(`released/${program}.mjs`) });
     const output = await runNode([join(directory, 'main.mjs')]);
-    assert.deepEqual(output, { stdout: readFileSync(`released/${release}.txt`, 'utf8'), stderr: '' });
+    assert.deepEqual(output, { stdout: readFileSync(`released/${program}.txt`, 'utf8'), stderr: '' });
   });
 }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, get } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 
 import express from 'express';
@@ -178,17 +177,4 @@ test('serverless-http with a Fastify instance, which gets the address only in a 
   const app = fastify({ trustProxy: 'loopback' }).addHook('onRequest', fastifyHook({ client })).post('/login', ok);
   for (const event of gatewayEvents()) await serverless(app, { basePath: '/prod' })(event, {});
   assert.deepEqual(await usageOfKeys(used), [2, 2, 2]);
-});
-
-test('a node of release 0.3 gets the call without the fields that it refuses', async (t) => {
-  const logged = t.mock.method(console, 'error', () => undefined);
-  const old = await listen(t, async (request, response) => {
-    const call = await json(request);
-    const problem = { status: 400, field: 'request.other_paths', detail: 'request.other_paths: unknown field' };
-    const answer = call.request.other_paths ? problem : { allowed: false, status: 429, headers: [] };
-    response.writeHead(answer === problem ? 400 : 200).end(JSON.stringify(answer));
-  });
-  const app = await listen(t, express().use('/api', expressMiddleware({ client: connect(t, [old]) }), ok));
-  assert.equal((await send(app, { target: '/api/login' })).status, 429);
-  assert.match(logged.mock.calls[0].arguments[0], /upgrade the node/);
 });

@@ -1,5 +1,5 @@
 // Prints the counters of the adapters that app.mjs leaves out, and of mounts with parameters.
-// 0.5.txt is its output with the package of that release, so neither file may change.
+// adapters.txt is its output with the released package, so neither file may change.
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 

@@ -1,5 +1,5 @@
 // Prints the statuses and the counters of limits in each kind of place.
-// 0.4.txt is its output with the package of that release, so neither file may change.
+// app.txt is its output with the released package, so neither file may change.
 import { once } from 'node:events';
 
 import express5 from 'express';
