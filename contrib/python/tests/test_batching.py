@@ -100,7 +100,7 @@ def test_canceled_request_does_not_affect_the_others(client, proxy, key, usage, 
 @pytest.mark.parametrize(
     ("status", "body"), [(404, '{"title": "Not Found", "status": 404, "detail": "no such route"}'), (403, "<html>")]
 )
-def test_older_node_or_proxy_gets_single_calls(client, proxy, key, usage, status, body):
+def test_proxy_that_refuses_batches_gets_single_calls(client, proxy, key, usage, status, body):
     proxy.refuse = lambda call: SimpleNamespace(status=status, body=body) if b"admissions" in call else None
     for _ in range(2):
         together(get(client, key), get(client, key))

@@ -8,6 +8,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from importlib.metadata import files
+from types import SimpleNamespace
 
 import pytest
 from harness import PATIENCE, STRICT, Blocking, dead_address, eventually, start_node
@@ -178,12 +179,14 @@ def test_lost_answer_is_charged_once(connect, proxy, key, usage):
     assert usage("api") == [4]
 
 
-def test_other_nodes_are_tried(connect, node, key):
+def test_other_nodes_are_tried(connect, node, proxy, key):
     with dead_address() as dead:
         client = connect(f"{dead}, {node}")
         assert [client.check("api", key).remaining for _ in range(3)] == [99, 98, 97]
-    client = connect([f"{node}/without-the-route", node])
+    proxy.refuse = lambda _: SimpleNamespace(status=404, body="<html>")  # it does not pass the route
+    client = connect([proxy.address, node])
     assert all(client.pause("api", key, seconds=60).retry_after for _ in range(2))
+    assert proxy.calls["/v1/pause"]
 
 
 def test_failed_node_returns(connect, node, proxy, key):

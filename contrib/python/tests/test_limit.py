@@ -123,17 +123,10 @@ def test_the_log_says_how_to_start_a_node(monkeypatch, caplog):
     assert caplog.text.count("murmurate serve") == 1
 
 
-@pytest.mark.parametrize(
-    ("detail", "advice"),
-    [
-        ("rate: unknown field", "upgrade the node"),  # release 0.3
-        ("rate: the count must be at most 10000, got 50000", "'50k/day'; upgrade the node"),  # release 0.4
-        ("rate: needs inline limits, which are disabled: set http.inline_limits to true", "set http.inline_limits"),
-    ],
-)
-def test_the_log_explains_a_refused_rate(proxy, monkeypatch, caplog, detail: str, advice: str) -> None:
+def test_the_log_explains_a_refused_rate(proxy, monkeypatch, caplog) -> None:
+    detail = "rate: needs inline limits, which are disabled: set http.inline_limits to true"
     problem = {"title": "Bad Request", "status": 400, "field": "rate", "detail": detail}
     proxy.refuse = lambda _: SimpleNamespace(status=400, body=json.dumps(problem))
     monkeypatch.setenv("MURMURATE_SERVER", proxy.address)
     assert flask_caller(limit="50k/day").get("/a").status_code == 500
-    assert advice in caplog.text
+    assert "set http.inline_limits" in caplog.text

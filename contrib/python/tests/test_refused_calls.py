@@ -1,4 +1,4 @@
-"""What callers get when a node is too old or too full for the middleware's call."""
+"""What callers get when the address is wrong, or a node is too full for the middleware's call."""
 
 import json
 from collections.abc import Callable
@@ -6,49 +6,16 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from deployments import deploy
-from harness import PATIENCE, eventually, new_address, send, start_proxy
-from servers import exchange, raw_request
+from harness import PATIENCE, eventually, send
 
 from murmurate import RefusedError
 
 NO_MEMORY = "the node has no memory left for requests: retry; nothing was charged"
 
 
-def problem(status: int, detail: str, field: str | None = None) -> SimpleNamespace:
-    body = {"title": "Refused", "status": status, "detail": detail, "field": field}
+def problem(status: int, detail: str) -> SimpleNamespace:
+    body = {"title": "Refused", "status": status, "detail": detail}
     return SimpleNamespace(status=status, body=json.dumps(body))
-
-
-def refuse_newer_fields(body: bytes) -> SimpleNamespace | None:
-    """Answers as release 0.3 does."""
-    call = json.loads(body)
-    known = ("method", "path", "host", "peer", "ip", "headers", "query", "body")
-    unknown = [f"request.{name}" for name in call["request"] if name not in known]
-    if "charged" in call:
-        unknown.append("charged")
-    return problem(400, f"{unknown[0]}: unknown field", unknown[0]) if unknown else None
-
-
-@pytest.mark.parametrize(
-    ("deployment", "target", "policy", "charges"),
-    [("fastapi-root-path", "/api/login", "prefixed", 1), ("flask-twice", "/login", "login", 2)],
-)
-def test_old_node_gets_the_call_without_newer_fields(
-    echo_node: str,
-    used: Callable[[str, str], int],
-    caplog: pytest.LogCaptureFixture,
-    deployment: str,
-    target: str,
-    policy: str,
-    charges: int,
-) -> None:
-    address = new_address()
-    with start_proxy(echo_node) as proxy, deploy(deployment, proxy.address) as server:
-        proxy.refuse = refuse_newer_fields
-        assert exchange(server, raw_request(target, [("X-Forwarded-For", address)])).status == 200
-    assert used(policy, address) == charges
-    assert caplog.text.count("upgrade the node") == 1
 
 
 def test_address_that_ends_in_v1(site: Any, connect: Any, node: str, caplog: pytest.LogCaptureFixture) -> None:
@@ -60,7 +27,6 @@ def test_address_that_ends_in_v1(site: Any, connect: Any, node: str, caplog: pyt
     site.use(lambda *_: b"ok", {"client": site.client(address, timeout=PATIENCE, failure_mode="allow")})
     assert send(site.address).status == 200
     assert f"{address}/v1/admit {advice}" in caplog.text
-    assert "upgrade" not in caplog.text
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Counters keep the names that releases 0.4 to 0.6 derive without the variable MURMURATE_APPLICATION.
+"""Counters keep the names that the released package derives without the variable MURMURATE_APPLICATION.
 
 Old and new instances must share them during a deploy.
 """

@@ -19,7 +19,7 @@ _ENVELOPE = b'{"admissions":[%b]}'
 # A batch stays a small call, so that large requests that fill a node's memory cannot hold it up.
 # That also keeps it far below a node's maximum of 128 admissions.
 _ROOM = SMALL_CALL_BYTES - len(_ENVELOPE)
-# How long admissions go alone after an older node or a proxy has refused the route.
+# How long admissions go alone after a proxy has refused the route.
 _REFUSED_FOR = 60.0
 
 

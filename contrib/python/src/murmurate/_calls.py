@@ -12,7 +12,7 @@ from typing import Literal, TypedDict, TypeVar
 
 from ._batcher import Batcher
 from ._body.buffer import OverBudgetError
-from ._check_limit import admit_call_after, with_portable_limit
+from ._check_limit import validate_rate
 from ._decision import Decision, parse_decision
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fairness import Contender, Standing
@@ -20,7 +20,7 @@ from ._fields import JSON, encode, positive
 from ._http.request import Requests
 from ._runtime import Runtime
 from ._tasks import TaskRuntime
-from ._transport import SMALL_CALL_BYTES, Transport, parse_problem
+from ._transport import ADMIT, SMALL_CALL_BYTES, Transport, parse_problem
 from ._usage import UsagePage, UsageQuery, encode_query, parse_page
 
 T = TypeVar("T")
@@ -39,8 +39,6 @@ _PAGE_TIMEOUT = 30.0
 _MAX_REFUNDS = 256
 # Part of the detail of a node that has no room for a call.
 _NO_MEMORY = "no memory left for requests"
-# The fields of /v1/admit that release 0.3 refuses.
-_NEWER_FIELDS = ("charged", "request.app_path", "request.other_paths", "request.body_error")
 
 
 class ClientOptions(TypedDict, total=False):
@@ -139,21 +137,10 @@ class Calls:
 
     async def settle_priced(self, call: JSON) -> None:
         """Settles the costs that the policies know and have a price for, and logs the others."""
-        # A node of release 0.3 refuses skip_unpriced, so the first attempt goes without it.
-        try:
-            await self.post("/v1/settle", call)
-        except RefusedError as refusal:
-            if refusal.status != 400:
-                raise
-            try:
-                decision = await self.post("/v1/settle", {**call, "skip_unpriced": True})
-            except RefusedError as second:
-                if second.field == "skip_unpriced":
-                    raise refusal from None
-                raise
-            unpriced = decision.raw.get("unpriced")
-            if unpriced and self.log_due("unpriced"):
-                log.warning("the costs %s were not charged; give them a price or a limit in the policy", unpriced)
+        decision = await self.post("/v1/settle", {**call, "skip_unpriced": True})
+        unpriced = decision.raw.get("unpriced")
+        if unpriced and self.log_due("unpriced"):
+            log.warning("the costs %s were not charged; give them a price or a limit in the policy", unpriced)
 
     async def persist(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
         """Repeats a call while no node answers. It logs a failure."""
@@ -179,10 +166,11 @@ class Calls:
         """
         try:
             body = encode(call)
-            send_alone = partial(self._post_admit, call, body, parse, skip_hung=True)
+            idempotent = _repeatable(call)
+            send_alone = partial(self.transport.post, ADMIT, body, parse, idempotent=idempotent, skip_hung=True)
             if self._batcher is None:
                 return await send_alone()
-            return await self._batcher.admit(body, parse, send_alone, idempotent=_repeatable(call))
+            return await self._batcher.admit(body, parse, send_alone, idempotent=idempotent)
         except UnavailableError as error:
             # A caller must not get free requests by filling the node's memory with large ones.
             fails_open = (mode or self._failure_mode) == "allow"
@@ -194,23 +182,6 @@ class Calls:
             if is_full:
                 raise OverBudgetError(str(error)) from error
             raise
-
-    async def _post_admit(self, call: JSON, body: bytes, parse: Callable[[JSON], T], *, skip_hung: bool) -> T:
-        """Sends a call to /v1/admit, and again without the newer fields if the node has yet to be upgraded."""
-        idempotent = _repeatable(call)
-        try:
-            return await self.transport.post("/v1/admit", body, parse, idempotent=idempotent, skip_hung=skip_hung)
-        except RefusedError as error:
-            is_old_node = error.field in _NEWER_FIELDS and "unknown field" in str(error)
-            if not is_old_node:
-                raise
-            if self.log_due("old node"):
-                log.warning(
-                    "a node does not know %s, so a policy may be missed or charged twice; upgrade the node", error.field
-                )
-        request = {name: value for name, value in call["request"].items() if f"request.{name}" not in _NEWER_FIELDS}
-        older = {**call, "request": request, "charged": None}
-        return await self.transport.post("/v1/admit", encode(older), parse, idempotent=idempotent, skip_hung=skip_hung)
 
     def _refund_soon(self, call: JSON) -> None:
         """Refunds an unanswered call to /v1/admit in the background."""
@@ -224,7 +195,7 @@ class Calls:
         """Repeats the call to get its receipt and lease, and gives both back."""
 
         async def attempt() -> None:
-            answer = await self._post_admit(call, encode(call), lambda body: {**body}, skip_hung=False)
+            answer = await self.transport.post(ADMIT, encode(call), lambda body: {**body})
             if answer.get("decision", {}).get("source") == "fail_closed":
                 raise UnavailableError("the key's owner is unreachable", True)
             if lease := answer.get("lease"):
@@ -238,27 +209,16 @@ class Calls:
             self._refunds.discard(call["id"])
 
     async def check(self, call: JSON) -> Decision:
-        call = with_portable_limit(self.identify(call))
-        try:
-            return await self._decide("/v1/check", call)
-        except RefusedError as refusal:
-            return await self._check_at_old_node(admit_call_after(refusal, call))
-
-    async def _check_at_old_node(self, call: JSON) -> Decision:
-        """Has /v1/admit decide a check."""
-        try:
-            answer = await self._post_admit(call, encode(call), lambda body: {**body}, skip_hung=True)
-        except UnavailableError as error:
-            return self.fail(call, error)
-        if "decision" not in answer:
-            raise RefusedError(f"the node refused the check: {answer.get('body')}", 400, None)
-        return parse_decision(answer["decision"])
+        validate_rate(call)
+        return await self._decide("/v1/check", self.identify(call))
 
     async def acquire(self, call: JSON) -> Decision:
         return await self._decide("/v1/acquire", with_id(call))
 
     async def batch(self, checks: Iterable[JSON]) -> list[Decision | RefusedError]:
-        calls = [with_portable_limit(self.identify(check)) for check in checks]
+        calls = [self.identify(check) for check in checks]
+        for call in calls:
+            validate_rate(call)
         if not calls:
             return []
         if len(calls) > _MAX_BATCH:
@@ -271,16 +231,9 @@ class Calls:
         body = b'{"checks":[%b]}' % b",".join(map(encode, calls))
         idempotent = all(map(_repeatable, calls))
         try:
-            results = await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
+            return await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
         except UnavailableError as error:
             return [self.fail(call, error) for call in calls]
-        for i, result in enumerate(results):
-            if isinstance(result, RefusedError):
-                try:
-                    results[i] = await self._check_at_old_node(admit_call_after(result, calls[i]))
-                except RefusedError as refusal:
-                    results[i] = refusal
-        return results
 
     async def wait(self, call: JSON, seconds: float | None) -> Decision:
         deadline = time.monotonic() + (math.inf if seconds is None else positive("timeout", seconds))

@@ -131,7 +131,7 @@ class Gate(Generic[R]):
         try:
             answer = await self._decide(calls, incoming, ip, call, local, name, where)
         except (BrokenBodyError, OverBudgetError, RefusedError) as error:
-            return _refusal_for(error, calls, call)
+            return _refusal_for(error, calls)
         outcome = answer.outcome
         if "key" in options:
             denied = isinstance(outcome, Refusal) and outcome.is_denial
@@ -307,7 +307,7 @@ def _remember(local: LocalCheck, outcome: Grant | Decision | Refusal) -> None:
         local.note_admission()
 
 
-def _refusal_for(error: BrokenBodyError | OverBudgetError | RefusedError, calls: Calls, call: JSON) -> Refusal:
+def _refusal_for(error: BrokenBodyError | OverBudgetError | RefusedError, calls: Calls) -> Refusal:
     """Answers a request that could not be decided. Admitting it would silently disable the limits."""
     if isinstance(error, BrokenBodyError):
         return problem(400, "the body did not arrive whole, or its chunks are malformed")
@@ -317,19 +317,10 @@ def _refusal_for(error: BrokenBodyError | OverBudgetError | RefusedError, calls:
         return problem(503, "too many large requests are arriving; try again in 1 second")
     if error.status == 413:
         return problem(413, "the parts of the request that rate limits depend on are too large")
-    detail = _explain(error, call.get("rate"))
+    detail = str(error)
     if calls.log_due("misuse"):
         log.error("the middleware answers with 500: %s", detail)
     return problem(500, detail)
-
-
-def _explain(error: RefusedError, rate: str | None) -> str:
-    # The rate has been checked, so a current node refuses it only if inline limits are disabled.
-    rate_is_unknown = error.field == "rate" and "http.inline_limits" not in str(error)
-    name_is_unknown = error.field == "name" and "unknown field" in str(error)
-    if rate_is_unknown or name_is_unknown:
-        return f"the Murmurate node is too old for the limit {rate!r}; upgrade the node"
-    return str(error)
 
 
 def _parse_answer(body: JSON) -> _Answer | dict[str, Any]:

@@ -94,14 +94,11 @@ class Describer:
 
 
 async def describe_body(incoming: Incoming, needs: JSON, allowance: Allowance, sleep: Sleep) -> dict[str, object]:
-    fields = needs.get("fields")  # a node of release 0.3 names none, and refuses body_error
     try:
         body = await incoming.peek_body(allowance)
         if len(body) > needs["body"]:
-            if not fields:
-                return {"body": False}
-            search = Search(body, fields, needs["body"], sleep)
+            search = Search(body, needs["fields"], needs["body"], sleep)
             body = await excerpt(search, [value for name, value in incoming.headers() if name == "content-type"])
     except UnreadableBodyError as error:
-        return {"body": False, "body_error": str(error)} if fields else {"body": False}
+        return {"body": False, "body_error": str(error)}
     return {"body": body.decode("latin-1")}

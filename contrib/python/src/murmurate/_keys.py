@@ -35,7 +35,7 @@ def key_text(key: object) -> str:
 
 
 def address_text(ip: object) -> str:
-    """Converts the result of an ip function. It removes a port, which a node of release 0.4 refuses."""
+    """Converts the result of an ip function. It normalizes an address, because a node refuses spaces around one."""
     if not ip:
         return ""
     if isinstance(ip, tuple | list) and isinstance(ip[-1], int):  # the client in an ASGI scope

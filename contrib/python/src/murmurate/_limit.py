@@ -7,7 +7,7 @@ from typing import Any
 from ._application import application_from_environment
 from ._names import Name, Place, Traits, name_from_code, name_from_route
 from ._options import RateOption, call_option, takes
-from ._rate import parse_rates, with_semicolons
+from ._rate import parse_rates
 
 _MAX_NAME_BYTES = 1024
 # Where a request keeps the limits that it has met, by what they have in common.
@@ -83,7 +83,7 @@ def _rate_text(rates: object) -> str:
     listed = [rates] if isinstance(rates, str) else rates
     if not listed or not isinstance(listed, Sequence) or not all(isinstance(rate, str) for rate in listed):
         raise TypeError(f'limit: expected a rate, as in limit("5/min"), or a list of rates, got {rates!r}')
-    text = with_semicolons(";".join(listed))
+    text = ";".join(listed)
     _shortest_period(text)
     return text
 

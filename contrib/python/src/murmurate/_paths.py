@@ -23,7 +23,7 @@ def describe_paths(*, sent: bytes | None, prefix: bytes, routed: bytes, mounted:
     path = escape_hash(original.decode("latin-1")) or _encode(whole)
     decoded = unquote_to_bytes(original) or whole
 
-    # A node of release 0.3 refuses the other fields, so they are sent only if they add a name.
+    # The other fields are sent only if they add a name.
     fields: dict[str, object] = {"path": path}
     if routed != decoded:
         fields["app_path"] = _encode(routed)

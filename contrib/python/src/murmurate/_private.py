@@ -125,9 +125,7 @@ def _launch(command: list[str]) -> PrivateNode:
         log.seek(0)
         message = log.read().decode(errors="replace").strip()
 
-    if "unknown flag" in message and "--private" in message:
-        message = f"{command[0]} is too old; upgrade it"
-    elif not message:
+    if not message:
         message = f"{command[0]} printed no address, and ended with status {process.returncode}"
     raise MurmurateError(f"the private node did not start: {message}")
 

@@ -37,7 +37,7 @@ _MULTIPLIERS = {"k": 10**3, "K": 10**3, "M": 10**6, "g": 10**9, "G": 10**9}
 # Unicode's white space. Python's has four more control characters.
 _SPACES = re.compile(r"[^\S\x1c-\x1f]+")
 # A comma between two digits belongs to a number, as in 1,000,000/day: a rate never ends in a digit.
-_COMMA_BETWEEN_RATES = re.compile(r"(?<![0-9]),|,(?![0-9])")
+_BETWEEN_RATES = re.compile(r";|(?<![0-9]),|,(?![0-9])")
 _SEPARATOR = re.compile(r"(?ai) ?/ ?| per | every | ?rp(?=[sm]$)")
 _NOUN = re.compile(r"(?ai) ?(r|reqs?|requests?)$")
 _COUNT = re.compile(
@@ -72,7 +72,7 @@ def parse_rates(limit: object) -> tuple[Rate, ...]:
     """Parses rates such as "10/min;100/day", and returns them with the shortest period first."""
     if not isinstance(limit, str):
         raise TypeError(f'limit: expected a rate, as in limit("5/min"), got {limit!r}')
-    rates = with_semicolons(limit).split(";")
+    rates = _BETWEEN_RATES.split(limit)
     if len(rates) > _MAX_RATES:
         raise _invalid(limit, f"expected at most {_MAX_RATES} rates")
     if len(rates) > 1 and not all(map(str.strip, rates)):
@@ -87,11 +87,6 @@ def parse_rates(limit: object) -> tuple[Rate, ...]:
             raise _invalid(limit, "two rates have the same period; keep one of them")
         counts[period] = count
     return tuple(Rate(counts[period], period / _MILLISECOND) for period in sorted(counts))
-
-
-def with_semicolons(limit: str) -> str:
-    """Replaces the commas between rates, which a node of release 0.6 refuses."""
-    return _COMMA_BETWEEN_RATES.sub(";", limit) if "," in limit else limit
 
 
 def _split(rate: str) -> tuple[str, str]:

@@ -61,8 +61,7 @@ class Reports:
             # A provider sends its counts last, so a handler that aborts has probably missed them. The costs
             # that it has counted itself are right at any time.
             partial = aborted and ("usage" in self._fields or "calls" in self._fields)
-        # Older nodes refuse the field even if it is false.
-        return {**self._fields, "model": self._model, "partial": partial or None}
+        return {**self._fields, "model": self._model, "partial": partial}
 
 
 def _merge_usage(earlier: object, later: JSON) -> dict[str, Any]:

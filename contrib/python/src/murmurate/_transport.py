@@ -20,14 +20,13 @@ from ._runtime import Runtime
 
 T = TypeVar("T")
 
+ADMIT = "/v1/admit"
 ADMIT_BATCH = "/v1/admit/batch"
 # A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB.
 SMALL_CALL_BYTES = 3 << 10
 _MAX_CALL_BYTES = 1 << 20
 # Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing.
 _NOT_CHARGED = "nothing was charged"
-# Earlier releases lack these routes. During an upgrade, another node may have them.
-_RECENT = ("/v1/admit", "/v1/pause", "/v1/usage", "/v1/adjust", "/v1/erase")
 _DECODER = json.JSONDecoder()
 
 
@@ -145,7 +144,7 @@ def parse_problem(body: JSON) -> RefusedError:
 def _interpret(url: str, path: str, status: int, answer: bytes, parse: Callable[[JSON], T]) -> T:
     """Goes by the body, not the status, because a policy can deny with any status."""
     if path == ADMIT_BATCH and 300 <= status < 500:
-        # Not an outage: an older node lacks this route, and a proxy may pass on only the routes that it knows.
+        # Not an outage: a proxy may pass on only the routes that it knows.
         raise RefusedError("the batch was refused", status, None)
     wrong_address = _explain_path(url, path) if status == 404 else None
     try:
@@ -160,8 +159,9 @@ def _interpret(url: str, path: str, status: int, answer: bytes, parse: Callable[
         raise UnavailableError(wrong_address or f"unexpected response with status {status}", True) from error
     # A node also answers 404 for an unknown policy, and then names the field.
     lacks_path = status == 404 and problem.field is None
-    if lacks_path and path in _RECENT:
-        raise UnavailableError(wrong_address or f"has no {path}; upgrade the node", False)
+    if lacks_path and path == ADMIT:
+        # The next address or the failure mode decides. A refusal would make the middleware answer with 500.
+        raise UnavailableError(wrong_address or f"has no {path}", False)
     if lacks_path and wrong_address:
         raise RefusedError(wrong_address, status, None)
     if status < 500:
@@ -180,7 +180,7 @@ def _explain_path(url: str, path: str) -> str | None:
         return f"{missing}; remove {prefix[at:]} from the server's address, because the client adds the API's path"
     return (
         f"{missing}; remove {prefix} from the server's address, "
-        "or if a proxy needs it, check that the node is not older than this client"
+        "or if a proxy needs it, check that the proxy passes this path on"
     )
 
 

@@ -40,8 +40,8 @@ class UsageMoney:
 class UsageRow:
     """What one key has used of one limit in one period. The integers of a money limit are millionths."""
 
-    id: str = ""
-    """Identifies the row, and never changes. It is empty if the node is of release 0.4."""
+    id: str
+    """Identifies the row, and never changes."""
     key: str | None
     """None unless the policy has `store_keys`."""
     fingerprint: str
@@ -87,7 +87,7 @@ def parse_page(body: JSON) -> UsagePage:
 
 def _parse_row(body: JSON) -> UsageRow:
     return UsageRow(
-        id=body.get("id", ""),
+        id=body["id"],
         fingerprint=body["fingerprint"],
         key=body.get("key"),
         name=body["name"],

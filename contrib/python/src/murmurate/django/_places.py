@@ -68,7 +68,7 @@ def _routed_place(
     urlconf = get_urlconf() or getattr(settings, "ROOT_URLCONF", None)  # a test may have resolved the path by itself
     views = _views_by_pattern(get_resolver(urlconf)).get(pattern, []) if urlconf else []
     on_pattern = [declared for view in views for declared in limits_of(view)]
-    # Operations are not among `own`, which would give their limits other names than earlier releases have.
+    # Operations are not among `own`, which would rename their limits and so restart their counts.
     operations = [declared for view in views or [patterns[-1].callback] for declared in operation_limits(view)]
     tied = tied_methods(gate, view_name, method, [*own, *operations])
     route = route_of(gate, view_name, tied, pattern, own, on_pattern)
