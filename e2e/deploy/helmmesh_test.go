@@ -65,7 +65,7 @@ func TestDeployHelmMeshUpgrades(t *testing.T) {
 	for _, persistent := range []bool{false, true} {
 		apply(persistent, "", meshBypassed) // an install, and then a change of persistence
 		apply(persistent, "", meshBypassed)
-		apply(persistent, "meshBypass: never", meshPorts{}) // like a release of an older chart
+		apply(persistent, "meshBypass: never", meshPorts{}) // a release that runs without the ports
 		apply(persistent, "", meshPorts{})
 		apply(persistent, "meshBypass: null", meshPorts{})
 

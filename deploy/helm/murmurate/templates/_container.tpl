@@ -11,7 +11,7 @@ secondary-secret: MURMURATE_CLUSTER_SECONDARY_SECRET_FILE
 {{- end }}
 {{- end -}}
 
-{{/* In seconds. `helm upgrade --reuse-values` from an older chart has no such value. */}}
+{{/* In seconds. A release that is always upgraded with --reuse-values may lack this value. */}}
 {{- define "murmurate.shutdownTimeout" -}}
 {{- int (.Values.shutdownTimeoutSeconds | default 20) -}}
 {{- end -}}
@@ -43,7 +43,6 @@ env:
   - name: MURMURATE_CLUSTER_ADVERTISE
     valueFrom:
       fieldRef: {fieldPath: status.podIP}
-  # Not in the ConfigMap, which pods of an older version also read during an upgrade.
   - {name: MURMURATE_NODE_SHUTDOWN_TIMEOUT, value: "{{ include "murmurate.shutdownTimeout" . }}s"}
   # All three listen on both IPv4 and IPv6.
   - {name: MURMURATE_HTTP_LISTEN, value: ":7380"}

@@ -6,7 +6,7 @@ that changed this would split the cluster. With meshBypass: auto, a release ther
 runs with, and gets the ports only if it is known to be new.
 */}}
 {{- define "murmurate.podAnnotations" -}}
-{{- /* `helm upgrade --reuse-values` from an older chart has no such value. */ -}}
+{{- /* A release that is always upgraded with --reuse-values may lack this value. */ -}}
 {{- $mode := .Values.meshBypass | default "auto" -}}
 {{- $addAll := eq $mode "always" -}}
 {{- $running := dict -}}

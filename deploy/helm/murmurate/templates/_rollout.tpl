@@ -5,7 +5,7 @@ one is down. OrderedReady would wait, but then one pod that cannot start would k
 ones from starting, and Kubernetes does not let an upgrade change the policy.
 */}}
 
-{{/* `helm upgrade --reuse-values` from an older chart has no such value. */}}
+{{/* A release that is always upgraded with --reuse-values may lack this value. */}}
 {{- define "murmurate.rolloutGuard" -}}
 {{- ternary (.Values.rolloutGuard | default "helm") "none" .Values.persistence.enabled -}}
 {{- end -}}
