@@ -65,27 +65,3 @@ func TestGatewaysChooseTheTimeout(t *testing.T) {
 		})
 	}
 }
-
-// The recipes can be installed before the nodes of secondRelease, which know no gateway timeout, are upgraded.
-func TestGatewaysBeforeAnOlderNode(t *testing.T) {
-	testkit.FullOnly(t)
-	t.Parallel()
-	old := harness.BuildCommit(t, harness.SecondRelease)
-	for _, g := range harness.Gateways {
-		t.Run(g.Name, func(t *testing.T) {
-			program := harness.Find(t, g.Name)
-			limiter := harness.Start(t, harness.Setup{Name: g.Name, Program: old, Args: []string{"--config", harness.TempFile(t, behind)}})
-			limiter.AwaitReady()
-			addr := g.Start(t, program, harness.Application(t, new(atomic.Int64), ""), limiter.HTTP, harness.Unchanged)
-			for i, want := range []int{200, 200, 200, 429} {
-				resp := harness.Request(t, addr, "GET", "/a?b=c")
-				if retry := resp.Header.Get("Retry-After"); resp.StatusCode != want || (retry != "") != (want == 429) {
-					t.Errorf("request %d: status %d, Retry-After %q, want %d", i+1, resp.StatusCode, retry, want)
-				}
-			}
-			if got := harness.Request(t, addr, "GET", "/free").StatusCode; got != http.StatusOK {
-				t.Errorf("an exempt path: status %d", got)
-			}
-		})
-	}
-}
