@@ -32,14 +32,14 @@ func multiplyBackup(t *testing.T, path string, keys []string) {
 	}
 	key, _ := identitykey.Resolve("", "")
 	identity, _ := murmuratecluster.NewIdentity(key.Fingerprints)
-	counts := make([]limiter.WindowCount, len(keys))
+	counts := make([]backupfile.Entry, len(keys))
 	for i, key := range keys {
-		counts[i] = count
+		counts[i].WindowCount = count
 		counts[i].ID.Subject = identity.Subject("plan", key)
 	}
 	var out bytes.Buffer
 	w := backupfile.NewWriter(&out, manifest)
-	w.Write(counts)
+	w.WriteEntries(counts)
 	w.Finish()
 	if err := os.WriteFile(path, out.Bytes(), 0o600); err != nil {
 		t.Fatal(err)

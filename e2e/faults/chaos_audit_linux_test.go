@@ -25,7 +25,7 @@ type chaosAudit struct {
 // withAudit runs a fault under audited load, and then compares the usage with the callers' books.
 func (c *chaos) withAudit(fault func()) {
 	a := &chaosAudit{Callers: auditload.New(auditload.Options{
-		Seed: uint64(c.rng.Uint32()), Budgets: auditload.AllBudgets, Keys: 6, Nodes: c.auditedNodes, Skew: harness.AuditSkew, ResetKeysSettle: true,
+		Seed: uint64(c.rng.Uint32()), Budgets: auditload.AllBudgets, Keys: 6, Nodes: c.auditedNodes, Skew: harness.AuditSkew,
 	})}
 	c.audits = append(c.audits, a)
 	stop := a.Start(max(*chaosRate/4, 1))

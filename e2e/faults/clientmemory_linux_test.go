@@ -106,11 +106,11 @@ func crowds() []crowd {
 
 	var backup bytes.Buffer
 	w := backupfile.NewWriter(&backup, new(backupfile.Manifest))
-	counts := make([]limiter.WindowCount, 200_000)
+	counts := make([]backupfile.Entry, 200_000)
 	for i := range counts {
-		counts[i] = limiter.WindowCount{ID: limiter.CounterID{Algorithm: limiter.Quota}, Used: 1, End: 1}
+		counts[i].WindowCount = limiter.WindowCount{ID: limiter.CounterID{Algorithm: limiter.Quota}, Used: 1, End: 1}
 	}
-	w.Write(counts)
+	w.WriteEntries(counts)
 	w.Finish()
 
 	return []crowd{

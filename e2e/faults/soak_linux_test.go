@@ -354,7 +354,7 @@ func (s *soak) startAuditor() (finish func()) {
 		return via
 	}
 	auditor := auditload.New(auditload.Options{
-		Seed: uint64(len(s.auditors)), Budgets: auditload.AllBudgets, Keys: 60, Nodes: nodes, Skew: harness.AuditSkew, ResetKeysSettle: true, TrustErrors: true,
+		Seed: uint64(len(s.auditors)), Budgets: auditload.AllBudgets, Keys: 60, Nodes: nodes, Skew: harness.AuditSkew, TrustErrors: true,
 	})
 	s.auditors = append(s.auditors, auditor)
 	stop := auditor.Start(20)

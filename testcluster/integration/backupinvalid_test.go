@@ -36,7 +36,7 @@ func TestRestoreRefusesImpossibleRecords(t *testing.T) {
 			change(m, &counts[1])
 			var out bytes.Buffer
 			w := backupfile.NewWriter(&out, m)
-			w.Write(counts)
+			w.WriteEntries([]backupfile.Entry{{WindowCount: counts[0]}, {WindowCount: counts[1]}})
 			w.Finish()
 			return out.Bytes()
 		}

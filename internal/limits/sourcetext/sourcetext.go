@@ -28,24 +28,3 @@ func Bare(written string) string {
 	}
 	return Bare(inner)
 }
-
-// WithoutTrim removes [Trim] from each of the valid sources that are separated by "|".
-func WithoutTrim(alternatives string) string {
-	if !strings.Contains(alternatives, Trim+"(") {
-		return alternatives
-	}
-	sources := strings.Split(alternatives, "|")
-	for i, source := range sources {
-		sources[i] = withoutTrim(source)
-	}
-	return strings.Join(sources, " | ")
-}
-
-func withoutTrim(source string) string {
-	switch function, inner, _ := Cut(source); function {
-	case Lower:
-		return Lower + "(" + withoutTrim(inner) + ")"
-	default: // trim occurs at most once
-		return inner
-	}
-}

@@ -16,17 +16,3 @@ func TestBare(t *testing.T) {
 		}
 	}
 }
-
-func TestWithoutTrim(t *testing.T) {
-	t.Parallel()
-	for given, want := range map[string]string{
-		"attr:user|ip":                         "attr:user|ip",
-		"trim(lower(body:email))|ip":           "lower(body:email) | ip",
-		"lower(trim(attr:a)) | trim(query:b)":  "lower(attr:a) | query:b",
-		"attr:trim(x) | lower(header:X-Email)": "attr:trim(x) | lower(header:X-Email)",
-	} {
-		if got := WithoutTrim(given); got != want {
-			t.Errorf("%q: got %q, want %q", given, got, want)
-		}
-	}
-}

@@ -39,11 +39,7 @@ func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Sum
 		return backupfile.Summary{}, err
 	}
 	resets := c.node.Index.Resets()
-	newWriter := backupfile.NewEntryWriter
-	if backupfile.IsForOldReader(ctx) {
-		newWriter = backupfile.NewWriter
-	}
-	file := newWriter(out, c.manifest(resets))
+	file := backupfile.NewWriter(out, c.manifest(resets))
 
 	// The file names only the latest reset, so it must not have the counts that an earlier one has cleared.
 	generations := c.node.Index.Generations()
