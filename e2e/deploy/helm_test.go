@@ -31,6 +31,8 @@ func TestDeployHelmRefusesBadValues(t *testing.T) {
 	const limit = "limits: [{algorithm: token_bucket, rate: 1/s}]"
 	for values, want := range map[string]string{
 		"replicas: 3":           "'replicas' not allowed",
+		"redis: null":           "missing property 'redis'",
+		"meshBypass: null":      "missing property 'meshBypass'",
 		"grpc: {enabled: true}": "exactly one source of rules",
 		"grpc: {enabled: true, domainsConfigMap: a, domains: {a.yaml: b}}":                                       "exactly one source of rules",
 		"grpc: {domains: {a.yaml: {domain: a}}}":                                                                 "/grpc/domains/a.yaml",

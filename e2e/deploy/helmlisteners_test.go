@@ -37,7 +37,6 @@ func TestDeployHelmListeners(t *testing.T) {
 		{helm.render("{redis: {enabled: true}, tls: {existingSecret: s}}")["Service/murmurate"].at("spec", "ports").named("redis").at("appProtocol"), "tls"},
 		{helm.render("grpc: {enabled: true, domainsConfigMap: own}").podTemplate().at("spec", "volumes").named("domains").at("configMap", "name"), "own"},
 		{helm.render("{grpc: {enabled: true}, config: {grpc: {xds: {address: 'gateway:18001'}}}}").podTemplate().at("spec", "volumes").named("domains"), ""},
-		{helm.render("{redis: null, grpc: null}").podTemplate(), helm.render("").podTemplate().String()},
 		{helm.render(strings.Replace(values, "day", "hour", 1)).podTemplate(), objects.podTemplate().String()},
 	} {
 		if c.got.String() != c.want {

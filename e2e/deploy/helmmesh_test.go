@@ -67,7 +67,6 @@ func TestDeployHelmMeshUpgrades(t *testing.T) {
 		apply(persistent, "", meshBypassed)
 		apply(persistent, "meshBypass: never", meshPorts{}) // a release that runs without the ports
 		apply(persistent, "", meshPorts{})
-		apply(persistent, "meshBypass: null", meshPorts{})
 
 		// The two rollouts in docs/upgrading.md, with an unrelated upgrade between them.
 		outbound := meshPorts{"", "", "", "7381,7382"}

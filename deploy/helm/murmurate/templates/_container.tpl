@@ -11,11 +11,6 @@ secondary-secret: MURMURATE_CLUSTER_SECONDARY_SECRET_FILE
 {{- end }}
 {{- end -}}
 
-{{/* In seconds. A release that is always upgraded with --reuse-values may lack this value. */}}
-{{- define "murmurate.shutdownTimeout" -}}
-{{- int (.Values.shutdownTimeoutSeconds | default 20) -}}
-{{- end -}}
-
 {{- define "murmurate.image" -}}
 {{- $image := .Values.image -}}
 {{- if $image.digest -}}
@@ -43,7 +38,7 @@ env:
   - name: MURMURATE_CLUSTER_ADVERTISE
     valueFrom:
       fieldRef: {fieldPath: status.podIP}
-  - {name: MURMURATE_NODE_SHUTDOWN_TIMEOUT, value: "{{ include "murmurate.shutdownTimeout" . }}s"}
+  - {name: MURMURATE_NODE_SHUTDOWN_TIMEOUT, value: "{{ int .Values.shutdownTimeoutSeconds }}s"}
   # All three listen on both IPv4 and IPv6.
   - {name: MURMURATE_HTTP_LISTEN, value: ":7380"}
   - {name: MURMURATE_CLUSTER_GOSSIP, value: "0.0.0.0:7381"}

@@ -6,8 +6,7 @@ that changed this would split the cluster. With meshBypass: auto, a release ther
 runs with, and gets the ports only if it is known to be new.
 */}}
 {{- define "murmurate.podAnnotations" -}}
-{{- /* A release that is always upgraded with --reuse-values may lack this value. */ -}}
-{{- $mode := .Values.meshBypass | default "auto" -}}
+{{- $mode := .Values.meshBypass -}}
 {{- $addAll := eq $mode "always" -}}
 {{- $running := dict -}}
 {{- if eq $mode "auto" -}}

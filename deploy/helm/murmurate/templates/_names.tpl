@@ -29,29 +29,26 @@ for that ends in a hash, so that two releases never share it.
 
 {{/* The ConfigMap with Envoy's rule files. It is empty if there is none. */}}
 {{- define "murmurate.domainsName" -}}
-{{- if (.Values.grpc).enabled -}}
+{{- if .Values.grpc.enabled -}}
 {{ if .Values.grpc.domains }}{{ include "murmurate.fullname" . }}-domains{{ else }}{{ .Values.grpc.domainsConfigMap }}{{ end }}
 {{- end -}}
 {{- end -}}
 
 {{/* The Secret with the authority of gRPC clients. It is empty if there is none. */}}
 {{- define "murmurate.grpcClientCAName" -}}
-{{- if (.Values.grpc).enabled -}}
-{{ .Values.grpc.clientCASecret | default "" }}
+{{- if .Values.grpc.enabled -}}
+{{ .Values.grpc.clientCASecret }}
 {{- end -}}
 {{- end -}}
 
-{{/*
-The optional listeners that are on. After helm upgrade --reuse-values their values can be
-missing, so the defaults are repeated.
-*/}}
+{{/* The optional listeners that are on. */}}
 {{- define "murmurate.listeners" -}}
 {{- $tls := ternary "tls" "" (not (empty .Values.tls.existingSecret)) -}}
-{{- if (.Values.redis).enabled }}
-redis: {containerPort: 6379, port: {{ .Values.redis.port | default 6379 | int }}, appProtocol: {{ $tls | default "tcp" }}}
+{{- if .Values.redis.enabled }}
+redis: {containerPort: 6379, port: {{ .Values.redis.port | int }}, appProtocol: {{ $tls | default "tcp" }}}
 {{- end }}
-{{- if (.Values.grpc).enabled }}
-grpc: {containerPort: 8081, port: {{ .Values.grpc.port | default 8081 | int }}, appProtocol: {{ $tls | default "grpc" }}}
+{{- if .Values.grpc.enabled }}
+grpc: {containerPort: 8081, port: {{ .Values.grpc.port | int }}, appProtocol: {{ $tls | default "grpc" }}}
 {{- end }}
 {{- end -}}
 

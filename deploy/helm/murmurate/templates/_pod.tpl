@@ -18,7 +18,7 @@ spec:
   automountServiceAccountToken: false
   # Service links would add MURMURATE_ variables that are not settings.
   enableServiceLinks: false
-  terminationGracePeriodSeconds: {{ add (int .Values.shutdownDelaySeconds) (include "murmurate.shutdownTimeout" .) 5 }}
+  terminationGracePeriodSeconds: {{ add (int .Values.shutdownDelaySeconds) (int .Values.shutdownTimeoutSeconds) 5 }}
   {{- range $name, $value := pick .Values "imagePullSecrets" "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" }}
   {{- if $value }}
   {{- dict $name $value | toYaml | nindent 2 }}

@@ -5,9 +5,8 @@ one is down. OrderedReady would wait, but then one pod that cannot start would k
 ones from starting, and Kubernetes does not let an upgrade change the policy.
 */}}
 
-{{/* A release that is always upgraded with --reuse-values may lack this value. */}}
 {{- define "murmurate.rolloutGuard" -}}
-{{- ternary (.Values.rolloutGuard | default "helm") "none" .Values.persistence.enabled -}}
+{{- ternary .Values.rolloutGuard "none" .Values.persistence.enabled -}}
 {{- end -}}
 
 {{/* The admission policy belongs to no namespace, so its name includes the release's. */}}

@@ -56,8 +56,8 @@
   {{- include "murmurate.validatePolicy" (list $path $policy nil $.Values.persistence.enabled) -}}
 {{- end -}}
 
-{{- $sources := len (compact (list (.Values.grpc).domains (.Values.grpc).domainsConfigMap (($config.grpc).xds).address)) -}}
-{{- if and (.Values.grpc).enabled (ne $sources 1) -}}
+{{- $sources := len (compact (list .Values.grpc.domains .Values.grpc.domainsConfigMap (($config.grpc).xds).address)) -}}
+{{- if and .Values.grpc.enabled (ne $sources 1) -}}
   {{- fail "grpc.enabled needs exactly one source of rules: grpc.domains, grpc.domainsConfigMap or config.grpc.xds.address" -}}
 {{- end -}}
 {{- if and (include "murmurate.grpcClientCAName" .) (not .Values.tls.existingSecret) -}}

@@ -6,7 +6,7 @@ metadata:
 data:
   murmurate.yaml: |
     {{- include "murmurate.config" . | nindent 4 }}
-{{- if and (.Values.grpc).enabled (.Values.grpc).domains }}
+{{- if and .Values.grpc.enabled .Values.grpc.domains }}
 ---
 apiVersion: v1
 kind: ConfigMap

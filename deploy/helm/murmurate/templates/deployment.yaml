@@ -18,7 +18,7 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   # A Deployment does not wait for terminating pods. This gives each the time
   # to hand off its counters before the next one is stopped.
-  minReadySeconds: {{ add (int .Values.shutdownDelaySeconds) (include "murmurate.shutdownTimeout" .) }}
+  minReadySeconds: {{ add (int .Values.shutdownDelaySeconds) (int .Values.shutdownTimeoutSeconds) }}
   selector:
     matchLabels:
       {{- include "murmurate.selectorLabels" . | nindent 6 }}

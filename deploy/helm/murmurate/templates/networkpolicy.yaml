@@ -3,7 +3,7 @@
 {{- if or .Values.metrics.podMonitor.enabled .Values.metrics.scrapeAnnotations }}
   {{- $callers = concat $callers (.Values.networkPolicy.scrapers | default list) }}
 {{- end }}
-{{- $mesh := .Values.networkPolicy.mesh | default "none" }}
+{{- $mesh := .Values.networkPolicy.mesh }}
 {{- /* The mesh carries connections to any port of a pod through this one. */}}
 {{- $tunnel := get (dict "linkerd" 4143 "istioAmbient" 15008) $mesh }}
 apiVersion: networking.k8s.io/v1
