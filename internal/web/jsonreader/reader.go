@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
@@ -18,11 +19,8 @@ import (
 // Reader decodes JSON that New has validated, so it only has to find where values begin
 // and end.
 //
-// encoding/json cannot be made strict. Decoding into a struct accepts "KEY" for "key", keeps
-// the last of two equal names, and replaces invalid UTF-8 with U+FFFD, so that two keys could
-// share one counter. Decoder.Token treats strings the same way, and takes 3.2 µs and 45
-// allocations for a 45-byte check; decoding into a struct takes 1.3 µs and 11. This reader
-// takes less than 0.4 µs, and allocates only the strings that it returns.
+// Package jsontext checks the syntax and decodes strings. Its Decoder could find the values too, but
+// reading a check token by token takes about a third longer than this, even with a reused Decoder.
 type Reader struct {
 	data []byte
 	pos  int
@@ -36,7 +34,7 @@ type Reader struct {
 // New returns a reader if data is valid JSON. The error gives the offset of a syntax
 // error, or shows example if data is empty.
 func New(data []byte, example string) (Reader, error) {
-	if isSimpleJSON(data) || json.Valid(data) {
+	if json.Valid(data) { // one pass of jsontext, which leaves repeated names and invalid UTF-8 to us
 		return Reader{data: data}, nil
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
@@ -112,13 +110,15 @@ func (r *Reader) ObjectErrors(names []string, set func(v *Reader, name string) e
 // name reads the name of a field and returns its index in names.
 func (r *Reader) name(names []string) (int, error) {
 	r.Next()
-	raw := r.quoted()
+	rest := r.data[r.pos+1:]
 	for i, known := range names {
-		if string(raw[1:len(raw)-1]) == known {
+		n := len(known)
+		if n < len(rest) && rest[n] == '"' && string(rest[:n]) == known {
+			r.pos += n + len(`""`)
 			return i, nil
 		}
 	}
-	name, err := unquote(raw)
+	name, err := r.unquote()
 	if i := slices.Index(names, name); err == nil && i >= 0 { // written with escapes
 		return i, nil
 	}
@@ -162,7 +162,7 @@ func (r *Reader) Text(field string) (string, error) {
 	if r.Next() != '"' {
 		return "", r.wrongType(field, "a string")
 	}
-	s, err := unquote(r.quoted())
+	s, err := r.unquote()
 	if err != nil {
 		return "", problem.Invalid(field, err.Error())
 	}
@@ -173,6 +173,7 @@ func (r *Reader) Text(field string) (string, error) {
 func (r *Reader) Integer(field string) (int64, error) {
 	n, raw, err := r.Number(field)
 	switch {
+	case err == nil:
 	case errors.Is(err, strconv.ErrRange) && r.Signed:
 		err = problem.Invalid(field, fmt.Sprintf("must be -%d to %[1]d, got %s", int64(limiter.MaxCount), problem.Clip(string(raw))))
 	case errors.Is(err, strconv.ErrRange) && n < 0:
@@ -252,18 +253,30 @@ func (r *Reader) more(end byte) bool {
 	return c != end
 }
 
-// quoted steps over a string and returns it with its quotes.
-func (r *Reader) quoted() []byte {
+// quoted steps over a string and returns it with its quotes. It is plain if it is ASCII without
+// escapes, as most keys are.
+func (r *Reader) quoted() (quoted []byte, plain bool) {
 	rest := r.data[r.pos:]
 	end := 1
+	for isPlain[rest[end]] {
+		end++
+	}
+	plain = rest[end] == '"'
 	for ; rest[end] != '"'; end++ {
 		if rest[end] == '\\' {
 			end++
 		}
 	}
 	r.pos += end + 1
-	return rest[:end+1]
+	return rest[:end+1], plain
 }
+
+var isPlain = func() (plain [256]bool) {
+	for c := range utf8.RuneSelf {
+		plain[c] = c != '"' && c != '\\'
+	}
+	return plain
+}()
 
 // literal steps over a number, true, false or null and returns it.
 func (r *Reader) literal() []byte {
@@ -306,7 +319,7 @@ func (r *Reader) Members(set func(name string) error) error {
 	seen := make(map[string]bool)
 	for r.more('}') {
 		r.Next()
-		name, err := unquote(r.quoted())
+		name, err := r.unquote()
 		switch {
 		case err != nil:
 			return problem.Invalid("", "holds a name that "+err.Error())
@@ -359,7 +372,7 @@ func (r *Reader) LenientText(field string) (string, error) {
 	if r.Next() != '"' {
 		return "", r.wrongType(field, "a string")
 	}
-	text, _ := unquote(r.quoted())
+	text, _ := r.unquote()
 	return text, nil
 }
 
