@@ -103,6 +103,7 @@ func (s *search) body(h http.Header, body []byte) (certain bool) {
 		s.unreadable = badType
 		return false
 	}
+	// UTF-16 is not decoded: servers disagree about it, so such a body is unreadable.
 	text := bytes.TrimLeft(bytes.TrimPrefix(body, []byte("\uFEFF")), jsonSpace)
 	isObject := bytes.HasPrefix(text, []byte("{"))
 	certain = true

@@ -1,44 +1,48 @@
 package httpsyntax
 
 import (
-	"bytes"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 )
 
+const jsonSpace = " \t\r\n"
+
 // json searches a body that starts with a JSON object, and reports whether every decoder finds the
 // field. A streaming decoder accepts anything after the object, and may go on to read further objects.
 func (s *search) json(text []byte) (certain bool) {
+	d := newJSONDecoder(text)
+	defer d.release()
 	certain = true
-	for bytes.HasPrefix(text, []byte("{")) {
-		object, rest := cutJSONValue(text)
-		if !json.Valid(object) {
+	for d.PeekKind() == '{' {
+		found, err := s.object(d, s.name)
+		if err != nil {
 			s.unreadable = badJSON // a lenient parser may accept comments or NaN
 			return false
 		}
-		if !s.object(object, s.name) {
-			certain = false
-		}
-		text = bytes.TrimLeft(rest, jsonSpace)
+		certain = certain && found
 	}
 	return certain
 }
 
-// object searches a valid object. Names match in any letter case, as in encoding/json, and a dot
-// in name is either literal or a step into a nested object. It reports whether the field is also
-// found by exact names, with every dot as a step.
-func (s *search) object(object []byte, name string) (certain bool) {
+// object searches the object that is next in d. Names match in any letter case, as in encoding/json,
+// and a dot in name is either literal or a step into a nested object. It reports whether the field is
+// also found by exact names, with every dot as a step.
+func (s *search) object(d *jsonDecoder, name string) (certain bool, err error) {
+	if _, err := d.ReadToken(); err != nil {
+		return false, err
+	}
 	exactName, _, _ := strings.Cut(name, ".")
 	missed := false
-	for member, value := range jsonMembers(object) {
-		found := false
-		if strings.EqualFold(member, name) {
-			s.jsonValue(value)
-			found = true
-		} else if rest, ok := cutPath(name, member); ok && value[0] == '{' {
-			found = s.object(value, rest)
+	for d.PeekKind() != '}' {
+		quoted, err := d.ReadValue()
+		if err != nil {
+			return false, err
+		}
+		member := jsonString(quoted)
+		found, err := s.member(d, member, name)
+		if err != nil {
+			return false, err
 		}
 		if member == exactName {
 			// Decoders keep either the first or the last of repeated members, so all must have it.
@@ -46,7 +50,21 @@ func (s *search) object(object []byte, name string) (certain bool) {
 			missed = missed || !found
 		}
 	}
-	return certain && !missed
+	_, err = d.ReadToken()
+	return certain && !missed, err
+}
+
+// member searches the value that is next in d, which belongs to the given member of an object.
+func (s *search) member(d *jsonDecoder, member, name string) (found bool, err error) {
+	if rest, ok := cutPath(name, member); ok && d.PeekKind() == '{' {
+		return s.object(d, rest)
+	}
+	value, err := d.ReadValue()
+	if err != nil || !strings.EqualFold(member, name) {
+		return false, err
+	}
+	s.jsonValue(value)
+	return true, nil
 }
 
 // cutPath returns what follows parent and a dot in path. Letter case is ignored.
