@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/base/bom"
 )
 
 const (
@@ -29,11 +31,14 @@ func (o *Options) readEnvironment() error {
 	if o.Token != "" || file == "" {
 		return nil
 	}
-	token, err := os.ReadFile(file) //nolint:gosec // the operator names the file
+	data, err := os.ReadFile(file) //nolint:gosec // the operator names the file
 	if err != nil {
 		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
 	}
-	const byteOrderMark = "\ufeff" // which editors on Windows write
-	o.Token = strings.TrimPrefix(string(token), byteOrderMark)
+	token, err := bom.Decode(data)
+	if err != nil {
+		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
+	}
+	o.Token = string(token)
 	return nil
 }

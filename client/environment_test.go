@@ -37,6 +37,17 @@ func TestAClientWithoutAddressesUsesTheEnvironment(t *testing.T) {
 	t.Run("it has the addresses and the token", func(t *testing.T) {
 		testkit.Must(t, check(t, client.Options{}))
 	})
+	t.Run("the token may be in UTF-16, as Windows PowerShell writes it", func(t *testing.T) {
+		wide := "\xff\xfe" + strings.Join(strings.Split(checkToken+"\r\n", ""), "\x00") + "\x00"
+		t.Setenv("MURMURATE_TOKEN_FILE", file+".utf16")
+		testkit.Must(t, os.WriteFile(file+".utf16", []byte(wide), 0o600))
+		testkit.Must(t, check(t, client.Options{}))
+
+		testkit.Must(t, os.WriteFile(file+".utf16", []byte(wide[:len(wide)-1]), 0o600))
+		if err := check(t, client.Options{}); err == nil || !strings.Contains(err.Error(), "invalid UTF-16") {
+			t.Errorf("a truncated file: got %v", err)
+		}
+	})
 	t.Run("an explicit address does not get the token", func(t *testing.T) {
 		if err := check(t, client.Options{Addresses: []string{address}}); !errors.Is(err, client.ErrUnavailable) {
 			t.Errorf("got %v, want a refused token", err)

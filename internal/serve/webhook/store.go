@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/atomicfile"
+	"github.com/murmurate/murmurate/internal/base/bom"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -98,8 +99,10 @@ func (s *Sender) save() {
 
 // readFile returns the messages in a file, and the first error. It skips damaged lines.
 func readFile(path string) (messages []message, err error) {
-	text, err := os.ReadFile(path) //nolint:gosec // the operator named the directory
-	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\ufeff"))) {
+	data, readErr := os.ReadFile(path)  //nolint:gosec // the operator named the directory
+	text, decodeErr := bom.Decode(data) // an operator may have edited the file
+	err = cmp.Or(readErr, decodeErr)
+	for line := range bytes.Lines(text) {
 		var m message
 		switch invalid := json.Unmarshal(line, &m); {
 		case len(bytes.TrimSpace(line)) == 0:

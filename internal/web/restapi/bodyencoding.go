@@ -2,13 +2,11 @@ package restapi
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"net/http"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
+	"github.com/murmurate/murmurate/internal/base/bom"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
@@ -38,35 +36,9 @@ func compressed(h http.Header, body []byte) bool {
 // toUTF8 decodes a body that starts with a byte order mark, and returns any
 // other unchanged.
 func toUTF8(body []byte) ([]byte, error) {
-	switch {
-	case bytes.HasPrefix(body, []byte("\xff\xfe")):
-		return fromUTF16(body[2:], binary.LittleEndian)
-	case bytes.HasPrefix(body, []byte("\xfe\xff")):
-		return fromUTF16(body[2:], binary.BigEndian)
-	}
-	return bytes.TrimPrefix(body, []byte("\ufeff")), nil
-}
-
-// fromUTF16 converts data to UTF-8, and refuses unpaired surrogates. Library decoders replace
-// those with U+FFFD, which would give different keys one counter.
-func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
-	if len(data)%2 != 0 {
+	text, err := bom.Decode(body)
+	if err != nil {
 		return nil, errUTF16
-	}
-	text := make([]byte, 0, len(data)/2)
-	for ; len(data) > 0; data = data[2:] {
-		c := rune(order.Uint16(data))
-		if utf16.IsSurrogate(c) {
-			data = data[2:]
-			if len(data) == 0 {
-				return nil, errUTF16
-			}
-			c = utf16.DecodeRune(c, rune(order.Uint16(data)))
-			if c == utf8.RuneError {
-				return nil, errUTF16
-			}
-		}
-		text = utf8.AppendRune(text, c)
 	}
 	return text, nil
 }
