@@ -63,12 +63,13 @@ ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 internal/cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
+internal/base/bom < golang.org/x/text
 internal/base/socket < golang.org/x/sys
 internal/base/suspend < golang.org/x/sys
 journal/internal/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
-internal/web/jwtauth < github.com/golang-jwt/jwt/v5 github.com/MicahParks/jwkset
+internal/web/jwtauth < github.com/golang-jwt/jwt/v5
 internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
 internal/serve/resp/script < github.com/yuin/gopher-lua
@@ -247,7 +248,7 @@ func goFiles(t *testing.T, root string) []string {
 }
 
 // An application that embeds a node links memberlist and its dependencies, the ring, the
-// hashes and the header encoder. This test fails when that grows.
+// hashes, the header encoder and the decoder of UTF-16. This test fails when that grows.
 func TestEmbeddingLinksFewModules(t *testing.T) {
 	t.Parallel()
 	testkit.DependOnRepository(t)
@@ -258,7 +259,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 	linked := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
 	allowed := strings.Fields(module + `
 		github.com/buraksezer/consistent github.com/cespare/xxhash/v2 github.com/dchest/siphash
-		github.com/dunglas/httpsfv golang.org/x/sys
+		github.com/dunglas/httpsfv golang.org/x/sys golang.org/x/text
 
 		github.com/hashicorp/memberlist github.com/google/btree github.com/hashicorp/errwrap
 		github.com/hashicorp/go-immutable-radix github.com/hashicorp/go-metrics

@@ -3,14 +3,18 @@ package jwtauth
 import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rsa"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"math/big"
 	"slices"
 	"strings"
 
-	"github.com/MicahParks/jwkset"
+	"github.com/murmurate/murmurate/internal/base/bom"
 )
 
 // maxKeySetBytes bounds the JSON text of a key set.
@@ -25,8 +29,12 @@ func parseJWKS(data []byte, private bool) ([]Key, error) {
 	if len(data) > maxKeySetBytes {
 		return nil, fmt.Errorf("is larger than %d MiB", maxKeySetBytes>>20)
 	}
+	text, err := bom.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("contains %w", err)
+	}
 	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(trimBOM(data), &set) != nil || set.Keys == nil {
+	if json.Unmarshal(text, &set) != nil || set.Keys == nil {
 		return nil, errors.New(`is not a JSON Web Key Set such as {"keys":[...]}; an OpenID provider gives its address as jwks_uri`)
 	}
 	if len(set.Keys) > maxKeys {
@@ -48,7 +56,7 @@ func parseJWKS(data []byte, private bool) ([]Key, error) {
 }
 
 // jwk has the members of a key that verification needs (RFC 7518, section 6, and RFC 8037).
-// Package jwkset is given no others, so that a bad certificate chain or private member does not
+// The others are ignored, so that a bad certificate chain or private member does not
 // make a good public key unusable.
 type jwk struct {
 	Kty, Kid, Use, Alg, Crv string
@@ -63,8 +71,6 @@ func (b *base64URL) UnmarshalText(text []byte) (err error) {
 	*b, err = base64.RawURLEncoding.DecodeString(toRawURL.Replace(string(text)))
 	return err
 }
-
-func (b base64URL) encode() string { return base64.RawURLEncoding.EncodeToString(b) }
 
 var (
 	toRawURL      = strings.NewReplacer("=", "", "+", "-", "/", "_")
@@ -97,50 +103,48 @@ func parseJWK(raw []byte, private bool) (Key, error) {
 
 // key returns the secret or public key, with all algorithms of its type.
 func (j *jwk) key() (Key, error) {
-	if j.Kty == "oct" {
+	switch {
+	case j.Kty == "oct":
 		keys, err := ParseSecret(j.K)
 		if err != nil {
 			return Key{}, fmt.Errorf("a secret that %w", err)
 		}
 		return keys[0], nil
-	}
-	if !j.isSupportedPublicKey() {
+	case j.Kty == "RSA":
+		return j.rsaKey()
+	case j.Kty == "EC" && curves[j.Crv] != nil:
+		return j.ecdsaKey(curves[j.Crv])
+	case j.Kty == "OKP" && j.Crv == "Ed25519":
+		return publicKey(ed25519.PublicKey(j.X))
+	default:
 		return Key{}, errKeyType
 	}
+}
 
-	members := jwkset.JWKMarshal{
-		KTY: jwkset.KTY(j.Kty),
-		CRV: jwkset.CRV(j.Crv),
-		N:   j.N.encode(),
-		E:   j.E.encode(),
-		X:   j.X.encode(),
-		Y:   j.Y.encode(),
+var curves = map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
+
+func (j *jwk) rsaKey() (Key, error) {
+	exponent := new(big.Int).SetBytes(j.E)
+	inRange := exponent.IsInt64() && exponent.Int64() >= 2 && exponent.Int64() <= math.MaxInt32
+	if len(j.N) == 0 || !inRange {
+		return Key{}, errInvalidKey
 	}
-	parsed, err := jwkset.NewJWKFromMarshal(members, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	return publicKey(&rsa.PublicKey{N: new(big.Int).SetBytes(j.N), E: int(exponent.Int64())})
+}
+
+func (j *jwk) ecdsaKey(curve elliptic.Curve) (Key, error) {
+	size := (curve.Params().BitSize + 7) / 8
+	point := []byte{4} // the uncompressed form of SEC 1, section 2.3.3
+	for _, coordinate := range []base64URL{j.X, j.Y} {
+		if len(coordinate) == 0 || len(coordinate) > size {
+			return Key{}, errInvalidKey
+		}
+		zeros := make([]byte, size-len(coordinate)) // some issuers drop leading zeros
+		point = slices.Concat(point, zeros, coordinate)
+	}
+	public, err := ecdsa.ParseUncompressedPublicKey(curve, point) // checks that it is on the curve
 	if err != nil {
 		return Key{}, errInvalidKey
 	}
-
-	// Package jwkset accepts coordinates of any length. Short ones are fine, because some issuers
-	// drop leading zeros, but none may be longer than the curve's size.
-	if public, ok := parsed.Key().(*ecdsa.PublicKey); ok {
-		size := (public.Params().BitSize + 7) / 8
-		if len(j.X) > size || len(j.Y) > size {
-			return Key{}, errInvalidKey
-		}
-	}
-	return publicKey(parsed.Key())
-}
-
-func (j *jwk) isSupportedPublicKey() bool {
-	switch j.Kty {
-	case "RSA":
-		return true
-	case "EC":
-		return curveAlgorithm[j.Crv] != ""
-	case "OKP":
-		return j.Crv == "Ed25519" && len(j.X) == ed25519.PublicKeySize
-	default:
-		return false
-	}
+	return publicKey(public)
 }

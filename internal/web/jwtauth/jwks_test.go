@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -58,6 +60,49 @@ func TestAcceptedJWKs(t *testing.T) {
 	}
 }
 
+// These are the kinds of keys in the sets of common issuers, with the members that they add.
+func TestKeysOfIssuersVerifyTheirTokens(t *testing.T) {
+	t.Parallel()
+	const chain = `,"x5c":["MIIC"],"x5t":"AAAA"`
+	encryptionKey := jwkOf(rsaKey, `,"kid":"enc","use":"enc","alg":"RSA-OAEP"`+chain)
+	for name, tt := range map[string]struct {
+		algorithm string
+		key       any
+		members   string
+	}{
+		"RSA with an algorithm":       {"RS256", rsaKey, `,"use":"sig","alg":"RS256"`},
+		"RSA with a chain and issuer": {"RS256", rsaKey, `,"use":"sig","issuer":"https://id.example/{tenantid}"` + chain},
+		"RSA-PSS":                     {"PS256", rsaKey, `,"use":"sig","alg":"PS256"` + chain},
+		"P-256 from Web Crypto":       {"ES256", p256Key, `,"alg":"ES256","ext":true,"key_ops":["verify"]`},
+		"P-384":                       {"ES384", p384Key, `,"use":"sig","alg":"ES384"`},
+		"P-521":                       {"ES512", p521Key, ""},
+		"Ed25519":                     {"EdDSA", edKey, `,"use":"sig","alg":"EdDSA"`},
+	} {
+		keys, err := parseJWKS([]byte(jwksOf(encryptionKey, jwkOf(tt.key, kid("a")+tt.members))), false)
+		if err != nil || len(keys) != 1 || !keys[0].fits(tt.algorithm, "a") {
+			t.Errorf("%s: got %v, %v", name, keys, err)
+			continue
+		}
+		token := sign(tt.algorithm, tt.key, kid("a"), `{}`)
+		if _, err := jwt.Parse(token, func(*jwt.Token) (any, error) { return keys[0].material, nil }); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestKeyFilesInUTF16(t *testing.T) {
+	t.Parallel()
+	for text, parse := range map[string]func([]byte) ([]Key, error){jwksOf(jwkOf(edKey, "")): ParseJWKS, string(pemOf(edKey)): ParsePEM} {
+		wide := []byte("\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00")
+		if keys, err := parse(wide); err != nil || !reflect.DeepEqual(keys[0].material, edKey.Public()) {
+			t.Errorf("%s: got %v, %v", text, keys, err)
+		}
+		if _, err := parse(wide[:len(wide)-1]); err == nil || !strings.Contains(err.Error(), "invalid UTF-16") {
+			t.Errorf("%s, truncated: got %v", text, err)
+		}
+	}
+}
+
 // An unusable key is skipped, and is an error only if the set has no other key.
 func TestSkippedJWKs(t *testing.T) {
 	t.Parallel()
@@ -84,6 +129,8 @@ func TestSkippedJWKs(t *testing.T) {
 		"an exponent of 65 bits": {rsaJWK(n, "AQAAAAAAAQAB"), invalid},
 		"a point off the curve":  {ecJWK("P-256", y, x), invalid},
 		"a missing coordinate":   {ecJWK("P-256", x, nil), invalid},
+		"a short Ed25519 key":    {`{"kty":"OKP","crv":"Ed25519","x":"AQAB"}`, unsupported},
+		"the point at infinity":  {ecJWK("P-256", []byte{0}, []byte{0}), invalid},
 		"a long coordinate":      {ecJWK("P-256", append([]byte{0}, x...), y), invalid},
 		"encryption":             {jwkOf(rsaKey, `,"use":"enc"`), "not for verifying"},
 		"no operations":          {jwkOf(rsaKey, `,"key_ops":[]`), "not for verifying"},

@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/bom"
 )
 
 const (
@@ -54,8 +56,12 @@ func ParseSecret(secret []byte) ([]Key, error) {
 // ParsePEM returns the public keys and the keys of the certificates in data. The
 // dates and issuers of certificates are not checked.
 func ParsePEM(data []byte) ([]Key, error) {
+	text, err := bom.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("contains %w", err)
+	}
 	var keys []Key
-	for block, rest := pem.Decode(trimBOM(data)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		public, err := parseBlock(block)
 		if err != nil {
 			return nil, err
@@ -120,5 +126,3 @@ func publicKey(public any) (Key, error) {
 }
 
 var errKeyType = errors.New("an unsupported key: use RSA, ECDSA (P-256, P-384, P-521) or Ed25519")
-
-func trimBOM(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\uFEFF")) }
