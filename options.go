@@ -20,10 +20,6 @@ const (
 	DefaultGossip = "127.0.0.1:7381"
 	DefaultPeer   = "127.0.0.1:7382"
 	DefaultLabel  = node.DefaultLabel // "murmurate"
-	// DefaultDeadline is not the default of Options.Deadline, despite its name.
-	//
-	// Deprecated: Leave Options.Deadline at 0, or set it to the bound that you need.
-	DefaultDeadline = 50 * time.Millisecond
 	// MaxDeadline bounds Options.Deadline.
 	MaxDeadline = node.MaxDeadline // 10 s
 )

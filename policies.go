@@ -12,8 +12,8 @@ func (n *Node) Policies() *policy.Set { return n.impl().Policies() }
 // ClusterPolicies returns the policies of this node, followed by those that only other members have. Why,
 // PeekTarget, the resets, the overrides and ListUsage work for all of them, but checks use only the node's own.
 //
-// It also returns the members that have other policies which it could not read, for example because they
-// run an earlier release. It asks no member if all have the same policies.
+// It also returns the members that have other policies which it could not read.
+// It asks no member if all have the same policies.
 func (n *Node) ClusterPolicies(ctx context.Context) (*policy.Set, []policy.MissingMember) {
 	return n.impl().ClusterPolicies(ctx)
 }
@@ -49,7 +49,7 @@ func (n *Node) InlinePolicies(ctx context.Context) []policy.Inline {
 }
 
 // OverrideSilences says for how long each one-line limit that has overrides has had no check. It returns
-// nothing while a member does not answer, or runs a release that cannot tell.
+// nothing while a member does not answer.
 func (n *Node) OverrideSilences(ctx context.Context) []policy.Silence {
 	return n.impl().OverrideSilences(ctx)
 }

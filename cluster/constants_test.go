@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
-// The released constants are written out so that the documentation shows their values.
-// The wrappers convert by value, so the internal ones must be equal.
+// The constants are written out so that the documentation shows their values.
+// A node converts by value, so the internal ones must be equal.
 func TestConstantsMatchTheInternalOnes(t *testing.T) {
 	t.Parallel()
 	for name, pair := range map[string][2]any{

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 )
@@ -25,10 +24,6 @@ var ErrNotSent = clustertypes.ErrNotSent
 // limit, or on the standby for a conserved one. A call with a durable limit was not charged, unless
 // the error also matches policy.ErrMaybeApplied. Any other call may have been.
 var ErrNotKept = clustertypes.ErrNotKept
-
-// ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
-// across a network split, so a node cannot spend a share of it on its own.
-var ErrConserved = fallback.ErrConserved
 
 // ErrDuplicate means that another live node has the same name.
 var ErrDuplicate = membership.ErrDuplicate
@@ -64,15 +59,14 @@ type ElsewhereError struct {
 // Error names the member.
 func (e *ElsewhereError) Error() string { return (*clustertypes.ElsewhereError)(e).Error() }
 
-// Unwrap returns the same redirect in the form that the router recognizes, so that a
-// [Peer] can return an ElsewhereError, wrapped or not.
+// Unwrap returns the same redirect in the form that the router recognizes.
 func (e *ElsewhereError) Unwrap() error { return (*clustertypes.ElsewhereError)(e) }
 
 // UnreachableError is an [ErrUnreachable] with details.
 type UnreachableError struct {
 	// Member is the id of the owner, empty if none is known.
 	Member string
-	// Err is the cause: ErrNoOwner, ErrNoSession, the error of the Peer, or an
+	// Err is the cause: ErrNoOwner, ErrNoSession, the error of the session, or an
 	// *ElsewhereError if the members did not agree in time on the owner.
 	Err error
 }
