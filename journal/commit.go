@@ -37,14 +37,14 @@ func (c changes) records(yield func(wal.Record) bool) {
 // commit until one succeeds.
 type backlog struct {
 	mu      sync.Mutex
-	changes *changes // a pointer keeps Journal comparable
+	changes changes
 }
 
 func (b *backlog) add(c changes) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.changes == nil {
-		b.changes = &changes{}
+		b.changes = changes{}
 	}
 	b.changes.add(c)
 }
@@ -53,10 +53,7 @@ func (b *backlog) add(c changes) {
 func (b *backlog) take() changes {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.changes == nil {
-		return nil
-	}
-	c := *b.changes
+	c := b.changes
 	b.changes = nil
 	return c
 }
@@ -68,10 +65,8 @@ func (b *backlog) putBack(c changes) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.changes != nil {
-		c.add(*b.changes)
-	}
-	b.changes = &c
+	c.add(b.changes)
+	b.changes = c
 }
 
 // writeBacklog commits the backlog, if there is one, and finishes rolling back a failed commit.

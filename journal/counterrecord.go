@@ -19,7 +19,7 @@ const (
 	counterValueBytes = 1 + 8 + 8
 )
 
-// counter is the stored record of a durable counter.
+// counter is a durable count in that form, which the history and older directories have. mark is the units used.
 type counter struct {
 	id        limiter.CounterID
 	end, mark int64
@@ -38,14 +38,11 @@ func appendCounterKey(b []byte, id limiter.CounterID) []byte {
 }
 
 // value encodes the record's value. It returns nil, which deletes the record, if the mark is 0.
-func (r *counter) value() []byte { return r.valueIn(make([]byte, counterValueBytes)) }
-
-// valueIn is like value, but reuses the memory of b.
-func (r *counter) valueIn(b []byte) []byte {
+func (r *counter) value() []byte {
 	if r.mark == 0 {
 		return nil
 	}
-	b = append(b[:0], counterVersion)
+	b := []byte{counterVersion}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.end))
 	return binary.LittleEndian.AppendUint64(b, uint64(r.mark))
 }

@@ -15,13 +15,6 @@
 // the damaged records, though an earlier value of one may come back. Open reports damage; damage
 // that happens while the process runs may go unnoticed.
 //
-// [Journal.Trouble] reports that a write has failed. While a node or a [Counters] uses the journal,
+// [Journal.Trouble] reports that a write has failed. While a node uses the journal,
 // it also reports within a second that the directory was removed or replaced.
-//
-// # Deprecated parts
-//
-// [Counters] stores durable counters for a program that assembles its own node, and writes all
-// pending changes with one sync. A counter's mark is the usage stored for it, which may include
-// units that are reserved in advance. Counters and a node can use one directory in turn, and see
-// each other's counts.
 package journal

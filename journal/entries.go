@@ -17,7 +17,7 @@ import (
 const maintainEvery = time.Second
 
 // entryStore stores the ledger of a node. The ledger's retired periods are in historyBucket, and all
-// its other entries in counterBucket, in a form that [Counters] reads too.
+// its other entries in counterBucket.
 type entryStore struct {
 	journal *Journal
 	log     *slog.Logger
@@ -34,8 +34,7 @@ type entryStore struct {
 	upkeep sync.WaitGroup
 }
 
-// Entries returns the store of a node's ledger. It cannot be used outside this module, nor at the
-// same time as [Counters].
+// Entries returns the store of a node's ledger. It cannot be used outside this module.
 func (j *Journal) Entries(o ledger.DirectoryOptions) ledger.Directory {
 	s := &entryStore{journal: j, log: o.Logger, now: o.Now, closed: make(chan struct{})}
 	s.running = runningTime{journal: j, now: o.Now}
@@ -131,9 +130,6 @@ func loadEntry(r wal.Record, visit func(ledger.Entry)) (known bool) {
 
 // loadPeriod passes a record of historyBucket to visit, unless its period has ended, as nearly all have.
 func (s *entryStore) loadPeriod(r wal.Record, now int64, visit func(ledger.Entry)) {
-	if string(r.Key) == uptimeKey {
-		s.journal.loadUptime(r.Value)
-	}
 	end, ok := endOfPeriod(r.Key)
 	if !ok || end <= now {
 		return
@@ -151,7 +147,7 @@ func (s *entryStore) loadPeriod(r wal.Record, now int64, visit func(ledger.Entry
 func (s *entryStore) Write(entries map[ledger.Key]ledger.Value) error {
 	s.syncs.Add(1)
 	err := s.journal.commit(func(yield func(wal.Record) bool) {
-		encoder := entryEncoder{bucket: []byte(counterBucket), uptime: s.journal.uptime.Load()}
+		encoder := entryEncoder{bucket: []byte(counterBucket)}
 		for key, value := range entries {
 			if !yield(encoder.record(ledger.Entry{Key: key, Value: value})) {
 				return
@@ -174,7 +170,6 @@ func (s *entryStore) Write(entries map[ledger.Key]ledger.Value) error {
 // entryEncoder makes the records of one commit.
 type entryEncoder struct {
 	bucket []byte
-	uptime uint64
 	key    [counterKeyBytes]byte
 	value  [256]byte // enough for nearly all entries
 }
@@ -182,7 +177,7 @@ type entryEncoder struct {
 // record returns the record of e, which is valid until the next call.
 func (c *entryEncoder) record(e ledger.Entry) wal.Record {
 	if id, period, ok := e.Period(); ok {
-		r := retiredOf(id, period, c.uptime)
+		r := retiredOf(id, period)
 		return wal.Record{Bucket: []byte(historyBucket), Key: []byte(r.historyKey()), Value: r.historyValue()}
 	}
 	r := wal.Record{Bucket: c.bucket, Key: appendCounterKey(c.key[:0], e.Key)}

@@ -10,15 +10,29 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
+
+// far is the end of a period that outlasts every test.
+const far = int64(1) << 62
+
+func idOf(n uint64) limiter.CounterID {
+	return limiter.CounterID{Subject: limiter.Subject{Hi: n, Lo: ^n}, Tag: n * 31, Algorithm: limiter.Quota}
+}
+
+// countOf returns a write that sets the counter idOf(1).
+func countOf(units int64) map[ledger.Key]ledger.Value {
+	return map[ledger.Key]ledger.Value{idOf(1): {End: far, Units: units}}
+}
+
+func entriesOf(j *Journal, log slog.Handler) ledger.Directory {
+	return j.Entries(ledger.DirectoryOptions{Logger: slog.New(log), Now: func() int64 { return time.Now().UnixNano() }})
+}
 
 func openEntries(t *testing.T, dir string) (store ledger.Directory, closeAll func()) {
 	j := opened(t, dir)
-	store = j.Entries(ledger.DirectoryOptions{Logger: slog.New(slog.DiscardHandler), Now: func() int64 { return time.Now().UnixNano() }})
+	store = entriesOf(j, slog.DiscardHandler)
 	return store, func() {
 		store.Close()
 		closed(t, j)
@@ -45,45 +59,29 @@ func TestLoadReportsARepairUntilTheNextWrite(t *testing.T) {
 		}
 		testkit.Must(t, store.SaveState("state", map[string][]byte{"": {1}}))
 		if run == 1 {
-			testkit.Must(t, store.Write(map[ledger.Key]ledger.Value{idOf(1): {End: far, Units: 1}}))
+			testkit.Must(t, store.Write(countOf(1)))
 		}
 		closeAll()
 	}
 }
 
-// Counters sees a ledger's counts. Its change removes the version of that book, and nothing else.
-func TestCountersOnADirectoryOfALedger(t *testing.T) {
+// Older directories have a running time in each period of the history, and in a record of its own.
+func TestHistoryWithRunningTimesIsRead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	partition := func(key ledger.Key) int { return ring.Partition(key.Subject.Point()) }
-	m := ledger.New(ledger.Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: ring.Partitions, Alone: true})
-	for n := range uint64(3) {
-		e := ledger.Entry{Key: idOf(n), End: far, Units: int64(n), Extra: "\x01\x02\x03"}
-		_, err := m.Edit(limiter.At(1), partition(e.Key), []ledger.Entry{e})
-		testkit.Must(t, err)
-	}
-	want := m.TakeBatch()
-	store, closeAll := openEntries(t, dir)
-	testkit.Must(t, store.Write(want))
-	closeAll()
+	period := ledger.Period{Used: 5, End: far, Future: true, Clock: 7, Successor: limiter.Window{Used: 1, End: 2}}
+	record := retiredOf(idOf(1), period)
+	value := record.historyValue()
+	value[counterValueBytes] = 99
 
-	var log testkit.Log
 	j := opened(t, dir)
-	c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
-	testkit.Must(t, err)
-	if c.Len() != 2 || c.Counted(idOf(2)).Used != 2 || log.String() != "" {
-		t.Errorf("%d counters, %+v; the log says %s", c.Len(), c.Counted(idOf(2)), &log)
-	}
-	mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: 7, End: far}, 10))
-	closeCounters(t, j, c)
+	testkit.Must(t, j.Bucket(historyBucket).Put(map[string][]byte{record.historyKey(): value, "uptime": make([]byte, 8)}))
+	closed(t, j)
 
-	want[idOf(1)] = ledger.Value{End: far, Units: 7}
-	maps.DeleteFunc(want, func(key ledger.Key, _ ledger.Value) bool {
-		return ledger.IsVersion(key) && partition(key) == partition(idOf(1))
-	})
-	store, closeAll = openEntries(t, dir)
+	store, closeAll := openEntries(t, dir)
 	defer closeAll()
-	if got, _ := loadEntries(t, store); len(got) != 5 || !maps.Equal(got, want) {
+	want := period.Entry(idOf(1))
+	if got, _ := loadEntries(t, store); len(got) != 1 || got[want.Key] != want.Value {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -97,12 +95,12 @@ func TestEntriesWatchTheDisk(t *testing.T) {
 		defer closeAll()
 		j := store.(*entryStore).journal
 		j.Bucket(Overrides).PutSoon(map[string][]byte{"a": {1}})
-		time.Sleep(sweepEvery + 1)
+		time.Sleep(maintainEvery + 1)
 		if len(all(t, j.Bucket(Overrides))) != 1 {
 			t.Error("the backlog was not written")
 		}
 		testkit.Must(t, os.RemoveAll(dir))
-		time.Sleep(sweepEvery)
+		time.Sleep(maintainEvery)
 		if j.Trouble() == nil {
 			t.Error("the removal of the directory is not reported")
 		}

@@ -17,13 +17,10 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // Every write, sync, truncation, link and rename fails in turn: once, three calls in a row,
@@ -170,21 +167,16 @@ func (r *faultRun) work(prefix string, rounds int) {
 		return
 	}
 	defer j.Close()
-	c, err := j.Counters(slog.New(slog.DiscardHandler), 0, onePart)
-	if err != nil {
-		return
-	}
-	defer c.Close()
+	store := entriesOf(j, slog.DiscardHandler)
+	defer store.Close()
 	for round := range rounds {
 		value := bytes.Repeat([]byte{1}, 1+round*33_000) // the second round extends the segment
 		records := map[string][]byte{fmt.Sprint(prefix, round): value, fmt.Sprint(prefix, round, twin): value}
 		if j.Bucket(Overrides).Put(records) == nil {
 			r.acknowledge(func() { maps.Copy(r.records, records) })
 		}
-		if kept := c.Keep(idOf(1), limiter.Window{Used: r.used + 1, End: far}, 10); kept == nil || kept(time.Minute) == nil {
+		if store.Write(countOf(r.used+1)) == nil {
 			r.acknowledge(func() { r.used++ })
-		} else if kept := c.Lower(idOf(1), func() limiter.Window { return limiter.Window{Used: r.used, End: far} }, 10); kept != nil {
-			kept(time.Minute)
 		}
 		if round == 0 {
 			j.log.Compact(nil)
@@ -257,7 +249,8 @@ func (r *faultRun) open(dir, event string, want acknowledged) acknowledged {
 			r.t.Errorf("%s: %s loses records of %s", r.name, event, name)
 		}
 	}
-	got := acknowledged{all(r.t, j.Bucket(Overrides)), onDisk(r.t, j, idOf(1)).mark}
+	count, _ := decodeValue(all(r.t, j.Bucket(counterBucket))[counterKey(idOf(1))])
+	got := acknowledged{all(r.t, j.Bucket(Overrides)), count.Units}
 	for key, value := range want.records {
 		if !bytes.Equal(got.records[key], value) {
 			r.t.Errorf("%s: %s loses record %s", r.name, event, key)
@@ -272,25 +265,4 @@ func (r *faultRun) open(dir, event string, want acknowledged) acknowledged {
 		r.t.Errorf("%s: %s loses counts: %d of %d are left", r.name, event, got.used, want.used)
 	}
 	return got
-}
-
-// A reset or a refund whose write failed reaches the disk once it recovers.
-func TestFailedLoweringIsRetried(t *testing.T) {
-	t.Parallel()
-	diskfault.Test(t, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			j, c := openCounters(t, t.TempDir())
-			defer closeCounters(t, j, c)
-			mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: 5, End: far}, 10))
-			diskfault.Set(func(diskfault.Op) syscall.Errno { return syscall.ENOSPC })
-			if c.Lower(idOf(1), func() limiter.Window { return limiter.Window{} }, 10)(time.Minute) == nil {
-				t.Error("the write succeeded")
-			}
-			diskfault.Set(nil)
-			time.Sleep(2 * sweepEvery)
-			if disk := onDisk(t, j, idOf(1)); disk.mark != 0 || j.Trouble() != nil {
-				t.Errorf("%d on disk, trouble: %v", disk.mark, j.Trouble())
-			}
-		})
-	})
 }

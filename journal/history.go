@@ -16,15 +16,14 @@ import (
 // clock is then inside that window again. Nothing holds the history in memory.
 // Compactions leave out the windows that have ended for certain.
 //
-// ledger.ChoosePeriod decides which window a counter then has.
+// The ledger decides which window a counter then has.
 //
 // A history key is the counter's key and the window's end (big-endian). The
-// value is the counter's value followed by a little-endian historyFields.
+// value is the counter's value followed by a little-endian historyFields. Older
+// directories also have a record "uptime" in the bucket, which is ignored.
 const (
 	historyBucket   Bucket = "history"
 	historyKeyBytes        = counterKeyBytes + 8
-	// uptimeKey holds the hours by which releases up to 0.6 age the history. Only they advance it.
-	uptimeKey = "uptime"
 	// historyPatience is the running time for which an operator can correct a wrong start.
 	historyPatience = uptime.MaxPatience
 	// historyMargin is how long after its end a window is kept in any case. It covers a clock that
@@ -39,16 +38,15 @@ type retired struct {
 }
 
 type historyFields struct {
-	// Uptime is the value of uptimeKey when the record was written, in case of a rollback.
-	Uptime uint64
+	_ uint64 // older records have a running time here, which nothing reads
 	ledger.Retirement
 }
 
 // retiredOf returns the record of a counter's period.
-func retiredOf(id limiter.CounterID, p ledger.Period, uptime uint64) retired {
+func retiredOf(id limiter.CounterID, p ledger.Period) retired {
 	return retired{
 		counter:       counter{id: id, end: p.End, mark: p.Used},
-		historyFields: historyFields{Uptime: uptime, Retirement: p.Retirement},
+		historyFields: historyFields{Retirement: p.Retirement},
 	}
 }
 
@@ -80,13 +78,6 @@ func decodeRetired(key string, value []byte) (r retired, ok bool) {
 	r.counter, ok = decodeCounter([]byte(key[:counterKeyBytes]), value[:counterValueBytes])
 	_, err := binary.Decode(value[counterValueBytes:], binary.LittleEndian, &r.historyFields)
 	return r, ok && err == nil
-}
-
-// loadUptime sets the uptime from the stored value of uptimeKey.
-func (j *Journal) loadUptime(hours []byte) {
-	if len(hours) == 8 {
-		j.uptime.Store(binary.BigEndian.Uint64(hours))
-	}
 }
 
 // endOfPeriod returns the end of the window that a key of historyBucket names. ok is false for other keys.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
@@ -28,7 +27,6 @@ type Journal struct {
 	log     *wal.Log
 	trouble trouble
 	backlog backlog
-	uptime  atomic.Uint64 // see uptimeKey
 
 	mu     sync.Mutex // held during a commit
 	closed bool

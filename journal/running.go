@@ -23,7 +23,7 @@ const (
 	rewriteEvery = 24 * time.Hour
 )
 
-// runningTime counts the time for which a node or a [Counters] uses the journal, and removes what
+// runningTime counts the time for which a node uses the journal, and removes what
 // expires by that time. It is safe for concurrent use.
 type runningTime struct {
 	journal *Journal

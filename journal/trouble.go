@@ -30,8 +30,8 @@ type trouble struct {
 
 // Trouble returns an error if writes cannot be relied on: the last write failed, a recent one
 // was too slow for a call, or the log has been removed or replaced, so that new records will be
-// lost when the process ends. The log's location is checked once a second while a node or a
-// [Counters] uses the journal. Trouble returns nil if no problem is known.
+// lost when the process ends. The log's location is checked once a second while a node
+// uses the journal. Trouble returns nil if no problem is known.
 func (j *Journal) Trouble() error {
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // The removal of the directory is noticed while the process runs, and logged once a minute.
@@ -36,10 +35,7 @@ func TestRemovedDirectoryIsReported(t *testing.T) {
 					t.Fatal(err)
 				}
 				var log testkit.Log
-				c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
-				if err != nil {
-					t.Fatal(err)
-				}
+				store := entriesOf(j, slog.NewTextHandler(&log, nil))
 				after := func(pause time.Duration, lines int) {
 					t.Helper()
 					synctest.Sleep(pause)
@@ -48,17 +44,18 @@ func TestRemovedDirectoryIsReported(t *testing.T) {
 						t.Errorf("%d lines, want %d; trouble %v", got, lines, err)
 					}
 				}
-				after(2*sweepEvery+1, 0)
+				after(2*maintainEvery+1, 0)
 				if err := take(dir); err != nil {
 					t.Fatal(err)
 				}
-				after(sweepEvery, 1)
-				after(troubleLogInterval-2*sweepEvery, 1)
-				after(3*sweepEvery, 2)
+				after(maintainEvery, 1)
+				after(troubleLogInterval-2*maintainEvery, 1)
+				after(3*maintainEvery, 2)
 				if !strings.Contains(log.String(), "was "+what) || !strings.Contains(log.String(), dir) {
 					t.Errorf("the log says %s", &log)
 				}
-				closeCounters(t, j, c)
+				store.Close()
+				closed(t, j)
 			})
 		})
 	}
@@ -73,22 +70,20 @@ func TestTroubleReportsFailedWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log testkit.Log
-		c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
-		if err != nil {
-			t.Fatal(err)
-		}
+		store := entriesOf(j, slog.NewTextHandler(&log, nil))
 		empty := map[string][]byte{"": {1}} // which the log refuses
 		for range 3 {
 			if err := j.Bucket(Overrides).Put(empty); err == nil || j.Trouble() == nil {
 				t.Errorf("%v, trouble %v", err, j.Trouble())
 			}
-			time.Sleep(sweepEvery)
+			time.Sleep(maintainEvery)
 		}
-		mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: 1, End: far}, 10))
+		testkit.Must(t, store.Write(countOf(1)))
 		if err := j.Trouble(); err != nil {
 			t.Errorf("after a write: %v", err)
 		}
-		closeCounters(t, j, c)
+		store.Close()
+		closed(t, j)
 		if got := strings.Count(log.String(), "the last write"); got != 1 {
 			t.Errorf("%d lines, want 1: %s", got, &log)
 		}
