@@ -78,8 +78,6 @@ func (c *conn) serve() {
 	c.in.beforeWait = c.beforeWait
 	c.peer = peer
 	c.feeder = feeder{feed: s.options.Feed}
-	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
-	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
 	if err := c.readFrames(); !endedByPeer(err) && !s.isClosing() {
 		s.log.write(slog.LevelWarn, "connection from peer lost", peer.ID, err, remote)
 	}

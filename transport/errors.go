@@ -35,8 +35,7 @@ func NotReceived(err error) bool {
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		return refused.Code != CodeInDoubt
 	}
-	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrDown) ||
-		errors.Is(err, ErrQueueFull) || errors.Is(err, ErrOldPeer)
+	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrDown) || errors.Is(err, ErrQueueFull)
 }
 
 // Code is the status of a server's reply. The values are part of the protocol: new codes are

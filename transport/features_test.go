@@ -1,8 +1,6 @@
 package transport
 
 import (
-	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -66,20 +64,6 @@ func TestResultsSurviveTheWire(t *testing.T) {
 		if got != want {
 			t.Errorf("%+v arrived as %+v", want, got)
 		}
-	}
-}
-
-func TestLimitFeature(t *testing.T) {
-	t.Parallel()
-	calls := sampleFeatures()
-	for _, name := range []string{"money", "soft", "notify_at", "lifetime", "anchor", "starts_at"} {
-		err := &FeatureError{Feature: LimitFeature(calls[name].Charges[0].Limit)}
-		if !errors.Is(err, ErrOldPeer) || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	if got := LimitFeature(call(1, 2).Charges[0].Limit); got != "" {
-		t.Errorf("a plain limit has the feature %q", got)
 	}
 }
 

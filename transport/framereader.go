@@ -46,7 +46,6 @@ type stampedReader struct {
 	from   io.Reader
 	clock  clock
 	stalls *stallWatch // nil if arrival times are not needed
-	heard  *lastHeard  // receives the arrival times; may be nil
 	// at is the earliest possible arrival of the bytes last read.
 	at   time.Duration
 	last time.Duration // when the last read returned
@@ -70,9 +69,6 @@ func (s *stampedReader) Read(p []byte) (int, error) {
 		s.at = min(s.at, s.stalls.earliest(now))
 	}
 	s.last = now
-	if s.heard != nil && n > 0 {
-		s.heard.record(s.at)
-	}
 	return n, err
 }
 

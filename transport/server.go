@@ -59,7 +59,6 @@ type Server struct {
 	zones    zoneCache
 	tooOld   oldReleases
 	stats    serverCounters
-	presence presence
 
 	closing chan struct{} // closed by Close
 	ctx     context.Context
@@ -84,7 +83,6 @@ func Listen(o ServerOptions) (*Server, error) {
 		clock:    newClock(),
 		closing:  make(chan struct{}),
 		conns:    make(map[*conn]struct{}),
-		presence: presence{maxPeers: o.MaxConnections, peers: make(map[string]*lastHeard)},
 	}
 	s.log = newSampledLog(o.Logger, s.clock)
 	s.stalls = newStallWatch(s.clock)
