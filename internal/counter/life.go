@@ -2,7 +2,7 @@ package counter
 
 // Forever is the MaxLife of a key that is kept for as long as its table has room.
 //
-// It is an ordinary duration, 50 years, so that earlier releases understand it. Each use moves the
+// It is an ordinary duration, 50 years, so it is stored like any other. Each use moves the
 // key's End to that far ahead. The End therefore also tells how long the key has been idle.
 const Forever = 50 * 365 * 24 * hour
 

@@ -1,7 +1,7 @@
 package durable
 
 // Stamp is what the receiving node adds to a durable call. Calls that release 0.3 has stored
-// have none, and neither do those of the deprecated cluster.Router.
+// have none.
 type Stamp struct {
 	// Ticket identifies the call and the node's own retries of it.
 	Ticket Ticket

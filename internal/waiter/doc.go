@@ -13,7 +13,7 @@
 //
 // A sleep takes at least a millisecond, in which a fast token bucket would overflow. So at such a bucket, the
 // head asks the owner to reserve a token that is due within a few milliseconds, and waits for it outside the
-// queue (reserve.go). An owner that refuses, as one of release 0.6 does, just denies the check.
+// queue (reserve.go). An owner that refuses just denies the check.
 //
 // There is no order between schedulers for other limits, for unequal costs, or against callers
 // that do not wait.

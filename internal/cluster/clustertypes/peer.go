@@ -33,8 +33,6 @@ type Peer interface {
 	Send(message []byte, within time.Duration) bool
 	// NoteEcho tells the session that the peer has confirmed a message that was sent age ago.
 	NoteEcho(age time.Duration)
-	// TakesTentative reports whether the session can carry [limiter.Call.Tentative].
-	TakesTentative() bool
 	// Incompatible reports whether the session is down because the peer runs a release too far from this node's.
 	Incompatible() bool
 	// NoteTooOld says that the peer runs such a release, although it has passed the handshake. The session

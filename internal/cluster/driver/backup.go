@@ -78,7 +78,7 @@ func (o *Owner) unchanged(p int, term uint64) error {
 	return err
 }
 
-// QuotaPartitions lists the partitions for which Quotas would succeed. If it leaves out a partition
+// QuotaPartitions lists the partitions for which Export would succeed. If it leaves out a partition
 // that this node may own, the error says why.
 func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 	for p := range ring.Partitions {
@@ -118,32 +118,6 @@ func (o *Owner) Export(p int) (entries []ledger.Entry, confirm clustertypes.Kept
 		return o.unchanged(p, term)
 	}
 	return entries, confirm, nil
-}
-
-// Quotas lists the counters that Export returns.
-func (o *Owner) Quotas(p int) (counts []limiter.WindowCount, err error) {
-	entries, confirm, err := o.Export(p)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range entries {
-		if e.Key.Algorithm.Windowed() {
-			counts = append(counts, e.Count())
-		}
-	}
-	return counts, confirm(ExportTimeout)
-}
-
-// RaiseQuotas is Restore for counters.
-func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline time.Time) (raised []bool, err error) {
-	entries := make([]ledger.Entry, len(counts))
-	for i, c := range counts {
-		entries[i].Key = c.ID
-		if c.ID.Algorithm.Windowed() {
-			entries[i].Value = ledger.Value{End: c.End, Units: c.Used}
-		}
-	}
-	return o.Restore(entries, store, deadline)
 }
 
 // byPartition returns the indexes of each partition's entries.

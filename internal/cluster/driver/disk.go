@@ -75,7 +75,7 @@ func newDisk(e *env, holdings *holdings, sendAck func(*ownership.Message)) *disk
 }
 
 // loadLocked returns the stored state, or that of a new member, with a new instance number for this run.
-// Its key has the hash of the cluster's shared settings, because earlier releases look for it there. A data
+// Its key has the hash of the cluster's shared settings, as in every stored directory. A data
 // directory carries the state over when those settings change.
 func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)

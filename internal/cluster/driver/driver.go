@@ -176,9 +176,6 @@ func (d *Driver) makeParts() {
 	d.reporter = &reporter{env: e, peers: d.peers, disk: d.disk}
 }
 
-// Ledger returns Options.Ledger.
-func (d *Driver) Ledger() *ledger.Runner { return d.o.Ledger }
-
 // Remains says that the table has counters of these partitions from the last run. It
 // is called before the first Follow.
 func (d *Driver) Remains(partitions []int) {

@@ -117,7 +117,7 @@ func TestLargePartitionsAreTransferredInSmallBatches(t *testing.T) {
 		now := b.o.Clock.Now()
 		for i, filled := uint64(0), 0; filled < perPartition*ring.Partitions/2; i++ {
 			if c := (counter{subject: limiter.Subject{Hi: i, Lo: i * 0x9e3779b97f4a7c15}}); b.owner.Has(c.subject) {
-				_ = b.o.Table.Restore(now, c.id(), limiter.Window{Used: 1, End: now.Wall + int64(time.Hour)})
+				_, _ = b.o.Table.Raise(now, c.id(), limiter.Window{Used: 1, End: now.Wall + int64(time.Hour)})
 				filled++
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -120,12 +119,11 @@ func (hs *holdings) sweepLocked() {
 	}
 }
 
-// clockSetBackLocked corrects the tables and the ledger, which may now have windows that lie in the future.
+// clockSetBackLocked corrects the tables, which may now have windows that lie in the future.
 func (hs *holdings) clockSetBackLocked(now limiter.Instant) {
 	for _, t := range hs.allTablesLocked() {
 		t.SetBack(now)
 	}
-	hs.o.Ledger.Step((*ledger.Machine).ClockSetBack)
 }
 
 // noteLowered records that a counter of a partition may have been lowered in a term.

@@ -9,7 +9,7 @@ const (
 	// addendLife is how long a book remembers what it has added from other clusters. A further copy of
 	// their books that arrives later is merged by the higher count.
 	addendLife = 7 * day
-	// maxAddendBytes bounds that entry. Release 0.4 copies it into backups, which cannot hold a larger one.
+	// maxAddendBytes bounds that entry, which is stored and replicated whole.
 	maxAddendBytes = 64 << 10
 )
 

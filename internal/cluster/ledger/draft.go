@@ -178,18 +178,3 @@ func (h *holding) advance(replicated bool) {
 		h.unseen = *head
 	}
 }
-
-// Edit changes entries of a partition that this node owns, in one record that is never rolled back.
-// It returns limiter.ErrElsewhere if the node may not decide the partition.
-func (m *Machine) Edit(now limiter.Instant, p int, changes []Entry) (*Pending, error) {
-	d, err := m.begin(now, p)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range changes {
-		d.setAndPin(e.Key, e.Value)
-	}
-	m.forbidRollback(p)
-	d.publish()
-	return d.await(), nil
-}

@@ -146,7 +146,7 @@ func (d *draft) mayRollBack(key Key) bool {
 }
 
 // ConfirmEvent records e.Done if this node owns the event, and deletes an event that is all done. Nothing
-// waits for that record: if it is lost, the event is only repeated. Unlike Edit, it prevents no rollback.
+// waits for that record: if it is lost, the event is only repeated. It prevents no rollback.
 func (m *Machine) ConfirmEvent(now limiter.Instant, e Event) {
 	key := e.Key()
 	d, err := m.begin(now, m.partitionOf(key.Subject))

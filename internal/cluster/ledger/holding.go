@@ -163,7 +163,6 @@ func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasSt
 	if bookIsStray && snapshot.version.needs(&h.version, gap) {
 		m.replace(h.asideBook(), m.stray(h, now.Wall))
 	}
-	snapshot = m.rewindByJournal(now, snapshot)
 	m.replace(&h.storedBook, snapshot)
 	h.installed = true
 }
@@ -181,7 +180,6 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap owners
 	}
 	merged := combine(&h.Book, stray, now.Wall, m.policies)
 	merged = h.keepReopenedCounters(merged)
-	merged = m.rewindByJournal(now, merged)
 	changedCounters := m.replace(&h.storedBook, merged)
 	for _, key := range changedCounters {
 		m.pin(now, key, h.entries.get(key))

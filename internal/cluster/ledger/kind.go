@@ -107,15 +107,6 @@ func LongestLife(kind limiter.Algorithm) (life time.Duration, bounded bool) {
 	return time.Duration(shareLife), bounded
 }
 
-// IsVersion reports whether a stored entry is part of the version of a partition's book.
-func IsVersion(key Key) bool { return kindOf(key).isVersion() }
-
-// IsMark reports whether an entry with such a key can be stored as a mark (marks.go).
-func IsMark(key Key) bool { return isCounter(key) || key.IsCallRecord() }
-
-// IsPrivate reports whether a stored entry is of a kind that only the ledger can interpret.
-func IsPrivate(key Key) bool { return kindOf(key) >= kindReceipt }
-
 func (e Entry) kind() entryKind { return kindOf(e.Key) }
 
 // IsUsage reports whether e has the closed periods of a counter.

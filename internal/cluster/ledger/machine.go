@@ -19,10 +19,6 @@ type Options struct {
 	Partitions int
 	// Alone is set if the node owns every partition without a cluster.
 	Alone bool
-	// StoresOnlyMarks is set if the disk keeps only marks (marks.go), as the deprecated cluster.Journal does.
-	StoresOnlyMarks bool
-	// Journal is such a disk's own history of periods. It may be nil.
-	Journal JournalHistory
 	// Nonce is a random number that no other process has.
 	Nonce uint64
 	// MaxCalls bounds the IDs, receipts and tickets of the partitions that the node owns.

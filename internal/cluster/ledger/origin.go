@@ -80,9 +80,6 @@ func (m *Machine) noteImport(b *storedBook, before int64) Entry {
 }
 
 func (m *Machine) setOrigin(b *storedBook, o origin) Entry {
-	if m.options.StoresOnlyMarks {
-		o.imported = never // each restart loses the version and the origin
-	}
 	e := Entry{m.originKey(b.partition), o.value()}
 	m.set(b, e.Key, e.Value)
 	return e

@@ -46,10 +46,10 @@ type receipt struct {
 	scope durable.Scope
 	// saved is the span of the book that had the receipt, if it is from a backup.
 	saved span
-	// markHi is the Subject.Hi of the receipt's marks, which the key does not reveal. It is 0 if unknown.
-	// Only release 0.4 reads it, after a rollback through 0.5.
-	markHi uint64
 }
+
+// unusedReceiptField keeps the place of a stored field that nothing reads. Older data has a hash there.
+const unusedReceiptField = 0
 
 func (r *receipt) isRestored() bool { return r.saved != span{} }
 
@@ -71,7 +71,7 @@ func receiptOf(key Key, v Value) receipt {
 	r.charges = f.charges()
 	r.scope = durable.Scope{Policy: f.next(), Generation: f.next()}
 	r.saved = f.span()
-	r.markHi = f.next()
+	f.skip(1) // see unusedReceiptField
 	f.steps(r.charges)
 	return r
 }
@@ -98,7 +98,7 @@ func (r *receipt) value() Value {
 	extra := appendFields(buf[:0], r.lo, uint64(r.checkedAt))
 	extra = appendChargeFields(extra, r.charges)
 	extra = appendFields(extra, r.scope.Policy, r.scope.Generation)
-	extra = appendFields(extra, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
+	extra = appendFields(extra, uint64(r.saved.since), uint64(r.saved.until), unusedReceiptField)
 	extra = appendSteps(extra, r.charges)
 	return Value{End: r.end, Units: int64(r.flags), Extra: string(extra)}
 }
@@ -143,7 +143,6 @@ func (d *draft) findReceipt() receipt {
 
 func (d *draft) newReceipt() receipt {
 	r := receipt{key: receiptKey(d.call), end: d.now.Wall + receiptLife, lo: d.call.Receipt.Lo, checkedAt: d.stamp.CheckedAt}
-	r.markHi = d.call.ReceiptSubject().Hi
 	if hasExpiry(d.call.Receipt) {
 		r.end += repeatWindow // a later attempt's receipt lasts longer
 	}
@@ -163,9 +162,7 @@ func (d *draft) openReceipt(charges []charge) {
 	r.scope = d.stamp.Scope
 	d.setReceipt(r)
 
-	if d.m.options.StoresOnlyMarks {
-		d.setMarkedCharges(charges)
-	} else if _, known := d.m.receiptsSince(d.h); !known {
+	if _, known := d.m.receiptsSince(d.h); !known {
 		// A check that another book has decided can have a later time, if the clock of its node is ahead.
 		d.set(d.m.receiptsSinceKey(d.h.partition), receiptsSinceValue(d.now.Wall+clockMargin))
 	}
@@ -194,9 +191,6 @@ func (d *draft) hadReceipt() bool {
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
 func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	d.dropMarkedCharges()
-	if d.m.options.StoresOnlyMarks {
-		d.setMarkedSettlement()
-	}
 	if !r.exists() {
 		r = d.newReceipt()
 	}

@@ -148,7 +148,7 @@ func TestRestoreRaisesAPeriodThatADelayedCheckHasLeft(t *testing.T) {
 	d.wantPeriods("0=2 1=10")
 }
 
-// Release 0.4 saves all entries that it does not know, as during a rolling upgrade.
+// A backup of release 0.4 can have entries of kinds that it did not know.
 func TestRestoreSkipsWhatRelease04SavesByMistake(t *testing.T) {
 	d := newDesk(t)
 	for _, kind := range []entryKind{kindOrigin, kindExported, kindVoided} {

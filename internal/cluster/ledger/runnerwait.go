@@ -72,7 +72,7 @@ func (r *Runner) recycle(c *Pending) {
 	}
 }
 
-// Commit runs a step that may make a record, such as [Machine.Edit]. It returns a function that waits
+// Commit runs a step that may make a record, such as [Machine.Restore]. It returns a function that waits
 // for the record, or nil if there is none.
 func (r *Runner) Commit(step func(*Machine, limiter.Instant) (*Pending, error)) (clustertypes.Kept, error) {
 	c, err := r.start(step)

@@ -315,7 +315,7 @@ func (d *draft) choosePeriod(counter Key, past []Period) {
 			d.m.storePast(counter, p.deletion()) // the counter is not beyond this period, so the book's count stands
 		}
 	}
-	current, changes := ChoosePeriod(stored, open, d.now.Wall)
+	current, changes := resolvePeriods(stored, open, d.now.Wall)
 	if current != stored {
 		d.movePeriod(counter, current, changes...)
 	}
@@ -355,9 +355,6 @@ func (m *Machine) futurePeriods(now limiter.Instant, h *holding, counter Key) (p
 // has used before, while a clock was wrong, resumes that. These changes are records of their own.
 func (m *Machine) preparePeriods(now limiter.Instant, call *limiter.Call) {
 	m.history.now = now.Wall
-	if m.journalWentBack() {
-		m.resumeFromJournal(now, call)
-	}
 	if len(m.history.undecided) == 0 && len(m.history.future) == 0 {
 		return
 	}

@@ -53,13 +53,13 @@ func (p *Period) absorb(other limiter.Window) {
 	p.Used += min(max(other.Used, 0), limiter.MaxCount)
 }
 
-// ChoosePeriod returns the period in which a counter goes on after a start, and the changes to its
+// resolvePeriods returns the period in which a counter goes on after a start, and the changes to its
 // other periods, in order. stored is the counter, which may be zero or have ended. open are its other
 // periods that end after now.
 //
 // When a counter moves from one period to another, either clock may have been the wrong one. So the
 // calls since the previous move are added to the period that takes over.
-func ChoosePeriod(stored limiter.Window, open []Period, now int64) (current limiter.Window, changes []Period) {
+func resolvePeriods(stored limiter.Window, open []Period, now int64) (current limiter.Window, changes []Period) {
 	current = stored
 	var past []Period
 	for _, p := range slices.SortedFunc(slices.Values(open), byEnd) {

@@ -89,6 +89,14 @@ func (p *scriptedPeer) Do(ctx context.Context, deadline time.Time, call *limiter
 	return nil
 }
 
+// markNear has the router expect asks to be near their limits, so that it uses holds instead of
+// tentative charges.
+func (s *script) markNear(asks []Ask) {
+	for _, a := range asks {
+		s.router.forecast.set(a.Call.Subject, true)
+	}
+}
+
 // takes asks b for a capacity of 10, c for 20, and d for 30, in the order d,
 // b, c, and returns the asks.
 func (s *script) takes(ctx context.Context) []Ask {
@@ -105,6 +113,7 @@ func (s *script) all(ctx context.Context, op limiter.Op) []Ask {
 		call.Op = op
 		asks = append(asks, Ask{Call: call, Results: results})
 	}
+	s.markNear(asks)
 	s.router.DoAll(ctx, asks, func(i int) {
 		s.note("mode", asks[i].Call.Op)
 		asks[i].Results[0] = limiter.Result{Allowed: s.mode, Source: limiter.SourceShare}
@@ -300,6 +309,7 @@ func TestDoAllInShadow(t *testing.T) {
 			call, results := clustertest.Take(clustertest.SubjectOf(t, s.view, who), clustertest.PerHour(int64(who[0])))
 			asks = append(asks, Ask{Call: call, Results: results, Shadow: strings.Contains(row.shadow, who)})
 		}
+		s.markNear(asks)
 		s.router.DoAll(t.Context(), asks, nil)
 		slices.SortStableFunc(s.asked, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
 		if got := strings.Join(s.asked, ", "); got != row.asked {

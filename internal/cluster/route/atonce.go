@@ -52,7 +52,7 @@ func (t *transaction) chooseTentative() (chosen []*Ask) {
 		remote := !r.local.Has(a.Call.Subject)
 		if promising && remote {
 			owner := r.locator.Decider(v, a.Call)
-			promising = v.Reaches(owner) && v.Sessions[owner].TakesTentative()
+			promising = v.Reaches(owner)
 		}
 		switch {
 		case !promising && !a.Shadow:

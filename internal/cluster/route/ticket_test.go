@@ -26,8 +26,6 @@ type scriptedOwner struct {
 	voids   []*limiter.Call
 }
 
-func (*scriptedOwner) TakesTentative() bool { return true }
-
 func (o *scriptedOwner) fixture(t *testing.T) *fixture {
 	o.Answer = func(_ context.Context, _ time.Time, call *limiter.Call, results []limiter.Result) (err error) {
 		if len(o.seen) < len(o.answers) {
