@@ -16,15 +16,13 @@ import (
 var mayCallNewTable = []string{
 	"internal/limits/nodetable/nodetable.go",
 
-	// These cover the tables that applications create.
+	// These also cover the tables that do not forget.
 	"limiter/*_test.go",
 	"limiter/limitertest/run.go",
-	"*/deprecated_*_test.go",
 
-	"internal/cli/replay/engine.go",             // must fail rather than forget
-	"internal/cluster/driver/holdings.go",       // copies the options of the table that it was given
-	"internal/cluster/fallback/values.go",       // holds only Redis keys, which are never forgotten
-	"internal/cluster/ledger/journalhistory.go", // holds one pinned counter at a time
+	"internal/cli/replay/engine.go",       // must fail rather than forget
+	"internal/cluster/driver/holdings.go", // copies the options of the table that it was given
+	"internal/cluster/fallback/values.go", // holds only Redis keys, which are never forgotten
 }
 
 // A test or benchmark that calls limiter.NewTable gets a mode that nodes do not run.

@@ -126,18 +126,6 @@ func BenchmarkTakeAhead(b *testing.B) {
 	}
 }
 
-// BenchmarkTakeFull measures a take of an untracked key in a full table that does not forget.
-func BenchmarkTakeFull(b *testing.B) {
-	order := accessOrder(uniform, subjects(manyKeys))
-	for _, a := range sketchable {
-		b.Run(a.String(), func(b *testing.B) {
-			table := limiter.NewTable(limiter.TableOptions{MaxKeys: 50_000})
-			fill(b, table, &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: 24 * time.Hour}, subjects(50_000))
-			benchTakes(b, table, benchLimit(a), order)
-		})
-	}
-}
-
 // BenchmarkHarness measures the loop overhead of the other benchmarks.
 func BenchmarkHarness(b *testing.B) {
 	order := accessOrder(uniform, subjects(manyKeys))

@@ -24,10 +24,7 @@ type budgets struct {
 	settled      budget
 	shardSettled int64
 	// shardIDs is the budget of call IDs divided by the number of shards.
-	shardIDs int
-	cells    int // cells per sketch in one shard
-	// shardCells bounds the cells of all sketches in one shard. Zero means no bound.
-	shardCells    int64
+	shardIDs      int
 	maxDebt       time.Duration // see TableOptions
 	policyReserve atomic.Bool   // see Table.ReserveForPolicies
 	groups        *groups       // nil unless the table forgets
@@ -50,41 +47,6 @@ func (b *budgets) init(o TableOptions, maxKeys, shards int) {
 	cappedKeys := min(int64(maxKeys), maxSettledBytes/settledBytesPerKey)
 	b.settled.limit = max(cappedKeys*settledBytesPerKey, minSettledBytes)
 	b.shardSettled = b.settled.limit / int64(2*shards)
-
-	b.cells = cellsFor(maxKeys, shards)
-	if o.MaxSketchBytes > 0 {
-		b.shardCells = max(o.MaxSketchBytes/cellBytes/int64(shards), 1)
-	}
-}
-
-// limitOf returns how many entries the table may hold after a call of the given origin.
-//
-// Half of the table is reserved for policies, and the other origins share the rest. If they
-// exceed it, as after a handoff, the excess does not count against policies. A sixteenth is
-// reserved for each other origin that is in use. A table that forgets has other rules; see kept.go.
-func (b *budgets) limitOf(o Origin) int64 {
-	policyReserve := b.limit / 2
-	originReserve := b.limit / 16
-
-	limit := b.limit
-	var nonPolicyEntries int64
-	for other := OriginInline; other <= OriginEnvoy; other++ {
-		entries := b.entries[other].Load()
-		nonPolicyEntries += entries
-		if entries > 0 && other != o {
-			limit -= max(originReserve-entries, 0)
-		}
-	}
-
-	switch {
-	case o == OriginPolicy:
-		excess := max(nonPolicyEntries-(b.limit-policyReserve), 0)
-		return b.limit + excess
-	case b.hasPolicyReserve():
-		unusedReserve := max(policyReserve-b.entries[OriginPolicy].Load(), 0)
-		return limit - unusedReserve
-	}
-	return limit
 }
 
 // hasPolicyReserve reports whether the table keeps room for policies.
@@ -96,7 +58,7 @@ func (b *budgets) hasPolicyReserve() bool {
 func (b *budgets) room(o Origin) int64 {
 	switch {
 	case b.groups == nil:
-		return max(b.limitOf(o)-b.used.Load(), 0)
+		return max(b.limit-b.used.Load(), 0)
 	case o == OriginRedis:
 		return b.roomForNewKeys(redisAccount)
 	}
@@ -107,7 +69,7 @@ func (b *budgets) room(o Origin) int64 {
 func (b *budgets) reserveIn(a account, n int) bool {
 	switch {
 	case b.groups == nil:
-		return b.reserveFor(a.origin, n)
+		return b.reserve(n)
 	case a.kept:
 		return b.reserveKept(keptNeed{account: a, entries: int64(n)})
 	}
@@ -115,18 +77,12 @@ func (b *budgets) reserveIn(a account, n int) bool {
 	return true
 }
 
-// reserveFor reserves n entries within the limit of origin o, and reports whether they fit.
-func (b *budgets) reserveFor(o Origin, n int) bool { return b.reserveUpTo(n, b.limitOf(o)) }
-
 // reserve reserves all n entries or none, and reports whether they fit. A negative n
 // releases entries.
-func (b *budget) reserve(n int) bool { return b.reserveUpTo(n, b.limit) }
-
-// reserveUpTo is like reserve with the given limit.
-func (b *budget) reserveUpTo(n int, limit int64) bool {
+func (b *budget) reserve(n int) bool {
 	for {
 		used := b.used.Load()
-		if n > 0 && used+int64(n) > limit {
+		if n > 0 && used+int64(n) > b.limit {
 			return false
 		}
 		if b.used.CompareAndSwap(used, used+int64(n)) {

@@ -38,7 +38,7 @@ func (id ReceiptID) First(r *Result) ReceiptID {
 }
 
 // runWithID decides a call that has an ID, charging only its first admitted attempt.
-func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
+func (s *shard) runWithID(now Instant, partition uint, call *Call, results []Result) error {
 	known := s.findID(now, call)
 	switch call.Op {
 	case Peek:
@@ -54,15 +54,15 @@ func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, 
 
 		// A hold may still be canceled, so only its confirmation records the ID.
 		if call.Op != Hold {
-			return s.runFirstAttempt(now, partition, until, call, results, useSketch)
+			return s.runFirstAttempt(now, partition, call, results)
 		}
 	default:
 	}
-	return s.run(now, partition, until, call, results, useSketch)
+	return s.run(now, partition, call, results)
 }
 
 // runFirstAttempt decides a call whose ID is not known, and records the ID if the call is charged.
-func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
+func (s *shard) runFirstAttempt(now Instant, partition uint, call *Call, results []Result) error {
 	record := newIDRecord(now, call)
 
 	// A concurrency lease can outlive the record of its ID. Its slots prove that this is a repeat.
@@ -77,7 +77,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 		// A duplicate, or the confirmation of a canceled hold, charges nothing. Recording its ID
 		// would let the next attempt pass for free.
 		if s.isConfirmed(now, partition, call) {
-			return s.run(now, partition, until, call, results, useSketch)
+			return s.run(now, partition, call, results)
 		}
 
 		// A confirmation reports no Delay, but a repeat must, so read it before the charge.
@@ -85,7 +85,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 		record.recordDelay(results)
 	}
 
-	if err := s.run(now, partition, until, call, results, useSketch); err != nil {
+	if err := s.run(now, partition, call, results); err != nil {
 		return err
 	}
 

@@ -1,8 +1,8 @@
 package limiter
 
-// A call record encodes a call's ID or receipt as a CounterID and a Window, so that the
-// code that stores and replicates durable counters can handle it too. It has the Subject.Lo
-// of its call, and thus the same partition. It never has a slot in a table.
+// A call record encodes a call's ID or receipt as a CounterID and a Window, the form in which the
+// ledger stores it. It has the Subject.Lo of its call, and thus the same partition. It never has a
+// slot in a table.
 //
 // These values take the place of the algorithm. They are stored and must not change.
 const (
@@ -13,12 +13,6 @@ const (
 	// recordOfSettlement marks a receipt as settled. Its Used is 1.
 	recordOfSettlement
 )
-
-// IsCallRecord reports whether id identifies a record from [Table.CallRecords] rather than
-// a counter.
-func (id CounterID) IsCallRecord() bool {
-	return id.Algorithm >= recordOfID && id.Algorithm <= recordOfSettlement
-}
 
 // IsChargeOf reports whether id is the call record of an unsettled charge to counter.
 // Resetting the counter invalidates such a record.
@@ -76,11 +70,10 @@ func (c *Call) settlementRecord(now Instant) WindowCount {
 	}
 }
 
-// CallRecords returns the records that must survive a crash after a call with a durable
-// limit has been decided: its ID, and the open charges or settlement of its receipt. The
-// caller stores each record until its End, and deletes one whose Used is 0. New IDs get no
-// record while the table's ID store is full.
-func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
+// ReceiptRecords returns what the table knows of the receipt of a call with a durable limit: its open
+// charges, or its settlement. A record whose Used is 0 says that a charge is no longer open.
+// It is for the node's ledger, which asks about receipts that it has no entry for.
+func (t *Table) ReceiptRecords(now Instant, call *Call) (records []WindowCount) {
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,17 +82,8 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	}
 
 	now = t.advance(s, now.clamp())
-
-	known := s.findID(now, call)
-	switch {
-	case known == nil && call.Op == Refund && call.ID != (CallID{}):
-		// The Refund has revoked the ID, so the caller must delete its record.
-		records = append(records, WindowCount{ID: call.idRecordID()})
-	case known != nil && s.hasRoomForIDs():
-		records = append(records, WindowCount{ID: call.idRecordID(), Window: known.window(now)})
-	}
 	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
-		return records
+		return nil
 	}
 
 	settled := call.Op == Settle && s.isSettled(call)
@@ -123,14 +107,8 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 			w := Window{Used: min(open.cost, maxSpent), End: min(refundableUntil, windowEnd)}
 			records = append(records, WindowCount{ID: id, Window: w})
 		} else if settled {
-			records = append(records, WindowCount{ID: id}) // deletes the record of the open charge
+			records = append(records, WindowCount{ID: id})
 		}
 	}
 	return records
-}
-
-// hasRoomForIDs reports whether the shard and the table are below their bounds on IDs.
-func (s *shard) hasRoomForIDs() bool {
-	shardHasRoom := s.ids == nil || len(s.ids.records) < maxShardIDs
-	return shardHasRoom && s.budget.ids.used.Load() < s.budget.ids.limit
 }

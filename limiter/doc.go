@@ -57,7 +57,5 @@
 // # Limitations
 //
 // A Table does no I/O, so its counters end with the process unless the caller saves them. A
-// full table never evicts a live counter. It counts new keys approximately, which may deny
-// them too early ([SourceSketch]), or returns [ErrFull]. A node's tables forget counters instead;
-// see [TableOptions.Forget].
+// node's table forgets little used counters when it is full; see [TableOptions.Forget].
 package limiter

@@ -1,6 +1,6 @@
 package limiter
 
-// CounterID identifies a counter outside its table, for example in a journal.
+// CounterID identifies a counter outside its table, for example in the ledger.
 type CounterID struct {
 	Subject   Subject
 	Tag       uint64 // see Limit.Tag

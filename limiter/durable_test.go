@@ -29,8 +29,8 @@ func TestRestoreIntoAnotherTable(t *testing.T) {
 		}
 
 		second := limiter.NewTestTable(limiter.TableOptions{})
-		for _, known := range []limiter.Window{w, {Used: 1, End: w.End}, {Used: 5, End: w.End - 1}, {Used: 5, End: int64(time.Hour)}} {
-			if err := second.Restore(now, id, known); err != nil { // only the first changes the counter
+		for _, known := range []limiter.Window{w, {Used: 1, End: w.End}, {Used: 5, End: int64(time.Hour)}} {
+			if _, err := second.Raise(now, id, known); err != nil { // only the first changes the counter
 				t.Fatal(err)
 			}
 		}
@@ -63,13 +63,13 @@ func TestRestoreRespectsMaxKeys(t *testing.T) {
 	table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 2})
 	for n := range uint64(3) {
 		id := limiter.CounterID{Subject: limiter.Subject{Lo: n}, Algorithm: limiter.Quota}
-		err := table.Restore(limiter.At(0), id, limiter.Window{Used: 1, End: 1})
+		_, err := table.Raise(limiter.At(0), id, limiter.Window{Used: 1, End: 1})
 		if full := errors.Is(err, limiter.ErrFull); full != (n == 2) {
 			t.Errorf("counter %d: %v", n, err)
 		}
 	}
 	buckets := limiter.CounterID{Algorithm: limiter.TokenBucket}
-	if err := table.Restore(limiter.At(0), buckets, limiter.Window{Used: 1, End: 1}); err != nil || table.Len() != 2 {
+	if _, err := table.Raise(limiter.At(0), buckets, limiter.Window{Used: 1, End: 1}); err != nil || table.Len() != 2 {
 		t.Errorf("a bucket: %v, %d counters", err, table.Len())
 	}
 }

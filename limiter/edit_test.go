@@ -31,11 +31,8 @@ func TestEditCounters(t *testing.T) {
 		if got, err := limiter.EditCounters([]byte("dst"), state, drop); err != nil || string(got) != "dst" {
 			t.Errorf("%v: dropping the counter gives %q, %v; want nothing appended", a, got, err)
 		}
-		counterEnd := len(state)
-		if table.Options().Forget {
-			const markerBytes = 18
-			counterEnd -= markerBytes
-		}
+		const markerBytes = 18
+		counterEnd := len(state) - markerBytes
 		for size := 2; size < counterEnd; size++ {
 			if _, err := limiter.EditCounters(nil, state[:size], keep); !errors.Is(err, limiter.ErrState) {
 				t.Errorf("%v: the first %d bytes give %v, want ErrState", a, size, err)

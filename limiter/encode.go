@@ -14,8 +14,8 @@ import (
 //
 // Redis values, if there are any, are in a section before the version byte.
 //
-// The remaining lifetime of a counter may carry extras, which earlier releases read as a
-// part of the duration: see [codec.AppendWithExtras].
+// The remaining lifetime of a counter may carry extras in its lowest bits:
+// see [codec.AppendWithExtras].
 //
 // States are also stored: internal/node/datadir saves them, and changes them with [EditCounters],
 // which expects the counters before all other records. Every later release must read version 1.

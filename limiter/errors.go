@@ -7,8 +7,8 @@ import (
 )
 
 // ErrFull is returned when a table has no room for a counter, concurrency slot, hold or
-// receipt that a call needs, and cannot count the call in a sketch. Nothing was charged,
-// held or settled. Existing counters keep working.
+// receipt that a call needs. Nothing was charged, held or settled.
+// Existing counters keep working.
 var ErrFull = errors.New("limiter: the table is full of live counters; raise limiter.max_keys (MaxKeys in Go), or wait until some expire")
 
 // ErrElsewhere is returned when the subject's partition is closed in this table. Nothing

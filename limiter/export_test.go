@@ -2,26 +2,18 @@ package limiter
 
 import "fmt"
 
-// NewTestTable creates the table of a test that holds in both modes. By default it is a node's table.
-// Only a test of what a table does without Forget calls NewTable.
-//
-// It is set in modes_test.go, because this package cannot import nodetable.
-var NewTestTable func(TableOptions) *Table
+// NewTestTable is nodetable.New, which this package cannot import. Only a test of what a table does
+// without Forget calls NewTable.
+func NewTestTable(o TableOptions) *Table {
+	o.Forget = true
+	return NewTable(o)
+}
 
 // Reserve makes room for n more slots in every shard.
 func (t *Table) Reserve(n int) {
 	for i := range t.shards {
 		s := &t.shards[i].slots
 		*s = s.rebuilt(n, t.options.Forget)
-	}
-}
-
-// ForceRebuild marks every shard as filled, as many deletions would, so that the next insertion
-// rebuilds it.
-func (t *Table) ForceRebuild() {
-	for i := range t.shards {
-		s := &t.shards[i].slots
-		s.filled = int32(len(s.control) * maxFilledPerGroup)
 	}
 }
 

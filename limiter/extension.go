@@ -1,7 +1,7 @@
 package limiter
 
-// An extension adds three words of data to an encoded state in a way that older releases skip.
-// They reject a state that has an unknown kind of record. So each word is written as the deletion
+// An extension adds three words of data to an encoded state without a new kind of record, which
+// readers of version 1 would reject. Each word is written as the deletion
 // (recordGone) of a Concurrency counter, with the word in place of the key's hi. Such a deletion
 // has no effect, because a Concurrency counter never has a slot.
 //

@@ -21,9 +21,8 @@ func (c *Call) isSimpleTake() bool {
 }
 
 // takeFast is the fast path of [Table.Do] for a simple take. It charges nothing and returns
-// false if the partition is closed, the table is full, the shard has holds or pauses, or the
-// deadline until has passed (see [Table.DoReserved]).
-func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decided bool) {
+// false if the partition is closed, the table is full, or the shard has holds or pauses.
+func (t *Table) takeFast(now Instant, call *Call, r *Result) (decided bool) {
 	c := &call.Charges[0]
 	partition := t.partitions.of(call.Subject.Lo)
 	id := slotKeyOf(call.Subject, c.Tag)
@@ -39,7 +38,7 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 	s.mu.Lock()
 	if s.holds == nil && t.partitions.isOpen(partition) {
 		now = t.advance(s, now)
-		if now.Wall < until && !s.hasPauses(now) {
+		if !s.hasPauses(now) {
 			err := s.takeOne(now, call, r)
 			decided = err == nil
 		}

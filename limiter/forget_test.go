@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -240,37 +241,35 @@ func TestConcurrentFloodIsNeverRefused(t *testing.T) {
 	c.must(c.table.Audit())
 }
 
-// BenchmarkFullTable compares a table that forgets with one that uses sketches.
+// BenchmarkFullTable measures takes in a node's table that is at its bound.
 func BenchmarkFullTable(b *testing.B) {
 	const maxKeys = 500_000
-	for _, forget := range []bool{false, true} {
-		before := liveHeap()
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Forget: forget})
-		call := &limiter.Call{Charges: []limiter.Charge{ruleOf(apiGroup, limiter.TokenBucket, 1e9).Charge}}
-		results := make([]limiter.Result, 1)
-		takeKey := func(i int) {
-			call.Subject = subject(i)
-			if err := table.Do(limiter.At(epoch), call, results); err != nil {
-				b.Fatal(err)
-			}
+	before := liveHeap()
+	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys})
+	call := &limiter.Call{Charges: []limiter.Charge{ruleOf(apiGroup, limiter.TokenBucket, 1e9).Charge}}
+	results := make([]limiter.Result, 1)
+	takeKey := func(i int) {
+		call.Subject = subject(i)
+		if err := table.Do(limiter.At(epoch), call, results); err != nil {
+			b.Fatal(err)
 		}
-		for i := range maxKeys {
-			takeKey(i)
-		}
-		bytesPerKey := float64(liveHeap()-before) / maxKeys
-
-		b.Run(fmt.Sprint("known_key/forget=", forget), func(b *testing.B) {
-			for i := 0; b.Loop(); i++ {
-				takeKey(i % maxKeys)
-			}
-			b.ReportMetric(bytesPerKey, "B/key")
-		})
-		next := maxKeys
-		b.Run(fmt.Sprint("new_key/forget=", forget), func(b *testing.B) {
-			for b.Loop() {
-				takeKey(next)
-				next++
-			}
-		})
 	}
+	for i := range maxKeys {
+		takeKey(i)
+	}
+	bytesPerKey := float64(liveHeap()-before) / maxKeys
+
+	b.Run("known_key", func(b *testing.B) {
+		for i := 0; b.Loop(); i++ {
+			takeKey(i % maxKeys)
+		}
+		b.ReportMetric(bytesPerKey, "B/key")
+	})
+	next := maxKeys
+	b.Run("new_key", func(b *testing.B) {
+		for b.Loop() {
+			takeKey(next)
+			next++
+		}
+	})
 }

@@ -110,7 +110,7 @@ func FuzzAnyNumbers(f *testing.F) {
 				t.Errorf("%+v asked for %d at %d: %+v", odd, cost, at, r)
 			}
 			odd.WindowEnd(limiter.At(at))
-			odd.Share(int(cost))
+			odd.Part(1, int(cost))
 		}
 		if got := do(t, table, min(at, 0), callOf(limiter.Peek, testSubject, good, 3)); got.Remaining < start.Remaining {
 			t.Errorf("another counter lost units: %+v, then %+v", start, got)

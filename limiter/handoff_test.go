@@ -36,7 +36,7 @@ func TestClosedPartitions(t *testing.T) {
 	}
 }
 
-// A counter that was restored from a journal merges with one from a handoff, and the higher count
+// A counter that was restored from a backup merges with one from a handoff, and the higher count
 // wins.
 func TestDepositMergesWithRestoredCounter(t *testing.T) {
 	t.Parallel()
@@ -44,10 +44,10 @@ func TestDepositMergesWithRestoredCounter(t *testing.T) {
 	end := epoch - epoch%int64(time.Hour) + int64(time.Hour)
 	for _, spent := range []int64{5, 50} {
 		from := newTable()
-		to := limiter.NewTestTable(limiter.TableOptions{Closed: true})
+		to := limiter.NewTestTable(limiter.TableOptions{})
 		call := callOf(limiter.Take, testSubject, quota, 20)
 		do(t, from, epoch, call)
-		testkit.Must(t, to.Restore(limiter.At(epoch), call.Charges[0].ID(testSubject), limiter.Window{Used: spent, End: end}))
+		testkit.Value(to.Raise(limiter.At(epoch), call.Charges[0].ID(testSubject), limiter.Window{Used: spent, End: end}))
 		p := int(testSubject.Point() >> (64 - 12))
 		testkit.Must(t, to.Deposit(limiter.At(epoch), p, from.Withdraw(limiter.At(epoch), p)))
 		call.Op = limiter.Peek
@@ -73,8 +73,9 @@ func TestDepositIntoAFullTable(t *testing.T) {
 	if err := to.Deposit(limiter.At(epoch), 0, state); err != nil || to.Len() != 100 {
 		t.Fatalf("%v, %d of 100 counters", err, to.Len())
 	}
-	if r := do(t, to, epoch, callOf(limiter.Take, subject(100), perHour(5), 1)); r.Source != limiter.SourceSketch || to.Len() != 100 {
-		t.Errorf("a new key: %+v, %d counters", r, to.Len())
+	err := to.Do(limiter.At(epoch), callOf(limiter.Take, subject(100), perHour(5), 1), make([]limiter.Result, 1))
+	if !errors.Is(err, limiter.ErrFull) || to.Len() != 100 {
+		t.Errorf("a new key: %v, %d counters", err, to.Len())
 	}
 	if r := do(t, to, epoch, callOf(limiter.Take, subject(99), perHour(5), 1)); r.Allowed {
 		t.Errorf("a key that was handed over: %+v", r)

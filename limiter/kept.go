@@ -148,7 +148,7 @@ func (b *budgets) restoreReserve(o Origin) {
 func (s *shard) reserveForCall(now Instant, call *Call, n int) bool {
 	b := s.budget
 	if b.groups == nil {
-		return b.reserveFor(call.origin(), n)
+		return b.reserve(n)
 	}
 
 	if s.mayLackRoom(call) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A marker adds a label to an encoded state in a way that older releases skip. It is written as the
+// A marker adds a label to an encoded state without a new kind of record. It is written as the
 // deletion (recordGone) of a concurrency limit's cooldown, with its data in place of the key's hi.
 // No such cooldown exists, because real keys are hashes.
 //
@@ -28,7 +28,7 @@ const (
 // marker is the label of run consecutive records.
 type marker struct {
 	label
-	lo  uint64 // any Subject.Lo of the partition, because older releases check it
+	lo  uint64 // any Subject.Lo of the partition, as in a real deletion
 	run int
 }
 

@@ -214,7 +214,7 @@ func (l *Limit) Validate() error {
 
 // Billed reports whether l's usage stands for money: l is Soft, counts [Money] or lasts a
 // [Lifetime]. Such a limit is never charged in advance, as by a token loan or a reservation on
-// disk, and never counted in a sketch.
+// disk.
 func (l *Limit) Billed() bool { return l.Soft || l.Unit == Money || l.Calendar == Lifetime }
 
 // Capacity returns the most units that l can admit at once. A call that costs more is

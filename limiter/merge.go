@@ -82,7 +82,7 @@ func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
 // the shard's own slab.
 func (s *shard) adoptLog(e *slot, from *logSlab) {
 	if s.logs == nil {
-		s.logs = s.newLogSlab()
+		s.logs = new(logSlab)
 	}
 	s.changes.addList(e.counter())
 

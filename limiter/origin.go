@@ -5,9 +5,8 @@ import "fmt"
 // Origin says where a counter's limit came from. Its values are stored and sent to peers,
 // and never change.
 //
-// Clients control the keys and lifetimes of all counters except those of policies. A table
-// therefore reserves half of MaxKeys for policies (see [Table.ReserveForPolicies]), and a
-// sixteenth for each other origin that has a counter.
+// Clients control the keys and lifetimes of all counters except those of policies. A node's table
+// therefore reserves half of MaxKeys for policies; see [Table.ReserveForPolicies].
 type Origin uint8
 
 const (
@@ -47,8 +46,8 @@ func (e *slot) origin() Origin { return Origin(e.flags & originFlags) }
 func (c *Call) origin() Origin { return c.Charges[0].Origin }
 
 // ReserveForPolicies sets whether the table reserves half of MaxKeys for [OriginPolicy]
-// while it has no policy counters. With any such counter, it always does. Other origins
-// find the table full when only the reserve is free.
+// while it has no policy counters. With any such counter, it always does. The entries of other
+// origins that are never forgotten must fit in the rest. It has no effect without [TableOptions.Forget].
 func (t *Table) ReserveForPolicies(on bool) { t.budget.policyReserve.Store(on) }
 
 // Room returns how many more entries of MaxKeys the calls of an origin may take. With
@@ -59,7 +58,7 @@ func (t *Table) Room(o Origin) int { return int(t.budget.room(o)) }
 // origin take. The rest is receipts and holds.
 func (t *Table) Entries(o Origin) int { return int(t.budget.entries[o&Origin(originFlags)].Load()) }
 
-// Purge deletes the counters, cooldowns, concurrency leases, receipts and sketches of an origin, and returns
+// Purge deletes the counters, cooldowns, concurrency leases and receipts of an origin, and returns
 // the number of counters. It locks one shard at a time. Durable counters must not be purged, so
 // it does nothing for [OriginPolicy].
 func (t *Table) Purge(o Origin) (counters int) {
@@ -108,9 +107,6 @@ func (s *shard) purge(o Origin) (counters int) {
 
 	if o == OriginRedis {
 		counters += s.purgeValues()
-	}
-	if s.sketches != nil {
-		s.sketches.purge(o)
 	}
 	return counters
 }

@@ -3,7 +3,6 @@ package limiter_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 
@@ -12,7 +11,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// filler makes the i-th call of a caller who wants to fill a table.
+// filler makes the i-th call of a caller who wants to fill a table. The calls are conserved, so that
+// the table cannot forget their entries.
 type filler struct {
 	origin limiter.Origin
 	call   func(i int) *limiter.Call
@@ -23,12 +23,15 @@ func fillers() map[string]filler {
 	inline := func(op limiter.Op, key int, l limiter.Limit) *limiter.Call {
 		call := callOf(op, subject(key), &l, 1)
 		call.Charges[0].Origin = limiter.OriginInline
+		call.Conserve = true
 		return call
 	}
 	set := func(o limiter.Origin) filler {
 		return filler{o, func(i int) *limiter.Call {
 			expiry := counter.Expiry{When: counter.After, Millis: year.Milliseconds()}
-			return new(countercall.New(o, subject(i), []counter.Op{{Kind: counter.Set, Value: 1, Expiry: expiry}}))
+			call := countercall.New(o, subject(i), []counter.Op{{Kind: counter.Set, Value: 1, Expiry: expiry}})
+			call.Conserve = true
+			return &call
 		}}
 	}
 	return map[string]filler{
@@ -69,27 +72,38 @@ func fillUp(t *testing.T, table *limiter.Table, call func(i int) *limiter.Call) 
 }
 
 func policyCall(i int) *limiter.Call {
-	return callOf(limiter.Take, subject(-1-i), &limiter.Limit{Algorithm: limiter.Quota, Count: 1, Period: day}, 1)
+	call := callOf(limiter.Take, subject(-1-i), &limiter.Limit{Algorithm: limiter.Quota, Count: 1, Period: day}, 1)
+	call.Conserve = true
+	return call
 }
+
+// In a table of 100 entries, new keys may borrow this many from their origin's reserve; see kept.go.
+const (
+	policyBorrows = 6
+	redisBorrows  = 2
+)
+
+// policyRoom is what such a table has for a policy, whatever the other origins do.
+const policyRoom = 50 + policyBorrows
 
 func TestOtherOriginsLeaveHalfForPolicies(t *testing.T) {
 	t.Parallel()
 	for name, f := range fillers() {
 		t.Run(name, func(t *testing.T) {
 			options := limiter.TableOptions{MaxKeys: 100, Partitions: 1}
-			table := limiter.NewTable(options)
+			table := limiter.NewTestTable(options)
 			table.ReserveForPolicies(true)
 			fillUp(t, table, f.call)
 			if got := table.Room(f.origin); got != 0 {
 				t.Errorf("room for %d more", got)
 			}
-			if got := fillUp(t, table, policyCall); got != 50 {
-				t.Fatalf("policies got %d counters, want 50", got)
+			if got := fillUp(t, table, policyCall); got != policyRoom {
+				t.Fatalf("policies got %d counters, want %d", got, policyRoom)
 			}
 
 			// The origins survive a handoff.
 			now := limiter.At(epoch + int64(sec))
-			next := limiter.NewTable(options)
+			next := limiter.NewTestTable(options)
 			testkit.Must(t, next.Deposit(now, 0, table.Withdraw(now, 0)))
 			if table.Entries(f.origin)+table.Entries(limiter.OriginPolicy) != 0 {
 				t.Error("the emptied table still counts some")
@@ -99,8 +113,8 @@ func TestOtherOriginsLeaveHalfForPolicies(t *testing.T) {
 					t.Errorf("purging %v deleted %d", other, got)
 				}
 			}
-			if next.Purge(f.origin) == 0 || next.Len() != 50 || next.Entries(limiter.OriginPolicy) != 50 {
-				t.Errorf("%d entries after the purge, want the 50 of the policy", next.Len())
+			if next.Purge(f.origin) == 0 || next.Len() != policyRoom || next.Entries(limiter.OriginPolicy) != policyRoom {
+				t.Errorf("%d entries after the purge, want the %d of the policy", next.Len(), policyRoom)
 			}
 		})
 	}
@@ -108,8 +122,8 @@ func TestOtherOriginsLeaveHalfForPolicies(t *testing.T) {
 
 func TestReserveShrinksAsPoliciesUseIt(t *testing.T) {
 	t.Parallel()
-	for policies, want := range map[int]int{0: 100, 1: 50, 40: 50, 70: 30} {
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 100})
+	for policies, want := range map[int]int{0: 100, 1: 50, 40: 50, 70: 30 + redisBorrows} {
+		table := limiter.NewTestTable(limiter.TableOptions{MaxKeys: 100})
 		for i := range policies {
 			do(t, table, epoch, policyCall(i))
 		}
@@ -123,8 +137,8 @@ func TestHandoffDoesNotTakeTheRoomOfPolicies(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"redis", "one long log", "leases"} {
 		options := limiter.TableOptions{MaxKeys: 100, Partitions: 1}
-		staying := limiter.NewTable(options)
-		leaving := limiter.NewTable(options)
+		staying := limiter.NewTestTable(options)
+		leaving := limiter.NewTestTable(options)
 		for i, table := range []*limiter.Table{staying, leaving} {
 			table.ReserveForPolicies(true)
 			fillUp(t, table, func(n int) *limiter.Call {
@@ -135,39 +149,8 @@ func TestHandoffDoesNotTakeTheRoomOfPolicies(t *testing.T) {
 		}
 		now := limiter.At(epoch + int64(sec))
 		testkit.Must(t, staying.Deposit(now, 0, leaving.Withdraw(now, 0)))
-		if got := fillUp(t, staying, policyCall); got != 50 {
-			t.Errorf("%s: policies got %d counters, want 50", name, got)
-		}
-	}
-}
-
-func TestEachOriginInUseKeepsSomeRoom(t *testing.T) {
-	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 160})
-	envoy := func(i int) *limiter.Call { return fillers()["envoy"].call(1000 + i) }
-	do(t, table, epoch, envoy(0))
-	if redis, got := fillUp(t, table, fillers()["redis"].call), fillUp(t, table, envoy); redis != 150 || got != 10 {
-		t.Errorf("Redis got %d counters and Envoy %d, want 150 and 10", redis, got)
-	}
-}
-
-func TestInlineFloodLeavesPoliciesTheirSketches(t *testing.T) {
-	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
-	table.ReserveForPolicies(true)
-	l := &limiter.Limit{Name: "api", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}
-	for i := range 2000 {
-		other := *l // the first has the policy's tag
-		other.Period += time.Duration(i%20) * sec
-		call := callOf(limiter.Take, subject(i), &other, 1)
-		call.Charges[0].Origin = limiter.OriginInline
-		if err := table.Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
-			testkit.Must(t, err)
-		}
-	}
-	for i, want := range []limiter.Source{limiter.SourceOwner, limiter.SourceSketch} {
-		if r := do(t, table, epoch, callOf(limiter.Take, subject(-1-i), l, 1)); !r.Allowed || r.Source != want {
-			t.Errorf("key %d of the policy: %+v", i, r)
+		if got := fillUp(t, staying, policyCall); got != policyRoom {
+			t.Errorf("%s: policies got %d counters, want %d", name, got, policyRoom)
 		}
 	}
 }

@@ -269,9 +269,9 @@ func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Res
 	case call.Purpose == ForReconcile && call.Op == Occupy:
 		return s.occupy(now, call, results)
 	case call.ID != (CallID{}):
-		return s.runWithID(now, partition, noReservationDeadline, call, results, false)
+		return s.runWithID(now, partition, call, results)
 	}
-	return s.run(now, partition, noReservationDeadline, call, results, false)
+	return s.run(now, partition, call, results)
 }
 
 // repeatPinned decides a check whose durable limits an earlier attempt has charged.
@@ -290,7 +290,7 @@ func (s *shard) repeatPinned(now Instant, partition uint, call *Call, results []
 		// Neither has a hold to end or units to take again.
 	case mustNotExceed && tableLostAttempt:
 		// A failover has lost the attempt's slots or conserved units, so they must be taken again.
-		err := s.runWithID(now, partition, noReservationDeadline, call.withoutPinnedCosts(), results, false)
+		err := s.runWithID(now, partition, call.withoutPinnedCosts(), results)
 		if err != nil || anyDenied(results) {
 			return err
 		}
@@ -326,34 +326,4 @@ func (c *Call) withoutPinnedCosts() *Call {
 		}
 	}
 	return &rest
-}
-
-// AppendPinned adds a durable counter to an encoded state, for a node of release 0.3. If encoded
-// is empty, it starts an incremental state. AppendPinned cannot be used outside this module.
-//
-// Deprecated: Nodes no longer exchange durable counters in this form.
-func AppendPinned(encoded []byte, now Instant, id CounterID, c durable.Counter) []byte {
-	w := writer{now: now.Mono, buf: encoded}
-	if len(encoded) == 0 {
-		w.byte(stateVersion)
-		w.byte(recordChanges)
-	}
-
-	e := slot{
-		id:      slotKeyOf(id.Subject, id.Tag),
-		kind:    id.Algorithm,
-		state:   state{a: c.Used, b: c.End, c: c.Reports},
-		expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
-	}
-	if e.unused() || c.End <= now.Wall {
-		w.byte(recordGone)
-		w.counter(e.counter())
-		return w.buf
-	}
-
-	w.slot(&e, nil)
-	if needsAnnex(e.algorithm(), c.Reports) {
-		w.annex(&annex{counterKey: e.counter(), b: c.End >> annexShift, c: c.Reports})
-	}
-	return w.buf
 }

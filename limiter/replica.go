@@ -39,7 +39,7 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 	t.Flush(now, tableflush.Flush{Visit: visit})
 }
 
-// Flush is like [Table.Changed] or [Table.CloseChanged], but can report edits in place of whole
+// Flush is like [Table.Changed], but can close a partition, and report edits in place of whole
 // lists and values. It is for the node's replication, and cannot be used outside this module.
 func (t *Table) Flush(now Instant, f tableflush.Flush) {
 	if f.Closes {

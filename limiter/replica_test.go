@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -123,8 +124,13 @@ func TestStateKeepsChanges(t *testing.T) {
 	}
 }
 
+// flushAndClose closes a partition, and passes its last changes to visit.
+func flushAndClose(table *limiter.Table, now limiter.Instant, partition int, visit func(int, []byte)) {
+	table.Flush(now, tableflush.Flush{Visit: visit, Closes: true, Partition: partition})
+}
+
 // Every call is either in the last changes or refused.
-func TestCloseChangedDuringCalls(t *testing.T) {
+func TestClosingFlushDuringCalls(t *testing.T) {
 	t.Parallel()
 	const count = 1_000_000
 	now := limiter.At(epoch)
@@ -145,7 +151,7 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 			}
 		})
 		<-started
-		table.CloseChanged(now, p, func(p int, state []byte) {
+		flushAndClose(table, now, p, func(p int, state []byte) {
 			if err := replica.Update(now, p, state); err != nil {
 				t.Error(err)
 			}
@@ -158,13 +164,13 @@ func TestCloseChangedDuringCalls(t *testing.T) {
 	}
 }
 
-func TestCloseChangedWithoutTracking(t *testing.T) {
+func TestClosingFlushWithoutTracking(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions})
 	p := partitionOf(testSubject)
 	take(t, table, perHour(5), 0, 1)
 	for _, partition := range []int{-1, testPartitions, p} {
-		table.CloseChanged(limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was reported") })
+		flushAndClose(table, limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was reported") })
 	}
 	if table.Has(p) || !table.Has((p+1)%testPartitions) || table.Len() != 1 {
 		t.Errorf("open: %t, the next partition: %t, %d counters", table.Has(p), table.Has((p+1)%testPartitions), table.Len())

@@ -19,8 +19,7 @@ const (
 	// SourceDeniedCache means that the node repeated a denial by the owner, which it caches for at
 	// most a second.
 	SourceDeniedCache
-	// SourceSketch means that the owner's table is full, so it counts the key together with others.
-	// It may deny too early, but never too late.
+	// SourceSketch is reserved: no decision has it. Sources are sent by number, so it keeps its place.
 	SourceSketch
 	// SourceStandby means that another member has taken over from a failed owner. Its replica may
 	// lack the owner's last admissions.
@@ -64,7 +63,7 @@ func (s Source) String() string {
 
 // ByOwner reports whether the key's owner decided, directly or through a token loan or a cached
 // denial.
-func (s Source) ByOwner() bool { return s <= SourceSketch }
+func (s Source) ByOwner() bool { return s < SourceStandby }
 
 // Whole reports whether the key's counters decided against the whole limit, at the owner or a
 // standby. It is false for a share or another failure mode.

@@ -31,18 +31,3 @@ func TestSetBack(t *testing.T) {
 		t.Errorf("the old counter's window lasts until hour %d, want 6", got)
 	}
 }
-
-func TestRestoreAfterSetBackLastsUntilTheWindowEnds(t *testing.T) {
-	t.Parallel()
-	const hour = int64(time.Hour)
-	table := limiter.NewTestTable(limiter.TableOptions{})
-	id := limiter.CounterID{Algorithm: limiter.Quota}
-	w := limiter.Window{Used: 1, End: 5 * hour}
-	for _, now := range []limiter.Instant{{Wall: 4 * hour}, {Mono: 1}} {
-		table.SetBack(now)
-		testkit.Must(t, table.Restore(now, id, w))
-	}
-	if dropped := table.Sweep(limiter.At(4*hour), 1<<30); dropped != 0 {
-		t.Error("the counter was dropped an hour before its window ends")
-	}
-}

@@ -13,7 +13,6 @@ import (
 //
 // Invariants, besides those of its stores:
 //   - The table's budgets count each of its open holds and call IDs.
-//   - It has at most maxSketches sketches.
 //   - After [Table.DoPinned], the call's durable counters are pinned and not dirty. So the table
 //     does not replicate them, but notices if an ordinary call changes them.
 type shard struct {
@@ -38,7 +37,6 @@ type shardFields struct {
 	holds     *holdStore     // nil while there are no holds
 	values    *valueStore    // nil while there are none
 	changes   *changes       // nil if the table does not track them
-	sketches  *sketchStore   // nil while there are none
 	addresses *slotAddresses // for prefetching slots
 
 	// A simple take of a known key reads none of the following fields, so they are not prefetched.
@@ -84,11 +82,7 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 			if at >= 0 && s.mayBeMislabeled(s.slots.at(at), call, c) {
 				s.correctLabel(s.slots.at(at), call, call.counterLabel(c))
 			}
-			if at < 0 && s.sketches != nil {
-				s.peekUntracked(call.Subject, c, &q, r)
-			} else {
-				s.peekSlot(at, &q, r)
-			}
+			s.peekSlot(at, &q, r)
 			if at >= 0 && !r.Allowed && call.Op.asksAdmission() {
 				s.notePoller(now, call, c, s.slots.at(at), r)
 			}
@@ -132,7 +126,6 @@ func (s *shard) take(now Instant, call *Call, results []Result) error {
 	}
 
 	// Evaluate all limits before charging any, so that a denial leaves nothing to undo.
-	s.rebuildIfNeeded(now, call)
 	admitted := s.peek(now, call, results)
 	if !admitted {
 		s.startCooldowns(now, call, results)
@@ -170,7 +163,7 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
 	if i < 0 {
-		return s.takeUntracked(now, call, r)
+		return s.takeNew(now, call, r)
 	}
 
 	var q request // a composite literal would be copied, which makes a take a tenth slower
@@ -210,17 +203,13 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	return nil
 }
 
-// takeUntracked continues takeOne for a counter that has no slot, and inserts one if the
+// takeNew continues takeOne for a counter that has no slot, and inserts one if the
 // call is charged.
-func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
+func (s *shard) takeNew(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
-	estimated := s.estimate(now, call.Subject, c)
-	next := evaluate(estimated, &q, r)
+	next := evaluate(state{}, &q, r)
 	if !r.Allowed || c.Cost == 0 {
-		if estimated != (state{}) {
-			r.Source = SourceSketch
-		}
 		return nil
 	}
 
@@ -229,7 +218,7 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 		return ErrFull
 	}
 
-	at := s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
+	at := s.insertCounter(call, c)
 	e := s.slots.at(at)
 	e.state = next
 	if e.algorithm().isBucket() {
@@ -252,6 +241,11 @@ func (s *shard) insert(id slotKey, a Algorithm, o Origin, l label) int {
 	return i
 }
 
+// insertCounter is insert for the counter that call charges with c.
+func (s *shard) insertCounter(call *Call, c *Charge) int {
+	return s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
+}
+
 // makeRoomForOne reserves room for one more slot. It returns false if the table is full.
 func (s *shard) makeRoomForOne(now Instant, o Origin, l label) bool {
 	s.rebuildIfFull(now)
@@ -266,8 +260,7 @@ func (s *shard) rebuildIfFull(now Instant) {
 }
 
 // reset clears the call's counters, cooldowns, pause, holders and open charges, and then peeks.
-// It returns ErrFull if a key counted in a sketch cannot get a slot.
-func (s *shard) reset(now Instant, call *Call, results []Result) error {
+func (s *shard) reset(now Instant, call *Call, results []Result) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		indexes := [...]int{
@@ -287,15 +280,9 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 		s.dropOpenCharges(id)
 		s.resetTentative(id)
 		s.changes.addList(id)
-
-		// Without a slot, the key would fall back to a sketch's estimate instead of to zero.
-		if !s.resetUntracked(now, call.Subject, c) {
-			return ErrFull
-		}
 	}
 
 	s.peek(now, call, results)
-	return nil
 }
 
 // updateExpiry sets the expiry and the rank of the counter at e from r. It marks the counter dirty
@@ -418,7 +405,7 @@ func (s *shard) entriesNeededBy(call *Call, c *Charge) (counters, others int) {
 func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
-		i = s.insertEstimated(q.now, call, c)
+		i = s.insertCounter(call, c)
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {

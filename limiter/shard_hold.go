@@ -243,7 +243,7 @@ func (s *shard) endHold(now Instant, call *Call, reserved int) {
 func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
-		i = s.insertEstimated(now, call, c)
+		i = s.insertCounter(call, c)
 	}
 
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()}

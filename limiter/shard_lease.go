@@ -11,7 +11,6 @@ func (s *shard) acquire(now Instant, call *Call, results []Result) error {
 		return nil
 	}
 
-	s.rebuildIfNeeded(now, call)
 	admitted := s.peek(now, call, results)
 	if !admitted {
 		s.startCooldowns(now, call, results)

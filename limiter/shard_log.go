@@ -1,20 +1,11 @@
 package limiter
 
-// eagerLogs reports whether a log takes its block with its first call. It must in a table that cannot
-// forget: if that table filled up after a key's first call, it would have to refuse the second.
-func (s *shard) eagerLogs() bool { return s.budget.groups == nil }
-
-func (s *shard) newLogSlab() *logSlab { return &logSlab{eager: s.eagerLogs()} }
-
 // logBlocksNeeded returns the number of blocks that a charge at the shard's time adds to g.
 func (s *shard) logBlocksNeeded(g *callLog, l *Limit, cost int64) int {
-	switch {
-	case g.units > 0:
-		return s.logs.blocksNeeded(g, s.logs.chargeUnder(l, g, s.clock.Mono, cost))
-	case s.eagerLogs():
-		return 1
+	if g.units == 0 {
+		return 0 // a log of one call has no block
 	}
-	return 0
+	return s.logs.blocksNeeded(g, s.logs.chargeUnder(l, g, s.clock.Mono, cost))
 }
 
 // chargeLog adds q's cost to the log at e. The caller must have made room.
@@ -29,7 +20,7 @@ func (s *shard) addToLog(e *slot, log *callLog, c logCharge) (added int) {
 		return 0
 	}
 	if s.logs == nil {
-		s.logs = s.newLogSlab()
+		s.logs = new(logSlab)
 	}
 
 	pushed := logPushed{at: c.at, units: c.units, origin: e.origin()}
@@ -109,7 +100,7 @@ func (s *shard) reduceLog(e *slot, units, from, to int64) (removed int64) {
 
 // compactLogs copies the logs to a slab of just their size.
 func (s *shard) compactLogs() {
-	fresh := s.newLogSlab()
+	fresh := new(logSlab)
 	for i := range s.slots.len() {
 		if e := s.slots.at(i); s.slots.full(i) && e.algorithm() == SlidingLog {
 			before := s.blocksOf(e)

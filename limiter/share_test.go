@@ -39,7 +39,7 @@ func TestShare(t *testing.T) {
 		{"bucket of count 0", limit(token, 0, sec, 50), 3, limit(token, 0, sec, 0), false},
 	}
 	for _, test := range tests {
-		got, ok := test.whole.Share(test.n)
+		got, ok := test.whole.Part(1, test.n)
 		if ok != test.ok || (ok && got != test.want) {
 			t.Errorf("%s: got %+v %v, want %+v %v", test.why, got, ok, test.want, test.ok)
 		}
@@ -55,7 +55,7 @@ func TestSharesStayWithinTheLimit(t *testing.T) {
 		}
 		for _, n := range []int{2, 3, 7} {
 			whole := limiter.Limit{Algorithm: a, Count: 5, Period: sec, Burst: burstOf(a, 20)}
-			share, ok := whole.Share(n)
+			share, ok := whole.Part(1, n)
 			if !ok {
 				continue
 			}

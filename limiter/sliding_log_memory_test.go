@@ -24,22 +24,11 @@ func TestLogTakesABlockFromItsSecondCall(t *testing.T) {
 	}
 }
 
-func TestLogKeepsWorkingInAFullTableThatCannotForget(t *testing.T) {
-	t.Parallel()
-	table := NewTable(TableOptions{MaxKeys: 2})
-	l := &Limit{Algorithm: SlidingLog, Count: 5, Period: time.Minute}
-	for at := range int64(5) {
-		if r := takeAt(t, table, at, 1, l, 1); !r.Allowed || table.Len() != 2 {
-			t.Errorf("call %d: %+v, with %d entries", at+1, r, table.Len())
-		}
-	}
-}
-
 // Short logs hold the same units whether or not they can be lone, and account for each block.
 func TestLoneLogsEqualLogsInBlocks(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
-	slabs := [2]*logSlab{{}, {eager: true}}
+	slabs := [2]*logSlab{{}, {}}
 	var logs [2]callLog
 	now := int64(-100)
 	for step := range 20_000 {
@@ -63,14 +52,17 @@ func TestLoneLogsEqualLogsInBlocks(t *testing.T) {
 			default:
 				if g.units > 0 {
 					blocks += s.blocksNeeded(&g, s.chargeAt(&g, now, units, now))
-				} else if s.eager {
-					blocks++
 				}
 				logs[i] = s.push(g, now, units)
 			}
 			if s.used() != blocks-freed || loadLog(logs[i].state()) != logs[i] {
 				t.Fatalf("step %d: %+v has %d blocks, want %d", step, logs[i], s.used(), blocks-freed)
 			}
+		}
+
+		// The second log is never left lone.
+		if g := logs[1]; g.units > 0 && g.newest == 0 {
+			logs[1] = slabs[1].moveToBlock(g)
 		}
 
 		if logs[0].units != logs[1].units {

@@ -30,8 +30,6 @@ type logSlab struct {
 	blocks []logBlock
 	free   blockRef // head of the list of free blocks
 	unused int      // free blocks
-	// eager gives a log a block with its first entry, so that no log is lone.
-	eager bool
 }
 
 // callLog is the state of one sliding log: a chain of blocks from the oldest
@@ -193,9 +191,6 @@ func (s *logSlab) add(g *callLog, c logCharge) {
 		if g.units == 0 || c.joined > 0 {
 			g.units += c.units
 			g.loneAt = c.at
-			if s.eager {
-				*g = s.moveToBlock(*g)
-			}
 			return
 		}
 		*g = s.moveToBlock(*g)
@@ -360,7 +355,7 @@ func (s *logSlab) reduce(g callLog, units, from, to int64) (left callLog, freed 
 
 	// A second call that is taken back also gives back its room.
 	oneEntry := g.oldest == g.newest && g.end == g.first+1
-	if oneEntry && !s.eager {
+	if oneEntry {
 		lone := callLog{units: g.units, loneAt: s.newestAt(g)}
 		return lone, freed + s.drop(g)
 	}

@@ -121,7 +121,6 @@ func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, nex
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
 	dropped += s.sweepValues(s.clock)
-	s.sweepSketches(s.clock)
 	s.sweepIDs(s.clock)
 	s.dropBatches(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
 

@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"errors"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,20 +19,18 @@ type TableOptions struct {
 	//
 	//   - a counter, which is one limit of one subject
 	//   - an active pause or cooldown, or a cooldown that an [Escalation] remembers
-	//   - every six calls in a sliding log
+	//   - every six calls in a sliding log that has more than one
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
 	//   - every 64 bytes of a Redis value, plus two entries for the value itself
 	//
 	// From a few hundred thousand entries on, a counter takes 60 to 75 bytes, and a log
-	// another 64 to 128 per six calls. A full table also keeps up to eight sketches: one
-	// per limit, or two for a SlidingWindow. A sketch takes 256 bytes per entry of MaxKeys,
-	// but at most 16 MB for a MaxKeys of up to 10,000,000.
+	// another 64 to 128 per six calls.
 	//
 	// Settled receipts take no entries. They have a separate budget of 176 bytes per entry of
 	// MaxKeys, but at least 4 MiB and at most 256 MiB. In a busy table, most take 12 bytes each.
 	//
-	// Half of the entries may be reserved for policies; see [Origin].
+	// With Forget, half of the entries may be reserved for policies; see [Origin].
 	MaxKeys int
 	// Partitions is the number of equal ranges of [Subject.Point] that can be handed off or
 	// replicated separately. Zero or less means [DefaultPartitions]. Calls in one partition
@@ -44,16 +41,14 @@ type TableOptions struct {
 	// Track makes the table record changes for replication. They use memory until
 	// [Table.Changed] collects them, so call it regularly.
 	Track bool
-	// MaxSketchBytes bounds the memory of all sketches together. Smaller sketches
-	// deny new keys sooner in a flood. Zero means the sizes that are described at MaxKeys.
-	MaxSketchBytes int64
 	// MaxDebt is the longest wait that a [Settle] can cause in a token or leaky
 	// bucket; the cost beyond it is not charged. Zero means [Limit.DefaultMaxDebt].
 	MaxDebt time.Duration
-	// Forget is for the node's own use. A full table then uses no sketches, but forgets the least used
-	// counters of the [Charge.Group] that takes the most room. It never forgets durable, billed or
-	// conserved counters, concurrency slots or Redis keys. If those fill MaxKeys, other entries may
-	// exceed it by less than half. A sliding log with only one call takes one entry.
+	// Forget is set in a node's tables. A full table then forgets the least used counters of the
+	// [Charge.Group] that takes the most room. It never forgets durable, billed or conserved counters,
+	// concurrency slots or Redis keys. If those fill MaxKeys, other entries may exceed it by less than half.
+	//
+	// Without Forget, a full table refuses every new entry with [ErrFull].
 	Forget bool
 }
 
@@ -143,10 +138,6 @@ func shardsFor(keys, partitions int) int {
 	return shards
 }
 
-// noReservationDeadline is the argument until of a call that needs no reservation; see
-// [Table.DoReserved].
-const noReservationDeadline = math.MaxInt64
-
 // Do decides call at now and fills results, one for each charge in order. The call is
 // atomic: if any limit denies it, nothing is charged, and the results describe the
 // unchanged counters. See [Op] for the operations.
@@ -178,27 +169,17 @@ const noReservationDeadline = math.MaxInt64
 // that would have let the first denied call pass. A changed Cooldown takes effect at once,
 // but does not revive a cooldown that has ended.
 //
-// # Full tables
-//
-// This section does not apply with [TableOptions.Forget].
-//
-// A Take that needs a new counter in a full table is counted in a sketch shared with other
-// keys ([SourceSketch]). It may be denied too early, but is never admitted when an exact
-// counter would deny it. If the key gets a counter later, that starts from the sketch's
-// estimate. Sketches support buckets, and fixed and sliding windows that are aligned for
-// all keys. They do not support receipts, cooldowns, thresholds, or durable or billed limits.
-//
 // # Errors
 //
 // Do returns a [*CallError] for an invalid call, and [ErrElsewhere] if the subject's
-// partition is closed. It returns [ErrFull] if the call needs a new entry in a full table
-// and cannot use a sketch, which includes the Reset of a key counted in a sketch. It also
-// returns ErrFull for a Hold when 65,536 are open in the table or 1,024 on the subject.
+// partition is closed. It returns [ErrFull] if the call needs a new entry for which the table
+// has no room (see [TableOptions.Forget]), and for a Hold when 65,536 are open in the table or
+// 1,024 on the subject.
 // After an error, nothing has been charged and results are invalid.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
 	if len(results) == 1 && call.isSimpleTake() {
-		decided := t.takeFast(now, noReservationDeadline, call, &results[0])
+		decided := t.takeFast(now, call, &results[0])
 		if decided {
 			return nil
 		}
@@ -208,24 +189,21 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 		return err
 	}
 
-	err := t.do(now, noReservationDeadline, call, results, false)
+	err := t.do(now, call, results)
 	if err == nil || !errors.Is(err, ErrFull) {
 		return err
 	}
 
-	// An exact counter is better than a sketch, so look for expired entries first. A Take is
-	// tried again even if there were none, because it may use a sketch this time.
+	// Expired entries may be all that fills the table.
 	freed := t.reclaim(now)
-	useSketch := call.Op == Take && !t.options.Forget
-	if freed || useSketch {
-		return t.do(now, noReservationDeadline, call, results, useSketch)
+	if freed {
+		return t.do(now, call, results)
 	}
 	return err
 }
 
-// do locks the subject's shard and decides a validated call. If useSketch is set, a Take
-// that finds the table full falls back to sketches. For until, see [Table.DoReserved].
-func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSketch bool) (err error) {
+// do locks the subject's shard and decides a validated call.
+func (t *Table) do(now Instant, call *Call, results []Result) (err error) {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -267,9 +245,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	// A call that only tests cooldowns charges nothing. If its ID were recorded, a later call with
 	// the real costs would be taken for a repeat.
 	if hasID && !call.CooldownOnly() {
-		err = s.runWithID(now, partition, until, call, results, useSketch)
+		err = s.runWithID(now, partition, call, results)
 	} else {
-		err = s.run(now, partition, until, call, results, useSketch)
+		err = s.run(now, partition, call, results)
 	}
 
 	if notifies && err == nil {
@@ -282,16 +260,8 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	return err
 }
 
-// run dispatches call by its Op. Once now.Wall reaches until, a call that needs a reservation fails
-// with ErrNotReserved. If useSketch is set, a Take that finds the table full uses sketches.
-func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
-	if now.Wall >= until {
-		needs := s.preview(nil, now, call, results)
-		if len(needs) > 0 {
-			return ErrNotReserved
-		}
-	}
-
+// run dispatches call by its Op.
+func (s *shard) run(now Instant, partition uint, call *Call, results []Result) error {
 	if call.Recheck && call.Op == Peek {
 		return s.peekAtRoom(now, call, results)
 	}
@@ -321,15 +291,12 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		} else {
 			err = s.take(now, call, results)
 		}
-		if err != nil && useSketch { // a take fails only with ErrFull
-			return s.takeWithSketches(now, call, results)
-		}
 		if err == nil && call.Reserve {
 			s.reserve(now, call, results)
 		}
 		return err
 	case Reset:
-		return s.reset(now, call, results)
+		s.reset(now, call, results)
 	case Hold:
 		return s.hold(now, call, results)
 	case Confirm:

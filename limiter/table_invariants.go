@@ -10,7 +10,6 @@ func (s *shard) checkInvariants() {
 	s.slots.checkInvariants()
 	invariants.Check(0 <= s.unlabeled && s.unlabeled <= s.slots.live, "shard: unlabeled counts some of its slots")
 	if s.budget.groups != nil {
-		invariants.Check(s.sketches == nil, "shard: a table that forgets has no sketches")
 		invariants.Check(len(s.slots.places()) == len(s.slots.control), "shard: a table that forgets has a place for each slot")
 	}
 
@@ -28,9 +27,6 @@ func (s *shard) checkInvariants() {
 
 	if s.tentative != nil {
 		s.tentative.checkInvariants()
-	}
-	if s.sketches != nil {
-		invariants.Check(len(s.sketches.all) <= maxSketches, "shard: it has at most maxSketches sketches")
 	}
 }
 

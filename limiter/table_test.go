@@ -150,7 +150,7 @@ func TestInvalidCalls(t *testing.T) {
 	}
 }
 
-// A full table refuses new keys that a sketch cannot count, keeps counting existing keys, and
+// A full table that does not forget refuses new keys, keeps counting existing keys, and
 // accepts new ones once counters expire.
 func TestFullTable(t *testing.T) {
 	t.Parallel()
@@ -184,13 +184,40 @@ func TestFullTable(t *testing.T) {
 	}
 }
 
+func TestFullTableRefusesEveryKindOfNewEntry(t *testing.T) {
+	t.Parallel()
+	bucket := limiter.Charge{Limit: perHour(10), Cost: 1}
+	bucket.Tag = bucket.Limit.Tag()
+	cooling := bucket
+	cooling.Cooldown = time.Minute
+	calls := map[string]*limiter.Call{
+		"a cooldown": {Charges: []limiter.Charge{cooling}},
+		"a receipt":  {Charges: []limiter.Charge{bucket}, Receipt: limiter.ReceiptID{Lo: 1}},
+		"a hold":     {Charges: []limiter.Charge{bucket}, Op: limiter.Hold, Hold: limiter.HoldID{Lo: 1}, Lapse: sec},
+		"a lease":    {Charges: []limiter.Charge{bucket}, Op: limiter.Acquire, Lease: limiter.LeaseID{Lo: 1}, TTL: sec},
+	}
+	for _, a := range rateAlgorithms {
+		calls[a.String()] = callOf(limiter.Take, testSubject, limitOf10(a), 1)
+	}
+
+	for name, call := range calls {
+		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+		do(t, table, epoch, callOf(limiter.Take, subject(1), perHour(1), 1))
+		call.Subject = testSubject
+		err := table.Do(limiter.At(epoch), call, make([]limiter.Result, 1))
+		if !errors.Is(err, limiter.ErrFull) || table.Len() != 1 {
+			t.Errorf("%s: %v, with %d entries", name, err, table.Len())
+		}
+	}
+}
+
 // If one of several limits finds no room, none is charged.
 func TestFullTableChargesNothing(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 4})
 	log := &limiter.Limit{Name: "log", Algorithm: limiter.SlidingLog, Count: 100, Period: time.Hour}
 	bucket := &limiter.Limit{Name: "bucket", Algorithm: limiter.TokenBucket, Count: 100, Period: time.Hour}
-	take(t, table, log, 0, 1) // a counter and a block
+	take(t, table, log, 0, 1)
 	take(t, table, bucket, 0, 1)
 	both := callOf(limiter.Take, testSubject, log, 1)
 	both.Charges = append(both.Charges, limiter.Charge{Limit: bucket, Tag: bucket.Tag(), Cost: 1})
@@ -228,11 +255,7 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		do(t, table, epoch, callOf(limiter.Take, subject(i), short, 3))
 	}
-	entriesPerLog := 2
-	if table.Options().Forget {
-		entriesPerLog = 1 // a log of one call has no block
-	}
-	if want := n/10 + entriesPerLog*n; table.Len() != want {
+	if want := n/10 + n; table.Len() != want { // a log of one call has no block
 		t.Errorf("%d live, want %d", table.Len(), want)
 	}
 	later := epoch + int64(5*time.Minute)

@@ -49,7 +49,6 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 		s.returnLoan(now, call)
 	}
 
-	s.rebuildIfNeeded(now, call)
 	admitted := s.peek(now, call, results)
 	accepted := admitted && now.Mono >= store.closedUntil && len(store.charges) < maxTentative
 

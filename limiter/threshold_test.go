@@ -52,7 +52,7 @@ func withMoves(t *testing.T, name string, test func(*movingTable)) {
 			m.must(m.table.Deposit(m.now(), 0, state))
 		},
 		"failover": func(m *movingTable) {
-			m.table.CloseChanged(m.now(), 0, func(p int, state []byte) { m.must(m.replica.Update(m.now(), p, state)) })
+			flushAndClose(m.table, m.now(), 0, func(p int, state []byte) { m.must(m.replica.Update(m.now(), p, state)) })
 			m.table = m.replica
 			m.replica = onePartition(true)
 			m.must(m.replica.Update(m.now(), 0, m.table.Copy(m.now(), 0)))
@@ -115,7 +115,7 @@ func TestThresholds(t *testing.T) {
 	}
 }
 
-// A restart restores a durable count from the journal. Only an orderly one has a snapshot too.
+// A restart restores a durable count. Only an orderly one has a snapshot too.
 func TestThresholdsAfterRestart(t *testing.T) {
 	t.Parallel()
 	l := notifying(100)
@@ -126,7 +126,8 @@ func TestThresholdsAfterRestart(t *testing.T) {
 	id := limiter.CounterID{Subject: testSubject, Tag: l.Tag(), Algorithm: l.Algorithm}
 	for orderly, want := range map[bool]uint8{true: 0, false: at100} {
 		m := movingTable{T: t, table: onePartition(false)}
-		m.must(m.table.Restore(now, id, before.Window(id)))
+		_, err := m.table.Raise(now, id, before.Window(id))
+		m.must(err)
 		if orderly {
 			state, err := limiter.EditCounters(nil, before.Copy(now, 0), func(limiter.CounterID, *time.Duration, *int64) bool { return false })
 			m.must(err)

@@ -108,7 +108,7 @@ func (s *shard) hasRoomForTombstone() bool {
 	if s.budget.groups != nil {
 		return s.budget.entries[OriginRedis].Load() < s.budget.room(OriginRedis)
 	}
-	return s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2
+	return s.budget.used.Load() < s.budget.limit/2
 }
 
 // removeCounter deletes the plain counter of key, if it has one.

@@ -53,7 +53,7 @@ func (r *reader) values() (all []keyedValue) {
 }
 
 // value writes a key, the time of its last write, and its value. If the value is flagged, the low
-// bits of the time are the database. Release 0.3 ignores the flag.
+// bits of the time are the database.
 func (w *writer) value(v *keyedValue) {
 	w.fixed64(v.key.Lo, v.key.Hi)
 	w.wall(v.written | int64(v.database))

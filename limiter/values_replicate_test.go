@@ -145,14 +145,14 @@ func (p *valuePair) step() {
 	}
 }
 
-// mustHoldWholeLists reads the values of a state as release 0.3 does.
+// mustHoldWholeLists fails unless a state has only whole lists and deletions.
 func mustHoldWholeLists(t *testing.T, state []byte) {
 	section, _ := keyspace.CutSection(state)
 	r := codec.Reader{Rest: section}
 	for r.Take(keyspace.SectionHeaderBytes); len(r.Rest) > 0; {
 		r.Take(24) // the key and the time
 		if v := keyspace.ReadValue(&r); r.Bad || (v.Kind != keyspace.List && v.Kind != keyspace.Missing) {
-			t.Fatalf("release 0.3 cannot read a value of kind %d", v.Kind)
+			t.Fatalf("the state has a value of kind %d", v.Kind)
 		}
 	}
 }

@@ -53,8 +53,8 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 }
 
 // Raise sets a windowed counter to w, unless w has ended or the counter has used at least
-// as much in an open window. It reports whether the counter changed. Unlike [Table.Restore]
-// it is for a table in use: its errors are [ErrElsewhere] and [ErrFull].
+// as much in an open window. It reports whether the counter changed. Its errors are
+// [ErrElsewhere] and [ErrFull].
 func (t *Table) Raise(now Instant, id CounterID, w Window) (raised bool, err error) {
 	now = now.clamp()
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {

@@ -127,7 +127,7 @@ func TestExpiredCountersAreSwept(t *testing.T) {
 
 func TestFullTableIsAnError(t *testing.T) {
 	t.Parallel()
-	for _, algorithm := range []string{"token_bucket", "sliding_log"} { // one has a sketch, the other none
+	for _, algorithm := range []string{"token_bucket", "sliding_log"} {
 		r := testkit.Value(New(configOf(t, "policies: [{name: p, limits: [{rate: 1/day, algorithm: "+algorithm+"}]}]"), nil))
 		r.sides[0].engine = newEngine(8)
 		for i := range 9 {

@@ -109,7 +109,7 @@ func isLasting(call *limiter.Call, c *limiter.Charge, r *limiter.Result) bool {
 	switch {
 	case r.Contended || call.Tentative || c.Limit.Algorithm == limiter.Concurrency:
 		return false // held units and slots can be freed at any moment
-	case r.Repeated || r.Source == limiter.SourceSketch:
+	case r.Repeated:
 		return false // a reused ID or other keys have caused it
 	case r.Cooling:
 		return true

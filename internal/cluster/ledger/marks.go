@@ -7,7 +7,7 @@ import (
 )
 
 // A mark is a counter, an ID or a receipt as release 0.3 stores it: an entry without Extra. The ledger
-// finds marks in the data of that release. It writes them only with Options.StoresOnlyMarks.
+// finds marks in the data of that release. It settles and deletes such receipts, but makes no new ones.
 
 func markValue(w limiter.Window) Value {
 	if w.Used <= 0 {
@@ -16,22 +16,10 @@ func markValue(w limiter.Window) Value {
 	return Value{End: w.End, Units: w.Used}
 }
 
-func (d *draft) setMarkedCharges(charges []charge) {
-	for _, c := range charges {
-		mark := limiter.Window{Used: c.units, End: min(c.end, d.now.Wall+receiptLife)}
-		d.set(markedChargeKey(d.call, c.tag), markValue(mark))
-	}
-}
-
 func (d *draft) dropMarkedCharges() {
 	for _, c := range d.durableCharges {
 		d.set(markedChargeKey(d.call, c.Tag), Value{})
 	}
-}
-
-func (d *draft) setMarkedSettlement() {
-	mark := limiter.Window{Used: 1, End: d.now.Wall + receiptLife} // a mark without usage would be a deletion
-	d.set(markedSettlementKey(d.call), markValue(mark))
 }
 
 // voidMarkedCharges deletes the open charges of a counter that is reset.
@@ -46,7 +34,7 @@ func (d *draft) voidMarkedCharges(c *limiter.Charge) {
 // findMarkedReceipt returns what the marks say of the call's receipt. The table has the receipts
 // from a snapshot of release 0.2.
 func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
-	inTable := d.m.options.Table.CallRecords(d.now, d.call)
+	inTable := d.m.options.Table.ReceiptRecords(d.now, d.call)
 	find := func(key Key) Value {
 		if i := slices.IndexFunc(inTable, func(r limiter.WindowCount) bool { return r.ID == key }); i >= 0 {
 			return markValue(inTable[i].Window)
