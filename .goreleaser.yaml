@@ -7,7 +7,7 @@ git:
   ignore_tags: ["contrib/*"]
 
 snapshot:
-  version_template: "0.6.0+devel" # `go generate .` copies the number from VERSION
+  version_template: "0.7.0+devel" # `go generate .` copies the number from VERSION
 
 before:
   hooks:
