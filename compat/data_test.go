@@ -96,6 +96,35 @@ func TestMemberRecords(t *testing.T) {
 	}
 }
 
+// Release 0.1 stored no member IDs, so nodes with new names wait for the old names until those are evicted.
+func TestFirstFormatUnderNewNames(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		t.Skip("later releases store member IDs")
+	}
+	dir := unzip(t, "testdata/475bc80/data.zip")
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Hour)
+		c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
+		for _, name := range nodeNames {
+			c.Start("new-"+name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), Secret: recordedSecret})
+		}
+		time.Sleep(15 * time.Second)
+
+		n := c.Node("new-n1")
+		if d, _ := n.Allow(t.Context(), "plan", "customer-0"); d.Allowed {
+			t.Fatal("a quota admitted a call while the old names were missing")
+		}
+		for _, name := range nodeNames {
+			c.Await(time.Minute, "the eviction of "+name, func() bool { return n.Evict(name, false) == nil })
+		}
+		time.Sleep(15 * time.Second)
+		for _, n := range c.Nodes() {
+			checkData(t, n)
+		}
+	})
+}
+
 // unzip extracts an archive into a new directory.
 func unzip(t *testing.T, file string) (dir string) {
 	t.Helper()

@@ -65,8 +65,8 @@ func run(t *testing.T, env []string, args ...string) (stdout string, exitCode in
 
 // daemon is a lone node that runs as a process.
 type daemon struct {
-	url, redis string
-	cmd        *exec.Cmd
+	url, redis, peer string
+	cmd              *exec.Cmd
 }
 
 // serve starts a node with every listener, and returns when it is ready.
@@ -89,6 +89,8 @@ func serve(t *testing.T, config, dataDir string, env ...string) daemon {
 			d.url = strings.TrimSpace(rest)
 		case "redis":
 			d.redis = strings.TrimPrefix(strings.TrimSpace(rest), "redis://")
+		case "peer":
+			d.peer = strings.TrimSpace(rest)
 		case "ready":
 			return d
 		}

@@ -113,6 +113,27 @@ func TestSavedRedisCounters(t *testing.T) {
 	}
 }
 
+// Release 0.2 placed a counter by its whole key, and later releases place it by its hash tag. Such a
+// counter moves when it is next used, which may be several restarts after the upgrade.
+func TestSavedRedisCountersWithTags(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		t.Skip("later releases store tags as TestSavedRedisValues records them")
+	}
+	for _, file := range recordings(t, "redis-tags.zip") {
+		dir := unzip(t, file)
+		serve(t, "testdata/serve.yaml", dir).stop(t)
+
+		// The recording has "SET {user}:hour 42" and "SET total:{user} 1000", each with an expiry of 100 years.
+		send := dialRedis(t, serve(t, "testdata/serve.yaml", dir))
+		for _, c := range [][2]string{{"INCR {user}:hour", ":43"}, {"PERSIST total:{user}", ":1"}, {"INCR total:{user}", ":1001"}} {
+			if got := send(c[0]); got != c[1] {
+				t.Errorf("%s: %s gives %s, want %s", file, c[0], got, c[1])
+			}
+		}
+	}
+}
+
 // savedValue has the commands that write and read a Redis key, and the reply to the second.
 type savedValue struct{ key, write, read, want string }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 )
 
 // replyingPeer gives the same reply to every message.
@@ -19,24 +20,25 @@ func (p *replyingPeer) Post(context.Context, time.Time, []byte) ([]byte, error) 
 
 func (p *replyingPeer) NoteTooOld() { p.tooOld = true }
 
-func TestOnlyAnAnswerOfRelease05MarksThePeerAsTooOld(t *testing.T) {
+func TestOnlyAnAnswerOfAnOldReleaseMarksThePeerAsTooOld(t *testing.T) {
 	t.Parallel()
 	answerWith := func(bits uint64) []byte {
 		a := answer{Capabilities: bits}
 		return encode(nil, a.code)
 	}
-	withoutLastFields := func(reply []byte) []byte { return reply[:len(reply)-2] } // Cluster and Delivered
+	withoutLast := func(fields int, reply []byte) []byte { return reply[:len(reply)-fields] }
 	const bitsOf05 = 1<<0 | 1<<3 | 1<<4
 
 	for name, c := range map[string]struct {
 		reply            []byte
 		answered, tooOld bool
 	}{
-		"this release": {reply: answerWith(capabilities), answered: true},
-		"release 0.6":  {reply: answerWith(bitsOf05 | 1<<5), answered: true},
-		"release 0.5":  {reply: withoutLastFields(answerWith(bitsOf05)), tooOld: true},
-		"truncated":    {reply: withoutLastFields(answerWith(capabilities))},
-		"empty":        {},
+		"this release":    {reply: answerWith(capabilities), answered: true},
+		"a later release": {reply: answerWith(capabilities | 1<<6), answered: true},
+		"release 0.6":     {reply: withoutLast(1, answerWith(bitsOf05|1<<5)), tooOld: true},
+		"release 0.5":     {reply: withoutLast(3, answerWith(bitsOf05)), tooOld: true},
+		"truncated":       {reply: withoutLast(1, answerWith(capabilities))},
+		"empty":           {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			peer := &replyingPeer{reply: c.reply}
@@ -45,5 +47,24 @@ func TestOnlyAnAnswerOfRelease05MarksThePeerAsTooOld(t *testing.T) {
 				t.Errorf("answered: %t, too old: %t; want %t and %t", answered, peer.tooOld, c.answered, c.tooOld)
 			}
 		})
+	}
+}
+
+func TestOnlyAMessageOfAnOldReleaseIsTooOld(t *testing.T) {
+	t.Parallel()
+	question := header{Time: new(clustertime.Stamp)}
+	for name, c := range map[string]struct {
+		message string
+		tooOld  bool
+	}{
+		"a greeting":          {message: string(new(header).withItems(nil))},
+		"a client's question": {message: string(question.withItems(nil))},
+		"a call of a service": {message: "\x00call1"},
+		"a header of 0.6":     {message: "\x09\x00\x00\x00\x00\x00\x00\x00\x00\x00", tooOld: true},
+		"a header of 0.5":     {message: "\x08\x00\x00\x00\x00\x00\x00\x00\x00", tooOld: true},
+	} {
+		if got := IsTooOld([]byte(c.message)); got != c.tooOld {
+			t.Errorf("%s is too old: %t, want %t", name, got, c.tooOld)
+		}
 	}
 }
