@@ -132,9 +132,6 @@ func (s *session) Distrusted() bool {
 	return !s.client.Reachable() && errors.As(s.client.LastError(), &failure) && failure.Distrusted()
 }
 
-// TakesTentative implements clustertypes.Peer.
-func (*session) TakesTentative() bool { return true }
-
 // Close implements clustertypes.Peer.
 func (s *session) Close() { s.client.Close() }
 

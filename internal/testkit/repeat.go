@@ -22,7 +22,7 @@ var (
 	startEnvironment = os.Environ()
 
 	// testVariable matches the environment variables that change what a test does.
-	testVariable = regexp.MustCompile(`^(` + FullVariable + `|E2E_\w+|TESTCLUSTER_SEED|LIMITER_NO_FORGET|CI|GOARCH)$`)
+	testVariable = regexp.MustCompile(`^(` + FullVariable + `|E2E_\w+|TESTCLUSTER_SEED|CI|GOARCH)$`)
 
 	// plainWord matches the words that a shell takes literally.
 	plainWord = regexp.MustCompile(`^[\w./,:=+-]+$`)

@@ -248,7 +248,7 @@ func TestClosedPeriodIsUnchangedByASecondReset(t *testing.T) {
 	})
 }
 
-// The steps are those of "Switch your billing job" in docs/upgrading.md, with seconds in place of days.
+// A billing job that listed the previous period is replaced by one that uses the IDs of rows. Seconds stand for days.
 func TestClosedPeriodsAreBilledOnceAcrossTheSwitchOfJobs(t *testing.T) {
 	t.Parallel()
 	const period = 20 * time.Second

@@ -105,9 +105,6 @@ func (p *Peer) NoteTooOld() {}
 // Distrusted is always false.
 func (p *Peer) Distrusted() bool { return false }
 
-// TakesTentative is always false.
-func (p *Peer) TakesTentative() bool { return false }
-
 // Idle opens no session.
 func (p *Peer) Idle() clustertypes.Peer { return nil }
 
