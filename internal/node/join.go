@@ -95,7 +95,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Shared:        self.Cluster,
 		ConfigDigest:  announcedDigest(n.Policies()),
 		Notes:         n.layout.Exchange,
-		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
+		Connect:       n.connect(self, placement, n.overrides, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
 		Follow:        follow,
 		Settled:       n.driver.Settled,
 		Missing:       n.driver.Missing,
@@ -119,7 +119,9 @@ func (n *Node) startClustered(ctx context.Context) error {
 	}
 	n.view = n.members.View
 	placement.Set(n.members)
-	n.startCalls(n.connect(self, placement, tlsConfig, &sessions, true))
+	// The sessions for calls to clients carry no overrides, because each client polls the owners for those.
+	// They carry no messages of the driver either, so they would not notice a client that is too old.
+	n.startCalls(n.connect(self, placement, nil, tlsConfig, &sessions, true))
 	n.onClose("membership", n.members.Leave)
 	n.teardown = append(n.teardown, release{name: "vote", end: n.driver.Resign, resigns: true})
 	n.onClose("counters", n.Drain)
@@ -195,8 +197,8 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, pl
 const maxHandshakes = 3
 
 // connect returns the function that opens a session to a member. open counts the sessions
-// until they have ended. With onDemand they send no heartbeats while idle.
-func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) clustertypes.Connect {
+// until they have ended. feed may be nil. With onDemand they send no heartbeats while idle.
+func (n *Node) connect(self transport.Identity, placement *lazyPlacement, feed transport.Feed, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) clustertypes.Connect {
 	dial := n.options.dialPeer()
 	handshakes := make(chan struct{}, maxHandshakes)
 	var start func(transport.ClientOptions) clustertypes.Peer
@@ -215,7 +217,7 @@ func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsCon
 			Peer:        m.ID,
 			Self:        self,
 			Placement:   placement,
-			Feed:        n.overrides,
+			Feed:        feed,
 			OnDemand:    onDemand,
 			Timeout:     n.driver.Timeout,
 			Patience:    latereply.Patience(n.options.Deadline),
