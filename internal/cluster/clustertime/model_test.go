@@ -191,13 +191,16 @@ func (h *history) suspendSome() {
 // changeMembers may replace a running owner, or let the running ones succeed their chain.
 func (h *history) changeMembers(running []*node) {
 	owners := slices.DeleteFunc(slices.Clone(running), func(n *node) bool { return n.client })
-	switch {
-	case len(owners) == 0:
-	case h.oneIn(3):
+	if len(owners) == 0 {
+		return
+	}
+	switch h.random.IntN(3) {
+	case 0:
 		h.note("the others succeed the chain")
 		h.admit(owners[0].founded+1, owners...)
-	case h.oneIn(3):
+	case 1:
 		h.replace(owners[0])
+	default: // the members stay
 	}
 }
 
