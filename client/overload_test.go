@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -93,13 +94,15 @@ func TestTimeoutDeniesOnlyInAFlood(t *testing.T) {
 func TestAFloodEndsWhenAllNodesAreGone(t *testing.T) {
 	t.Parallel()
 	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(100), OnCut: policy.Conserve})
-	server := httptest.NewServer(api)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The node then refuses at once. A real deadline could pass before its refusal arrives.
+		r.Header.Set(wire.TimeoutHeader, "10")
+		api.ServeHTTP(w, r)
+	}))
 	defer server.Close()
 	c := connect(t, client.Options{FailureMode: client.FailOpen}, server.URL)
 	defer testnode.Overload(t, node)()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if _, err := c.Allow(ctx, "api", "k"); !errors.Is(err, policy.ErrOverloaded) {
+	if _, err := c.Allow(t.Context(), "api", "k"); !errors.Is(err, policy.ErrOverloaded) {
 		t.Fatalf("in the flood: %v", err)
 	}
 
