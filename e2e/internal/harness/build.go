@@ -45,7 +45,8 @@ func Program(t *testing.T) string {
 func Build(t *testing.T, dir string) string {
 	t.Helper()
 	return buildOnce(t, dir, "", func(binary string) {
-		Run(t, "", "go", "-C", filepath.Join(root, dir), "build", "-ldflags=-s -w", "-o", binary, ".")
+		// With a commit in its version, the program would differ from a node in the test's own process.
+		Run(t, "", "go", "-C", filepath.Join(root, dir), "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, ".")
 	})
 }
 
