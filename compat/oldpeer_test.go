@@ -36,7 +36,7 @@ func TestRelease06IsRefused(t *testing.T) {
 		return string(reply)
 	}
 
-	const refusal = `"old" (version "v0.5.0+devel") runs release 0.6 or earlier, which cannot join this cluster: upgrade all older nodes to release 0.7 first`
+	const refusal = `"old" (version "v0.5.0+devel") runs release 0.6 or earlier, which cannot join this cluster: stop every such node and then upgrade it`
 	exchange(helloOf06 + questionOf06)
 	if reply := exchange(helloOf06); !strings.Contains(reply, refusal) {
 		t.Errorf("when it dialed again, it got %q, want %q", reply, refusal)

@@ -37,7 +37,7 @@ type refusal struct {
 }
 
 // upgradeAdvice is for the operator of a node of release 0.6 or earlier.
-const upgradeAdvice = "upgrade all older nodes to release 0.7 first, or stop them all and then upgrade them; see docs/upgrading.md#from-06-or-earlier"
+const upgradeAdvice = "stop every such node and then upgrade it, or take the cluster through release 0.7; see docs/upgrading.md#if-old-and-new-nodes-run-together"
 
 func (r *refusal) Error() string {
 	if !r.remote {

@@ -46,7 +46,7 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 
 // Whichever end dials, a peer below minProtocol is refused with advice for the operator.
 func TestTooOldPeerIsRefused(t *testing.T) {
-	const advice = "upgrade all older nodes to release 0.7 first, or stop them all"
+	const advice = "stop every such node and then upgrade it"
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol < minProtocol; protocol++ {
 			old := newHello(node("old"), "")

@@ -55,7 +55,7 @@ func mixedVersions(names map[string][]string) []Finding {
 	return []Finding{{
 		Level: Warning, Check: "versions",
 		Problem: "the members run different versions: " + strings.Join(groups, "; "),
-		Fix:     "finish the upgrade, one node at a time; see docs/upgrading.md",
+		Fix:     "finish the upgrade; see docs/upgrading.md",
 	}}
 }
 

@@ -6,7 +6,7 @@ import "cmp"
 var conditionFixes = map[string]string{
 	"joined":      "unless the node is starting or stopping, check cluster.join and cluster.secret, and open the gossip and peer ports between the nodes",
 	"settled":     "wait if a node has just started or stopped; otherwise see docs/troubleshooting.md#nodes-do-not-join, docs/runbook.md#murmuratenomajority, or docs/reference/data.md#a-missing-volume",
-	"peers":       "start those nodes or repair the network; if one is gone for good, run `murmurate members evict NAME`",
+	"peers":       "start those nodes, repair the network, or upgrade those that are too old; if one is gone for good, run `murmurate members evict NAME`",
 	"setup":       "correct the node and restart it before you go on with a rollout; see docs/runbook.md#murmuratenodenotready",
 	"deadline":    "check the CPU limits of those nodes; see docs/runbook.md#murmurateslowdecisions",
 	"clock":       "if a system clock is wrong, synchronize it with NTP; if all are right, stop all nodes and then start them; see docs/runbook.md#murmurateclockskew",

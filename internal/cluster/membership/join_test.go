@@ -198,7 +198,7 @@ func TestRefusesANodeOfRelease03(t *testing.T) {
 		}
 		defer old.Shutdown()
 		_, _ = old.Join(seedsOn(1)) // memberlist does not tell the caller of a refusal
-		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("upgrade all older nodes to release 0.7 first") })
+		c.await(time.Second, "n1 says how to upgrade", func() bool { return c.log.Contains("stop every such node and then upgrade it") })
 		c.always(time.Minute, "n1 stays alone", formed("n1", n1))
 	})
 }
@@ -216,7 +216,7 @@ func TestReadinessNamesANodeOfAnOldRelease(t *testing.T) {
 			connect := o.Connect
 			o.Connect = func(m clustertypes.Member) clustertypes.Peer { return incompatibleSession{connect(m)} }
 		})
-		const advice = "old runs a release too far from this node's: if that is 0.6 or earlier, upgrade all older nodes to release 0.7 first"
+		const advice = "old runs a release too far from this node's: if that is 0.6 or earlier, stop every such node and then upgrade it"
 		c.await(time.Second, "the new node says how to upgrade", func() bool {
 			peers := n.Readiness().Conditions[2]
 			return !peers.OK && strings.Contains(peers.Detail, advice)

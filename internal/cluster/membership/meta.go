@@ -82,8 +82,8 @@ func (m *meta) encode() []byte {
 }
 
 // upgradeAdvice says how to upgrade from a release that cannot join.
-const upgradeAdvice = "upgrade all older nodes to release 0.7 first, " +
-	"or stop them all before you start new ones; do not evict them (see docs/upgrading.md#from-06-or-earlier)"
+const upgradeAdvice = "stop every such node and then upgrade it, or take the cluster through release 0.7; " +
+	"do not evict it (see docs/upgrading.md#if-old-and-new-nodes-run-together)"
 
 var errOldProtocol = errors.New("runs release 0.3 or earlier: " + upgradeAdvice)
 

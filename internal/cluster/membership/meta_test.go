@@ -97,7 +97,7 @@ func TestMetaMustBeCompatible(t *testing.T) {
 		{"the same", [2]uint8{protocolMin, protocolMax}, 42, ""},
 		{"a newer one that speaks ours", [2]uint8{protocolMax, protocolMax + 4}, 42, ""},
 		{"a newer one that does not", [2]uint8{protocolMax + 1, protocolMax + 4}, 42, "too far apart"},
-		{"an older one", [2]uint8{0, protocolMin - 1}, 42, "stop them all"},
+		{"an older one", [2]uint8{0, protocolMin - 1}, 42, "stop every such node"},
 		{"another identity", [2]uint8{protocolMin, protocolMax}, 43, "another identity key"},
 	} {
 		m := testMeta()
