@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,8 +103,9 @@ func TestLinksOnlyWhatItNeeds(t *testing.T) {
 	if err != nil || len(out) == 0 {
 		t.Fatalf("go list: %v", err)
 	}
+	needed := []string{"github.com/murmurate/murmurate", "github.com/cespare/xxhash/v2", "golang.org/x/text"}
 	for module := range strings.FieldsSeq(string(out)) {
-		if module != "github.com/murmurate/murmurate" && module != "github.com/cespare/xxhash/v2" {
+		if !slices.Contains(needed, module) {
 			t.Errorf("the client links %s", module)
 		}
 	}

@@ -69,7 +69,7 @@ var planCommands = []string{
 
 // varyingField matches the fields that depend on the time or the node's keys, and those whose wording may change.
 var varyingField = regexp.MustCompile(`(_ms|_at|\.(receipt|lease|fingerprint|digest|created|period_start|period_end|detail|message|hint|warnings\[\])|` +
-	`\.(rows\[\]\.id|history_since|denials\[\]\.(first|last)|problem|fix)|` +
+	`\.(rows\[\]\.id|history_since|denied_call\.at|denials\[\]\.(first|last)|problem|fix)|` +
 	`^(\.results\[\])?\.charged|^\.body|\.headers\[\]\[\])$`)
 
 // Customers are billed by these answers, so the recording has their values as well as their types.
