@@ -38,7 +38,7 @@ type Machine struct {
 
 // Cluster is what the ownership protocol knows at a step.
 type Cluster struct {
-	// Client is set in the client role, in which the other fields are zero.
+	// Client is set in the client role, in which Votes is the only other field.
 	Client bool
 	// Founded is Chain.Founded of the node's configuration, or 0.
 	Founded int64
@@ -46,7 +46,8 @@ type Cluster struct {
 	Leased bool
 	// Size is the number of voters.
 	Size int
-	// Votes has an entry for this node and for each owner that it has a link to. It is true for a voter.
+	// Votes has an entry for each owner that the node has a link to, and for the node itself if it is an
+	// owner. It is true for a voter. A client takes each owner for one.
 	Votes map[string]bool
 }
 
@@ -185,11 +186,11 @@ func (m *Machine) readings(c Cluster) []reading {
 	all := append(make([]reading, 0, 1+len(m.peers)), m.own)
 	for name, r := range m.peers {
 		votes, linked := c.Votes[name]
-		if r.expired(m.own.at) || (!linked && !c.Client && !r.client) {
+		if r.expired(m.own.at) || (!linked && !r.client) {
 			delete(m.peers, name)
 			continue
 		}
-		r.votes = votes || c.Client // a client takes each owner's word
+		r.votes = votes
 
 		// A host that resumes several machines may advance their clocks one after another. A node that
 		// caught up in between would get the time twice, and then lead all others astray.

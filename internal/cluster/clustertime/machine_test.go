@@ -160,13 +160,35 @@ func TestClientFollowsOwnersThatRestarted(t *testing.T) {
 	}
 }
 
+// The clocks of the two owners and the two strangers are tied, so the earlier time wins. The clock of an
+// owner that has just left must not break that tie at a client.
+func TestClientIgnoresTheClockOfAnOwnerThatHasLeft(t *testing.T) {
+	t.Parallel()
+	w := newWorld(1)
+	members := w.form(0, right(3)...)
+	client := w.join(members[0], 0, true)
+	w.setClock(members[2], 10*year)
+	w.exchange()
+	w.stop(members[2])
+	w.exchange()
+
+	w.afterStep = func(*node) {
+		if off := w.windowError(client); off.Abs() > time.Second {
+			t.Fatalf("the client is off by %v", off)
+		}
+	}
+	w.form(1, time.Hour, time.Hour)
+	w.heal()
+	w.settle()
+}
+
 func TestClientsSkewIsThatOfItsLatestAnswer(t *testing.T) {
 	t.Parallel()
 	var client Machine
 	answer := func(owner string, at, wrong time.Duration) time.Duration {
 		now := Clocks{Mono: today + at, Window: today + at, System: today + at}
 		client.NoteAnswer(owner, Stamp{Window: now.Window, System: now.System + wrong, Established: 1, Timeline: 1}, now.Mono, now.Mono)
-		client.Step(now, Cluster{Client: true})
+		client.Step(now, Cluster{Client: true, Votes: map[string]bool{"n1": true, "n2": true}})
 		return client.LargestSkew(now)
 	}
 	if got := answer("n1", 0, -7*time.Second); got != 7*time.Second {

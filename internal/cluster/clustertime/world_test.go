@@ -181,7 +181,13 @@ func (w *world) step(n *node) {
 
 func (w *world) clusterOf(n *node) Cluster {
 	if n.client {
-		return Cluster{Client: true}
+		c := Cluster{Client: true, Votes: make(map[string]bool)}
+		for _, o := range w.nodes {
+			if !o.client {
+				c.Votes[o.Name] = true
+			}
+		}
+		return c
 	}
 	c := Cluster{Founded: n.founded, Leased: n.leased, Votes: make(map[string]bool, len(w.nodes))}
 	for _, o := range w.nodes {

@@ -112,7 +112,7 @@ func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer) (a answer,
 	}
 	f.parent.update(func() {
 		f.clockSync.noteAnswer(name, sent, a.Time)
-		f.clockSync.syncClient()
+		f.clockSync.syncClient(f.view.Load())
 		if len(a.Owners) > 0 {
 			f.o.Enter(a.Cluster, false) // a client has no counts
 		}

@@ -116,11 +116,17 @@ func (s *clockSync) sync(r *routing, self ownership.Process, links map[string]*l
 	})
 }
 
-// syncClient compares a client's clocks with those of the owners that have answered.
-func (s *clockSync) syncClient() {
-	if s.clock != nil {
-		s.step(clustertime.Cluster{Client: true})
+// syncClient compares a client's clocks with those of the owners in v that have answered.
+func (s *clockSync) syncClient(v *clustertypes.View) {
+	if s.clock == nil {
+		return
 	}
+
+	votes := make(map[string]bool, len(v.Sessions))
+	for name := range v.Sessions {
+		votes[name] = true
+	}
+	s.step(clustertime.Cluster{Client: true, Votes: votes})
 }
 
 func (s *clockSync) step(c clustertime.Cluster) {

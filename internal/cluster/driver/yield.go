@@ -104,7 +104,7 @@ func (d *Driver) replaceMachineLocked() {
 	d.probes.closeLocked()
 	d.exits.closeLocked()
 	d.events = nil
-	d.clockSync.syncClient()
+	d.clockSync.syncClient(d.view.Load())
 
 	d.self.ID = d.newMemberID()
 	d.machine = d.machine.Anew(d.now(), d.self.ID)
