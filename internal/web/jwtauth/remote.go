@@ -181,10 +181,12 @@ func (r *Remote) finish(succeeded, closed bool) {
 
 // refresh fetches the keys unless a token caused a fetch within demandEvery, and
 // reports whether they are up to date. It waits for a fetch only until that is
-// patience old, so a server that hangs delays few calls.
-func (r *Remote) refresh(patience time.Duration) bool {
+// patience old, so a server that hangs delays few calls. tried are the keys that the caller has used.
+func (r *Remote) refresh(tried *keySet, patience time.Duration) bool {
 	r.mu.Lock()
-	if r.pending == nil && !r.closed && time.Since(r.demanded) >= demandEvery {
+	// If a fetch has ended since the caller took its keys, it is the one that the caller needs.
+	hasNewer := r.keys.Load() != tried
+	if !hasNewer && r.pending == nil && !r.closed && time.Since(r.demanded) >= demandEvery {
 		r.demanded = time.Now()
 		r.beginLocked()
 		r.wake <- struct{}{} // finish has emptied it

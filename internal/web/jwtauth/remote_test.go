@@ -107,6 +107,18 @@ func TestRemovedKeyIsNoticedInTheBackground(t *testing.T) {
 	})
 }
 
+// The first fetch ends after a caller has found no keys, and before it asks for some.
+func TestAFetchThatHasJustEndedIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		v, i := startRemote(t, oldKeys)
+		synctest.Wait()
+		if current := v.Remote.refresh(nil, patience); !current || i.fetches() != 1 {
+			t.Errorf("the keys are current: %t, after %d fetches", current, i.fetches())
+		}
+	})
+}
+
 func TestTokensCauseFewFetchesAndChooseNoURL(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -77,7 +77,7 @@ func (v *Verifier) checkWithRefresh(text string, patience time.Duration) (*entry
 	if v.Remote == nil || (!errors.Is(err, errUnknownKey) && !errors.Is(err, errSignature)) || !v.keyMayBeNew(token, keys) {
 		return e, err
 	}
-	current := v.Remote.refresh(patience)
+	current := v.Remote.refresh(keys, patience)
 	if fresh := v.remoteKeys(); fresh != keys {
 		e, _, err = v.check(text, fresh)
 		return e, err
