@@ -41,9 +41,10 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 		m.Replaced = m.Replaced || g.overdue(&m)
 		next.Members = append(next.Members, m)
 	}
+	silenced := g.silencedToRemove(o)
 	for i := range next.Members {
 		if m := &next.Members[i]; m.votes() {
-			g.reviewVoter(next, m, o)
+			g.reviewVoter(next, m, o, slices.Contains(silenced, m.ID))
 		}
 	}
 
@@ -70,13 +71,13 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 
 // reviewVoter updates m, an entry of next, if that voter has fallen silent, restarted, made progress
 // in leaving or caught up. It never removes the last voter.
-func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
+func (g *group) reviewVoter(next *Config, m *Member, o opinions, silenced bool) {
 	process, latest := g.reach(m.ID)
 	h := o.of(m.ID)
 	another := func(match func(*Member) bool) bool {
 		return next.count(func(other *Member) bool { return other != m && match(other) }) > 0
 	}
-	mustGo := g.silenced(m.ID, o) || g.suspected(m.ID) || g.dismissed(m, o)
+	mustGo := silenced || g.suspected(m.ID) || g.dismissed(m, o)
 	restarted := process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m))
 
 	switch {
@@ -102,6 +103,30 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 	case h.is(CaughtUp):
 		m.Removed = 0
 	}
+}
+
+// silencedToRemove returns the silenced voters that the next configuration removes.
+//
+// When all nodes are overloaded, most of them can miss each other's heartbeats for a moment, and withdraw.
+// Removing them together would take both copies of most partitions away. If another member has just
+// crashed, those partitions would then wait for it until its eviction. So a voter that still takes part
+// in the vote is removed in an epoch of its own, after the others, and only if it is still silenced then.
+func (g *group) silencedToRemove(o opinions) []ID {
+	var unheard, heard []ID
+	for i := range g.config.Members {
+		m := &g.config.Members[i]
+		switch {
+		case !m.votes() || !g.silenced(m.ID, o):
+		case o.of(m.ID) == nil:
+			unheard = append(unheard, m.ID)
+		default:
+			heard = append(heard, m.ID)
+		}
+	}
+	if len(unheard) > 0 || len(heard) == 0 {
+		return unheard
+	}
+	return heard[:1]
 }
 
 // silenced reports whether both this node and a quorum have stopped granting a voter its lease.

@@ -191,6 +191,25 @@ func TestBrokenLinks(t *testing.T) {
 	}
 }
 
+// As in an overload, the vote on a crashed member is slow, and most voters miss each other meanwhile.
+func TestVotersThatMissEachOtherBrieflyOutlastACrashedOne(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 6, withDisks)
+	others := hosts[1:5]
+	usual := w.DiskLatency
+	w.DiskLatency = 2 * time.Second
+	hosts[5].Kill(true)
+	w.Cut(others, others)
+	w.Run(3 * time.Second)
+	if err := w.Whole(durable); err == nil {
+		t.Fatal("the faults have had no effect")
+	}
+
+	w.Heal()
+	w.DiskLatency = usual
+	w.Await(15*time.Second, whole(w, durable))
+}
+
 func TestTwoGroupsThatOnlyOneNodeConnects(t *testing.T) {
 	t.Parallel()
 	w, hosts := form(t, 5, withDisks)
