@@ -33,7 +33,7 @@ type document struct {
 	meant []string
 	// explicit holds the protections whose value comes from the file.
 	explicit map[string]bool
-	// ignored holds the exemptions and overrides that have an empty condition.
+	// ignored holds the exemptions whose optional condition is empty.
 	ignored map[string]bool
 	// indexes speeds up lookups in large maps.
 	indexes map[*configfile.Node]map[string]*configfile.Node

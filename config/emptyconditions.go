@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/configfile"
@@ -30,12 +31,21 @@ func isCondition(s *schema, path string) bool {
 	return false
 }
 
-// checkEmpty warns if n, which has been decoded into dst, is an empty condition.
+// checkEmpty reports n, which has been decoded into dst, if it is an empty condition. That is an error,
+// unless the file shows that its author expects it.
 func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst reflect.Value) {
 	empty := (s.kind == group && len(n.Children) == 0) || ((dst.Kind() == reflect.String || dst.Kind() == reflect.Slice) && dst.Len() == 0)
 	if !empty || !isCondition(s, path) {
 		return
 	}
+	expected := hasOptionalPlaceholder(n) || (s.about == "Policy.match" && n.Kind != configfile.Null)
+	if !expected {
+		if reported := d.unsound[path] || d.above[path]; !reported {
+			d.fault(int(n.Line), path, "is empty: give it a value, or remove it")
+		}
+		return
+	}
+
 	effect := "it restricts nothing"
 	switch list := listOf(path); {
 	case list == "exempt":
@@ -53,20 +63,10 @@ func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst re
 	d.warnings = append(d.warnings, d.at(int(n.Line), path, "is empty, so "+effect+": give it a value, or remove it"))
 }
 
-// checkEmptyPart warns of a condition in which the empty variable name is only a part of the
-// value. The rest, such as ^ in ^${TOKEN}, may match far more than was meant.
-func (d *document) checkEmptyPart(line int, path, name string) {
-	effect := "this may match more than it should"
-	switch listOf(path) {
-	case "exempt":
-		effect = "the exemption is ignored"
-		d.ignore(path)
-	case "overrides":
-		effect = "the override is ignored"
-		d.ignore(path)
-	}
-	d.warnings = append(d.warnings, d.at(line, path,
-		"environment variable "+name+" is empty, so "+effect+": set it, or write ${"+name+":-} if it may be empty"))
+// hasOptionalPlaceholder reports whether n or one of its elements has the form ${VAR:-}.
+func hasOptionalPlaceholder(n *configfile.Node) bool {
+	isOptional := func(n configfile.Node) bool { return strings.Contains(n.Value, ":-}") }
+	return isOptional(*n) || slices.ContainsFunc(n.Children, isOptional)
 }
 
 // listOf returns the setting of a policy that path is in, such as "exempt" for
@@ -76,7 +76,7 @@ func listOf(path string) string {
 	return within[:strings.IndexAny(within+".", ".[")]
 }
 
-// entryOf returns the path of the exemption or override that path is in, or path itself.
+// entryOf returns the path of the exemption that path is in, or path itself.
 func entryOf(path string) string {
 	if steps := strings.SplitN(path, ".", 3); len(steps) == 3 {
 		return steps[0] + "." + steps[1]
@@ -84,10 +84,10 @@ func entryOf(path string) string {
 	return path
 }
 
-// ignore marks the exemption or override that path is in.
+// ignore marks the exemption that path is in.
 func (d *document) ignore(path string) { d.ignored[entryOf(path)] = true }
 
-// dropIgnored removes the marked exemptions and overrides from c, so that neither a node nor
+// dropIgnored removes the marked exemptions from c, so that neither a node nor
 // a printed copy of the configuration has them. It runs after validation, whose paths are
 // those of the file.
 func (d *document) dropIgnored(c *Config) {
@@ -98,7 +98,6 @@ func (d *document) dropIgnored(c *Config) {
 		p := &c.Policies[i]
 		path := indexed("policies", i)
 		p.Exempt = without(p.Exempt, path+".exempt", d.ignored)
-		p.Overrides = without(p.Overrides, path+".overrides", d.ignored)
 	}
 }
 

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -11,7 +11,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// emptyConditions are conditions that load although they are empty, with the path of the warning.
+// emptyConditions are empty conditions, with the path of the error. Those with an optional
+// placeholder load, with a warning about that path.
 var emptyConditions = func() map[string]string {
 	all := make(map[string]string)
 	add := func(form, path string, values ...string) {
@@ -47,6 +48,18 @@ func loadPolicy(t *testing.T, settings string) (*Config, error) {
 	return load(readDocument("c.yaml", []byte(text)), Source{Env: []string{"EMPTY="}, ExpandEnv: true}, newFiles())
 }
 
+func isOptional(settings string) bool { return strings.Contains(settings, ":-}") }
+
+func wantEmptyError(t *testing.T, err error, what, path string) {
+	t.Helper()
+	faults, ok := errors.AsType[*Faults](err)
+	if !ok || len(faults.List) != 1 {
+		t.Errorf("%s: got %v, want one error", what, err)
+	} else if f := faults.List[0]; !strings.HasPrefix(f.Path, path) || !strings.Contains(f.Detail, "is empty") || f.Line == 0 {
+		t.Errorf("%s: got %v, want that %s is empty", what, f, path)
+	}
+}
+
 func wantEmptyWarning(t *testing.T, c *Config, what, path string) {
 	t.Helper()
 	if w := c.Warnings(); len(w) != 1 || !strings.HasPrefix(w[0].Path, path) || !strings.Contains(w[0].Detail, "is empty") || w[0].Line == 0 {
@@ -63,6 +76,10 @@ func TestEmptyConditionNeverWidensAnExemption(t *testing.T) {
 			beside = "method: [GET]"
 		}
 		c, err := loadPolicy(t, "exempt: [{"+beside+", "+condition+"}, {cidr: 10.0.0.0/8}]")
+		if !isOptional(condition) {
+			wantEmptyError(t, err, condition, "policies[0].exempt[0]."+path)
+			continue
+		}
 		if err != nil {
 			t.Errorf("%s: %v", condition, err)
 			continue
@@ -74,7 +91,7 @@ func TestEmptyConditionNeverWidensAnExemption(t *testing.T) {
 	}
 }
 
-func TestEmptyConditionInAMatchWarns(t *testing.T) {
+func TestEmptyConditionInAMatch(t *testing.T) {
 	t.Parallel()
 	cases := map[string]string{
 		"match: ": "match", "match: {}": "match", "tiers: {by: '', sets: []}": "tiers.by",
@@ -86,9 +103,13 @@ func TestEmptyConditionInAMatchWarns(t *testing.T) {
 		cases["match: {"+condition+"}"] = "match." + path
 	}
 	for settings, path := range cases {
-		if c, err := loadPolicy(t, settings); err != nil {
+		c, err := loadPolicy(t, settings)
+		switch {
+		case !isOptional(settings) && settings != "match: {}":
+			wantEmptyError(t, err, settings, "policies[0]."+path)
+		case err != nil:
 			t.Errorf("%s: %v", settings, err)
-		} else {
+		default:
 			wantEmptyWarning(t, c, settings, "policies[0]."+path)
 		}
 	}
@@ -111,14 +132,8 @@ func TestEmptyConditionsThatAreErrors(t *testing.T) {
 
 func TestEmptyVariableNeverWidensAnOverride(t *testing.T) {
 	t.Parallel()
-	c, err := loadPolicy(t, "key: [header:K], overrides: [{key_prefix: 'header:k=${EMPTY}', unlimited: true}, {key: b, blocked: true}]")
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantEmptyWarning(t, c, "a prefix", "policies[0].overrides[0].key_prefix")
-	if got := c.Policies[0].Overrides; len(got) != 1 || got[0].Key != "b" {
-		t.Errorf("the overrides are %+v", got)
-	}
+	_, err := loadPolicy(t, "key: [header:K], overrides: [{key_prefix: 'header:k=${EMPTY}', unlimited: true}, {key: b, blocked: true}]")
+	wantEmptyError(t, err, "a prefix", "policies[0].overrides[0].key_prefix")
 }
 
 func TestExemptionThatMatchesAnythingWarns(t *testing.T) {
@@ -133,15 +148,6 @@ func TestExemptionThatMatchesAnythingWarns(t *testing.T) {
 		if err != nil || strings.Contains(fmt.Sprint(c.Warnings()), "matches every") != warns {
 			t.Errorf("%s: got the warnings %v (%v)", condition, c.Warnings(), err)
 		}
-	}
-}
-
-func TestEmptyAudienceOfAnIssuerWarns(t *testing.T) {
-	t.Parallel()
-	text := "http: {jwt: {issuers: [{issuer: a, secret: a secret of sixteen bytes, audience: }]}}"
-	c, err := load(readDocument("c.yaml", []byte(text)), Source{}, newFiles())
-	if err != nil || !strings.Contains(fmt.Sprint(c.Warnings()), "is empty, so http.jwt.audience applies") {
-		t.Errorf("got the warnings %v (%v)", c.Warnings(), err)
 	}
 }
 
@@ -161,11 +167,7 @@ func TestEmptyExemptionInEveryFormat(t *testing.T) {
 		"p.json": `{"name": "p", "limits": [{"algorithm": "sliding_log", "rate": "1/min"}], "exempt": [{"method": []}]}`,
 		"p.toml": "name = 'p'\nlimits = [{algorithm = 'sliding_log', rate = '1/min'}]\n[[exempt]]\nmethod = ['GET']\npath = ''\n",
 	} {
-		c := mustLoad(t, Source{Env: []string{"MURMURATE_POLICIES_DIR=" + filepath.Dir(write(t, name, text))}})
-		wantEmptyWarning(t, c, name, "exempt[0].")
-		var printed bytes.Buffer
-		if err := c.Print(&printed); err != nil || strings.Contains(printed.String(), "exempt") {
-			t.Errorf("%s is printed with its exemption (%v):\n%s", name, err, &printed)
-		}
+		_, err := Load(Source{Env: []string{"MURMURATE_POLICIES_DIR=" + filepath.Dir(write(t, name, text))}})
+		wantEmptyError(t, err, name, "exempt[0].")
 	}
 }

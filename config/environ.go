@@ -87,7 +87,7 @@ func (s setting) readSecret(path string, f *files) (string, error) {
 	return secret, nil
 }
 
-// emptyTokens warns of empty variables that leave c without tokens.
+// emptyTokens returns an error for the empty variables that leave c without tokens.
 // The usual cause is a failed substitution in a deployment script.
 func emptyTokens(env *expander, c *Config) []Fault {
 	unset := map[string]bool{
@@ -98,16 +98,16 @@ func emptyTokens(env *expander, c *Config) []Fault {
 	for _, s := range settings() {
 		for _, name := range []string{s.variable(), s.variable() + "_FILE"} {
 			if _, given := env.vars[name]; given && unset[s.path] && !env.used[name] {
-				faults = append(faults, Fault{Var: name, Path: s.path, Detail: "is empty, so the node runs without these tokens: give the variable a value, or unset it"})
+				faults = append(faults, Fault{Var: name, Path: s.path, Detail: "is empty, so the node would run without these tokens: give the variable a value, or unset it"})
 			}
 		}
 	}
 	return faults
 }
 
-// unknownVariables warns of MURMURATE_ variables that are neither settings nor
-// used in placeholders.
-func unknownVariables(given map[string]string, used map[string]bool) []Fault {
+// unknownVariables reports the MURMURATE_ variables that are neither settings nor used in
+// placeholders. A misspelled setting is an error. Any other name may belong to another program.
+func unknownVariables(given map[string]string, used map[string]bool) (faults, warnings []Fault) {
 	known := slices.Clone(commandVariables)
 	for _, s := range settings() {
 		known = append(known, s.variable())
@@ -119,20 +119,28 @@ func unknownVariables(given map[string]string, used map[string]bool) []Fault {
 	for i := range known {
 		short[i] = strings.TrimPrefix(known[i], prefix)
 	}
-	var faults []Fault
 	for name, value := range given {
 		if !strings.HasPrefix(name, prefix) || value == "" || used[name] || slices.Contains(known, name) || fromKubernetes(name, value) {
 			continue
 		}
-		detail := "unknown variable, ignored"
-		if near := policy.Nearest(strings.TrimPrefix(name, prefix), short); near != "" {
-			detail += fmt.Sprintf(" (did you mean %q?)", prefix+near)
-		} else if nested := prefix + "GRPC_" + strings.TrimPrefix(name, prefix); slices.Contains(known, nested) {
-			detail += fmt.Sprintf(" (did you mean %q?)", nested) // envoyproxy/ratelimit's name
+		rest := strings.TrimPrefix(name, prefix)
+		meant := prefix + policy.Nearest(rest, short)
+		if meant == prefix {
+			meant = prefix + "GRPC_" + rest // envoyproxy/ratelimit's name
 		}
-		faults = append(faults, Fault{Var: printable(name), Detail: detail})
+		fault := Fault{Var: printable(name), Detail: "unknown variable, ignored"}
+		switch {
+		case !slices.Contains(known, meant):
+			warnings = append(warnings, fault)
+		case slices.Contains(commandVariables, meant):
+			fault.Detail += fmt.Sprintf(" (did you mean %q?)", meant)
+			warnings = append(warnings, fault)
+		default:
+			fault.Detail = fmt.Sprintf("unknown variable (did you mean %q?): correct it, or unset it", meant)
+			faults = append(faults, fault)
+		}
 	}
-	return faults
+	return faults, warnings
 }
 
 var (

@@ -157,13 +157,28 @@ func TestKubernetesVariablesAreNoFault(t *testing.T) {
 	}
 }
 
+func TestMisspelledVariablesAreRefused(t *testing.T) {
+	t.Parallel()
+	for name, meant := range map[string]string{
+		"MURMURATE_HTTP_LISTN":          "MURMURATE_HTTP_LISTEN",
+		"MURMURATE_HTTP_LISTEN_FILE":    "MURMURATE_HTTP_LISTEN",
+		"MURMURATE_HTTP_CHECK_TOKEN":    "MURMURATE_HTTP_CHECK_TOKENS",
+		"MURMURATE_CLUSTER_SECRET_FIEL": "MURMURATE_CLUSTER_SECRET_FILE",
+	} {
+		got := faultText(t, Source{Env: []string{name + "=7380"}})
+		if want := name + `: unknown variable (did you mean "` + meant + `"?)`; !strings.Contains(got, want) {
+			t.Errorf("error = %s, want %s", got, want)
+		}
+	}
+}
+
 func TestUnknownVariablesWarn(t *testing.T) {
 	t.Parallel()
 	for name, hint := range map[string]string{
-		"MURMURATE_HTTP_LISTN":          ` (did you mean "MURMURATE_HTTP_LISTEN"?)`,
-		"MURMURATE_HTTP_LISTEN_FILE":    ` (did you mean "MURMURATE_HTTP_LISTEN"?)`,
-		"MURMURATE_CLUSTER_SECRET_FIEL": ` (did you mean "MURMURATE_CLUSTER_SECRET_FILE"?)`,
-		"MURMURATE_DATA_DIR":            "", "MURMURATE_POLICIES": "", "MURMURATE_HTTP_PORT": "",
+		"MURMURATE_SERVERS":   ` (did you mean "MURMURATE_SERVER"?)`,
+		"MURMURATE_DATA_DIR":  "",
+		"MURMURATE_POLICIES":  "",
+		"MURMURATE_HTTP_PORT": "",
 	} {
 		got := mustLoad(t, Source{Env: []string{name + "=7380"}}).Warnings()
 		if want := name + ": unknown variable, ignored" + hint; len(got) != 1 || got[0].String() != want {

@@ -13,6 +13,8 @@ import (
 // placeholderPattern matches ${VAR} and ${VAR:-default}.
 const placeholderPattern = `\$\{([A-Za-z_][A-Za-z0-9_]*)(:-[^}]*)?\}`
 
+var placeholder = regexp.MustCompile(placeholderPattern)
+
 // reference matches an escape, a placeholder, or the start of a malformed one.
 var reference = regexp.MustCompile(`\$\$\{|` + placeholderPattern + `|\$\{`)
 
@@ -54,7 +56,7 @@ func (d *document) expand(n *configfile.Node, s *schema, path string) (value str
 	x := expansion{of: s}
 	if !d.env.enabled {
 		d.env.values[path] = x
-		d.warnings = append(d.warnings, d.at(line, path, notExpanded))
+		d.reportUnexpanded(n, s, path)
 		return n.Value, true
 	}
 	ok = true
@@ -77,9 +79,21 @@ func (d *document) expand(n *configfile.Node, s *schema, path string) (value str
 	case value == "" && protective:
 		d.fault(line, path, "environment variable %s is empty: set it, or write ${%[1]s:-} to make the setting optional", x.names[empty])
 	case isCondition(s, path):
-		d.checkEmptyPart(line, path, x.names[empty])
+		// The rest of the value, such as ^ in ^${TOKEN}, may match far more than was meant.
+		d.fault(line, path, "environment variable %s is empty: set it, or write ${%[1]s:-} if this part may be empty", x.names[empty])
 	}
 	return value, ok && value != ""
+}
+
+// reportUnexpanded reports a value that contains ${ although nothing is substituted.
+func (d *document) reportUnexpanded(n *configfile.Node, s *schema, path string) {
+	// A secret can contain anything, and has rules of its own. So can the text of a denial.
+	mayBeLiteral := s.secret || strings.Contains(path, ".deny.") || !placeholder.MatchString(n.Value)
+	if mayBeLiteral {
+		d.warnings = append(d.warnings, d.at(int(n.Line), path, notExpanded))
+		return
+	}
+	d.fault(int(n.Line), path, "has a ${...} placeholder: pass --expand-env to substitute environment variables, and then write $${ for a literal ${")
 }
 
 var errPlaceholder = errors.New("unsupported placeholder: write ${VAR} or ${VAR:-default}, without nesting, or $${ for a literal ${")

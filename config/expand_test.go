@@ -91,12 +91,10 @@ func TestLiteralIdentityKeyFromTheEnvironment(t *testing.T) {
 func TestWarningsAboutSecretsAndPlaceholders(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"node: {data_dir: '${STATE}'}":                                                         "pass --expand-env",
-		"cluster: {secret: 'hush-hush-hush-${SUFFIX}'}":                                        "pass --expand-env",
-		"cluster: {secret: $cluster_secret_x}":                                                 "looks like a placeholder",
-		"cluster: {identity_key: $clusterIdentityKey}":                                         "looks like a placeholder",
-		"cluster: {secret: $THE_cluster_secret}":                                               "looks like a placeholder",
-		"http: {auth_tokens: &t hush-hush-hush-hush, check_tokens: *t}\ncluster: {secret: *t}": "permits administration",
+		"cluster: {secret: 'hush-hush-hush-${SUFFIX}'}": "pass --expand-env",
+		"cluster: {secret: $cluster_secret_x}":          "looks like a placeholder",
+		"cluster: {identity_key: $clusterIdentityKey}":  "looks like a placeholder",
+		"cluster: {secret: $THE_cluster_secret}":        "looks like a placeholder",
 	} {
 		got := mustLoad(t, Source{File: write(t, "c.yaml", text)}).Warnings()
 		if len(got) != 1 || got[0].Line != 1 || !strings.Contains(got[0].Detail, want) || strings.Contains(got[0].Detail, "hush") {

@@ -147,7 +147,6 @@ func TestAnyClientIPHeader(t *testing.T) {
 		proxies + "client_ip_header: CloudFront-Viewer-Address": "",
 		"client_ip_header: Forwarded":                           "",
 		proxies + "client_ip_header: X-Forwaded-For":            `may be a misspelling of "x-forwarded-for"`,
-		"client_ip_header: X-Real-IP":                           "has no effect without http.trusted_proxies",
 	} {
 		warnings := mustLoad(t, Source{File: write(t, "c.yaml", "http: {"+settings+"}\n")}).Warnings()
 		if (warnings == nil) != (want == "") || !strings.Contains(fmt.Sprint(warnings), want) {

@@ -19,8 +19,8 @@ type Source struct {
 	File string
 	// Env is the environment, as from os.Environ. MURMURATE_HTTP_LISTEN sets http.listen.
 	// List elements are separated by commas. A secret can also be read from the file that
-	// its _FILE variable names, such as MURMURATE_CLUSTER_SECRET_FILE. An unknown
-	// MURMURATE_ variable causes a warning, unless Kubernetes added it for a Service.
+	// its _FILE variable names, such as MURMURATE_CLUSTER_SECRET_FILE. A misspelled variable is an error.
+	// Any other unknown MURMURATE_ variable causes a warning, unless Kubernetes added it for a Service.
 	Env []string
 	// Flags are the values of the flags that were given, by the path of
 	// their setting, such as "cluster.join".
@@ -72,12 +72,14 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	if c.Node.DataDir != "" && !given(maxKeysPath) {
 		c.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(true)
 	}
+	misspelled, unknown := unknownVariables(d.env.vars, d.env.used)
 	var problems, warnings []problem
 	switch {
 	case d.broken:
 	case d.forOutline:
 		problems = c.validatePolicies(o)
 	default:
+		faults = slices.Concat(faults, misspelled, emptyTokens(d.env, c))
 		problems, warnings = c.validate(o, f)
 	}
 	for _, p := range problems {
@@ -95,7 +97,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	for i := range c.validities {
 		c.validities[i].place = o.locate(c.validities[i].path)
 	}
-	c.warnings = slices.Concat(d.warnings, unknownVariables(d.env.vars, d.env.used), emptyTokens(d.env, c))
+	c.warnings = slices.Concat(d.warnings, unknown)
 	for _, w := range warnings {
 		if !d.ignored[entryOf(w.path)] {
 			c.warnings = append(c.warnings, o.warning(w))

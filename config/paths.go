@@ -22,7 +22,7 @@ func pathHint(path string) string {
 		cmp.Or(m[1], m[2], m[3]), cmp.Or(strings.Trim(m[3], "${}"), "HOME"))
 }
 
-// paths warns of shell syntax in the settings that name files and directories.
+// paths refuses shell syntax in the settings that name files and directories.
 func (v *validator) paths() {
 	for _, s := range []struct{ setting, path string }{
 		{"node.data_dir", v.Node.DataDir},
@@ -42,10 +42,10 @@ func (v *validator) paths() {
 		{policiesDirPath, v.PoliciesDir},
 	} {
 		if strings.Contains(s.path, "${") && v.locate(s.setting).Var == "" {
-			continue // escaped on purpose, or expand has warned already
+			continue // escaped on purpose, or expand has reported it
 		}
 		if hint := pathHint(s.path); hint != "" {
-			v.warn(s.setting, hint+"; if the literal path already holds data, move it first")
+			v.report(s.setting, "%s; if the literal path already holds data, move it first", hint)
 		}
 	}
 }

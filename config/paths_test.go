@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestShellSyntaxInDataDirWarns(t *testing.T) {
+func TestShellSyntaxInDataDirIsRefused(t *testing.T) {
 	t.Parallel()
 	for path, want := range map[string]string{
 		"~": "${HOME}", "~/x": "${HOME}", "~bob/x": "full path", "$HOME/x": "${HOME}", "/var/$app/x": "${app}", "${STATE}/x": "--expand-env",
@@ -17,8 +17,8 @@ func TestShellSyntaxInDataDirWarns(t *testing.T) {
 			{Env: []string{"MURMURATE_NODE_DATA_DIR=" + path}},
 			{Flags: map[string]any{"node.data_dir": path}},
 		} {
-			if got := mustLoad(t, s).Warnings(); len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
-				t.Errorf("%s from %+v: warnings = %v, want %q", path, s, got, want)
+			if _, err := Load(s); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s from %+v: error = %v, want %q", path, s, err, want)
 			}
 		}
 	}

@@ -51,12 +51,12 @@ func (d *document) checkReload(current, next *Config) error {
 // name is the last element of the setting's path.
 func (p protection) name() string { return p.path[len(parent(p.path))+1:] }
 
-// valuelessProtections warns of a protection that is named without a value, as
+// valuelessProtections refuses a protection that is named without a value, as
 // a template leaves it when a variable is missing.
 func (v *validator) valuelessProtections() {
 	for _, p := range protections {
 		if n, exact := v.doc.find(p.path); exact && n.Kind == configfile.Null && !p.on(v.Config) {
-			v.warn(p.path, fmt.Sprintf("has no value, so it restricts nothing: give it a value, or write %s: %s", p.name(), p.off))
+			v.report(p.path, "has no value, so it would restrict nothing: give it a value, or write %s: %s", p.name(), p.off)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestReloadNeedsAnExplicitValue(t *testing.T) {
 	}{
 		{tokens, "", "", "write check_tokens: []"},
 		{tokens, "http: {check_tokens: '${T:-}'}", "", "write check_tokens: []"},
-		{tokens, "http: {check_tokens: check-0123456789}", "MURMURATE_HTTP_CHECK_TOKENS_FILE=" + write(t, "tokens", ","), "no longer set"},
+		{tokens, "http: {check_tokens: check-0123456789}", "MURMURATE_HTTP_CHECK_TOKENS_FILE=" + write(t, "tokens", ","), "would run without these tokens"},
 		{tokens, "", "MURMURATE_HTTP_CHECK_TOKENS=other-0123456789", ""},
 		{tokens, "[http]\ncheck_tokens = []", "", ""},
 		{noInline, "http: {inline_limits: '${B:-}'}", "", "write inline_limits: true"},
@@ -33,12 +33,12 @@ func TestReloadNeedsAnExplicitValue(t *testing.T) {
 	}
 }
 
-func TestValuelessProtectionsWarn(t *testing.T) {
+func TestValuelessProtectionsAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"check_tokens", "auth_tokens", "inline_limits", "tls:\n    client_ca"} {
-		got := mustLoad(t, Source{File: write(t, "c.yaml", "http:\n  "+name+":\n")}).Warnings()
-		if len(got) != 1 || got[0].Line < 2 || !strings.Contains(got[0].Detail, "has no value") {
-			t.Errorf("%s: warnings = %v", name, got)
+		got := faultText(t, Source{File: write(t, "c.yaml", "http:\n  "+name+":\n")})
+		if !strings.Contains(got, "has no value") {
+			t.Errorf("%s: error = %s", name, got)
 		}
 	}
 	s := Source{File: write(t, "c.yaml", "http:\n  auth_tokens: []\n  check_tokens:\ncluster: {secret: secret-0123456789}"), Env: []string{"MURMURATE_HTTP_CHECK_TOKENS=check-0123456789"}}

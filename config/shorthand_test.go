@@ -69,8 +69,8 @@ func TestMatchShorthandErrors(t *testing.T) {
 		"match:\n    path:\n    - /a\n    - b":                              `f.yaml:7: policies[0].match.paths[1]: must begin with /`,
 		"match:\n    header:\n    - {name: A}\n    - {name: B, regex: '('}": `f.yaml:7: policies[0].match.header_regex[0].regex: invalid regular expression`,
 		"match: {header: [{name: A, regex: a, value: b}]}":                  `header_regex[0].value: unknown setting`,
-		"match: {header: [{name: A, regex: }]}":                             `regex: must be a regular expression`,
-		"match: {path: []}":                                                 `match.paths: is an empty list`,
+		"match: {header: [{name: A, regex: }]}":                             `regex: is empty`,
+		"match: {path: []}":                                                 `match.paths: is empty`,
 		"match: {cidr: nine}":                                               `match.cidrs[0]: must be a network`,
 		"overrides: [{key: k, limits: [{algorithm: fixed_window, rate: 1/s, count_from: 'attr:n'}]}]": `count_from: and max_count belong to a policy's own limits`,
 	} {

@@ -54,12 +54,12 @@ func TestWatchNoticesChangedTokenFiles(t *testing.T) {
 	}
 }
 
-func TestEmptyTokenVariablesWarn(t *testing.T) {
+func TestEmptyTokenVariablesAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, entry := range []string{"CHECK_TOKENS=", "CHECK_TOKENS= ,", "CHECK_TOKENS_FILE=", "AUTH_TOKENS="} {
-		got := mustLoad(t, Source{Env: []string{"MURMURATE_HTTP_" + entry}}).Warnings()
-		if len(got) != 1 || !strings.Contains(got[0].Detail, "is empty") {
-			t.Errorf("%s: warnings = %v", entry, got)
+		got := faultText(t, Source{Env: []string{"MURMURATE_HTTP_" + entry}})
+		if !strings.Contains(got, "is empty") {
+			t.Errorf("%s: error = %s", entry, got)
 		}
 	}
 	file := write(t, "c.yaml", "http: {check_tokens: check-0123456789}\ncluster: {secret: secret-0123456789}")

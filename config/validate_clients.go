@@ -42,7 +42,7 @@ func (v *validator) clientIPHeader() {
 	case near != "":
 		v.warn(path, fmt.Sprintf("%q may be a misspelling of %q: if the proxies do not write this header, clients can choose their address with it", printable(name), near))
 	case len(v.HTTP.TrustedProxies) == 0 && name != "x-forwarded-for" && name != "forwarded":
-		v.warn(path, "has no effect without http.trusted_proxies: list the proxies that write this header")
+		v.report(path, "has no effect without http.trusted_proxies: list the proxies that write this header")
 	}
 }
 

@@ -27,7 +27,7 @@ func (v *validator) secrets() {
 	v.tokens("http.check_tokens", v.HTTP.CheckTokens)
 	for i, token := range v.HTTP.CheckTokens {
 		if slices.Contains(v.HTTP.AuthTokens, token) {
-			v.warn(indexed("http.check_tokens", i), "is also in http.auth_tokens, so it permits administration: use a different token")
+			v.report(indexed("http.check_tokens", i), "is also in http.auth_tokens, so it would permit administration: use a different token")
 		}
 	}
 	v.tokensWithoutSecret()

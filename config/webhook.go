@@ -75,6 +75,6 @@ func (v *validator) webhookSecret(path, secret string) {
 	case err != nil:
 		v.report(path, "%v; %s", err, generateAdvice)
 	case v.Webhook.URL == "":
-		v.warn(path, "has no effect without webhook.url, so no events are sent: set that too")
+		v.report(path, "has no effect without webhook.url, so no events would be sent: set that too, or remove the secret")
 	}
 }

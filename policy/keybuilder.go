@@ -28,6 +28,8 @@ func parseKey(written []string, captured []string, report reportFunc) keyBuilder
 				report(field, "%s is listed twice", clip(s.String()))
 			case len(entry) > 0 && entry[len(entry)-1].kind == KeyGlobal:
 				report(field, "sources after global are never used: put global last")
+			case len(entry) > 0 && entry[len(entry)-1].kind == KeyIP:
+				report(field, "sources after ip are never used, because every request has a value for it: put ip last")
 			}
 			entry = append(entry, s)
 		}

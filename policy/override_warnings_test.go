@@ -126,7 +126,7 @@ func TestOverrideOfAnAddress(t *testing.T) {
 // effective override never causes a warning.
 func TestCanBuildAcceptsBuiltKeys(t *testing.T) {
 	t.Parallel()
-	entry := rapid.SampledFrom([]string{"ip", "header:X-A", "header:X-A | ip", "ip | cookie:c", "query:q | header:x-b | method", "path", "path:x", "host", "attr:=", "attr:a | global"})
+	entry := rapid.SampledFrom([]string{"ip", "header:X-A", "header:X-A | ip", "cookie:c | ip", "query:q | header:x-b | method", "path", "path:x", "host", "attr:=", "attr:a | global"})
 	text := rapid.SampledFrom([]string{"", "a", "a&b", "header:x-a=", "%", "10.0.0.1", "ü", "\xff", "a=b"})
 	bits := AddressBits{IPv4: 24, IPv6: 48}
 	rapid.Check(t, func(t *rapid.T) {

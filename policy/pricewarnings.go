@@ -12,22 +12,27 @@ import (
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
-// priceWarnings warns of a forgotten Per, of misspelled costs, and of sets that no request can select.
-func (r *rules) priceWarnings() (warnings []Warning) {
-	prices := &r.policy().Prices
+// priceWarnings warns of a forgotten Per, and of misspelled costs.
+func (r *rules) priceWarnings() []Warning {
 	if r.prices == nil {
 		return nil
 	}
-	warnings = append(r.policy().missingPerWarnings(), prices.spellingWarnings()...)
-	if prices.By == "" || slices.ContainsFunc(r.prices.by, func(s source) bool { return !s.lower }) {
-		return warnings
+	p := r.policy()
+	return append(p.missingPerWarnings(), p.Prices.spellingWarnings()...)
+}
+
+// refuseUnreachedPrices reports the sets of prices that no request can select.
+func (r *rules) refuseUnreachedPrices(report reportFunc) {
+	keepsCase := func(s source) bool { return !s.lower }
+	if r.prices == nil || len(r.prices.by) == 0 || slices.ContainsFunc(r.prices.by, keepsCase) {
+		return
 	}
+	prices := &r.policy().Prices
 	for i, name := range prices.setNames() {
 		if name != usertext.Lower(name) && name != prices.Default {
-			warnings = append(warnings, Warning{indexed("prices.sets", i) + ".name", "never matches, because prices.by uses lower(): write it in lower case"})
+			report(indexed("prices.sets", i)+".name", "never matches, because prices.by uses lower(): write it in lower case")
 		}
 	}
-	return warnings
 }
 
 // missingPerWarnings warns of the first price that is probably meant for many units.

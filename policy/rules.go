@@ -35,6 +35,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	r := &rules{plans: []*Plan{NewPlan(p)}}
 	r.match = p.Match.compile(false, report.under("match"))
 	r.key = parseKey(p.Key, r.match.path.Names(), report)
+	p.reviewConditions(report, ignoreReport)
 	for i := range p.Exempt {
 		r.exempt = append(r.exempt, p.Exempt[i].compile(report.under(indexed("exempt", i))))
 	}
@@ -43,6 +44,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	r.compileAnchors(p, report)
 	r.compileCovers(p, report.under("cooldown.covers"))
 	r.prices = p.compilePrices(r.match.path.Names(), report.under("prices"))
+	r.refuseUnreachedPrices(report)
 	r.money = slices.ContainsFunc(p.Limits, isMoney)
 	r.billed = r.hasBilledLimit()
 	r.namedCosts = r.money || len(p.Cost.Named) > 0

@@ -87,7 +87,7 @@ func TestTargetHintAsksForEveryPart(t *testing.T) {
 
 func TestTargetHintForAnAddressThatIsTheSecondChoice(t *testing.T) {
 	t.Parallel()
-	for key, want := range map[string][]string{"header:X-Api-Key | ip": {"ip"}, "ip | header:X-Api-Key": nil, "header:X-Api-Key": nil} {
+	for key, want := range map[string][]string{"header:X-Api-Key | ip": {"ip"}, "header:X-Api-Key": nil} {
 		if _, needs := setKeyedBy(t, key).TargetHint(&policy.Target{Policy: "p", Key: "203.0.113.9"}); !slices.Equal(needs, want) {
 			t.Errorf("key [%s]: got %q, want %q", key, needs, want)
 		}

@@ -15,7 +15,7 @@ type Warning struct {
 }
 
 // Warnings returns the probable mistakes in p, which must be valid. They include
-// conditions that never match, keys that use only the address or repeat a part, overrides
+// conditions that may never match, keys that use only the address or repeat a part, overrides
 // for keys that are never built, exemptions of everything, a global cooldown, token
 // limits without a cost, very small sliding windows, and limits that a stricter one makes
 // redundant. bits gives the prefix lengths of address keys.
@@ -23,9 +23,8 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 	var warnings []Warning
 	own := *p
 	own.Overrides = nil // may be many, and their warnings do not need them compiled
-	r := compile(&own, func(string, string, ...any) {})
-	warnings = append(warnings, r.contradictionWarnings()...)
-	warnings = append(warnings, p.syntaxWarnings()...)
+	r := compile(&own, ignoreReport)
+	warnings = append(warnings, p.conditionWarnings()...)
 	// On a single endpoint, such as a login, the address is often the only safe key.
 	oneEndpoint := !r.match.path.MatchesAll() && r.match.path.IsLiteral()
 	if p.keyedByAddressOnly() && !oneEndpoint {
@@ -65,31 +64,12 @@ func (p *Policy) keyedByAddressOnly() bool {
 	})
 }
 
-// redundancyWarnings warns of repeated entries, and of sources that are never reached.
+// redundancyWarnings warns of repeated entries.
 func (k keyBuilder) redundancyWarnings() []Warning {
 	var warnings []Warning
 	for i := range k {
-		if at := k[i].addressIndex(); at >= 0 && at < len(k[i])-1 {
-			warnings = append(warnings, Warning{indexed("key", i), "the sources after ip are never used, because every request has a value for it: put ip last"})
-		}
 		if slices.ContainsFunc(k[:i], func(other keyEntry) bool { return slices.Equal(other, k[i]) }) {
 			warnings = append(warnings, Warning{indexed("key", i), "repeats an earlier part of the key: remove it"})
-		}
-	}
-	return warnings
-}
-
-// contradictionWarnings warns of attributes that are required to have two different
-// values.
-func (r *rules) contradictionWarnings() []Warning {
-	var warnings []Warning
-	attributes := r.policy().Match.Attribute
-	for i, f := range attributes {
-		if slices.ContainsFunc(attributes[:i], func(other Field) bool {
-			return other.Name == f.Name && other.Value != "" && f.Value != "" && other.Value != f.Value
-		}) {
-			warnings = append(warnings, Warning{indexed("match.attribute", i), "never matches, because the same attribute must also have another value: " +
-				"no request has both, so make a policy for each"})
 		}
 	}
 	return warnings

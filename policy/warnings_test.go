@@ -71,8 +71,6 @@ func TestWarnings(t *testing.T) {
 			[]string{never("tiers.sets[0].limits[0]", "minute")}},
 		{"an address twice", Policy{Key: []string{"header:X-A | ip", "attr:user", "header:x-a|ip"}, Limits: []limiter.Limit{perMinute("", 5)}},
 			[]string{"key[2]: repeats an earlier part of the key: remove it"}},
-		{"two values of one attribute", Policy{Match: Match{Attribute: []Field{{"a", "1"}, {"b", "2"}, {"a", ""}, {"a", "3"}}}, Limits: []limiter.Limit{perMinute("", 5)}},
-			[]string{"match.attribute[3]: never matches, because the same attribute must also have another value: no request has both, so make a policy for each"}},
 		{"two values of one parameter, which a request can have", Policy{Match: Match{Query: []Field{{"a", "1"}, {"a", "3"}}}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
 	} {
 		c.policy.Name = "p"

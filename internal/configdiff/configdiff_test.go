@@ -130,7 +130,7 @@ func TestLossesAndDrops(t *testing.T) {
 		want          string
 	}{
 		"key spelled otherwise":     {unchanged, withKey("header:x-api-key|ip"), ""},
-		"sources swapped":           {unchanged, withKey("ip | header:X-Api-Key"), "key has changed"},
+		"sources swapped":           {withKey("header:A | header:B"), withKey("header:B | header:A"), "key has changed"},
 		"source removed":            {unchanged, withKey("header:X-Api-Key"), "key has changed"},
 		"attribute in another case": {withKey("attr:team"), withKey("attr:Team"), "key has changed"},
 		"new tier with its period":  {unchanged, withTier(quota(1000, 7)), ""},
