@@ -302,7 +302,7 @@ policies:
   #   key: [attr:customer]
   #   protect: true                   # refuse edits and resets that would lose its durable counts
   #   store_keys: true                # lists of usage show each key; default: only its fingerprint
-  #   keep_usage: 400d                # default: only the previous period
+  #   keep_usage: 400d                # the default with a soft or money limit; otherwise only the previous period
   #   limits:
   #     - {name: allowance, algorithm: quota, rate: 100k/month, cycle_from: attr:billing_cycle_anchor, spill_to: credits}   # the periods of a Stripe subscription
   #     - {name: credits, algorithm: quota, rate: 0/lifetime, count_from: attr:credits_bought, max_count: 1M}   # used once the allowance is spent

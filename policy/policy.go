@@ -103,7 +103,7 @@ type Policy struct {
 	// Otherwise nodes store and exchange only fingerprints.
 	StoreKeys bool
 	// KeepUsage is how long after its end a period of a durable limit can be listed. The previous
-	// period always can.
+	// period always can. If it is 0, a policy with a soft or money limit keeps 400 days.
 	KeepUsage time.Duration
 	// Protect guards the policy's durable counts against mistakes. The node refuses to reset the whole
 	// policy, and refuses any set of policies under which those counts would no longer apply, also at
