@@ -9,6 +9,8 @@ import (
 // ListUsage returns one page of what the keys of a policy have used of its durable limits, in the whole
 // cluster. To get the next page from any node, repeat q with the page's NextCursor.
 //
+// Before you bill, check the last page's CompleteSince: it is set if the list lacks periods that have been dropped.
+//
 // An invalid query is a policy.ErrInput. If the counts of some keys cannot be read, it retries for
 // ten seconds and then fails; it never leaves them out. The same page can then be asked for again.
 func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.UsagePage, error) {

@@ -57,6 +57,9 @@ type UsagePage struct {
 	NextCursor string
 	// Progress is about how much of the list has been read with this page, from 0 to 1.
 	Progress float64
+	// CompleteSince is zero unless the list lacks periods of a soft or money limit that are no longer kept.
+	// It is then the earliest EndedSince whose list is complete. Any page can have it, and the last one decides.
+	CompleteSince time.Time
 }
 
 // UsageRow is what one key has used of one limit in one period. A period without usage has no row.

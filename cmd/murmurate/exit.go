@@ -18,7 +18,11 @@ const (
 	exitDenied      = 3 // check
 	exitConfig      = 4 // invalid configuration, warnings of doctor, or counts that config diff finds lost
 	exitUnreachable = 5 // unreachable or not ready
+	exitDropped     = 6 // usage: the list lacks periods that are no longer kept
 )
+
+// errDropped ends a list of usage whose rows have been printed.
+var errDropped = errors.New("the list lacks periods that are no longer kept")
 
 // errDenied ends a check that was denied. The decision has been printed, so
 // nothing more is said.
@@ -58,6 +62,8 @@ func exitCode(err error) int {
 		return exitOK
 	case errors.Is(err, errDenied):
 		return exitDenied
+	case errors.Is(err, errDropped):
+		return exitDropped
 	case errors.As(err, &usage):
 		return exitUsage
 	case errors.As(err, &faults), errors.Is(err, errUnsafe), errors.Is(err, errLosesCounts):

@@ -32,8 +32,8 @@ The Debian package installs the docs directory in /usr/share/doc/murmurate. It i
 also in every release archive, and in the source repository.
 
 The exit code is 0 for success, 1 for an error, 2 for a wrong command line, 3 for a
-denied request, 4 for an invalid or unsafe configuration, and 5 for a node that is
-unreachable or not ready.`,
+denied request, 4 for an invalid or unsafe configuration, 5 for a node that is
+unreachable or not ready, and 6 for a list of usage that lacks dropped periods.`,
 		Example: `  murmurate serve --config murmurate.yaml
   murmurate check user:42 --policy api && echo allowed
   murmurate members`,

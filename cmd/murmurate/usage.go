@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,8 +28,12 @@ To bill, list with --ended-since as CSV or JSON, and bill the id of each final
 row once. A row is final once its period has ended and no open receipt or
 undelivered usage can change it.
 
-A page of the list that fails is retried for 30 seconds. If the list is still
-incomplete, the exit code is not 0: discard the output.
+If the list reaches back to periods of a soft or money limit that are no longer
+kept, it prints the rows that are left, names the earliest date for which
+--ended-since is complete, and exits with code 6.
+
+A page of the list that fails is retried for 30 seconds. After any other exit code
+than 0 or 6, discard the output.
 
 It needs an admin token, unless the node listens on loopback and has no tokens.`,
 		Example: `  murmurate usage --policy plan --ended-since 2026-11-01 -o csv >usage.csv
@@ -92,18 +97,20 @@ func (sh *shell) printUsage(ctx context.Context, read pageReader, q policy.Usage
 	}
 	var tally usageTally
 	var text []byte
+	var completeSince time.Time
 	for {
 		page, err := read.withRetries(ctx, q, notify)
 		if err != nil && q.Cursor == "" {
 			return err
 		}
 		if err != nil {
-			_, _ = fmt.Fprint(sh.stdout, encoder.end(false)) // err matters more
+			_, _ = fmt.Fprint(sh.stdout, encoder.fail()) // err matters more
 			return fmt.Errorf("the list is incomplete after %s: %w", countRows(tally.rows), err)
 		}
 		text = encoder.appendRows(text[:0], page.Rows)
 		if page.NextCursor == "" {
-			text = append(text, encoder.end(true)...)
+			completeSince = page.CompleteSince
+			text = append(text, encoder.end(completeSince)...)
 		}
 		if _, err := sh.stdout.Write(text); err != nil {
 			return fmt.Errorf("the list is incomplete: %w", err)
@@ -117,6 +124,10 @@ func (sh *shell) printUsage(ctx context.Context, read pageReader, q policy.Usage
 	}
 	for _, note := range tally.notes(&q) {
 		notify(note)
+	}
+	if !completeSince.IsZero() {
+		date := strings.TrimSuffix(completeSince.Format(time.RFC3339Nano), "T00:00:00Z")
+		return fmt.Errorf("%w: the earliest complete list is that of --ended-since %s", errDropped, date)
 	}
 	return nil
 }

@@ -44,8 +44,10 @@ func (f *listFormat) encoder(policyName string) usageEncoder {
 type usageEncoder interface {
 	// appendRows appends a page, which may be empty, and before the first one any header.
 	appendRows(b []byte, rows []policy.UsageRow) []byte
-	// end returns what follows the last row. A list that is not complete must not parse.
-	end(complete bool) string
+	// end returns what follows the last row. completeSince is that of the last page.
+	end(completeSince time.Time) string
+	// fail returns what follows the rows of a list that has failed midway. The result must not parse.
+	fail() string
 }
 
 type usageCSV struct {
@@ -60,12 +62,9 @@ func (e *usageCSV) appendRows(b []byte, rows []policy.UsageRow) []byte {
 	return usagelist.AppendCSV(b, rows)
 }
 
-func (*usageCSV) end(complete bool) string {
-	if complete {
-		return ""
-	}
-	return usagelist.CSVIncomplete
-}
+func (*usageCSV) end(time.Time) string { return "" }
+
+func (*usageCSV) fail() string { return usagelist.CSVIncomplete }
 
 // usageJSON writes the whole list as one object, with the rows of the HTTP API.
 type usageJSON struct {
@@ -87,12 +86,11 @@ func (e *usageJSON) appendRows(b []byte, rows []policy.UsageRow) []byte {
 	return b
 }
 
-func (*usageJSON) end(complete bool) string {
-	if complete {
-		return "]}\n"
-	}
-	return "\n"
+func (*usageJSON) end(completeSince time.Time) string {
+	return "]" + string(usagelist.AppendCompleteSince(nil, completeSince)) + "}\n"
 }
+
+func (*usageJSON) fail() string { return "\n" }
 
 // usageLine has the cells of one line of the table.
 type usageLine [9]string
@@ -140,7 +138,9 @@ func (e *usageTable) add(line usageLine) {
 	}
 }
 
-func (*usageTable) end(bool) string { return "" }
+func (*usageTable) end(time.Time) string { return "" }
+
+func (*usageTable) fail() string { return "" }
 
 func newUsageLine(row *policy.UsageRow) usageLine {
 	key := escape.Line(row.Key)

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ADMIT, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
-import { UnavailableError } from './errors.js';
+import { IncompleteUsageError, UnavailableError } from './errors.js';
 import { InFlight } from './inflight.js';
 import { keepAlive } from './lease.js';
 import { ratesOf } from './limit/rates.js';
@@ -163,7 +163,8 @@ export class Client {
 
   /**
    * Lists the usage of a policy's durable limits, and fetches each page when it is needed. It throws if a page
-   * cannot be read, so a loop that ends has seen every row. Needs admin access.
+   * cannot be read, and after the last row if periods have been dropped. So a loop that ends has seen every row.
+   * Needs admin access.
    */
   async *usage(query: UsageQuery): AsyncGenerator<UsageRow, void, undefined> {
     let cursor: string | undefined;
@@ -172,6 +173,7 @@ export class Client {
       const page = await this.track(() => this.transport.send(route));
       yield* page.rows;
       cursor = page.next_cursor;
+      if (!cursor && page.complete_since) throw new IncompleteUsageError(new Date(page.complete_since));
     } while (cursor);
   }
 

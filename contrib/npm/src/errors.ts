@@ -29,3 +29,15 @@ export class UnavailableError extends MurmurateError {
     super(message);
   }
 }
+
+/** A list of usage has yielded its last row, but lacks periods of a soft or money limit that are no longer kept. */
+export class IncompleteUsageError extends MurmurateError {
+  override name = 'IncompleteUsageError';
+
+  constructor(
+    /** The earliest `ended_since` whose list is complete. */
+    readonly completeSince: Date,
+  ) {
+    super(`the list lacks periods that are no longer kept: set ended_since to ${completeSince.toISOString()} or later`);
+  }
+}

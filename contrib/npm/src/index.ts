@@ -1,6 +1,6 @@
 export { admissionOf, type Admission } from './admission.js';
 export { Client, type ClientOptions, type FailureMode } from './client.js';
-export { MurmurateError, RefusedError, UnavailableError } from './errors.js';
+export { IncompleteUsageError, MurmurateError, RefusedError, UnavailableError } from './errors.js';
 export { expressMiddleware, type ExpressOptions } from './express.js';
 export { fastifyHook, type FastifyOptions } from './fastify.js';
 export { fetchHandler, type FetchOptions } from './fetch.js';

@@ -87,6 +87,7 @@ func (m *Machine) dueForReview(now limiter.Instant) (partitions []int) {
 }
 
 // review describes each policy that has usage in a partition, and deletes the descriptions of the others.
+// Those of a billed policy stay, because they show a list that periods have been dropped.
 func (m *Machine) review(now limiter.Instant, p int) {
 	d, err := m.begin(now, p)
 	if err != nil {
@@ -107,12 +108,26 @@ func (m *Machine) review(now limiter.Instant, p int) {
 		d.storeDescription(policy)
 	}
 	for _, e := range stored {
+		policy := describedPolicy(e.Key)
 		isOld := now.Wall-descriptionsChangedAt(e.Value) >= unusedDescriptionsLife
-		if isOld && !slices.Contains(inUse, describedPolicy(e.Key)) {
+		switch {
+		case m.options.Retention.Billed[policy]:
+			d.storeDescription(policy)
+		case isOld && !slices.Contains(inUse, policy):
 			d.set(e.Key, Value{})
 		}
 	}
+	d.noteDescribed()
 	if len(d.changed) > 0 {
 		d.publish()
+	}
+}
+
+// noteDescribed records when this release has taken a book over from an earlier one.
+func (d *draft) noteDescribed() {
+	stored := d.get(d.m.originKey(d.h.partition))
+	if o := originOf(stored); stored.Exists() && o.described == 0 {
+		o.described = d.now.Wall
+		d.changed = append(d.changed, d.m.setOrigin(&d.h.storedBook, o))
 	}
 }

@@ -15,7 +15,12 @@ type origin struct {
 	began int64
 	// imported is when the book last got counts that its version does not account for, or 0.
 	imported int64
+	// described is since when the book has kept the descriptions of billed policies. It is fromTheStart if no
+	// earlier release has written the book, and 0 until this release has reviewed it. An addend does not have it.
+	described int64
 }
+
+const fromTheStart = 1
 
 func (f *fields) origin() origin {
 	return origin{chain: f.next(), began: int64(f.next()), imported: int64(f.next())}
@@ -27,10 +32,14 @@ func (o origin) append(b []byte) []byte {
 
 func originOf(v Value) origin {
 	f := fields{v.Extra}
-	return f.origin()
+	o := f.origin()
+	o.described = int64(f.next())
+	return o
 }
 
-func (o origin) value() Value { return Value{End: never, Extra: string(o.append(nil))} }
+func (o origin) value() Value {
+	return Value{End: never, Extra: string(appendFields(o.append(nil), uint64(o.described)))}
+}
 
 // mayOverlap reports whether one book may have started from the other, or imported its counts.
 func (o origin) mayOverlap(other origin) bool {
@@ -41,7 +50,11 @@ func (o origin) mayHaveImported(from origin) bool { return o.imported != 0 && o.
 
 // with returns the origin of a book that has merged another.
 func (o origin) with(other origin) origin {
-	return origin{chain: o.chain, began: min(o.began, other.began), imported: max(o.imported, other.imported)}
+	merged := origin{chain: o.chain, began: min(o.began, other.began), imported: max(o.imported, other.imported)}
+	if o.described != 0 && other.described != 0 {
+		merged.described = max(o.described, other.described)
+	}
+	return merged
 }
 
 // findOriginKey is Machine.originKey for a book whose partition is not known. It returns the zero Key if
@@ -67,6 +80,7 @@ func (m *Machine) isBlank(h *holding) bool {
 func (m *Machine) noteBeginning(h *holding, now int64) Entry {
 	o := originOf(h.entries.get(m.originKey(h.partition)))
 	o.chain = m.chain
+	o.described = fromTheStart
 	founded := m.authority.Config(ownership.Primary).Chain.Founded
 	o.began = cmp.Or(o.began, min(founded, now)) // the founder's clock may have been ahead
 	return m.setOrigin(&h.storedBook, o)
@@ -75,6 +89,9 @@ func (m *Machine) noteBeginning(h *holding, now int64) Entry {
 // noteImport records that b has got counts from before a time without their version. It returns the changed entry.
 func (m *Machine) noteImport(b *storedBook, before int64) Entry {
 	o := originOf(b.entries.get(m.originKey(b.partition)))
+	if !b.version.hasRecords() {
+		o.described = fromTheStart
+	}
 	o.imported = max(o.imported, before)
 	return m.setOrigin(b, o)
 }

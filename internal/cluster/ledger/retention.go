@@ -15,6 +15,8 @@ type Retention struct {
 	Policies map[uint64]Description
 	// ByTag says how long to keep the counters of earlier releases, which have no periodInfo.
 	ByTag map[uint64]time.Duration
+	// Billed has the policies whose closed periods stand for money.
+	Billed map[uint64]bool
 }
 
 // SetRetention replaces Options.Retention.

@@ -59,6 +59,9 @@ func (p *UsagePeriod) applyLimit(l *limiter.Limit) {
 	p.Anchor = int64(l.Anchor)
 }
 
+// HasKeepUsage reports whether any call of the period had a keep_usage.
+func (p *UsagePeriod) HasKeepUsage() bool { return p.keep > 0 }
+
 // hasFigures reports whether p has usage or a timeline.
 func (p *UsagePeriod) hasFigures() bool { return p.Used > 0 || p.stored.exists() }
 

@@ -17,8 +17,12 @@ type UsageReader struct {
 	Resets Resets
 	// Limits has the policy's limits by tag. Only they identify the counters of earlier releases.
 	Limits map[uint64]*limiter.Limit
-	// Descriptions is set by Copy.
+	// Descriptions and the next two fields are set by Copy.
 	Descriptions Descriptions
+	// Undescribed is the time in which an earlier release has had the book, and may have deleted descriptions.
+	Undescribed struct{ From, To int64 }
+	// HasImported is set if the book has got counts from a backup, or was damaged.
+	HasImported bool
 
 	entries []Entry
 	// unsettled has the periods that a receipt or a call in progress can still change.
@@ -35,12 +39,15 @@ type Account struct {
 	Key, Currency string
 	// Periods has those with usage, the oldest first. They do not overlap.
 	Periods []UsagePeriod
+	// CutUntil is 0 unless the account has MaxUsagePeriods. Those that ended by then have made room for them.
+	CutUntil int64
 }
 
 // Copy takes what the reader needs from the book of a partition.
 func (r *UsageReader) Copy(m *Machine, now limiter.Instant, p int) {
 	r.entries = r.entries[:0]
 	r.Descriptions = m.Descriptions(p, r.Scope.Policy)
+	r.copyOrigin(m, now.Wall, p)
 	if r.unsettled == nil {
 		r.unsettled = make(map[periodID]bool)
 	}
@@ -55,6 +62,20 @@ func (r *UsageReader) Copy(m *Machine, now limiter.Instant, p int) {
 		for _, e := range c.replaced {
 			r.noteReceipt(now, e.Key, e.Value) // its settlement may yet be rolled back
 		}
+	}
+}
+
+func (r *UsageReader) copyOrigin(m *Machine, now int64, p int) {
+	var stored Value
+	if h := m.holdings[p]; h != nil {
+		stored = h.entries.get(m.originKey(p))
+	}
+	o := originOf(stored)
+	r.HasImported = o.imported != 0
+	r.Undescribed.From = o.began
+	r.Undescribed.To = 0
+	if stored.Exists() && o.described != fromTheStart {
+		r.Undescribed.To = cmp.Or(o.described, now)
 	}
 }
 
@@ -110,6 +131,9 @@ func (r *UsageReader) account(entries []Entry) Account {
 	if i >= 0 && usagePolicyOf(entries[i].Value) == r.Scope.Policy {
 		a.Fingerprint = entries[i].Key.Subject
 		u = usageOf(entries[i].Value, u.periods)
+	}
+	if len(u.periods) == maxListedPeriods {
+		a.CutUntil = u.periods[0].Start
 	}
 	for _, e := range entries {
 		if info, listed := r.periodInfoOf(e); listed {

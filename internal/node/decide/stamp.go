@@ -2,6 +2,7 @@ package decide
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
@@ -9,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -52,6 +54,10 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 // listing returns the Stamp.Listing of a policy's calls.
 func (e *Engine) listing(of *policy.Policy, key string) durable.Listing {
 	l := durable.Listing{Keep: int64(of.KeepUsage), Salt: e.options.Overrides.Salt(of.Name)}
+	if l.Keep == 0 && slices.ContainsFunc(of.Limits, policyset.BillsPeriods) {
+		// Owners know the default of the whole policy. Only the call shows that a run-time override bills its key.
+		l.Keep = int64(policyset.BilledKeepUsage)
+	}
 	if of.StoreKeys {
 		l.Key = key
 	}

@@ -35,12 +35,20 @@ type cursor struct {
 	After     place
 	// Checksum covers the other fields and the query.
 	Checksum uint32
+	// CompleteSince is 0 unless an earlier page has lacked dropped periods. Only then is it encoded, so that
+	// a node of release 0.7 can continue any other list.
+	CompleteSince int64
 }
+
+const completeSinceBytes = 8
 
 func (c cursor) checksum(q *policy.UsageQuery) uint32 {
 	text := fmt.Sprintln(c.Began, c.Partition, c.After, q.Policy, q.Period, q.LimitName, q.OnlyExcess, q.Key)
 	if !q.EndedSince.IsZero() { // a node of release 0.7 may continue the list, and computes the same
 		text += fmt.Sprintln(q.EndedSince.UnixNano())
+	}
+	if c.CompleteSince != 0 {
+		text += fmt.Sprintln(c.CompleteSince)
 	}
 	return uint32(xxhash.Sum64String(text))
 }
@@ -48,6 +56,9 @@ func (c cursor) checksum(q *policy.UsageQuery) uint32 {
 func (c cursor) encode(q *policy.UsageQuery) string {
 	c.Checksum = c.checksum(q)
 	b, _ := binary.Append(nil, binary.BigEndian, c) // it has a fixed size
+	if c.CompleteSince == 0 {
+		b = b[:len(b)-completeSinceBytes]
+	}
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
@@ -58,6 +69,7 @@ func cursorOf(q *policy.UsageQuery, now int64) (c cursor, err error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(q.Cursor)
 	if err == nil {
+		b = append(b, make([]byte, completeSinceBytes)...) // in case it was left out
 		_, err = binary.Decode(b, binary.BigEndian, &c)
 	}
 	if err != nil || c.encode(q) != q.Cursor {

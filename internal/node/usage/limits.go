@@ -33,20 +33,40 @@ func durableLimits(p *policy.Policy) (all []limiter.Limit) {
 
 // Retention returns what the policies say about their closed periods.
 func Retention(set *policy.Set) ledger.Retention {
-	r := ledger.Retention{Policies: make(map[uint64]ledger.Description), ByTag: make(map[uint64]time.Duration)}
+	r := ledger.Retention{
+		Policies: make(map[uint64]ledger.Description), ByTag: make(map[uint64]time.Duration), Billed: make(map[uint64]bool),
+	}
 	for _, p := range set.Policies() {
+		keep := policyset.KeepUsage(&p)
 		var limits []ledger.LimitDescription
 		for _, l := range durableLimits(&p) {
 			limits = append(limits, descriptionOf(&l))
-			longestPeriod := l.Period + l.Period/24 // a day can have 25 hours, and a month 31 days
-			promised := max(p.KeepUsage, longestPeriod)
+			promised := max(keep, longestPeriod(&l))
 			r.ByTag[l.Tag()] = max(r.ByTag[l.Tag()], promised+ledger.ListingTime(promised))
 		}
 		if len(limits) > 0 {
-			r.Policies[overrideindex.Reset{}.Scope(p.Name).Policy] = ledger.NewDescription(p.KeepUsage, limits...)
+			hash := overrideindex.Reset{}.Scope(p.Name).Policy
+			r.Policies[hash] = ledger.NewDescription(keep, limits...)
+			r.Billed[hash] = policyset.AnyLimit(&p, policyset.BillsPeriods)
 		}
 	}
 	return r
+}
+
+// longestPeriod allows for a day of 25 hours, and a month of 31 days.
+func longestPeriod(l *limiter.Limit) time.Duration { return l.Period + l.Period/24 }
+
+// isBilled reports whether any tier or override of p bills the counter of l, which is one of durableLimits.
+func isBilled(p *policy.Policy, l *limiter.Limit) bool {
+	return policyset.AnyLimit(p, func(form limiter.Limit) bool {
+		own := p.LimitNamed(form.Name)
+		if own == nil || !policyset.BillsPeriods(form) {
+			return false
+		}
+		form.Name = cmp.Or(own.Name, p.Name)
+		form.Counter = own.Counter
+		return form.Tag() == l.Tag()
+	})
 }
 
 // Policies returns what the ledger's merges need of the policies and their resets.
@@ -89,6 +109,11 @@ type listedLimit struct {
 	Encoded []byte
 	// Dates is the query's date in the limit's time zone, or zero.
 	Dates span
+	// Billed is set if the list must report the limit's dropped periods. A node of release 0.7 does not set it,
+	// and so gets no answer that it cannot read.
+	Billed bool
+	// PeriodsDiffer is set if keys can have their own billing days.
+	PeriodsDiffer bool
 }
 
 const day = 24 * time.Hour

@@ -59,6 +59,7 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	}
 	memory := pagePool.Get().(*pageMemory)
 	defer memory.release()
+	memory.answers.completeSince = at.CompleteSince
 
 	// One further row shows whether there is another page.
 	request := &readRequest{selection: selected, After: at.After, Most: q.PageSize + 1}
@@ -69,6 +70,10 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 
 	listed := rows[:min(len(rows), q.PageSize)]
 	page := policy.UsagePage{Rows: selected.publicRows(ctx, listed, keyPrefix(set, q.Policy), horizon), Progress: 1}
+	at.CompleteSince = memory.answers.completeSince
+	if at.CompleteSince != 0 {
+		page.CompleteSince = time.Unix(0, at.CompleteSince).UTC()
+	}
 	switch {
 	case len(rows) > q.PageSize && q.Sort == "":
 		at.After = rows[q.PageSize-1].place()

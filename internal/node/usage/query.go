@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -61,10 +62,11 @@ func (s *Service) newSelection(ctx context.Context, set *policy.Set, q *policy.U
 	if err := s.checkLimitName(ctx, q, limits); err != nil {
 		return nil, err
 	}
+	keep := policyset.KeepUsage(p)
 	selected := &selection{
-		Salt: s.node.Overrides.Salt(p.Name), Scope: s.node.Overrides.Scope(p.Name), Keep: p.KeepUsage, StoreKeys: p.StoreKeys,
+		Salt: s.node.Overrides.Salt(p.Name), Scope: s.node.Overrides.Scope(p.Name), Keep: keep, StoreKeys: p.StoreKeys,
 		At: began, Period: q.Period, LimitName: q.LimitName, Sort: q.Sort, OnlyExcess: q.OnlyExcess, EndedSince: q.EndedSince,
-		Resets: s.node.Overrides.RecentResets(p.Name),
+		Resets: s.node.Overrides.RecentResets(p.Name), ConfiguredKeep: p.KeepUsage,
 	}
 	age := time.Duration(s.node.Clock.Now().Wall - began)
 	checked := make(map[string]bool)
@@ -73,15 +75,18 @@ func (s *Service) newSelection(ctx context.Context, set *policy.Set, q *policy.U
 		if err != nil {
 			return nil, err
 		}
-		selected.Limits = append(selected.Limits, describe(l, dates))
+		isListed := q.LimitName == "" || q.LimitName == l.Name
+		listed := describe(l, dates)
+		listed.Billed = isListed && isBilled(p, &l)
+		listed.PeriodsDiffer = periodsDiffer(p, &l)
+		selected.Limits = append(selected.Limits, listed)
 
 		// One override with a short period must not refuse the lists of all other keys.
-		isListed := q.LimitName == "" || q.LimitName == l.Name
 		if !isListed || checked[l.Name] || l.Calendar == limiter.Lifetime {
 			continue
 		}
 		checked[l.Name] = true
-		if age > ledger.ListingTime(max(l.Period, p.KeepUsage)) {
+		if age > ledger.ListingTime(max(l.Period, keep)) {
 			return nil, inputError("cursor", "has expired, because periods of limit %q may have been deleted since: start again without it", l.Name)
 		}
 		if dates != (span{}) && !s.keeps(ctx, p, &l, dates, began) {
@@ -162,7 +167,7 @@ func startOfDay(date time.Time, zone *time.Location) time.Time {
 
 // keeps is isKept, but also considers a longer keep_usage that the policy has had since the dates.
 func (s *Service) keeps(ctx context.Context, p *policy.Policy, l *limiter.Limit, dates span, at int64) bool {
-	if isKept(p, l, dates, at) {
+	if isKept(p, l, policyset.KeepUsage(p), dates, at) {
 		return true
 	}
 
@@ -171,9 +176,8 @@ func (s *Service) keeps(ctx context.Context, p *policy.Policy, l *limiter.Limit,
 	if periodsDiffer(p, l) {
 		last.Start = dates.To - 1
 	}
-	earlier := *p
-	earlier.KeepUsage = s.askStored(ctx, storedRequest{Policy: s.node.Overrides.Scope(p.Name).Policy, Since: last.Start}).Keep
-	return isKept(&earlier, l, dates, at)
+	earlier := s.askStored(ctx, storedRequest{Policy: s.node.Overrides.Scope(p.Name).Policy, Since: last.Start}).Keep
+	return isKept(p, l, earlier, dates, at)
 }
 
 // periodsDiffer reports whether the periods of l can begin at different times for different keys.
@@ -182,7 +186,7 @@ func periodsDiffer(p *policy.Policy, l *limiter.Limit) bool {
 }
 
 // isKept reports whether every period of l that the dates select is still kept at a time.
-func isKept(p *policy.Policy, l *limiter.Limit, dates span, at int64) bool {
+func isKept(p *policy.Policy, l *limiter.Limit, keep time.Duration, dates span, at int64) bool {
 	earliest := ledger.NewUsagePeriod(l, dates.From+int64(l.WindowEnd(limiter.At(dates.From))))
 	if !dates.selects(earliest) {
 		earliest = ledger.NewUsagePeriod(l, earliest.End+earliest.Following)
@@ -191,5 +195,5 @@ func isKept(p *policy.Policy, l *limiter.Limit, dates span, at int64) bool {
 		earliest.End = min(earliest.End, dates.To)
 	}
 	age := time.Duration(at - earliest.End)
-	return age < earliest.Promised(p.KeepUsage) && age/l.Period < ledger.MaxUsagePeriods
+	return age < earliest.Promised(keep) && age/l.Period < ledger.MaxUsagePeriods
 }

@@ -50,12 +50,16 @@ func (s *Service) serveRead(ctx context.Context, _ string, body []byte) ([]byte,
 		}
 		r.pacer.Pace()
 		r.out.addPartition(p, r.selectRows())
+		r.noteExpired()
 		if len(r.out.response) >= responseBytes || time.Since(began) >= responseTime || ctx.Err() != nil {
 			break
 		}
 	}
 	if len(r.out.response) == 0 {
 		return nil, trouble
+	}
+	if r.completeSince != 0 {
+		r.out.addCompleteSince(r.completeSince)
 	}
 	return slices.Clone(r.out.response), nil
 }
@@ -70,6 +74,11 @@ type reader struct {
 	rows  []row
 	out   encoder
 	pacer background.Pacer
+
+	// survivors has, by tag, the start of the partition's oldest period that had no keep_usage.
+	survivors map[uint64]int64
+	// completeSince is 0 unless the partitions so far lack periods that the list selects (dropped.go).
+	completeSince int64
 }
 
 var readerPool = sync.Pool{New: func() any { return new(reader) }}
@@ -81,6 +90,7 @@ func (r *reader) begin(body []byte) error {
 		book:        r.book,
 		byTag:       make(map[uint64]*limitHistory),
 		terms:       make(map[terms]*terms),
+		survivors:   make(map[uint64]int64),
 		rows:        r.rows,
 		out:         encoder{response: r.out.response[:0], indexes: make(map[*terms]int)},
 	}
@@ -118,13 +128,14 @@ func (r *reader) selectRows() []row {
 }
 
 func (r *reader) addRows(a *ledger.Account) {
-	if len(r.Fingerprints) > 0 && !slices.Contains(r.Fingerprints, a.Fingerprint) {
-		return
-	}
 	history := r.byTag[a.Tag]
 	if history == nil {
 		history = newLimitHistory(a, r.selection)
 		r.byTag[a.Tag] = history
+	}
+	r.noteAccount(a, &history.current)
+	if !r.selectsKey(a) {
+		return
 	}
 	history.load(a, r.book.Descriptions)
 	if !r.StoreKeys {

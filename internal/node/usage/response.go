@@ -13,6 +13,10 @@ import (
 //   - the index of its terms in the response, followed by the terms if they are new;
 //   - flags, followed by the fingerprint and the key if they differ from those of the row before;
 //   - the usage, followed by the excess unless that is all usage beyond the count.
+//
+// If those partitions lack periods that the list selects, it ends with notAPartition and the time since which they are complete.
+
+const notAPartition = -1
 
 // The flags of a row.
 const (
@@ -47,6 +51,10 @@ func (e *encoder) addPartition(p int, rows []row) {
 	e.response = b
 }
 
+func (e *encoder) addCompleteSince(at int64) {
+	e.response = codec.AppendVarints(e.response, notAPartition, at)
+}
+
 func (e *encoder) appendTerms(b []byte, t *terms) []byte {
 	if index, known := e.indexes[t]; known {
 		return binary.AppendUvarint(b, uint64(index))
@@ -71,6 +79,8 @@ type answers struct {
 	byPartition map[int][]row
 	// rows is the memory of byPartition.
 	rows []row
+	// completeSince is the latest of all responses, or 0. It outlasts reset.
+	completeSince int64
 }
 
 func (a *answers) reset() {
@@ -85,6 +95,10 @@ func (a *answers) add(response []byte) error {
 	for len(d.Rest) > 0 {
 		pacer.Pace()
 		p := int(d.Varint())
+		if p == notAPartition {
+			a.completeSince = max(a.completeSince, d.Varint())
+			break
+		}
 		first := len(a.rows)
 		var r row
 		for n := d.Varint(); n > 0 && !d.Bad; n-- {

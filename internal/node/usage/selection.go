@@ -17,9 +17,10 @@ type selection struct {
 	Salt   uint64
 	Resets ledger.Resets
 	// Limits is empty if the policy no longer has a durable limit.
-	Limits    []listedLimit
-	Keep      time.Duration
-	StoreKeys bool
+	Limits []listedLimit
+	// Keep is the keep_usage in force. ConfiguredKeep lacks its default, as in release 0.7.
+	Keep, ConfiguredKeep time.Duration
+	StoreKeys            bool
 	// At is when the list began. It decides which period is the current one, on all pages.
 	At int64
 
@@ -45,6 +46,24 @@ const clockSkew = int64(timing.MaxSkew)
 // selectsEnd reports whether EndedSince allows a period with the given end.
 func (s *selection) selectsEnd(end int64) bool {
 	return s.EndedSince.IsZero() || (s.EndedSince.UnixNano() <= end && end <= s.At)
+}
+
+func (s *selection) selectsKey(a *ledger.Account) bool {
+	return len(s.Fingerprints) == 0 || slices.Contains(s.Fingerprints, a.Fingerprint)
+}
+
+// reachesBackTo reports whether the list is short if it lacks the periods of l that ended by a time.
+func (s *selection) reachesBackTo(end int64, l *listedLimit) bool {
+	switch {
+	case s.Period == policy.CurrentPeriod, s.Period == policy.PreviousPeriod:
+		return false // those are always kept
+	case s.Period != policy.AllPeriods:
+		return l.Dates.From < end
+	case s.EndedSince.IsZero():
+		return len(s.Fingerprints) == 0 // the history of one key means what is kept of it
+	default:
+		return s.EndedSince.UnixNano() <= end
+	}
 }
 
 // periods returns the selected periods of an account whose limit has the history h. It may change all.

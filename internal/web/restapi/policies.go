@@ -104,7 +104,7 @@ func newPolicyJSON(p *policy.Policy) policyJSON {
 		RequireKey:    p.RequireKey,
 		StoreKeys:     p.StoreKeys,
 		Protect:       p.Protect,
-		KeepUsage:     formatKeepUsage(p.KeepUsage),
+		KeepUsage:     formatKeepUsage(policyset.KeepUsage(p)),
 		Limits:        p.Specs(),
 		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),

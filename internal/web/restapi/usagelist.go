@@ -76,6 +76,10 @@ func (a *API) streamUsage(w http.ResponseWriter, r *http.Request, q *policy.Usag
 		if err = usagelist.WriteCSV(out, page.Rows); err != nil {
 			break
 		}
+		if page.NextCursor == "" && !page.CompleteSince.IsZero() {
+			_, _ = io.WriteString(out, usagelist.CSVCompleteSince(page.CompleteSince))
+			panic(http.ErrAbortHandler) // as after a failure, so that a job which checks only the transfer notices
+		}
 		if page.NextCursor == "" {
 			return
 		}

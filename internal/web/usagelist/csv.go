@@ -18,6 +18,11 @@ const CSVHeader = "key,fingerprint,name,unit,limit,used,excess,period_start,peri
 // line opens a quote and never closes it, which makes an import fail too.
 const CSVIncomplete = "\"error: this list is incomplete\n"
 
+// CSVCompleteSince is like CSVIncomplete, for a list that lacks dropped periods.
+func CSVCompleteSince(since time.Time) string {
+	return "\"error: this list lacks periods that are no longer kept, and is complete since " + since.Format(time.RFC3339Nano) + "\n"
+}
+
 // formulaStarts has the characters that make a spreadsheet evaluate a cell, with their full-width
 // forms. The apostrophe is included so that a reader can always remove the first one.
 const formulaStarts = "=+-@＝＋－＠'"

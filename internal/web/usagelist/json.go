@@ -31,12 +31,20 @@ func WritePage(w io.Writer, policyName string, page *policy.UsagePage) error {
 
 // appendPageEnd appends the JSON that follows the last row of a page.
 func appendPageEnd(b []byte, page *policy.UsagePage) []byte {
-	b = append(b, ']')
+	b = AppendCompleteSince(append(b, ']'), page.CompleteSince)
 	if page.NextCursor != "" {
 		b = appendString(append(b, `,"next_cursor":`...), page.NextCursor)
 	}
 	b = strconv.AppendFloat(append(b, `,"progress":`...), page.Progress, 'f', -1, 64)
 	return append(b, "}\n"...)
+}
+
+// AppendCompleteSince appends the field for [policy.UsagePage.CompleteSince], unless that is zero.
+func AppendCompleteSince(b []byte, since time.Time) []byte {
+	if since.IsZero() {
+		return b
+	}
+	return appendTime(append(b, `,"complete_since":`...), since)
 }
 
 // AppendListStart appends the JSON that comes before the first row.
@@ -130,8 +138,9 @@ type pageJSON struct {
 		End   time.Time `json:"period_end"`
 		Final bool      `json:"final"`
 	} `json:"rows"`
-	NextCursor string  `json:"next_cursor"`
-	Progress   float64 `json:"progress"`
+	NextCursor    string    `json:"next_cursor"`
+	Progress      float64   `json:"progress"`
+	CompleteSince time.Time `json:"complete_since"`
 }
 
 // ParsePage reads what WritePage has written.
@@ -166,5 +175,5 @@ func ParsePage(data []byte) (policy.UsagePage, error) {
 			Final:       row.Final,
 		}
 	}
-	return policy.UsagePage{Rows: rows, NextCursor: page.NextCursor, Progress: page.Progress}, nil
+	return policy.UsagePage{Rows: rows, NextCursor: page.NextCursor, Progress: page.Progress, CompleteSince: page.CompleteSince}, nil
 }

@@ -5,7 +5,7 @@ from ._asgi import ASGIMiddleware
 from ._async_client import AsyncClient
 from ._client import Client
 from ._decision import Decision, LimitResult, Money
-from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
+from ._errors import DeniedError, IncompleteUsageError, MurmurateError, RefusedError, UnavailableError
 from ._failures import ResponseHead
 from ._fields import Charge, Check
 from ._local import reset_local_counts
@@ -22,6 +22,7 @@ __all__ = [
     "Client",
     "Decision",
     "DeniedError",
+    "IncompleteUsageError",
     "LimitResult",
     "Money",
     "MurmurateError",

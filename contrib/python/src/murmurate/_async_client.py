@@ -73,7 +73,8 @@ class AsyncClient:
     async def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> AsyncIterator[UsageRow]:
         """Lists the usage of a policy's durable limits, and fetches each page when it is needed.
 
-        It raises if a page cannot be read, so a loop that ends has seen every row. Needs admin access.
+        It raises if a page cannot be read, and after the last row if periods have been dropped. So a loop that
+        ends has seen every row. Needs admin access.
         """
         cursor = None
         while True:
@@ -82,6 +83,7 @@ class AsyncClient:
                 yield row
             cursor = page.next_cursor
             if not cursor:
+                page.check_complete()
                 return
 
     async def adjust(self, policy: str, key: str | None = None, **fields: Unpack[Adjustment]) -> Decision:

@@ -1,5 +1,7 @@
 """The errors of calls. They can be pickled, so that a worker process can return them."""
 
+from datetime import datetime
+
 from ._decision import Decision
 
 
@@ -33,3 +35,14 @@ class DeniedError(MurmurateError):
     def __init__(self, message: str, decision: Decision) -> None:
         super().__init__(message, decision)
         self.decision = decision
+
+
+class IncompleteUsageError(MurmurateError):
+    """A list of usage has yielded its last row, but lacks periods of a soft or money limit that are no longer kept.
+
+    `complete_since` is the earliest `ended_since` whose list is complete.
+    """
+
+    def __init__(self, message: str, complete_since: datetime) -> None:
+        super().__init__(message, complete_since)
+        self.complete_since = complete_since

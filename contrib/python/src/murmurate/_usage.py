@@ -6,6 +6,7 @@ from decimal import Decimal
 from typing import Literal, TypedDict
 from urllib.parse import urlencode
 
+from ._errors import IncompleteUsageError
 from ._fields import JSON
 
 
@@ -65,6 +66,13 @@ class UsageRow:
 class UsagePage:
     rows: list[UsageRow]
     next_cursor: str | None
+    complete_since: datetime | None
+
+    def check_complete(self) -> None:
+        """Follows the rows of the last page."""
+        if since := self.complete_since:
+            message = f"the list lacks periods that are no longer kept: set ended_since to {since.isoformat()} or later"
+            raise IncompleteUsageError(message, since)
 
 
 def encode_query(policy: str, key: str | None, query: UsageQuery, cursor: str | None) -> str:
@@ -82,7 +90,8 @@ def encode_query(policy: str, key: str | None, query: UsageQuery, cursor: str | 
 
 
 def parse_page(body: JSON) -> UsagePage:
-    return UsagePage([_parse_row(row) for row in body["rows"]], body.get("next_cursor"))
+    rows = [_parse_row(row) for row in body["rows"]]
+    return UsagePage(rows, body.get("next_cursor"), _parse_time(body.get("complete_since")))
 
 
 def _parse_row(body: JSON) -> UsageRow:

@@ -68,7 +68,9 @@ export function UsageList({ policy, query, calendar, refreshes }) {
   /** @param {AbortSignal} signal */
   const load = (signal) => loadPage(sorted, signal);
   /** @type {(page: UsagePage, readAt: number) => unknown} */
-  const show = ({ rows }, readAt) => html`<${Rows} policy=${policy} rows=${rows} calendar=${calendar} readAt=${readAt} />`;
+  const show = ({ rows, complete_since: since }, readAt) => html`
+    ${since && html`<p class="note">This list is incomplete: periods that ended before ${since} are no longer kept.</p>`}
+    <${Rows} policy=${policy} rows=${rows} calendar=${calendar} readAt=${readAt} />`;
   const tools = html`<${Choice} label="Order" options=${orders} value=${sort} onPick=${(/** @type {string} */ sort) => selectUsage({ sort })} />`;
   return html`
     <${Card} id="users" heading="Usage by key" note="This list reads every key, so it does not update by itself." tools=${tools}>

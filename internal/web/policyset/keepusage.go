@@ -1,0 +1,24 @@
+package policyset
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// BilledKeepUsage is the default keep_usage of a policy whose periods are billed. It covers a yearly invoice.
+const BilledKeepUsage = 400 * 24 * time.Hour
+
+// BillsPeriods reports whether l has closed periods that stand for money.
+func BillsPeriods(l limiter.Limit) bool {
+	return l.Durable && l.Billed() && l.Calendar != limiter.Lifetime
+}
+
+// KeepUsage returns the keep_usage of p, or its default.
+func KeepUsage(p *policy.Policy) time.Duration {
+	if p.KeepUsage == 0 && AnyLimit(p, BillsPeriods) {
+		return BilledKeepUsage
+	}
+	return p.KeepUsage
+}
