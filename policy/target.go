@@ -29,7 +29,7 @@ type Target struct {
 	// Counts, if not nil, gives the counts that requests bring for limits with a
 	// [CountFrom], by the limit's name. That of a money limit is an [Amount]. Only peeks use it.
 	Counts *map[string]int64
-	// Limit, if not empty, names the one limit whose counter a reset clears. Such a reset never
+	// Limit, if not empty, names the one limit whose counter a reset clears. Only such a reset
 	// deletes durable or billed usage. Only resets use it.
 	Limit string
 	// AddressBits are the prefix lengths for addresses in Key. They must equal those
@@ -59,6 +59,10 @@ type Counters struct {
 	Hint string
 	// Needs lists the entries of Policy.Key that Hint asks for, such as "attr:user".
 	Needs []string
+	// Kept names the limits whose durable or billed usage a reset has left alone.
+	Kept []string
+	// Cleared has each such amount that a reset of one limit has deleted.
+	Cleared []ClearedUsage
 }
 
 // TargetKeys returns the keys under which the policy may have counted t. For Attributes,

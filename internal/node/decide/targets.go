@@ -170,41 +170,27 @@ func (e *Engine) peekEach(ctx context.Context, policyName string, applied []poli
 
 // ResetTarget implements murmurate.Node.ResetTarget.
 func (e *Engine) ResetTarget(ctx context.Context, t *policy.Target) (policy.Counters, error) {
-	if t.Tier != "" {
-		return policy.Counters{}, &policy.InputError{Field: "tier", Detail: "a reset clears the counters of every tier: leave it out"}
-	}
-	set, err := e.options.SetWith(ctx, t.Policy)
-	if err != nil {
-		return policy.Counters{}, err
-	}
-	lookups, err := e.lookups(set, t)
+	set, lookups, err := e.lookupsToReset(ctx, t)
 	if err != nil {
 		return policy.Counters{}, err
 	}
 
 	notFound := e.unused(ctx, lookups) // asked first, because every key is unused after its reset
 	c := emptyCounters(set, t, notFound)
-	switch {
-	case len(lookups) == 0:
-	case t.Limit != "":
-		c.Decision, err = e.resetLimit(ctx, set, t, lookups)
-	default:
-		c.Decision, err = e.reset(ctx, lookups)
-	}
+	err = e.resetCounters(ctx, set, t, lookups, &c)
 	return c, err
 }
 
 // Reset implements murmurate.Node.Reset.
 func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	set, err := e.options.SetWith(ctx, policyName)
+	t := &policy.Target{Policy: policyName, Key: key}
+	set, lookups, err := e.lookupsToReset(ctx, t)
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	lookups, err := e.lookups(set, &policy.Target{Policy: policyName, Key: key})
-	if err != nil {
-		return policy.Decision{}, err
-	}
-	return e.reset(ctx, lookups)
+	var c policy.Counters
+	err = e.resetCounters(ctx, set, t, lookups, &c)
+	return c.Decision, err
 }
 
 // emptyCounters returns a lookup result for t that is allowed and lists no limits. It includes
