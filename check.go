@@ -80,6 +80,8 @@ func (n *Node) Take(ctx context.Context, key string, limit limiter.Limit) (polic
 // counter of the requests with that value in the policy's first source, such as
 // header:x-api-key=k1. As for Peek and OwnerOf, key may be a Fingerprint.
 //
+// It leaves durable and billed usage, as [Node.ResetTarget] does without a limit.
+//
 // After an error other than policy.ErrInput, nothing is known to be reset. Another node that has
 // just denied the key may keep doing so for up to a second.
 func (n *Node) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {

@@ -14,6 +14,9 @@ import (
 // would then see. Like the methods for overrides, it needs an admin token. A refusal is a
 // policy.ErrInput or a [*StatusError].
 //
+// It leaves durable and billed usage, which [Client.ResetLimit] deletes. If the policy has no other
+// kind, it only ends the key's pause, and fails.
+//
 // With [FailLocal] it also clears the client's own counters, even if no node answers.
 func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	if p := policyset.Declared(ctx, policyName); p != nil {
@@ -27,6 +30,23 @@ func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Deci
 	}
 	d, _ := c.Peek(ctx, policyName, key) // the reset succeeded; d.Source shows if the peek failed
 	return d, nil
+}
+
+// ResetLimit clears the counter that key has for one limit of the named policy, and ends the key's pause.
+// It returns the durable or billed usage that it has deleted. Its errors are those of [Client.Reset].
+func (c *Client) ResetLimit(ctx context.Context, policyName, key, limit string) ([]policy.ClearedUsage, error) {
+	if limit == "" {
+		return nil, &policy.InputError{Field: "limit", Detail: "must name a limit of the policy"}
+	}
+	request := struct {
+		target
+		Limit string `json:"limit"`
+	}{target{Policy: policyName, Key: key}, limit}
+	var answer struct {
+		Cleared []policy.ClearedUsage `json:"cleared"`
+	}
+	err := c.admin(ctx, "/v1/reset", key, request, &answer)
+	return answer.Cleared, err
 }
 
 // ResetPolicy clears every counter of the named policy in the whole cluster. For a protected

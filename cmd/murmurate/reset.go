@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -34,8 +35,11 @@ was no counter; the exit code is 0 then too. Without --policy it uses the policy
 named "default", or the node's only policy. For a one-line limit, give
 --policy inline:NAME.
 
-With --limit it clears only that limit's counter and cooldown, and the pause. It
-then never deletes durable or billed usage.
+It leaves the usage of durable, soft, lifetime and money limits, in any tier, and
+names those limits. If the policy has no others, it only ends the pause, and fails.
+
+With --limit it clears only that limit's counter and cooldown, and the pause. That
+also deletes durable or billed usage, and prints how much.
 
 ` + targetHelp + `
 
@@ -75,7 +79,7 @@ Other nodes may keep denying for up to a second.`,
 	}
 	node.flags(sh, cmd)
 	flags.add(cmd, impliedPolicyUsage)
-	cmd.Flags().StringVar(&limit, "limit", "", "reset only the limit `NAME`")
+	cmd.Flags().StringVar(&limit, "limit", "", "reset only the limit `NAME`, even if it is durable or billed")
 	cmd.Flags().BoolVar(&flags.all, "all", false, "reset every key of the policy; needs --policy")
 	return cmd
 }
@@ -108,7 +112,12 @@ func (c *client) reset(ctx context.Context, t *target, limit string) (_ finding,
 		return done, nil
 	}
 	after, err := newCounters(a)
-	return resetKey{after}, err
+	if err != nil {
+		return nil, err
+	}
+	done := resetKey{counters: after}
+	err = json.Unmarshal(a.body, &done.billed)
+	return done, err
 }
 
 // implyPolicy gives t a policy if it has none.
@@ -160,7 +169,14 @@ func (c *client) policyNames(ctx context.Context) ([]string, error) {
 }
 
 // resetKey is the decision that a check would meet after the reset.
-type resetKey struct{ counters }
+type resetKey struct {
+	counters
+	// billed says what has become of durable or billed usage.
+	billed struct {
+		Kept    []string              `json:"kept"`
+		Cleared []policy.ClearedUsage `json:"cleared"`
+	}
+}
 
 func (r resetKey) text(w *strings.Builder) {
 	if !r.missed() {
@@ -168,6 +184,13 @@ func (r resetKey) text(w *strings.Builder) {
 		r.details(w)
 	}
 	w.WriteString(r.notes("no counter existed for this key, so nothing changed"))
+	for _, name := range r.billed.Kept {
+		fmt.Fprintf(w, "kept: the durable or billed usage of %s; --limit %[1]s deletes it\n", escape.Line(name))
+	}
+	for _, c := range r.billed.Cleared {
+		u := unit(escape.Line(c.Unit))
+		fmt.Fprintf(w, "deleted: %s %s of %s\n", u.number(c.Used), u.name(), escape.Line(c.Name))
+	}
 }
 
 // resetPolicy confirms the reset of a whole policy.

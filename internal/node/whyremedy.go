@@ -43,11 +43,15 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 		limit := l.limit
 		name := cmp.Or(limit.Name, p.Name)
 		reset := policy.Remedy{Action: actionReset, Limit: name}
-		if len(p.Limits) == 1 && !hasKeptUsage(p, c) {
-			reset.Limit = "" // a reset of the whole key does the same, and is the simpler command
+		kept := keptForms(p, c, &limit)
+		if len(p.Limits) == 1 || len(kept) > 0 {
+			// With one limit, a reset of the whole key is the simpler command. And unlike one that names the
+			// limit, it leaves what the key has used in another tier that is billed.
+			reset.Limit = ""
 		}
 
-		resettable := !decide.KeepsUsage(limit)
+		sharesCounter := func(form limiter.Limit) bool { return form.Tag() == limit.Tag() }
+		resettable := !decide.KeepsUsage(limit) && !slices.ContainsFunc(kept, sharesCounter)
 		if l.Paused() {
 			paused = true
 			if resettable {
@@ -80,20 +84,27 @@ func remediesFor(p *policy.Policy, c *policy.Counters, denying []obstacle) (reme
 	case !paused, resets:
 		return remedies
 	case endsPause == nil:
-		return exempt // only a reset ends the pause, and that would delete usage that must be kept
+		return exempt // a reset would end the pause, but then fail, because it has no counter to clear
 	default:
 		return append(remedies, endsPause...)
 	}
 }
 
-// hasKeptUsage reports whether a reset of the whole key might delete durable or billed usage.
-func hasKeptUsage(p *policy.Policy, c *policy.Counters) bool {
-	limits := policyset.AllLimits(p)
+// keptForms returns the durable or billed forms that tiers and overrides give to a limit.
+func keptForms(p *policy.Policy, c *policy.Counters, limit *limiter.Limit) (kept []limiter.Limit) {
+	forms := policyset.AllLimits(p)
 	for i := range c.Decision.Limits {
 		inForce, _ := c.Decision.Limits[i].Definition()
-		limits = append(limits, inForce)
+		forms = append(forms, inForce)
 	}
-	return slices.ContainsFunc(limits, decide.KeepsUsage)
+	for _, form := range forms {
+		if decide.KeepsUsage(form) && p.LimitNamed(form.Name) == p.LimitNamed(limit.Name) {
+			form.Name = limit.Name
+			form.Counter = limit.Counter
+			kept = append(kept, form)
+		}
+	}
+	return kept
 }
 
 // raise returns the remedy that leaves the key a tenth of its limit, and at least room for the call.

@@ -154,7 +154,10 @@ export class Client {
     return this.post(PEEK, target);
   }
 
-  /** Clears the counters of a key, or with `all` those of a whole policy. Needs admin access. */
+  /**
+   * Clears the counters of a key, or with `all` those of a whole policy. A key's durable or billed usage stays,
+   * unless `limit` names its limit; see the result's `kept` and `cleared`. Needs admin access.
+   */
   reset(target: { policy: string; all: true }): Promise<PolicyReset>;
   reset(target: Exclude<Reset, { all: true }>): Promise<Decision>;
   reset(target: Reset): Promise<Decision | PolicyReset> {

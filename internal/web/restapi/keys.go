@@ -121,7 +121,7 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 }
 
 // appendList appends a list, unless it is empty.
-func appendList[T string | int](b []byte, label string, list []T) []byte {
+func appendList[T string | int | policy.ClearedUsage](b []byte, label string, list []T) []byte {
 	if len(list) == 0 {
 		return b
 	}
@@ -229,13 +229,17 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 		return
 	}
 	attrs := a.targetLogAttrs(t)
+	if len(c.Cleared) > 0 {
+		attrs = append(attrs, "cleared", c.Cleared)
+	}
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "reset not confirmed", append(attrs, "error", err)...)
 		problem.Write(w, problem.New(http.StatusServiceUnavailable, "the reset is not confirmed; repeat it after fixing the cause: "+err.Error()))
 		return
 	}
 	a.audit(r, slog.LevelInfo, "counters reset", attrs...)
-	a.writeKey(w, &c.Decision, a.foundFields(&c))
+	fields := appendList(a.foundFields(&c), `,"kept":`, c.Kept)
+	a.writeKey(w, &c.Decision, appendList(fields, `,"cleared":`, c.Cleared))
 }
 
 // resetPolicy clears all counters of a policy. The node is a CounterAdmin.

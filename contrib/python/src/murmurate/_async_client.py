@@ -59,16 +59,29 @@ class AsyncClient:
         return await self._calls.post("/v1/peek", {"policy": policy, "key": key, "attributes": attributes})
 
     @overload
-    async def reset(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision: ...
+    async def reset(
+        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, limit: str | None = None
+    ) -> Decision: ...
 
     @overload
     async def reset(self, policy: str, *, all: Literal[True]) -> None: ...
 
     async def reset(
-        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, all: bool = False
+        self,
+        policy: str,
+        key: str | None = None,
+        *,
+        attributes: Attributes | None = None,
+        limit: str | None = None,
+        all: bool = False,
     ) -> Decision | None:
-        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access."""
-        return await self._calls.reset({"policy": policy, "key": key, "attributes": attributes, "all": all})
+        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access.
+
+        A key's durable or billed usage stays, unless `limit` names its limit. The result's `raw` lists such
+        limits under "kept", and the amounts that were deleted under "cleared".
+        """
+        call = {"policy": policy, "key": key, "attributes": attributes, "limit": limit, "all": all}
+        return await self._calls.reset(call)
 
     async def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> AsyncIterator[UsageRow]:
         """Lists the usage of a policy's durable limits, and fetches each page when it is needed.

@@ -4,7 +4,7 @@ import { call } from '../core/api.js';
 import { findings, inlinePolicies, isInline, overriddenKeys, overrides, policyNamed } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { currencyOf, duration, isMoney, limitText, rateOf } from '../core/format.js';
+import { currencyOf, duration, exact, isMoney, limitText, money, rateOf } from '../core/format.js';
 import { announce, FormDialog, openDialog } from './dialog.js';
 import { Choice, Field, Key, Notice, verbatim } from './widgets.js';
 
@@ -37,17 +37,46 @@ const Subject = ({ target, overrides = [] }) => html`
 
 const reload = () => Promise.all([findings.refresh(), overrides.refresh()]);
 
+/** @param {Target} target Returns the names of its limits whose usage a reset deletes only if they are named. */
+function billedLimits(target) {
+  const policy = policyNamed(target.policy);
+  const ofTiers = policy?.tiers?.sets.flatMap((tier) => tier.limits ?? []) ?? [];
+  const ofOverrides = overridesOf(target).flatMap((override) => override.limits ?? []);
+  const billed = [...(policy?.limits ?? []), ...ofTiers, ...ofOverrides]
+    .filter((limit) => limit.durable || limit.soft || isMoney(limit) || limit.period === 'lifetime');
+  return [...new Set(billed.map((limit) => limit.name ?? target.policy))];
+}
+
+/** @param {{name: string, unit: string, used: number}} cleared */
+function clearedText({ name, unit, used }) {
+  const currency = /^micro-([a-z]{3})$/.exec(unit)?.[1];
+  return `${currency ? money(used, currency) : `${exact(used)} ${unit}`} of ${name}`;
+}
+
 /** @param {Target} target */
 function confirmReset(target) {
-  async function reset() {
-    const { found } = await call('../v1/reset', { policy: target.policy, key: target.key });
+  /** @param {(name: string) => string} field */
+  async function reset(field) {
+    const limit = field('limit') || undefined;
+    const { found, kept, cleared } = await call('../v1/reset', { policy: target.policy, key: target.key, limit });
     await reload();
-    announce(found === false ? 'The key had no usage to reset.' : `The key's counters in ${target.policy} were reset.`);
+    if (found === false) announce('The key had no usage to reset.');
+    else if (cleared) announce(`The reset deleted ${cleared.map(clearedText).join(' and ')}.`);
+    else if (limit) announce(`The key had no durable or billed usage of ${limit}.`);
+    else announce(`The key's counters in ${target.policy} were reset${kept ? `, except its usage of ${kept.join(' and ')}` : ''}.`);
   }
+  const billed = billedLimits(target);
   openDialog(html`
     <${FormDialog} heading="Reset this key?" verb="Reset key" danger onConfirm=${reset}>
       <${Subject} target=${target} />
-      <p>This clears its counters, cooldowns and pause under every limit of the policy, including quotas. It cannot be undone. An override stays in force.</p>
+      <p>This clears its counters, cooldowns and pause, and cannot be undone. Durable or billed usage stays unless you choose its limit. An override stays in force.</p>
+      ${billed.length > 0 && html`
+        <${Field} label="Reset">
+          <select name="limit">
+            <option value="">All but durable or billed usage</option>
+            ${billed.map((name) => html`<option value=${name}>Only ${name}, and delete its usage</option>`)}
+          </select>
+        <//>`}
     <//>`);
 }
 
