@@ -227,8 +227,8 @@ func TestRestoreMergeRules(t *testing.T) {
 		file := backUp(t, n)
 
 		spendQuota(t, n, "plan", "grown", 2)
-		_, err1 := n.Reset(t.Context(), "plan", "reset")
-		_, err2 := n.Reset(t.Context(), "long", "k")
+		_, err1 := resetByName(t.Context(), n, "plan", "reset")
+		_, err2 := resetByName(t.Context(), n, "long", "k")
 		_, err3 := n.RemoveOverride("plan", "removed")
 		if err := errors.Join(err1, err2, err3); err != nil {
 			t.Fatal(err)
@@ -322,7 +322,7 @@ func TestResetOfARestoredQuotaSurvivesACrash(t *testing.T) {
 			if s, err := c.Node("n1").Backup(t.Context(), io.Discard); err != nil || s.Quotas != 1 {
 				t.Errorf("backup of the restored cluster: %+v, %v", s, err)
 			}
-			if _, err := c.Node("n1").Reset(t.Context(), "plan", "k"); err != nil {
+			if _, err := resetByName(t.Context(), c.Node("n1"), "plan", "k"); err != nil {
 				t.Fatal(err)
 			}
 			crashAll(c)

@@ -64,7 +64,7 @@ func TestQuotaSurvivesARestart(t *testing.T) {
 	})
 	run(func(n *murmurate.Node) {
 		take(n, 1, false, 0)
-		if _, err := n.Reset(t.Context(), "plan", "user"); err != nil {
+		if _, err := resetByName(t.Context(), n, "plan", "user"); err != nil {
 			t.Error(err)
 		}
 	})

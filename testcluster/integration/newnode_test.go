@@ -179,7 +179,7 @@ func TestReceiptsCountOnceWhenANewNodeJoins(t *testing.T) {
 	withListedPlan(t, 1, roomyPlan(false), func(t *testing.T, c *testcluster.Cluster) {
 		old := c.Node("n1")
 		chargeCustomer(t, old, "a", 5, false)
-		_, err := old.Reset(t.Context(), "plan", "attr:customer=a")
+		_, err := resetByName(t.Context(), old, "plan", "attr:customer=a")
 		testkit.Must(t, err)
 		estimate := func(n *testcluster.Node) policy.Decision { return chargeCustomer(t, n, "a", 100, true) }
 		lower, higher, openAtOld := estimate(old), estimate(old), estimate(old)

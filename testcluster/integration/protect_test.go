@@ -239,7 +239,7 @@ func TestProtectRefusesAResetOfThePolicy(t *testing.T) {
 		wantValue(t, "customers with their usage", c.customersWith(500), planCustomers)
 
 		file := backUp(t, c.first())
-		testkit.Value(c.first().Reset(t.Context(), "plan", "c0"))
+		testkit.Value(resetByName(t.Context(), c.first(), "plan", "c0"))
 		wantValue(t, "customers after a reset of one", c.customersWith(500), planCustomers-1)
 
 		// The backup guide's way to exactly the counts of a backup.
