@@ -61,7 +61,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
 	return n.impl().Backup(ctx, w)
 }
 
-// Restore merges a backup into the cluster, which may have any size. Each counter gets the
+// Restore merges a backup into the cluster, which may have any size. If the cluster began after the
+// backup was made, the backup's usage is added, once. Otherwise each counter gets the
 // higher of its count and the backup's. An override is added unless its key has one. Periods
 // that are no longer kept and expired overrides are skipped. docs/guides/backup.md has the complete rules.
 //

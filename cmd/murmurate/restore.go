@@ -25,9 +25,11 @@ func newRestore(sh *shell) *cobra.Command {
 size. You can send it to any node. If FILE is -, it is read from standard input.
 It needs an admin token, unless the node listens on loopback and has no tokens.
 
-Each quota gets the higher of its current count and the backup's. An override is
-added unless its key already has one. Expired overrides, and periods that are no
-longer kept, are skipped. So a restore never lowers usage, and can be repeated.
+If the cluster began after the backup was made, the backup's usage is added to
+what it has counted, once. Otherwise each quota gets the higher of the two counts.
+An override is added unless its key already has one. Expired overrides, and periods
+that are no longer kept, are skipped. So a restore never lowers usage, and can be
+repeated, also with another backup.
 It does bring back what was reset or removed after the backup.
 
 A file that is truncated or damaged, or from a cluster with another identity key,

@@ -163,11 +163,13 @@ func TestWhyAdviceKeepsBilling(t *testing.T) {
 		t.Errorf("%d calls were served and %d billed, want 10", served, billed)
 	}
 
-	for _, limit := range []string{"bill", "none", ""} {
+	for _, limit := range []string{"none", ""} {
 		if code, _, _ := invoke(t, d.env, "reset", "acme", "--limit", limit); code == exitOK || d.usage(r)["bill"] != 10 {
 			t.Errorf("reset --limit %q: exit code %d, usage %v", limit, code, d.usage(r))
 		}
 	}
+	wantText(t, d.run("reset", "acme"), "kept: the durable or billed usage of bill")
+	wantText(t, d.run("reset", "acme", "--limit", "bill"), "deleted: 10 requests of bill")
 }
 
 func TestWhyRaisesOnlyTheQuotaThatDenies(t *testing.T) {

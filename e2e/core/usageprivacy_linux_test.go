@@ -272,7 +272,11 @@ func (c *keyCluster) useEveryCall(n *harness.Node, policy, prefix string) {
 	c.call(n, "/v1/adjust", `{%s,"cost":-1}`, target("-adjusted"))
 	for _, route := range []string{"peek", "reset", "erase"} {
 		c.call(n, "/v1/check", `{%s}`, target("-"+route))
-		c.call(n, "/v1/"+route, `{%s}`, target("-"+route))
+		body := target("-" + route)
+		if route == "reset" {
+			body += `,"limit":"yearly"`
+		}
+		c.call(n, "/v1/"+route, `{%s}`, body)
 	}
 	c.call(n, "/v1/check", `{%s}`, target("-listed"))
 	for _, query := range []string{"", "&sort=used", "&key=" + prefix + "-listed"} {

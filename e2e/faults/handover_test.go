@@ -225,19 +225,8 @@ func TestQuotasOutliveRestarts(t *testing.T) {
 	hold("after a crash of all")
 }
 
-// resetKey forgets what key has used.
+// resetKey forgets what key has used of a policy's only limit.
 func resetKey(n *harness.Node, policy, key string) {
 	n.T.Helper()
-	req, err := http.NewRequestWithContext(n.T.Context(), http.MethodDelete, "http://"+n.HTTP+"/v1/keys/"+policy+"/"+key, nil)
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	resp, err := harness.Client.Do(req)
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	_ = resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		n.T.Fatalf("resetting %s: %s", key, resp.Status)
-	}
+	harness.Administer(n, new(any), "reset", key, "--policy", policy, "--limit", policy)
 }

@@ -49,7 +49,11 @@ func (u *upgrade) backUp(name string) string {
 func (u *upgrade) resetQuotas(name string) {
 	u.T.Helper()
 	for _, key := range u.keys {
-		harness.Administer(u.Node(name), new(any), "reset", "--policy", "plan", key)
+		args := []string{"reset", "--policy", "plan", key}
+		if u.Node(name).Cmd.Path == harness.Program(u.T) {
+			args = append(args, "--limit", "plan") // the last release refuses that, and needs no name
+		}
+		harness.Administer(u.Node(name), new(any), args...)
 	}
 }
 

@@ -121,7 +121,7 @@ func TestResetSurvivesCrash(t *testing.T) {
 	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
 		keys := c.SpendOn(quota, c.KeysOf(quota, 1, "n3"), limit)
-		if _, err := c.Node("n1").Reset(c.t.Context(), quota.Name, keys[0]); err != nil {
+		if _, err := c.Node("n1").ResetTarget(c.t.Context(), policy.Target{Policy: quota.Name, Key: keys[0], Limit: quota.Name}); err != nil {
 			c.t.Fatal(err)
 		}
 		c.Restart("n3")

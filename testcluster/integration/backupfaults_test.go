@@ -185,7 +185,7 @@ func TestRestoreAppliesToHotKeys(t *testing.T) {
 		spendQuota(t, c.Node("n1"), "plan", "partner", backupLimit)
 		setOverride(t, c.Node("n1"), planKey("partner"), policy.Override{Unlimited: true}, 0)
 		file := backUp(t, c.Node("n1"))
-		_, err1 := c.Node("n1").Reset(t.Context(), "plan", "full")
+		_, err1 := resetByName(t.Context(), c.Node("n1"), "plan", "full")
 		_, err2 := c.Node("n1").RemoveOverride("plan", "partner")
 		if err := errors.Join(err1, err2); err != nil {
 			t.Fatal(err)

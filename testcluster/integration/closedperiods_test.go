@@ -184,7 +184,9 @@ func TestClosedPeriodBeforeAShortOneIsBilled(t *testing.T) {
 func TestClosedPeriodKeepsARaisedRetention(t *testing.T) {
 	t.Parallel()
 	const period = 10 * time.Second
-	withListedPlan(t, 2, billedPlan(period), func(t *testing.T, c *testcluster.Cluster) {
+	brief := billedPlan(period)
+	brief.KeepUsage = period
+	withListedPlan(t, 2, brief, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Nodes()[0]
 		sleepIntoNext(period)
 		first := policy.UsageQuery{Period: time.Now().Format(time.RFC3339)}
@@ -206,13 +208,15 @@ func TestClosedPeriodKeepsARaisedRetention(t *testing.T) {
 		}
 		var backup bytes.Buffer
 		testkit.Value(n.Backup(t.Context(), &backup))
-		reloadAll(t, c, billedPlan(period))
+		reloadAll(t, c, brief)
 		all := policy.UsageQuery{Period: policy.AllPeriods}
 		want := wantListed(t, n, all, "busy:1 busy:3 idle:2")
 		wantListed(t, n, first, "busy:1 idle:2")
 
 		// Neither has a new cluster that retention, nor the limit's name.
-		fresh := c.Start("fresh", testcluster.NodeOptions{Join: []string{}, Policies: []policy.Policy{renamedPlan(period)}})
+		renamed := renamedPlan(period)
+		renamed.KeepUsage = period
+		fresh := c.Start("fresh", testcluster.NodeOptions{Join: []string{}, Policies: []policy.Policy{renamed}})
 		testkit.Value(fresh.Restore(t.Context(), &backup, murmurate.RestoreOptions{}))
 		if got := wantListed(t, fresh, all, "busy:1 busy:3 idle:2"); !slices.Equal(got, want) {
 			t.Errorf("the restored rows are %+v, want %+v", got, want)

@@ -137,7 +137,7 @@ func TestResetOfAPeriodThatWasUsedEarly(t *testing.T) {
 	runAt(t, dir, time.Hour, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 5) })
 	runAt(t, dir, january, func(t *testing.T, n *murmurate.Node) {
 		taker(t)(n, 0, true, 7)
-		if _, err := n.Reset(t.Context(), "plan", "user"); err != nil {
+		if _, err := resetByName(t.Context(), n, "plan", "user"); err != nil {
 			t.Error(err)
 		}
 	})

@@ -38,7 +38,7 @@ func TestOverrideOfATierSurvives(t *testing.T) {
 				transitions[name](c)
 				wantValue(t, "excess", c.check(proCall(1), true).Excess, 11)
 
-				testkit.Value(c.first().Reset(t.Context(), "plan", "acme"))
+				testkit.Value(resetByName(t.Context(), c.first(), "plan", "acme"))
 				transitions["crash"](c)
 				wantValue(t, "left after a reset", c.check(proCall(1), true).Remaining, 49)
 			})

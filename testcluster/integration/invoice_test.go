@@ -231,7 +231,7 @@ func TestRestoreUndoesNoSubtractionOrErasure(t *testing.T) {
 			k.use(1, freeTier)
 			file := backUp(k.t, k.via)
 			k.adjust(-50, freeTier)
-			testkit.Value(k.via.Reset(k.t.Context(), k.policy, k.key))
+			testkit.Value(resetByName(k.t.Context(), k.via, k.policy, k.key))
 			k.wantBill("")
 			restore(k.t, k.via, file)
 			restore(k.t, k.via, file)

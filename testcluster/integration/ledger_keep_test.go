@@ -140,7 +140,7 @@ func TestRestoreAfterAResetKeepsTheEstimate(t *testing.T) {
 		file := backUp(t, n)
 		settleOnPlan(t, n, receipt, 35)
 
-		_, err := n.Reset(t.Context(), "plan", "k")
+		_, err := resetByName(t.Context(), n, "plan", "k")
 		testkit.Must(t, err)
 		restore(t, n, file)
 		wantUsed(t, n, "plan", "k", 41)

@@ -230,7 +230,7 @@ func TestLateSettlementStaysInItsPeriod(t *testing.T) {
 		nextPeriod := func() { time.Sleep(time.Until(time.Now().Truncate(period).Add(period))) }
 		reset := func() {
 			time.Sleep(1500 * time.Microsecond) // the next checks share the reset's millisecond
-			_, err := n.Reset(t.Context(), "a", key)
+			_, err := resetByName(t.Context(), n, "a", key)
 			testkit.Must(t, err)
 		}
 		for _, end := range []func(){nextPeriod, reset} {
@@ -260,7 +260,7 @@ func TestErrorSaysWhetherApplied(t *testing.T) {
 				"with the same id":      func() (policy.Decision, error) { return n.Check(t.Context(), withID) },
 				"give checks an id":     func() (policy.Decision, error) { return n.Allow(t.Context(), "a", ruleKey(users[0])) },
 				"with the same receipt": func() (policy.Decision, error) { return n.Settle(t.Context(), receipt, 30) },
-				"repeat the reset":      func() (policy.Decision, error) { return n.Reset(t.Context(), "a", ruleKey(users[2])) },
+				"repeat the reset":      func() (policy.Decision, error) { return resetAtOnce(t.Context(), n, "a", ruleKey(users[2])) },
 			} {
 				running.Go(func() {
 					_, err := call()

@@ -134,7 +134,7 @@ func TestShareRespectsAReset(t *testing.T) {
 		open := c.receipts("n3", "", 3)
 		time.Sleep(10 * time.Millisecond)
 		for _, key := range planKeys {
-			if _, err := c.Node("n1").Reset(c.t.Context(), "plan", key); err != nil {
+			if _, err := resetByName(c.t.Context(), c.Node("n1"), "plan", key); err != nil {
 				c.t.Fatal(err)
 			}
 		}

@@ -98,7 +98,7 @@ func (h *history) do(t *testing.T, n *testcluster.Node, in counterInput) {
 	var err error
 	call := h.clock.Add(1)
 	if in.op == opReset {
-		d, err = n.Reset(t.Context(), in.policy, in.key)
+		d, err = resetAtOnce(t.Context(), n.Node, in.policy, in.key)
 	} else {
 		d, err = n.Check(t.Context(), policy.Request{Policy: in.policy, Key: in.key, Cost: in.cost, Peek: in.op == opPeek})
 	}

@@ -72,7 +72,7 @@ func TestInvalidMoneyCallsChargeNothing(t *testing.T) {
 		// These need no price.
 		testkit.Value(n.Pause(ctx, unpriced, time.Second))
 		testkit.Value(n.PeekTarget(ctx, policy.Target{Policy: "llm", Attributes: unpriced.Attributes}))
-		testkit.Value(n.Reset(ctx, "llm", "acme"))
+		testkit.Value(resetByName(ctx, n, "llm", "acme"))
 		testkit.Value(n.Fingerprint("llm", "acme"))
 	})
 }

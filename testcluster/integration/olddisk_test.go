@@ -108,7 +108,7 @@ func changeEveryQuota(t *testing.T, n *testcluster.Node) map[string]int64 {
 		var err error
 		switch i % 4 {
 		case 0:
-			_, err = n.Reset(t.Context(), "plan", key)
+			_, err = resetByName(t.Context(), n, "plan", key)
 			left[key] = rolloutQuota
 		case 1:
 			_, err = n.Adjust(t.Context(), adjustmentOf("plan", key, -100, "refund of "+key))

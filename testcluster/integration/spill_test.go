@@ -53,7 +53,7 @@ func TestSpillUsesTheAllowanceThenCredits(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		c.wantBalances(c.check(straddling, true), 0, 90)
 		c.wantBalances(testkit.Value(c.first().Settle(t.Context(), d.Receipt, 20)), 10, 200)
-		c.wantBalances(testkit.Value(c.first().Reset(t.Context(), "plan", "acme")), 90, 200)
+		c.wantBalances(testkit.Value(resetByName(t.Context(), c.first(), "plan", "acme")), 90, 200)
 	})
 }
 

@@ -188,7 +188,9 @@ func TestTargetsCoverTheFormerKey(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	resetTarget(t, n, target, false)
+	named := target
+	named.Limit = "p"
+	resetTarget(t, n, named, false)
 	for _, key := range keys {
 		if d, err := n.Peek(t.Context(), "p", key); err != nil || d.Remaining != 3 {
 			t.Errorf("%s has %d left (%v)", key, d.Remaining, err)

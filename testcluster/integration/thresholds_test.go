@@ -51,7 +51,7 @@ func TestEventIDDependsOnThePeriodAndNotOnTheNode(t *testing.T) {
 		ids := make(map[string]bool)
 		cross := func(r policy.Request, period string) {
 			for _, n := range c.Nodes() {
-				testkit.Value(n.Reset(t.Context(), r.Policy, "acme")) // the owner forgets the crossing, as after a failover
+				testkit.Value(resetByName(t.Context(), n, r.Policy, "acme")) // the owner forgets the crossing, as after a failover
 				testkit.Must(t, n.CheckAll(t.Context(), []policy.Request{r})[0].Err)
 				events := c.takeEvents()
 				if len(events) != 1 {

@@ -35,6 +35,14 @@ type clock struct {
 // Unknown returns the Log of a directory that has data, but no record of the clocks that wrote it.
 func Unknown() Log { return Log{began: math.MaxInt64} }
 
+// Began returns when the directory was first used, in Unix ns, or 0 if that is not known.
+func (l Log) Began() int64 {
+	if l.began == math.MaxInt64 {
+		return 0
+	}
+	return l.began
+}
+
 // Total returns the running time.
 func (l Log) Total() time.Duration { return l.total }
 

@@ -106,6 +106,8 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 		entries = append(entries, Entry{key, value.storedForm()})
 	}
 
+	entries = m.exportSource(entries, h, now.Wall)
+
 	// The spans come last, because they say that each receipt that is not restored yet is settled.
 	if value := spansValue(spans); value.End > now.Wall {
 		entries = append(entries, Entry{m.savedSpansKey(p), value})

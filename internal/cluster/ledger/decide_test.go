@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -33,7 +34,11 @@ func newDesk(t *testing.T) *desk {
 }
 
 func (d *desk) restart() {
-	d.Machine = New(Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100})
+	o := Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100}
+	if len(d.stored) > 0 {
+		o.Uptime = uptime.Log{}.Add(0, d.history.uptime.Began()).Add(0, d.now.Wall) // a directory knows when it began
+	}
+	d.Machine = New(o)
 	for key, value := range d.stored {
 		d.Load(Entry{key, value})
 	}

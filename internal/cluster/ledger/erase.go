@@ -47,7 +47,7 @@ func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found
 			u := usageOf(value, nil)
 			found = found || u.key != "" || u.hasUsage()
 			d.set(key, Value{})
-		case kind == kindEvent, kind == kindVoided:
+		case kind == kindEvent, kind == kindVoided, isInheritedKey(key):
 			d.set(key, Value{})
 		}
 	}

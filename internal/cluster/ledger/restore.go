@@ -126,6 +126,7 @@ func (m *Machine) knowsAsSettled(r receipt) bool {
 // repeated. Unless store is set, a counter that the book lacks goes only to the table.
 //
 // A counter must come with the open receipts of its key, so that no settlement falls between the two.
+// It is added to the book's only if the entries have a [Source] that ended before the cluster began.
 //
 // Restore sets raised[i] to whether entries[i] has raised a counter or added a receipt, also if it then fails with
 // limiter.ErrFull or limiter.ErrElsewhere.
@@ -138,15 +139,17 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 		g.restartGrace(now) // a restore that brings a reset goes on to copy the earlier counters
 	}
 	settled := m.settledSince(entries)
+	r := d.newRestoration(entries)
 	for i, e := range entries {
-		raised[i], err = d.restore(e, store, settled[e.Key.Subject.Lo])
+		raised[i], err = r.merge(e, store, settled[e.Key.Subject.Lo])
 		if err != nil {
 			break // the entries so far are published nevertheless
 		}
 	}
+	r.finish()
 	if len(d.changed) > 0 {
 		m.forbidRollback(p)
-		d.noteImport()
+		d.noteRestore()
 	} else if !store {
 		return nil, err
 	}

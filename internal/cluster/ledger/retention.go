@@ -111,6 +111,10 @@ func (m *Machine) isKeptAfterEnd(b *storedBook, e Entry, now int64) bool {
 
 // expiryOf returns when the sweep must look at an entry, which exists, again.
 func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
+	if isInheritedKey(key) && inheritanceEnd(value) != never {
+		end := inheritanceEnd(value)
+		return m.deletableAt(end, end) // and then only once its period is gone
+	}
 	isClosed := kindOf(key) == kindUsage || (isCounter(key) && value.End <= m.history.now)
 	if !isClosed {
 		return value.End

@@ -132,6 +132,7 @@ func shareMaySettle(kind entryKind, value Value, now int64) bool {
 // sweepBook deletes the expired entries and periods of a book, and schedules its next sweep.
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts bool) {
 	var next int64
+	var periods oldestEnds
 	for key, value := range b.entries.all {
 		expiry := m.expiryOf(b, key, value)
 		if kindOf(key) == kindUsage && expiry <= now {
@@ -145,7 +146,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 		expiredFor := now - expiry
 		lingers := expiredFor < lingerFor && shareMayRepeat(kindOf(key), value)
 		awaited := keepsReceipts && shareMaySettle(kindOf(key), value, now)
-		if expiredFor >= 0 && !lingers && !awaited {
+		if expiredFor >= 0 && !lingers && !awaited && !periods.needs(&b.Book, key, value) {
 			m.set(b, key, Value{})
 		} else {
 			pause := max(sweepPause, expiredFor) // so it doubles for an entry that outlives its expiry

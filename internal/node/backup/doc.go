@@ -9,5 +9,6 @@
 //
 // A backup is not a snapshot of one instant: each partition is read at a different time.
 // A restore is not atomic, but it only raises counts and adds what the cluster has never had,
-// so it can be repeated.
+// so it can be repeated. That includes the usage of an earlier cluster, of which each owner
+// records how much it has added (sources.go).
 package backup

@@ -21,6 +21,8 @@ type restorer struct {
 	report    backupfile.RestoreReport
 	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo.
 	receipts map[uint64][]byte
+	// sources are those of the counts that are being restored.
+	sources *sources
 }
 
 // Restore merges the backup that in reads into the cluster.

@@ -110,7 +110,7 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 	for _, store := range [...]bool{true, false} {
 		err := r.retry(ctx, func() error {
 			requests := make(map[string]*request)
-			sources := make(map[string][]int)
+			indexes := make(map[string][]int)
 			for i, c := range counts {
 				if r.storage.stores(c.ID.Tag) != store {
 					continue
@@ -121,11 +121,12 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 				}
 				for _, e := range toWrite(c, to) {
 					requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
-					sources[name] = append(sources[name], i)
+					indexes[name] = append(indexes[name], i)
 				}
 			}
 			r.attachReceipts(requests, counts)
-			return r.write(ctx, requests, sources, raised)
+			r.attachSources(requests, counts)
+			return r.write(ctx, requests, indexes, raised)
 		})
 		if err != nil {
 			return 0, err
@@ -134,12 +135,12 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 	return len(raised), nil
 }
 
-// write sends requests to restore entries. sources has a number for each of a request's first entries,
+// write sends requests to restore entries. indexes has a number for each of a request's first entries,
 // which write adds to changed if that entry has changed the cluster.
-func (r *restorer) write(ctx context.Context, requests map[string]*request, sources map[string][]int, changed map[int]bool) error {
+func (r *restorer) write(ctx context.Context, requests map[string]*request, indexes map[string][]int, changed map[int]bool) error {
 	responses, err := r.askAll(ctx, requests)
 	for name, response := range responses {
-		for j, i := range sources[name] {
+		for j, i := range indexes[name] {
 			if j < len(response.Raised) && response.Raised[j] {
 				changed[i] = true
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/web/policyset"
@@ -20,6 +21,7 @@ import (
 // after it, for the checks in between.
 func (r *restorer) restoreOverrides(ctx context.Context, progress func()) error {
 	r.storage = newStorage(r.manifest.Policies, r.quotaLimits())
+	r.sources = sourcesOf(ledger.OwnSource)
 	resets, carry := r.missingResets()
 	if err := r.copyCounts(ctx, carry, progress); err != nil {
 		return err

@@ -15,6 +15,10 @@ const maxKeyReceiptBytes = 8 << 20
 // restoreEntries restores all of the file but its manifest. The open receipts go first, because an owner
 // refunds only a receipt that it has. It then applies that refund to the restored count too.
 func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary backupfile.Summary, progress func()) (err error) {
+	r.sources, err = r.readSources(file)
+	if err != nil {
+		return err
+	}
 	r.report.Receipts, err = r.sendAll(ctx, file, backupfile.Entry.IsOpenReceipt, progress)
 	if err != nil {
 		return err
@@ -32,7 +36,8 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary back
 		return err
 	}
 	isOther := func(e backupfile.Entry) bool {
-		return !e.IsCount() && !e.IsOpenReceipt() && !toLedger(e).IsDescriptions()
+		_, isSource := toLedger(e).Source()
+		return !e.IsCount() && !e.IsOpenReceipt() && !toLedger(e).IsDescriptions() && !isSource
 	}
 	_, err = r.sendAll(ctx, file, isOther, progress)
 	return err
@@ -134,17 +139,18 @@ func (r *restorer) sendBatch(ctx context.Context, batch []backupfile.Entry, tall
 	added := make(map[int]bool) // by index in batch, over all attempts
 	err := r.retry(ctx, func() error {
 		requests := make(map[string]*request)
-		sources := make(map[string][]int)
+		indexes := make(map[string][]int)
 		for i, e := range batch {
 			name := r.owners[ring.Partition(e.ID.Subject.Point())]
 			if requests[name] == nil {
 				requests[name] = &request{Op: opRestoreEntries, Store: true}
 			}
 			requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
-			sources[name] = append(sources[name], i)
+			indexes[name] = append(indexes[name], i)
 		}
 		r.attachReceipts(requests, batch)
-		return r.write(ctx, requests, sources, added)
+		r.attachSources(requests, batch)
+		return r.write(ctx, requests, indexes, added)
 	})
 	if err != nil {
 		return err

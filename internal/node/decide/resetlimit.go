@@ -46,15 +46,15 @@ func (e *Engine) resetCounters(ctx context.Context, set *policy.Set, t *policy.T
 	return err
 }
 
-// ResetEverything clears all counters of t, including durable and billed ones. It reports whether there were any.
-func (e *Engine) ResetEverything(ctx context.Context, t *policy.Target) (found bool, err error) {
+// ResetEverything is ResetTarget for an erasure, which also clears the durable and billed counters.
+func (e *Engine) ResetEverything(ctx context.Context, t *policy.Target) (c policy.Counters, err error) {
 	_, lookups, err := e.lookupsToReset(ctx, t)
 	if err != nil {
-		return false, err
+		return c, err
 	}
-	found = !e.unused(ctx, lookups)
-	_, err = e.reset(ctx, lookups)
-	return found, err
+	c.NotFound = e.unused(ctx, lookups)
+	c.Decision, err = e.reset(ctx, lookups)
+	return c, err
 }
 
 // lookupsToReset returns the lookups of t, and the set that has its policy.

@@ -79,7 +79,7 @@ func TestDatesThatMayBeDeletedAreRefused(t *testing.T) {
 		{anchored, "2026-11-02", false}, // a period that ended on the 3rd is gone
 	} {
 		dates, err := parseDates(c.period, time.UTC)
-		if got := isKept(&c.policy, calendarLimit(t, limiter.Month, 1, "UTC"), dates, listedAt.UnixNano()); got != c.want || err != nil {
+		if got := isKept(&c.policy, calendarLimit(t, limiter.Month, 1, "UTC"), c.policy.KeepUsage, dates, listedAt.UnixNano()); got != c.want || err != nil {
 			t.Errorf("case %d: %s is kept: %v (%v)", i, c.period, got, err)
 		}
 	}

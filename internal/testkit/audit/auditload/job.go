@@ -145,7 +145,9 @@ func (j *job) settle() {
 func (j *job) reset() {
 	policies := j.budget.policies
 	account := j.budget.account(policies[j.random.IntN(len(policies))], j.key)
-	for _, r := range j.send("/v1/reset", selecting(account), true) {
+	body := selecting(account)
+	body["limit"] = account.Limit
+	for _, r := range j.send("/v1/reset", body, true) {
 		j.callers.books.Reset(r.attempt, account)
 	}
 }

@@ -1,8 +1,10 @@
 package auditload
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -37,6 +39,13 @@ func (c *Callers) post(choice int, path string, body object) response {
 	node := nodes[choice%len(nodes)]
 	encoded, _ := json.Marshal(body) // it has only strings, integers and booleans
 	status, raw, err := node.Post(path, encoded)
+	if status == http.StatusBadRequest && bytes.Contains(raw, []byte("or reset the whole key")) {
+		// A node of release 0.7 deletes durable usage only if the limit is not named.
+		whole := maps.Clone(body)
+		delete(whole, "limit")
+		encoded, _ = json.Marshal(whole)
+		status, raw, err = node.Post(path, encoded)
+	}
 	r.attempt.End = time.Now()
 	if err == nil {
 		err = json.Unmarshal(raw, &r)
