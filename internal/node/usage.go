@@ -55,7 +55,8 @@ func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err err
 		return true, nil // the reset would reject the name
 	}
 
-	counters, err := n.engine.ResetEverything(ctx, t) // the ledger has neither ordinary limits nor cooldowns
+	hadCounters := n.engine.MayHaveCounters(ctx, t)
+	_, err = n.engine.ResetEverything(ctx, t) // the ledger has neither ordinary limits nor cooldowns
 	if err != nil {
 		return false, err
 	}
@@ -63,7 +64,7 @@ func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err err
 		found, err = n.usage.Erase(ctx, t)
 	}
 	wasDenied := n.eraseDenials(ctx, &key)
-	return found || wasDenied || !counters.NotFound, err
+	return found || wasDenied || hadCounters, err
 }
 
 // eraseDenials reports whether the key had any. A member that does not answer is no error: if it is

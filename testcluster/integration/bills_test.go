@@ -24,8 +24,7 @@ type resetter interface {
 
 // resetAtOnce clears all counters of a key in one call, as the first step of an erasure does.
 func resetAtOnce(ctx context.Context, n *murmurate.Node, policyName, key string) (policy.Decision, error) {
-	c, err := (*node.Node)(n).Engine().ResetEverything(ctx, &policy.Target{Policy: policyName, Key: key})
-	return c.Decision, err
+	return (*node.Node)(n).Engine().ResetEverything(ctx, &policy.Target{Policy: policyName, Key: key})
 }
 
 // resetByName resets each limit of a key by its name, and so also deletes durable and billed usage.

@@ -46,15 +46,19 @@ func (e *Engine) resetCounters(ctx context.Context, set *policy.Set, t *policy.T
 	return err
 }
 
-// ResetEverything is ResetTarget for an erasure, which also clears the durable and billed counters.
-func (e *Engine) ResetEverything(ctx context.Context, t *policy.Target) (c policy.Counters, err error) {
+// ResetEverything is Reset for an erasure, which also clears the durable and billed counters.
+func (e *Engine) ResetEverything(ctx context.Context, t *policy.Target) (policy.Decision, error) {
 	_, lookups, err := e.lookupsToReset(ctx, t)
 	if err != nil {
-		return c, err
+		return policy.Decision{}, err
 	}
-	c.NotFound = e.unused(ctx, lookups)
-	c.Decision, err = e.reset(ctx, lookups)
-	return c, err
+	return e.reset(ctx, lookups)
+}
+
+// MayHaveCounters reports whether ResetEverything may find anything to clear.
+func (e *Engine) MayHaveCounters(ctx context.Context, t *policy.Target) bool {
+	_, lookups, err := e.lookupsToReset(ctx, t)
+	return err != nil || !e.unused(ctx, lookups)
 }
 
 // lookupsToReset returns the lookups of t, and the set that has its policy.

@@ -37,6 +37,10 @@ func (s *Service) serveRead(ctx context.Context, _ string, body []byte) ([]byte,
 	if err := r.begin(body); err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(r.Limits, func(l listedLimit) bool { return l.Billed }) {
+		// Just after an upgrade, the stored descriptions would still say that periods are being dropped.
+		s.node.Ledger.ReviewDescriptions()
+	}
 	began := time.Now()
 	var trouble error
 	for _, p := range r.Partitions {
