@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ADMIT, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
-import { UnavailableError } from './errors.js';
+import { IncompleteUsageError, UnavailableError } from './errors.js';
 import { InFlight } from './inflight.js';
 import { keepAlive } from './lease.js';
 import { ratesOf } from './limit/rates.js';
@@ -154,7 +154,10 @@ export class Client {
     return this.post(PEEK, target);
   }
 
-  /** Clears the counters of a key, or with `all` those of a whole policy. Needs admin access. */
+  /**
+   * Clears the counters of a key, or with `all` those of a whole policy. A key's durable or billed usage stays,
+   * unless `limit` names its limit; see the result's `kept` and `cleared`. Needs admin access.
+   */
   reset(target: { policy: string; all: true }): Promise<PolicyReset>;
   reset(target: Exclude<Reset, { all: true }>): Promise<Decision>;
   reset(target: Reset): Promise<Decision | PolicyReset> {
@@ -163,7 +166,8 @@ export class Client {
 
   /**
    * Lists the usage of a policy's durable limits, and fetches each page when it is needed. It throws if a page
-   * cannot be read, so a loop that ends has seen every row. Needs admin access.
+   * cannot be read, and after the last row if periods have been dropped. So a loop that ends has seen every row.
+   * Needs admin access.
    */
   async *usage(query: UsageQuery): AsyncGenerator<UsageRow, void, undefined> {
     let cursor: string | undefined;
@@ -172,6 +176,7 @@ export class Client {
       const page = await this.track(() => this.transport.send(route));
       yield* page.rows;
       cursor = page.next_cursor;
+      if (!cursor && page.complete_since) throw new IncompleteUsageError(new Date(page.complete_since));
     } while (cursor);
   }
 

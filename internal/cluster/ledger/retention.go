@@ -15,6 +15,8 @@ type Retention struct {
 	Policies map[uint64]Description
 	// ByTag says how long to keep the counters of earlier releases, which have no periodInfo.
 	ByTag map[uint64]time.Duration
+	// Billed has the policies whose closed periods stand for money.
+	Billed map[uint64]bool
 }
 
 // SetRetention replaces Options.Retention.
@@ -109,6 +111,10 @@ func (m *Machine) isKeptAfterEnd(b *storedBook, e Entry, now int64) bool {
 
 // expiryOf returns when the sweep must look at an entry, which exists, again.
 func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
+	if isInheritedKey(key) && inheritanceEnd(value) != never {
+		end := inheritanceEnd(value)
+		return m.deletableAt(end, end) // and then only once its period is gone
+	}
 	isClosed := kindOf(key) == kindUsage || (isCounter(key) && value.End <= m.history.now)
 	if !isClosed {
 		return value.End

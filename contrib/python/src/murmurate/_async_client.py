@@ -59,21 +59,35 @@ class AsyncClient:
         return await self._calls.post("/v1/peek", {"policy": policy, "key": key, "attributes": attributes})
 
     @overload
-    async def reset(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision: ...
+    async def reset(
+        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, limit: str | None = None
+    ) -> Decision: ...
 
     @overload
     async def reset(self, policy: str, *, all: Literal[True]) -> None: ...
 
     async def reset(
-        self, policy: str, key: str | None = None, *, attributes: Attributes | None = None, all: bool = False
+        self,
+        policy: str,
+        key: str | None = None,
+        *,
+        attributes: Attributes | None = None,
+        limit: str | None = None,
+        all: bool = False,
     ) -> Decision | None:
-        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access."""
-        return await self._calls.reset({"policy": policy, "key": key, "attributes": attributes, "all": all})
+        """Clears a key's counters and returns them, or with `all` clears the whole policy. Needs admin access.
+
+        A key's durable or billed usage stays, unless `limit` names its limit. The result's `raw` lists such
+        limits under "kept", and the amounts that were deleted under "cleared".
+        """
+        call = {"policy": policy, "key": key, "attributes": attributes, "limit": limit, "all": all}
+        return await self._calls.reset(call)
 
     async def usage(self, policy: str, key: str | None = None, **query: Unpack[UsageQuery]) -> AsyncIterator[UsageRow]:
         """Lists the usage of a policy's durable limits, and fetches each page when it is needed.
 
-        It raises if a page cannot be read, so a loop that ends has seen every row. Needs admin access.
+        It raises if a page cannot be read, and after the last row if periods have been dropped. So a loop that
+        ends has seen every row. Needs admin access.
         """
         cursor = None
         while True:
@@ -82,6 +96,7 @@ class AsyncClient:
                 yield row
             cursor = page.next_cursor
             if not cursor:
+                page.check_complete()
                 return
 
     async def adjust(self, policy: str, key: str | None = None, **fields: Unpack[Adjustment]) -> Decision:
