@@ -29,19 +29,26 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
+// ErrCountersLost is in the error of [Node.Close] and [Node.Serve] if the node could neither hand
+// off nor save some of its counters. The last node of a cluster has nobody to hand off to, and
+// does not report that.
+var ErrCountersLost = node.ErrCountersLost
+
 // Close hands the node's keys to the other members, finishes the calls in progress and leaves
 // the cluster, all within ctx. Later calls return the first one's result. Checks fail with
 // [ErrClosed] afterwards, so stop in this order: [Node.Drain], your server's Shutdown, Close.
 // [Node.Serve] does that for you.
 //
-// If the handoff does not finish in time, the node gives up its vote all the same, so that
-// the others keep their majority, and Close returns an error. It reserves a third of the
-// time until ctx's deadline for that, and at most 5 s.
+// The handoff goes on while it makes progress. If it does not finish in time, the node gives up
+// its vote all the same, so that the others keep their majority, and Close returns an error. It
+// reserves a fifth of the time until ctx's deadline for that, and at most 1 s; with
+// Options.DataDir, a third and at most 5 s. The error matches [ErrCountersLost] if no remaining
+// member is known to have the counters.
 //
 // With Options.DataDir, Close saves the counters that no other node has taken, and the
 // next Start restores them. It reserves the last sixth of the time for that, and has more
-// unless its peers are slow. If time runs out or the disk fails, Close returns an
-// error, and counters that are not durable may be lost. So do not pass a context that a
+// unless its peers are slow. If time runs out or the disk fails, the error
+// matches [ErrCountersLost]; durable counters are safe. So do not pass a context that a
 // signal has already canceled.
 func (n *Node) Close(ctx context.Context) error { return n.impl().Close(ctx) }
 

@@ -147,7 +147,8 @@ func (s *Server) Drain() error { return s.impl().Drain() }
 // Close drains the node if that has not been done, finishes the requests in flight on
 // its listeners, saves its counters and leaves the cluster. Together with Drain it takes at
 // most node.shutdown_timeout more than http.shutdown_delay. A step that fails or takes too
-// long is logged and returned, and the remaining steps still run.
+// long is logged and returned, and the remaining steps still run. The error matches
+// [murmurate.ErrCountersLost] if counters could be neither handed off nor saved.
 //
 // Later calls wait for the first and return its result.
 func (s *Server) Close() error { return s.impl().Close() }

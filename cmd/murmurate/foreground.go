@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/server"
@@ -20,7 +21,11 @@ const readyPoll = 20 * time.Millisecond
 // process group is stopped, as by timeout(1), a signal may be delivered twice.
 const echoWithin = 200 * time.Millisecond
 
-var errSecondSignal = errors.New("ended at once by a second signal")
+var (
+	errSecondSignal = errors.New("ended at once by a second signal")
+	errCountersLost = errors.New("counters may be lost, because they could be neither handed off nor saved; " +
+		"if the log shows that time ran out, raise node.shutdown_timeout")
+)
 
 // foreground runs a server as the process: it tunes the runtime, prints the server's state and
 // translates signals.
@@ -143,14 +148,22 @@ func (fg *foreground) reloadOnHangup(ctx context.Context, srv *server.Server) {
 	}
 }
 
-// stop closes the server, unless another signal comes first.
+// stop closes the server, unless another signal comes first. Of the steps that can fail, only
+// a loss of counters fails the stop. The server logs the others.
 func (fg *foreground) stop(srv *server.Server) error {
+	var closed error
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = srv.Close() // the server logs the steps that fail
+		closed = srv.Close()
 	}()
-	return fg.unlessSignalled(done)
+	if err := fg.unlessSignalled(done); err != nil {
+		return err
+	}
+	if errors.Is(closed, murmurate.ErrCountersLost) {
+		return errCountersLost
+	}
+	return nil
 }
 
 // unlessSignalled waits for done, or returns an error on a second signal.

@@ -56,7 +56,8 @@ Serve prints one line for each listener, and "ready" when it can take requests.
 It logs to standard error. On SIGTERM the node reports not ready and keeps serving
 for http.shutdown_delay. Then it hands its keys to other nodes, answers until
 requests stop (at most two seconds), finishes those in flight and leaves the
-cluster, all within node.shutdown_timeout. A second signal stops it immediately.
+cluster, all within node.shutdown_timeout. It exits with 1 if it could neither hand
+off nor save some counters. A second signal stops it immediately.
 
 Policies, Envoy's rule files, tokens, http.jwt, certificates, top and log.level reload
 without a restart: on SIGHUP, or a few seconds after one of their files changes. If

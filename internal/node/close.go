@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/node/datadir"
 )
 
 // release is one step of closing a node.
@@ -19,9 +21,16 @@ type release struct {
 // Close leaves the cluster and stops the node's parts, in the reverse order of their start.
 func (n *Node) Close(ctx context.Context) error { return n.close(ctx, ctx, n.reservesFor(ctx)) }
 
-// resignWithin is the most time that Close reserves for giving up the vote. Nodes of earlier
-// releases take up to two ownership leases to agree, and in a large cluster each lasts 2.4 s.
-const resignWithin = 5 * time.Second
+// ErrCountersLost is in the error of Close if counters may have ended with the node.
+var ErrCountersLost = errors.New("counters may be lost")
+
+// The most time that Close reserves for giving up the vote. The others wait for the vote of a member
+// with a disk until it returns. They go on without any other once they see that it has exited, so there
+// the handoff gets nearly all the time.
+const (
+	resignWithDisk    = 5 * time.Second
+	resignWithoutDisk = time.Second
+)
 
 // reserves says how long before the deadline the steps of closing must end: those before
 // the vote is given up, that step, and those after it.
@@ -30,12 +39,13 @@ type reserves struct{ handoff, vote, rest time.Duration }
 // reservesFor divides the time until ctx's deadline among the steps of closing.
 func (n *Node) reservesFor(ctx context.Context) reserves {
 	deadline, _ := ctx.Deadline()
-	third := max(time.Until(deadline), 0) / 3
+	left := max(time.Until(deadline), 0)
+	third := left / 3
 	switch {
 	case n.options.DataDir != "":
-		return reserves{handoff: third/2 + min(third, resignWithin), vote: third / 2, rest: third / 2}
+		return reserves{handoff: third/2 + min(third, resignWithDisk), vote: third / 2, rest: third / 2}
 	case n.members != nil:
-		return reserves{handoff: min(third, resignWithin)}
+		return reserves{handoff: min(left/5, resignWithoutDisk)}
 	}
 	return reserves{}
 }
@@ -62,9 +72,11 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 	defer close(n.ended)
 	close(n.closing)
 	next := reserved.handoff
+	var loss error
 	for _, r := range slices.Backward(n.teardown) {
 		reserve := next
 		if r.resigns {
+			loss = n.driver.Loss()
 			reserve = reserved.vote
 			next = reserved.rest
 		}
@@ -74,9 +86,14 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 	}
 	n.stopped.Store(true)
 	if n.data != nil {
-		if err := n.data.Close(saving); err != nil {
+		if err := n.data.Close(saving); errors.Is(err, datadir.ErrNotSaved) {
+			loss = errors.Join(loss, err)
+		} else if err != nil {
 			n.closed = errors.Join(n.closed, fmt.Errorf("closing the data directory: %w", err))
 		}
+	}
+	if loss != nil {
+		n.closed = errors.Join(n.closed, fmt.Errorf("%w: %w", ErrCountersLost, loss))
 	}
 	return n.closed
 }

@@ -107,7 +107,7 @@ type Driver struct {
 	yielded bool
 	// activeSince is when the membership gave this node a place. It is 0 before that, and once it has yielded.
 	activeSince ownership.Time
-	// progressAt is when a partition last changed its role or counters.
+	// progressAt is when a partition last changed its role, counters or replicas.
 	progressAt ownership.Time
 	// unlisted are the names that the configuration has dropped and the placement still has.
 	unlisted map[string]bool

@@ -81,7 +81,7 @@ func (d *Driver) lastOnItsSideLocked() bool {
 
 // drainedLocked reports whether to stop waiting for the handoff, and with what result.
 func (d *Driver) drainedLocked() (bool, error) {
-	if !d.neededLocked() && !d.lastOnItsSideLocked() {
+	if !d.neededLocked() && !d.lastOnItsSideLocked() && !d.awaitsNewcomerLocked() {
 		return true, nil
 	}
 

@@ -80,6 +80,9 @@ func (d *Driver) deliverLocked(from ownership.Process, in *inbox, items []byte) 
 		case *ownershipItem:
 			it.From = from
 			d.peers.noteHeartbeatLocked(&it.Message)
+			if _, isAck := it.Body.(ownership.Ack); isAck {
+				d.progressAt = d.now() // a slow peer can take copies for long before it can take a partition
+			}
 			d.events = append(d.events, input{event: &it.Message, attached: it.Attached})
 			d.runLocked()
 		case *recordsItem:

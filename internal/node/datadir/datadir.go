@@ -85,11 +85,14 @@ func (d *Dir) Close(ctx context.Context) error {
 	}
 }
 
+// ErrNotSaved is in the error of [Dir.Close] if the snapshot is missing or incomplete.
+var ErrNotSaved = errors.New("cannot save the counters that are not durable")
+
 func notSaved(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot save the counters that are not durable: %w", err)
+	return fmt.Errorf("%w: %w", ErrNotSaved, err)
 }
 
 // Trouble reports why the directory cannot be written, or that it was written with
