@@ -20,7 +20,7 @@ import (
 func TestDeployHelmLint(t *testing.T) {
 	harness.UntimedDeployment(t)
 	helm := newHelm(t)
-	for _, values := range []string{"", "persistence: {enabled: true}", helmValues(t, "everything")} {
+	for _, values := range []string{"", "persistence: {enabled: false}", "persistence: {enabled: true}", helmValues(t, "everything")} {
 		helm.run(values, "lint", "--strict", chartDir)
 	}
 }
@@ -55,7 +55,7 @@ func TestDeployHelmRefusesBadValues(t *testing.T) {
 
 		"grpc: {enabled: true, domainsConfigMap: a, clientCASecret: b}": "needs tls.existingSecret",
 	} {
-		if _, err := helm.try(values, "template", chartDir); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := helm.template(values, chartDir); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", values, err, want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestDeployHelmDurableLimits(t *testing.T) {
 		if refused := err != nil; refused != needsDisk || (refused && !strings.Contains(err.Error(), "needs node.data_dir")) {
 			t.Errorf("%s: the node says %v", policy, err)
 		}
-		_, err = helm.try("config: "+config, "template", chartDir)
+		_, err = helm.template("config: "+config, chartDir)
 		if refused := err != nil; refused != needsDisk || (refused && !strings.Contains(err.Error(), "set persistence.enabled=true")) {
 			t.Errorf("%s: the chart says %v", policy, err)
 		}
@@ -186,7 +186,7 @@ func TestDeployHelmNames(t *testing.T) {
 	long := strings.Repeat("x", 52)
 	seen := map[string]bool{}
 	for _, release := range []string{long + "a", long + "b", "a.b", "a-b", "123", "true"} {
-		objects := parseKubeObjects(t, helm.run("", "template", release, chartDir))
+		objects := helm.renderRelease("", release)
 		name := objects.workload().at("metadata", "name").String()
 		if !valid.MatchString(name) || seen[name] {
 			t.Errorf("release %s: the name %q is invalid or taken", release, name)

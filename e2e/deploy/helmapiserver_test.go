@@ -187,7 +187,7 @@ func TestDeployHelmAPIServer(t *testing.T) {
 	api.create(`{apiVersion: v1, kind: Node, metadata: {name: machine, labels: {topology.kubernetes.io/zone: east}}}`)
 
 	for _, c := range []struct{ namespace, release, values string }{
-		{"defaults", "murmurate", ""},
+		{"no-volumes", "murmurate", "persistence: {enabled: false}"},
 		{"quotas", "1." + strings.Repeat("x", 51), "persistence: {enabled: true}"},
 		{"everything", "limits", helmValues(t, "everything")},
 	} {

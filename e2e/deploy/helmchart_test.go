@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -72,10 +73,24 @@ func (h *helmCLI) run(values string, args ...string) string {
 	return out
 }
 
+// template runs helm template, which needs persistence.enabled. It is false unless values set it.
+func (h *helmCLI) template(values string, args ...string) (string, error) {
+	return h.try(values, slices.Concat([]string{"template"}, args, []string{"--values", "../testdata/helm/novolumes.yaml"})...)
+}
+
 // render returns the objects of the release "murmurate" in the namespace "shop".
 func (h *helmCLI) render(values string) kubeObjects {
 	h.t.Helper()
-	return parseKubeObjects(h.t, h.run(values, "template", "murmurate", chartDir, "--namespace", "shop"))
+	return h.renderRelease(values, "murmurate")
+}
+
+func (h *helmCLI) renderRelease(values, release string) kubeObjects {
+	h.t.Helper()
+	manifest, err := h.template(values, release, chartDir, "--namespace", "shop")
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return parseKubeObjects(h.t, manifest)
 }
 
 // kubeValue is a Kubernetes object, or a part of one.

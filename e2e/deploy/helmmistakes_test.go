@@ -74,7 +74,7 @@ func TestDeployHelmExplainsMistakes(t *testing.T) {
 	}
 	eachHelm(t, "template", func(t *testing.T, helm *helmCLI) {
 		for _, m := range mistakes {
-			_, err := helm.try(m.values, "template", chartDir)
+			_, err := helm.template(m.values, chartDir)
 			if err == nil {
 				t.Errorf("%s was accepted", m.values)
 				continue

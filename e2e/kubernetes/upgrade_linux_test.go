@@ -16,6 +16,10 @@ func rowUpgrade(values string) func(*row) {
 
 		b.during("the upgrade", func() {
 			r.run(r.commands(upgradeGuide, "kubectl exec", "helm history"))
+			if !r.hasVolumes {
+				r.setValues(values, "persistence: {enabled: null}")
+				r.wantRefusal(helmUpgrade, "persistence.enabled=false changes nothing")
+			}
 			r.setValues(values)
 			r.replacing(r.commands(upgradeGuide, helmUpgrade, "rollout status"))
 		})

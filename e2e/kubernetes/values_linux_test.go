@@ -22,7 +22,7 @@ func rowPolicies(r *row) {
 	if !strings.Contains(r.logOf(pods[0]), "zone=east") {
 		r.t.Error("the pods have not learned their zone")
 	}
-	r.run("kubectl exec deployment/murmurate -- /murmurate reset someone --policy default")
+	r.run("kubectl exec statefulset/murmurate -- /murmurate reset someone --policy default")
 	reset := r.front.request(http.MethodPost, pods[0].Status.PodIP, "/v1/reset", `{"policy":"default","all":true}`)
 	if a := send(r.front.unpooled, reset); a.status != http.StatusUnauthorized {
 		r.t.Errorf("a reset without the admin token got %v", a)

@@ -11,6 +11,7 @@ import (
 // These values give the chart the two limits of the books.
 const (
 	rateLimits = `
+persistence: {enabled: false}
 config:
   policies:
     - {name: small, limits: [{algorithm: fixed_window, rate: 20/24h, align: first}]}
@@ -56,7 +57,9 @@ func (r *row) prepareChart(documents ...string) {
 	r.front = r.newFront(daemons)
 	r.run("kubectl label namespace " + r.namespace + " pod-security.kubernetes.io/enforce=restricted")
 	r.setValues(documents...)
-	r.hasVolumes = r.merge(documents...)["persistence"] != nil
+	persistence, _ := r.merge(documents...)["persistence"].(object)
+	enabled, isSet := persistence["enabled"].(bool)
+	r.hasVolumes = enabled || !isSet
 	if r.hasVolumes {
 		r.provideVolumes()
 	}

@@ -40,10 +40,13 @@ grpc:
   # that authority. It needs tls.existingSecret.
   clientCASecret: ""
 
-# Runs a StatefulSet with a volume per pod instead of a Deployment. Quotas need it.
+# A volume per pod keeps counts, bans and overrides when all pods stop. Quotas need it.
 # Kubernetes does not let an upgrade change the size or the class.
 persistence:
-  enabled: false
+  # true runs a StatefulSet, and false a Deployment without volumes. If it is not set,
+  # helm install gives the pods volumes, and helm upgrade keeps them. Set it for a release
+  # that has none, and with Argo CD or helm template, which cannot see the release.
+  enabled: null
   size: 1Gi
   storageClass: ""  # default: the cluster's default class
 

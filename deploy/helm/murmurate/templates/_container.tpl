@@ -51,7 +51,7 @@ env:
   {{- end }}
   # For commands that are run with kubectl exec.
   - {name: MURMURATE_TOKEN_FILE, value: /etc/murmurate/secret/admin-token}
-  {{- if .Values.persistence.enabled }}
+  {{- if include "murmurate.persistent" . }}
   - {name: MURMURATE_NODE_DATA_DIR, value: /var/lib/murmurate}
   {{- end }}
   {{- if .Values.policiesConfigMap }}
@@ -109,7 +109,7 @@ volumeMounts:
   {{- if include "murmurate.grpcClientCAName" . }}
   - {name: grpc-client-ca, mountPath: /etc/murmurate/grpc-client-ca, readOnly: true}
   {{- end }}
-  {{- if .Values.persistence.enabled }}
+  {{- if include "murmurate.persistent" . }}
   - {name: data, mountPath: /var/lib/murmurate}
   {{- end }}
   {{- with .Values.extraVolumeMounts }}

@@ -12,11 +12,7 @@ runs with, and gets the ports only if it is known to be new.
 {{- if eq $mode "auto" -}}
   {{- $running = include "murmurate.runningPodMetadata" . | fromYaml -}}
   {{- if and .Release.IsInstall (not $running) -}}
-    {{- /*
-    To Argo CD and helm template, every release looks new. Their look-ups return nothing, whereas
-    an API server returns a list object even if it has no items.
-    */ -}}
-    {{- $addAll = not (empty (lookup "v1" "Service" .Release.Namespace "")) -}}
+    {{- $addAll = not (empty (include "murmurate.seesCluster" .)) -}}
   {{- end -}}
 {{- end -}}
 
@@ -41,7 +37,7 @@ runs with, and gets the ports only if it is known to be new.
 {{/* The metadata that the release's pods have before this upgrade. It is empty if none is found. */}}
 {{- define "murmurate.runningPodMetadata" -}}
 {{- $name := include "murmurate.fullname" . -}}
-{{- $persistent := not (empty .Values.persistence.enabled) -}}
+{{- $persistent := not (empty (include "murmurate.persistent" .)) -}}
 {{- $workload := lookup "apps/v1" (ternary "StatefulSet" "Deployment" $persistent) .Release.Namespace $name -}}
 {{- if and .Release.IsUpgrade (not $workload) -}}
   {{- /* This upgrade may change persistence.enabled. */ -}}

@@ -36,7 +36,7 @@ spec:
       labelSelector:
         matchLabels:
           {{- toYaml $selector | nindent 10 }}
-      {{- if not .Values.persistence.enabled }}
+      {{- if not (include "murmurate.persistent" .) }}
       # Do not count the pods that a rollout is about to remove.
       matchLabelKeys: [pod-template-hash]
       {{- end }}

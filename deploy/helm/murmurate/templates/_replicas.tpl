@@ -9,7 +9,7 @@ repeats its current number for as long as removing the field would reset it.
 {{- if not (kindIs "invalid" .Values.replicaCount) -}}
   {{- int .Values.replicaCount -}}
 {{- else -}}
-  {{- $kind := ternary "StatefulSet" "Deployment" .Values.persistence.enabled -}}
+  {{- $kind := include "murmurate.workloadKind" . -}}
   {{- $live := lookup "apps/v1" $kind .Release.Namespace (include "murmurate.fullname" .) -}}
   {{- if not $live -}}
     {{- /* The pods can outlive their StatefulSet, and a change of persistence replaces the workload. */ -}}

@@ -6,7 +6,7 @@ ones from starting, and Kubernetes does not let an upgrade change the policy.
 */}}
 
 {{- define "murmurate.rolloutGuard" -}}
-{{- ternary .Values.rolloutGuard "none" .Values.persistence.enabled -}}
+{{- if include "murmurate.persistent" . }}{{ .Values.rolloutGuard }}{{ else }}none{{ end -}}
 {{- end -}}
 
 {{/* The admission policy belongs to no namespace, so its name includes the release's. */}}

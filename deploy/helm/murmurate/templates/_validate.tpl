@@ -50,10 +50,11 @@
   {{- fail "rolloutGuard=admissionPolicy needs Kubernetes 1.30 or later: use rolloutGuard=helm" -}}
 {{- end -}}
 
+{{- $volumes := include "murmurate.persistent" . -}}
 {{- $policies := $config.policies | default list -}}
 {{- range $i, $policy := ternary $policies (list $policies) (kindIs "slice" $policies) -}}
   {{- $path := printf "config.policies[%d]" $i -}}
-  {{- include "murmurate.validatePolicy" (list $path $policy nil $.Values.persistence.enabled) -}}
+  {{- include "murmurate.validatePolicy" (list $path $policy nil $volumes) -}}
 {{- end -}}
 
 {{- $sources := len (compact (list .Values.grpc.domains .Values.grpc.domainsConfigMap (($config.grpc).xds).address)) -}}

@@ -1,4 +1,4 @@
-{{- if not .Values.persistence.enabled }}
+{{- if not (include "murmurate.persistent" .) }}
 {{- $replicas := include "murmurate.replicas" . }}
 apiVersion: apps/v1
 kind: Deployment

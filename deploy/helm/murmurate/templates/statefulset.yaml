@@ -1,4 +1,4 @@
-{{- if .Values.persistence.enabled }}
+{{- if include "murmurate.persistent" . }}
 {{- include "murmurate.checkRollout" . }}
 {{- $replicas := include "murmurate.replicas" . }}
 apiVersion: apps/v1
