@@ -49,6 +49,7 @@ type Node struct {
 	identity cluster.Identity
 	clock    *clustertypes.Clock
 	data     *datadir.Dir
+	saved    *datadir.Dir // for the snapshot and the overrides: data, or else a state directory
 	tables   *tables
 	ledger   *ledger.Runner
 	layout   *keylayout.Tracker
@@ -222,13 +223,16 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	if err != nil {
 		return err
 	}
-	restored := n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())
+	n.saved = n.openSaved()
+	restored := n.saved.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())
 	if !o.Alone {
 		n.driver = driver.New(driver.Options{
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
 			Meter:  n.queue.Meter(),
 			Enter:  n.enterCluster,
 			Export: func(e *clustertypes.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+
+			SavesTable: n.keepsState(),
 		})
 		n.driver.Remains(restored)
 	}

@@ -50,6 +50,7 @@ type Options struct {
 	NoStandby, NoTokenLeases, NoDeniedCache bool
 
 	DataDir  string
+	StateDir string
 	MaxKeys  int
 	MaxDebt  time.Duration
 	Policies *policy.Set

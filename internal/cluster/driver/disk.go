@@ -296,7 +296,8 @@ func (dk *disk) gatherLocked() {
 	config := dk.parent.authorityLocked().Config(ownership.Primary)
 	for p := range dk.scale.Partitions {
 		dk.holdings.catchUpLocked(p)
-		if dk.store != nil && dk.holdings.gatherLocked(p, config) {
+		isSaved := dk.store != nil || dk.o.SavesTable
+		if isSaved && dk.holdings.gatherLocked(p, config) {
 			dk.unsaved.pages[p/partitionsPerPage] = true
 			dk.saveSoon()
 		}
