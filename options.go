@@ -108,6 +108,10 @@ type Options struct {
 	// Empty: nothing is kept, no limit may be durable, and a restarted node learns the
 	// overrides from the others.
 	DataDir string
+	// StateDir is used by a node that has neither DataDir nor Join. It keeps there its run-time
+	// overrides and its counters, as it would in DataDir, but no limit may be durable, and other nodes
+	// do not wait for this one. If the directory is unusable, the node logs that and runs without it.
+	StateDir string
 	// MaxKeys bounds the live counters. 0: 10,000,000, or as many as fit the
 	// runtime's memory limit (GOMEMLIMIT) if that is fewer. Without such a limit, on Linux, they must
 	// fit a quarter of the container's memory, or else the machine's memory. With DataDir, the default
@@ -153,6 +157,7 @@ func (o *Options) internal() node.Options {
 		Deadline: o.Deadline, EvictAfter: o.EvictAfter,
 		NoStandby: o.NoStandby, NoTokenLeases: o.NoTokenLeases, NoDeniedCache: o.NoDeniedCache,
 		DataDir: o.DataDir, MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Policies: o.Policies,
+		StateDir:  o.StateDir,
 		WallClock: o.WallClock, Logger: o.Logger, Observer: o.Observer,
 		OnThreshold: o.OnThreshold, ThresholdKeys: o.ThresholdKeys,
 	}

@@ -135,8 +135,13 @@ func (l *lab) start(env []string, command ...string) (process, error) {
 	if l.twoCores {
 		cpus = strings.Join(l.cpus, ",")
 	}
+	state, err := os.MkdirTemp(l.dir, "state-") // a daemon must not find the counters of an earlier one
+	if err != nil {
+		return 0, err
+	}
 	cmd := l.pinned(cpus, command)
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), isSetting), env...)
+	cmd.Env = append(cmd.Env, "XDG_STATE_HOME="+state)
 	cmd.Dir = l.dir
 	cmd.Stdout = said
 	cmd.Stderr = said

@@ -45,8 +45,10 @@ func (v *validator) findings(set *policy.Set) []doctor.Finding {
 	}
 
 	c := &v.Cluster
+	// A short list of seeds does not show the cluster's size, and others may join a node that has none.
+	isLone := len(c.Join) == 0 && !slices.Contains(v.exposed, "cluster.gossip")
 	node := doctor.Node{
-		Owner: c.Role == "owner", NoStandby: !c.Standby, DataDir: v.Node.DataDir, Policies: set,
+		Owner: c.Role == "owner", NoStandby: !c.Standby, DataDir: v.Node.DataDir, KeepsState: isLone, Policies: set,
 		Secret: c.Secret, SecondarySecret: c.SecondarySecret, IdentityKey: c.IdentityKey, PublicIdentity: identitykey.IsPublic(c.IdentityKey),
 	}
 	access := doctor.Access{CheckTokens: v.HTTP.CheckTokens, AdminTokens: v.HTTP.AuthTokens}
@@ -57,9 +59,7 @@ func (v *validator) findings(set *policy.Set) []doctor.Finding {
 		}
 	}
 	found := slices.Concat(node.Findings(), access.Findings(), proxies)
-
-	// A short list of seeds does not show the cluster's size, and others may join a node that has none.
-	if len(c.Join) == 0 && !slices.Contains(v.exposed, "cluster.gossip") {
+	if isLone {
 		found = append(found, doctor.Owners(1)...)
 	}
 	return found

@@ -40,6 +40,10 @@ type Options struct {
 	// package does not import net/http/pprof, which would publish the program's profiles
 	// on [http.DefaultServeMux].
 	Profiler http.Handler
+	// StateDir, if not empty, is a directory that several servers can share. One that has neither
+	// node.data_dir nor cluster.join gets a folder in it, by its node.name or else its http.listen,
+	// as its [murmurate.Options.StateDir].
+	StateDir string
 
 	// Logger receives the log. Nil: the log goes to LogOutput, with the configured
 	// log.level and log.format.

@@ -73,6 +73,7 @@ func node(ts *testscript.TestScript, neg bool, args []string) {
 	for _, name := range []string{"MURMURATE_HTTP_CHECK_TOKENS_FILE", "MURMURATE_HTTP_AUTH_TOKENS_FILE"} {
 		p.cmd.Env = append(p.cmd.Environ(), name+"="+ts.Getenv(name))
 	}
+	p.cmd.Env = append(p.cmd.Env, "XDG_STATE_HOME="+ts.Getenv("XDG_STATE_HOME"))
 	p.cmd.Stderr = &p.stderr
 	stdout, err := p.cmd.StdoutPipe()
 	ts.Check(err)

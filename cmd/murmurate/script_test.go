@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,6 +59,7 @@ func TestScripts(t *testing.T) {
 			}
 			env.Values[processesKey{}] = processes{}
 			env.Values[testKey{}] = env.T()
+			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // under the race detector, every command would sleep for a second
 			return nil
 		},

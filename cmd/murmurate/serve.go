@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,7 @@ var serveFlags = []struct{ flag, setting, usage string }{
 	{"grpc", "grpc.listen", "serve Envoy's rate limit service on `ADDR`, host:port (default off)"},
 	{domainsDirFlag, domainsDirSetting, "read the rule files for --grpc from `DIR`"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
-	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR`, and other counters at shutdown (default memory only)"},
+	{"data-dir", "node.data_dir", "store quotas, other counters, run-time overrides and membership in `DIR` (default: no quotas, and only a node without --join keeps anything)"},
 	{"zone", "node.zone", "failure domain of this node; a key's owner and standby avoid sharing a `ZONE`"},
 }
 
@@ -39,6 +40,7 @@ func newServe(sh *shell) *cobra.Command {
 		source  config.Source
 		join    []string
 		private bool
+		fresh   bool
 	)
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -46,6 +48,10 @@ func newServe(sh *shell) *cobra.Command {
 		Long: `Serve runs one node until it receives SIGTERM or SIGINT. With no configuration it
 runs alone on loopback, with a policy named default that allows 100 requests a
 minute for each key.
+
+Without --data-dir and --join, the node keeps its counts and run-time overrides in
+your state directory, such as ~/.local/state/murmurate, and has them again when you
+restart it. With --fresh, it neither reads nor writes that directory.
 
 Settings come from flags, then environment variables (such as MURMURATE_LOG_LEVEL
 for log.level), then the --config FILE. No file is read unless you name it.
@@ -97,9 +103,11 @@ http.jwt.`,
 			if err := sh.completeSource(cmd, &source, nil); err != nil {
 				return err
 			}
-			return d.serve(cmd.Context(), server.Options{
-				File: source.File, Env: append([]string{}, source.Env...), Settings: settings, ExpandEnv: source.ExpandEnv,
-			})
+			o := server.Options{File: source.File, Env: append([]string{}, source.Env...), Settings: settings, ExpandEnv: source.ExpandEnv}
+			if !fresh {
+				o.StateDir = userStateDir(runtime.GOOS, sh.getenv)
+			}
+			return d.serve(cmd.Context(), o)
 		}),
 	}
 	sourceFlags(cmd, &source)
@@ -107,6 +115,7 @@ http.jwt.`,
 		cmd.Flags().String(f.flag, "", f.usage)
 	}
 	cmd.Flags().StringSliceVar(&join, joinFlag, nil, "join the cluster through the nodes with these gossip addresses, as `HOST:PORT,...`")
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "neither read nor write the state directory, as for a test")
 	cmd.Flags().BoolVar(&private, privateFlag, false, "run alone on a free port, for a test, until standard input is closed")
 	return cmd
 }

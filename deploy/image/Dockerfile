@@ -17,6 +17,8 @@ LABEL org.opencontainers.image.title="Murmurate" \
 
 # Defaults are in a file because variables would override the user's own configuration.
 ENV MURMURATE_CONFIG=/etc/murmurate/murmurate.yaml
+# With a configuration that names no data directory, a lone node keeps its state in the volume too.
+ENV XDG_STATE_HOME=/var/lib
 USER 65532:65532
 VOLUME /var/lib/murmurate
 EXPOSE 7380 7381 7381/udp 7382

@@ -115,7 +115,7 @@ func (sh *guideShell) prepare(line string) (string, []string) {
 	if strings.HasPrefix(line, "murmurate serve") {
 		env = "MURMURATE_HTTP_LISTEN=127.0.0.1:7380 MURMURATE_CLUSTER_GOSSIP=127.0.0.1:0 MURMURATE_CLUSTER_PEER=127.0.0.1:0"
 	}
-	vars := strings.Fields(sh.local(env))
+	vars := append(strings.Fields(sh.local(env)), harness.OwnState(sh.t))
 	line = strings.ReplaceAll(sh.local(line), "RECEIPT", sh.receipt)
 	if args, ok := strings.CutPrefix(line, "go -C examples/llmsdk run ."); ok {
 		return goSDKExample(sh.t) + args, vars

@@ -19,7 +19,9 @@ type Node struct {
 	PublicIdentity bool
 	NoStandby      bool
 	DataDir        string
-	Policies       *policy.Set
+	// KeepsState is set if the node is the only owner, and has a state directory.
+	KeepsState bool
+	Policies   *policy.Set
 }
 
 // Findings returns what is unsafe about the settings.
@@ -32,7 +34,7 @@ func (n Node) Findings() []Finding {
 			Fix:     "remove cluster.standby: false (Options.NoStandby in Go)",
 		})
 	}
-	if n.Owner && n.DataDir == "" {
+	if n.Owner && n.DataDir == "" && !n.KeepsState {
 		found = append(found, n.missingDisk())
 	}
 	return found

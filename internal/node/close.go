@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,8 +86,9 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 		}
 	}
 	n.stopped.Store(true)
-	if n.data != nil {
-		if err := n.data.Close(saving); errors.Is(err, datadir.ErrNotSaved) {
+	// Beside a state directory, n.data keeps nothing, and has nothing to close.
+	if dir := cmp.Or(n.saved, n.data); dir != nil {
+		if err := dir.Close(saving); errors.Is(err, datadir.ErrNotSaved) {
 			loss = errors.Join(loss, err)
 		} else if err != nil {
 			n.closed = errors.Join(n.closed, fmt.Errorf("closing the data directory: %w", err))

@@ -82,7 +82,8 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	hasDisk := o.DataDir != ""
 	settings := doctor.Node{
 		Alone: o.Alone, Owner: n.View().Role == clustertypes.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
-		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
+		KeepsState: n.keepsState() && len(n.View().Holders) == 0,
+		Secret:     o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}
 	ceiling, limited := resources.Ceiling()
 	memory := doctor.Memory{MaxKeys: int64(n.tables.MaxKeys), KeysThatFit: ceiling.Keys(hasDisk), Limited: limited}

@@ -216,7 +216,7 @@ func (n *Node) startOverrides() (err error) {
 		Now:      func() time.Time { return time.Unix(0, n.clock.Now().Wall) },
 		Logger:   n.options.Logger,
 	}
-	if store := n.data.Overrides(); store != nil {
+	if store := n.saved.Overrides(); store != nil {
 		o.Store = store
 		o.Saved, err = store.All()
 		if err != nil {

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,11 +25,21 @@ var buildLocks sync.Map
 // Main runs the tests of a package, and then removes the binaries that they have built.
 func Main(m *testing.M) {
 	BuildDir = testkit.Value(os.MkdirTemp("", "murmurate-e2e-"))
+	if err := withholdState(); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	if err := os.RemoveAll(BuildDir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}
 	os.Exit(code)
+}
+
+// withholdState puts a file in the place of the state directory. A daemon that was not given
+// [OwnState] then uses neither the developer's nor another test's.
+func withholdState() error {
+	file := filepath.Join(BuildDir, "no-state")
+	return errors.Join(os.WriteFile(file, nil, 0o600), os.Setenv(stateVariable, file))
 }
 
 // Program returns the binary under test. It is built from the working tree, unless E2E_PROGRAM names another.

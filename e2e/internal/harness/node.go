@@ -86,7 +86,7 @@ func Spawn(t *testing.T, s Setup) *Node {
 	}
 	line := slices.Concat(s.Wrapper, []string{s.Program}, args)
 	n.Cmd = exec.Command(line[0], line[1:]...)
-	n.Cmd.Env = append(os.Environ(), s.Env...)
+	n.Cmd.Env = slices.Concat(os.Environ(), []string{OwnState(t)}, s.Env)
 	stdout, err := n.Cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +107,14 @@ func Spawn(t *testing.T, s Setup) *Node {
 	})
 	return n
 }
+
+// OwnState returns the environment variable that gives a daemon an empty state directory.
+func OwnState(t *testing.T) string {
+	t.Helper()
+	return stateVariable + "=" + t.TempDir()
+}
+
+const stateVariable = "XDG_STATE_HOME"
 
 var listener = regexp.MustCompile(`^(http|gossip|peer)\s.*?((?:\d+\.\d+\.\d+\.\d+|\[::\]):\d+)`)
 

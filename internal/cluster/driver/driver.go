@@ -25,6 +25,8 @@ type Options struct {
 	Clock *clustertypes.Clock
 	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner
+	// SavesTable is set if the node saves Table after Close, although it has no disk.
+	SavesTable bool
 	// Zone is the node's failure domain, if known.
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.

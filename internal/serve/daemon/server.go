@@ -37,6 +37,7 @@ type Options struct {
 	NoListen bool
 	Alone    bool
 	Profiler http.Handler
+	StateDir string
 
 	Logger    *slog.Logger
 	LogOutput io.Writer
@@ -166,7 +167,9 @@ func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
 	if err := s.listen(ctx); err != nil {
 		return err
 	}
-	if err := s.startNode(ctx, fromconfig.Node(s.cfg, policies, s.log)); err != nil {
+	nodeOptions := fromconfig.Node(s.cfg, policies, s.log)
+	nodeOptions.StateDir = stateDir(s.options.StateDir, s.cfg)
+	if err := s.startNode(ctx, nodeOptions); err != nil {
 		return err
 	}
 	s.front.queue.Store((*node.Node)(s.node).Engine().Queue())

@@ -51,6 +51,7 @@ export async function startCluster(t, size, config = {}, { disks = false } = {})
     const seed = i > 0 ? ['--join', nodes[0].gossip] : [];
     const node = await startProcess(t, process.env.E2E_PROGRAM, [
       'serve',
+      '--fresh',
       '--config',
       file,
       '--name',

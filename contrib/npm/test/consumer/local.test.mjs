@@ -27,7 +27,7 @@ test('limits before a node starts, after it is killed or hung, and after it retu
   const log = t.mock.method(console, 'error', () => undefined);
   const target = await refusing(t);
   const flags = ['--http', target.address, '--gossip', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
-  const start = () => startProcess(t, process.env.E2E_PROGRAM, ['serve', ...flags]);
+  const start = () => startProcess(t, process.env.E2E_PROGRAM, ['serve', '--fresh', ...flags]);
   const here = limited({ client: connect(t, [target]) });
   // This one keeps no local counts, so it stands for another process.
   const elsewhere = limited({ client: connect(t, [target]), failureMode: 'deny' });

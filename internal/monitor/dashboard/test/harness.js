@@ -27,7 +27,7 @@ export async function startNode(config, token, name = 'n1') {
   process.once('exit', () => rmSync(dir, { recursive: true }));
   writeFileSync(file, JSON.stringify(config));
   const free = ['--http', '--peer', '--gossip'].flatMap((flag) => [flag, '127.0.0.1:0']);
-  const { output, stop } = await startMurmurate(['serve', '--name', name, '--config', file, ...free], /^ready/);
+  const { output, stop } = await startMurmurate(['serve', '--fresh', '--name', name, '--config', file, ...free], /^ready/);
   const origin = `http://${/^http\s.*?(127\.0\.0\.1:\d+)/m.exec(output)[1]}`;
   const gossip = /^gossip\s.*?(127\.0\.0\.1:\d+)/m.exec(output)[1];
   async function api(path, body) {

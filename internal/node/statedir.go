@@ -1,0 +1,76 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/journal"
+)
+
+// A node that starts by itself and has no data directory keeps its counters and overrides in a state
+// directory. That has the format of a data directory, but no durable counts and no record of members.
+// So to other nodes this one has no disk, and nobody waits for anybody after a restart.
+
+// The previous process closes its ports before it has saved its counters. A start waits
+// this long for it, and so often tries to lock the directory.
+const (
+	stateLockWithin = 3 * time.Second
+	stateLockPoll   = 50 * time.Millisecond
+)
+
+// openSaved returns the directory for the counters that are not durable, and for the overrides.
+// The node must also run where it cannot write, so it keeps nothing if the state directory is unusable.
+func (n *Node) openSaved() *datadir.Dir {
+	o := &n.options
+	if o.StateDir == "" || o.DataDir != "" || len(o.Join) > 0 {
+		return n.data
+	}
+
+	// Fingerprints depend on the identity key. With a folder for each key, a new secret is no
+	// obstacle, and a start that lacks the secret by mistake deletes nothing.
+	folder := fmt.Sprintf("%016x", n.identity.Check())
+	earlier, _ := os.ReadDir(o.StateDir) // there may be none
+	path := filepath.Join(o.StateDir, folder)
+	dir, err := n.openStateDir(path)
+	if err != nil {
+		o.Logger.Warn("cannot use the state directory, so counts and run-time overrides end with this process; to keep them, set node.data_dir",
+			"error", err)
+		return n.data
+	}
+
+	o.Logger.Info("keeping counts and run-time overrides in the state directory", "dir", path)
+	knowsKey := slices.ContainsFunc(earlier, func(e os.DirEntry) bool { return e.Name() == folder })
+	if len(earlier) > 0 && !knowsKey {
+		o.Logger.Warn("the counts and run-time overrides of earlier runs have another identity key, so they do not apply; "+
+			"to get them back, see docs/reference/data.md#another-identity-key", "dir", o.StateDir)
+	}
+	return dir
+}
+
+// openStateDir opens a directory that only its owner can enter.
+func (n *Node) openStateDir(path string) (*datadir.Dir, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, err
+	}
+	// This also fails if another user has created the directory.
+	if err := os.Chmod(path, 0o700); err != nil { //nolint:gosec // a directory needs the x bit
+		return nil, err
+	}
+
+	deadline := time.Now().Add(stateLockWithin)
+	for {
+		dir, err := datadir.Open(path, n.clock, n.options.Logger)
+		if !errors.Is(err, journal.ErrLocked) || time.Now().After(deadline) {
+			return dir, err
+		}
+		time.Sleep(stateLockPoll)
+	}
+}
+
+// keepsState reports whether the node uses a state directory.
+func (n *Node) keepsState() bool { return n.saved != n.data }
