@@ -34,8 +34,11 @@ func (n Node) Findings() []Finding {
 			Fix:     "remove cluster.standby: false (Options.NoStandby in Go)",
 		})
 	}
-	if n.Owner && n.DataDir == "" && !n.KeepsState {
-		found = append(found, n.missingDisk())
+	if n.Owner && n.DataDir == "" {
+		// A state directory is enough for all but quotas.
+		if f := n.missingDisk(); f.Level != Note || !n.KeepsState {
+			found = append(found, f)
+		}
 	}
 	return found
 }
@@ -84,7 +87,7 @@ func (n Node) missingDisk() Finding {
 	for i := range policies {
 		if hasQuota(&policies[i]) {
 			f.Level = Warning
-			f.Problem = fmt.Sprintf("there is no data directory, so the quotas of policy %q start from zero if all nodes stop", policies[i].Name)
+			f.Problem = fmt.Sprintf("there is no data directory, so the quotas of policy %q can start from zero if all nodes stop", policies[i].Name)
 			f.Fix = setDataDir + ", and make the quotas durable"
 			break
 		}
