@@ -82,7 +82,7 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	hasDisk := o.DataDir != ""
 	settings := doctor.Node{
 		Alone: o.Alone, Owner: n.View().Role == clustertypes.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
-		KeepsState: n.keepsState() && len(n.View().Holders) == 0,
+		KeepsState: n.keepsState() && n.isOnlyOwner(),
 		Secret:     o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}
 	ceiling, limited := resources.Ceiling()

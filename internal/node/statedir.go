@@ -74,3 +74,6 @@ func (n *Node) openStateDir(path string) (*datadir.Dir, error) {
 
 // keepsState reports whether the node uses a state directory.
 func (n *Node) keepsState() bool { return n.saved != n.data }
+
+// isOnlyOwner reports whether no other member may have counters.
+func (n *Node) isOnlyOwner() bool { return len(n.View().Holders) == 0 }
