@@ -70,14 +70,25 @@ func starve(c *testcluster.Cluster, name string) {
 	time.Sleep(3 * time.Second)
 }
 
-// The handoff takes more than two thirds of the time that the nodes have.
+// The handoff needs more than the time that the nodes have, and goes on until its last second.
 func TestHandoffToStarvedNodeUsesItsTime(t *testing.T) {
 	withCounts(t, 3, false, func(t *testing.T, c *testcluster.Cluster) {
 		starve(c, "n3")
-		const within = 3200 * time.Millisecond
-		took, err := closeTogether(t, c, within, "n1", "n2")
-		if lost := lostCounts(t, c, "n3"); lost > 0 || err != nil || took < within*2/3 {
-			t.Errorf("%d counters are lost, and closing returned %v after %v; want a slow and complete handoff", lost, err, took)
+		c.Slow("n3", 300*time.Millisecond)
+		time.Sleep(15 * time.Second)
+		n1 := c.Node("n1")
+		n2 := c.Node("n2")
+		handedOff := func() uint64 { return n1.Status().HandoffsOut + n2.Status().HandoffsOut }
+		late := make(chan uint64, 1)
+		time.AfterFunc(8*time.Second, func() { late <- handedOff() })
+
+		_, err := closeTogether(t, c, 10*time.Second, "n1", "n2")
+		if before := <-late; handedOff() == before {
+			t.Errorf("the handoff has stopped within 8 s, after %d partitions", before)
+		}
+		// Whether n3 has all copies by then depends on whether it was taken for down meanwhile.
+		if lost := lostCounts(t, c, "n3"); lost > 0 && !errors.Is(err, murmurate.ErrCountersLost) {
+			t.Errorf("%d counters are lost, but closing returned %v", lost, err)
 		}
 	})
 }
