@@ -19,7 +19,9 @@ type Node struct {
 	PublicIdentity bool
 	NoStandby      bool
 	DataDir        string
-	Policies       *policy.Set
+	// KeepsState is set if the node is the only owner, and has a state directory.
+	KeepsState bool
+	Policies   *policy.Set
 }
 
 // Findings returns what is unsafe about the settings.
@@ -33,7 +35,10 @@ func (n Node) Findings() []Finding {
 		})
 	}
 	if n.Owner && n.DataDir == "" {
-		found = append(found, n.missingDisk())
+		// A state directory is enough for all but quotas.
+		if f := n.missingDisk(); f.Level != Note || !n.KeepsState {
+			found = append(found, f)
+		}
 	}
 	return found
 }
@@ -82,7 +87,7 @@ func (n Node) missingDisk() Finding {
 	for i := range policies {
 		if hasQuota(&policies[i]) {
 			f.Level = Warning
-			f.Problem = fmt.Sprintf("there is no data directory, so the quotas of policy %q start from zero if all nodes stop", policies[i].Name)
+			f.Problem = fmt.Sprintf("there is no data directory, so the quotas of policy %q can start from zero if all nodes stop", policies[i].Name)
 			f.Fix = setDataDir + ", and make the quotas durable"
 			break
 		}

@@ -25,6 +25,8 @@ type Options struct {
 	Clock *clustertypes.Clock
 	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner
+	// SavesTable is set if the node saves Table after Close, although it has no disk.
+	SavesTable bool
 	// Zone is the node's failure domain, if known.
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.
@@ -107,7 +109,7 @@ type Driver struct {
 	yielded bool
 	// activeSince is when the membership gave this node a place. It is 0 before that, and once it has yielded.
 	activeSince ownership.Time
-	// progressAt is when a partition last changed its role or counters.
+	// progressAt is when a partition last changed its role, counters or replicas.
 	progressAt ownership.Time
 	// unlisted are the names that the configuration has dropped and the placement still has.
 	unlisted map[string]bool
