@@ -63,6 +63,7 @@ type Applied struct {
 	CooldownOnly bool
 
 	missingCost uint8 // see MissingCost; 1-based index of the limit, or 0
+	unpaid      uint8 // see Unpaid; likewise
 	missingKey  int32 // see MissingKey; 1-based index of the key part, or 0
 
 	costs *appliedCosts // nil if Cost applies to every limit; a pointer keeps Applied comparable

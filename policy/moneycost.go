@@ -31,6 +31,7 @@ func (a *Applied) setAmounts(r *rules, v *view, o *MatchOptions) error {
 	missingCost := a.missingCost
 	_ = a.price(r, v, o)
 	a.missingCost = missingCost
+	a.unpaid = 0
 	a.costs.quote = nil
 	return nil
 }
@@ -48,7 +49,8 @@ func (a *Applied) price(r *rules, v *view, o *MatchOptions) error {
 		a.costs.quote = e.quote
 	}
 	for i := range a.costs.limits {
-		if a.Plan.policy.Limits[i].Unit != limiter.Money {
+		l := &a.Plan.policy.Limits[i]
+		if l.Unit != limiter.Money {
 			continue
 		}
 		c := &a.costs.limits[i]
@@ -61,8 +63,13 @@ func (a *Applied) price(r *rules, v *view, o *MatchOptions) error {
 			return e.err
 		}
 		c.Units = e.amount
-		if a.missingCost == 0 && (!e.hasCosts || e.err != nil) {
-			a.missingCost = uint8(i + 1)
+		hasCost := e.err == nil && (e.hasCosts || p.statesNoCost(l, &e, o.Costs))
+		if hasCost {
+			continue
+		}
+		a.missingCost = cmp.Or(a.missingCost, uint8(i+1))
+		if p.needsCost(l, v) {
+			a.unpaid = uint8(i + 1)
 		}
 	}
 	return nil

@@ -9,7 +9,8 @@ import (
 // NamedCost configures one of the [Costs] for the limits of a policy. The other
 // rules of [Cost] do not apply to the limits that take it.
 type NamedCost struct {
-	// Name is the name in checks and settlements, in the form of a policy's name.
+	// Name is the name in checks and settlements, in the form of a policy's name. The currency of
+	// a money limit is valid with only a Default of 0, which lets checks without a cost pass for free.
 	Name string `json:"name" yaml:"name"`
 	// Limits are the names of limits that take this cost, and no other. A limit
 	// that has Name as its name or unit need not be listed.
@@ -95,7 +96,9 @@ func (p *Policy) validateNamedCosts(report reportFunc) {
 		case p.Cost.named(LimitCost{Name: n.Name}) != n:
 			report("name", "%q is already the name of another cost of this policy", n.Name)
 		case p.namesMoney(n.Name):
-			report("name", "%q names a money limit or its currency, which is charged by prices or amounts", n.Name)
+			if !n.isOnlyZero() {
+				report("name", "%q names a money limit or its currency, which is charged by prices or amounts: it can only have default: 0", n.Name)
+			}
 		case len(takers) == 0 && len(n.Limits) == 0 && !slices.Contains(p.Prices.costNames(), n.Name):
 			report("name", "no limit takes the cost %q: use the name or unit of a limit, or list the limits that take it under limits", n.Name)
 		}

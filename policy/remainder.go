@@ -31,6 +31,8 @@ func (a *Applied) WithUnits(units []int64) Applied {
 	rest := *a
 	rest.Plan = plan
 	rest.costs = costs
-	rest.missingCost = 0 // an index into the whole plan
+	// These are indexes into the whole plan, and the earlier charge has answered for them.
+	rest.missingCost = 0
+	rest.unpaid = 0
 	return rest
 }

@@ -257,7 +257,7 @@ func (c *check) dependsOnCounters() bool {
 }
 
 // prepare completes the parts of c, with a call for each policy that counts r. It fails, with a
-// policy.ErrInput, only if r asks for a receipt that would be too long.
+// policy.ErrInput, only if r gives a budget no cost, or asks for a receipt that would be too long.
 func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	c.counted = c.counted[:0]
 	c.receipt = nil
@@ -305,6 +305,11 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
+		// This cannot be refused earlier, because enclosing middleware may have given the cost.
+		if err := p.applied.Unpaid(); err != nil && c.chargesNow() && !r.Receipt {
+			e.mistakes.refusedUnpaid(p.applied.Plan.Namespace(), err)
+			return err
+		}
 		p.setCall(c, r, p.subject)
 		if p.applied.Plan.Durable() {
 			e.stampCheck(p, r, c.receipt)

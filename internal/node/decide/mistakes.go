@@ -21,6 +21,7 @@ type mistakes struct {
 	observer    MissingKeyObserver        // may be nil
 	missingKeys logsample.Sampler[string] // by policy
 	estimates   logsample.Sampler[string] // by policy
+	unpaid      logsample.Sampler[struct{}]
 	unpriced    logsample.Sampler[struct{}]
 	spellings   spellings
 
@@ -37,6 +38,7 @@ func newMistakes(o *Options) *mistakes {
 	m.observer, _ = o.Observer.(MissingKeyObserver)
 	m.missingKeys.Interval = mistakeInterval
 	m.spellings.lines.Interval = mistakeInterval
+	m.unpaid.Interval = mistakeInterval
 	m.estimates.Interval = mistakeInterval
 	m.unknownModels.Interval = mistakeInterval
 	m.ignoredUsage.Interval = mistakeInterval
@@ -88,6 +90,13 @@ func (m *mistakes) missingKey(policyName, source, message string) {
 	}
 	if skipped, due := m.missingKeys.Due(policyName, time.Now()); due {
 		m.log.Warn(message, "policy", policyName, "source", source, "more_since_last_line", skipped)
+	}
+}
+
+// refusedUnpaid logs why a check got err, because a gateway does not pass that on.
+func (m *mistakes) refusedUnpaid(policyName string, err error) {
+	if skipped, due := m.unpaid.Due(struct{}{}, time.Now()); due {
+		m.log.Warn("refused a check without a cost for a budget", "policy", policyName, "error", err, "more_since_last_line", skipped)
 	}
 }
 

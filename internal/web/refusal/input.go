@@ -22,7 +22,7 @@ func (f *Writer) RefuseInput(w http.ResponseWriter, r *http.Request, err error) 
 		if !f.answerPreflight(w, r) {
 			WriteInvalidToken(toCaller(w, r), r, input)
 		}
-	case ok && (input.MissingKey || input.Unreadable):
+	case ok && (input.MissingKey || input.Unreadable || input.Field == "amounts"): // see policy.Applied.Unpaid
 		f.Refuse(w, r, problem.New(http.StatusBadRequest, input.Detail))
 	case ok && strings.HasPrefix(input.Field, "attributes."):
 		f.logInvalid(r.Context(), input)
