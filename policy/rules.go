@@ -19,6 +19,7 @@ type rules struct {
 	prices    *priceList // nil if there are none
 	money     bool       // some limit counts money
 	billed    bool       // see hasBilledLimit
+	durable   bool       // a limit of the policy, a tier or a configured override is durable
 	// namedCosts is set if the limits have separate costs even when a check names none.
 	namedCosts bool
 	// inline is the name of an [Inline] policy. Its plans have that name without the prefix.
@@ -48,6 +49,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	r.namedCosts = r.money || len(p.Cost.Named) > 0
 	r.compileOverrides(p, report)
 	r.metered = p.meteredLimits()
+	r.durable = p.hasDurableLimit()
 	return r
 }
 
