@@ -53,6 +53,8 @@ type Applied struct {
 	Unlimited bool
 	// Blocked is set if an override denies the key.
 	Blocked bool
+	// byAddress is set if the client's address has replaced a missing part of Key.
+	byAddress bool
 	// Tier is the request's tier, if it is one of the policy's.
 	Tier string
 	// UnknownTier is set if the request names a tier that the policy does not have. The
@@ -72,8 +74,7 @@ type Applied struct {
 }
 
 // Match appends to buf every policy that applies to a request, in configured order.
-// Requests that lack a value for a policy's key share one counter, unless the policy has
-// RequireKey.
+// For requests that lack a value for a policy's key, see [Policy.Key].
 //
 // It returns buf unchanged and an [InputError] if o is invalid, an attribute is not a
 // valid cost or count, the token is invalid, a required key is missing, neither the
@@ -150,8 +151,12 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 	}
 	a.Cost = o.Cost
 	a.missingKey = v.missing
-	if a.missingKey != 0 && p.RequireKey && !p.Shadow {
-		return missingKeyError(p.Name, a.MissingKey())
+	builtKey := a.Key
+	if a.missingKey != 0 {
+		if p.RequireKey && !p.Shadow {
+			return missingKeyError(p.Name, a.MissingKey())
+		}
+		r.countByAddress(a, v)
 	}
 	if a.Cost == 0 {
 		a.Cost, err = p.Cost.forRequest(v)
@@ -168,7 +173,11 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 	}
 	r.useTier(a, tier)
 	var overridden []limiter.Limit
-	if r.mayBeOverridden(o) {
+	switch {
+	case !r.mayBeOverridden(o):
+	case a.byAddress:
+		overridden = r.applyOverridesWithoutKey(a, builtKey, tier, o, r.overrideAddress(v, o))
+	default:
 		overridden = r.applyOverrides(a, tier, o, r.overrideAddress(v, o))
 	}
 	if v.ambiguous && o.Key == "" {

@@ -6,6 +6,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
+// hasDurableLimit reports whether p, a tier or a configured override has a durable limit.
+func (p *Policy) hasDurableLimit() bool { return len(p.durableLimits()) > 0 }
+
 // Durable returns the names (policy/limit) of the limits whose counters are kept on disk,
 // including those of tiers and overrides, in order and without duplicates.
 func (s *Set) Durable() []string {

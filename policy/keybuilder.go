@@ -51,7 +51,7 @@ func (k keyBuilder) isJoined(key string) bool {
 
 // build returns the key of v, and an earlier release's spelling of it if that differs.
 //
-// Requests that have none of an entry's sources share one counter, and v.missing names the
+// If a request has none of an entry's sources, that part has no value, and v.missing names the
 // entry. A preflight that lacks an entry's first source has a key of its own. A bad token is
 // an error unless a later source has a value, or lenient is set: the client's address then
 // takes its place.

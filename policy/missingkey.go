@@ -2,14 +2,16 @@ package policy
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/limits/sourcetext"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // MissingKey returns the first part of the key for which the request has no value, such as
-// "attr:team", or "" if the key is complete. Such requests share one counter.
+// "attr:team", or "" if the key is complete. The client's address takes its place, unless [Applied.SharesKey].
 func (a *Applied) MissingKey() string {
 	if a.missingKey == 0 {
 		return ""
@@ -18,11 +20,46 @@ func (a *Applied) MissingKey() string {
 		return entries[a.missingKey-1]
 	}
 	parts := strings.Split(a.Key, "&")
-	if !isJoinedKey(a.Key) || len(parts) < int(a.missingKey) { // the key has been replaced, as by its fingerprint
+	if a.byAddress || !isJoinedKey(a.Key) || len(parts) < int(a.missingKey) { // the part or the whole key has been replaced
 		return "key"
 	}
 	source, _, _ := strings.Cut(parts[a.missingKey-1], "=")
 	return clip(source)
+}
+
+// SharesKey reports whether the request lacks a part of its key, and shares a counter with all others that
+// do. That is so if it has no address either, or if the policy has a durable limit.
+func (a *Applied) SharesKey() bool { return a.missingKey != 0 && !a.byAddress }
+
+// countByAddress puts the client's address in place of each part of a's key that has no value, so that one
+// client without a key cannot lock out the others. No client can choose a value that gives the same key,
+// because the key would name the value's source.
+func (r *rules) countByAddress(a *Applied, v *view) {
+	if r.durable {
+		return // each address would get a quota of its own, and a row on the disk and in the bills
+	}
+	address := v.clientKey()
+	if address == "" || address == unknownAddress {
+		return
+	}
+	parts := strings.Split(a.Key, "&")
+	for i, part := range parts {
+		if !strings.Contains(part, "=") && part != string(KeyGlobal) {
+			parts[i] = JoinKey(KeyPart{Kind: KeyIP, Value: address})
+			a.byAddress = true
+		}
+	}
+	a.Key = shortenKey(strings.Join(parts, "&"))
+}
+
+// applyOverridesWithoutKey is applyOverrides for a request that is counted by its address. An override
+// of the incomplete key, such as a block of "attr:team", applies to all requests that lack that part.
+func (r *rules) applyOverridesWithoutKey(a *Applied, incomplete string, tier int, o *MatchOptions, client netip.Addr) []limiter.Limit {
+	former := a.FormerKey
+	a.FormerKey = incomplete
+	overridden := r.applyOverrides(a, tier, o, client)
+	a.FormerKey = former
+	return overridden
 }
 
 // missingPart returns the first part of a joined key that has no value, counting from 1.

@@ -61,11 +61,12 @@ type Policy struct {
 	// sources separated by "|", and the first that has a value is used. The sources are
 	// ip, ip/BITS, header:NAME, cookie:NAME, query:NAME, path, path:NAME (a capture of
 	// Match.Path), method, host, attr:NAME, jwt:CLAIM, body:FIELD, lower(SOURCE),
-	// trim(SOURCE) and global (one counter for all requests). Requests without a value
-	// share one counter. If Key is empty, the check supplies the key.
+	// trim(SOURCE) and global (one counter for all requests). The client's address takes
+	// the place of a missing value. Requests that lack that too share one counter, and so do all
+	// without a value if the policy has a durable limit. If Key is empty, the check supplies the key.
 	Key []string
 	// RequireKey refuses a request that has no value for a part of its key, with
-	// [ErrMissingKey], instead of counting it with all others that have none. It does
+	// [ErrMissingKey], instead of counting it. It does
 	// not affect exempt requests, CORS preflights or a policy in shadow.
 	RequireKey bool
 	// Limits are charged atomically: all or none. There must be at least one, and their

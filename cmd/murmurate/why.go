@@ -135,7 +135,7 @@ func (r keyReport) text(w *strings.Builder) {
 	default:
 		w.WriteString("No counter, override or denial was found for this key.\n")
 		w.WriteString("If a policy's key has several parts, describe the request with --ip, -H and --attr.\n")
-		w.WriteString("If the request lacks a part of the key, it shares one counter with others; murmurate top shows that.\n\n")
+		w.WriteString("If the request lacks a part of the key, it is counted by its address or with all others; murmurate top shows that.\n\n")
 	}
 	for i := range r.Policies {
 		s := &r.Policies[i]

@@ -77,7 +77,7 @@ var (
 	unknownTiersDesc = prometheus.NewDesc("murmurate_unknown_tiers_total",
 		"Requests of a tier that the policy does not have, which got its own limits.", []string{"policy"}, nil)
 	missingKeysDesc = prometheus.NewDesc("murmurate_missing_keys_total",
-		"Requests without a value for a part of the policy's key. They share one counter, or are refused with require_key.", []string{"policy"}, nil)
+		"Requests without a value for a part of the policy's key. They count by address, share one counter, or are refused with require_key.", []string{"policy"}, nil)
 	nearLimitDesc = prometheus.NewDesc("murmurate_near_limit_keys",
 		"Estimated number of keys that a check on this node in the last 30 to 60 seconds found with at least 90% of a limit used.",
 		[]string{"policy"}, nil)

@@ -48,8 +48,10 @@ func newMistakes(o *Options) *mistakes {
 // noteMistakes warns if a counted check lacks a part of its key or a cost, or if its key is also
 // in use in another spelling. A busy caller's spellings are only sampled.
 func (e *Engine) noteMistakes(c *check, r *policy.Request, a *policy.Applied) {
-	if source := a.MissingKey(); source != "" {
+	if source := a.MissingKey(); a.SharesKey() {
 		e.mistakes.missingKey(a.Plan.Namespace(), source, missingKeyAdvice(source))
+	} else if source != "" {
+		e.mistakes.countMissingKey(a.Plan.Namespace())
 	}
 	if limit := a.MissingCost(); limit != "" && !r.Receipt {
 		e.mistakes.missingCost(a.Plan.Namespace(), limit)
@@ -73,7 +75,8 @@ func missingKeyAdvice(source string) string {
 	if strings.Contains(source, "body:") {
 		return shared + "check the field's name, and note that only middleware reads bodies; other callers must use attr:NAME"
 	}
-	return shared + "check the source's name, add an alternative such as | ip, or set require_key"
+	return shared + "they have no address, or the policy has a durable limit; " +
+		"check the source's name, add an alternative such as | ip, or set require_key"
 }
 
 // noteRefusal warns if err, with which the policies refused r, is due to require_key.
@@ -83,11 +86,16 @@ func (e *Engine) noteRefusal(r *policy.Request, err error) {
 	}
 }
 
-// missingKey counts a check without a value for source, and logs message unless it is throttled.
-func (m *mistakes) missingKey(policyName, source, message string) {
+// countMissingKey counts a check without a value for a part of its key.
+func (m *mistakes) countMissingKey(policyName string) {
 	if m.observer != nil {
 		m.observer.MissingKey(policyName)
 	}
+}
+
+// missingKey counts a check without a value for source, and logs message unless it is throttled.
+func (m *mistakes) missingKey(policyName, source, message string) {
+	m.countMissingKey(policyName)
 	if skipped, due := m.missingKeys.Due(policyName, time.Now()); due {
 		m.log.Warn(message, "policy", policyName, "source", source, "more_since_last_line", skipped)
 	}
