@@ -253,6 +253,7 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, r
 		if like.Durable && spec.Durable == nil {
 			limit.Durable = limit.Algorithm.Windowed()
 		}
+		limit.InMemory = limit.Algorithm == limiter.Quota && !limit.Durable
 		limits[i] = limit
 		if replaced != nil && spec.Algorithm == "" && b.hasOwnStandIn {
 			continue // its errors may only be due to the stand-in's algorithm

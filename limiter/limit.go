@@ -100,14 +100,18 @@ type Limit struct {
 	// Concurrency.
 	Unit Unit
 	// Durable makes the counter survive a crash: a charge is on disk before the call is
-	// answered. It requires FixedWindow or Quota, and a node with a data directory. Other
-	// counters, including a Quota without this flag, are saved only at a graceful shutdown.
+	// answered. It requires FixedWindow or Quota, and a node with a data directory. A Quota in a
+	// policy is durable unless it has InMemory.
 	//
 	// While the key's owner is unreachable, a check of a hard durable limit is denied by default.
 	// With on_unreachable: share, a node instead admits checks from its share of the limit,
 	// writes them to its own disk, and charges the owner later. That is the default if all
 	// durable limits of the policy are Soft, unless it has on_cut: conserve.
 	Durable bool
+	// InMemory says that a Quota need not be durable, so that a crash may reset it. It is what
+	// durable: false says in a file. A Quota needs it on a node without a data directory, and when
+	// a check brings it. It has no effect on other algorithms, or beside Durable.
+	InMemory bool `json:",omitzero" valuehash:"-"`
 	// Counter takes the place of Name in the counter's identity. Set it to the former
 	// name of a limit that is renamed, to keep its counts.
 	Counter string

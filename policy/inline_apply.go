@@ -52,6 +52,10 @@ func declarationOf(r *Request) (*declaration, error) {
 	return d, err
 }
 
+// errInlineQuota refuses a quota whose caller may expect it to be durable, which no inline limit can be.
+var errInlineQuota = &InputError{Field: "limit.durable", Detail: "a quota that a check brings is not kept on disk, so a crash resets it: " +
+	"define it in a policy, or accept that with \"durable\": false (in Go, Limit.InMemory)"}
+
 func declare(limits []limiter.Limit) (*declaration, error) {
 	for i := range limits { // their texts may point into the caller's buffer
 		limits[i].Name = strings.Clone(limits[i].Name)
@@ -63,6 +67,9 @@ func declare(limits []limiter.Limit) (*declaration, error) {
 	}
 	if err := checkInlineLimits(limits); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(limits, isUndecidedQuota) {
+		return nil, errInlineQuota
 	}
 
 	d := &declaration{limits: limits, money: slices.ContainsFunc(limits, isMoney)}

@@ -142,7 +142,7 @@ func (p *Policy) Delays() bool {
 // its field.
 func (p *Policy) Validate() error {
 	var errs []*InputError
-	own := p.clone()
+	own := p.withDurableQuotas()
 	compile(&own, collectErrors(&errs))
 	return joinErrors(errs)
 }

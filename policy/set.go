@@ -31,20 +31,23 @@ type Set struct {
 	kinds          map[KeyKind]bool // see Uses
 	bodyFields     []string         // see BodyFields
 	hasConcurrency bool             // see Concurrency
+	inMemory       []Policy         // see WithQuotasInMemory; nil if that changes nothing
 }
 
 // NewSet validates and compiles policies. If there are none, the set holds [Default].
 // Names are case-sensitive. The error joins an [*InputError] for each problem in any
 // policy.
+//
+// As in a file, a [limiter.Quota] becomes durable unless it has InMemory.
 func NewSet(policies ...Policy) (*Set, error) {
 	if len(policies) == 0 {
 		policies = []Policy{Default()}
 	}
-	s := &Set{byName: make(map[string]*rules, len(policies))}
+	s := &Set{byName: make(map[string]*rules, len(policies)), inMemory: policiesInMemory(policies)}
 	first := make(map[string]int, len(policies)) // the first of each name
 	var errs []*InputError
 	for i := range policies {
-		p := policies[i].clone()
+		p := policies[i].withDurableQuotas()
 		r := compile(&p, collectErrors(&errs).under(indexed("policies", i)))
 		if other, taken := first[p.Name]; taken {
 			errs = append(errs, &InputError{

@@ -48,8 +48,8 @@ type LimitSpec struct {
 	// Unit is what is counted: "requests", "bytes", "tokens", a currency code such as "usd", or
 	// any other label. Default: requests.
 	Unit string `json:"unit,omitempty" yaml:"unit,omitempty"`
-	// Durable keeps the counter on disk. Default: true for a quota in a configured
-	// policy, otherwise false.
+	// Durable keeps the counter on disk. Default: true for a quota in a policy, otherwise
+	// false. A quota that a check brings must set it to false.
 	Durable *bool `json:"durable,omitempty" yaml:"durable,omitempty"`
 	// CountFrom and MaxCount are [CountFrom.From] and [CountFrom.Max]. Only a policy's
 	// own limits may have them; see [SplitCounts].
@@ -111,6 +111,7 @@ func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
 	r.parseThresholds()
 	r.limit.Soft = s.Soft != nil && *s.Soft
 	r.limit.Durable = s.Durable != nil && *s.Durable
+	r.limit.InMemory = s.Durable != nil && !*s.Durable && r.limit.Algorithm == limiter.Quota
 	if s.CountFrom != "" || s.MaxCount != nil || s.text.maxCount != "" {
 		r.report("count_from", "and max_count belong to a policy's own limits, where they apply to its tiers too: remove them here")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/token"
+	internalnode "github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -41,7 +42,7 @@ type NodeOptions struct {
 	// Secret.
 	SecondarySecret, IdentityKey string
 	// DataDir is the node's data directory, such as t.TempDir(). If empty, the node stores
-	// nothing, unless [Options.Disks] is set.
+	// nothing, unless [Options.Disks] is set. It then keeps quotas in memory, unless they have Durable.
 	DataDir string
 	// Zone is the node's murmurate.Options.Zone. It also puts the node in a
 	// group that can fail together; see [Cluster.Zone] and [Cluster.CutZone].
@@ -108,7 +109,12 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	ahead := new(atomic.Int64)
 	ahead.Store(int64(o.ClockOffset))
 	options.WallClock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	node, err := murmurate.Start(token.WithMemberID(c.t.Context(), c.nextMemberID(name)), options)
+	ctx := token.WithMemberID(c.t.Context(), c.nextMemberID(name))
+	ownersStoreQuotas := o.Role == cluster.RoleClient && len(c.disks) > 0
+	if o.DataDir == "" && !ownersStoreQuotas {
+		ctx = internalnode.WithQuotasInMemory(ctx)
+	}
+	node, err := murmurate.Start(ctx, options)
 	if err != nil {
 		host.Crash()
 		return nil, nodeError(name, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -50,7 +51,7 @@ func Lone(t *testing.T, test func(t *testing.T, n *murmurate.Node), policies ...
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
+		n, err := murmurate.Start(node.WithQuotasInMemory(t.Context()), murmurate.Options{Alone: true, Policies: set})
 		if err != nil {
 			t.Fatal(err)
 		}

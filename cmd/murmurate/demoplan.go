@@ -31,11 +31,11 @@ func demoPlan(durable bool) policy.Policy {
 		Key:   []string{"header:X-Api-Key"},
 		Limits: []limiter.Limit{
 			{
-				Name: "spend", Algorithm: limiter.Quota, Durable: durable, Soft: true,
+				Name: "spend", Algorithm: limiter.Quota, InMemory: !durable, Soft: true,
 				Count: 500 * demoCent, Unit: limiter.Money, UnitName: "usd", Period: demoPlanPeriod,
 			},
 			{
-				Name: "monthly", Algorithm: limiter.Quota, Durable: durable, Soft: true,
+				Name: "monthly", Algorithm: limiter.Quota, InMemory: !durable, Soft: true,
 				Count: 1000, Period: 30 * 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Month,
 			},
 		},

@@ -60,6 +60,8 @@ type Options struct {
 
 	OnThreshold   func(policy.ThresholdEvent)
 	ThresholdKeys bool
+
+	quotasInMemory bool // see WithQuotasInMemory
 }
 
 // TLSFiles names the PEM files of the peer certificates.

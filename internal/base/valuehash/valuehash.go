@@ -18,6 +18,10 @@ func Write(h hash.Hash, v any) {
 // IsEmpty reports whether v has nothing that Write would tell from a zero value.
 func IsEmpty(v any) bool { return isEmpty(reflect.ValueOf(v)) }
 
+// Omits reports whether Write leaves out a field, because it has the tag valuehash:"-". That is for a
+// field that follows from the others, and that earlier releases lack.
+func Omits(field reflect.StructField) bool { return field.Tag.Get("valuehash") == "-" }
+
 // appendValue appends an unambiguous text form of v. A list of overrides can take megabytes, so
 // after each element of a list it moves the text so far to out, unless that is nil.
 func appendValue(out io.Writer, b []byte, v reflect.Value) []byte {
@@ -29,7 +33,7 @@ func appendValue(out io.Writer, b []byte, v reflect.Value) []byte {
 	case kind == reflect.Struct:
 		b = append(b, '{')
 		for i := range v.NumField() {
-			if field := v.Field(i); !isEmpty(field) {
+			if field := v.Field(i); !isEmpty(field) && !Omits(v.Type().Field(i)) {
 				b = append(append(b, v.Type().Field(i).Name...), ':')
 				b = append(appendValue(out, b, field), ',')
 			}

@@ -35,7 +35,7 @@ func plainForm(v reflect.Value) any {
 	case kind == reflect.Struct:
 		fields := make(map[string]any)
 		for field, value := range v.Fields() {
-			if !valuehash.IsEmpty(value.Interface()) {
+			if !valuehash.IsEmpty(value.Interface()) && !valuehash.Omits(field) {
 				fields[field.Name] = plainForm(value)
 			}
 		}
@@ -69,7 +69,11 @@ func decode(data []byte) (*policy.Set, error) {
 	if err := fill(reflect.ValueOf(&policies).Elem(), data); err != nil {
 		return nil, err
 	}
-	return policy.NewSet(policies...)
+	set, err := policy.NewSet(policies...)
+	if err != nil {
+		return nil, err
+	}
+	return set.WithQuotasInMemory(), nil // the sender has marked its durable ones
 }
 
 // fill sets v, which is zero, to the value whose plainForm is in data.

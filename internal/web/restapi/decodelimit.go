@@ -13,6 +13,9 @@ import (
 
 var limitNames = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}
 
+// inlineLimitNames are the fields of a check's limit. An override cannot say whether it is durable.
+var inlineLimitNames = append([]string{"durable"}, limitNames...)
+
 // readLimit reads a check's inline limit: a rate such as "5/min", or an object with the settings of a limit.
 func readLimit(r *jsonreader.Reader, to *policy.Request) error {
 	switch r.Next() {
@@ -38,7 +41,7 @@ func readBareRate(r *jsonreader.Reader, to *policy.Request) error {
 
 func readLimitObject(r *jsonreader.Reader, to *policy.Request) error {
 	var spec policy.LimitSpec
-	err := r.Object(limitNames, func(name string) error { return readSpecField(r, &spec, name) })
+	err := r.Object(inlineLimitNames, func(name string) error { return readSpecField(r, &spec, name) })
 	if err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ func setOneLineLimit(spec *policy.LimitSpec, to *policy.Request) error {
 	return nil
 }
 
-// readSpecField reads the value of one of limitNames into spec.
+// readSpecField reads the value of one of inlineLimitNames into spec.
 func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (err error) {
 	switch name {
 	case "name":
@@ -111,6 +114,9 @@ func readSpecField(r *jsonreader.Reader, spec *policy.LimitSpec, name string) (e
 		spec.StartsAt, err = r.Text(name)
 	case "spill_to":
 		spec.SpillTo, err = r.Text(name)
+	case "durable":
+		spec.Durable = new(bool)
+		*spec.Durable, err = r.Boolean(name)
 	case "soft":
 		spec.Soft = new(bool)
 		*spec.Soft, err = r.Boolean(name)

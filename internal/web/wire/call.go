@@ -164,10 +164,49 @@ func (call *Call) code(c *coder) error {
 			return err
 		}
 	}
-	if spec == nil || !c.reading {
+	if spec == nil {
 		return nil
 	}
-	return parseLimit(r.Limit, spec)
+	if c.reading {
+		if err := parseLimit(r.Limit, spec); err != nil {
+			return err
+		}
+	}
+	c.inMemory(r)
+	return nil
+}
+
+// inMemory codes a bit for each inline quota of r, which is set if that is InMemory. The bits are left out
+// if none is set. No flag announces them, so a node of release 0.7, which needs none, ignores them.
+func (c *coder) inMemory(r *policy.Request) {
+	var quotas []*limiter.Limit
+	if r.Limit.Algorithm == limiter.Quota {
+		quotas = append(quotas, r.Limit)
+	}
+	for i := 0; r.MoreLimits != nil && i < len(*r.MoreLimits); i++ {
+		if l := &(*r.MoreLimits)[i]; l.Algorithm == limiter.Quota {
+			quotas = append(quotas, l)
+		}
+	}
+
+	var bits int64
+	if c.reading {
+		if len(quotas) > 0 && len(c.in.Rest) > 0 {
+			c.int(&bits)
+		}
+		for i, l := range quotas {
+			l.InMemory = bits&(1<<i) != 0
+		}
+		return
+	}
+	for i, l := range quotas {
+		if l.InMemory {
+			bits |= 1 << i
+		}
+	}
+	if bits != 0 {
+		c.int(&bits)
+	}
 }
 
 const (

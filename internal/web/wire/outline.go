@@ -87,7 +87,11 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	if err != nil {
 		o.Set, err = policy.NewSet(slices.DeleteFunc(policies, func(p policy.Policy) bool { return p.Validate() != nil })...)
 	}
-	return o, err
+	if err != nil {
+		return o, err
+	}
+	o.Set = o.Set.WithQuotasInMemory() // a node of release 0.7 marks only the durable ones
+	return o, nil
 }
 
 func replaceSecrets(m *policy.Match, value, regex string) {
