@@ -222,8 +222,14 @@ func (s *Set) CheckOverride(policyName string, o *Override) error {
 	p := r.policy()
 	o.validate(p, report)
 	for i := range o.Limits {
-		if own := p.LimitNamed(o.Limits[i].Name); o.Limits[i].Durable && own != nil && !own.Durable {
+		l := &o.Limits[i]
+		switch own := p.LimitNamed(l.Name); {
+		case own == nil || own.Durable:
+		case l.Durable:
 			report(indexed("limits", i)+".durable", "only a policy says which counters are kept on disk, and this one's limit is not durable: leave it out")
+		case l.Algorithm == limiter.Quota && own.Algorithm != limiter.Quota:
+			report(indexed("limits", i)+".algorithm", "this quota would not be kept on disk, because the limit that it replaces is not: "+
+				"use fixed_window if a crash may reset it, or configure the override in the policy")
 		}
 	}
 	checkCostFits(p.Cost.Default, o.Limits, p.Name, "limits", func(field, format string, args ...any) {

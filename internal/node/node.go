@@ -99,6 +99,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.adoptQuotaDefault(ctx)
 	if err := o.validate(); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,7 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	if set == nil {
 		return errNoPolicies
 	}
+	set = n.options.withQuotaDefault(set)
 	if err := n.options.checkDurable(set); err != nil {
 		return err
 	}
@@ -88,7 +89,8 @@ func (o *Options) checkDurable(set *policy.Set) error {
 		return nil
 	}
 	if names := set.Durable(); len(names) > 0 {
-		return fmt.Errorf("limit %s is durable, which needs DataDir: set it, or Durable to false if the counter may be lost with the node",
+		return fmt.Errorf("limit %s is durable, which needs DataDir: set that; "+
+			"or, if the counter may be lost with the node, leave out Durable and give a quota InMemory",
 			strings.Join(names, ", "))
 	}
 	return nil
