@@ -224,7 +224,7 @@ policies:
   - name: uploads
     match: {path: /v1/uploads, method: [PUT]}
     key: [header:X-Api-Key]
-    require_key: true                 # refuse requests without it; default: they share one counter
+    require_key: true                 # refuse requests without it; default: see docs/reference/policies.md#missing-keys
     limits:
       - {algorithm: concurrency, count: 10, ttl: 1m}   # default: 30s without a renewal
 

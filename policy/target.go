@@ -161,7 +161,7 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 	case len(keys) == 0:
 		return fmt.Sprintf("policy %q exempts this request, so it has no key", p.Name), nil
 	case t.Attributes != nil:
-		needs = missingEntries(p, keys[0], t.Attributes)
+		needs = r.missingEntries(keys[0], t.Attributes)
 		if len(needs) > 0 {
 			hint = fmt.Sprintf("the key of policy %q also uses %s: give the client's values for those too",
 				p.Name, strings.Join(needs, " and "))
@@ -198,16 +198,17 @@ func (k keyBuilder) template() string {
 	return JoinKey(parts...)
 }
 
-// missingEntries returns the entries of p.Key for which key, built from a, has no value.
-func missingEntries(p *Policy, key string, a Attributes) (missing []string) {
-	entries := p.Key
+// missingEntries returns the entries of the policy's key for which key, built from a, has no value.
+func (r *rules) missingEntries(key string, a Attributes) (missing []string) {
+	entries := r.policy().Key
 	if len(entries) == 0 {
 		entries = []string{string(KeyIP)}
 	}
 	parts := strings.Split(key, "&")
 	for i, part := range parts[:min(len(parts), len(entries))] {
 		name, _, hasValue := strings.Cut(part, "=")
-		if (!hasValue && name != string(KeyGlobal)) || (name == string(KeyIP) && !a.Addr().IsValid()) {
+		standsIn := name == string(KeyIP) && len(r.key) > 0 && r.key[i].addressIndex() < 0 // see countByAddress
+		if (!hasValue && name != string(KeyGlobal)) || (name == string(KeyIP) && !a.Addr().IsValid()) || standsIn {
 			missing = append(missing, entries[i])
 		}
 	}

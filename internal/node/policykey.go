@@ -117,6 +117,12 @@ func (n *Node) keyInInline(p *policy.Inline, t policy.Target) (policyKey, error)
 	return k, err
 }
 
+// countsByAddress reports whether the address of t's request takes the place of what its key lacks.
+func countsByAddress(set *policy.Set, t *policy.Target) bool {
+	applied, err := set.Apply(nil, new(t.Request()), policy.MatchOptions{Lookup: true})
+	return err == nil && applied[0].MissingKey() != "" && !applied[0].SharesKey()
+}
+
 func (n *Node) keyIn(set *policy.Set, t policy.Target) (policyKey, error) {
 	texts, err := set.TargetKeys(&t)
 	if err != nil {
@@ -125,7 +131,7 @@ func (n *Node) keyIn(set *policy.Set, t policy.Target) (policyKey, error) {
 	k := policyKey{target: t, set: set}
 	if t.Attributes != nil {
 		_, lacks := set.TargetHint(&t)
-		k.shared = len(lacks) > 0
+		k.shared = len(lacks) > 0 && !countsByAddress(set, &t)
 		k.address = t.Attributes.Addr()
 	}
 	p, _ := set.Policy(t.Policy) // TargetKeys has found it
