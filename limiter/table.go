@@ -229,6 +229,9 @@ func (t *Table) do(now Instant, call *Call, results []Result) (err error) {
 		return t.execute(s, now, call, results)
 	}
 
+	if call.Charges[0].Group == unnamedGroup {
+		call = s.withSharedCounts(now, call)
+	}
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
 		s.updateLoanRates(call)

@@ -73,13 +73,13 @@ func (p *Inline) Set() (*Set, error) {
 	return s, nil
 }
 
-// inlineRules compiles valid inline limits. They all count under the policy's name, so that adding a second
+// inlineRules compiles valid inline limits. Their counters do not depend on each other, so adding a second
 // rate keeps the usage of the first.
 func inlineRules(name string, limits []limiter.Limit) *rules {
 	limits = slices.Clone(limits)
 	for i := range limits {
 		limits[i].Name = periodLabel(limits[i].Period)
-		limits[i].Counter = name
+		limits[i].Counter = inlineCounter(name, &limits[i])
 	}
 	r := &rules{inline: InlinePrefix + name, money: slices.ContainsFunc(limits, isMoney)}
 	r.match = new(Match).compile(false, collectErrors(new([]*InputError)))
@@ -98,7 +98,7 @@ func (r *rules) addOccasional(limits []limiter.Limit) {
 			continue
 		}
 		l.Name = own.Name
-		l.Counter = own.Counter
+		l.Counter = inlineCounter(p.Name, &l)
 		tier.Limits = append(tier.Limits, l)
 	}
 	p.Tiers.Sets = []TierSet{tier}

@@ -77,7 +77,11 @@ func declare(limits []limiter.Limit) (*declaration, error) {
 	if len(limits) > 1 {
 		d.plan = d.rules().plans[0]
 	} else {
-		d.plan = NewPlan(&Policy{Name: name, Limits: limits}) // a single limit keeps its own name
+		only := limits[0] // a single limit keeps its own name
+		if name == InlineName {
+			only.Counter = inlineCounter(name, &only)
+		}
+		d.plan = NewPlan(&Policy{Name: name, Limits: []limiter.Limit{only}})
 		d.plan.markInline()
 	}
 	return d, nil

@@ -45,8 +45,9 @@ type Request struct {
 	// empty if Attributes is set, because they determine the tier.
 	Tier string
 	// Limit, if not nil, is an inline limit to apply instead of a policy. Its Name is the
-	// namespace of its counter, and defaults to InlineName. If it has a policy's name,
-	// algorithm and period, it shares that policy's counter; see Isolated.
+	// namespace of its counter, and defaults to InlineName. Without a name, each count and
+	// burst has a counter of its own. If it has a policy's name, algorithm and period, it shares
+	// that policy's counter; see Isolated.
 	Limit *limiter.Limit
 	// MoreLimits, if not nil, has further limits that apply together with Limit, and count under its name.
 	// All are charged or none. No two may have the same period.

@@ -154,7 +154,9 @@ func (k *policyKey) inlineSetOf(call *denials.Call) *policy.Set {
 		if !found {
 			return k.set
 		}
-		if limit.Tag() == charge.Tag { // or an override had replaced the algorithm
+		// The tag differs if an override had replaced the algorithm. Without a name, the listed rate is
+		// what identifies the counter, and the charge may have an override's.
+		if limit.Tag() == charge.Tag && k.inline.Name != policy.InlinePrefix+policy.InlineName {
 			limit.Count = charge.Count
 			limit.Burst = charge.Burst
 		}

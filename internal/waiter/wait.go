@@ -297,19 +297,18 @@ func queueOf(r *policy.Request, applied []policy.Applied) queueKey {
 		policies[i] = applied[i].Plan.Policy().Name
 		keys[i] = applied[i].Key
 	}
-	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00"), inlineTag(r)}
+	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00"), inlineTag(r, applied)}
 }
 
 // inlineTag identifies the counters of r's inline limits. Limits of "2/min" and "3/day" can have one
 // name, and a caller of the first must not queue behind one that waits for a day.
-func inlineTag(r *policy.Request) (sum uint64) {
-	if r.Limit != nil {
-		sum = r.Limit.Tag()
+func inlineTag(r *policy.Request, applied []policy.Applied) (sum uint64) {
+	if r.Limit == nil || len(applied) == 0 {
+		return 0
 	}
-	if r.MoreLimits != nil {
-		for i := range *r.MoreLimits {
-			sum += (*r.MoreLimits)[i].Tag()
-		}
+	limits := applied[0].Plan.Policy().Limits
+	for i := range limits {
+		sum += limits[i].Tag()
 	}
 	return sum
 }

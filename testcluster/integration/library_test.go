@@ -76,7 +76,8 @@ func TestTakeWithAnInlineLimit(t *testing.T) {
 		{"another name counts apart", hour.WithName("search"), 10},
 		{"another period too", limiter.PerDay(5), 5},
 		{"another algorithm too", hour.WithAlgorithm(limiter.SlidingLog), 10},
-		{"a raised burst gives room at once", hour.WithBurst(25), 15},
+		{"another burst too, without a name", hour.WithBurst(25), 25},
+		{"under a name, a raised burst gives room at once", hour.WithName("search").WithBurst(25), 15},
 	} {
 		if got := admitted(step.limit); got != step.want {
 			t.Errorf("step %d, %s: admitted %d, want %d", i+1, step.why, got, step.want)

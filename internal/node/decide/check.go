@@ -228,6 +228,10 @@ func (e *Engine) findSubjects(c *check, r *policy.Request) {
 	for i := range c.parts {
 		p := &c.parts[i]
 		p.applied = &c.applied[i]
+		if plan := p.applied.Plan; plan.IsUnnamed() && e.options.View().HasEarlierRelease() {
+			// Those nodes know only the shared counters, and a key must not get its limit in both kinds.
+			p.applied.Plan = plan.WithSharedCounters()
+		}
 		p.fingerprint = e.fingerprint(p.applied, c.byFingerprint)
 		p.subject = e.storedSubject(r, p.applied, p.fingerprint)
 	}

@@ -280,7 +280,7 @@ type settlement struct {
 // as much as its own estimate is lower.
 func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
 	s.part = &r.Parts[i]
-	s.plan = policy.NewPlan(&policy.Policy{Name: s.part.Policy, Shadow: s.part.Shadow, Limits: s.part.Limits})
+	s.plan = policy.NewPlan(&policy.Policy{Name: s.part.Policy, Shadow: s.part.Shadow, Limits: limitsOf(s.part)})
 	s.call = limiter.Call{
 		Op:       limiter.Settle,
 		Subject:  s.part.Subject,
@@ -299,6 +299,20 @@ func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
 		}
 	}
 	s.results = make([]limiter.Result, len(s.call.Charges))
+}
+
+// limitsOf returns the limits of p. A receipt has their counters in place of their names, which must not
+// show in the decision of an inline limit that has no name.
+func limitsOf(p *receipt.Part) []limiter.Limit {
+	if p.Policy != policy.InlineName {
+		return p.Limits
+	}
+	limits := slices.Clone(p.Limits)
+	for i := range limits {
+		limits[i].Counter = limits[i].Name
+		limits[i].Name = policy.InlineName
+	}
+	return limits
 }
 
 // settlementError returns an error that names the parts that failed, or nil if none did.

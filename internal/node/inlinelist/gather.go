@@ -107,7 +107,8 @@ func merge(rows []row) (policies []policy.Inline) {
 		otherPeriods := r.Periods != periods
 		otherCount := found && !sameRate(&p.Limits[at], &limit)
 		isNew := !slices.ContainsFunc(p.Occasional, func(l limiter.Limit) bool { return sameRate(&l, &limit) })
-		if (otherPeriods || otherCount) && isNew && len(p.Occasional) < maxForms {
+		hasRoom := len(p.Occasional) < mostForms(strings.TrimPrefix(p.Name, policy.InlinePrefix))
+		if (otherPeriods || otherCount) && isNew && hasRoom {
 			p.Occasional = append(p.Occasional, limit)
 		}
 	}

@@ -21,6 +21,9 @@ const (
 	maxRecent = 500
 	// maxForms bounds the limits of one name.
 	maxForms = policy.MaxInlineLimits
+	// maxUnnamedForms is higher, because all limits without a name share one entry, and a reset finds
+	// only the counters of the listed rates.
+	maxUnnamedForms = 64
 	// idleTime is how long a name must be unused before it gives up its place among the kept ones.
 	idleTime = time.Hour
 	// minLife is how long an unused limit stays listed if there is room. It stays for its period if that is longer.
@@ -188,10 +191,18 @@ func (l *List) noteLimit(e *entry, limit *limiter.Limit, periods uint64) {
 	defer l.mu.Unlock()
 	limits := slices.Clone(*e.limits.Load()) // checks read the stored slice without the lock
 	limits = append(limits, d)
-	if len(limits) > maxForms {
+	if len(limits) > mostForms(e.name) {
 		limits = limits[1:] // drop the oldest
 	}
 	e.limits.Store(&limits)
+}
+
+// mostForms returns how many limits are listed under a name, which has no prefix.
+func mostForms(name string) int {
+	if name == policy.InlineName {
+		return maxUnnamedForms
+	}
+	return maxForms
 }
 
 func sameRate(a, b *limiter.Limit) bool {

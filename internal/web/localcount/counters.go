@@ -73,7 +73,7 @@ type identity struct {
 func (c *Counters) newPart(r *policy.Request, a *policy.Applied) part {
 	id := identity{namespace: a.Plan.Namespace(), key: a.Key}
 	if r.Limit != nil {
-		id.inline = r.Limit.Tag()
+		id.inline = a.Plan.Policy().Limits[0].Tag()
 	}
 	subject := limiter.Subject{Hi: maphash.Comparable(c.seeds[0], id), Lo: maphash.Comparable(c.seeds[1], id)}
 
