@@ -207,6 +207,10 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 // call is charged.
 func (s *shard) takeNew(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
+	if c.Group == unnamedGroup && s.copyShared(now, call, c) {
+		return s.takeOne(now, call, r)
+	}
+
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
 	next := evaluate(state{}, &q, r)
 	if !r.Allowed || c.Cost == 0 {

@@ -201,7 +201,7 @@ func (k *keyLookup) addOccasionalVariants(p *Policy, overridden []limiter.Limit)
 		own := p.LimitNamed(form.Name)
 		if p.isReplaced(own, overridden) {
 			// An override sets the count, but takes the algorithm and the burst from each check.
-			onlyCountDiffers := len(p.Limits) == 1 && form.Algorithm == own.Algorithm && form.Burst == own.Burst
+			onlyCountDiffers := len(p.Limits) == 1 && form.Algorithm == own.Algorithm && form.Burst == own.Burst && form.Counter == own.Counter
 			if onlyCountDiffers {
 				continue
 			}

@@ -45,6 +45,8 @@ type gossipTable struct {
 	lost map[string]boot
 	// gone holds the boots that died or left since takeGone was called last.
 	gone []boot
+
+	earlier earlierBoots
 }
 
 func newGossipTable(self string) *gossipTable {
@@ -68,6 +70,7 @@ func (t *gossipTable) NotifyLeave(n *memberlist.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if b, ok := t.live.remove(n.Name); ok {
+		t.earlier.remove(n.Name)
 		t.lost[n.Name] = b
 		t.gone = append(t.gone, b)
 		clustertypes.Signal(t.changed)
@@ -87,6 +90,7 @@ func (t *gossipTable) put(n *memberlist.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.lost, n.Name)
+	t.earlier.put(strings.Clone(n.Name), &m)
 	t.live.put(boot{name: strings.Clone(n.Name), gossip: n.Address(), config: m.config, note: m.note, outside: m.outside, Member: m.Member})
 	clustertypes.Signal(t.changed)
 }

@@ -314,10 +314,11 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 				continue
 			}
 			limit.Name = own.Name
-			limit.Counter = own.Counter
-			if tag := limit.Tag(); !seen[tag] {
-				seen[tag] = true
-				others = append(others, limit)
+			for _, limit.Counter = range p.CounterNames(own) {
+				if tag := limit.Tag(); !seen[tag] {
+					seen[tag] = true
+					others = append(others, limit)
+				}
 			}
 		}
 	}
