@@ -3,6 +3,7 @@ package upgrade
 import (
 	"fmt"
 	"net/http"
+	"syscall"
 	"testing"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
@@ -38,7 +39,8 @@ func TestDeployUnnamedLimitKeepsItsCountThroughAnUpgrade(t *testing.T) {
 	want(upgraded, "5/h", 3)
 	want(old, "5/h", 2)
 
-	old.Stop()
+	old.Signal(syscall.SIGTERM)
+	old.Wait()
 	probes := 0
 	upgraded.Eventually("count rates apart", func() bool {
 		probes++

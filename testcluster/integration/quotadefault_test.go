@@ -17,7 +17,9 @@ import (
 // plainQuota says nothing about where it is kept.
 var plainQuota = limiter.Limit{Algorithm: limiter.Quota, Count: 10, Period: 24 * time.Hour, Align: limiter.AlignFirst}
 
-func planWith(l limiter.Limit) policy.Policy { return policy.Policy{Name: "plan", Limits: []limiter.Limit{l}} }
+func planWith(l limiter.Limit) policy.Policy {
+	return policy.Policy{Name: "plan", Limits: []limiter.Limit{l}}
+}
 
 func quotaInMemory() limiter.Limit {
 	l := plainQuota

@@ -27,7 +27,7 @@ func TestInlineQuotaMustAcceptMemory(t *testing.T) {
 	server := httptest.NewServer(s.Handler())
 	defer server.Close()
 	remote := testkit.Value(client.New(client.Options{Addresses: []string{server.URL}}))
-	defer remote.Close()
+	defer remote.Close(t.Context())
 	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 10, Period: time.Hour}
 	if _, err := remote.Take(t.Context(), "k", quota); !errors.Is(err, policy.ErrInput) {
 		t.Errorf("the Go client: %v", err)

@@ -25,7 +25,7 @@ func TestRequestsWithoutKeyCountByAddress(t *testing.T) {
 	server := httptest.NewServer(s.Handler())
 	defer server.Close()
 	remote := testkit.Value(client.New(client.Options{Addresses: []string{server.URL}}))
-	defer remote.Close()
+	defer remote.Close(t.Context())
 
 	type sender func(path, address, team string) (admitted bool)
 	through := func(h http.Handler, prefix string) sender {

@@ -52,7 +52,7 @@ func TestBudgetRefusesChecksWithoutCost(t *testing.T) {
 	server := httptest.NewServer(s.Handler())
 	defer server.Close()
 	remote := testkit.Value(client.New(client.Options{Addresses: []string{server.URL}}))
-	defer remote.Close()
+	defer remote.Close(t.Context())
 	for name, node := range map[string]httpapi.Checker{"node": s.Node(), "client": remote} {
 		if _, err := node.Check(t.Context(), policy.Request{Policy: "priced", Key: "k"}); !errors.Is(err, policy.ErrInput) {
 			t.Errorf("%s: got %v", name, err)
