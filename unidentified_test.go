@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
@@ -74,8 +75,9 @@ func TestMiddlewareWarnsOfRequestsWithNeitherKeyNorAddress(t *testing.T) {
 		key                   httpapi.Key
 		peer, header, warning string
 	}{
-		"a function that returns nothing": {nil, byNothing, "192.0.2.9:1", "", "FirstOf"},
-		"a missing header":                {nil, byUser, "192.0.2.9:1", "", "FirstOf"},
+		"a function that returns nothing": {nil, byNothing, "192.0.2.9:1", "", ""},
+		"a missing header":                {nil, byUser, "192.0.2.9:1", "", ""},
+		"a missing header on a socket":    {nil, byUser, "@", "", "FirstOf"},
 		"a header":                        {nil, byUser, "@", "User", ""},
 		"an address on a socket":          {[]string{"ip"}, byUser, "@", "User", "Unix socket"},
 		"a network without a peer":        {[]string{"ip/24"}, byUser, "", "User", "set RemoteAddr"},
@@ -98,12 +100,16 @@ func TestMiddlewareWarnsOfRequestsWithNeitherKeyNorAddress(t *testing.T) {
 
 // withHarmlessTraffic starts a middleware whose key every request lacks, and sends it so many harmless requests
 // that it examines only a sample. The path / is counted by address, and only /reports by the middleware's key.
+// Its policy has a durable limit, so requests without that key share a counter.
 func withHarmlessTraffic(t *testing.T, reports limiter.Limit, log *testkit.Log) (send func(path string)) {
 	t.Helper()
-	node := testnode.WithPolicies(t,
+	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 1, Period: time.Hour}
+	paid := policy.Tiers{By: "attr:plan", Sets: []policy.TierSet{{Name: "paid", Limits: []limiter.Limit{quota}}}}
+	set := testkit.Value(policy.NewSet(
 		policy.Policy{Name: "site", Key: []string{"ip"}, Limits: []limiter.Limit{limiter.PerSecond(1_000_000_000)}},
-		policy.Policy{Name: "reports", Match: policy.Match{Paths: []string{"/reports"}}, Limits: []limiter.Limit{reports}},
-	)
+		policy.Policy{Name: "reports", Match: policy.Match{Paths: []string{"/reports"}}, Limits: []limiter.Limit{reports}, Tiers: paid},
+	))
+	node := testnode.Start(t, murmurate.Options{DataDir: t.TempDir(), Policies: set})
 	app := httpapi.Middleware(node, byNothing, httpapi.WithTrustedProxies(httpapi.NoProxies), httpapi.WithLogger(log.Logger()))(welcome)
 	requests := make(map[string]*http.Request)
 	for _, path := range []string{"/", "/reports"} {

@@ -11,7 +11,7 @@ import (
 
 func TestOverrideKeepsSoftUnlessExplicit(t *testing.T) {
 	t.Parallel()
-	spec := policy.LimitSpec{Name: "month", Algorithm: "quota", Rate: "5/month"}
+	spec := policy.LimitSpec{Name: "month", Algorithm: "quota", Rate: "5/month", Durable: new(false)}
 	hard := testkit.Value(spec.Limit())
 	soft := hard
 	soft.Soft = true

@@ -13,7 +13,7 @@ import (
 
 // The budget belongs to the process, so this test does not run in parallel.
 func TestLongBodiesShareAMemoryBudget(t *testing.T) { //nolint:paralleltest // see above
-	h := httpapi.Middleware(alone(t, pricedBy("body:model")), byKey)(ok)
+	h := httpapi.Middleware(alone(t, pricedBy("body:model")), byKey, estimating(0))(ok)
 	long := `{"model":"large","prompt":"` + strings.Repeat("x", 2<<20) + `"}`
 	wantStatus := func(when, body string, status int) {
 		t.Helper()

@@ -62,6 +62,7 @@ func TestNestedMiddlewareChargesOnce(t *testing.T) {
 	t.Parallel()
 	settles := httpapi.WithReportedCosts()
 	large := httpapi.WithAttributes(func(*http.Request, string) string { return "large" })
+	free := []httpapi.Option{estimating(0)}
 	type layers [][]httpapi.Option
 	embeddedAndRemote(t, func(t *testing.T, reach checkerFunc) {
 		for _, tt := range []struct {
@@ -69,19 +70,19 @@ func TestNestedMiddlewareChargesOnce(t *testing.T) {
 			layers        layers // from the outside in
 			during, after int64  // the price of one request; its handler reports 30 tokens
 		}{
-			{"no costs", layers{nil, nil, nil}, 0, 0},
+			{"no costs", layers{free, nil, nil}, 0, 0},
 			{"equal costs", layers{{estimating(7)}, {estimating(7)}}, 7, 7},
 			{"the route costs more", layers{{estimating(7)}, {estimating(100)}}, 100, 100},
 			{"the route costs less", layers{{estimating(100)}, {estimating(7)}}, 100, 100},
 			{"only the route knows the model", layers{{estimating(7)}, {estimating(7), large}}, 70, 70},
-			{"the route settles", layers{nil, {estimating(100), settles}}, 100, 30},
+			{"the route settles", layers{free, {estimating(100), settles}}, 100, 30},
 			{"the route settles the outer estimate", layers{{estimating(7)}, {settles}}, 7, 30},
-			{"the route settles no estimate", layers{nil, {settles}}, 0, 30},
+			{"the route settles no estimate", layers{free, {settles}}, 0, 30},
 			{"the application settles", layers{{estimating(100), settles}, nil}, 100, 30},
 			{"a cost is final if its own middleware does not settle", layers{{settles}, {estimating(100)}}, 100, 130},
 			{"both settle", layers{{estimating(100), settles}, {estimating(100), settles}}, 100, 30},
 			{"both settle, at the route's prices", layers{{estimating(7), settles}, {estimating(100), large, settles}}, 1000, 300},
-			{"two of three settle", layers{nil, {settles}, {settles}}, 0, 30},
+			{"two of three settle", layers{free, {settles}, {settles}}, 0, 30},
 			{"three estimates", layers{{estimating(5), settles}, {estimating(8)}, {estimating(100), settles}}, 100, 30},
 		} {
 			node := alone(t, pricedBy("attr:model"))

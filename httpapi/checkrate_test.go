@@ -93,7 +93,8 @@ func TestShorteningAnUnnamedLimitToItsRateKeepsTheUsage(t *testing.T) {
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 		api := admitAPI(n)
 		wantChecksAdmitted(t, api, `{"algorithm":"sliding_log","rate":"2/min"}`, 2)
-		wantChecksAdmitted(t, api, `"3/min"`, 1)
-		wantChecksAdmitted(t, api, `"4/min, 100/day"`, 1)
+		wantChecksAdmitted(t, api, `"2/min"`, 0)
+		wantChecksAdmitted(t, api, `"2/min, 100/day"`, 0)
+		wantChecksAdmitted(t, api, `"3/min"`, 3)
 	})
 }

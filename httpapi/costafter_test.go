@@ -24,7 +24,7 @@ import (
 )
 
 // keyOfSend is the key of requests that send sends without a key.
-const keyOfSend = "header:x-api-key"
+const keyOfSend = "ip=192.0.2.1/32"
 
 // hasLeft returns the remaining units of keyOfSend.
 func hasLeft(t *testing.T, node *murmurate.Node, policyName string) int64 {

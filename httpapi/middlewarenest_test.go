@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 
@@ -101,7 +102,11 @@ func TestMiddlewaresOfOneNameDoNotShare(t *testing.T) {
 	} {
 		node := alone(t, bucket("api", 1))
 		for i, key := range keys {
-			h := httpapi.Middleware(node, key)(ok)
+			limited := httpapi.Middleware(node, key)(ok)
+			h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				r.RemoteAddr = "192.0.2." + strconv.Itoa(i) + ":1234" // which takes the place of a missing value
+				limited.ServeHTTP(w, r)
+			})
 			header := []string{"Value", sent, "X-Value", sent, "Cookie", "Value=" + sent}
 			if w := send(h, header...); w.Code != http.StatusOK {
 				t.Errorf("%q: key %d shares a counter with an earlier one", sent, i)

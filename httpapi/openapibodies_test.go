@@ -39,7 +39,7 @@ func TestOpenAPIAllowsTheBodiesThatANodeAccepts(t *testing.T) {
 	}
 	tests := []bodies{
 		// This policy has a global key, so a check of it needs no key.
-		{"POST", "/v1/check", "{%s}", append(slices.Clone(charge), `"policy":"denies-429"`, `"limit":{"algorithm":"quota","rate":"5/day"}`, `"peek":true`)},
+		{"POST", "/v1/check", "{%s}", append(slices.Clone(charge), `"policy":"denies-429"`, `"limit":{"algorithm":"quota","rate":"5/day","durable":false}`, `"peek":true`)},
 		{"POST", "/v1/acquire", `{"key":"k",%s}`, append(slices.Clone(charge[2:]), `"policy":"slots"`, `"limit":{"algorithm":"concurrency","count":1}`, `"ttl_ms":5000`)},
 		{"POST", "/v1/settle", "{%s}", []string{`"receipt":"` + granted.Receipt + `"`, `"cost":1`, `"costs":{"tokens":1}`}},
 		{"POST", "/v1/renew", "{%s}", lease},

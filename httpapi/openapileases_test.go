@@ -16,7 +16,7 @@ func slotPolicies() []policy.Policy {
 	of := func(name string, count int64, status int) policy.Policy {
 		return policy.Policy{Name: name, Match: nowhere, DenyStatus: status, Limits: []limiter.Limit{
 			{Name: "slots", Algorithm: limiter.Concurrency, Count: count, Period: time.Minute},
-			{Name: "month", Algorithm: limiter.Quota, Count: 1000, Period: 30 * 24 * time.Hour, Unit: limiter.Tokens},
+			{Name: "month", Algorithm: limiter.Quota, Count: 1000, Period: 30 * 24 * time.Hour, Unit: limiter.Tokens, InMemory: true},
 		}}
 	}
 	return []policy.Policy{of("slots", 1, 0), of("no-slots", 0, 451), of("broken-slots", 0, 500)}

@@ -69,7 +69,7 @@ var planSteps = []planStep{
 	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"usd":"1","USD":"2"}}`, 400, `given twice`},
 	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"usd":"1","eur":"1"}}`, 400, `amounts.eur`},
 	{"/v1/check", `{"key":"b","limit":{"algorithm":"token_bucket","rate":"1/h","burst":2.50,"unit":"eur"},"amounts":{"eur":"1"}}`, 200, `"remaining":"1.50"`},
-	{"/v1/check", `{"key":"b","limit":{"algorithm":"quota","rate":"1/week","anchor":5,"starts_at":"09:00","soft":true},"cost":3}`, 200, `"reset_after_ms":550800000 ... "excess":2`},
+	{"/v1/check", `{"key":"b","limit":{"algorithm":"quota","rate":"1/week","anchor":5,"starts_at":"09:00","soft":true,"durable":false},"cost":3}`, 200, `"reset_after_ms":550800000 ... "excess":2`},
 	{"/v1/check", `{"policy":"included","key":"a","cost":13}`, 200, `"unit":"images","soft":true,"excess":3`},
 	{"/v1/keys/credits/a", "", 200, `"reset_after_ms":-1 ... "window_ms":0`},
 	{"/v1/check", `{"policy":"credits","key":"a","cost":5}`, 200, `"reset_after_ms":-1,"next_unit_ms":-1`},

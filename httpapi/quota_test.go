@@ -36,7 +36,7 @@ func TestUsedQuotaIsShownBesideAFullBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := alone(t, policy.Policy{Name: "plan", Key: []string{"header:X-Api-Key"}, Limits: []limiter.Limit{
 			limiter.PerSecond(10).WithName("second"),
-			{Name: "month", Algorithm: limiter.Quota, Count: 100, Period: 30 * 24 * time.Hour},
+			{Name: "month", Algorithm: limiter.Quota, Count: 100, Period: 30 * 24 * time.Hour, InMemory: true},
 		}})
 		if d, err := node.AllowN(t.Context(), "plan", "header:x-api-key=a", 7); err != nil || !d.Allowed {
 			t.Fatalf("%v, %+v", err, d)
@@ -56,7 +56,7 @@ func TestUsedUpQuotaHasItsOwnProblem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		node := alone(t, policy.Policy{Name: "plan", Limits: []limiter.Limit{{
-			Name: "monthly", Algorithm: limiter.Quota, Count: 1, Period: 30 * 24 * time.Hour,
+			Name: "monthly", Algorithm: limiter.Quota, Count: 1, Period: 30 * 24 * time.Hour, InMemory: true,
 			Align: limiter.AlignCalendar, Calendar: limiter.Month, Unit: limiter.Bytes,
 		}}})
 		h := httpapi.Middleware(node, byKey)(ok)

@@ -14,7 +14,7 @@ func TestSpecOfGivesTheLimitAgain(t *testing.T) {
 		`{"algorithm":"token_bucket","count":1.125,"period":"90s","burst":"2.50","unit":"EUR"}`,
 		`{"algorithm":"leaky_bucket","count":3,"period":"h","burst":5,"unit":"usd"}`,
 		`{"algorithm":"quota","rate":"5000/lifetime","unit":"credits","durable":true}`,
-		`{"algorithm":"quota","rate":"5/week","anchor":"Sunday","starts_at":"9:30","timezone":"Asia/Tokyo","soft":true,"notify_at":["150%","80%"]}`,
+		`{"algorithm":"quota","rate":"5/week","anchor":"Sunday","starts_at":"9:30","timezone":"Asia/Tokyo","soft":true,"notify_at":["150%","80%"],"durable":false}`,
 		`{"algorithm":"fixed_window","rate":"5/24h","align":"first","unit":"bytes"}`,
 		`{"name":"a","counter":"b","algorithm":"concurrency","count":5}`,
 	) {

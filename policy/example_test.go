@@ -83,7 +83,7 @@ func ExampleMatch() {
 
 // Prices turn the tokens of a call into money.
 func ExamplePrices() {
-	spec := policy.LimitSpec{Algorithm: "quota", Rate: "20/month", Unit: "usd"}
+	spec := policy.LimitSpec{Algorithm: "quota", Rate: "20/month", Unit: "usd", Durable: new(false)} // or give the node a DataDir
 	budget, err := spec.Limit()
 	if err != nil {
 		panic(err)

@@ -64,7 +64,7 @@ func TestKeySources(t *testing.T) {
 		{"lower(body:user)", fullRequest{body: several{"user": {"Ana", "ana"}}}, "body:user=ana"},
 		{"body:user", fullRequest{body: several{"user": {"ana", "bo"}}}, "body:user"},
 		{"jwt:sub", fullRequest{claims: fields{"sub": "ana"}}, "jwt:sub=ana"},
-		{"jwt:sub", client, "jwt:sub"},
+		{"jwt:sub", client, "ip=203.0.113.9/32"},
 		{"jwt:sub", fullRequest{claims: fields{"sub": "ana"}, tokenErr: expired}, "token: has expired"},
 		{"jwt:sub | header:X-Key", fullRequest{tokenErr: expired}, "token: has expired"},
 		{"jwt:sub | ip", fullRequest{request: client, claims: fields{"sub": "ana"}, tokenErr: expired}, "ip=203.0.113.9/32"},

@@ -35,6 +35,7 @@ func limitFrom(t *testing.T, text string) limiter.Limit {
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
+	l.Durable = l.Durable || isUndecidedQuota(l) // as in a policy
 	return l
 }
 
@@ -156,6 +157,7 @@ func TestRandomOverridesOfTiers(t *testing.T) {
 				l, err = spec.LimitLike(like)
 			}
 			if err == nil {
+				l.Durable = l.Durable || isUndecidedQuota(l) // as in a policy
 				return text, l
 			}
 		}

@@ -75,6 +75,7 @@ func TestLimitLike(t *testing.T) {
 				l.Count = 9
 				l.Unit = limiter.Tokens
 				l.Durable = false
+				l.InMemory = true
 			})},
 		{`{"name":"plan","rate":"9/month","algorithm":"fixed_window"}`, plan,
 			of(plan, func(l *limiter.Limit) {

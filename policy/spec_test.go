@@ -89,7 +89,7 @@ func TestLimitSpec(t *testing.T) {
 			limiter.Limit{Algorithm: limiter.Quota, Count: 100_000, Period: 30 * day, Align: limiter.AlignCalendar, Calendar: limiter.Month,
 				Unit: limiter.Tokens, Durable: true}},
 		{`{"algorithm":"quota","rate":"5/7d","durable":false}`,
-			limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: 7 * day}},
+			limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: 7 * day, InMemory: true}},
 		{`{"algorithm":"token_bucket","rate":"10M/s","unit":"bytes"}`,
 			limiter.Limit{Algorithm: limiter.TokenBucket, Count: 10_000_000, Period: time.Second, Unit: limiter.Bytes}},
 	} {

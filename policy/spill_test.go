@@ -21,6 +21,10 @@ func TestSpillValidation(t *testing.T) {
 	if err := valid.Validate(); err != nil {
 		t.Fatal(err)
 	}
+	keepInMemory := func(l *limiter.Limit) {
+		l.Durable = false
+		l.InMemory = true
+	}
 	overriddenBy := func(l limiter.Limit) func(*Policy) {
 		l.Name = "credits"
 		l.Period = time.Hour
@@ -30,8 +34,8 @@ func TestSpillValidation(t *testing.T) {
 		`limits[0].spill_to: must name another`: func(p *Policy) { p.Limits[0].SpillTo = "credit" },
 		"cycle (daily to daily)":                func(p *Policy) { p.Limits[0].SpillTo = "daily" },
 		"cycle (daily to credits to daily)":     func(p *Policy) { p.Limits[1].SpillTo = "daily" },
-		"only a durable quota":                  func(p *Policy) { p.Limits[0].Durable = false },
-		`"credits" must be a durable quota`:     func(p *Policy) { p.Limits[1].Durable = false },
+		"only a durable quota":                  func(p *Policy) { keepInMemory(&p.Limits[0]) },
+		`"credits" must be a durable quota`:     func(p *Policy) { keepInMemory(&p.Limits[1]) },
 		"never runs out":                        func(p *Policy) { p.Limits[0].Soft = true },
 		`"credits" counts bytes`:                func(p *Policy) { p.Limits[1].Unit = limiter.Bytes },
 		"algorithm: must be quota":              overriddenBy(limiter.Limit{Algorithm: limiter.TokenBucket}),

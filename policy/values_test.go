@@ -13,7 +13,7 @@ func TestValuesGiveEverySource(t *testing.T) {
 	}
 	for source, want := range map[string]string{
 		"attr:team": "attr:team=a", "method": "method=PUT", "host": "host=example.com", "path": "path=/x", "query:q": "query:q=A",
-		"query:two": "query:two", "header:X-Api-Key": "header:x-api-key=k", "cookie:id": "cookie:id=2", "ip": "ip=2001:db8::/64",
+		"query:two": "ip=2001:db8::/64", "header:X-Api-Key": "header:x-api-key=k", "cookie:id": "cookie:id=2", "ip": "ip=2001:db8::/64",
 	} {
 		p := Default()
 		p.Key = []string{source}

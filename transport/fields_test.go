@@ -31,9 +31,10 @@ func TestEveryFieldOfALimitReachesAPeer(t *testing.T) {
 			return got, nil
 		},
 		Exceptions: map[string]string{
-			"Name":    "the charge's Tag covers it",
-			"Counter": "the charge's Tag covers it",
-			"Unit":    "only Money affects a decision, and that is sent with its UnitName",
+			"Name":     "the charge's Tag covers it",
+			"Counter":  "the charge's Tag covers it",
+			"InMemory": "Durable says where the counter is kept",
+			"Unit":     "only Money affects a decision, and that is sent with its UnitName",
 		},
 	}.Check(t)
 }

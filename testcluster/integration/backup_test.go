@@ -209,6 +209,7 @@ func TestRestoreMergeRules(t *testing.T) {
 		long.Period = time.Hour
 		inMemory := long
 		inMemory.Durable = false
+		inMemory.InMemory = true
 		o.Policies = append(o.Policies,
 			policy.Policy{Name: "short", Limits: []limiter.Limit{short}}, policy.Policy{Name: "long", Limits: []limiter.Limit{long}},
 			policy.Policy{Name: "rate", Limits: []limiter.Limit{inMemory}})

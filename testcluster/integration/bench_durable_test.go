@@ -17,7 +17,7 @@ import (
 func BenchmarkCheckDurable(b *testing.B) {
 	quota := func(name string, count int64, durable bool) policy.Policy {
 		return policy.Policy{Name: name, Limits: []limiter.Limit{{
-			Algorithm: limiter.Quota, Count: count, Period: 365 * 24 * time.Hour, Durable: durable,
+			Algorithm: limiter.Quota, Count: count, Period: 365 * 24 * time.Hour, Durable: durable, InMemory: !durable,
 		}}}
 	}
 	node := start(b, murmurate.Options{Alone: true, DataDir: b.TempDir(), Policies: policies(b,

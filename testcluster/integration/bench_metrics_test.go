@@ -20,7 +20,7 @@ import (
 // two nodes together, and the figures are medians, so other load affects both alike.
 func BenchmarkMetricsCost(b *testing.B) {
 	quota := func(count int64) limiter.Limit {
-		return limiter.Limit{Algorithm: limiter.Quota, Count: count, Period: time.Hour}
+		return limiter.Limit{Algorithm: limiter.Quota, Count: count, Period: time.Hour, InMemory: true}
 	}
 	for _, tc := range []struct {
 		name  string

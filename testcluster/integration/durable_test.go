@@ -109,6 +109,7 @@ func TestQuotaOverrideSurvivesARestart(t *testing.T) {
 	more := monthly.Limits[0]
 	more.Count = 50
 	more.Durable = false
+	more.InMemory = true
 	run(func(n *murmurate.Node) {
 		take(n, 6, true, 4)
 		if _, err := n.SetOverride("plan", "user", policy.Override{Limits: []limiter.Limit{more}}, 0); err != nil {
@@ -194,6 +195,7 @@ func TestDurableLimitDeniesWithoutADurableOwner(t *testing.T) {
 	forgetful.Name = "forgetful"
 	forgetful.Limits = []limiter.Limit{monthly.Limits[0]}
 	forgetful.Limits[0].Durable = false
+	forgetful.Limits[0].InMemory = true
 	forgetful.Limits[0].Count = 12 // large enough to be divided
 	owner := start(t, murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 	client := start(t, murmurate.Options{

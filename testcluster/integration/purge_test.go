@@ -20,7 +20,7 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-var yearlyInline = limiter.Limit{Name: "api", Algorithm: limiter.Quota, Count: 5, Period: 365 * 24 * time.Hour, Align: limiter.AlignFirst}
+var yearlyInline = limiter.Limit{Name: "api", Algorithm: limiter.Quota, Count: 5, Period: 365 * 24 * time.Hour, Align: limiter.AlignFirst, InMemory: true}
 
 // addCounters makes count counters of an origin that last a year, as far as there is room.
 func addCounters(t *testing.T, n *murmurate.Node, o limiter.Origin, count int) {
@@ -54,6 +54,7 @@ func TestCallersDoNotCrowdOutPolicies(t *testing.T) {
 	t.Parallel()
 	quota := monthlyQuota
 	quota.Durable = false
+	quota.InMemory = true
 	for o, effect := range map[limiter.Origin]string{
 		limiter.OriginInline: "may be forgotten; entries", limiter.OriginRedis: "no room for new keys of redis;", limiter.OriginEnvoy: "may be forgotten; entries",
 	} {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -48,6 +49,10 @@ func TestEveryFieldOfAPolicyTravels(t *testing.T) {
 	var sent, received []policy.Policy
 	setEveryField(reflect.ValueOf(&sent).Elem())
 	testkit.Must(t, fill(reflect.ValueOf(&received).Elem(), testkit.Value(encode(sent))))
+	p := &received[0]
+	for _, limits := range [][]limiter.Limit{p.Limits, p.Tiers.Sets[0].Limits, p.Overrides[0].Limits} {
+		limits[0].InMemory = true // release 0.7 would refuse it, so decode derives it from Durable
+	}
 	if !reflect.DeepEqual(sent, received) {
 		t.Errorf("sent %+v, received %+v", sent, received)
 	}

@@ -12,6 +12,7 @@ import (
 func digestOf(t *testing.T, change func(*policy.Policy)) uint64 {
 	t.Helper()
 	p := policy.Policy{Name: "api", Limits: []limiter.Limit{{Algorithm: limiter.Quota, Count: 10, Period: 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Day}}}
+	p.Limits[0].InMemory = true
 	change(&p)
 	set, err := policy.NewSet(p)
 	if err != nil {

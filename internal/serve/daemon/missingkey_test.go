@@ -56,7 +56,7 @@ func TestRequestsWithoutKeyCountByAddress(t *testing.T) {
 		{"client", through(httpapi.Middleware(remote, byTeam)(ok), ""), byEither},
 		{"gateway", through(s.Handler(), "/gateway"), byPolicy},
 		{"check", posting("/v1/check", `{"attributes": {"method": "GET", "path": %q, "ip": %q, "headers": {"X-Team": %q}}}`), byPolicy},
-		{"admit", posting("/v1/admit", `{"request": {"method": "GET", "path": %q, "peer": %q, "headers": {"X-Team": %q}}}`), byPolicy},
+		{"admit", posting("/v1/admit", `{"request": {"method": "GET", "path": %q, "peer": %q, "headers": [["X-Team", %q]]}}`), byPolicy},
 	} {
 		hostile, light := fmt.Sprintf("192.0.%d.1", i), fmt.Sprintf("192.0.%d.2", i)
 		for _, path := range way.paths {

@@ -100,10 +100,15 @@ func Limits() []limiter.Limit {
 	quota.UnitName = "usd"
 	quota.Count = 5_000_000 // five dollars
 
+	// Durable and InMemory exclude each other.
+	inMemory := quota
+	inMemory.Durable = false
+	quota.InMemory = false
+
 	bucket := Filled[limiter.Limit]()
 	bucket.Algorithm = limiter.TokenBucket
 	bucket.Unit = limiter.Bytes
-	Clear(&bucket, "UnitName", "Align", "Calendar", "Zone", "Anchor", "StartsAt", "Durable", "NotifyAt", "Soft", "SpillTo")
+	Clear(&bucket, "UnitName", "Align", "Calendar", "Zone", "Anchor", "StartsAt", "Durable", "InMemory", "NotifyAt", "Soft", "SpillTo")
 
-	return []limiter.Limit{quota, bucket}
+	return []limiter.Limit{quota, inMemory, bucket}
 }

@@ -170,7 +170,7 @@ func TestEveryFieldOfALimitIsDecoded(t *testing.T) {
 		Carry: func(sent limiter.Limit) (limiter.Limit, error) {
 			var limit map[string]any
 			testkit.Must(t, json.Unmarshal(marshal(policy.SpecOf(&sent)), &limit))
-			maps.DeleteFunc(limit, func(name string, _ any) bool { return !slices.Contains(limitNames, name) })
+			maps.DeleteFunc(limit, func(name string, _ any) bool { return !slices.Contains(inlineLimitNames, name) })
 			body := map[string]any{"limit": limit}
 
 			c, err := decodeCheck(marshal(body))
@@ -183,7 +183,7 @@ func TestEveryFieldOfALimitIsDecoded(t *testing.T) {
 			}
 			return *c.Limit, nil
 		},
-		Exceptions: map[string]string{"Durable": refused, "Counter": refused, "SpillTo": refused},
+		Exceptions: map[string]string{"Counter": refused, "SpillTo": refused},
 	}.Check(t)
 }
 

@@ -42,7 +42,7 @@ func TestEveryFieldOfALimitReachesANode(t *testing.T) {
 			return *got.Request.Limit, nil
 		},
 		"MoreLimits": func(sent limiter.Limit) (limiter.Limit, error) {
-			got, err := carry(Call{Op: Check, Request: policy.Request{MoreLimits: &[]limiter.Limit{sent}}})
+			got, err := carry(Call{Op: Check, Request: policy.Request{Limit: new(limiter.PerSecond(1)), MoreLimits: &[]limiter.Limit{sent}}})
 			if err != nil {
 				return limiter.Limit{}, err
 			}

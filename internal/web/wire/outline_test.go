@@ -32,7 +32,7 @@ func samplePolicies() []policy.Policy {
 func wantSamplePolicies(t *testing.T, data []byte) {
 	t.Helper()
 	got := testkit.Value(DecodeOutline("", data)).Set.Policies()
-	want := testkit.Value(policy.NewSet(samplePolicies()...)).Policies()
+	want := testkit.Value(policy.NewSet(samplePolicies()...)).WithQuotasInMemory().Policies()
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

@@ -29,7 +29,7 @@ check({ key, limit: '5/min' });
 check({ key, limit: { name: 'password reset', rate: '5/min, 20/day', burst: 2 } });
 check({ key, limit: { count: 5, period: '1m', unit: 'tokens' } });
 check({ key, limit: { name: 'mail', algorithm: 'leaky_bucket', count: 5, period: '1m', burst: 2, unit: 'bytes' } });
-check({ key, limit: { algorithm: 'quota', rate: '5/month', align: 'calendar', timezone: 'Asia/Tokyo', anchor: 5 } });
+check({ key, limit: { algorithm: 'quota', rate: '5/month', align: 'calendar', timezone: 'Asia/Tokyo', anchor: 5, durable: false } });
 check({ key, limit: { algorithm: 'sliding_log', rate: '5/s' } });
 check({ key, limit: { algorithm: 'concurrency', count: 2, ttl: '5s' } });
 // @ts-expect-error nothing to check
