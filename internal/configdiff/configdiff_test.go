@@ -125,6 +125,7 @@ func TestLossesAndDrops(t *testing.T) {
 	}
 	inMemory := quota(1000, 30)
 	inMemory.Durable = false
+	inMemory.InMemory = true
 	for name, c := range map[string]struct {
 		before, after func(*policy.Policy)
 		want          string

@@ -25,7 +25,7 @@ func sixtyAnHour() (all []policy.Policy) {
 	for _, a := range []limiter.Algorithm{
 		limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog, limiter.Quota,
 	} {
-		l := limiter.Limit{Name: "hour", Algorithm: a, Count: 60, Period: time.Hour}
+		l := limiter.Limit{Name: "hour", Algorithm: a, Count: 60, Period: time.Hour, InMemory: true}
 		if a == limiter.LeakyBucket {
 			l.Burst = 59
 		}
