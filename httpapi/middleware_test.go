@@ -270,7 +270,7 @@ func TestDecisionInContext(t *testing.T) {
 	}
 }
 
-// Requests without a key share one counter, which no value reaches.
+// The requests without a key from one address share a counter, which no value reaches.
 func TestRequestsWithoutKey(t *testing.T) {
 	t.Parallel()
 	h := httpapi.Middleware(alone(t, bucket("api", 1)), byKey)(ok)

@@ -91,15 +91,23 @@ func (c *keyCoverage) add(key string) {
 	for i := 0; key != ""; i++ {
 		var part string
 		part, key, _ = strings.Cut(key, "&")
-		if part == "ip=unknown" || (!strings.Contains(part, "=") && part != string(policy.KeyGlobal)) {
+		source, _, hasValue := strings.Cut(part, "=")
+		standsIn := source == string(policy.KeyIP) && !hasAddress(c.key[i])
+		if part == "ip=unknown" || standsIn || (!hasValue && part != string(policy.KeyGlobal)) {
 			c.lacking[i]++
 		}
-		source, _, _ := strings.Cut(part, "=")
 		c.byAddress = c.byAddress || source == string(policy.KeyIP)
 		if strings.EqualFold(source, c.unseen[i]) {
 			c.unseen[i] = ""
 		}
 	}
+}
+
+// hasAddress reports whether the client's address is among the sources of a key's part.
+func hasAddress(part string) bool {
+	return slices.ContainsFunc(strings.Split(part, "|"), func(source string) bool {
+		return strings.HasPrefix(sourcetext.Bare(source), string(policy.KeyIP))
+	})
 }
 
 // check returns a warning for each part that some requests lack, or an error if all do.
@@ -116,8 +124,7 @@ func (c *keyCoverage) check() (warnings []string, err error) {
 		case strings.HasSuffix(c.key[i], string(policy.KeyIP)) && !strings.Contains(c.key[i], ":"):
 			warnings = append(warnings, fmt.Sprintf("%d of %d requests have no client address, and count as one client", n, c.requests))
 		default:
-			warnings = append(warnings, fmt.Sprintf("%d of %d requests have no value for %q, and share a counter; to count them by address, use --key %q",
-				n, c.requests, c.key[i], c.key[i]+" | ip"))
+			warnings = append(warnings, fmt.Sprintf("%d of %d requests have no value for %q, and count by their address", n, c.requests, c.key[i]))
 		}
 	}
 	return warnings, nil

@@ -246,7 +246,7 @@ func TestKeys(t *testing.T) {
 		{[]string{"ip"}, 12, false}, {[]string{"ip/24"}, 1, false}, {[]string{"global"}, 1, false},
 		{[]string{"query:token"}, 3, false}, {[]string{"attr:user"}, 2, false}, {[]string{"lower(attr:user)"}, 1, false},
 		{[]string{"attr:user", "query:token"}, 6, false}, {[]string{"attr:a\"#\u2028]"}, 1, false},
-		{[]string{"header:x-api-key"}, 5, true}, {[]string{"header:X-Api-Key | ip"}, 8, false}, {[]string{"cookie:id"}, 2, true},
+		{[]string{"header:x-api-key"}, 8, true}, {[]string{"header:X-Api-Key | ip"}, 8, false}, {[]string{"cookie:id"}, 5, true},
 	} {
 		r := suggested(t, rs, Options{Key: c.key})
 		if _, policies := load(t, r); !slices.Equal(policies[0].Key, c.key) {
