@@ -53,9 +53,14 @@ func TestOpenAPIAllowsTheBodiesThatANodeAccepts(t *testing.T) {
 		{"PUT", "/v1/overrides/api/k", "{%s}", effect},
 		{"PUT", "/v1/overrides/api/k", "{%s}", []string{`"limits":[]`, `"unlimited":false`, `"blocked":true`}},
 		{"PUT", "/v1/overrides/day/k", `{"limits":[{%s}]}`, []string{`"rate":"5/day"`, `"period":"day"`, `"ttl":"5s"`, `"durable":true`}},
+		{"POST", "/v1/check", `{"key":"k","limit":{"algorithm":"quota",%s}}`, []string{`"rate":"5/month"`, `"durable":false`}},
 	}
 	for _, a := range limiter.Algorithms() {
-		tests = append(tests, bodies{"POST", "/v1/check", `{"key":"k","limit":{"algorithm":"` + a.String() + `",%s}}`, []string{
+		required := `"algorithm":"` + a.String() + `"`
+		if a == limiter.Quota {
+			required += `,"durable":false`
+		}
+		tests = append(tests, bodies{"POST", "/v1/check", `{"key":"k","limit":{` + required + `,%s}}`, []string{
 			`"rate":"5/month"`, `"count":5`, `"period":"month"`, `"ttl":"5s"`, `"burst":2`, `"align":"calendar"`, `"timezone":"Asia/Tokyo"`, `"anchor":5`,
 		}})
 	}

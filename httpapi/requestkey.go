@@ -15,9 +15,9 @@ import (
 // never share a counter: a header that holds an address does not use up that address's limit.
 // The zero value is not usable.
 //
-// Requests that lack the key, such as those with a missing or empty header, share one separate
-// counter, so omitting the key does not bypass the limit. [FirstOf] gives them another key,
-// and [WithSkip] lets them pass.
+// Requests that lack the key, such as those with a missing or empty header, are counted by their
+// address, so omitting the key does not bypass the limit. Under a policy with a durable limit they
+// share one counter. [FirstOf] gives them another key, and [WithSkip] lets them pass.
 //
 // A client that can choose the value freely, such as an unverified header or an invented
 // method, gets as many counters as it likes. Limit by something that the application
