@@ -166,7 +166,8 @@ func TestRemovedDataDirIsReported(t *testing.T) {
 func TestDurableLimitNeedsADataDir(t *testing.T) {
 	t.Parallel()
 	set := policies(t, monthly)
-	want := `limit plan is durable, which needs DataDir: set it, or Durable to false if the counter may be lost with the node`
+	want := "limit plan is durable, which needs DataDir: set that; " +
+		"or, if the counter may be lost with the node, leave out Durable and give a quota InMemory"
 	if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set}); err == nil || err.Error() != "Policies: "+want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -16,7 +16,7 @@ import (
 // plan has a rate and a monthly quota in one policy.
 var plan = policy.Policy{Name: "plan", Limits: []limiter.Limit{
 	{Name: "second", Algorithm: limiter.TokenBucket, Count: 2, Period: time.Second},
-	{Name: "month", Algorithm: limiter.Quota, Count: 4, Period: 30 * 24 * time.Hour,
+	{Name: "month", Algorithm: limiter.Quota, Count: 4, Period: 30 * 24 * time.Hour, InMemory: true,
 		Align: limiter.AlignCalendar, Calendar: limiter.Month, Unit: limiter.Tokens},
 }}
 
@@ -84,7 +84,7 @@ func TestDenyStatusOfAPolicyWithAQuota(t *testing.T) {
 // A ratio is that of two whole numbers, and has no other digits.
 func TestQuotaUseIsExact(t *testing.T) {
 	t.Parallel()
-	own := policy.Policy{Name: "own", Limits: []limiter.Limit{{Name: "hour", Algorithm: limiter.Quota, Count: 1000, Period: time.Hour}}}
+	own := policy.Policy{Name: "own", Limits: []limiter.Limit{{Name: "hour", Algorithm: limiter.Quota, Count: 1000, Period: time.Hour, InMemory: true}}}
 	observed := &observer{seen: make(map[string]int)}
 	node := start(t, murmurate.Options{Alone: true, Observer: observed, Policies: policies(t, own)})
 	if d, err := node.AllowN(t.Context(), "own", "user", 6); err != nil || !d.Allowed {
@@ -99,7 +99,7 @@ func TestQuotaUseIsExact(t *testing.T) {
 // made up.
 func TestQuotaUseAfterSettlement(t *testing.T) {
 	t.Parallel()
-	own := policy.Policy{Name: "own", Limits: []limiter.Limit{{Name: "hour", Algorithm: limiter.Quota, Count: 1000, Period: time.Hour}}}
+	own := policy.Policy{Name: "own", Limits: []limiter.Limit{{Name: "hour", Algorithm: limiter.Quota, Count: 1000, Period: time.Hour, InMemory: true}}}
 	observed := &observer{seen: make(map[string]int)}
 	node := start(t, murmurate.Options{Alone: true, Observer: observed, Policies: policies(t, own)})
 	receipt := estimated(t, node, policy.Request{Policy: "own", Key: "user", Cost: 1})
