@@ -52,6 +52,10 @@ func declarationOf(r *Request) (*declaration, error) {
 	return d, err
 }
 
+// errInlineQuota refuses a quota whose caller may expect it to be durable, which no inline limit can be.
+var errInlineQuota = &InputError{Field: "limit.durable", Detail: "a quota that a check brings is not kept on disk, so a crash resets it: " +
+	"define it in a policy, or accept that with \"durable\": false (in Go, Limit.InMemory)"}
+
 func declare(limits []limiter.Limit) (*declaration, error) {
 	for i := range limits { // their texts may point into the caller's buffer
 		limits[i].Name = strings.Clone(limits[i].Name)
@@ -64,13 +68,20 @@ func declare(limits []limiter.Limit) (*declaration, error) {
 	if err := checkInlineLimits(limits); err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(limits, isUndecidedQuota) {
+		return nil, errInlineQuota
+	}
 
 	d := &declaration{limits: limits, money: slices.ContainsFunc(limits, isMoney)}
 	d.rules = sync.OnceValue(func() *rules { return inlineRules(name, limits) })
 	if len(limits) > 1 {
 		d.plan = d.rules().plans[0]
 	} else {
-		d.plan = NewPlan(&Policy{Name: name, Limits: limits}) // a single limit keeps its own name
+		only := limits[0] // a single limit keeps its own name
+		if name == InlineName {
+			only.Counter = inlineCounter(name, &only)
+		}
+		d.plan = NewPlan(&Policy{Name: name, Limits: []limiter.Limit{only}})
 		d.plan.markInline()
 	}
 	return d, nil

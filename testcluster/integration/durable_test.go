@@ -109,6 +109,7 @@ func TestQuotaOverrideSurvivesARestart(t *testing.T) {
 	more := monthly.Limits[0]
 	more.Count = 50
 	more.Durable = false
+	more.InMemory = true
 	run(func(n *murmurate.Node) {
 		take(n, 6, true, 4)
 		if _, err := n.SetOverride("plan", "user", policy.Override{Limits: []limiter.Limit{more}}, 0); err != nil {
@@ -165,7 +166,8 @@ func TestRemovedDataDirIsReported(t *testing.T) {
 func TestDurableLimitNeedsADataDir(t *testing.T) {
 	t.Parallel()
 	set := policies(t, monthly)
-	want := `limit plan is durable, which needs DataDir: set it, or Durable to false if the counter may be lost with the node`
+	want := "limit plan is durable, which needs DataDir: set that; " +
+		"or, if the counter may be lost with the node, leave out Durable and give a quota InMemory"
 	if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set}); err == nil || err.Error() != "Policies: "+want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -194,6 +196,7 @@ func TestDurableLimitDeniesWithoutADurableOwner(t *testing.T) {
 	forgetful.Name = "forgetful"
 	forgetful.Limits = []limiter.Limit{monthly.Limits[0]}
 	forgetful.Limits[0].Durable = false
+	forgetful.Limits[0].InMemory = true
 	forgetful.Limits[0].Count = 12 // large enough to be divided
 	owner := start(t, murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 	client := start(t, murmurate.Options{

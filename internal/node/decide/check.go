@@ -228,6 +228,10 @@ func (e *Engine) findSubjects(c *check, r *policy.Request) {
 	for i := range c.parts {
 		p := &c.parts[i]
 		p.applied = &c.applied[i]
+		if plan := p.applied.Plan; plan.IsUnnamed() && e.options.View().HasEarlierRelease() {
+			// Those nodes know only the shared counters, and a key must not get its limit in both kinds.
+			p.applied.Plan = plan.WithSharedCounters()
+		}
 		p.fingerprint = e.fingerprint(p.applied, c.byFingerprint)
 		p.subject = e.storedSubject(r, p.applied, p.fingerprint)
 	}
@@ -257,7 +261,7 @@ func (c *check) dependsOnCounters() bool {
 }
 
 // prepare completes the parts of c, with a call for each policy that counts r. It fails, with a
-// policy.ErrInput, only if r asks for a receipt that would be too long.
+// policy.ErrInput, only if r gives a budget no cost, or asks for a receipt that would be too long.
 func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	c.counted = c.counted[:0]
 	c.receipt = nil
@@ -305,6 +309,11 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
+		// This cannot be refused earlier, because enclosing middleware may have given the cost.
+		if err := p.applied.Unpaid(); err != nil && c.chargesNow() && !r.Receipt {
+			e.mistakes.refusedUnpaid(p.applied.Plan.Namespace(), err)
+			return err
+		}
 		p.setCall(c, r, p.subject)
 		if p.applied.Plan.Durable() {
 			e.stampCheck(p, r, c.receipt)
