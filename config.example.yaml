@@ -79,7 +79,7 @@ cluster:
   standby: true             # nodes replicate counters and take over from a failed node
   token_leases: true        # borrow tokens of hot buckets, and admit from them without a hop
   denied_cache: true        # cache denials from other nodes for up to a second
-  # evict_after: 5m         # evict a node that most others cannot reach for this long; 5m counts as not set
+  evict_after: 0s           # evict a node that most others cannot reach for this long; 0s evicts it after 5m
                             # any other value also makes the smaller side of a network split wait that long before it admits whole limits
 
 redis:                      # for Redis clients, with the tokens and TLS of http; see docs/reference/redis.md

@@ -171,7 +171,8 @@ type Cluster struct {
 	// DeniedCache lets the node cache an owner's denial for up to a second.
 	DeniedCache bool `yaml:"denied_cache"`
 	// EvictAfter is how long a node may be unreachable from the majority before it is
-	// evicted.
+	// evicted. If it is set, a minority also waits this long, instead of 15 s, before it admits
+	// ordinary limits in full. 0 means not set: a node is evicted after 5 minutes.
 	EvictAfter time.Duration `yaml:"evict_after"`
 }
 
@@ -232,7 +233,6 @@ func Default() *Config {
 			Standby:     true,
 			TokenLeases: true,
 			DeniedCache: true,
-			EvictAfter:  5 * time.Minute,
 		},
 		GRPC: GRPC{
 			MaxConnectionAge: 24 * time.Hour,

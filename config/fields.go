@@ -141,7 +141,7 @@ var settingFields = map[string]about{
 	"Cluster.token_leases": {text: "Whether this node borrows tokens from busy buckets on other nodes, to admit requests without a network hop. The limit stays exact."},
 	"Cluster.denied_cache": {text: "Whether this node caches denials from other nodes for up to a second. A reset through another node can take that long to apply."},
 	"Cluster.standby":      {text: "Whether nodes replicate counters and take over from a failed node. Use the same value on every node. If false, a crash loses that node's counters."},
-	"Cluster.evict_after":  {text: "How long the cluster waits for a node that is down before it evicts it; at least 1s. Eviction gives up the node's counters and frees its share of the limits with on_cut: conserve. An evicted node can rejoin. A node whose disk may have the only copy of a quota is evicted only by a command. If you change the default, the smaller side of a network split also waits this long, instead of 15 s, before it admits ordinary limits in full.", pattern: durationPattern},
+	"Cluster.evict_after":  {text: "How long the cluster waits for a node that is down before it evicts it; at least 1s. Eviction gives up the node's counters and frees its share of the limits with on_cut: conserve. An evicted node can rejoin. A node whose disk may have the only copy of a quota is evicted only by a command. The smaller side of a network split also waits this long before it admits ordinary limits in full. 0s means not set: the cluster evicts a node after 5m, and the smaller side waits 15s.", pattern: durationPattern},
 
 	"Cluster.secondary_secret": {text: "A second secret that this node accepts from other nodes while you rotate secret. The node never sends with it. Requires identity_key."},
 

@@ -102,11 +102,6 @@ func load(d *document, s Source, f *files) (*Config, error) {
 		}
 	}
 	d.sort(c.warnings)
-	if given(evictAfterPath) && c.Cluster.EvictAfter == Default().Cluster.EvictAfter {
-		note := o.locate(evictAfterPath)
-		note.Detail = defaultEvictAfterNote
-		d.notes = append(d.notes, note)
-	}
 	return c, nil
 }
 

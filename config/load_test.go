@@ -286,10 +286,6 @@ func TestExampleEqualsTheDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if readDocument("example", text).written(evictAfterPath) {
-		t.Errorf("the example sets %s, whose default counts as not set", evictAfterPath)
-	}
-	text = bytes.Replace(text, []byte("# evict_after: 5m "), []byte("evict_after: 5m "), 1)
 	d := readDocument("example", text)
 	for _, s := range settings() {
 		// max_keys is shown without a value, because its default depends on the memory limit.

@@ -26,8 +26,8 @@ func (v *validator) cluster() {
 	if c.Deadline != 0 && (c.Deadline < minDeadline || c.Deadline > maxDeadline) {
 		v.report("cluster.deadline", "must be %v to %v, or 0s for the default, got %v", minDeadline, maxDeadline, c.Deadline)
 	}
-	if c.EvictAfter < minEvictAfter {
-		v.report(evictAfterPath, "must be at least %v, got %v", minEvictAfter, c.EvictAfter)
+	if c.EvictAfter != 0 && c.EvictAfter < minEvictAfter {
+		v.report("cluster.evict_after", "must be at least %v, or 0s for the default, got %v", minEvictAfter, c.EvictAfter)
 	}
 	tls := c.TLS
 	if given := tls != (PeerTLS{}); given {

@@ -15,7 +15,6 @@ type Watch struct {
 	loaded *files // of the last load, valid or not
 	polled *files // as of the last poll or load
 
-	// notes are kept apart from the Config, so that spelling out a default gives an equal Config.
 	notes    []Fault
 	unsafe   []Fault
 	settings []configdiff.Setting

@@ -15,11 +15,6 @@ import (
 // Node returns the options of a node.
 func Node(cfg *config.Config, policies *policy.Set, log *slog.Logger) murmurate.Options {
 	c := &cfg.Cluster
-	evictAfter := c.EvictAfter
-	if evictAfter == cluster.DefaultEvictAfter {
-		// The example file and `config print` spell out the default, so it is not the user's choice.
-		evictAfter = 0
-	}
 	return murmurate.Options{
 		Name:          cfg.Node.Name,
 		DataDir:       cfg.Node.DataDir,
@@ -38,7 +33,7 @@ func Node(cfg *config.Config, policies *policy.Set, log *slog.Logger) murmurate.
 		NoStandby:     !c.Standby,
 		NoTokenLeases: !c.TokenLeases,
 		NoDeniedCache: !c.DeniedCache,
-		EvictAfter:    evictAfter,
+		EvictAfter:    c.EvictAfter,
 		MaxKeys:       cfg.Limiter.MaxKeys,
 		MaxDebt:       cfg.Limiter.MaxDebt,
 		Policies:      policies,
