@@ -73,7 +73,7 @@ type Readiness struct {
 	// Ready is set when the node has taken its place and knows its cluster, or has
 	// waited 45 s for missing peers.
 	Ready bool
-	// Alone is set if the node serves although it has seeds and knows no other owner.
+	// Alone is set if the node has tried its seeds, and knows no other owner.
 	Alone bool
 	// Conditions are in a fixed order.
 	Conditions []Condition

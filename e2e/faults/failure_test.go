@@ -134,10 +134,11 @@ func TestStrangersStayOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			stranger := harness.Start(t, harness.Setup{Name: "stranger-" + name, Env: strange, Args: []string{"--join", home.Gossip}})
-			stranger.Await(stranger.Ready, "serve alone")
-			ready := string(stranger.Get("/readyz?verbose"))
-			if !strings.Contains(ready, "alone") {
-				t.Errorf("readiness does not say alone: %s", ready)
+			stranger.Eventually("be alone", func() bool { return strings.Contains(string(stranger.Get("/readyz?verbose")), "alone") })
+			if name == "label" { // a node with another label hangs up, as a proxy without a backend does
+				stranger.Await(stranger.Ready, "serve alone")
+			} else if ready := string(stranger.Get("/readyz")); !strings.Contains(ready, "not ready") {
+				t.Errorf("a node that its seed rejects answers %s", ready)
 			}
 			if got := len(stranger.Status().Members); got != 1 {
 				t.Errorf("the stranger sees %d members", got)

@@ -32,4 +32,6 @@ func (n *Node) Restore(ctx context.Context, r io.Reader, o backupfile.RestoreOpt
 }
 
 // isolated reports whether the node has seeds but has never reached one.
-func (n *Node) isolated() bool { return n.members != nil && n.members.Status().Isolated }
+func (n *Node) isolated() bool {
+	return n.members != nil && (n.members.Status().Isolated || n.driver.AwaitsSeeds())
+}

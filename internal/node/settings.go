@@ -9,8 +9,9 @@ import (
 )
 
 // compareSettings returns how the node's label, secret and identity key differ from the recorded ones,
-// or nil if they do not. New values are recorded only once a peer has accepted them, or a second start
-// would take a mistake for the cluster's setting.
+// or nil if they do not. Without a record, only the seeds can tell whether they are right.
+// New values are recorded only once a peer has accepted them, or a second start would
+// take a mistake for the cluster's setting.
 func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, error) {
 	// The check value is derived for this purpose alone, so it tells nothing about the secret's other keys.
 	check, err := transport.DeriveKey(n.options.Secret, "secret check", 8)
@@ -18,12 +19,16 @@ func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, e
 		return nil, err
 	}
 	current := datadir.Settings{Label: n.options.Label, Secret: binary.BigEndian.Uint64(check), Identity: n.identity.Check()}
+	record := func() { n.data.SaveSettings(current) }
 	if recorded == (datadir.Settings{}) {
-		n.data.SaveSettings(current)
+		if len(n.options.Join) > 0 {
+			return &membership.Change{Accepted: record}, nil
+		}
+		record()
 		return nil, nil
 	}
 
-	change := &membership.Change{Accepted: func() { n.data.SaveSettings(current) }}
+	change := &membership.Change{Accepted: record}
 	if current.Label != recorded.Label {
 		change.Settings = append(change.Settings, "cluster.label")
 		change.FormerLabel = recorded.Label

@@ -22,10 +22,10 @@ func roomyPlan(soft bool) policy.Policy {
 	return p
 }
 
-// startApart starts an empty node, and checks that it has not found n1.
+// startApart starts an empty node, and checks that it has not found n1. Without seeds, it is a cluster of one.
 func startApart(t *testing.T, c *testcluster.Cluster, name string, seeds ...string) *testcluster.Node {
 	t.Helper()
-	n := c.Start(name, testcluster.NodeOptions{Join: seeds})
+	n := c.Start(name, testcluster.NodeOptions{Join: append([]string{}, seeds...)})
 	c.Await(10*time.Second, name+" is ready", func() bool { return n.Readiness().Ready })
 	for _, m := range n.Members() {
 		if m.ID == "n1" {
@@ -50,7 +50,7 @@ func TestNewNodeAddsWhatItAdmittedAlone(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		soft bool
-		// meanwhile runs while the seed is down.
+		// meanwhile runs while n1 is down.
 		meanwhile func(t *testing.T, c *testcluster.Cluster)
 		want      string
 	}{
@@ -64,7 +64,7 @@ func TestNewNodeAddsWhatItAdmittedAlone(t *testing.T) {
 			chargeCustomer(t, c.Restart("n2"), "a", 30, false)
 		}, "a:1630?"},
 		"another is alone too": {true, func(t *testing.T, c *testcluster.Cluster) {
-			chargeCustomer(t, startApart(t, c, "n3", "n1"), "a", 30, false)
+			chargeCustomer(t, startApart(t, c, "n3"), "a", 30, false)
 		}, "a:1630?"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestNewNodeAddsWhatItAdmittedAlone(t *testing.T) {
 			withListedPlan(t, 1, roomyPlan(tc.soft), func(t *testing.T, c *testcluster.Cluster) {
 				chargeCustomer(t, c.Node("n1"), "a", 1000, false)
 				c.Stop("n1")
-				chargeCustomer(t, startApart(t, c, "n2", "n1"), "a", 600, false)
+				chargeCustomer(t, startApart(t, c, "n2"), "a", 600, false)
 				tc.meanwhile(t, c)
 				c.Restart("n1")
 				awaitOneCluster(c)
@@ -90,7 +90,7 @@ func TestUpgradeAtANewNodeCausesNoExcess(t *testing.T) {
 	withListedPlan(t, 1, listedPlan(24*time.Hour), func(t *testing.T, c *testcluster.Cluster) {
 		chargeCustomer(t, c.Node("n1"), "a", 10, false)
 		c.Stop("n1")
-		n := c.Start("n2", testcluster.NodeOptions{Join: []string{"n1"}, Policies: []policy.Policy{roomyPlan(true)}})
+		n := c.Start("n2", testcluster.NodeOptions{Join: []string{}, Policies: []policy.Policy{roomyPlan(true)}})
 		chargeCustomer(t, n, "a", 8, false)
 		c.Restart("n1")
 		awaitOneCluster(c)
@@ -130,12 +130,9 @@ func TestNewNodeBillsAsOneClusterWould(t *testing.T) {
 					each.before(&billedKey{c, c.first(), "prepaid", each.name})
 				}
 				c.Stop("n1")
-				n := startApart(t, c.Cluster, "n2", "n1")
+				n := startApart(t, c.Cluster, "n2")
 				for _, each := range cases {
 					each.alone(&billedKey{c, n, "prepaid", each.name})
-				}
-				if _, err := n.Adjust(t.Context(), adjustmentOf("prepaid", cases[0].name, -10, "-10")); err == nil {
-					t.Error("a node that is alone accepts a subtraction")
 				}
 				c.Restart("n1")
 				awaitOneCluster(c.Cluster)
@@ -161,6 +158,7 @@ func TestNewNodesCallNoRowFinalWithoutTheirSeed(t *testing.T) {
 		c.Kill("n1")
 		n := startApart(t, c, "n2", "n1", "n2", "n3")
 		startApart(t, c, "n3", "n1", "n2", "n3")
+		awaitOneCluster(c)
 		chargeCustomer(t, n, "a", 600, false)
 		sleepIntoNext(period)
 		chargeCustomer(t, n, "a", 7, false)
@@ -185,7 +183,7 @@ func TestReceiptsCountOnceWhenANewNodeJoins(t *testing.T) {
 		lower, higher, openAtOld := estimate(old), estimate(old), estimate(old)
 
 		c.Stop("n1")
-		n := startApart(t, c, "n2", "n1")
+		n := startApart(t, c, "n2")
 		c.Cut([]string{"n1"}, []string{"n2"})
 		old = c.Restart("n1")
 		time.Sleep(time.Minute) // n1 takes only later receipts for its own
@@ -212,7 +210,7 @@ func TestChecksCountOnceWhileNewNodesJoin(t *testing.T) {
 		c.Start("n2", testcluster.NodeOptions{})
 		awaitOneCluster(c)
 		c.Pause("n1")
-		startApart(t, c, "n3", "n1")
+		startApart(t, c, "n3")
 		startApart(t, c, "n4", "n1", "n3")
 		c.Cut([]string{"n1", "n2"}, []string{"n3", "n4"})
 		c.Resume("n1")

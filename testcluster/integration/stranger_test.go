@@ -40,10 +40,10 @@ func TestAStrangersResetClearsOnlyItsOwnCounts(t *testing.T) {
 				_, err := app.AllowN(t.Context(), "plan", "shared", 10)
 				testkit.Must(t, err)
 
-				// The strangers find the cluster when their other seed starts.
+				// The strangers find the cluster when a node with seeds in both starts.
 				for _, name := range c.strangers {
 					r.dirs[name] = t.TempDir()
-					r.start(name, testcluster.NodeOptions{Join: []string{"test1", "bridge"}})
+					r.start(name, testcluster.NodeOptions{Join: []string{"test1"}})
 				}
 				time.Sleep(2 * time.Second)
 				stranger := r.Node("test1")
@@ -54,7 +54,7 @@ func TestAStrangersResetClearsOnlyItsOwnCounts(t *testing.T) {
 				testkit.Must(t, err)
 				wantRemaining(t, stranger.Node, "plan", "shared", rolloutQuota-3)
 
-				r.Start("bridge", testcluster.NodeOptions{Role: cluster.RoleClient, Join: []string{"n1"}})
+				r.Start("bridge", testcluster.NodeOptions{Role: cluster.RoleClient, Join: []string{"n1", "test1"}})
 				r.wantWhole()
 				wantRemaining(t, app.Node, "plan", "shared", rolloutQuota-10-3)
 				if len(r.log.Lines("level=WARN", "node=test1", "`reset --all` does not apply", "policy=plan")) != 1 {

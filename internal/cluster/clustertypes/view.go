@@ -65,6 +65,8 @@ type View struct {
 	// AwaitsCluster is set while another live owner is in a cluster, or is the one to found it.
 	// This node must then not found one.
 	AwaitsCluster bool
+	// SeedsPending is set until this node has met another node that its seeds list, or has seen that they list none.
+	SeedsPending bool
 	// Ended is set once the membership is closed.
 	Ended bool
 	// Settings is nil unless a membership created the View.

@@ -25,6 +25,9 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 		return decision, d.elsewhere(nil, p, call, decision)
 	}
 
+	if class == ownership.Durable && d.awaitsSeeds(r) {
+		return decision, d.newcomerError()
+	}
 	if d.awaitsMerge(r, p, call) {
 		return decision, d.tryAgain()
 	}

@@ -38,6 +38,9 @@ type disk struct {
 	hadState bool            // whether an earlier run had stored a configuration
 	state    ownership.State // the machine's latest
 	unsaved  pendingSave
+	// newcomer and nothingDurable are saved with the state; see storedState. newcomer may be read without the lock.
+	newcomer       atomic.Bool
+	nothingDurable bool
 	// dirty is set while a write is due that has not begun, and wake has room for one signal to the saver.
 	// They need no lock.
 	dirty atomic.Bool
@@ -112,6 +115,11 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	dk.state = s.State
 	dk.hadState = s.State.Config != nil
 	dk.state.Serial = 0
+	dk.nothingDurable = s.NothingDurable
+
+	counters, _ := dk.holdings.ledgerSize()
+	isEmpty := dk.store != nil && !dk.hadState && counters == 0
+	dk.newcomer.Store(isEmpty || s.Newcomer)
 	return s
 }
 
@@ -190,7 +198,9 @@ func (dk *disk) save() (err error) {
 	pending := dk.unsaved
 	dk.unsaved = pendingSave{}
 	dk.saves.Begun++
-	stored := storedState{Process: dk.self, Disk: ownership.Disk{State: dk.state}}
+	stored := storedState{
+		Process: dk.self, Disk: ownership.Disk{State: dk.state}, Newcomer: dk.newcomer.Load(), NothingDurable: dk.nothingDurable,
+	}
 	parts := make(map[string][]byte)
 	for page, changed := range pending.pages {
 		if changed {

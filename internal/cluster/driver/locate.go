@@ -29,6 +29,9 @@ func (o *Owner) Decider(v *clustertypes.View, call *limiter.Call) string {
 		if o.driver.awaitsMerge(r, p, call) {
 			return v.Self // whose Do tells the router to try again
 		}
+		if o.driver.awaitsSeeds(r) && clustertypes.Durable(call) {
+			return v.Self // whose Do refuses the call
+		}
 		if to := r.name(r.Forward(p)); to != "" {
 			return to
 		}

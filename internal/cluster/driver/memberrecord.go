@@ -30,6 +30,13 @@ type storedState struct {
 	ownership.Process
 	ownership.Disk
 	Strays []ownership.Stray
+
+	// The fields below are new in data format 8. Release 0.7 drops them, and they then read as false.
+
+	// Newcomer is set while the node is one; see newcomer.go.
+	Newcomer bool
+	// NothingDurable is set if the node was sure that no member had durable limits or counts.
+	NothingDurable bool
 }
 
 // code describes the main part.
@@ -44,6 +51,11 @@ func (s *storedState) code(c *coder) {
 	c.flag(&s.State.Departed)
 	codeCopies(c, &s.Copies)
 	list(c, &s.Strays, codeStray)
+	if c.reading && len(c.in.Rest) == 0 {
+		return
+	}
+	c.flag(&s.Newcomer)
+	c.flag(&s.NothingDurable)
 }
 
 // headerPage has the headers of up to partitionsPerPage consecutive partitions.
@@ -111,4 +123,11 @@ func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
 func KnowsMembers(parts map[string][]byte) bool {
 	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
 	return s.State.Config != nil
+}
+
+// PeersMayHaveCounts reports whether the parts of a member record are those of a node that has stopped without
+// leaving its cluster, whose other members may have durable counts.
+func PeersMayHaveCounts(parts map[string][]byte) bool {
+	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
+	return !s.NothingDurable && s.State.SharesPartitions(s.ID)
 }

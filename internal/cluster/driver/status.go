@@ -75,6 +75,8 @@ func (d *Driver) Trouble() string {
 	switch {
 	case me != nil && me.Instance > d.self.Instance:
 		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
+	case d.awaitsSeeds(r):
+		return describeNewcomer(d.view.Load(), r)
 	case d.disk.stoodDownLocked(r):
 		return "this node cannot write to its data directory, so it forwards all checks to the other members; " +
 			"free space or repair the disk, and it takes its keys back"

@@ -91,6 +91,7 @@ func (d *Driver) advanceLocked() {
 	if !d.yielded { // a client follows an owner's clock
 		d.clockSync.sync(d.authorityLocked(), d.self, d.peers.links)
 	}
+	d.reviewNewcomerLocked()
 	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.
@@ -98,6 +99,20 @@ func (d *Driver) advanceLocked() {
 	for len(d.events) > 0 {
 		d.runLocked()
 		d.publishIfStaleLocked()
+	}
+	d.noteVacancyLocked()
+}
+
+// noteVacancyLocked keeps storedState.NothingDurable current. While the node is not sure, the last value stays.
+func (d *Driver) noteVacancyLocked() {
+	if d.disk.store == nil {
+		return
+	}
+	was := d.disk.nothingDurable
+	is := !d.machine.KnowsDurable() && (was || d.machine.Vacant())
+	if is != was {
+		d.disk.nothingDurable = is
+		d.disk.saveSoon()
 	}
 }
 

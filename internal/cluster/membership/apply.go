@@ -114,6 +114,7 @@ func (m *Membership) refresh(ctx context.Context) {
 // and those that the caller must close.
 func (m *Membership) refreshLocked() (opened, ended []*session) {
 	m.followRoleLocked()
+	m.noteSeedsMetLocked() // first, so that the View has a session for each owner that this has seen
 	boots := m.table.ownerBoots()
 	var entries []wireEntry
 	for _, b := range boots {
@@ -160,7 +161,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 	parts := viewParts{
 		ring: m.owningRingLocked(), placement: m.visibleRingLocked(), epoch: m.placement.epoch(),
 		sessions: m.sessions.generation, clients: m.countClientsLocked(), ended: m.progress.closed,
-		awaits: len(m.awaitedOwnersLocked(boots)) > 0, role: m.self.Role,
+		awaits: len(m.awaitedOwnersLocked(boots)) > 0, role: m.self.Role, pending: m.seedsPending,
 	}
 	if parts == m.built {
 		return
@@ -169,7 +170,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 	v := &clustertypes.View{
 		Self: m.self.ID, Role: m.self.Role, Ring: parts.ring, Digest: parts.ring.Digest(),
 		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(), Ended: parts.ended,
-		AwaitsCluster: parts.awaits, Placement: parts.placement,
+		AwaitsCluster: parts.awaits, Placement: parts.placement, SeedsPending: parts.pending,
 	}
 	v.Addresses = m.sessions.addresses()
 	v.Holders = m.placement.holders(m.self.ID)

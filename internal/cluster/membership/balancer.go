@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // A seed can be a load balancer, such as a Kubernetes Service with a cluster IP. Its address never changes,
@@ -26,15 +27,24 @@ func (m *Membership) checkForBalancer(t target, err error) {
 	m.balancers[t.seed] = isBalancer
 	starting := m.isStartingLocked()
 	m.mu.Unlock()
-	if !isBalancer || !starting {
-		return
+	if isBalancer && starting {
+		m.sampleBalancer(t) // it may choose a node that does not listen yet
 	}
+}
 
+// sampleBalancer has balancerSamples exchanges with t, and reports whether all have succeeded.
+func (m *Membership) sampleBalancer(t target) bool {
+	var failed atomic.Bool
 	var exchanges sync.WaitGroup
 	for range balancerSamples {
-		exchanges.Go(func() { _ = m.pushPull(t) }) // it may choose a node that does not listen yet
+		exchanges.Go(func() {
+			if m.pushPull(t) != nil {
+				failed.Store(true)
+			}
+		})
 	}
 	exchanges.Wait()
+	return !failed.Load()
 }
 
 // isOnlyOfItsVersion reports whether all has no address of ap's IP version besides ap.

@@ -138,7 +138,7 @@ func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 		p.admitted = true
 		m.buildViewLocked(boots)
 	}
-	if p.admitted && p.activated.IsZero() && m.mayActivateLocked(now) {
+	if p.admitted && p.activated.IsZero() && !m.hasRejectionLocked() && m.mayActivateLocked(now) {
 		m.activateLocked(now)
 		m.running.Go(func() { m.pushState(ctx) })
 	}

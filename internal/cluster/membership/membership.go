@@ -33,6 +33,8 @@ type Membership struct {
 	failed    chan error
 	// seedsTried is set after the first round of rejoinLoop, and seedAnswered once a seed has answered.
 	seedsTried, seedAnswered atomic.Bool
+	// seedExchanged is like seedAnswered, but is also set if the answer may have been this node's own.
+	seedExchanged atomic.Bool
 	// ownersKnown is closed, once, by noteOwnersLocked.
 	ownersKnown chan struct{}
 	ownersOnce  sync.Once
@@ -90,6 +92,8 @@ type Membership struct {
 	leftBehind placement
 	// outside is set while this node is an owner whose core is in no cluster.
 	outside bool
+	// seedsPending is View.SeedsPending.
+	seedsPending bool
 	// searches holds the running searches, by gossip address.
 	searches map[string]search
 	// balancers says which entries of Options.Join were load balancers at their last exchange.
@@ -107,6 +111,7 @@ type viewParts struct {
 	sessions  int
 	clients   int
 	awaits    bool
+	pending   bool
 	ended     bool
 }
 
@@ -207,10 +212,11 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		searches: make(map[string]search),
 		known:    restoreKnown(o.Known, o.Join),
 
-		balancers: make(map[string]bool),
+		balancers:    make(map[string]bool),
+		seedsPending: len(o.Join) > 0,
 	}
 	if o.Change != nil {
-		m.trial = new(trial)
+		m.trial = &trial{rejecters: make(map[string]bool)}
 	}
 	m.settings = &clustertypes.Settings{
 		Shared: o.Shared, EvictAfter: evictAfterSet, Address: o.PeerAddress, Connect: o.Connect,

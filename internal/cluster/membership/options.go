@@ -82,7 +82,7 @@ type Options struct {
 	// Original names the node whose data directory this node has a copy of, or returns "".
 	// Such a node is not ready. Nil means "".
 	Original func() string
-	// Change is nil unless the label, a gossip key or Shared differs from an earlier run's.
+	// Change is nil if the label, the gossip key and Shared are known to be those of the cluster.
 	Change *Change
 	// Known is the last value passed to SaveKnown in an earlier run of this node, or nil. The node
 	// looks for those owners as well as for its seeds.

@@ -20,7 +20,7 @@ type Readiness struct {
 	// Ready is set once the node is active and knows its cluster, or has waited for missing peers
 	// for peerTimeout. See startFacts.waitsFor.
 	Ready bool
-	// Alone is set if the node is active and has seeds, but knows no other owner.
+	// Alone is set if the node has seeds, and is active or rejected, but knows no other owner.
 	Alone bool
 	// Conditions are in a fixed order.
 	Conditions []Condition
@@ -141,9 +141,10 @@ func (m *Membership) mistakeLocked() string {
 	return m.rejectionLocked()
 }
 
-// aloneLocked reports whether this node serves by itself although it has seeds.
+// aloneLocked reports whether this node is by itself although it has seeds.
 func (m *Membership) aloneLocked(boots []boot) bool {
-	if len(m.o.Join) == 0 || m.self.State != clustertypes.StateActive {
+	hasTried := m.self.State == clustertypes.StateActive || m.rejectionLocked() != ""
+	if len(m.o.Join) == 0 || !hasTried {
 		return false
 	}
 	for _, id := range m.ring.Members() {

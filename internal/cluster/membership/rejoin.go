@@ -43,6 +43,9 @@ type target struct {
 	seed string
 	// only is set if that entry has no other address of the same IP version.
 	only bool
+	// twin is set if it is also this node's entry in the other IP version. The address is then most likely
+	// that of this host, such as ::1 for localhost.
+	twin bool
 	// recipient is the name of the boot that is expected there. If it is empty, any node may answer.
 	recipient string
 }
@@ -57,7 +60,11 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 	nextMix := time.Now().Add(mixInterval + m.jitter(mixJitter))
 	for ctx.Err() == nil {
 		began := time.Now()
-		targets := m.roundTargets(m.seeds.addresses(ctx, m.warnOfUnusableSeed))
+		seeds := m.seeds.addresses(ctx, m.warnOfUnusableSeed)
+		if m.View().SeedsPending {
+			clustertypes.Signal(m.table.changed) // the lookup may list a node that has found this one
+		}
+		targets := m.roundTargets(seeds)
 		// If a peer has found a node with changed settings first, that peer is no missing seed. But only an
 		// exchange that this node begins shows whether the peer accepts the change; see judgeChange.
 		if began.After(nextMix) || m.onTrial() {
@@ -65,6 +72,8 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 			targets = append(targets, m.sample(m.liveTargets(), 1)...)
 		}
 		m.exchangeUntilContact(ctx, targets)
+		m.checkForLoneNode(seeds)
+		m.judgeRound()
 		m.seeds.endRound()
 		m.seedsTried.Store(true)
 		m.pauseRejoin(ctx, began)
@@ -251,6 +260,7 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	default:
 		reason := explainJoin(err)
 		m.seeds.setError(t.seed, reason)
+		m.seeds.noteFailure(t)
 		if m.refused.allow(t.seed + reason) {
 			m.log.Warn("cannot join a seed yet", "seed", t.seed, "reason", reason)
 		}
@@ -260,6 +270,9 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 // noteSeedAnswer records a successful exchange with a seed.
 func (m *Membership) noteSeedAnswer(seed string) {
 	m.seeds.setError(seed, "")
+	if !m.seedExchanged.Swap(true) {
+		clustertypes.Signal(m.table.changed) // for noteSeedsMetLocked
+	}
 	if m.table.size() == 0 {
 		m.seeds.noteSelf(seed) // it is a load balancer
 		return

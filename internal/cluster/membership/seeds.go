@@ -27,6 +27,17 @@ type seeds struct {
 	ledHere map[string]bool
 	// doubtful are the host names that did not lead to this node in the last complete round.
 	doubtful []string
+	lookup   lookup
+	// failed is set if an exchange with a seed has failed since that lookup.
+	failed bool
+}
+
+// lookup is what the seeds resolved to at the start of a round.
+type lookup struct {
+	// others are the addresses that are not this node's.
+	others []string
+	// incomplete is set if a seed had no address, or one that cannot work.
+	incomplete bool
 }
 
 func newSeeds(o *Options, self netip.AddrPort) *seeds {
@@ -47,30 +58,63 @@ func newSeeds(o *Options, self netip.AddrPort) *seeds {
 // addresses resolves every seed again, and omits this node's own address. It calls unusable
 // for each seed that has no address, or one that cannot work.
 func (s *seeds) addresses(ctx context.Context, unusable func(seed, reason string)) []target {
+	var found lookup
 	fail := func(seed, reason string) {
+		found.incomplete = true
 		s.setError(seed, reason)
 		unusable(seed, reason)
 	}
 
 	own := s.ownAddresses()
+	isOwn := func(ap netip.AddrPort) bool { return slices.Contains(own, ap) }
 	var targets []target
 	for _, result := range s.resolver.Resolve(ctx, s.list, s.self.Port()) {
 		seed := result.Seed
 		if result.Err != nil {
 			fail(seed, result.Err.Error())
 		}
+		listsSelf := slices.ContainsFunc(result.Addresses, isOwn)
 		for _, ap := range result.Addresses {
-			switch {
-			case slices.Contains(own, ap):
+			if isOwn(ap) {
 				s.noteSelf(seed)
-			case s.self.Addr().IsLoopback() && !ap.Addr().IsLoopback():
-				fail(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.secret and leave cluster.gossip and cluster.peer unset, or set cluster.advertise and listen on that address", ap, s.self))
-			default:
-				targets = append(targets, target{addr: ap.String(), seed: seed, only: isOnlyOfItsVersion(ap, result.Addresses)})
+				continue
 			}
+			found.others = append(found.others, ap.String())
+			if s.self.Addr().IsLoopback() && !ap.Addr().IsLoopback() {
+				fail(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.secret and leave cluster.gossip and cluster.peer unset, or set cluster.advertise and listen on that address", ap, s.self))
+				continue
+			}
+			only := isOnlyOfItsVersion(ap, result.Addresses)
+			targets = append(targets, target{addr: ap.String(), seed: seed, only: only, twin: only && listsSelf})
 		}
 	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lookup = found
+	s.failed = false
 	return targets
+}
+
+// lastLookup returns the result of the latest call of addresses. The caller must not change it.
+func (s *seeds) lastLookup() lookup {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lookup
+}
+
+// noteFailure records that an exchange with the seed t has failed.
+func (s *seeds) noteFailure(t target) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failed = s.failed || !t.twin
+}
+
+// allAnswered reports whether every seed was resolved in the current round, and no exchange with one has failed.
+func (s *seeds) allAnswered() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.lookup.incomplete && !s.failed
 }
 
 // ownAddresses returns the addresses at which this node would reach itself. A name can list

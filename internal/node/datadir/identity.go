@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
@@ -63,8 +64,8 @@ type Key struct {
 }
 
 // CheckIdentity compares the node's identity key with the data directory's. If another key would
-// lose counts or overrides that are in force, it returns an error and writes nothing. Otherwise the
-// directory adopts the key. A directory that has already run with this key in place of its own
+// lose counts or overrides that are in force, here or at a peer, it returns an error and writes nothing.
+// Otherwise the directory adopts the key. A directory that has already run with this key in place of its own
 // opens, and reports that in Trouble.
 //
 // Call it before [Dir.LoadSnapshot], which discards the saved counters of another key.
@@ -99,7 +100,11 @@ func (d *Dir) CheckIdentity(key Key) error {
 	inForce := overridesInForce(saved)
 	now := d.clock.Now().Wall
 	hasHandedOff := decodeTime(records[handedOffKey]) > now // see NoteHandoff
-	hasCounts := d.stored > 0 || hasHandedOff
+	peersMayHaveCounts, err := d.peersMayHaveCounts()
+	if err != nil {
+		return err
+	}
+	hasCounts := d.stored > 0 || hasHandedOff || peersMayHaveCounts
 	// A rotation is meant to lose nothing, so there even counters that are not durable matter.
 	rotates := key.Rotating || (stored.Rotated && !key.Pinned)
 	loses := hasCounts || len(inForce) > 0 || (rotates && d.hasSnapshot())
@@ -118,6 +123,16 @@ func (d *Dir) CheckIdentity(key Key) error {
 		d.log.Error("the identity key does not match the data directory", "error", d.wrongKey)
 	}
 	return saveIdentity(bucket, stored, next)
+}
+
+// peersMayHaveCounts reports whether the last run ended as a member of a cluster that may have durable counts
+// on other disks. Those members refuse another key, but the ones without counts could be a majority.
+func (d *Dir) peersMayHaveCounts() (bool, error) {
+	stored, err := d.places.All()
+	if err != nil {
+		return false, fmt.Errorf("data directory %s: reading its record of the members: %w", d.path, err)
+	}
+	return driver.PeersMayHaveCounts(memberRecordOf(stored, sharedOf(stored[placesKey]))), nil
 }
 
 // HasOtherKey reports whether the directory has records in force that were written with another identity key.
