@@ -210,11 +210,11 @@ func (c *Client) sendWithRetries(calls [][]byte, deadline time.Time) ([][]byte, 
 // batch may go to another node after it may have been executed.
 func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([][]byte, error) {
 	var answer wire.Answer
-	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
-	c.expectAnswer(r, len(calls), &answer)
+	r := c.batchRequest(calls, &answer)
 	// In a flood, a second node would get more work, and could refuse a check that the first has charged.
 	r.Idempotent = withIDs && !c.flood.ongoing()
 	r.Header.Set(wire.TimeoutHeader, c.statedTimeout(deadline, r.Idempotent))
+	began := time.Now()
 	response, err := c.pool.Do(context.Background(), r)
 	if err != nil && c.pool.AllRefuse() {
 		c.flood.end()
@@ -222,11 +222,21 @@ func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([]
 	if err == nil && response.Resent {
 		markResent(answer.Replies)
 	}
+	if err == nil {
+		c.askOtherNodes(calls, answer.Replies, response, began, deadline)
+	}
 	if failure, ok := errors.AsType[*remote.Error](err); ok && len(calls) == 1 && !failure.Uncertain &&
 		failure.Response != nil && failure.Response.Status == http.StatusRequestEntityTooLarge {
 		return nil, wire.ErrTooLarge // a large request must not reach the failure mode, which may admit it
 	}
 	return answer.Replies, unavailable(err)
+}
+
+// batchRequest returns a request that has a node execute the calls, and decodes its answer.
+func (c *Client) batchRequest(calls [][]byte, answer *wire.Answer) *remote.Request {
+	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
+	c.expectAnswer(r, len(calls), answer)
+	return r
 }
 
 // nameKnownOutlines tells the node which outlines its answer to r can leave out.

@@ -1,8 +1,11 @@
+import { performance } from 'node:perf_hooks';
+
 import type { Endpoint } from './endpoint.js';
 import { RefusedError, UnavailableError } from './errors.js';
 import type { Host } from './host.js';
 import type { Failure } from './http1/connection.js';
 import type { Reply } from './http1/reader.js';
+import { Refusals } from './refusals.js';
 import { settlesWithin, Timeout } from './timeout.js';
 import type { Decision, Problem } from './types.js';
 
@@ -22,13 +25,16 @@ export interface Route<T> {
   missingIsOutage?: boolean;
   /** Whether the caller can do without the route. A proxy that does not pass it then gives a refusal, not an outage. */
   optional?: boolean;
-  /** Whether the call has a failure mode, which is better than waiting for a hung node. */
+  /** Whether the call is a check. Its failure mode is better than waiting for a hung node, and another node may get it after a refusal. */
   skipsHung?: boolean;
   isResult: (body: unknown) => body is T;
 }
 
 /** How long a call waits for a lookup before it uses stale addresses. */
 const STALE_WAIT_MS = 100;
+
+/** How many more nodes get a check that one has refused. It bounds the extra load while all refuse it. */
+const MAX_OTHER_NODES = 2;
 
 /** Sends calls to the hosts in turn. */
 export class Transport {
@@ -43,9 +49,32 @@ export class Transport {
   }
 
   /** Sends a call, as a GET if it has no body. */
-  send<T>(route: Route<T>, body?: string): Promise<T> {
+  async send<T>(route: Route<T>, body?: string): Promise<T> {
     const timeoutMs = Math.max(this.#timeoutMs, route.minTimeoutMs ?? 0);
-    return new Attempts(this.#inTurn(), timeoutMs, route, body).run();
+    const beganAt = performance.now();
+    const tried: Endpoint[] = [];
+    const result = await new Attempts(this.#inTurn(), timeoutMs, route, body, tried).run();
+    const refusals = route.skipsHung && body !== undefined ? Refusals.of(body, result) : undefined;
+    if (!refusals) return result;
+    await this.#askOtherNodes(route, refusals, tried, beganAt);
+    return refusals.result as T;
+  }
+
+  /** A refusal stands if no other node answers. The failure mode could otherwise admit the call. */
+  async #askOtherNodes(route: Route<unknown>, refusals: Refusals, tried: Endpoint[], beganAt: number): Promise<void> {
+    const repeat = { ...route, idempotent: false, isResult: refusals.isResult };
+    for (let asked = 0; asked < MAX_OTHER_NODES; asked++) {
+      const body = refusals.request();
+      const leftMs = this.#timeoutMs - (performance.now() - beganAt);
+      // A node that took long was waiting for the owner, as the next one would.
+      if (body === undefined || leftMs < this.#timeoutMs / 2) return;
+      try {
+        refusals.replace(await new Attempts(this.#inTurn(), leftMs, repeat, body, tried).run());
+      } catch (error) {
+        if (error instanceof UnavailableError && error.maybeApplied) refusals.noteDoubt();
+        return;
+      }
+    }
   }
 
   close(): void {
@@ -70,7 +99,6 @@ type Answer<T> = { result: T } | undefined;
 class Attempts<T> {
   /** Not a deadline on the clock, which one stall of this process would use up. */
   readonly #budget = new Timeout();
-  readonly #tried: Endpoint[] = [];
   readonly #failures: string[] = [];
   /** The requests that have been sent, or may have been, and have not certainly failed. */
   #open = 0;
@@ -80,6 +108,8 @@ class Attempts<T> {
     private readonly timeoutMs: number,
     private readonly route: Route<T>,
     private readonly body: string | undefined,
+    /** The addresses to leave out. Each attempt adds its own. */
+    private readonly tried: Endpoint[],
   ) {}
 
   async run(): Promise<T> {
@@ -111,7 +141,7 @@ class Attempts<T> {
     const untried = this.#untried();
     const endpoint = untried.find(({ health }) => !health.isSuspect) ?? untried[0];
     if (!endpoint) return undefined;
-    this.#tried.push(endpoint);
+    this.tried.push(endpoint);
     return untried.length === 1 ? this.#attempt(endpoint, leftMs, leftMs) : this.#tryBeforeOthers(endpoint, leftMs);
   }
 
@@ -151,7 +181,7 @@ class Attempts<T> {
     for (const host of this.hosts) {
       for (const endpoint of host.endpoints) {
         const isSkipped = this.route.skipsHung && endpoint.health.isHung;
-        if (!isSkipped && !this.#tried.includes(endpoint)) untried.push(endpoint);
+        if (!isSkipped && !this.tried.includes(endpoint)) untried.push(endpoint);
       }
     }
     return untried;

@@ -87,6 +87,10 @@ func (d *Driver) Trouble() string {
 		if r.HasLease(ownership.Provisional, now) {
 			effect = "this side admits `on_cut: available` limits in full, reduces `on_cut: conserve` limits, and refuses quotas"
 		}
+		if link := d.brokenLinkLocked(); link != "" {
+			return fmt.Sprintf("this node has no majority, and refuses the quotas of the members that it does not reach (%s); %s",
+				strings.Join(p.Unreachable, ", "), link)
+		}
 		advice := d.peers.cutOffAdviceLocked(p.Unreachable)
 		return fmt.Sprintf("cut off from most members (%s): %s; %s", strings.Join(p.Unreachable, ", "), effect, advice)
 	case d.disk.health == ownership.DiskBroken && !r.Config(ownership.Primary).Lone():
@@ -138,6 +142,25 @@ func names(c *ownership.Config, s ownership.Status) (list []string) {
 	}
 	slices.Sort(list)
 	return list
+}
+
+// BrokenLink says what to do about a member that the others reach and this node does not, or returns "".
+func (d *Driver) BrokenLink() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.brokenLinkLocked()
+}
+
+func (d *Driver) brokenLinkLocked() string {
+	if d.machine == nil {
+		return ""
+	}
+	links := d.machine.BrokenLinks()
+	if len(links) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the link between %s and %s is broken, although %s reaches both: "+
+		"allow TCP connections to the peer port (cluster.peer) between the two, in both directions", d.view.Load().Self, links[0].To, links[0].Witness)
 }
 
 // cutOffAdviceLocked says what to do about the missing members that keep this node from a majority.

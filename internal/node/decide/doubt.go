@@ -17,7 +17,7 @@ func explainFailure(err error, partly bool) error {
 		return durable.MaybeApplied(err)
 	}
 	// The caller, or its client library, may have made other attempts.
-	return fmt.Errorf("%w; this attempt changed no durable count", err)
+	return fmt.Errorf("%w; %s", err, durable.NotApplied)
 }
 
 // explainRefusal is explainFailure for a check that was not admitted. It returns err unchanged if

@@ -119,6 +119,18 @@ func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
 	}
 }
 
+// DoElsewhere is like Do, but leaves out the endpoints that have sent the given responses, and does not wait for
+// hung ones. ctx must have a deadline. Without a response, uncertain says whether a server may have executed r.
+func (p *Pool) DoElsewhere(ctx context.Context, r *Request, answered []*Response) (_ *Response, uncertain bool) {
+	tried := make([]*endpoint, len(answered))
+	for i, response := range answered {
+		tried[i] = response.from
+	}
+	deadline, _ := ctx.Deadline()
+	response, failure := p.try(ctx, deadline, r, tried)
+	return response, failure.Uncertain
+}
+
 // try sends r to the best endpoint that was not tried, and then to others as far as that is safe.
 // It returns neither a response nor a cause if there is no such endpoint.
 func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []*endpoint) (*Response, Error) {

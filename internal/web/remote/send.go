@@ -49,6 +49,8 @@ type Response struct {
 	Target string
 	// Resent is set if an earlier attempt may have been executed.
 	Resent bool
+
+	from *endpoint
 }
 
 // attempt is the result of sending a request to one endpoint.
@@ -85,7 +87,7 @@ func (e *endpoint) send(ctx context.Context, r *Request, progress *writeTracker)
 	if err != nil {
 		return attempt{err: err, uncertain: true}
 	}
-	received := &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.server.url.Redacted(), Target: r.Target}
+	received := &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.server.url.Redacted(), Target: r.Target, from: e}
 	a := attempt{response: received, closing: response.Close}
 	unread, err := r.Accept(a.response)
 	a.err = err

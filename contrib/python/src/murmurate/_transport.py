@@ -16,6 +16,7 @@ from ._fields import JSON
 from ._health import Health
 from ._http.deadline import Deadline
 from ._http.request import Requests, split_url
+from ._refusals import Refusals, has_refusal
 from ._runtime import Runtime
 
 T = TypeVar("T")
@@ -27,6 +28,8 @@ SMALL_CALL_BYTES = 3 << 10
 _MAX_CALL_BYTES = 1 << 20
 # Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing.
 _NOT_CHARGED = "nothing was charged"
+# How many more nodes get a check that one has refused. It bounds the extra load while all refuse it.
+_MAX_OTHER_NODES = 2
 _DECODER = json.JSONDecoder()
 
 
@@ -58,40 +61,69 @@ class Transport:
     ) -> Awaitable[T]:
         """Sends a call. Unless it is idempotent, it is not repeated once it may have taken effect.
 
-        `skip_hung` is for calls that have a failure mode. Others try a hung node too, after the rest.
+        `skip_hung` is for checks, which have a failure mode. Other calls try a hung node too, after the rest.
         """
         if len(body) > _MAX_CALL_BYTES:
             # A node closes the connection while such a call is being sent, which would look like an outage.
             raise RefusedError(f"the body must be at most {_MAX_CALL_BYTES} bytes", 413, None)
-        return self._send(path, body, parse, self._timeout, idempotent=idempotent, skip_hung=skip_hung)
+        if skip_hung:
+            return self._check(path, body, parse, idempotent=idempotent)
+        return self._send(path, body, parse, Deadline.after(self._timeout), [], idempotent=idempotent, skip_hung=False)
 
     async def get(self, target: str, parse: Callable[[JSON], T], *, min_timeout: float) -> T:
         """Reads a path with a query. `min_timeout` replaces the client's timeout if that is shorter."""
-        return await self._send(target, None, parse, max(self._timeout, min_timeout), idempotent=True, skip_hung=False)
+        deadline = Deadline.after(max(self._timeout, min_timeout))
+        return await self._send(target, None, parse, deadline, [], idempotent=True, skip_hung=False)
 
     async def close(self) -> None:
         """Waits for background work, closes the connections and ends the probes."""
         await self._runtime.close()
         _end_probes(self._nodes)
 
+    async def _check(self, path: str, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool) -> T:
+        """Sends checks, and asks other nodes for those that one refuses."""
+        deadline = Deadline.after(self._timeout)
+        tried: list[Health] = []
+        parsed, result = await self._send(
+            path, body, lambda answer: (parse(answer), answer), deadline, tried, idempotent=idempotent, skip_hung=True
+        )
+        if not has_refusal(result):
+            return parsed
+
+        refusals = Refusals(body, result)
+        for _ in range(_MAX_OTHER_NODES):
+            again = refusals.request()
+            # A node that took long was waiting for the owner, as the next one would.
+            if again is None or deadline.left() < self._timeout / 2:
+                break
+            try:
+                await self._send(path, again, refusals.replace, deadline, tried, idempotent=False, skip_hung=True)
+            except (UnavailableError, RefusedError) as error:
+                # The refusal stands. The failure mode could otherwise admit the call.
+                if isinstance(error, UnavailableError) and error.maybe_applied:
+                    refusals.note_doubt()
+                break
+        return parse(refusals.result())
+
     async def _send(
         self,
         target: str,
         body: bytes | None,
         parse: Callable[[JSON], T],
-        seconds: float,
+        deadline: Deadline,
+        tried: list[Health],
         *,
         idempotent: bool,
         skip_hung: bool,
     ) -> T:
+        """Leaves out the nodes in `tried`, and adds those that it tries."""
         path = target.partition("?")[0]
-        deadline = Deadline.after(seconds)
         nodes = []
         failures = []
         for node in self._in_order():
             if skip_hung and node.hung:
                 failures.append(f"{node.url}: skipped until it answers again")
-            else:
+            elif node not in tried:
                 nodes.append(node)
         maybe_applied = False
         for node in nodes:
@@ -99,6 +131,7 @@ class Transport:
                 break
             # A node that hangs must leave time for the next one.
             share = deadline if node is nodes[-1] else deadline.halfway()
+            tried.append(node)
             response = None
             try:
                 response = await node.endpoint.send(self._runtime, target, body, share, deadline, repeats=idempotent)
