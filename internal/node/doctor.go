@@ -134,6 +134,12 @@ func (n *Node) failedConditions() (found []doctor.Finding) {
 			f.Setting = "cluster.identity_key"
 			f.Fix = "give all nodes the identity key that wrote the data; see docs/reference/data.md#another-identity-key"
 			found = append(found, f)
+		case c.Name == "peers" && !c.OK:
+			f := doctor.Condition(c.Name, c.Detail)
+			if link := n.driver.BrokenLink(); link != "" {
+				f.Fix = link
+			}
+			found = append(found, f)
 		case !c.OK:
 			found = append(found, doctor.Condition(c.Name, c.Detail))
 		case c.Name == "joined" && r.Alone: // it passes so that the first node of a cluster can become ready
