@@ -3,85 +3,116 @@ package client_test
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
-	"strings"
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-func TestClientAsksAnotherNodeAcrossABrokenLink(t *testing.T) {
+// brokenLink is three nodes, of which n1 and n3 do not reach each other. n3 refuses the quota of refusedKey.
+type brokenLink struct {
+	*testcluster.Cluster
+	t          *testing.T
+	refusedKey string
+}
+
+const linkCustomers = 20
+
+func withBrokenLink(t *testing.T, test func(*testing.T, *brokenLink)) {
+	t.Helper()
 	t.Parallel()
-	const customers = 20
 	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 100, Period: 24 * time.Hour, Durable: true}
-	c := testcluster.New(t, testcluster.Options{Disks: true, Policies: []policy.Policy{{Name: "plan", Limits: []limiter.Limit{quota}}}})
-	var addresses []string
-	for _, name := range []string{"n1", "n2", "n3"} {
-		n := c.Start(name, testcluster.NodeOptions{})
-		addresses = append(addresses, serve(t, httpapi.New(httpapi.Options{Node: n.Node, CheckTokens: []string{checkToken}}).Handler()))
-	}
-	c.Await(time.Minute, "the cluster to form", func() bool { return c.Agree() && c.Connected() })
-	c.Cut([]string{"n1"}, []string{"n3"})
-
-	var refusedKey string
-	c.Await(time.Minute, "only n3 to refuse quotas", func() bool {
-		refusedKey = ""
-		for i := range customers {
+	o := testcluster.Options{Disks: true, Policies: []policy.Policy{{Name: "plan", Limits: []limiter.Limit{quota}}}}
+	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {
+		c.Cut([]string{"n1"}, []string{"n3"})
+		time.Sleep(10 * time.Second)
+		for i := range linkCustomers {
 			key := fmt.Sprint("customer-", i)
-			if _, err := c.Node("n1").Peek(t.Context(), "plan", key); err != nil {
-				return false
-			}
-			if _, err := c.Node("n3").Peek(t.Context(), "plan", key); err != nil && strings.Contains(err.Error(), "n1") {
-				refusedKey = key
+			if _, err := c.Node("n3").Peek(t.Context(), "plan", key); err != nil {
+				test(t, &brokenLink{c, t, key})
+				return
 			}
 		}
-		return refusedKey != ""
+		t.Fatal("n3 refuses no quota")
 	})
+}
 
-	limits := connect(t, client.Options{}, addresses...)
-	const rounds = 6 // so that each node gets some
-	for round := range rounds {
+func (b *brokenLink) api(name string) http.Handler {
+	return httpapi.New(httpapi.Options{Node: b.Node(name).Node}).Handler()
+}
+
+// connect returns a client with one address for each handler.
+func (b *brokenLink) connect(o client.Options, handlers ...http.Handler) *client.Client {
+	network := memnet.New(1)
+	for i, handler := range handlers {
+		listener := testkit.Value(network.Host(netip.AddrFrom4([4]byte{10, 1, 0, byte(i + 1)})).Listen(7380))
+		server := &http.Server{Handler: handler}
+		go server.Serve(listener)
+		b.t.Cleanup(func() { server.Close() })
+		o.Addresses = append(o.Addresses, listener.Addr().String())
+	}
+	o.Logger = slog.New(slog.DiscardHandler)
+	c := testkit.Value(client.NewDialing(o, network.Host(netip.MustParseAddr("10.1.1.1")).DialContext))
+	b.t.Cleanup(func() { c.Close(b.t.Context()) })
+	return c
+}
+
+func TestClientAsksAnotherNodeAcrossABrokenLink(t *testing.T) {
+	withBrokenLink(t, func(t *testing.T, b *brokenLink) {
+		c := b.connect(client.Options{}, b.api("n1"), b.api("n2"), b.api("n3"))
 		var checks []policy.Request
-		for i := range customers {
-			checks = append(checks, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i), Receipt: round%2 == 0})
+		for i := range linkCustomers {
+			checks = append(checks, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i)})
 		}
-		for _, outcome := range limits.CheckAll(t.Context(), checks) {
-			if outcome.Err != nil || !outcome.Decision.Allowed {
-				t.Fatalf("round %d: %+v", round, outcome)
+		const rounds = 6 // so that each node gets some
+		for round := range rounds {
+			for _, outcome := range c.CheckAll(t.Context(), checks) {
+				if outcome.Err != nil || !outcome.Decision.Allowed {
+					t.Fatalf("round %d: %+v", round, outcome)
+				}
 			}
 		}
-	}
-	for i := range customers {
-		if got := used(t, c.Node("n2").Node, "plan", fmt.Sprint("customer-", i)); got != rounds {
-			t.Errorf("%d checks were charged %d times", rounds, got)
+		for _, check := range checks {
+			if got := used(t, b.Node("n2").Node, "plan", check.Key); got != rounds {
+				t.Errorf("%d checks were charged %d times", rounds, got)
+			}
 		}
-	}
 
-	for range rounds {
-		d, _ := limits.Check(t.Context(), policy.Request{Policy: "plan", Key: refusedKey, Receipt: true})
-		for range len(addresses) {
-			if _, err := limits.Settle(t.Context(), d.Receipt, 1); err != nil {
+		d := testkit.Value(c.Check(t.Context(), policy.Request{Policy: "plan", Key: b.refusedKey, Receipt: true}))
+		for range rounds {
+			if _, err := c.Settle(t.Context(), d.Receipt, 5); err != nil {
 				t.Fatalf("a settlement fails: %v", err)
 			}
 		}
-	}
+		if got := used(t, b.Node("n2").Node, "plan", b.refusedKey); got != rounds+5 {
+			t.Errorf("%d units are charged, want %d", got, rounds+5)
+		}
+	})
+}
 
-	// The other address loses the call. The refusal stands, although the client would fail open.
-	lossy := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
-	limits = connect(t, client.Options{FailureMode: client.FailOpen}, addresses[2], lossy)
-	c.Await(time.Minute, "a check to reach n3 first", func() bool {
-		d, err := limits.Allow(t.Context(), "plan", refusedKey)
-		if errors.Is(err, client.ErrUnavailable) {
-			return false
+func TestRefusalStandsIfTheOtherNodeDoesNotAnswer(t *testing.T) {
+	withBrokenLink(t, func(t *testing.T, b *brokenLink) {
+		lossy := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		c := b.connect(client.Options{FailureMode: client.FailOpen}, b.api("n3"), lossy)
+		for range 4 {
+			d, err := c.Allow(t.Context(), "plan", b.refusedKey)
+			if errors.Is(err, client.ErrUnavailable) {
+				continue // it went to the other address first
+			}
+			if d.Allowed || !errors.Is(err, policy.ErrMaybeApplied) {
+				t.Errorf("got %+v, %v; want a refusal that may have been applied", d, err)
+			}
+			return
 		}
-		if d.Allowed || !errors.Is(err, policy.ErrMaybeApplied) {
-			t.Errorf("got %+v, %v; want a refusal that may have been applied", d, err)
-		}
-		return true
+		t.Error("no check has reached n3")
 	})
 }

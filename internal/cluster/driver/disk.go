@@ -38,7 +38,7 @@ type disk struct {
 	hadState bool            // whether an earlier run had stored a configuration
 	state    ownership.State // the machine's latest
 	unsaved  pendingSave
-	// newcomer and nothingDurable are saved with the state; see storedState. newcomer may be read without the lock.
+	// newcomer and nothingDurable are saved with the state; see memberFlags. newcomer may be read without the lock.
 	newcomer       atomic.Bool
 	nothingDurable bool
 	// dirty is set while a write is due that has not begun, and wake has room for one signal to the saver.
@@ -83,8 +83,10 @@ func newDisk(e *env, holdings *holdings, sendAck func(*ownership.Message)) *disk
 func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	s := new(storedState)
 	dk.stateKey = fmt.Sprintf("member-%016x", shared)
+	var flags memberFlags
 	if dk.store != nil {
 		parts, err := dk.store.LoadState(dk.stateKey)
+		flags = decodeMemberFlags(parts)
 		var wellFormed bool
 		s, wellFormed = decodeMemberRecord(parts)
 		if err != nil || !wellFormed {
@@ -115,11 +117,11 @@ func (dk *disk) loadLocked(shared, newID uint64) *storedState {
 	dk.state = s.State
 	dk.hadState = s.State.Config != nil
 	dk.state.Serial = 0
-	dk.nothingDurable = s.NothingDurable
+	dk.nothingDurable = flags.nothingDurable
 
 	counters, _ := dk.holdings.ledgerSize()
 	isEmpty := dk.store != nil && !dk.hadState && counters == 0
-	dk.newcomer.Store(isEmpty || s.Newcomer)
+	dk.newcomer.Store(isEmpty || flags.newcomer)
 	return s
 }
 
@@ -140,6 +142,24 @@ func (dk *disk) wakeSaver() { clustertypes.Signal(dk.wake) }
 func (dk *disk) saveStateLocked(state *ownership.State) {
 	dk.state = *state
 	dk.saveSoon()
+}
+
+// noteClusterFoundLocked records that the node is no newcomer.
+func (dk *disk) noteClusterFoundLocked() {
+	dk.newcomer.Store(false)
+	dk.saveSoon()
+}
+
+// noteDurableLocked keeps memberFlags.nothingDurable current. While the node is not sure, the last value stays.
+func (dk *disk) noteDurableLocked(m *ownership.Machine) {
+	if dk.store == nil {
+		return
+	}
+	nothingDurable := !m.KnowsDurable() && (dk.nothingDurable || m.Vacant())
+	if nothingDurable != dk.nothingDurable {
+		dk.nothingDurable = nothingDurable
+		dk.saveSoon()
+	}
 }
 
 // saveHeaderLocked schedules a write of the partition header that op changed.
@@ -198,9 +218,8 @@ func (dk *disk) save() (err error) {
 	pending := dk.unsaved
 	dk.unsaved = pendingSave{}
 	dk.saves.Begun++
-	stored := storedState{
-		Process: dk.self, Disk: ownership.Disk{State: dk.state}, Newcomer: dk.newcomer.Load(), NothingDurable: dk.nothingDurable,
-	}
+	stored := storedState{Process: dk.self, Disk: ownership.Disk{State: dk.state}}
+	flags := memberFlags{newcomer: dk.newcomer.Load(), nothingDurable: dk.nothingDurable}
 	parts := make(map[string][]byte)
 	for page, changed := range pending.pages {
 		if changed {
@@ -212,6 +231,7 @@ func (dk *disk) save() (err error) {
 
 	// If nothing has changed, write the main part anyway: watch tests the disk with such saves.
 	current := encode(nil, stored.code)
+	current = encode(current, flags.code)
 	testsDisk := len(parts) == 0
 	if testsDisk || !bytes.Equal(current, dk.savedMain) {
 		parts[mainPart] = current

@@ -30,13 +30,6 @@ type storedState struct {
 	ownership.Process
 	ownership.Disk
 	Strays []ownership.Stray
-
-	// The fields below are new in data format 8. Release 0.7 drops them, and they then read as false.
-
-	// Newcomer is set while the node is one; see newcomer.go.
-	Newcomer bool
-	// NothingDurable is set if the node was sure that no member had durable limits or counts.
-	NothingDurable bool
 }
 
 // code describes the main part.
@@ -51,11 +44,29 @@ func (s *storedState) code(c *coder) {
 	c.flag(&s.State.Departed)
 	codeCopies(c, &s.Copies)
 	list(c, &s.Strays, codeStray)
-	if c.reading && len(c.in.Rest) == 0 {
-		return
+}
+
+// memberFlags follow the fields of storedState in the main part, since data format 8. Release 0.7
+// drops them, so they cannot go stale in a rollback. They then read as false.
+type memberFlags struct {
+	// newcomer is set while the node is one; see newcomer.go.
+	newcomer bool
+	// nothingDurable is set if the node was sure that no member had durable limits or counts.
+	nothingDurable bool
+}
+
+func (f *memberFlags) code(c *coder) {
+	c.flag(&f.newcomer)
+	c.flag(&f.nothingDurable)
+}
+
+// decodeMemberFlags returns the flags in the stored parts, or the zero value if there are none.
+func decodeMemberFlags(parts map[string][]byte) (f memberFlags) {
+	rest, ok := decodePrefix(parts[mainPart], new(storedState).code)
+	if !ok || !decode(rest, f.code) {
+		return memberFlags{}
 	}
-	c.flag(&s.Newcomer)
-	c.flag(&s.NothingDurable)
+	return f
 }
 
 // headerPage has the headers of up to partitionsPerPage consecutive partitions.
@@ -129,5 +140,5 @@ func KnowsMembers(parts map[string][]byte) bool {
 // leaving its cluster, whose other members may have durable counts.
 func PeersMayHaveCounts(parts map[string][]byte) bool {
 	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
-	return !s.NothingDurable && s.State.SharesPartitions(s.ID)
+	return !decodeMemberFlags(parts).nothingDurable && s.State.SharesPartitions(s.ID)
 }

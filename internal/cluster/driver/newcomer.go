@@ -36,8 +36,7 @@ func (d *Driver) newcomerError() error {
 // reviewNewcomerLocked ends the refusals of a newcomer that has found its cluster.
 func (d *Driver) reviewNewcomerLocked() {
 	if d.disk.newcomer.Load() && d.hasFoundClusterLocked() {
-		d.disk.newcomer.Store(false)
-		d.disk.saveSoon()
+		d.disk.noteClusterFoundLocked()
 	}
 }
 

@@ -100,20 +100,7 @@ func (d *Driver) advanceLocked() {
 		d.runLocked()
 		d.publishIfStaleLocked()
 	}
-	d.noteVacancyLocked()
-}
-
-// noteVacancyLocked keeps storedState.NothingDurable current. While the node is not sure, the last value stays.
-func (d *Driver) noteVacancyLocked() {
-	if d.disk.store == nil {
-		return
-	}
-	was := d.disk.nothingDurable
-	is := !d.machine.KnowsDurable() && (was || d.machine.Vacant())
-	if is != was {
-		d.disk.nothingDurable = is
-		d.disk.saveSoon()
-	}
+	d.disk.noteDurableLocked(d.machine)
 }
 
 // scheduleBacklogLocked runs a small backlog at once, and leaves a large one to the background goroutine.

@@ -30,7 +30,7 @@ test('a quota that one node refuses', async (t) => {
   });
 
   await t.test('goes to another node from the middleware', async () => {
-    const app = express().use(expressMiddleware(client), (_, response) => response.end());
+    const app = express().use(expressMiddleware({ client }), (_, response) => response.end());
     const { address } = await listen(t, app);
     for (const together of [1, 1, 5, 5]) {
       const statuses = await times(together, async () => (await fetch(`http://${address}/plan`)).status);
