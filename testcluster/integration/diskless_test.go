@@ -212,8 +212,10 @@ func TestDaemonsReturnToInstancesThatHaveNeverMetThem(t *testing.T) {
 			withCompany(t, func(t *testing.T, c *company) {
 				everyone := slices.Concat(row.daemons, threeInstances)
 				c.startDaemons(everyone, row.daemons...)
+				c.startInstances(everyone, "app1") // a new daemon serves quotas once it has met a listed node
 				time.Sleep(5 * time.Second)
 				c.awaitSettled()
+				c.Stop("app1")
 				c.spendQuotas("n1")
 				for _, name := range row.daemons {
 					row.end(c.Cluster, name)
