@@ -91,6 +91,9 @@ func (s *site) start(name string, seeds ...string) *harness.Node {
 // form starts a cluster of the nodes prefix1, prefix2 and so on. The first has the given seed addresses.
 func (s *site) form(prefix string, size int, seeds ...string) []*harness.Node {
 	s.t.Helper()
+	if len(seeds) > 0 {
+		s.stop(s.start(prefix + "1")) // a node on an empty directory would refuse quotas until a seed answers
+	}
 	nodes := []*harness.Node{s.start(prefix+"1", seeds...)}
 	for i := 2; i <= size; i++ {
 		nodes = append(nodes, s.start(fmt.Sprint(prefix, i), nodes[0].Gossip))

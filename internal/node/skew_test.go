@@ -140,7 +140,7 @@ func TestPlausibleTimeWins(t *testing.T) {
 			testcluster.RunWith(t, test.healthy, o, func(t *testing.T, c *testcluster.Cluster) {
 				healthy := c.Nodes()
 				requireLeft(t, healthy[0], daily, 99)
-				strangers := startApart(c, test.strangers, test.offset)
+				strangers := startApart(t, c, test.strangers, test.offset)
 				requireLeft(t, strangers[0], daily, 99)
 				if off := inner(strangers[0]).WindowError(); (off - test.offset).Abs() > time.Second {
 					t.Fatalf("the strangers are off by %v, want %v", off, test.offset)
@@ -166,20 +166,23 @@ func TestPlausibleTimeWins(t *testing.T) {
 }
 
 // startApart starts a cluster whose clocks are off, and that cannot reach the running nodes until Heal.
-func startApart(c *testcluster.Cluster, size int, offset time.Duration) (started []*testcluster.Node) {
+func startApart(t *testing.T, c *testcluster.Cluster, size int, offset time.Duration) (started []*testcluster.Node) {
 	var running, names []string
 	for _, n := range c.Nodes() {
 		running = append(running, n.Name())
 	}
+	dirs := make(map[string]string)
 	for i := range size {
 		name := fmt.Sprint("stranger", i+1)
 		names = append(names, name)
-		c.Start(name, testcluster.NodeOptions{Join: []string{}})
-		c.Kill(name) // now it has an address to cut
+		// A first run without seeds gives it an address to cut, and a directory that serves quotas alone.
+		dirs[name] = t.TempDir()
+		c.Start(name, testcluster.NodeOptions{Join: []string{}, DataDir: dirs[name], ClockOffset: offset})
+		c.Stop(name)
 	}
 	c.Cut(names, running)
 	for _, name := range names {
-		started = append(started, c.Start(name, testcluster.NodeOptions{ClockOffset: offset}))
+		started = append(started, c.Start(name, testcluster.NodeOptions{DataDir: dirs[name], ClockOffset: offset}))
 	}
 	time.Sleep(10 * time.Second)
 	return started

@@ -77,7 +77,7 @@ func TestDoctorComparesMembers(t *testing.T) {
 		if strings.Contains(fmt.Sprint(report), secret) {
 			t.Errorf("the report has the secret: %+v", report)
 		}
-		wantWarnings(t, stray, "joined[stray]", "nodes[]", "secret[stray]")
+		wantWarnings(t, stray, "joined[stray]", "nodes[]", "secret[stray]", "settled[stray]", "setup[stray]")
 	})
 }
 

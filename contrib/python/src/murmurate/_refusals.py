@@ -63,7 +63,8 @@ class Refusals:
 
 
 def _answers_of(result: JSON) -> list[Any]:
-    return result["results"] if "results" in result else [result]
+    answers: list[Any] = result.get("results", [result])
+    return answers
 
 
 def _decision_of(answer: Any) -> Any:
