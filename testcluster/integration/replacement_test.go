@@ -65,14 +65,14 @@ func TestReplacementRefusesQuotasUntilItMeetsASeed(t *testing.T) {
 		n3 = r.start("n3", testcluster.NodeOptions{})
 		r.wantOnlyQuotasRefused(n3, "after a stop")
 
-		r.Delay(5*time.Millisecond, 0) // so that checks arrive between the steps of the merge
+		r.Delay(20*time.Millisecond, 0) // so that checks arrive between the steps of the merge
 		r.Heal()
 		r.wantNoFreshQuota(n3)
 		r.wantWhole()
 	})
 }
 
-// n1 has no majority, so it joins the replacement's cluster. Some counts are only on n2's disk.
+// The replacement meets only n1, and some counts are only on n2's disk.
 func TestReplacementWaitsForTheMembersThatItsSeedKnows(t *testing.T) {
 	withRollout(t, testcluster.NodeOptions{}, func(t *testing.T, r *rollout) {
 		r.Kill("n2")
