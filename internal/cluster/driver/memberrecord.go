@@ -46,6 +46,29 @@ func (s *storedState) code(c *coder) {
 	list(c, &s.Strays, codeStray)
 }
 
+// memberFlags follow the fields of storedState in the main part, since data format 8. Release 0.7
+// drops them, so they cannot go stale in a rollback. They then read as false.
+type memberFlags struct {
+	// newcomer is set while the node is one; see newcomer.go.
+	newcomer bool
+	// nothingDurable is set if the node was sure that no member had durable limits or counts.
+	nothingDurable bool
+}
+
+func (f *memberFlags) code(c *coder) {
+	c.flag(&f.newcomer)
+	c.flag(&f.nothingDurable)
+}
+
+// decodeMemberFlags returns the flags in the stored parts, or the zero value if there are none.
+func decodeMemberFlags(parts map[string][]byte) (f memberFlags) {
+	rest, ok := decodePrefix(parts[mainPart], new(storedState).code)
+	if !ok || !decode(rest, f.code) {
+		return memberFlags{}
+	}
+	return f
+}
+
 // headerPage has the headers of up to partitionsPerPage consecutive partitions.
 type headerPage struct {
 	copies []ownership.Copy
@@ -111,4 +134,11 @@ func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
 func KnowsMembers(parts map[string][]byte) bool {
 	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
 	return s.State.Config != nil
+}
+
+// PeersMayHaveCounts reports whether the parts of a member record are those of a node that has stopped without
+// leaving its cluster, whose other members may have durable counts.
+func PeersMayHaveCounts(parts map[string][]byte) bool {
+	s, _ := decodeMemberRecord(parts) // a malformed record has no configuration
+	return !decodeMemberFlags(parts).nothingDurable && s.State.SharesPartitions(s.ID)
 }

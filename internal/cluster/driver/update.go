@@ -91,6 +91,7 @@ func (d *Driver) advanceLocked() {
 	if !d.yielded { // a client follows an owner's clock
 		d.clockSync.sync(d.authorityLocked(), d.self, d.peers.links)
 	}
+	d.reviewNewcomerLocked()
 	d.bootstrapLocked()
 
 	// Publishing a new configuration forgets peers, which can queue more events.
@@ -99,6 +100,7 @@ func (d *Driver) advanceLocked() {
 		d.runLocked()
 		d.publishIfStaleLocked()
 	}
+	d.disk.noteDurableLocked(d.machine)
 }
 
 // scheduleBacklogLocked runs a small backlog at once, and leaves a large one to the background goroutine.
