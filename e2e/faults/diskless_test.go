@@ -99,27 +99,27 @@ func TestInstancesBesideOneDaemonThatStopsAndCrashes(t *testing.T) {
 	c := newCompany(t, harness.PlanConfig, "n1")
 	c.ChargeAll(c.Node("n1"))
 	c.StartTogether("app1", "app2", "app3")
-	c.AwaitRoles(c.Instances()...)
+	c.AwaitMirror()
 
 	for _, outage := range []struct {
 		name string
 		end  func(...*harness.Node)
 	}{{"stop", c.Stop}, {"crash", c.Kill}} {
 		c.RequireExactLimit("before the " + outage.name)
+		spent := spendLogins(c)
+		time.Sleep(time.Second) // the mirror lags by a moment
 		outage.end(c.Node("n1"))
 
-		// A limit of 10 or less is not divided, so each instance admits all of it, and no more.
-		if admitted := c.Visit("/search", c.NewUser(), 30); admitted != 3*5 {
-			t.Errorf("after the %s, three instances admitted %d calls of 5/min, want 15", outage.name, admitted)
-		}
+		// The mirror counts for all instances meanwhile.
+		awaitWholeLimit(c)
+		requireStillSpent(c, spent)
 
 		c.Start("n1")
 		c.RequireQuotasKept("after the " + outage.name)
-		c.AwaitRoles(c.Instances()...)
+		c.AwaitMirror()
 		awaitWholeLimit(c)
 	}
 	c.RequireExactLimit("at the end")
-	c.RequireSteadyRoles()
 }
 
 // requireListedAsClients requires that "murmurate members" shows each instance as a client.

@@ -44,7 +44,7 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 		status := gossiped[r.Member]
 		m := doctor.Member{
 			Name: r.Member, Version: status.Version, Policies: digests[r.Member],
-			Owner: status.Role == clustertypes.RoleOwner && status.State == clustertypes.StateActive,
+			Owner: status.Role == clustertypes.RoleOwner && status.State == clustertypes.StateActive && !n.isGuest(r.Member),
 			Self:  r.Member == n.Name(), Distance: distances[r.Member],
 		}
 		m.Examination, m.NotExamined = readExamination(r)
@@ -80,8 +80,9 @@ func (n *Node) SetServerFindings(find func() []doctor.Finding) { n.serverFinding
 func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	o := &n.options
 	hasDisk := o.DataDir != ""
+	isOwner := n.View().Role == clustertypes.RoleOwner && !n.isGuest(n.Name())
 	settings := doctor.Node{
-		Alone: o.Alone, Owner: n.View().Role == clustertypes.RoleOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
+		Alone: o.Alone, Owner: isOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
 		KeepsState: n.keepsState() && n.isOnlyOwner(),
 		Secret:     o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey, PublicIdentity: identitykey.IsPublic(o.IdentityKey),
 	}

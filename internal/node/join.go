@@ -98,6 +98,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Connect:       n.connect(self, placement, n.overrides, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
 		Follow:        follow,
 		Settled:       n.driver.Settled,
+		HasMirror:     n.driver.HasMirror,
 		Missing:       n.driver.Missing,
 		Resolve:       discovery.LookUpFrom(ctx),
 		Trouble:       n.driver.Trouble,

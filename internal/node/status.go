@@ -133,7 +133,7 @@ func (n *Node) Readiness() membership.Readiness {
 
 // dataLoss describes what the data directory has lost, unless peers have copies of it.
 func (n *Node) dataLoss() error {
-	if !n.options.NoStandby && len(n.View().Holders) > 0 {
+	if !n.options.NoStandby && len(n.withoutGuests(n.View().Holders)) > 0 {
 		return nil
 	}
 	return n.data.Loss()

@@ -38,7 +38,7 @@ func (n *Node) watchForTwoOwners() {
 		since := time.Now()
 		var checked *policy.Set
 		for {
-			owners := n.view().Announced()
+			owners := n.withoutGuests(n.view().Announced())
 			set := n.Policies()
 			if len(owners) > 2 { // from now on, two are probably a rolling restart
 				wait = max(wait, cmp.Or(o.EvictAfter, cluster.DefaultEvictAfter))

@@ -24,13 +24,15 @@ type company struct {
 	*testcluster.Cluster
 	t   *testing.T
 	log testkit.Log
+	// extra are further policies of all nodes.
+	extra []policy.Policy
 }
 
-func withCompany(t *testing.T, test func(t *testing.T, c *company)) {
+func withCompany(t *testing.T, test func(t *testing.T, c *company), extra ...policy.Policy) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := &company{t: t}
-		c.Cluster = testcluster.New(t, testcluster.Options{Policies: rolloutPolicies()[1:], Logger: logTo(&c.log)})
+		c := &company{t: t, extra: extra}
+		c.Cluster = testcluster.New(t, testcluster.Options{Policies: append(rolloutPolicies()[1:], extra...), Logger: logTo(&c.log)})
 		test(t, c)
 	})
 }
@@ -38,7 +40,7 @@ func withCompany(t *testing.T, test func(t *testing.T, c *company)) {
 // startDaemons starts nodes with disks. join is nil for all running nodes.
 func (c *company) startDaemons(join []string, names ...string) {
 	for _, name := range names {
-		c.Start(name, testcluster.NodeOptions{DataDir: c.t.TempDir(), Policies: rolloutPolicies(), Join: join})
+		c.Start(name, testcluster.NodeOptions{DataDir: c.t.TempDir(), Policies: append(rolloutPolicies(), c.extra...), Join: join})
 	}
 }
 
@@ -231,7 +233,11 @@ func TestDaemonsReturnToInstancesThatHaveNeverMetThem(t *testing.T) {
 						time.Sleep(time.Second)
 					}
 				}
-				c.awaitRole(10*time.Second, cluster.RoleClient, threeInstances...)
+				if len(row.daemons) == 1 {
+					c.awaitMirror()
+				} else {
+					c.awaitRole(10*time.Second, cluster.RoleClient, threeInstances...)
+				}
 				c.awaitSettled()
 				wantQuotasKept(t, c.Node("n1"))
 				c.wantLoginsKept("app2")
@@ -285,7 +291,7 @@ func TestInstancesOwnKeysAgainWhenTheQuotaIsRemoved(t *testing.T) {
 	withCompany(t, func(t *testing.T, c *company) {
 		c.startDaemons(nil, "n1")
 		c.startInstances(nil, threeInstances...)
-		c.awaitRole(2*time.Second, cluster.RoleClient, threeInstances...)
+		c.awaitMirror()
 		c.spendLogins("app1")
 
 		for _, step := range []struct {
@@ -293,7 +299,11 @@ func TestInstancesOwnKeysAgainWhenTheQuotaIsRemoved(t *testing.T) {
 			role     cluster.Role
 		}{{rolloutPolicies()[1:], cluster.RoleOwner}, {rolloutPolicies(), cluster.RoleClient}, {rolloutPolicies()[1:], cluster.RoleOwner}} {
 			testkit.Must(t, c.Node("n1").SetPolicies(policies(t, step.policies...)))
-			c.awaitRole(7*time.Second, step.role, threeInstances...)
+			if step.role == cluster.RoleClient {
+				c.awaitMirror()
+			} else {
+				c.awaitRole(7*time.Second, step.role, threeInstances...)
+			}
 			time.Sleep(2 * time.Second)
 			c.awaitSettled()
 			c.wantLoginsKept("app2")
@@ -327,8 +337,7 @@ func TestInstancesBesideOneDaemonThatComesAndGoes(t *testing.T) {
 	withCompany(t, func(t *testing.T, c *company) {
 		c.startDaemons(nil, "n1")
 		c.startInstances(nil, threeInstances...)
-		c.awaitRole(2*time.Second, cluster.RoleClient, threeInstances...)
-		c.awaitSettled()
+		c.awaitMirror()
 		c.spendQuotas("n1")
 
 		const count = 120
@@ -344,7 +353,7 @@ func TestInstancesBesideOneDaemonThatComesAndGoes(t *testing.T) {
 			outage.end("n1")
 			time.Sleep(time.Second)
 
-			// Each of the four nodes has a share.
+			// The mirror admits the whole limit if it knows that the daemon has ended, and otherwise half.
 			if got := c.admitted(outage.name, limit, 2*count); got < count/2 || got > count {
 				t.Errorf("after the %s, %d of %d were admitted", outage.name, got, count)
 			}
@@ -360,8 +369,9 @@ func TestInstancesBesideOneDaemonThatComesAndGoes(t *testing.T) {
 				t.Errorf("after the return from the %s, %d more were admitted", outage.name, got)
 			}
 		}
-		if lines := c.log.Lines(yieldMessage); len(lines) != len(threeInstances) || len(c.log.Lines("owns keys again")) > 0 {
-			t.Errorf("roles have changed: %q", lines)
+		c.awaitMirror()
+		if lines := c.log.Lines("owns keys again"); len(lines) > 0 {
+			t.Errorf("an instance has given the daemon up: %q", lines)
 		}
 	})
 }
@@ -399,8 +409,7 @@ func TestInstancesOwnKeysAgainWhenTheLastDaemonIsGone(t *testing.T) {
 				}
 
 				c.Restart("n1")
-				c.awaitRole(15*time.Second, cluster.RoleClient, threeInstances...)
-				c.awaitSettled()
+				c.awaitMirror()
 				time.Sleep(6 * time.Second)
 				wantQuotasKept(t, billing)
 				c.wantLoginsKept("app2")

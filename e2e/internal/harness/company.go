@@ -101,6 +101,17 @@ func (c *Company) AwaitRoles(clients ...*Node) {
 	}
 }
 
+// AwaitMirror waits until all instances are clients, except the one that a single daemon keeps as its mirror.
+func (c *Company) AwaitMirror() {
+	c.T.Helper()
+	for _, n := range c.Nodes {
+		n.Eventually("reach the daemon and one instance as owners", func() bool {
+			owners := n.Status().reachedOwners()
+			return len(owners) == 2 && slices.Contains(owners, c.Daemons()[0].Name)
+		})
+	}
+}
+
 // RequireSteadyRoles requires that each running instance has become a client once, and has stayed one.
 func (c *Company) RequireSteadyRoles() {
 	c.T.Helper()

@@ -54,6 +54,8 @@ type View struct {
 	Epoch uint64
 	// Clients is the number of live members in the client role.
 	Clients int
+	// HasYielded says that another node runs which has taken the client role because it has no disk.
+	HasYielded bool
 	// Sessions holds the session to every live owner by ID, including owners that are not on the
 	// ring yet or any more.
 	Sessions map[string]Peer

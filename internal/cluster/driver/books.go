@@ -10,9 +10,14 @@ import (
 
 // attachBookLocked adds the ledger's part to the counters of a snapshot, a stray or a handoff.
 func (hs *holdings) attachBookLocked(message *ownership.Message, counters *payload) {
+	_, isStray := message.Body.(ownership.Merge)
+	if !isStray && hs.published.Load().Config(ownership.Primary).IsGuest(message.To.ID) {
+		return // a guest holds no durable count
+	}
+
 	hs.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
 		var book *ledger.Book
-		if _, isStray := message.Body.(ownership.Merge); isStray {
+		if isStray {
 			book = m.Stray(now, counters.Partition)
 		} else {
 			header := hs.scopes[ownership.Primary].partitions[counters.Partition].copy

@@ -74,6 +74,11 @@ func (d *Driver) bootstrapLocked() {
 		}
 	}
 
+	if d.mustAwaitDisksLocked(v) {
+		d.awaitDisksLocked(v)
+		return
+	}
+
 	e := ownership.Bootstrap{Wall: now.Wall}
 	if d.disk.store != nil && !d.disk.hadState {
 		// The data directory has no configuration, so only the placement says which other nodes may

@@ -2,10 +2,12 @@ package driver
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -29,26 +31,54 @@ type ownerFollower struct {
 
 	// placementChanged has room for one signal to run.
 	placementChanged chan struct{}
+	// awaitsDisks is set while the node follows owners with durable counts. Checks read it without the lock.
+	awaitsDisks atomic.Bool
+	// resumedBy says why the node has last stopped being a client.
+	resumedBy resumption
 }
 
 // notePlacement makes the follower ask the owners at once.
 func (f *ownerFollower) notePlacement() { clustertypes.Signal(f.placementChanged) }
 
-// run asks the owners again and again, until Close. wait is nil unless the node has yielded. In that case
-// run also ends, and reports true, when the node is to own keys again.
-func (f *ownerFollower) run(wait *vacancy) (vacant bool) {
+// noteYieldLocked is called when the node takes the client role, before run.
+func (f *ownerFollower) noteYieldLocked() {
+	f.resumedBy = notResumed
+	f.awaitsDisks.Store(true)
+}
+
+// noteResumptionLocked is called when the node leaves the client role.
+func (f *ownerFollower) noteResumptionLocked(why resumption) {
+	f.resumedBy = why
+	f.awaitsDisks.Store(false)
+}
+
+// run asks the owners again and again, until Close. If the node has yielded, run also ends when the node is
+// to be a member again, and says why.
+func (f *ownerFollower) run(wait *vacancy) resumption {
 	retry := pollInterval
 	for {
 		wait.beginRound(f.now())
-		r := f.askOwners(wait.noteAnswer)
-		if wait.isOpen(f.now(), f.view.Load().Announced()) {
-			return true
+		r := f.askOwners(wait)
+		switch {
+		case wait.invited:
+			return invited
+		case !wait.isOpen(f.now(), f.view.Load().Announced()):
+		case wait.yielded:
+			return waitedOut
+		default:
+			wait.end() // a node that started as a client stays one, and follows any owner now
 		}
-		f.rings.assign(r)
 
-		// The configuration usually follows a change of the placement within moments.
+		// Without an answer, the ring of the placement stands in. But that may list a stranger.
+		f.awaitsDisks.Store(wait.isWaiting())
+		if r != nil || !wait.isWaiting() {
+			f.rings.assign(r)
+		}
+
+		// The configuration usually follows a change of the placement within moments, and so does an invitation.
+		mayBeInvited := wait.yielded && retry < syncInterval
 		pause := askInterval
-		if r == nil || !slices.Equal(r.Members(), f.view.Load().Announced()) {
+		if r == nil || mayBeInvited || !slices.Equal(r.Members(), f.view.Load().Announced()) {
 			pause = retry
 			retry = min(2*retry, syncInterval)
 		} else if f.timesDisagree() {
@@ -56,7 +86,7 @@ func (f *ownerFollower) run(wait *vacancy) (vacant bool) {
 		}
 		select {
 		case <-f.ctx.Done():
-			return false
+			return notResumed
 		case <-f.placementChanged:
 			retry = pollInterval
 		case <-time.After(pause):
@@ -71,8 +101,7 @@ func (f *ownerFollower) timesDisagree() bool {
 }
 
 // askOwners asks reachable owners in random order, and returns the first ring that it gets, or nil.
-// It shows each answer to note.
-func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring {
+func (f *ownerFollower) askOwners(wait *vacancy) *ring.Ring {
 	v := f.view.Load()
 	asked := 0
 	for name, peer := range v.Sessions {
@@ -84,11 +113,10 @@ func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring 
 		}
 
 		asked++
-		a, ok := f.askOwner(name, peer)
+		a, ok := f.askOwner(name, peer, wait)
 		if !ok {
 			continue
 		}
-		note(name, &a)
 		names := a.Owners
 		if len(names) == 0 || a.Time.Established == 0 {
 			continue
@@ -102,13 +130,17 @@ func (f *ownerFollower) askOwners(note func(name string, a *answer)) *ring.Ring 
 }
 
 // askOwner returns an owner's answer, and adopts its time and cluster if that owner is established.
-func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer) (a answer, ok bool) {
-	var question header
+// It reports false if there is no answer, or if the node must not follow that owner.
+func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer, wait *vacancy) (a answer, ok bool) {
+	question := header{Yielded: wait.yielded}
 	f.parent.update(func() { question.Time = new(f.clockSync.stamp()) })
 	sent := f.now()
 	a, ok = f.query(peer, &question)
-	if !ok || a.Time.Established == 0 {
-		return a, ok
+	if !ok || !wait.noteAnswer(name, &a) {
+		return a, false
+	}
+	if a.Time.Established == 0 {
+		return a, true
 	}
 	f.parent.update(func() {
 		f.clockSync.noteAnswer(name, sent, a.Time)
@@ -118,4 +150,14 @@ func (f *ownerFollower) askOwner(name string, peer clustertypes.Peer) (a answer,
 		}
 	})
 	return a, true
+}
+
+// answerClientLocked completes the answer to the question of the named client.
+func (d *Driver) answerClientLocked(name string, question *header, a *answer) {
+	d.clockSync.noteClient(name, question.Time)
+	a.Owners = d.rings.currentOwnersLocked()
+	a.Vacant = d.machine.Vacant()
+	a.Cluster = clusterID(d.authorityLocked().Config(ownership.Primary).Chain)
+	a.WaitedOut = d.follower.resumedBy == waitedOut
+	a.Invites = question.Yielded && d.machine.WantsMirror() && d.peers.inviteLocked()
 }

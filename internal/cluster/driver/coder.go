@@ -43,6 +43,9 @@ func (c *coder) require(ok bool) {
 	}
 }
 
+// more reports whether to code a field at the end of a record. Release 0.7 does not write it.
+func (c *coder) more() bool { return !c.reading || len(c.in.Rest) > 0 }
+
 // retired codes a zero in place of a field that is no longer used, so that later fields keep their position.
 func (c *coder) retired() { upTo(c, new(uint8), 0) }
 

@@ -57,6 +57,8 @@
 //   - A copy is the counters of a partition that a node holds as its owner or replica.
 //   - A replica is a copy that follows the owner's. Usually a partition has one, at its standby. During
 //     a handoff it can have more.
+//   - A guest is a member without a disk whose vote does not count, and which gets no durable counts. The mirror
+//     is the guest that is the standby of a single owner with a disk (mirror.go).
 //   - A conserved call has a limit that must hold across a network split (on_cut: conserve).
 //   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
 //     down. It is kept until it is merged into the owner's copy or discarded.

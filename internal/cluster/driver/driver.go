@@ -225,7 +225,8 @@ func (d *Driver) startLocked(v *clustertypes.View) {
 	}
 
 	if v.Role == clustertypes.RoleClient {
-		d.running.Go(func() { d.follower.run(nil) })
+		wait := &vacancy{evictAfter: d.timing.EvictAfter}
+		d.running.Go(func() { d.follower.run(wait) })
 		return
 	}
 

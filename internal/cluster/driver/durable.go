@@ -146,7 +146,8 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 
 	d.holdings.catchUpLocked(p)
 	t := d.holdings.scopes[ownership.Primary]
-	if t.in[p] == nowhere && !t.partitions[p].hasStray {
+	hasOnlyOrdinary := d.disk.store == nil && !d.holdings.hasEntries(p) // as a mirror does
+	if hasOnlyOrdinary || (t.in[p] == nowhere && !t.partitions[p].hasStray) {
 		return d.cannotDecide()
 	}
 	if err := t.copyTable(p).Look(d.system.Now(), call, results); err != nil {

@@ -106,6 +106,8 @@ func (d *Driver) cutOffLocked() bool { return d.now()-reconnectWait >= d.authori
 // Resign gives up this node's vote if Drain has not, so that the others keep their majority
 // when it exits. They treat it as down. Resign returns once they have agreed on that.
 func (d *Driver) Resign(ctx context.Context) error {
+	d.releaseMirror(ctx)
+
 	began := d.now()
 	patience := reconnectWait
 	if deadline, ok := ctx.Deadline(); ok {

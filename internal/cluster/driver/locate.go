@@ -38,10 +38,20 @@ func (o *Owner) Decider(v *clustertypes.View, call *limiter.Call) string {
 		decision = o.decisionFor(r, p, classOf(call), o.driver.now(), call)
 	}
 
-	to := locate(v, r, p, decision)
+	to := o.driver.locate(v, r, p, call, decision)
 	if to == "" && len(v.Ring.Members()) > 0 {
 		// No member can decide the call yet. This node's own Do tells the router to try again.
 		return v.Self
+	}
+	return to
+}
+
+// locate is like the function locate. But a client that waits for owners with disks sends conserved calls only
+// to them. Another node may have started a cluster of its own meanwhile, and would count from zero.
+func (d *Driver) locate(v *clustertypes.View, r *routing, p int, call *limiter.Call, decision ownership.Decision) string {
+	to := locate(v, r, p, decision)
+	if call.Conserve && d.follower.awaitsDisks.Load() && v.Ring.Index(to) < 0 {
+		return v.MemberID(v.Ring.Owner(p))
 	}
 	return to
 }
@@ -94,7 +104,7 @@ func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision owner
 	v := d.view.Load()
 	e := new(clustertypes.ElsewhereError)
 	if v != nil {
-		e.Holder = locate(v, r, p, decision)
+		e.Holder = d.locate(v, r, p, call, decision)
 
 		// A redirect that names this node makes the router give up. While the cluster is about to form
 		// or to settle, name no member instead, so that the router tries again.

@@ -28,6 +28,8 @@ type peers struct {
 	// exited are the diskless processes that have certainly ended.
 	exited map[ownership.ID]bool
 	told   ownership.Peers // what the machine knows
+	// invitedUntil is by when the client that was last invited should be heard as a candidate.
+	invitedUntil ownership.Time
 	// original is the last result of Driver.Original.
 	original      string
 	cloneReported bool
@@ -90,15 +92,34 @@ func (ps *peers) tellMachineLocked() {
 		Exited: slices.Sorted(maps.Keys(ps.exited)),
 
 		Unidentified: ps.awaitedLinksLocked(),
+		Stopped:      ps.stoppedDisksLocked(),
+		HasYielded:   ps.view.Load().HasYielded,
 	}
 	same := slices.Equal(current.Live, ps.told.Live) &&
 		slices.Equal(current.Dead, ps.told.Dead) &&
 		slices.Equal(current.Exited, ps.told.Exited) &&
-		current.Unidentified == ps.told.Unidentified
+		slices.Equal(current.Stopped, ps.told.Stopped) &&
+		current.Unidentified == ps.told.Unidentified &&
+		current.HasYielded == ps.told.HasYielded
 	if ps.parent.hasMachineLocked() && !same {
 		ps.told = current
 		ps.parent.postLocked(current)
 	}
+}
+
+// stoppedDisksLocked returns Peers.Stopped.
+func (ps *peers) stoppedDisksLocked() (ids []ownership.ID) {
+	r := ps.published.Load()
+	v := ps.view.Load()
+	if r == nil || !ps.self.Diskless() || !v.Placed() {
+		return nil
+	}
+	for _, m := range r.Config(ownership.Primary).Members {
+		if !m.Diskless() && !slices.Contains(v.Announced(), m.Name) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // awaitedLinksLocked counts the links on which no process has answered, although one may be running.
@@ -209,8 +230,12 @@ func (ps *peers) forgetAllLocked() {
 	ps.followSessionsLocked(ps.view.Load())
 }
 
-// othersMayRunLocked reports whether c has another member that is not known to have ended.
+// othersMayRunLocked reports whether c has another member that is not known to have ended, or if a node that
+// has yielded could become one.
 func (ps *peers) othersMayRunLocked(c *ownership.Config) bool {
+	if ps.view.Load().HasYielded || ps.now() < ps.invitedUntil {
+		return true
+	}
 	return slices.ContainsFunc(c.Members, func(m ownership.Member) bool {
 		return m.ID != ps.self.ID && m.Status != ownership.Left && !ps.dead[m.ID]
 	})

@@ -26,10 +26,7 @@ func (d *Driver) Receive(from string, message []byte) []byte {
 			a.Refusal = refusalCode(err)
 		case h.From.ID == 0:
 			// The sender is a client.
-			d.clockSync.noteClient(from, h.Time)
-			a.Owners = d.rings.currentOwnersLocked()
-			a.Vacant = d.machine.Vacant()
-			a.Cluster = clusterID(d.authorityLocked().Config(ownership.Primary).Chain)
+			d.answerClientLocked(from, &h, &a)
 		case h.From.ID == d.self.ID || d.peers.isCloneLocked(from, h.From):
 			// The sender runs on a copy of a member's data directory, and must not vote in its place.
 		case !a.InCluster && d.peers.byID[h.From.ID] == nil:

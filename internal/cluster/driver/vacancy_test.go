@@ -24,9 +24,11 @@ func TestWhenAVacancyOpens(t *testing.T) {
 		"the owner has crashed":          {"", answer{}, listed, evictAfter},
 		"the owner has stopped":          {"", answer{}, nil, restartWait},
 		"a stranger knows of no quotas":  {"app", answer{Owners: []string{"app"}, Vacant: true}, listed, evictAfter},
+		"another client has waited":      {"app", answer{Vacant: true, WaitedOut: true}, listed, 0},
+		"the mirror has taken over":      {"app", answer{Vacant: true, Cluster: 7}, listed, 0},
 		"a stranger has no majority yet": {"app", answer{}, listed, evictAfter},
 	} {
-		v := &vacancy{evictAfter: evictAfter, owners: listed}
+		v := &vacancy{evictAfter: evictAfter, owners: listed, cluster: 7}
 		opened := time.Duration(-1)
 		for now := time.Duration(0); now < 2*evictAfter && opened < 0; now += time.Second {
 			v.beginRound(now)

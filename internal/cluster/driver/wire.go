@@ -37,6 +37,8 @@ type header struct {
 	Delivered uint64
 	// Time is set in a client's question.
 	Time *clustertime.Stamp
+	// Yielded is set in the question of a client that can be invited; see answer.Invites.
+	Yielded bool
 }
 
 func (h *header) code(c *coder) {
@@ -52,6 +54,9 @@ func (h *header) code(c *coder) {
 		c.retired()
 		number(c, &h.Delivered)
 		optional(c, &h.Time, codeStamp)
+		if h.Yielded || (c.reading && c.more()) { // the far more frequent headers of owners omit it
+			c.flag(&h.Yielded)
+		}
 	})
 }
 
@@ -78,6 +83,10 @@ type answer struct {
 	Delivered uint64
 	// Vacant tells a client that members without a disk may own keys; see ownership.Machine.Vacant.
 	Vacant bool
+	// Invites asks a client that has yielded to become a member again, because this node wants a mirror.
+	Invites bool
+	// WaitedOut says that this node had yielded, and owns keys again because its wait for the owners is over.
+	WaitedOut bool
 }
 
 func (a *answer) code(c *coder) {
@@ -92,6 +101,10 @@ func (a *answer) code(c *coder) {
 	number(c, &a.Cluster)
 	number(c, &a.Delivered)
 	c.flag(&a.Vacant)
+	if c.more() {
+		c.flag(&a.Invites)
+		c.flag(&a.WaitedOut)
+	}
 }
 
 // item is one element of a transport message.

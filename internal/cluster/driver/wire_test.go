@@ -62,6 +62,15 @@ func (f *filler) fill(v reflect.Value) {
 			c := v.Addr().Interface().(*ownership.Config)
 			c.Members[0].Replaced = false
 			c.Members[1].Status = ownership.Down
+
+			// Only a voter without a disk is a mirror.
+			mirror := c.Members[0]
+			mirror.Process = ownership.Process{ID: c.Members[1].ID + 1, Instance: ownership.OnlyInstance}
+			for i := range c.Members {
+				c.Members[i].Guest = false
+				c.Members[i].Mirror = false
+			}
+			c.Members = append(c.Members, mirror)
 		}
 	case reflect.Interface: // a message's body, which the caller chooses
 	default:

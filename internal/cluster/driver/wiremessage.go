@@ -130,6 +130,11 @@ func codeMember(c *coder, m *ownership.Member) {
 		upTo(c, &m.Escrow, ownership.Whole)
 		number(c, &m.Removed)
 		c.flag(&m.Replaced)
+		// Other members keep the stored format of release 0.7.
+		if m.Guest || (c.reading && c.more()) {
+			c.flag(&m.Guest)
+			c.flag(&m.Mirror)
+		}
 	})
 }
 
@@ -168,6 +173,9 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	number(c, &h.Delay)
 	c.flag(&h.StoppedLast)
 	upTo(c, &h.Storage, ownership.Yields)
+	if c.more() {
+		number(c, &h.Guests)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

@@ -13,55 +13,76 @@ import (
 // It then replaces its machine by one that knows no cluster, and follows the owners as a client does.
 // When they are gone, that machine joins or founds a cluster as a new member.
 
-// restartWait is how long an owner that has stopped in order may take to start again, before the
-// nodes that yielded to it own keys themselves.
-const restartWait = 30 * time.Second
+// restartWait is how long a client waits for an owner that has stopped in order. A mirror waits as long.
+const restartWait = ownership.RestartWait
 
-// vacancy decides when a node that has yielded owns keys again. A node that started as a client has a nil
-// vacancy, which never opens.
+// resumption is why a node that had yielded is a member again.
+type resumption uint8
+
+const (
+	notResumed resumption = iota
+	// invited means that a node wants it as its mirror.
+	invited
+	// waitedOut means that its vacancy has opened.
+	waitedOut
+)
+
+// vacancy decides for how long a client waits for owners with durable counts. Until it opens, the client follows
+// no other cluster: that one would count every key from zero. A node that has yielded then owns keys again.
 type vacancy struct {
 	evictAfter time.Duration
-	// owners are the members to which the node has yielded.
-	owners []string
+	// yielded is set if the node has the client role because it has no disk.
+	yielded bool
+	// owners are the members for which the node waits, and cluster is their clusterID, or 0.
+	owners  []string
+	cluster uint64
 	// missing is set while none of them answers, and missingSince says since when.
 	missing      bool
 	missingSince ownership.Time
-	// declared is set once one of them has said that no durable count is left.
+	// declared is set once a node that can know has said that no durable count is left.
 	declared bool
+	// invited is set once a node has asked for this one as its mirror.
+	invited bool
 }
 
-// noteAnswer records the answer of the named owner.
-func (v *vacancy) noteAnswer(name string, a *answer) {
-	if v == nil {
-		return
-	}
+// isWaiting reports whether there are owners to wait for.
+func (v *vacancy) isWaiting() bool { return v.yielded || len(v.owners) > 0 }
+
+// end forgets the owners.
+func (v *vacancy) end() { *v = vacancy{evictAfter: v.evictAfter} }
+
+// noteAnswer records the answer of the named owner. It reports whether the client may follow that owner.
+func (v *vacancy) noteAnswer(name string, a *answer) (follow bool) {
+	v.invited = v.invited || (a.Invites && v.yielded)
 	known := slices.Contains(v.owners, name)
 	switch {
 	case a.Vacant:
 		// A stranger knows nothing of the counts. It may be a new instance that has found the owners down.
-		v.declared = v.declared || known
+		// A node in the same cluster is no stranger: it has taken over from the owners, with their mirror's counters.
+		canKnow := known || a.WaitedOut || (v.cluster != 0 && a.Cluster == v.cluster)
+		v.declared = v.declared || canKnow
+		return v.declared || !v.isWaiting()
 	case len(a.Owners) > 0:
 		v.owners = a.Owners
+		v.cluster = a.Cluster
 		v.missing = false
 	case known:
 		v.missing = false // it has no majority, but its disk is there
 	}
+	return true
 }
 
 // beginRound is called before the owners are asked. They count as missing until one answers.
 func (v *vacancy) beginRound(now ownership.Time) {
-	if v != nil && !v.missing {
+	if !v.missing {
 		v.missing = true
 		v.missingSince = now
 	}
 }
 
-// isOpen reports whether the node is to own keys again. announced are the owners that have neither
+// isOpen reports whether the wait is over. announced are the owners that have neither
 // left nor been evicted.
 func (v *vacancy) isOpen(now ownership.Time, announced []string) bool {
-	if v == nil {
-		return false
-	}
 	wait := min(restartWait, v.evictAfter)
 	if slices.ContainsFunc(v.owners, func(name string) bool { return slices.Contains(announced, name) }) {
 		wait = v.evictAfter
@@ -76,25 +97,52 @@ func (d *Driver) yieldIfDueLocked() {
 		return
 	}
 
+	c := d.authorityLocked().Config(ownership.Primary)
 	var owners []string
-	for _, m := range d.authorityLocked().Config(ownership.Primary).Members {
+	for _, m := range c.Members {
 		if m.Status != ownership.Left && !m.Diskless() {
 			owners = append(owners, m.Name)
 		}
 	}
 	slices.Sort(owners)
+	d.yieldLocked(owners, clusterID(c.Chain))
+}
+
+// mustAwaitDisksLocked reports whether a node that finds no cluster must not found one, because other nodes
+// without a disk are waiting for their owners, or this one was until it was invited. A new cluster would admit
+// every conserved limit again.
+func (d *Driver) mustAwaitDisksLocked(v *clustertypes.View) bool {
+	if d.disk.store != nil || v.Settings == nil || d.follower.resumedBy == waitedOut {
+		return false
+	}
+	return v.HasYielded || d.follower.resumedBy == invited
+}
+
+// awaitDisksLocked yields to the owners in the placement that do not answer.
+func (d *Driver) awaitDisksLocked(v *clustertypes.View) {
+	owners := slices.DeleteFunc(slices.Clone(v.Holders), v.Reaches)
+	slices.Sort(owners)
+	if len(owners) > 0 {
+		d.rings.assign(d.rings.build(owners))
+	}
+	d.yieldLocked(owners, 0)
+}
+
+// yieldLocked takes the client role. cluster is the clusterID of the owners, or 0.
+func (d *Driver) yieldLocked(owners []string, cluster uint64) {
 	d.log.Info("this node has no data directory and other members store durable counts, so it takes the client role: "+
 		"it owns no keys, and forwards its checks to them", "owners", owners)
 
 	d.yielded = true
 	d.activeSince = 0
+	d.follower.noteYieldLocked()
 	d.replaceMachineLocked()
-	v.Settings.SetRole(clustertypes.RoleClient)
+	d.view.Load().Settings.SetRole(clustertypes.RoleClient)
 
-	wait := &vacancy{evictAfter: d.timing.EvictAfter, owners: owners}
+	wait := &vacancy{evictAfter: d.timing.EvictAfter, yielded: true, owners: owners, cluster: cluster}
 	d.running.Go(func() {
-		if d.follower.run(wait) {
-			d.update(d.resumeLocked)
+		if why := d.follower.run(wait); why != notResumed {
+			d.update(func() { d.resumeLocked(why) })
 		}
 	})
 }
@@ -110,16 +158,23 @@ func (d *Driver) replaceMachineLocked() {
 	d.machine = d.machine.Anew(d.now(), d.self.ID)
 	d.peers.forgetAllLocked()
 	d.postLocked(ownership.Tick{})
-	d.runLocked()
-	d.publishIfStaleLocked()
+	for len(d.events) > 0 { // publishing the empty configuration can queue another
+		d.runLocked()
+		d.publishIfStaleLocked()
+	}
 }
 
 // resumeLocked takes the owner role again.
-func (d *Driver) resumeLocked() {
-	d.log.Warn("no member that stores durable counts is left, so this node owns keys again; " +
-		"if those members had quotas, their checks are refused until one returns")
+func (d *Driver) resumeLocked(why resumption) {
+	if why == invited {
+		d.log.Info("one node has the only copy of the counters, so this node leaves the client role to keep a second one")
+	} else {
+		d.log.Warn("no member that stores durable counts is left, so this node owns keys again; " +
+			"if those members had quotas, their checks are refused until one returns")
+		d.rings.assign(nil)
+	}
 	d.yielded = false
-	d.rings.assign(nil)
+	d.follower.noteResumptionLocked(why)
 	d.view.Load().Settings.SetRole(clustertypes.RoleOwner)
 }
 

@@ -87,7 +87,9 @@ func (m *Machine) keepsCopies(next *ownership.Authority, p int) bool {
 		return false
 	}
 	config := m.authority.Config(ownership.Primary)
-	removed := func(id ownership.ID) bool { return !next.Continues(write, config.Member(id).Process) }
+	removed := func(id ownership.ID) bool {
+		return !next.Continues(write, config.Member(id).Process) || next.Config(ownership.Primary).IsGuest(id)
+	}
 	return !slices.ContainsFunc(replicas, removed)
 }
 

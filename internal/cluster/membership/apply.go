@@ -163,6 +163,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 		sessions: m.sessions.generation, clients: m.countClientsLocked(), ended: m.progress.closed,
 		awaits: len(m.awaitedOwnersLocked(boots)) > 0, role: m.self.Role, pending: m.seedsPending,
 	}
+	parts.yielded = m.table.hasYielded()
 	if parts == m.built {
 		return
 	}
@@ -175,6 +176,7 @@ func (m *Membership) buildViewLocked(boots []boot) {
 	v.Addresses = m.sessions.addresses()
 	v.Holders = m.placement.holders(m.self.ID)
 	v.Settings = m.settings
+	v.HasYielded = parts.yielded
 	m.view.Store(v)
 	m.o.Follow(v)
 }

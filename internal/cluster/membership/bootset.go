@@ -14,6 +14,8 @@ type bootSet struct {
 	byID   map[string][]*boot
 	// clients counts the IDs that a client represents.
 	clients int
+	// yielded counts those of them that run, and are clients only because they have no disk.
+	yielded int
 	// ownerIDs holds the IDs that have a boot in the owner role.
 	ownerIDs map[string]bool
 	// notes holds the note of each ID, unless it is blank.
@@ -60,6 +62,9 @@ func (s *bootSet) setBoots(id string, boots []*boot) {
 	if representsClient(s.byID[id]) {
 		s.clients--
 	}
+	if representsYielded(s.byID[id]) {
+		s.yielded--
+	}
 	delete(s.byID, id)
 	delete(s.ownerIDs, id)
 	delete(s.notes, id)
@@ -71,6 +76,9 @@ func (s *bootSet) setBoots(id string, boots []*boot) {
 	s.byID[id] = boots
 	if representsClient(boots) {
 		s.clients++
+	}
+	if representsYielded(boots) {
+		s.yielded++
 	}
 	if slices.ContainsFunc(boots, func(b *boot) bool { return b.Role == clustertypes.RoleOwner }) {
 		s.ownerIDs[id] = true
@@ -104,4 +112,12 @@ func representative(boots []*boot) *boot {
 
 func representsClient(boots []*boot) bool {
 	return len(boots) > 0 && representative(boots).Role == clustertypes.RoleClient
+}
+
+func representsYielded(boots []*boot) bool {
+	if !representsClient(boots) {
+		return false
+	}
+	b := representative(boots)
+	return b.outside && b.State == clustertypes.StateActive
 }

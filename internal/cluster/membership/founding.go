@@ -12,10 +12,11 @@ import (
 // blockedAfter is how long an active owner may be outside a cluster before it blames a port.
 const blockedAfter = 2 * time.Second
 
-// noteOutsideLocked asks the core whether this owner is in a cluster, and gossips a change.
+// noteOutsideLocked asks the core whether this node is in a cluster, and gossips a change. A node that started as
+// a client never says so. That tells it from one that has taken the client role because it has no disk.
 func (m *Membership) noteOutsideLocked() {
 	core := m.core.Load()
-	outside := core != nil && m.self.Role == clustertypes.RoleOwner && !(*core).InCluster()
+	outside := core != nil && m.o.Role == clustertypes.RoleOwner && !(*core).InCluster()
 	if outside != m.outside {
 		m.outside = outside
 		clustertypes.Signal(m.metaChanged)

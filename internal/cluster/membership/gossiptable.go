@@ -152,6 +152,13 @@ func (t *gossipTable) clientsExcept(id string) int {
 	return t.live.clients
 }
 
+// hasYielded returns View.HasYielded.
+func (t *gossipTable) hasYielded() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.live.yielded > 0
+}
+
 // notesExcept returns the note of each live member other than id, unless it is blank.
 func (t *gossipTable) notesExcept(id string) map[string]string {
 	t.mu.Lock()

@@ -90,7 +90,7 @@ type Membership struct {
 	note      string // see Options.Notes
 	// leftBehind is the stored placement, if this node's previous run left its cluster in good order.
 	leftBehind placement
-	// outside is set while this node is an owner whose core is in no cluster.
+	// outside is set while the core of this node is in no cluster, unless the node started as a client.
 	outside bool
 	// seedsPending is View.SeedsPending.
 	seedsPending bool
@@ -110,6 +110,7 @@ type viewParts struct {
 	epoch     uint64
 	sessions  int
 	clients   int
+	yielded   bool
 	awaits    bool
 	pending   bool
 	ended     bool

@@ -70,6 +70,8 @@ type Options struct {
 	// Settled reports whether this node has the counters of its keys, which readiness waits
 	// for. Nil means true.
 	Settled func() bool
+	// HasMirror reports whether a member without keys has a copy of the only owner's counters. Nil means false.
+	HasMirror func() bool
 	// Missing names the absent members without which the cluster refuses quotas. A node with a Placement
 	// waits for them before it is ready. Nil means none.
 	Missing func() []string

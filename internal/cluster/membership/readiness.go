@@ -125,8 +125,11 @@ func (m *Membership) missingMembersLocked() []string {
 	return m.o.Missing()
 }
 
-// hasOwnClusterLocked reports whether the core's configuration gives every key to this node.
+// hasOwnClusterLocked reports whether the core's configuration gives every key to this node, and no copy to another.
 func (m *Membership) hasOwnClusterLocked() bool {
+	if m.o.HasMirror != nil && m.o.HasMirror() {
+		return false
+	}
 	r := m.assigned.Load()
 	return r != nil && slices.Equal(r.Members(), []string{m.self.ID})
 }

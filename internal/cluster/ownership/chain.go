@@ -102,8 +102,10 @@ func (g *group) adopts(m *Message) bool {
 	}
 }
 
-// Lone reports whether c has one member, like that of a node that found no seed.
-func (c *Config) Lone() bool { return c.count((*Member).remains) == 1 }
+// Lone reports whether c has one member apart from guests, like that of a node that found no seed.
+func (c *Config) Lone() bool {
+	return c.count(func(m *Member) bool { return m.remains() && !m.Guest }) == 1
+}
 
 // outranks orders primary chains as Chain.compare does, except that within a
 // rank a lone node gives way to a cluster, whatever its clock said.

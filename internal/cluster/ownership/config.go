@@ -65,6 +65,9 @@ type Member struct {
 	// Replaced is set on a down member that has lost its place on the ring: another has taken its name,
 	// or only its disk keeps it from being evicted.
 	Replaced bool
+	// Guest is set on a member without a disk that no quorum includes. Mirror is set on the guest that is
+	// the standby of all partitions. See mirror.go.
+	Guest, Mirror bool
 }
 
 // reserved reports whether owners leave the member's escrow unused.
@@ -151,10 +154,13 @@ func (c *Config) Valid() bool {
 		if m.ID <= previous || (m.Replaced && m.Status != Down) {
 			return false
 		}
+		if (m.Guest && !m.Diskless()) || (m.Mirror && !(m.Guest && m.votes())) {
+			return false
+		}
 		previous = m.ID
 		escrow += int64(m.Escrow)
 	}
-	return c.Epoch > 0 && c.voters() > 0 && escrow <= int64(Whole) && c.Lease >= minLease && c.Holdoff >= 0
+	return c.Epoch > 0 && c.count((*Member).inQuorum) > 0 && escrow <= int64(Whole) && c.Lease >= minLease && c.Holdoff >= 0
 }
 
 // Member returns the entry with the given ID, or nil.
@@ -184,14 +190,15 @@ func (c *Config) removes(id ID) bool {
 	return m == nil || m.Status == Down
 }
 
-// KeepsVotersOf reports whether it is certain that no member has lost its vote between old and c.
+// KeepsVotersOf reports whether it is certain that no member has lost its vote, or has become a guest, between old and c.
 func (c *Config) KeepsVotersOf(old *Config) bool {
 	if c.Version == old.Version {
 		return true
 	}
 	isNext := c.Chain == old.Chain && c.Epoch == old.Epoch+1
 	removed := func(m *Member) bool { return m.votes() && !continues(old, c, m.ID) }
-	return isNext && old.count(removed) == 0
+	becameGuest := func(m *Member) bool { return m.inQuorum() && c.IsGuest(m.ID) }
+	return isNext && old.count(removed) == 0 && old.count(becameGuest) == 0
 }
 
 func (c *Config) count(match func(*Member) bool) (n int) {
@@ -220,13 +227,13 @@ func (c *Config) has(s Status) bool {
 }
 
 // quorum reports whether the voters that match are more than half of all, or
-// exactly half including the first by name. Any two quorums share a voter.
+// exactly half including the first by name. Guests do not count. Any two quorums share a voter.
 func (c *Config) quorum(match func(*Member) bool) bool {
 	var first *Member
 	all := 0
 	some := 0
 	for i := range c.Members {
-		if m := &c.Members[i]; m.votes() {
+		if m := &c.Members[i]; m.inQuorum() {
 			all++
 			if match(m) {
 				some++

@@ -165,7 +165,7 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 		Acting:     r.acting,
 		Part:       Whole,
 		Write:      Write{From: v.self, Scope: v.scope, Version: v.config.Version, Partition: partition, Term: r.Term, Class: class},
-		Replicas:   r.replicas,
+		Replicas:   v.config.replicasFor(class, r.replicas),
 		class:      class,
 	}
 
@@ -181,7 +181,7 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 	case class == Durable && a.yields:
 		// A member with a disk is about to own the partition.
 		return Decision{Mode: Redirect}
-	case len(r.replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:
+	case len(d.Replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:
 		// A standby is about to be chosen. A write confirmed now would exist only on this node.
 		return Decision{Mode: Redirect}
 	case class == Durable && r.Gap == AllLost:
@@ -215,6 +215,8 @@ func (a *Authority) share(v *view, partition int, class Class) Decision {
 	switch {
 	case class == Available:
 		d.Part = v.share
+	case v.config.IsGuest(v.self.ID):
+		return Decision{} // it has no escrow
 	case class == Conserved && d.HasCopy && r.Gap == Complete && a.escrow.state == escrowOpen:
 		// Escrow is safe only on top of the last confirmed count, so it needs a complete copy.
 		d.Part = a.escrow.limit
@@ -266,7 +268,7 @@ func (a *Authority) HandedOff(w Write) (replicas []ID, ok bool) {
 	if r.Role != Replica || r.formerTerm != w.Term {
 		return nil, false
 	}
-	return r.replicas, true
+	return a.view(w.Scope).config.replicasFor(w.Class, r.replicas), true
 }
 
 // Continues reports whether the sender and a receiver of a write have both been voters since the

@@ -267,6 +267,9 @@ func (g *group) currentHealth(m *Member) *Health {
 
 // candidates returns the reachable nodes that could be admitted as voters.
 func (g *group) candidates() (ids []ID) {
+	if g.released {
+		return nil // this node is about to exit, and its former mirror would apply again
+	}
 	for _, p := range g.peers {
 		m := g.config.Member(p.ID)
 		if !p.reachable || m.votes() {
@@ -293,7 +296,7 @@ func (g *group) withdraws() bool {
 	latestName := true
 	since := Never
 	for _, p := range g.peers {
-		if p.reachable || g.exited(p.ID) {
+		if p.reachable || g.exited(p.ID) || g.config.IsGuest(p.ID) {
 			continue
 		}
 		if m := g.config.Member(p.ID); m.votes() && g.heardByOthers(p.ID) {
@@ -307,6 +310,8 @@ func (g *group) withdraws() bool {
 	// removal ends the wait of the other.
 	var place int
 	switch {
+	case broken > 0 && g.config.IsGuest(g.self.ID):
+		place = 0 // no voter gives way to a guest
 	case broken > 1 && latestName:
 		place = 0
 	case broken > 1:

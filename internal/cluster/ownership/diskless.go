@@ -2,7 +2,7 @@ package ownership
 
 // A member without a disk cannot store a durable count, and its vote ends with its process. So while a
 // voter with a disk has durable limits or counts, such a member yields: it leaves as if it had been told
-// to, and its driver then goes on in the client role.
+// to, and its driver then goes on in the client role. Beside a single disk, one stays as a guest (mirror.go).
 
 // Storage is what a node says about itself and durable counts.
 type Storage uint8
@@ -33,8 +33,8 @@ func (g *group) storageOf(id ID) Storage {
 	if id == g.self.ID {
 		return g.storage()
 	}
-	if p := g.peer(id); p != nil && p.beat.Health != nil {
-		return p.beat.Health.Storage
+	if h := g.lastHealth(id); h != nil {
+		return h.Storage
 	}
 	return Unconcerned
 }
@@ -52,14 +52,19 @@ func (g *group) needsDisks() bool {
 }
 
 // yields reports whether this node is to hand off its partitions and its vote, because it has no disk.
-func (g *group) yields() bool { return !g.hasDisk && g.needsDisks() }
+func (g *group) yields() bool { return !g.hasDisk && (g.needsDisks() || g.config.IsGuest(g.self.ID)) }
 
 // wantsLeave reports whether this node asks to leave the group, for either reason.
 func (g *group) wantsLeave() bool { return g.leaving || g.yields() }
 
 // mayEndYield reports whether this node yields, and has no counters in a provisional group. It can hand
 // those in only as a voter, because they become strays when it has a primary lease.
-func (g *group) mayEndYield() bool { return g.yields() && g.provisional == nil }
+func (g *group) mayEndYield() bool {
+	if g.mayBecomeMirror() {
+		return false
+	}
+	return g.yields() && g.provisional == nil
+}
 
 // keepsCountsFrom reports whether this node must not rely on a member to keep its counters. That member
 // is about to yield, and until then could pass them on until they are on no disk.
@@ -85,6 +90,7 @@ func (m *Machine) Anew(now Time, id ID) *Machine {
 		self:         m.self,
 		timing:       m.timing,
 		unreplicated: m.unreplicated,
+		noGuests:     m.noGuests,
 		maxTransfers: m.maxTransfers,
 		load:         m.load,
 		keepsDurable: m.keepsDurable,
@@ -95,10 +101,15 @@ func (m *Machine) Anew(now Time, id ID) *Machine {
 	return next
 }
 
-// AwaitsYield reports whether a member without a disk is still a voter, although it is to yield.
+// AwaitsYield reports whether a member without a disk still has a vote that counts, although it is to yield,
+// or if a guest may still own partitions of this node.
 func (m *Machine) AwaitsYield() bool {
 	g := m.primary
-	return g.needsDisks() && g.hasVoterThat(Yields, g.config)
+	if !g.needsDisks() {
+		return false
+	}
+	isToYield := func(m *Member) bool { return m.inQuorum() && g.storageOf(m.ID) == Yields }
+	return g.config.count(isToYield) > 0 || (g.hasDisk && g.config.Mirror() != nil && (!g.placed || g.awaitsPartitions()))
 }
 
 // Vacant reports whether this node is sure that members without a disk may own partitions again. A
@@ -143,8 +154,12 @@ func (g *group) hasRoomForYielder(next *Config, id ID) bool {
 		// reconcile their escrow and leave until the gaps have closed.
 		return true
 	}
-	yielders := next.count(func(m *Member) bool { return m.votes() && g.storageOf(m.ID) == Yields })
-	others := next.voters() - yielders
+	if g.allowsGuests(next) && g.lastHealth(id).says(KnowsGuests) {
+		// It will be a guest. But in a large cluster, the owner's lease would depend on guests as watchers.
+		return next.voters() < smallCluster
+	}
+	yielders := next.count(func(m *Member) bool { return m.inQuorum() && g.storageOf(m.ID) == Yields })
+	others := next.count((*Member).inQuorum) - yielders
 	return yielders == 0 || yielders+1 < others
 }
 
@@ -177,6 +192,10 @@ func storesDurable(said Storage, c *Config) bool {
 // chooseByDisks decides between this node's chain and that of m, if only one stores durable counts.
 // sender is nil unless m is a heartbeat.
 func (g *group) chooseByDisks(m *Message, sender *Health) (adopt, decided bool) {
+	if g.orphaned() && (m.Config.Chain.Follows(g.config.Chain) || m.Config.Chain.Rank > g.config.Chain.Rank) {
+		return false, false // another orphan has given up the disks
+	}
+
 	mineStores := g.needsDisks() || storesDurable(g.storage(), g.config)
 	if mineStores && g.config.prevailsByDisks(g.hasQuorum, m.Config) {
 		return false, true

@@ -125,6 +125,9 @@ func (g *group) declareEscrow(candidates []ID) Fraction {
 			}
 		}
 		g.escrow.limit = min(g.escrow.limit, g.config.equalEscrow(newcomers))
+		if m.Guest {
+			g.escrow.limit = 0 // so that the owner need not reserve any if this node falls silent
+		}
 	}
 	return g.escrow.limit
 }
@@ -142,7 +145,7 @@ func (c *Config) unreserved() Fraction {
 
 // equalEscrow divides the unreserved escrow among the voters that have caught up and the newcomers.
 func (c *Config) equalEscrow(newcomers int) Fraction {
-	n := newcomers + c.count(func(m *Member) bool { return m.votes() && !m.reserved() })
+	n := newcomers + c.count(func(m *Member) bool { return m.inQuorum() && !m.reserved() })
 	return c.unreserved() / Fraction(max(n, 1))
 }
 
@@ -166,7 +169,7 @@ func divideEscrow(next *Config, o opinions) {
 
 	equal := next.equalEscrow(0)
 	for i := range next.Members {
-		if m := &next.Members[i]; m.votes() && !m.reserved() && m.Escrow < equal {
+		if m := &next.Members[i]; m.inQuorum() && !m.reserved() && m.Escrow < equal {
 			more := min(free, equal-m.Escrow)
 			m.Escrow += more
 			free -= more

@@ -19,6 +19,11 @@ type Peers struct {
 	Exited []ID
 	// Unidentified counts the further owners in gossip, which have not answered yet.
 	Unidentified int
+	// Stopped are the members with a disk that have announced an orderly stop, or that an operator has given up.
+	// Only a node without a disk needs them.
+	Stopped []ID
+	// HasYielded says that a node runs which has yielded, and could become a mirror.
+	HasYielded bool
 }
 
 // Bootstrap starts a new cluster, unless the node knows one already. The
@@ -80,6 +85,10 @@ type Resign struct {
 	Spent bool
 }
 
+// ReleaseMirror follows Resign on the last node, once its mirror has received all changes. The mirror keeps its
+// copies, but is no member any more. So this node does not wait for it when it starts again with its saved counters.
+type ReleaseMirror struct{}
+
 // Evict is an operator's request to give up on an unreachable member. Without a
 // quorum it needs Force, which starts a new chain.
 type Evict struct {
@@ -87,23 +96,24 @@ type Evict struct {
 	Force bool
 }
 
-func (*Message) event()     {}
-func (Tick) event()         {}
-func (Peers) event()        {}
-func (Bootstrap) event()    {}
-func (Placed) event()       {}
-func (Saved) event()        {}
-func (Reconciled) event()   {}
-func (StreamBroken) event() {}
-func (Load) event()         {}
-func (Congested) event()    {}
-func (MaxTransfers) event() {}
-func (Deadline) event()     {}
-func (DiskState) event()    {}
-func (KeepsDurable) event() {}
-func (Leave) event()        {}
-func (Resign) event()       {}
-func (Evict) event()        {}
+func (*Message) event()      {}
+func (Tick) event()          {}
+func (Peers) event()         {}
+func (Bootstrap) event()     {}
+func (Placed) event()        {}
+func (Saved) event()         {}
+func (Reconciled) event()    {}
+func (StreamBroken) event()  {}
+func (Load) event()          {}
+func (Congested) event()     {}
+func (MaxTransfers) event()  {}
+func (Deadline) event()      {}
+func (DiskState) event()     {}
+func (KeepsDurable) event()  {}
+func (Leave) event()         {}
+func (Resign) event()        {}
+func (ReleaseMirror) event() {}
+func (Evict) event()         {}
 
 // Output is what the driver must do after a step. It applies Ops, publishes the
 // new [Authority] and then sends Messages. The slices are valid until the next step.

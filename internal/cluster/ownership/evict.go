@@ -50,7 +50,7 @@ func (g *group) overdue(m *Member) bool {
 	a := g.absences[m.ID]
 	deadline := max(a.since, g.quorumChanged) + g.timing.EvictAfter
 	replacedAndDead := m.Replaced && g.knownDead(m.ID)
-	due := a.evicted || replacedAndDead || g.passed(deadline)
+	due := a.evicted || replacedAndDead || g.guestIsGone(m) || g.passed(deadline)
 
 	// A down member that is reachable, as with a broken link or disk, can still bring its counters back.
 	return due && (m.Replaced || !g.reachedByAny(m.ID))

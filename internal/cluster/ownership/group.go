@@ -135,6 +135,10 @@ func (g *group) mayVote(p Process) bool {
 // install starts the epoch of c.
 func (g *group) install(c *Config) {
 	old := g.config
+	if g.provisional != nil && g.orphaned() && c.Chain != old.Chain {
+		// The first reports must have these counters. Otherwise the gaps would close without them.
+		g.endProvisional()
+	}
 	g.config = c
 	g.agreement = agreement{}
 	g.saidDrained = false
@@ -143,7 +147,7 @@ func (g *group) install(c *Config) {
 		if g.scope == Primary && old.Epoch > 0 {
 			g.abandon(old.Version)
 			g.noteParting(old)
-			g.stoppedLast = old.voters() == 1 && old.Member(g.self.ID).votes() && g.hasEveryPartition()
+			g.stoppedLast = old.count((*Member).inQuorum) == 1 && old.Member(g.self.ID).inQuorum() && g.hasEveryPartition()
 		}
 	}
 	g.configSerial = g.save()
@@ -277,6 +281,7 @@ func (g *group) updateHealth() {
 		Slow:       g.slowPeers(),
 		GapEpoch:   g.latestGap(),
 		Storage:    g.storage(),
+		Guests:     g.guestFlags(),
 	}
 	if g.needsDisk() {
 		h.Disk = g.disk

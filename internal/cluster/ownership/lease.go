@@ -95,7 +95,7 @@ func (g *group) renewLease() {
 
 	// A quorum needs half of the voters, so the search starts that far from the latest end.
 	slices.Sort(ends)
-	half := (g.config.voters() + 1) / 2
+	half := (g.config.count((*Member).inQuorum) + 1) / 2
 	for i := len(ends) - half; i >= 0; i-- {
 		grantsThatLong := func(m *Member) bool { return g.grantFrom(m.ID) >= ends[i] }
 		if g.config.quorum(grantsThatLong) {

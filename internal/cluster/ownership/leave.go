@@ -29,7 +29,8 @@ func (g *group) departure() Departure {
 	case me.votes():
 		// A peer that has just left is waiting for this node to save that.
 		owesSave := g.unsaved() && g.disk != DiskBroken && g.peerWaitsToStop()
-		if c.voters() == 1 && !g.expectsVoter() && !owesSave {
+		isLast := me.inQuorum() && c.voters()-c.count((*Member).isMirror) == 1
+		if isLast && g.hasCompleteMirror() && !g.expectsVoter() && !owesSave {
 			return LastNode
 		}
 	case g.applied:
@@ -89,7 +90,7 @@ func (g *group) expectsVoter() bool {
 		_, h := g.reach(id)
 		return h != nil && !h.resigned() && h.Disk != DiskBroken
 	}
-	if slices.ContainsFunc(g.candidates(), waits) {
+	if slices.ContainsFunc(g.candidates(), waits) || g.health.says(AwaitsMirror) {
 		return true
 	}
 

@@ -22,6 +22,8 @@ type Options struct {
 	// Unreplicated partitions have no standby. Only their owner decides them, and
 	// needs no lease for that.
 	Unreplicated bool
+	// NoGuests makes the node act as release 0.7 does, which knows neither guests nor orphans. It is for simulations.
+	NoGuests bool
 }
 
 // Disk is what earlier runs have stored.
@@ -44,8 +46,8 @@ type Machine struct {
 	timing  Timing
 	hasDisk bool
 	disk    DiskState
-	// unreplicated is Options.Unreplicated.
-	unreplicated bool
+	// unreplicated is Options.Unreplicated, and noGuests is Options.NoGuests.
+	unreplicated, noGuests bool
 
 	primary     *group
 	provisional *group // nil while the primary group works
@@ -63,6 +65,7 @@ type Machine struct {
 	// stoppedLast is Health.StoppedLast.
 	stoppedLast bool
 	escrow      escrow
+	mirroring
 
 	// These are the latest events of their types.
 	members      Peers
@@ -97,6 +100,7 @@ func New(now Time, o Options) (*Machine, error) {
 		timing:       o.Timing,
 		hasDisk:      o.Disk != nil,
 		unreplicated: o.Unreplicated,
+		noGuests:     o.NoGuests,
 		maxTransfers: o.Partitions,
 		now:          now,
 	}
@@ -136,6 +140,7 @@ func (m *Machine) handle(e Event) {
 			g.receive(e)
 		}
 	case Peers:
+		m.noteYielded(e.HasYielded)
 		m.members = e
 		m.eachGroup(func(g *group) { g.meet(e.Live) })
 		m.eachGroup((*group).noteExits)
@@ -171,6 +176,9 @@ func (m *Machine) handle(e Event) {
 		m.leaving = true
 	case Resign:
 		m.resign(e)
+	case ReleaseMirror:
+		m.released = true
+		m.primary.upToDate = false
 	case Evict:
 		m.out.Err = m.evict(e)
 	}

@@ -92,6 +92,7 @@ type Health struct {
 	// while all peers can write, because only a peer that has stood down needs it.
 	GapEpoch uint64
 	Storage  Storage
+	Guests   GuestFlags
 }
 
 func (h *Health) identity(p Process) Identity {
@@ -129,6 +130,7 @@ func (h *Health) equal(o *Health) bool {
 		h.Disk == o.Disk &&
 		h.GapEpoch == o.GapEpoch &&
 		h.Storage == o.Storage &&
+		h.Guests == o.Guests &&
 		slices.Equal(h.Silent, o.Silent) &&
 		slices.Equal(h.Candidates, o.Candidates) &&
 		slices.Equal(h.Suspects, o.Suspects) &&

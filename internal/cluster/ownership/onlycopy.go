@@ -27,6 +27,9 @@ func (g *group) noteDurable() {
 
 // mayHaveOnlyCopy reports whether a gap may need the disk of m, which is down or about to be.
 func (g *group) mayHaveOnlyCopy(m *Member) bool {
+	if m.Guest {
+		return g.gapAwaitsGuest(m)
+	}
 	if g.scope != Primary || !g.mayStoreCounts(m.Identity) {
 		return false
 	}
@@ -45,7 +48,7 @@ func (g *group) hasEveryPartition() bool {
 			return false
 		}
 	}
-	return true
+	return !g.config.IsGuest(g.self.ID)
 }
 
 // await adds the members that c lacks as down since its first epoch, which keeps gaps open.

@@ -209,7 +209,7 @@ func (g *group) importFrom(other *group) {
 // drained reports whether this node has nothing that the group needs, and will be
 // given nothing in this epoch.
 func (g *group) drained() bool {
-	if me := g.config.Member(g.self.ID); me != nil && g.config.assignable(me) {
+	if me := g.config.Member(g.self.ID); me != nil && (g.config.assignable(me) || me.Mirror) {
 		return false
 	}
 	if !g.settled() {

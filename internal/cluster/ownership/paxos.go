@@ -124,7 +124,7 @@ func (g *group) yield() { g.proposeAt = g.now + g.lease().ballot(g.round) + g.lo
 
 // proposerTurn is how long this node lets other voters propose first, so that ballots rarely compete.
 func (g *group) proposerTurn() Time {
-	return g.turn(func(p *peer) bool { return g.mayVote(p.Process) && !g.suspected(p.ID) })
+	return g.turn(func(p *peer) bool { return g.mayVote(p.Process) && !g.suspected(p.ID) && !g.config.IsGuest(p.ID) })
 }
 
 // quorumAnswered reports whether a quorum has answered the current phase of p.
@@ -238,6 +238,10 @@ func (g *group) delaysAcceptance(m *Member) bool {
 func (g *group) wantsBallot() bool {
 	if !g.mayVote(g.self.Process) || !g.hasQuorum {
 		return false
+	}
+	evictedHere := func(m *Member) bool { return g.absences[m.ID].evicted }
+	if g.config.IsGuest(g.self.ID) && g.config.count(evictedHere) == 0 {
+		return false // if a guest fell silent during its ballot, the owner's lease could lapse
 	}
 	if g.vote.Value != nil {
 		return true // this node grants no lease until the epoch ends

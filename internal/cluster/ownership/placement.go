@@ -1,13 +1,17 @@
 package ownership
 
-import "github.com/cespare/xxhash/v2"
+import (
+	"cmp"
+
+	"github.com/cespare/xxhash/v2"
+)
 
 // requestRing asks for the ring of the active and down members. A down member
 // stays on it, so that a crash moves only that member's partitions.
 func (g *group) requestRing() {
 	var names []string
 	for _, m := range g.config.Members {
-		if (m.Status == Down && !m.Replaced) || g.config.assignable(&m) {
+		if (m.Status == Down && !m.Replaced && !m.Guest) || g.config.assignable(&m) {
 			names = append(names, m.Name)
 		}
 	}
@@ -15,9 +19,9 @@ func (g *group) requestRing() {
 }
 
 // assignable reports whether m is given partitions. A leaving member is given some only if
-// no member is active.
+// no member is active, and a guest never.
 func (c *Config) assignable(m *Member) bool {
-	return m.Status == Active || (m.Status == Leaving && !c.has(Active))
+	return m.Status == Active || (m.Status == Leaving && !m.Guest && !c.has(Active))
 }
 
 // place sets each partition's target and standby. The target is the ring's choice.
@@ -39,6 +43,7 @@ func (g *group) place(homes []string) {
 		}
 	}
 
+	mirror := g.config.Mirror()
 	for i, home := range homes {
 		p := &g.partitions[i]
 		target := byName[home]
@@ -48,7 +53,7 @@ func (g *group) place(homes []string) {
 		}
 		p.target = target.ID
 		p.standby = 0
-		if standby := standbyFor(target, i, choices); standby != nil && !g.unreplicated {
+		if standby := cmp.Or(standbyFor(target, i, choices), mirror); standby != nil && !g.unreplicated {
 			p.standby = standby.ID
 		}
 	}

@@ -22,14 +22,19 @@ func (m *Machine) joinProvisional(c *Config) {
 	m.provisional.install(c)
 }
 
+// endProvisional turns the counters of the provisional group into strays of the primary.
+func (m *Machine) endProvisional() {
+	m.primary.importFrom(m.provisional)
+	m.retired = m.provisional.config.Chain
+	m.provisional = nil
+}
+
 // advanceProvisional ends the provisional group when the primary works again, and
 // founds one when the wait for a lost quorum is over.
 func (m *Machine) advanceProvisional() {
 	if m.provisional != nil && m.primary.hasLease() {
-		m.primary.importFrom(m.provisional)
+		m.endProvisional()
 		m.primary.wantsEpoch = true // owners learn of the new strays only from the reports of a new epoch
-		m.retired = m.provisional.config.Chain
-		m.provisional = nil
 		m.primary.advance()
 	}
 
@@ -41,7 +46,10 @@ func (m *Machine) advanceProvisional() {
 		latest = m.provisional.config.Chain
 		g.advance()
 	}
-	if m.leaving || g.hasQuorum || !m.stranded() || !m.passed(g.giveUpAt()) {
+	if g.hasQuorum || !m.stranded() {
+		return
+	}
+	if !g.mustShareCopies() && (m.leaving || !m.passed(g.giveUpAt())) {
 		return
 	}
 

@@ -49,12 +49,15 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 	}
 
 	// A member that has exited and left nothing to wait for is evicted in the same epoch as it is removed.
-	goneForGood := func(m Member) bool { return m.Status == Down && g.leftNothing(m.ID) }
+	goneForGood := func(m Member) bool {
+		return m.Status == Down && g.leftNothing(m.ID) && !(m.Guest && g.gapAwaitsGuest(&m))
+	}
 	next.Members = slices.DeleteFunc(next.Members, goneForGood)
 
 	g.admit(next, o)
 	g.reviewPace(next, o)
 	g.keepDiskActive(next)
+	g.reviewGuests(next, o)
 	divideEscrow(next, o)
 	next.Lease = g.nextLease(next, o)
 	next.Holdoff = max(c.Lease, next.Lease, g.holdoffEnd-g.now)
@@ -81,7 +84,7 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions, silenced bool) 
 	restarted := process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m))
 
 	switch {
-	case mustGo && another((*Member).votes):
+	case mustGo && another((*Member).inQuorum):
 		m.Status = Down
 		// If it has not caught up since an earlier removal, the gaps of that time still wait for it.
 		m.Removed = cmp.Or(m.Removed, next.Epoch)
@@ -94,7 +97,7 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions, silenced bool) 
 		if next.named(latest.Name) == nil {
 			m.Name = latest.Name
 		}
-	case m.Status == Leaving && h.is(Drained) && another((*Member).votes):
+	case m.Status == Leaving && h.is(Drained) && another((*Member).inQuorum):
 		m.Status = Left
 		m.Escrow = 0
 		m.Removed = 0

@@ -13,6 +13,8 @@ func (g *group) restartHoldings(old *Config) {
 
 	joined := g.joined()
 	before := old.Member(g.self.ID)
+	// Release 0.7 drops the flag of a guest from the configuration, without admitting the member again.
+	wasGuest := old.IsGuest(g.self.ID) && !g.config.IsGuest(g.self.ID)
 	report := Report{Copies: make([]ReportedCopy, 0, g.usualCopies(old))}
 	for i := range g.partitions {
 		p := &g.partitions[i]
@@ -23,6 +25,11 @@ func (g *group) restartHoldings(old *Config) {
 		wasCurrent := before.votes() && p.Span == Span{Chain: old.Chain, Since: before.Since}
 		if wasCurrent && p.Gap != AllLost {
 			p.completeIn = old.Version
+		}
+		if p.Role == Replica && (old.IsGuest(g.self.ID) || g.config.IsGuest(g.self.ID)) {
+			// The owner sends a guest no durable writes, so this copy must not stand in for one that has them.
+			p.completeIn = Version{}
+			p.coverage = Coverage{}
 		}
 		if old.Chain != g.config.Chain {
 			// The epochs of different chains cannot be compared.
@@ -36,7 +43,7 @@ func (g *group) restartHoldings(old *Config) {
 			p.replicas = nil
 			p.deposed = g.scope == Primary
 		}
-		if joined && p.Role != None && p.Span != g.span() {
+		if joined && p.Role != None && (p.Span != g.span() || (wasGuest && p.Role == Replica)) {
 			// The owners did not wait for this node while it was down, so the copy has missed writes.
 			g.demoteToStray(i)
 		}
@@ -205,6 +212,9 @@ func (g *group) bestClaims() []claim {
 		report := g.reports[m.ID]
 		for i := range report.Copies {
 			c := &report.Copies[i]
+			if m.Guest && c.Role == Replica {
+				continue // it lacks the durable counts
+			}
 			consider(claim{ReportedCopy: c, holder: m.ID, freshness: freshnessOf(c)})
 		}
 		for _, s := range report.Strays {

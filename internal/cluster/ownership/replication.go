@@ -63,7 +63,8 @@ func (g *group) reviewReplicas(p *partition, old *Config) {
 	for i := range p.replicas {
 		r := &p.replicas[i]
 		restarted := old.Member(r.id).Instance != g.config.Member(r.id).Instance
-		if r.state != synced || restarted {
+		becameGuest := g.config.IsGuest(r.id) && !old.IsGuest(r.id) // the snapshot deletes its durable counts
+		if r.state != synced || restarted || becameGuest {
 			r.state = stale
 		}
 	}

@@ -63,6 +63,8 @@ func (m *Machine) advanceSuccession() {
 		m.succeed(g.leftNothing)
 	case g.missesOnlyDiskless() && m.passed(afterSilence):
 		m.succeed(g.missing)
+	case g.orphaned() && m.passed(g.quorumChanged+g.orphanWait()+g.turn(anyPeer)):
+		m.succeed(g.missing)
 	}
 }
 

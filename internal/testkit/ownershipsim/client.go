@@ -7,7 +7,10 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
-const askEvery = 100 * time.Millisecond
+const (
+	askEvery   = 100 * time.Millisecond
+	inviteWait = time.Second
+)
 
 // client is a process that has yielded. Its calls would only be forwarded, so it makes none.
 type client struct {
@@ -52,10 +55,15 @@ func namesWithDisks(c *ownership.Config) (names []string) {
 func (c *client) ask() {
 	w := c.former.w
 	declared := false
+	invited := false
 	for _, h := range w.Running() {
 		n := h.node
 		if n.stalled || !connected(h, c.former) {
 			continue
+		}
+		if !invited && n.machine.WantsMirror() && w.now >= n.invitedUntil {
+			invited = true
+			n.invitedUntil = w.now + inviteWait
 		}
 		known := slices.Contains(c.owners, h.Name)
 		switch {
@@ -72,21 +80,34 @@ func (c *client) ask() {
 		}
 	}
 
-	if declared || w.now-c.heardAt >= w.Timing.EvictAfter {
-		c.resume()
+	if declared || invited || w.now-c.heardAt >= w.Timing.EvictAfter {
+		c.resume(invited)
 	} else {
 		w.after(askEvery, nil, c.ask)
 	}
 }
 
-// resume makes the process a new member.
-func (c *client) resume() {
+// resume makes the process a new member. If it is invited and then finds no cluster, it becomes a client again.
+func (c *client) resume(invited bool) {
 	w := c.former.w
 	w.clients = slices.DeleteFunc(w.clients, func(other *client) bool { return other == c })
 	w.trace("%s resumes", c.former.Name)
 	h := w.StartAs(c.former.Kind, c.former.Name, c.former.Zone)
 	w.sameSide(h, c.former)
+	if invited {
+		h.invitedAs = c
+	}
 	h.hurry()
+}
+
+// awaitOwnersAgain ends the member that an invited client has become, as the driver does instead of founding a cluster.
+func (c *client) awaitOwnersAgain(h *Host) {
+	h.w.trace("%s finds no cluster, and yields again", h.Name)
+	c.former = h
+	c.heardAt = h.w.now
+	h.w.clients = append(h.w.clients, c)
+	h.Kill(true)
+	h.w.after(askEvery, nil, c.ask)
 }
 
 // hurry lets a host found a cluster without waiting long for its peers, as if its seeds did not answer.

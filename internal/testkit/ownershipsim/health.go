@@ -44,7 +44,7 @@ func (w *World) Healed() error {
 	return w.complete()
 }
 
-// complete returns nil if all limits are whole, all running hosts are active voters, and each
+// complete returns nil if all limits are whole, all running hosts are active voters or a mirror, and each
 // partition has exactly an owner and a standby.
 func (w *World) complete() error {
 	running := w.Running()
@@ -70,6 +70,9 @@ func (w *World) complete() error {
 	}
 	for _, h := range running {
 		m := h.node.authority.Config(ownership.Primary).Member(h.ID)
+		if m != nil && m.Mirror && m.Escrow == 0 && w.storesDurable() {
+			continue
+		}
 		if m == nil || m.Process != h.Process || m.Status != ownership.Active || m.Escrow < ownership.Whole/ownership.Fraction(len(running)) {
 			return fmt.Errorf("%s is not an active voter with an equal escrow: %+v", h.Name, m)
 		}

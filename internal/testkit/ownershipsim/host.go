@@ -33,6 +33,8 @@ type Host struct {
 	evicted bool
 	// givenUp is set once an operator has asked to evict the host.
 	givenUp bool
+	// invitedAs is the client that the host was before an invitation, or nil.
+	invitedAs *client
 	// lastConfig is the host's latest primary configuration. met has the members that it knew when it left a chain.
 	lastConfig *ownership.Config
 	met        map[ownership.ID]bool
@@ -97,6 +99,10 @@ func (h *Host) Restart() {
 
 // bootstrap founds a cluster, unless the node knows one.
 func (n *node) bootstrap() {
+	if n.invitedAs != nil && n.authority.Config(ownership.Primary).Epoch == 0 {
+		n.invitedAs.awaitOwnersAgain(n.Host)
+		return
+	}
 	wall := n.w.now
 	if n.w.Mixed {
 		wall += time.Duration(n.ID) * time.Microsecond // so that no two clusters look like one
@@ -206,7 +212,7 @@ func (w *World) gossip() {
 	for _, h := range w.Running() {
 		n := h.node
 		w.after(w.Latency+w.upTo(10*w.Jitter), n, func() {
-			var peers ownership.Peers
+			peers := ownership.Peers{HasYielded: w.Guests && len(w.clients) > 0}
 			for _, other := range w.hosts {
 				if other.node != nil {
 					peers.Live = append(peers.Live, other.ID)

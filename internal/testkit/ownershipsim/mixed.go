@@ -22,12 +22,12 @@ var (
 )
 
 // Mixed plays the run of a seed for hosts with and without disks. Either kind starts first, and the
-// quotas may come later. It has the faults of [Random], and those of mixedFaults.
-func Mixed(seed uint64, trace io.Writer) *World {
+// quotas may come later. It has the faults of [Random], and those of mixedFaults. guests is Options.Guests.
+func Mixed(seed uint64, guests bool, trace io.Writer) *World {
 	r := rand.New(rand.NewPCG(seed, 3)) //nolint:gosec // runs must be repeatable
 	ms := func(choices ...int) time.Duration { return time.Duration(pick(r, choices)) * time.Millisecond }
 	o := Options{
-		Seed: seed, Partitions: 4, Timing: quickTiming, Trace: trace, Mixed: true, Drift: 0.03,
+		Seed: seed, Partitions: 4, Timing: quickTiming, Trace: trace, Mixed: true, Guests: guests, Drift: 0.03,
 		Latency: ms(0, 1, 3) + 100*time.Microsecond, Jitter: ms(0, 1, 3), DiskLatency: ms(1, 5, 100),
 	}
 	w := NewWorld(o)
@@ -220,12 +220,16 @@ func (w *World) isStoppedDisk(m ownership.Member) bool {
 }
 
 // MixedHealed is Healed for a mixed world in which all disks run. While one of them stores durable
-// counts, every host without a disk is a client. Otherwise none is.
+// counts, every host without a disk is a client, apart from the mirror of a single disk. Otherwise none is.
 func (w *World) MixedHealed() error {
-	for _, h := range w.Running() {
-		if !h.Disk && w.storesDurable() {
-			return fmt.Errorf("%s has not yielded", h.Name)
-		}
+	running := w.Running()
+	instances := slices.DeleteFunc(w.Running(), func(h *Host) bool { return h.Disk })
+	mirrors := 0
+	if w.Guests && len(running)-len(instances) == 1 {
+		mirrors = min(len(instances)+len(w.clients), 1)
+	}
+	if w.storesDurable() && len(instances) != mirrors {
+		return fmt.Errorf("%d hosts without a disk have not yielded, want %d", len(instances), mirrors)
 	}
 	if len(w.clients) > 0 && !w.storesDurable() {
 		return errors.New("a client has not resumed")

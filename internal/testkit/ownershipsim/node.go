@@ -40,6 +40,8 @@ type node struct {
 	// keepsDurable is what the machine has last been told. heardDurable is set once a member has said that
 	// it stores durable counts.
 	keepsDurable, heardDurable bool
+	// invitedUntil is when the node may invite another client.
+	invitedUntil time.Duration
 	fallback
 }
 
@@ -51,7 +53,9 @@ func newNode(h *Host) *node {
 		unsent: make([]*write, w.Partitions), fallback: newFallback(w.Partitions),
 		changedApart: make([]counters, w.Partitions),
 	}
-	m, err := ownership.New(n.clock(), ownership.Options{Self: h.Identity, Partitions: w.Partitions, Timing: w.Timing, Disk: h.disk(), Strays: h.strays()})
+	m, err := ownership.New(n.clock(), ownership.Options{
+		Self: h.Identity, Partitions: w.Partitions, Timing: w.Timing, Disk: h.disk(), Strays: h.strays(), NoGuests: !w.Guests,
+	})
 	if err != nil {
 		panic(err) // the simulator's own options are wrong
 	}
@@ -165,6 +169,9 @@ func (n *node) send(m *ownership.Message) {
 	switch b := m.Body.(type) {
 	case ownership.Snapshot:
 		p.counters = n.tables[m.Scope][b.Partition].copy
+		if n.authority.Config(m.Scope).IsGuest(to.ID) {
+			p.counters[durableKey] = 0
+		}
 	case ownership.Merge:
 		p.counters = n.tables[m.Scope][b.Partition].stray
 		if b.OnlyChanges {

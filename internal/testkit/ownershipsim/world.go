@@ -30,6 +30,8 @@ type Options struct {
 	// Mixed is for hosts of several kinds. Only those with a disk then decide durable calls, and the
 	// others yield to them. Their counts are checked as quotas.go says.
 	Mixed bool
+	// Guests lets a single disk keep a mirror. Without it, the hosts act as those of release 0.7.
+	Guests bool
 	// Trace receives a line for each fault and each message but heartbeats.
 	Trace io.Writer
 }
