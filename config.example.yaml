@@ -301,6 +301,7 @@ policies:
   # - name: plan
   #   key: [attr:customer]
   #   protect: true                   # refuse edits and resets that would lose its durable counts
+  #   start_over: plan-3f9a1c2e       # allow one edit that restarts a used quota; copy it from the refusal
   #   store_keys: true                # lists of usage show each key; default: only its fingerprint
   #   keep_usage: 400d                # the default with a soft or money limit; otherwise only the previous period
   #   limits:

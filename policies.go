@@ -24,7 +24,7 @@ func (n *Node) ClusterPolicies(ctx context.Context) (*policy.Set, []policy.Missi
 // Usage is kept: a counter is identified by the names of its policy and limit (or
 // limiter.Limit.Counter), the algorithm and the period. A higher count or burst gives room at once.
 // Under a lower one, a bucket is at worst empty, and a window may deny until it ends. A limit that
-// set lacks keeps its counters until they expire; if it was durable, the node logs a warning.
+// set lacks keeps its counters until they expire.
 //
 // Run-time overrides are kept too. One for a missing policy or limit has no effect until that returns.
 //
@@ -32,8 +32,11 @@ func (n *Node) ClusterPolicies(ctx context.Context) (*policy.Set, []policy.Missi
 // same set, they share a key's counter and each applies its own limit to it.
 //
 // SetPolicies returns an error, and changes nothing, if set is nil or has durable limits without
-// Options.DataDir. The error matches [policy.ErrProtected] if set would lose the durable counts
-// of a policy that has Protect now.
+// Options.DataDir. The error matches [policy.ErrNewCounter] if set would give a new counter to a
+// durable limit that is in use, as a rename does, unless its policy has the StartOver that the error
+// gives. It matches [policy.ErrProtected] if set would lose any durable counts of a policy that has
+// Protect now. [Start] refuses the same. To find out, the node may ask the other members, which takes
+// a few seconds if some are silent.
 func (n *Node) SetPolicies(set *policy.Set) error { return n.impl().SetPolicies(set) }
 
 // Explain reports for each policy whether it applies to a request with Attributes, and how. It

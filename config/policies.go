@@ -92,6 +92,7 @@ func (b *builder) build(written *Policy) policy.Policy {
 		Deny:     written.Deny,
 
 		RequireKey: written.RequireKey,
+		StartOver:  written.StartOver,
 		Anchors:    anchors,
 		Prices:     b.prices(&written.Prices),
 	}

@@ -51,6 +51,8 @@ type Policy struct {
 	KeepUsage time.Duration `yaml:"keep_usage,omitempty"`
 	// Protect refuses changes and resets that would lose the policy's durable counts.
 	Protect bool `yaml:"protect,omitempty"`
+	// StartOver allows one change that gives durable limits with usage new counters.
+	StartOver string `yaml:"start_over,omitempty"`
 }
 
 // Prices are the prices of a policy. See [policy.Prices].

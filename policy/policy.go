@@ -111,7 +111,16 @@ type Policy struct {
 	// its next start. The errors match [ErrProtected]. To make such a change, first apply the policy
 	// without Protect. Each node enforces only its own setting. It needs a durable limit.
 	Protect bool
+	// StartOver allows one change that gives durable limits with usage new counters in this policy, so that
+	// their keys start from zero. Copy its value from the error that matches [ErrNewCounter]. The value
+	// fits only the key and the counters that the policy has after that change, so it allows no later one.
+	StartOver string `json:"-"`
 }
+
+// ErrNewCounter matches the error of a change that would give a new counter to a durable limit with usage
+// in an open period, such as a rename. Its text says how to keep the counts, and gives the [Policy.StartOver]
+// that allows the change.
+var ErrNewCounter = errors.New("a limit that is in use would get a new counter")
 
 // ErrProtected matches the error of a change that [Policy.Protect] refuses.
 var ErrProtected = errors.New("the policy is protected")

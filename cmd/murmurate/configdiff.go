@@ -30,8 +30,9 @@ falls to a tenth or less, which is often a typo. It changes nothing, and prints 
 secret. FILE defaults to MURMURATE_CONFIG.
 
 It exits with code 4 if durable counts would or may no longer apply, and says how to
-keep them. It checks only the syntax and the policies of FILE, so run "config validate"
-too.
+keep them. If the node would refuse the file because a limit is in use, it also prints
+the start_over that allows the change. It checks only the syntax and the policies of
+FILE, so run "config validate" too.
 
 A setting that the node has from its environment or flags counts as unchanged, unless
 you set its variable for this command. Pass --expand-env if the node runs with it.
@@ -93,13 +94,13 @@ type configDiff struct{ configdiff.Diff }
 
 // verdict returns the error that gives the command its exit code.
 func (d configDiff) verdict() error {
+	step := configdiff.HowToStartOver(d.Losses)
 	switch {
-	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected && l.Setting == "" }):
-		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, configdiff.HowToProceed)
 	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected }):
-		// A start compares only the policies with the stored ones.
-		return fmt.Errorf("%w; the node will refuse to reload the file because the policy is protected, but a restart would lose the counts, so follow the fix", errLosesCounts)
-	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Durable && !l.Possible }):
+		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, configdiff.HowToProceed)
+	case step != "":
+		return fmt.Errorf("%w, and the node will refuse the file; follow the fix, or, %s", errLosesCounts, step)
+	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Durable && !l.Possible && !l.Meant }):
 		return fmt.Errorf("%w; follow the fix, unless you mean them to start from zero", errLosesCounts)
 	case d.LosesDurableCounts():
 		return fmt.Errorf("%w to clients that send what is described above; the node will accept the file, so follow the fix unless you have no such clients", errLosesCounts)
@@ -139,6 +140,8 @@ func lossLabel(l *configdiff.Loss) string {
 	switch {
 	case l.Protected:
 		return "loses protected counts"
+	case l.Meant:
+		return "starts over, as the file says"
 	case l.Durable && l.Possible:
 		return "may lose durable counts"
 	case l.Durable:

@@ -51,11 +51,17 @@ func TestConfigDiffExitCodes(t *testing.T) {
 	}
 }
 
-func TestConfigDiffSaysThatAStartAcceptsOtherKeys(t *testing.T) {
+func TestConfigDiffPrintsTheStepUntilTheFileHasIt(t *testing.T) {
 	t.Parallel()
-	loss := configdiff.Loss{Policy: "plan", Setting: "http.jwt.issuers", Durable: true, Protected: true}
+	loss := configdiff.Loss{Policy: "plan", Setting: "http.jwt.issuers", Durable: true, StartOver: map[string]string{"plan": "plan-0123abcd"}}
 	err := configDiff{configdiff.Diff{Losses: []configdiff.Loss{loss}}}.verdict()
-	if !errors.Is(err, errLosesCounts) || !strings.Contains(err.Error(), "a restart would lose the counts") {
+	if !errors.Is(err, errLosesCounts) || !strings.Contains(err.Error(), "write `start_over: plan-0123abcd` in policy plan") {
 		t.Errorf("got %v", err)
+	}
+
+	loss.StartOver = nil
+	loss.Meant = true
+	if err := (configDiff{configdiff.Diff{Losses: []configdiff.Loss{loss}}}).verdict(); err != nil {
+		t.Errorf("with the step: %v", err)
 	}
 }

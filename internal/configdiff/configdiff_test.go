@@ -82,6 +82,7 @@ func TestEveryFieldOfAPolicyIsComparedWithoutItsSecrets(t *testing.T) {
 		},
 		"StoreKeys": func(p *policy.Policy) { p.StoreKeys = true },
 		"KeepUsage": func(p *policy.Policy) { p.KeepUsage = time.Hour },
+		"StartOver": func(p *policy.Policy) { p.StartOver = "plan-0123abcd" },
 		"Protect":   func(p *policy.Policy) { p.Protect = true },
 	}
 	before := outlineOf(t, base)

@@ -46,6 +46,8 @@ type Counter struct {
 	// Terms is like Counts, with a hash of what else decides whether a spent key is denied. It
 	// leaves out the tiers in which nothing does.
 	Terms map[string]string `json:"terms,omitempty"`
+	// StartOver is that of the policy. A data directory does not store it.
+	StartOver string `json:"start_over,omitempty"`
 
 	limit limiter.Limit
 }
@@ -85,6 +87,7 @@ func countersOf(p *policy.Policy) []Counter {
 		c.UnlimitedTiers = unlimited
 		c.MaxCount = countFrom(p, c.Name).Max
 		c.Paths = paths
+		c.StartOver = p.StartOver
 	}
 	return list.counters
 }
@@ -203,7 +206,7 @@ func (c *Counter) IsDurableQuota() bool { return c.Durable && c.limit.Algorithm 
 func (c *Counter) Unnamed() Counter {
 	l := c.limit
 	l.Counter = c.Policy
-	return Counter{Policy: c.Policy, Key: c.Key, Name: c.Policy, Counter: c.Policy, Tag: l.Tag(), Kind: c.Kind, Period: c.Period}
+	return Counter{Policy: c.Policy, Key: c.Key, Name: c.Policy, Counter: c.Policy, Tag: l.Tag(), Kind: c.Kind, Period: c.Period, Durable: true}
 }
 
 // policyCounters are the counters of one policy. There are none if the policy does not exist.

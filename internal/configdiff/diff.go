@@ -50,12 +50,9 @@ func Compare(running, next Outline) Diff {
 	d.Changes = append(d.Changes, comparePolicies(running.Policies, next.Policies)...)
 	d.Changes = append(d.Changes, CompareSettings(running.Settings, next.Settings)...)
 
-	d.Losses = append(d.Losses, lostOn(lengthsIn(running.Settings), running.Counters, next.Counters)...)
-	explainReverts(d.Losses, running.Orphans, next.Counters)
-	kept := keptCounters(running.Counters, d.Losses)
 	settings := settingsEdit{running.Settings, effective(running.Settings, next.Settings)}
 	d.Losses = append(d.Losses, lostByIdentity(settings, running.Counters)...)
-	d.Losses = append(d.Losses, lostBySettings(settings, kept, next.Counters)...)
+	d.Losses = append(d.Losses, lost(settings, running.Counters, next.Counters)...)
 
 	d.Warnings = append(d.Warnings, Respelled(running.Counters, next.Counters)...)
 	d.Warnings = append(d.Warnings, readmissions(&d, running, next, settings)...)
@@ -68,9 +65,10 @@ func Compare(running, next Outline) Diff {
 	return d
 }
 
-// LosesDurableCounts reports whether any durable count would no longer apply, or may not.
+// LosesDurableCounts reports whether any durable count would no longer apply, or may not, and the
+// configuration does not say that this is meant.
 func (d *Diff) LosesDurableCounts() bool {
-	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Durable })
+	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Durable && !l.Meant })
 }
 
 // NeedRestart returns the settings among changes that a reload does not apply.

@@ -1,9 +1,12 @@
 package configdiff
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
+	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -49,8 +52,8 @@ func lostBySettings(e settingsEdit, kept, now []Counter) (losses []Loss) {
 			loss.Policy = old.Policy
 			loss.Limit = old.Name
 			loss.Durable = old.Durable
-			// A reload that leaves the setting for the restart loses nothing, so it is not refused.
-			loss.Protected = old.Protected && !loss.Possible && !loss.Restart
+			loss.Protected = old.Protected && !loss.Possible
+			loss.Counter = old
 			losses = append(losses, loss)
 		}
 	}
@@ -82,6 +85,7 @@ const keylessProblem = "the policy has no key, so a gateway or middleware may co
 
 func prefixEffects(e settingsEdit) (effects []keyEffect) {
 	const problem = "addresses get new keys, which start from zero after the restart"
+	former := withLengths([]string{"ip"}, lengthsIn(e.running))[0]
 	for _, path := range e.changed(ipv4PrefixPath, ipv6PrefixPath) {
 		usesSetting := func(s source) bool {
 			if path == ipv4PrefixPath {
@@ -91,7 +95,7 @@ func prefixEffects(e settingsEdit) (effects []keyEffect) {
 		}
 		keyed := Loss{
 			Setting: path, Restart: true, Problem: problem,
-			Fix: "keep " + path + ", or write the former lengths in this policy's key, as in ip/32/64",
+			Fix: "keep " + path + ", or write the former lengths in this policy's key, as in " + former,
 		}
 		keyless := Loss{
 			Setting: path, Restart: true, Possible: true, Problem: keylessProblem + problem,
@@ -129,4 +133,43 @@ func lengthsIn(settings []Setting) policy.AddressBits {
 	ipv4, _ := strconv.Atoi(find(settings, ipv4PrefixPath).Value)
 	ipv6, _ := strconv.Atoi(find(settings, ipv6PrefixPath).Value)
 	return policy.AddressBits{IPv4: ipv4, IPv6: ipv6}
+}
+
+// withLengths returns key with both prefix lengths written in each ip source, as they are on a node with the given ones.
+func withLengths(key []string, node policy.AddressBits) (written []string) {
+	node = source{lengths: node}.lengthsOn(defaultLengths)
+	for _, entry := range key {
+		texts := strings.Split(entry, "|")
+		for i, text := range texts {
+			if s := parseSource(text); isAddress(s) {
+				lengths := s.lengthsOn(node)
+				texts[i] = strings.Replace(text, sourcetext.Bare(text), fmt.Sprintf("ip/%d/%d", lengths.IPv4, lengths.IPv6), 1)
+			}
+		}
+		written = append(written, strings.Join(texts, "|"))
+	}
+	return written
+}
+
+// withWrittenLengths applies withLengths to the keys that are edited, if the settings are known. A length
+// can move between the key and the settings, and only the two together say whether addresses keep their keys.
+func withWrittenLengths(e settingsEdit, before, now []Counter) (_, _ []Counter) {
+	if e.running == nil {
+		return before, now
+	}
+	was := byPolicy(before)
+	is := byPolicy(now)
+	rewrite := func(counters []Counter, settings []Setting) []Counter {
+		lengths := lengthsIn(settings)
+		counters = slices.Clone(counters)
+		for i := range counters {
+			c := &counters[i]
+			isKept := len(was[c.Policy]) > 0 && len(is[c.Policy]) > 0
+			if isKept && !slices.Equal(was[c.Policy][0].Key, is[c.Policy][0].Key) {
+				c.Key = withLengths(c.Key, lengths)
+			}
+		}
+		return counters
+	}
+	return rewrite(before, e.running), rewrite(now, e.next)
 }

@@ -19,24 +19,38 @@ type Loss struct {
 	Problem string `json:"problem"`
 	Fix     string `json:"fix"`
 	Durable bool   `json:"durable"`
-	// Protected is set if the node refuses the change.
+	// Protected is set if the node refuses the change because the policy is protected.
 	Protected bool `json:"protected"`
 	// Possible is set if it depends on what clients send whether any count is lost. No node refuses such a change.
 	Possible bool `json:"possible,omitempty"`
+	// StartOver is set if the node refuses the change until each of these policies has that start_over.
+	StartOver map[string]string `json:"start_over,omitempty"`
+	// Meant is set if the policies have the start_over that allows the change.
+	Meant bool `json:"meant,omitempty"`
 
-	// Counter is the one that has the counts. It is nil if Setting is the cause.
+	// Counter is the one that has the counts. It is nil if all counts are concerned.
 	Counter *Counter `json:"-"`
 	// InMemory is set if the counts still apply, but are no longer stored.
 	InMemory bool `json:"-"`
 	// Restart is set if the counts apply until the node restarts.
 	Restart bool `json:"-"`
+	// uncounted is set if the keys of a tier are no longer counted at all.
+	uncounted bool
 }
 
-// Lost returns a Loss for each of the counters in before whose counts do not apply in now, or may not.
-func Lost(before, now []Counter) []Loss { return lostOn(policy.AddressBits{}, before, now) }
+// leavesCounter reports whether some keys certainly get another counter, or the limit is gone.
+func (l *Loss) leavesCounter() bool { return !l.Possible && !l.InMemory && !l.uncounted }
 
-// lostOn is Lost for a node with the given prefix lengths, which are zero if they are unknown.
-func lostOn(lengths policy.AddressBits, before, now []Counter) (losses []Loss) {
+// lost returns a Loss for each of the counters in before whose counts do not apply in now, or may not.
+// e is empty if the settings are unknown.
+func lost(e settingsEdit, before, now []Counter) []Loss {
+	before, now = withWrittenLengths(e, before, now)
+	losses := lostByPolicies(lengthsIn(e.running), before, now)
+	return append(losses, lostBySettings(e, keptCounters(before, losses), now)...)
+}
+
+// lostByPolicies returns the losses on a node with the given prefix lengths, which are zero if they are unknown.
+func lostByPolicies(lengths policy.AddressBits, before, now []Counter) (losses []Loss) {
 	was := byPolicy(before)
 	is := byPolicy(now)
 	for i := range before {
@@ -56,28 +70,6 @@ func lostOn(lengths policy.AddressBits, before, now []Counter) (losses []Loss) {
 		losses = append(losses, *loss)
 	}
 	return losses
-}
-
-// AppliesIn reports whether the counts of c apply as they did, in a configuration with the given counters.
-func (c *Counter) AppliesIn(now []Counter) bool {
-	only := []Counter{*c}
-	return len(Lost(only, now)) == 0 && len(Respelled(only, now)) == 0
-}
-
-// explainReverts corrects the losses that come from undoing an earlier change. Their keys do not start
-// from zero, and the usual fix would keep the mistake.
-func explainReverts(losses []Loss, orphans, now []Counter) {
-	for _, orphan := range orphans {
-		if !orphan.AppliesIn(now) {
-			continue
-		}
-		for i := range losses {
-			if l := &losses[i]; l.Policy == orphan.Policy && l.Durable && !l.InMemory && !l.Possible {
-				l.Problem = fmt.Sprintf("the earlier counts of limit %s apply again, without what was used since", orphan.Name)
-				l.Fix = "if you are undoing a mistake, export the usage first, and add it afterwards with `murmurate adjust`"
-			}
-		}
-	}
 }
 
 const everyKey = "every key starts from zero"
@@ -105,11 +97,18 @@ func lossOf(old *Counter, was, now policyCounters) *Loss {
 	}
 
 	// Each tier is followed by itself: a tier that keeps the counter does not help the keys of another.
+	var milder *Loss
 	for _, tier := range slices.Sorted(maps.Keys(old.Counts)) {
 		if loss := lossInTier(old, tier, now); loss != nil {
 			loss.Possible = mayLeaveTier(old, now)
-			return loss
+			if loss.leavesCounter() {
+				return loss
+			}
+			milder = cmp.Or(milder, loss) // it must not hide a new counter in a later tier
 		}
+	}
+	if milder != nil {
+		return milder
 	}
 
 	// What remains is a counter of overrides, or one from a record that lists no tiers.
@@ -147,14 +146,14 @@ func possibleLoss(old *Counter, now policyCounters, lengths policy.AddressBits) 
 	return cmp.Or(respelledKeyLoss(old, pairs), respelledTierLoss(old, now))
 }
 
-// keptCounters returns those of before that have no certain loss. losses must come from before.
+// keptCounters returns those of before that keys may still get. losses must come from before.
 func keptCounters(before []Counter, losses []Loss) (kept []Counter) {
-	lost := make(map[*Counter]bool)
+	left := make(map[*Counter]bool)
 	for _, l := range losses {
-		lost[l.Counter] = !l.Possible
+		left[l.Counter] = l.leavesCounter()
 	}
 	for i := range before {
-		if !lost[&before[i]] {
+		if !left[&before[i]] {
 			kept = append(kept, before[i])
 		}
 	}
@@ -181,6 +180,8 @@ func lossInTier(old *Counter, tier string, now policyCounters) *Loss {
 		return &Loss{
 			Problem: fmt.Sprintf("tier %s is unlimited, so its keys are no longer counted", tier),
 			Fix:     "to count them without denying, give the tier a limit with `soft: true`",
+
+			uncounted: true,
 		}
 	}
 
@@ -212,21 +213,4 @@ func notDurable() *Loss {
 		Fix:      "give the limit `durable: true`",
 		InMemory: true,
 	}
-}
-
-// HowToProceed is the way past a protection, for an operator who means the change.
-const HowToProceed = "to make the change anyway, first deploy the former policy without `protect: true`, and then the change"
-
-// Refusal returns an error that matches policy.ErrProtected if any of the losses is protected.
-func Refusal(losses []Loss) error {
-	protected := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return !l.Protected })
-	if len(protected) == 0 {
-		return nil
-	}
-	first := protected[0]
-	limits := fmt.Sprintf("limit %s of policy %s", first.Limit, first.Policy)
-	if more := len(protected) - 1; more > 0 {
-		limits += fmt.Sprintf(" (and %d more)", more)
-	}
-	return fmt.Errorf("%w: %s would lose its counts: %s; %s; %s", policy.ErrProtected, limits, first.Problem, first.Fix, HowToProceed)
 }

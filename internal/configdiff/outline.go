@@ -17,9 +17,6 @@ type Outline struct {
 	Settings []Setting `json:"settings,omitempty"`
 	Policies []Policy  `json:"policies"`
 	Counters []Counter `json:"counters"`
-	// Orphans are the counters that an earlier change has left behind on a node, with counts that are
-	// still stored.
-	Orphans []Counter `json:"-"`
 }
 
 // Policy is the outline of one policy.
@@ -87,6 +84,7 @@ const protectPath = "protect"
 func outlinePolicy(p *policy.Policy) Policy {
 	o := Policy{Name: p.Name}
 	o.show(protectPath, p.Protect)
+	o.show("start_over", p.StartOver)
 	o.hide("match", p.Match)
 	o.show("key", strings.Join(p.Key, ", "))
 	o.show("require_key", p.RequireKey)

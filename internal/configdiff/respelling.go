@@ -137,7 +137,7 @@ func respelledTierLoss(old *Counter, now policyCounters) *Loss {
 }
 
 // Respelled says what lower() and trim() change if they are added to a key or to tiers.by, or removed.
-// It leaves out the counts that are at risk, which [Lost] reports.
+// It leaves out the counts that are at risk, which are losses.
 func Respelled(before, now []Counter) (warnings []Warning) {
 	was := byPolicy(before)
 	is := byPolicy(now)

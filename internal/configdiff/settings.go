@@ -81,6 +81,9 @@ func Reloaded(running, next []Setting) []Setting {
 	return result
 }
 
+// Restarted returns the settings that are in effect after a node with running has started again with next.
+func Restarted(running, next []Setting) []Setting { return effective(running, next) }
+
 // LacksPoliciesDir reports whether next was read without a policies_dir that the node gets from
 // its process. All policies of that directory would seem to be removed.
 func LacksPoliciesDir(running, next []Setting) bool {

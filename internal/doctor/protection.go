@@ -30,7 +30,7 @@ func Protection(set *policy.Set) []Finding {
 	}
 	return []Finding{{
 		Level: Note, Check: "protect",
-		Problem: "an edit or `reset --all` can start the quotas of these policies from zero: " + list,
+		Problem: "a removal or `reset --all` can discard the quotas of these policies: " + list,
 		Fix:     "if you bill by them, add `protect: true` (Policy.Protect in Go); see docs/reference/policies.md#protect",
 	}}
 }

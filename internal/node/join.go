@@ -74,6 +74,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	isClient := make(chan struct{}, 1)
 	follow := func(v *clustertypes.View) {
 		n.driver.Follow(v)
+		n.guard.Wake()
 		if v.Role == clustertypes.RoleClient {
 			clustertypes.Signal(isClient)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/backup"
@@ -24,6 +25,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
@@ -45,6 +47,8 @@ type Node struct {
 	options  Options
 	policies atomic.Pointer[policy.Set] // in force; never nil
 	setMu    sync.Mutex                 // serializes SetPolicies
+	settings []configdiff.Setting       // of the configuration file, or nil; setMu guards them
+	guard    *guard.Guard               // judges the policies and settings
 	known    *peerpolicies.Finder       // adds the policies that only other members have
 	identity cluster.Identity
 	clock    *clustertypes.Clock
@@ -85,6 +89,8 @@ type Node struct {
 	leases *lease.Keeper
 	waits  *waiter.Scheduler
 
+	failed     chan error    // nil when Alone
+	suspended  atomic.Bool   // the guard has not accepted the policies with which the node runs
 	closes     atomic.Bool   // Close has been called
 	reconciled atomic.Bool   // awaitReconciled has run
 	closing    chan struct{} // closed when Close begins
@@ -108,15 +114,21 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := newNode(o)
+	n.settings, _ = ctx.Value(settingsKey{}).([]configdiff.Setting)
 	if err := n.start(ctx); err != nil {
 		// The start may have consumed saved counters. They are saved again even if ctx has ended.
 		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
 		defer cancel()
-		_ = n.close(ctx, saving, reserves{}) // err is the one to report
+		leaving, cancelLeaving := context.WithTimeout(ctx, leaveWithin)
+		defer cancelLeaving()
+		_ = n.close(leaving, saving, n.reservesFor(leaving)) // err is the one to report
 		return nil, err
 	}
 	return n, nil
 }
+
+// leaveWithin bounds how long a start that fails after the join spends leaving the cluster again.
+const leaveWithin = 15 * time.Second
 
 // newNode returns a node that has not started. o has its defaults, and is valid.
 func newNode(o Options) *Node {
@@ -158,9 +170,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := n.guard.Start(ctx, n.proposal(n.Policies())); err != nil {
+		return err
+	}
 	n.startReconciling()
 	n.startEvents(events)
-	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	reports := n.newReporter()
 	counts, top := reports.recorders()
 	n.engine = decide.New(decide.Options{
@@ -168,6 +182,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 		Inline: &n.inline, SetWith: n.setWithCounters, Known: n.known.Latest, History: n.history, Activity: counts, TopKeys: top,
+		Gate: n.guard.Gate(),
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -189,6 +204,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		n.inline.Sweep(time.Now())
 	}))
 	n.watchForTwoOwners()
+	n.watchForFailure()
 
 	// Peers have been calling since the join. These services read the whole node, so they come last.
 	reports.start()
@@ -207,9 +223,6 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	if err := n.data.CheckIdentity(n.storedKey()); err != nil {
 		return err
 	}
-	if err := n.data.GuardStart(n.Policies()); err != nil {
-		return err
-	}
 	sizes := tableOptions{
 		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
 	}
@@ -222,6 +235,9 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 		Table: n.tables.Owned, Replicas: n.tables.Replicas, Alone: o.Alone, Retention: usage.Retention(n.Policies()),
 	}, n.clock)
 	if err != nil {
+		return err
+	}
+	if err := n.openGuard(); err != nil { // before the snapshot is consumed
 		return err
 	}
 	n.saved = n.openSaved()

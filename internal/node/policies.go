@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -26,20 +27,42 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 		return errNoPolicies
 	}
 	set = n.options.withQuotaDefault(set)
+	n.setMu.Lock()
+	defer n.setMu.Unlock()
+	return n.replacePoliciesLocked(set, n.proposal(set), func() error { return nil })
+}
+
+// Reload is SetPolicies for a configuration file. settings are those in effect after the reload, and
+// afterRestart those of the next start. Once the node has accepted all that, it calls prepare, which
+// applies what the policies need. If that fails, the policies stay as they are.
+func (n *Node) Reload(set *policy.Set, settings, afterRestart []configdiff.Setting, prepare func() error) error {
+	n.setMu.Lock()
+	defer n.setMu.Unlock()
+	err := n.replacePoliciesLocked(set, configdiff.Propose(guard.Counters(set), settings, afterRestart), prepare)
+	if err == nil {
+		n.settings = settings
+	}
+	return err
+}
+
+func (n *Node) replacePoliciesLocked(set *policy.Set, proposal configdiff.Proposal, prepare func() error) error {
 	if err := n.options.checkDurable(set); err != nil {
 		return err
 	}
-	n.setMu.Lock()
-	defer n.setMu.Unlock()
-	if err := n.data.GuardLimits(set); err != nil {
+	review := n.guard.Review(context.Background(), proposal)
+	if err := review.Refusal(); err != nil {
 		return err
 	}
+	if err := prepare(); err != nil {
+		return err
+	}
+
 	n.prepareForQuotas(set)
 	n.policies.Store(set)
 	n.index.Compile(n.known.Latest)
 	n.tables.ReserveFor(set)
 	n.configureLedger(set)
-	n.data.CheckLimits(set, n.options.Logger)
+	n.guard.Adopt(review)
 	if n.members != nil {
 		n.members.SetConfigDigest(announcedDigest(set))
 	}
@@ -61,13 +84,6 @@ func (n *Node) prepareForQuotas(set *policy.Set) {
 	ctx, cancel := context.WithTimeout(context.Background(), yieldWithin)
 	defer cancel()
 	_ = n.driver.AwaitYield(ctx) // the policies apply anyway, and the handoff goes on
-}
-
-// Orphans returns configdiff.Outline.Orphans.
-func (n *Node) Orphans() []configdiff.Counter {
-	n.setMu.Lock()
-	defer n.setMu.Unlock()
-	return n.data.Orphans()
 }
 
 func (n *Node) configureLedger(set *policy.Set) {

@@ -59,7 +59,7 @@ func (n *Node) Status() Status {
 	}
 	m := n.members.Status()
 	c := n.driver.Stats()
-	s.Ready = m.Ready
+	s.Ready = m.Ready && !n.suspended.Load()
 	s.Majority = m.Majority
 	if c.Leasing { // the ownership lease is what limits depend on, and it follows its own quorum rules
 		s.Majority = !c.CutOff
@@ -104,6 +104,10 @@ func (n *Node) Readiness() membership.Readiness {
 	if n.members != nil {
 		r = n.members.Readiness()
 	}
+	if n.suspended.Load() {
+		r.Ready = false
+		r.Conditions = append(r.Conditions, membership.Condition{Name: "counts", Detail: "the policies may lose durable counts; see the log"})
+	}
 	if slow := n.engine.SlowOwners(); len(slow) > 0 {
 		bound := timing.Deadline.String()
 		if n.options.Deadline > 0 {
@@ -146,12 +150,7 @@ func (n *Node) Decides(partition int) bool { return n.driver == nil || n.driver.
 func (n *Node) Keys() int { return n.tables.Keys() }
 
 // Failed delivers the error that keeps the node from staying in the cluster.
-func (n *Node) Failed() <-chan error {
-	if n.members == nil {
-		return nil
-	}
-	return n.members.Failed()
-}
+func (n *Node) Failed() <-chan error { return n.failed }
 
 // Evict removes a member that is down from the cluster.
 func (n *Node) Evict(id string, force bool) error {

@@ -41,7 +41,7 @@ func renamedPlan(period time.Duration) policy.Policy {
 func reloadAll(t *testing.T, c *testcluster.Cluster, p policy.Policy) {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		testkit.Must(t, n.SetPolicies(testkit.Value(policy.NewSet(p))))
+		setPolicyMeaningIt(t, n, p)
 	}
 }
 

@@ -38,7 +38,7 @@ func startLogged(t *testing.T, dir string, log *testkit.Log, p policy.Policy) *m
 	return start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: policies(t, p), Logger: slog.New(slog.NewTextHandler(log, nil))})
 }
 
-func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
+func TestChangedQuotaKeepsItsCountsOrIsRefused(t *testing.T) {
 	t.Parallel()
 	weekly := monthlyQuota
 	otherKey := apiWith(monthlyQuota)
@@ -58,29 +58,29 @@ func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
 		"and an override":        {after: tiered, limit: "api/month"},
 		"renamed":                {after: apiWith(monthlyAs("month", ""), burstLimit), fix: "if it is now called month, add `counter: api` to that limit"},
 		"another period":         {after: apiWith(weekly), fix: "the name or counter api, algorithm quota, period 720h"},
-		"removed":                {after: apiWith(burstLimit), fix: "the name or counter api, algorithm quota, period 720h"},
+		"removed":                {after: apiWith(burstLimit)},
 		"another key":            {after: otherKey, fix: "with the former key"},
-		"another policy":         {after: otherName, fix: `name it \"api\" again`},
+		"another policy":         {after: otherName, fix: `name it "api" again`},
 	} {
 		for _, how := range []string{"reload", "restart"} {
 			t.Run(name+", "+how, func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
-				log := new(testkit.Log)
-				n := startLogged(t, dir, log, apiWith(monthlyQuota))
+				n := startLogged(t, dir, new(testkit.Log), apiWith(monthlyQuota))
 				before, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 700, Receipt: true})
-				if err == nil && how == "reload" {
+				testkit.Must(t, err)
+				if how == "reload" {
 					err = n.SetPolicies(policies(t, c.after))
-				} else if err == nil {
-					err = n.Close(t.Context())
-					n = startLogged(t, dir, log, c.after)
+				} else {
+					testkit.Must(t, n.Close(t.Context()))
+					n, err = murmurate.Start(t.Context(), murmurate.Options{Alone: true, DataDir: dir, Policies: policies(t, c.after)})
 				}
-				if err != nil {
-					t.Fatal(err)
+				if c.fix != "" {
+					wantNewCounterRefusal(t, "the change", err, c.fix)
+					return
 				}
-				if warned := strings.Count(log.String(), "lost its counts"); warned != min(len(c.fix), 1) || !strings.Contains(log.String(), c.fix) {
-					t.Fatalf("want the fix %q, got the log:\n%s", c.fix, log)
-				}
+				testkit.Must(t, err)
+				defer func() { testkit.Must(t, n.Close(t.Context())) }()
 				if c.limit == "" {
 					return
 				}
@@ -104,7 +104,11 @@ func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 	dir := t.TempDir()
 	log := new(testkit.Log)
 	for _, l := range []limiter.Limit{monthlyQuota, monthlyAs("month", ""), monthlyAs("month", ""), monthlyAs("month", "api")} {
-		n := startLogged(t, dir, log, apiWith(l))
+		p := apiWith(l)
+		if l.Name != "" && l.Counter == "" {
+			p.StartOver = "api-63e6f960" // the value stays the same in later releases
+		}
+		n := startLogged(t, dir, log, p)
 		d, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 100})
 		if l.Counter != "" && d.Remaining != 800 {
 			t.Errorf("%d left after the fix, want 800", d.Remaining)
@@ -113,8 +117,8 @@ func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if strings.Count(log.String(), "lost its counts") != 1 || strings.Count(log.String(), "former counts again") != 1 {
-		t.Errorf("want one warning and one confirmation, got:\n%s", log)
+	if len(log.Lines("level=WARN")) > 0 || strings.Count(log.String(), "no longer apply") != 2 {
+		t.Errorf("want a line for each change, and no warning, got:\n%s", log)
 	}
 }
 

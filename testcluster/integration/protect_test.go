@@ -122,6 +122,14 @@ func (c *planCluster) deploy(policiesText string) {
 	}
 }
 
+// deployMeaningIt is deploy with any step that the first node asks for. It returns the text with that step.
+func (c *planCluster) deployMeaningIt(policiesText string) string {
+	c.t.Helper()
+	policiesText = withSteps(policiesText, c.first().SetPolicies(parsePolicies(c.t, policiesText)))
+	c.deploy(policiesText)
+	return policiesText
+}
+
 // startWith starts a node that has ended, on its disk.
 func (c *planCluster) startWith(name, policiesText string) error {
 	o := testcluster.NodeOptions{DataDir: c.Node(name).DataDir(), Policies: parsePolicies(c.t, policiesText).Policies()}
@@ -149,7 +157,7 @@ func TestComparisonPredictsWhatCustomersSee(t *testing.T) {
 				t.Errorf("%s: %+v", name, diff)
 			}
 
-			c.deploy(next) // without protection, nothing is refused
+			c.deployMeaningIt(next) // without protection, a step allows anything
 			wantValue(t, name+": some customer has lost usage", c.customersWith(500) < planCustomers, diff.LosesDurableCounts())
 			c.deploy(running)
 			wantValue(t, name+": customers with their usage after the revert", c.customersWith(500), planCustomers)
@@ -257,7 +265,6 @@ func TestProtectRefusesAResetOfThePolicy(t *testing.T) {
 
 func TestNodeThatMissedTheDeployCatchesUp(t *testing.T) {
 	unprotected := withoutProtect(protectedPolicies)
-	renamed := renamedLimit.text()
 	for way, catchUp := range map[string]func(c *planCluster){
 		"start it once with that policy": func(c *planCluster) {
 			testkit.Must(c.t, c.startWith("n3", unprotected))
@@ -270,7 +277,7 @@ func TestNodeThatMissedTheDeployCatchesUp(t *testing.T) {
 				c.Kill("n3")
 				time.Sleep(5 * time.Second)
 				c.deploy(unprotected)
-				c.deploy(renamed)
+				renamed := c.deployMeaningIt(renamedLimit.text())
 				for i := range planCustomers {
 					c.check(customerCall(i, 7), true)
 				}

@@ -209,9 +209,7 @@ func TestUsageOutlastsChangesOfItsLimit(t *testing.T) {
 		change := func(edit func(*policy.Policy), want string) policy.UsageRow {
 			p := listedPlan(time.Hour)
 			edit(&p)
-			set, err := policy.NewSet(p)
-			testkit.Must(t, err)
-			testkit.Must(t, n.SetPolicies(set))
+			setPolicyMeaningIt(t, n, p)
 			return wantListed(t, n, policy.UsageQuery{}, want)[0]
 		}
 		chargeCustomer(t, n, "acme", 12, false)

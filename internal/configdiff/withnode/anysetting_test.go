@@ -265,9 +265,18 @@ func tryEdit(t *testing.T, n *node, s setting, e edit) {
 	}
 
 	switch err := n.restart(e.after); {
+	case errors.Is(err, policy.ErrProtected) != refused:
+		t.Fatalf("the start returns %v after %+v", err, diff)
 	case err == nil:
 		askAgain()
-	case inPolicy && refused:
+	case refused && !inPolicy:
+		// The refusal is right only if the setting changes keys, which shows without the protection.
+		unprotect := strings.NewReplacer(`"protect":true`, `"protect":false`)
+		testkit.Must(t, n.restart(unprotect.Replace(e.before)))
+		after := unprotect.Replace(e.after)
+		testkit.Must(t, n.restart(withSteps(after, n.restart(after))))
+		askAgain()
+	case refused:
 	case verdict(diff) == loses && strings.Contains(err.Error(), "another identity key"):
 	default: // no other setting stops a start
 		t.Fatalf("the start fails: %v", err)

@@ -101,6 +101,8 @@ var samples = map[string]string{
 	"Config.policies_dir": "$FILES/policies",
 	"Config.policies":     "[{name: address, limits: [" + monthly + "], key: [host]}], [{name: other, limits: [" + monthly + "]}]",
 
+	"Policy.start_over": "plan-0123abcd",
+
 	"Node.name":     "a, b",
 	"Node.data_dir": "$DIR/other",
 	"Node.zone":     "east, west",

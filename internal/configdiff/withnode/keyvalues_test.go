@@ -61,10 +61,10 @@ func TestSettingsThatChangeKeys(t *testing.T) {
 		want                  string
 		admitted              bool // after a restart
 	}{
-		"issuer moves into the list":     {mainIssuer, listedIssuer, "key: ['jwt:sub']", refuses, true},
-		"issuer moves out of the list":   {listedIssuer, mainIssuer, "key: ['lower(jwt:sub) | ip']", refuses, true},
-		"unnamed issuer moves":           {"jwt: {secret: " + loginSecret + "}", listedIssuer, "key: [host, 'jwt:sub']", refuses, true},
-		"shared_subjects is removed":     {sharedIssuer, listedIssuer, "key: ['jwt:sub']", refuses, true},
+		"issuer moves into the list":     {mainIssuer, listedIssuer, "key: ['jwt:sub']", refuses, false},
+		"issuer moves out of the list":   {listedIssuer, mainIssuer, "key: ['lower(jwt:sub) | ip']", refuses, false},
+		"unnamed issuer moves":           {"jwt: {secret: " + loginSecret + "}", listedIssuer, "key: [host, 'jwt:sub']", refuses, false},
+		"shared_subjects is removed":     {sharedIssuer, listedIssuer, "key: ['jwt:sub']", refuses, false},
 		"issuer moves as advised":        {mainIssuer, sharedIssuer, "key: ['jwt:sub | ip']", keeps, false},
 		"issuer moves, other claim":      {mainIssuer, listedIssuer, "key: ['jwt:plan | ip']", keeps, false},
 		"issuer moves, later source":     {mainIssuer, listedIssuer, "key: ['header:X-Customer | jwt:sub']", mayLose, false},
@@ -81,7 +81,7 @@ func TestSettingsThatChangeKeys(t *testing.T) {
 		"trusted proxies, other key":     {"", behindProxy, "key: [host]", keeps, false},
 		"address header":                 {behindProxy, behindProxy + ", client_ip_header: forwarded", "key: [ip/24/48]", mayLose, true},
 		"address header, no proxies":     {"", "client_ip_header: forwarded", "key: [ip]", keeps, false},
-		"prefix that the key leaves":     {behindProxy, behindProxy + ", ipv6_prefix: 48", "key: [ip/24]", loses, true},
+		"prefix that the key leaves":     {behindProxy, behindProxy + ", ipv6_prefix: 48", "key: [ip/24]", refuses, false},
 		"prefix that the key sets":       {behindProxy, behindProxy + ", ipv6_prefix: 48", "key: [ip/56]", keeps, false},
 		"prefix, without a key":          {behindProxy, behindProxy + ", ipv6_prefix: 48", "", mayLose, true},
 	} {
@@ -108,26 +108,18 @@ func TestSettingsThatChangeKeys(t *testing.T) {
 				t.Errorf("the log is:\n%s", &n.log)
 			}
 
-			testkit.Must(t, n.restart(next))
+			err = n.restart(next)
+			if c.want == refuses {
+				if !errors.Is(err, policy.ErrProtected) {
+					t.Fatalf("the start returns %v", err)
+				}
+				err = n.restart(plan(c.before, c.policy))
+			}
+			testkit.Must(t, err)
 			if status := ana.ask(n, "api"); (status == http.StatusOK) != c.admitted {
 				t.Errorf("status %d after the restart", status)
 			}
 		})
-	}
-}
-
-func TestIssuerOfAnUnprotectedPolicyMoves(t *testing.T) {
-	t.Parallel()
-	file := func(issuer string) string {
-		return strings.Replace(plan(issuer, "key: ['jwt:sub']"), "protect: true, ", "", 1)
-	}
-	n := startNode(t, file(mainIssuer))
-	if got := verdict(n.diff(file(listedIssuer))); got != loses {
-		t.Errorf("the comparison %s", got)
-	}
-	testkit.Must(t, n.reload(file(listedIssuer)))
-	if len(n.log.Lines("has lost its counts", "setting=http.jwt.issuers", "shared_subjects: true")) != 1 {
-		t.Errorf("the log is:\n%s", &n.log)
 	}
 }
 
@@ -185,7 +177,7 @@ func TestEditsThatRespellValues(t *testing.T) {
 
 				apply := map[string]func(string) error{"reload": n.reload, "start": n.restart}[how]
 				testkit.Must(t, apply(next))
-				if !n.log.Contains(c.says) || n.log.Contains("has lost its counts") {
+				if !n.log.Contains(c.says) || n.log.Contains("no longer apply") {
 					t.Errorf("want %q in the log:\n%s", c.says, &n.log)
 				}
 				if status := c.client.ask(n, "api"); (status == http.StatusOK) != c.admitted {

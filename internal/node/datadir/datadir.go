@@ -27,7 +27,7 @@ type Dir struct {
 	places    *journal.Records
 	members   *memberStore
 	tags      map[uint64]bool // of the restored counters, where they are known
-	limits    []byte          // the durable limits of the last CheckLimits, as they are stored
+	limits    []byte          // the record of limits, as it is stored
 	wrongKey  error           // set if the records were written with another identity key
 
 	table    *limiter.Table // what Close saves; nil before LoadSnapshot

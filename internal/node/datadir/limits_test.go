@@ -2,13 +2,13 @@ package datadir
 
 import (
 	"encoding/json"
-	"errors"
+	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // releasedLimit is an element of the record of limits as release 0.5 wrote it.
@@ -23,25 +23,29 @@ type releasedLimit struct {
 
 func TestRecordOfLimitsOfRelease05IsRead(t *testing.T) {
 	t.Parallel()
-	plan := func(limitName string) *policy.Set {
-		l := limiter.Limit{Name: limitName, Algorithm: limiter.Quota, Count: 1000, Period: time.Hour, Durable: true}
-		tiers := policy.Tiers{By: "attr:plan", Sets: []policy.TierSet{{Name: "pro", Limits: []limiter.Limit{l}}}}
-		return testkit.Value(policy.NewSet(policy.Policy{Name: "plan", Protect: true, Limits: []limiter.Limit{l}, Tiers: tiers}))
+	released := []releasedLimit{{Policy: "plan", Name: "hour", Counter: "hour", Tag: 7, Kind: "algorithm quota, period 1h", Period: time.Hour}}
+	limits := decodeLimits(testkit.Value(json.Marshal(released)))
+	if len(limits.InForce) != 1 || !limits.InForce[0].Durable || limits.InForce[0].Tag != 7 || limits.History != nil {
+		t.Errorf("got %+v", limits)
 	}
-	log := new(testkit.Log)
-	d := new(Dir)
-	d.CheckLimits(plan("hour"), log.Logger())
-	if err := d.GuardLimits(plan("other")); !errors.Is(err, policy.ErrProtected) {
-		t.Fatalf("with the current record: %v", err)
+}
+
+// Release 0.7 takes each element for a limit, and deletes those whose orphaned_until has passed.
+func TestRelease07DropsTheHistory(t *testing.T) {
+	t.Parallel()
+	d := testkit.Value(Open(t.TempDir(), clustertypes.NewClockFrom(time.Now), slog.New(slog.DiscardHandler)))
+	defer func() { testkit.Must(t, d.Close(t.Context())) }()
+	d.SaveLimits([]configdiff.Counter{{Policy: "plan", Tag: 7}}, json.RawMessage(`{"own":{}}`))
+	if limits := decodeLimits(d.limits); len(limits.InForce) != 1 || len(limits.Orphans) > 0 || string(limits.History) != `{"own":{}}` {
+		t.Errorf("got %+v", limits)
 	}
 
-	// The old record has no protection, but is enough for the warning.
-	tag := plan("hour").Policies()[0].Limits[0].Tag()
-	released := []releasedLimit{{Policy: "plan", Name: "hour", Counter: "hour", Tag: tag, Kind: "algorithm quota, period 1h", Period: time.Hour}}
-	d.limits = testkit.Value(json.Marshal(released))
-	testkit.Must(t, d.GuardLimits(plan("hour")), d.GuardLimits(plan("other")))
-	d.CheckLimits(plan("other"), log.Logger())
-	if len(log.Lines("level=WARN")) != 1 || !log.Contains("add `counter: hour`") {
-		t.Errorf("want one warning with the fix, got:\n%s", log)
+	var released []struct {
+		Policy        string `json:"policy"`
+		OrphanedUntil int64  `json:"orphaned_until"`
+	}
+	testkit.Must(t, json.Unmarshal(d.limits, &released))
+	if len(released) != 2 || released[0].Policy != "plan" || released[0].OrphanedUntil != 0 || released[1].OrphanedUntil != 1 {
+		t.Errorf("release 0.7 reads %+v", released)
 	}
 }

@@ -413,6 +413,9 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	if c.permit.Held() {
 		c.permit.Release(c.answered())
 	}
+	if e.options.Gate.IsShut() {
+		e.passGate(c)
+	}
 
 	if len(c.parts) == 1 {
 		c.parts[0].buildDecision(d)

@@ -18,6 +18,7 @@ import (
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
@@ -72,6 +73,8 @@ type Options struct {
 	TopKeys  *topkeys.Recorder
 	// Closed is set once the node has shut down.
 	Closed *atomic.Bool
+	// Gate holds back durable checks until the node has compared its policies with the cluster's.
+	Gate *guard.Gate
 
 	Events   *threshold.Publisher
 	Observer Observer

@@ -33,8 +33,9 @@ func Announced(set *policy.Set) uint64 {
 func policyDigest(set *policy.Set) uint64 {
 	hash := sha256.New()
 	for _, p := range set.Policies() {
-		// Protection changes no decision.
+		// These change no decision.
 		p.Protect = false
+		p.StartOver = ""
 		valuehash.Write(hash, &p)
 	}
 	return max(binary.BigEndian.Uint64(hash.Sum(nil)), 1)

@@ -70,7 +70,10 @@ func New(o Options) *Finder {
 
 // Serve answers a member that asks for this node's policies.
 func (f *Finder) Serve(context.Context, string, []byte) ([]byte, error) {
-	policies := f.options.Own().Policies()
+	policies := slices.Clone(f.options.Own().Policies())
+	for i := range policies {
+		policies[i].StartOver = "" // release 0.7 would refuse all the policies for it
+	}
 	if !f.options.Encrypted && slices.ContainsFunc(policies, mayHaveSecrets) {
 		return nil, errUnencrypted
 	}
@@ -188,12 +191,17 @@ func (f *Finder) fetch(ctx context.Context, digest uint64, members []string) *fe
 	return &fetched{failures: failures, at: time.Now()}
 }
 
-func (f *Finder) ask(ctx context.Context, member string, digest uint64) ([]policy.Policy, error) {
+// Of returns the policies of one member.
+func (f *Finder) Of(ctx context.Context, member string) (*policy.Set, error) {
 	body, err := f.options.Calls.Call(ctx, member, Service, nil, timeout)
 	if err != nil {
 		return nil, err
 	}
-	set, err := decode(body)
+	return decode(body)
+}
+
+func (f *Finder) ask(ctx context.Context, member string, digest uint64) ([]policy.Policy, error) {
+	set, err := f.Of(ctx, member)
 	if err != nil {
 		return nil, err
 	}

@@ -14,9 +14,7 @@ import (
 
 // compare says what would happen if the server were given next.
 func (s *Server) compare(next configdiff.Outline) configdiff.Diff {
-	running := configdiff.NewOutline(*s.settings.Load(), s.node.Policies())
-	running.Orphans = (*node.Node)(s.node).Orphans()
-	return configdiff.Compare(running, next)
+	return configdiff.Compare(configdiff.NewOutline(*s.settings.Load(), s.node.Policies()), next)
 }
 
 // comparingNode adds POST /v1/config/diff to the API of a node.
@@ -33,12 +31,13 @@ var errLacksPoliciesDir = &policy.InputError{
 func (n comparingNode) CompareConfig(next configdiff.Outline) (configdiff.Diff, error) {
 	s := n.server
 	if fixed := s.options.Policies; fixed != nil { // a reload ignores the file's policies too
-		return s.compare(configdiff.NewOutline(next.Settings, fixed)), nil
-	}
-	if configdiff.LacksPoliciesDir(*s.settings.Load(), next.Settings) {
+		next = configdiff.NewOutline(next.Settings, fixed)
+	} else if configdiff.LacksPoliciesDir(*s.settings.Load(), next.Settings) {
 		return configdiff.Diff{}, errLacksPoliciesDir
 	}
-	return s.compare(next), nil
+	diff := s.compare(next)
+	diff.AddVerdict((*node.Node)(s.node).Verdict(context.Background(), *s.settings.Load(), &next))
+	return diff, nil
 }
 
 // maxLoggedChanges bounds each kind of line that a reload logs about its comparison.
@@ -59,7 +58,7 @@ func logDiff(log *slog.Logger, d configdiff.Diff) {
 	}
 
 	// The node has logged these itself, as it does for any caller of SetPolicies.
-	isLogged := func(l configdiff.Loss) bool { return l.Durable && l.Setting == "" }
+	isLogged := func(l configdiff.Loss) bool { return l.Durable && (l.Setting == "" || (!l.Possible && !l.Restart)) }
 	losses := slices.DeleteFunc(slices.Clone(d.Losses), isLogged)
 	for _, l := range losses[:first(len(losses))] {
 		logLoss(log, &l)
@@ -89,8 +88,6 @@ func logLoss(log *slog.Logger, l *configdiff.Loss) {
 		warn("a restart would lose counts")
 	case l.Durable && l.Possible:
 		warn("a durable limit may have lost some counts")
-	case l.Durable:
-		warn("a durable limit has lost its counts")
 	case l.Possible:
 		log.Info("a limit may have new counters for some keys", "policy", l.Policy, "limit", l.Limit, "problem", l.Problem)
 	default:

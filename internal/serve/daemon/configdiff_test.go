@@ -85,10 +85,26 @@ func TestReloadOfAProtectedPolicy(t *testing.T) {
 	}
 
 	for _, text := range []string{running, renamed} {
-		put(strings.Replace(text, "protect: true", "protect: false", 1))
-		testkit.Must(t, f.reload("test"))
+		reloadMeaningIt(t, f, put, strings.Replace(text, "protect: true", "protect: false", 1))
 	}
 	wantLeft(1000)
+}
+
+// reloadMeaningIt reloads text, with the step for the policy plan if the node asks for it.
+func reloadMeaningIt(t *testing.T, f *reloader, put func(string), text string) {
+	t.Helper()
+	put(text)
+	err := f.reload("test")
+	if errors.Is(err, policy.ErrNewCounter) {
+		if c := f.reloads.condition(); c.OK || !strings.Contains(c.Detail, "new counter") || strings.Contains(c.Detail, "credits") {
+			t.Errorf("the condition is %+v", c)
+		}
+		_, rest, _ := strings.Cut(err.Error(), "write `")
+		step, _, _ := strings.Cut(rest, "`")
+		put(strings.Replace(text, "- name: plan\n", "- name: plan\n    "+step+"\n", 1))
+		err = f.reload("test")
+	}
+	testkit.Must(t, err)
 }
 
 func TestReloadLogsWhatTheComparisonPredicts(t *testing.T) {
@@ -96,12 +112,12 @@ func TestReloadLogsWhatTheComparisonPredicts(t *testing.T) {
 	running := withDataDir(t, protectedPlan)
 	f, log, put := followed(t, running)
 	edits := strings.NewReplacer("1000/", "10/", "5/h", "5/min", "protect: true", "shadow: true")
-	next := "http: {ipv6_prefix: 48}\ntop: {enabled: false}\n" + edits.Replace(running)
+	next := "http: {trusted_proxies: [10.0.0.0/8]}\ntop: {enabled: false}\n" + edits.Replace(running)
 	diff := testkit.Value(diffWith(t, f.Server, next))
 	put(next)
 	testkit.Must(t, f.reload("test"))
 
-	want := []string{"settings=http.ipv6_prefix"}
+	want := []string{"settings=http.trusted_proxies"}
 	for _, c := range diff.Changes {
 		if !c.Restart {
 			want = append(want, c.String())
@@ -122,7 +138,7 @@ func TestReloadLogsWhatTheComparisonPredicts(t *testing.T) {
 		}
 	}
 
-	const pending = "http.ipv6_prefix: 64 -> 48 (needs a restart); loses by http.ipv6_prefix"
+	const pending = "http.trusted_proxies: added (needs a restart); loses by http.trusted_proxies"
 	if got := brief(testkit.Value(diffWith(t, f.Server, next))); got != pending {
 		t.Errorf("after the reload: %s, want %s", got, pending)
 	}
@@ -234,8 +250,7 @@ func TestComparisonKnowsThatARevertBringsCountsBack(t *testing.T) {
 	original := withDataDir(t, strings.Replace(protectedPlan, "protect: true", "protect: false", 1))
 	f, _, put := followed(t, original)
 	testkit.Value(f.node.AllowN(t.Context(), "plan", "acme", 50))
-	put(strings.Replace(original, "name: credits", "name: prepaid", 1))
-	testkit.Must(t, f.reload("test"))
+	reloadMeaningIt(t, f, put, strings.Replace(original, "name: credits", "name: prepaid", 1))
 	testkit.Value(f.node.AllowN(t.Context(), "plan", "acme", 7))
 
 	losses := testkit.Value(diffWith(t, f.Server, original)).Losses

@@ -37,7 +37,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 	o.Alone = s.options.Alone
 	o.OnThreshold = s.options.OnThreshold
 	o.ThresholdKeys = s.options.ThresholdKeys
-	s.node, err = murmurate.Start(ctx, o)
+	s.node, err = murmurate.Start(node.WithSettings(ctx, *s.settings.Load()), o)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -117,34 +118,30 @@ func (f *reloader) compareAndApply(next *config.Config) (configdiff.Diff, error)
 		return configdiff.Diff{}, err
 	}
 	settings := f.watch.Settings()
+	running := *f.settings.Load()
 	diff := f.compare(configdiff.NewOutline(settings, set))
-	// SetPolicies does not see the settings, and would refuse only after the certificates and JWT keys had changed.
-	if err := configdiff.Refusal(diff.Losses); err != nil {
+	inEffect := configdiff.Reloaded(running, settings)
+	if err := f.apply(next, set, inEffect, configdiff.Restarted(running, settings)); err != nil {
 		return diff, err
 	}
-	if err := f.apply(next, set); err != nil {
-		return diff, err
-	}
-	inEffect := configdiff.Reloaded(*f.settings.Load(), settings)
 	f.settings.Store(&inEffect)
 	return diff, nil
 }
 
 // apply changes what can be changed while the node runs, or nothing if there
 // is an error.
-func (f *reloader) apply(next *config.Config, set *policy.Set) error {
+func (f *reloader) apply(next *config.Config, set *policy.Set, inEffect, afterRestart []configdiff.Setting) error {
 	receiver, err := webhookEndpoint(&next.Webhook)
 	if err != nil {
 		return err
 	}
-	if err := f.renew(next); err != nil {
-		return err
-	}
-	if err := f.setJWT(next); err != nil { // before the policies that need it
-		return err
-	}
-	f.metrics.AddPolicies(set.Names()...) // before the first decision by them
-	err = f.node.SetPolicies(set)
+	err = (*node.Node)(f.node).Reload(set, inEffect, afterRestart, func() error {
+		if err := f.renew(next); err != nil {
+			return err
+		}
+		f.metrics.AddPolicies(set.Names()...) // before the first decision by them
+		return f.setJWT(next)                 // before the policies that need it
+	})
 	f.metrics.SetPolicies(f.node.Policies().Names()...)
 	if err != nil {
 		return err

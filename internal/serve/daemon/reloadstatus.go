@@ -37,6 +37,9 @@ func summary(err error) string {
 	if errors.Is(err, policy.ErrProtected) { // its text names policies, and /readyz needs no token
 		return "it would lose the counts of a protected policy; see the log"
 	}
+	if errors.Is(err, policy.ErrNewCounter) {
+		return "it would give a new counter to a durable limit that is in use; see the log"
+	}
 	faults, ok := errors.AsType[*config.Faults](err)
 	if !ok {
 		return err.Error()

@@ -1,0 +1,29 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/policy"
+)
+
+var errNotCompared = durable.MaybeApplied(fmt.Errorf("%w: this node has not confirmed that its policies keep the cluster's durable counts",
+	clustertypes.ErrUnreachable))
+
+// passGate makes the durable calls of c fail unless Options.Gate lets them pass. It comes after the
+// routing, because a check can wait there for the very session by which the node first meets an owner.
+func (e *Engine) passGate(c *check) {
+	isDecided := func(p *part) bool { return p.call.Stamp != nil && p.err == nil }
+	if !slices.ContainsFunc(c.counted, isDecided) || e.options.Gate.Await() {
+		return
+	}
+	for _, p := range c.counted {
+		if isDecided(p) {
+			p.err = errNotCompared
+			p.mode = policy.Deny
+			p.setResults(failedClosed)
+		}
+	}
+}

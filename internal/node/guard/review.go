@@ -1,0 +1,166 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/node/peerpolicies"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Review is the judgment of a proposal.
+type Review struct {
+	// Losses are those that forbid the proposal, and those that would but are meant or are an undo.
+	Losses []configdiff.Loss
+
+	proposal configdiff.Proposal
+	// next is what the node records if it accepts the proposal.
+	next *configdiff.Deployment
+	// replaced names the policies with durable counters that the proposal changes or removes.
+	replaced []string
+	// since is when the review was made, in Unix ns.
+	since int64
+	// answered is set if any owner has sent its deployment.
+	answered bool
+	// doubt is set if the only cause of the refusal is that the node cannot rule out usage.
+	doubt doubt
+}
+
+// Refusal returns nil if the node may run the proposal.
+func (r *Review) Refusal() error { return configdiff.Refusal(r.Losses) }
+
+// CheckStart returns the refusal that follows from the node's own directory. A node calls it before it
+// consumes its saved counters and joins, so that a deploy which fails again and again disturbs nobody.
+func (g *Guard) CheckStart(p configdiff.Proposal) error {
+	stored := g.stored()
+	if err := configdiff.Refusal(p.Protected(stored.Own)); err != nil {
+		return fmt.Errorf("%w; if this node was down during that deploy, start it once with that policy, "+
+			"or, if the other nodes are running with the change, with an empty data directory", err)
+	}
+
+	renewals := p.Renewals(stored.Own, nil)
+	if len(renewals) == 0 || g.options.Data.HasResets() {
+		return nil // Review tells the counters that a reset has cleared from the others
+	}
+	used := g.ownUsage(policiesOf(renewals), overrideindex.Reset{}.Scope)
+	return configdiff.Refusal(configdiff.Verdict(renewals, used.has))
+}
+
+// Start judges the proposal with which the node has joined, and adopts it or returns the refusal.
+//
+// When all nodes start again, the first cannot ask the others whether a limit is in use, and they may not
+// start until it has. So if only silent owners stand in its way, the node goes on, but decides no check
+// until [Guard.Watch] has their answers.
+func (g *Guard) Start(ctx context.Context, p configdiff.Proposal) error {
+	r := g.Review(ctx, p)
+	refusal := r.Refusal()
+	if refusal == nil {
+		g.Adopt(r)
+		return nil
+	}
+	if !r.doubt.passes {
+		return refusal
+	}
+
+	g.options.Logger.Error("this node decides no check until the other owners confirm that its policies lose no usage", "problem", refusal)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.pending = r
+	g.options.Suspend(true)
+	return nil
+}
+
+// Review judges a proposal, and changes nothing. If members are silent, it can take a few seconds.
+func (g *Guard) Review(ctx context.Context, p configdiff.Proposal) *Review {
+	stored := g.stored()
+	own := stored.Own
+	r := &Review{proposal: p, next: p.Deployment(), since: time.Now().UnixNano()}
+	r.Losses = p.Protected(own)
+	if len(r.Losses) > 0 {
+		return r
+	}
+
+	var others []*configdiff.Deployment
+	switch {
+	case !own.Unchecked && !p.DiffersFrom(own):
+		// The members have nothing to add about counters that the node has had before.
+	case g.mayRenew(r.next):
+		found := g.askOwners(ctx, &stored, len(r.next.Counters) > 0)
+		others = found.deployments
+		r.answered = found.answers > 0
+		r.next.Unchecked = !found.complete
+	default:
+		r.next.Unchecked = true
+	}
+
+	renewals := p.Renewals(own, others)
+	if slices.ContainsFunc(renewals, func(l configdiff.Renewal) bool { return l.From != own }) {
+		// The proposal may be what a service in the client role already runs.
+		others = append(others, g.askClients(ctx)...)
+		renewals = p.Renewals(own, others)
+	}
+	g.judge(ctx, r, renewals)
+	r.follow(own, others, renewals)
+	return r
+}
+
+// mayRenew reports whether d could give new counters to the durable limits of other members.
+func (g *Guard) mayRenew(d *configdiff.Deployment) bool {
+	return len(d.Counters) > 0 || (len(d.InMemory) > 0 && g.options.PoliciesDiffer())
+}
+
+// judge sets r.Losses.
+func (g *Guard) judge(ctx context.Context, r *Review, renewals []configdiff.Renewal) {
+	used, unsure := g.askUsage(ctx, renewals)
+	r.Losses = configdiff.Verdict(renewals, used.has)
+	if r.Refusal() != nil || unsure.reason == "" {
+		return
+	}
+	r.Losses = configdiff.Verdict(renewals, func(l *configdiff.Renewal) bool {
+		if len(l.StartOver) > 0 {
+			l.Problem += " (the limit counts as in use, because " + unsure.reason + ")"
+		}
+		return true
+	})
+	r.doubt = unsure
+}
+
+// follow gives r.next its Previous, so that the node can go back without a step.
+func (r *Review) follow(own *configdiff.Deployment, others []*configdiff.Deployment, renewals []configdiff.Renewal) {
+	// A node without a history takes that of the members whose configuration it continues.
+	before := own
+	if isBlank := own.Previous == nil && (len(own.Counters) == 0 || own.SameAs(r.next)); isBlank && len(r.next.Counters) > 0 {
+		if i := slices.IndexFunc(others, r.next.SameAs); i >= 0 {
+			before = others[i]
+		} else if len(renewals) > 0 {
+			before = renewals[0].From
+		}
+	}
+
+	if before.SameAs(r.next) {
+		r.next.Previous = before.Previous
+		return
+	}
+	r.replaced = before.Policies()
+
+	// After an undo, the change that it has undone needs its step again.
+	isUndo := before.Previous != nil && before.Previous.SameAs(r.next)
+	isFirst := len(before.Counters) == 0 && len(before.InMemory) == 0
+	if !isUndo && !isFirst {
+		r.next.Previous = new(*before)
+		r.next.Previous.Previous = nil
+	}
+}
+
+// Counters returns the counters of set. The built-in policy has none, because it stands for no policies:
+// it does not take the place of a configured one with its name.
+func Counters(set *policy.Set) []configdiff.Counter {
+	if peerpolicies.Announced(set) == 0 {
+		return nil
+	}
+	return configdiff.Counters(set)
+}
