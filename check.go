@@ -46,16 +46,14 @@ func (n *Node) AllowN(ctx context.Context, policyName, key string, units int64) 
 	return d, err
 }
 
-// Peek returns what Allow would, and charges nothing. Like Allow, it uses key exactly as given.
-// For a key that the policy builds from requests, use Usage.
+// Peek returns what Allow would, and charges nothing.
 func (n *Node) Peek(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return n.Check(ctx, policy.Request{Policy: policyName, Key: key, Peek: true})
 }
 
 // Usage reads the counters of a client as murmurate peek does, and charges nothing.
 // key may be the value that requests have: in a policy keyed by header:X-Api-Key, "k1"
-// finds the counter of the requests with that header. If checks have used "k1" itself
-// too, each limit shows the more used of the two counters. The limits are those of a
+// finds the counter of the requests with that header. The limits are those of a
 // request without a tier; httpapi.Usage reads those of a given request. The errors are
 // Check's.
 func (n *Node) Usage(ctx context.Context, policyName, key string) (policy.Decision, error) {

@@ -35,7 +35,7 @@ func (c *Client) usage(ctx context.Context, policyName, key string) (policy.Deci
 	}
 	peeks := make([]policy.Request, len(keys))
 	for i := range keys {
-		// As a DefaultKey, a value alone does not make the node warn of two spellings.
+		// As a DefaultKey, a value alone does not make a node of release 0.7 warn of two spellings.
 		peeks[i] = policy.Request{Policy: policyName, DefaultKey: keys[i], Peek: true}
 	}
 	var decisions []policy.Decision

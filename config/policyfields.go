@@ -99,7 +99,7 @@ var policyFields = map[string]about{
 	"TierSet.limits":    {text: "The limits of this tier. " + replaces, nonempty: true},
 	"TierSet.unlimited": {text: "Admits the tier's requests without counting them, in place of limits.", absent: false},
 
-	"Override.key":        {text: "The exact key, as a check passes it or in its full form (header:x-api-key=partner-1). If the policy's key has one entry, a bare value refers to its first source. Fingerprints (fp:...) are not accepted."},
+	"Override.key":        {text: "The exact key, as a check passes it or in its full form (header:x-api-key=partner-1). If the policy's key has one entry, a bare address refers to its source ip, and any other bare value to its first other source. Fingerprints (fp:...) are not accepted."},
 	"Override.key_prefix": {text: "A key prefix, in the same forms as key."},
 	"Override.cidr":       {text: "A network, such as 10.0.0.0/8. The override applies to every request from it, whatever its key.", pattern: cidrPattern},
 	"Override.limits":     {text: "Other limits for these keys. " + replaces},

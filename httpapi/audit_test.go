@@ -26,9 +26,8 @@ func TestAuditLines(t *testing.T) {
 		Evict:   func(string, bool) error { return nil },
 	}).Handler()
 	given, _ := node.Fingerprint("api", "alice")
-	derived, _ := node.Fingerprint("api", "header:x-api-key=alice")
 	for path, want := range map[string]string{
-		"/v1/keys/api/alice":    `msg="counters reset" policy=api fingerprint=` + given + " derived_fingerprints=" + derived,
+		"/v1/keys/api/alice":    `msg="counters reset" policy=api fingerprint=` + given,
 		"/v1/keys/api/" + given: `msg="counters reset" policy=api fingerprint=` + given,
 		"/v1/members/n2":        `msg="member evicted" member=n2 force=false`,
 	} {

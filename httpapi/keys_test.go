@@ -69,18 +69,18 @@ func TestDerivedKeys(t *testing.T) {
 		return r.Explain[1].Key
 	}
 	ask("a request", "POST", "/v1/check", request, 93)
-	ask("a check of the key as given", "POST", "/v1/check", `{"policy":"keyed","key":"k"}`, 99)
-	ask("the value", "GET", "/v1/keys/keyed/k", "", 93) // closer to denying
-	ask("the value to a check", "POST", "/v1/check", `{"policy":"keyed","key":"k","peek":true}`, 99)
-	ask("the whole key", "GET", "/v1/keys/keyed/header:X-Api-Key=k", "", 93)
-	ask("the fingerprint", "GET", "/v1/keys/keyed/"+fp("k"), "", 93)
+	ask("a check of the value", "POST", "/v1/check", `{"policy":"keyed","key":"k"}`, 92)
+	ask("the value", "GET", "/v1/keys/keyed/k", "", 92)
+	ask("the value to a check", "POST", "/v1/check", `{"policy":"keyed","key":"k","peek":true}`, 92)
+	ask("the whole key", "GET", "/v1/keys/keyed/header:X-Api-Key=k", "", 92)
+	ask("the fingerprint", "GET", "/v1/keys/keyed/"+fp("k"), "", 92)
 	ask("another value", "GET", "/v1/keys/keyed/other", "", 100)
 
 	ask("a reset by the value", "DELETE", "/v1/keys/keyed/k", "", 100)
 	ask("after that, a request", "POST", "/v1/check", request, 93)
-	ask("after that, a check of the key as given", "POST", "/v1/check", `{"policy":"keyed","key":"k"}`, 99)
+	ask("after that, a check of the value", "POST", "/v1/check", `{"policy":"keyed","key":"k"}`, 92)
 	ask("a reset by the fingerprint", "DELETE", "/v1/keys/keyed/"+fp("k"), "", 100)
-	ask("after that, the value", "GET", "/v1/keys/keyed/k", "", 99) // of the key as given
+	ask("after that, the value", "GET", "/v1/keys/keyed/k", "", 100)
 }
 
 // A peek uses the given tier. Without one, the response lists the tiers.

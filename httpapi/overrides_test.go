@@ -192,7 +192,7 @@ func TestOverridesInTheLog(t *testing.T) {
 	for _, want := range []string{
 		`level=INFO msg="override set" policy=api fingerprint=fp:0000000000000000000000000000000a expires_in=1h30m0s`,
 		`level=INFO msg="override set" policy=api fingerprint=fp:0000000000000000000000000000000c caller=anonymous remote=192.0.2.1:1234` + "\n",
-		`level=WARN msg="override may not do what is meant" policy=either fingerprint=fp:0000000000000000000000000000000e warning="the override is for a request`,
+		`level=WARN msg="override may not do what is meant" policy=either fingerprint=fp:0000000000000000000000000000000e warning="the override never matches the policy key`,
 		`level=WARN msg="override not set" policy=api error="the disk is full"`,
 		`level=WARN msg="override not removed" policy=api error="the disk is full"`,
 		`level=INFO msg="override removed" policy=api fingerprint=fp:0000000000000000000000000000000a`,
@@ -217,7 +217,7 @@ func TestOverridesThatMatchNoClient(t *testing.T) {
 		{"either/k", `{"blocked":true}`, ""},
 		{"either/ip=203.0.113.9", `{"blocked":true}`, ""},
 		{"either/ip=203.0.113.0%2F24", `{"blocked":true}`, `"warnings":["the override never matches the policy key, which looks like header:x-api-key=VALUE, where an address is ip=203.0.113.9/32 or ip=2001:db8:1:2::/64;`},
-		{"either/203.0.113.9", `{"unlimited":true}`, `"warnings":["the override is for a request whose header:X-Api-Key reads like an address`},
+		{"either/203.0.113.9", `{"unlimited":true}`, ""},
 		{"tried/k", `{"blocked":true}`, `"warnings":["the policy is in shadow`},
 		{"tried/k", `{"unlimited":true}`, ""},
 	} {

@@ -77,6 +77,9 @@ func (s *entryStore) Close() {
 // Uptime implements ledger.Directory.
 func (s *entryStore) Uptime() uptime.Log { return s.running.saved() }
 
+// RanEarlierRelease implements ledger.Directory.
+func (s *entryStore) RanEarlierRelease() bool { return s.running.ranEarlierRelease }
+
 // Load implements ledger.Store.
 func (s *entryStore) Load(visit func(ledger.Entry)) (damaged bool, err error) {
 	unknown := 0

@@ -11,8 +11,10 @@ import (
 const (
 	// runningBucket has the running time of the directory, which adds up across restarts and crashes.
 	runningBucket Bucket = "running"
-	// runningKey holds an uptime.Log.
-	runningKey = "log"
+	// runningKey holds an uptime.Log, followed by currentFormat. Release 0.7 ignores that byte, and leaves it
+	// out when it saves the log. So the byte shows whether that release has run since, as after a rollback.
+	runningKey    = "log"
+	currentFormat = 8
 
 	// The pause between two saves of the running time doubles from minSavePause to maxSavePause. So a
 	// crash costs at most half of a short run, and an idle node seldom writes.
@@ -34,6 +36,8 @@ type runningTime struct {
 	log uptime.Log
 	// stored is set once a record of the log has been loaded.
 	stored bool
+	// ranEarlierRelease is set if the record that was loaded lacks currentFormat. It does not change after that.
+	ranEarlierRelease bool
 	// startedAt is zero until start. log has the running time up to savedAt.
 	startedAt, savedAt time.Time
 	// rewrittenAt is the running time of the latest compaction that is known.
@@ -45,6 +49,7 @@ func (r *runningTime) load(value []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.log = uptime.Decode(value)
+	r.ranEarlierRelease = len(value) <= len(r.log.Encode())
 	if !r.stored {
 		// A compaction leaves only the latest value. So one that a stop has interrupted is still due.
 		r.rewrittenAt = r.log.Total()
@@ -105,6 +110,6 @@ func (r *runningTime) saveAfterLocked(pause time.Duration) (saved bool) {
 	}
 	r.savedAt = r.savedAt.Add(ran)
 	r.log = r.log.Add(ran, r.now())
-	r.journal.Bucket(runningBucket).PutSoon(map[string][]byte{runningKey: r.log.Encode()})
+	r.journal.Bucket(runningBucket).PutSoon(map[string][]byte{runningKey: append(r.log.Encode(), currentFormat)})
 	return true
 }

@@ -29,6 +29,14 @@ type MatchOptions struct {
 	// that contains a client's address, or nil. An override for the exact key takes
 	// precedence, whether it is configured or set at run time.
 	NetworkOverride func(policy string, client netip.Addr) *CompiledOverride
+	// KeyAsWritten counts Key exactly as it is given, as releases up to 0.7 do. Otherwise a policy with
+	// a key of its own takes it for a spelling of that; see [Set.CountedKey].
+	KeyAsWritten bool
+	// AddressBits are as in [Target], for an address in Key.
+	AddressBits AddressBits
+	// KeyMemory, if not nil, saves the allocation of a counted key. Such keys are appended to it, and
+	// [Applied.Key] then points into it. The caller must not overwrite it while it uses the result.
+	KeyMemory *[]byte
 	// Lookup is set if the request only selects counters, to read, reset or pause them. It is then
 	// not priced, and so needs no value for [Prices.By].
 	Lookup bool
@@ -246,7 +254,7 @@ func (r *rules) keyOf(v *view, o *MatchOptions) (key, former string, err error) 
 	v.fellBack = false
 	switch {
 	case o.Key != "" && !r.key.isGlobal():
-		return o.Key, "", nil
+		return r.givenKey(o), "", nil
 	case len(r.key) > 0:
 		return r.key.build(v, p.Shadow)
 	case o.DefaultKey == "":

@@ -87,17 +87,19 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	}
 	found := append(buf, Applied{}) //nolint:gocritic // buf is the result after an error
 	a := &found[len(buf)]           // filled in place, because a copy measurably slows a check
-	a.Key = o.Key
 	a.Cost = o.Cost
 	a.Tier = tier
 	r.useTier(a, plan)
 	if a.Cost == 0 {
 		a.Cost = p.defaultCost()
 	}
-	if r.key.isGlobal() {
+	switch {
+	case r.key.isGlobal():
 		a.Key = string(KeyGlobal)
-	} else if o.Key == "" { // Apply has checked any other
+	case o.Key == "": // Apply has checked any other
 		return buf, CheckKey(o.Key)
+	default:
+		a.Key = r.givenKey(o)
 	}
 	if r.mayBeOverridden(o) {
 		r.applyOverrides(a, plan, o, netip.Addr{})

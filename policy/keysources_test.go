@@ -196,7 +196,7 @@ func TestOverridesByNetwork(t *testing.T) {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}
-	for key, want := range map[string]bool{"ip=10.2.0.1/32": true, "10.2.0.1": false} {
+	for key, want := range map[string]bool{"ip=10.2.0.1/32": true, "10.2.0.1": true, "header:x-key=10.2.0.1": false} {
 		if found, err := s.Apply(nil, &Request{Policy: "p", Key: key}, live); err != nil || found[0].Blocked != want {
 			t.Errorf("the key %s: %+v (%v)", key, found, err)
 		}

@@ -19,12 +19,20 @@ func (k keyBuilder) spellings(key string, whole bool) []string {
 	case len(k) != 1 || k[0][0].kind == KeyGlobal:
 		return []string{key}
 	}
-	first := &k[0][0]
-	made := JoinKey(KeyPart{Kind: first.kind, Name: first.name, Value: key})
-	if first.kind == KeyIP { // other values have only one spelling
+	s := k.sourceOfOverride(key, whole)
+	made := JoinKey(KeyPart{Kind: s.kind, Name: s.name, Value: key})
+	if s.kind == KeyIP { // other values have only one spelling
 		made = canonicalKey(made, whole)
 	}
 	return []string{key, made}
+}
+
+// sourceOfOverride returns the source that an override's bare value belongs to. k must have one entry.
+func (k keyBuilder) sourceOfOverride(value string, whole bool) *source {
+	if s := k.sourceOfValue(value); s != nil && whole {
+		return s
+	}
+	return &k[0][0]
 }
 
 // isValue reports whether key can only be the value of k's source, although it may begin like a joined key.
@@ -81,7 +89,7 @@ func (r *rules) equivalentKeys(written string, whole bool) []string {
 	case r.key.isJoined(written) && (!whole || !r.key.isValue(written)):
 		normal = r.normalizeKey(canonicalKey(written, whole), whole)
 	case len(keys) > 1:
-		s := &r.key[0][0]
+		s := r.key.sourceOfOverride(written, whole)
 		normal = JoinKey(KeyPart{Kind: s.kind, Name: s.name, Value: r.normalizeValue(s, written, whole)})
 	}
 	if normal == "" || slices.Contains(keys, normal) {

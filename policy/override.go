@@ -18,8 +18,8 @@ import (
 type Override struct {
 	// Key is a whole key, as a check gives it or as the policy builds it
 	// ("header:x-api-key=secret"). If the policy's key has one entry, the bare value
-	// ("secret") is enough and refers to the entry's first source. A bare address means
-	// the key of that single address (ip=203.0.113.9/32).
+	// ("secret") is enough and refers to the entry's first source. If the entry has the source ip,
+	// a bare address means the key of that single address (ip=203.0.113.9/32).
 	Key string
 	// KeyPrefix is the beginning of a key, in the same forms. Exactly one of
 	// Key, KeyPrefix and CIDR is set.

@@ -65,7 +65,7 @@ func TestOverrideAtRunTime(t *testing.T) {
 		got := apply(t, s, r, o)
 		plan := got.Plan
 		got.Plan = nil
-		c.want.Key = c.key
+		c.want.Key = "header:x-api-key=" + c.key
 		c.want.Cost = 1
 		c.want.Tier = c.tier
 		if got != c.want || !slices.Equal(counts(plan), c.counts) {
@@ -142,11 +142,13 @@ func TestOverrideCostsNoAllocation(t *testing.T) {
 		"k":    {Limits: []limiter.Limit{perMinute("burst", 7)}},
 		"free": {Unlimited: true},
 	})
-	o := MatchOptions{Override: func(_, key string) *CompiledOverride { return set[key] }}
+	memory := make([]byte, 0, 64)
+	o := MatchOptions{Override: func(_, key string) *CompiledOverride { return set[key] }, KeyMemory: &memory}
 	buf := make([]Applied, 0, 1)
 	for _, key := range []string{"k", "free", "nobody"} {
 		r := &Request{Policy: "api", Key: key}
 		if allocated := testing.AllocsPerRun(100, func() {
+			memory = memory[:0]
 			if _, err := s.Apply(buf, r, o); err != nil {
 				t.Error(err)
 			}
@@ -176,7 +178,7 @@ func TestOverrideWarnings(t *testing.T) {
 		{"api", "k", true, ""},
 		{"api", "ip=203.0.113.9", true, ""},
 		{"api", limiter.Subject{Hi: 1}.String(), true, ""},
-		{"api", "203.0.113.9", true, "the override is for a request whose header:X-Api-Key reads like an address"},
+		{"api", "203.0.113.9", true, ""},
 		{"api", "X-Api-Key:foo", true, "the override is for a request whose header:X-Api-Key begins with the name"},
 		{"api", "ip=203.0.113.0/24", false, none},
 		{"api", "ip=2001:db8:1:2::1", true, none},

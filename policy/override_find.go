@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -48,7 +49,7 @@ func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *App
 	name := cmp.Or(r.inline, r.policy().Name)
 	var complete bool
 	if o.Override != nil {
-		if live := o.Override(name, a.Key); live != nil {
+		if live := r.runtimeOverride(name, a.Key, o); live != nil {
 			found, complete = r.appendRuntime(found, live, client)
 		}
 		if !complete && a.FormerKey != "" {
@@ -58,7 +59,11 @@ func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *App
 			return found
 		}
 	}
-	if exact := t.findKey(a.FormerKey, a.Key); exact != nil {
+	written := o.Key
+	if r.key.isGlobal() {
+		written = "" // the policy ignores the key of a check
+	}
+	if exact := t.findKey(a.FormerKey, written, a.Key); exact != nil {
 		return append(found, exact.compile(r))
 	}
 	if !client.IsValid() && (o.NetworkOverride != nil || len(t.bits) > 0) {
@@ -70,13 +75,45 @@ func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *App
 			return found
 		}
 	}
-	if prefix := t.findPrefix(a.FormerKey, a.Key); prefix != nil {
+	if prefix := t.findPrefix(a.FormerKey, written, a.Key); prefix != nil {
 		return append(found, prefix.compile(r))
 	}
 	if network := t.findNetwork(client, client.BitLen()); network != nil {
 		return append(found, network.compile(r))
 	}
 	return found
+}
+
+// runtimeOverride returns the run-time override of a key, or nil. It may be stored under another spelling, if it
+// was set by that spelling's fingerprint, or by a release up to 0.7.
+func (r *rules) runtimeOverride(policyName, key string, o *MatchOptions) *CompiledOverride {
+	own := o.Override(policyName, key)
+	if len(r.key) == 0 || r.key.isGlobal() {
+		return own
+	}
+
+	var other *CompiledOverride
+	value := r.key.bareValue(key)
+	if value != "" {
+		other = o.Override(policyName, value)
+	}
+	if other != nil && !r.standsFor(value, key, o.AddressBits, o.KeyMemory) {
+		// The value means another client. Under "header:X | ip", release 0.7 has stored the override of an
+		// address for the header too, but a client must not get it by sending that address.
+		if own == other && isAddress(value) {
+			own = nil
+		}
+		other = nil
+	}
+	if other == nil && o.Key != "" && o.Key != key && o.Key != value {
+		other = o.Override(policyName, o.Key)
+	}
+
+	// If both spellings have one, neither may lift a block of the other.
+	if own == nil || (other != nil && other.effect.Blocked && !own.effect.Blocked) {
+		return other
+	}
+	return own
 }
 
 // appendRuntime appends a run-time override, which may be nil, and those beneath it.
@@ -91,13 +128,17 @@ func (r *rules) appendRuntime(found []*CompiledOverride, live *CompiledOverride,
 	return found, false
 }
 
-// findKey returns the configured override for key, or nil. former is an earlier release's
-// spelling of the key, or empty. An override for former takes precedence.
-func (t *overrideTable) findKey(former, key string) *configuredOverride {
-	if former != "" && t.exact[former] != nil {
-		return t.exact[former]
+// findKey returns the configured override of the first of the keys that has one, or nil. A key may be empty.
+func (t *overrideTable) findKey(keys ...string) *configuredOverride {
+	for i, key := range keys {
+		if key == "" || slices.Contains(keys[:i], key) {
+			continue
+		}
+		if found := t.exact[key]; found != nil {
+			return found
+		}
 	}
-	return t.exact[key]
+	return nil
 }
 
 // findPrefix returns the configured override with the longest prefix of any of the keys, or nil.

@@ -41,12 +41,12 @@ func (r *rules) overrideKeyWarning(o *Override, bits AddressBits) string {
 	if len(k) == 0 || o.CIDR != "" || isFingerprint(written) {
 		return ""
 	}
-	if kind := k[0][0].kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !k.isJoined(written) {
-		return k.bareValueWarning(written, bits) // the source can have any value
+	if kind := k.sourceOfOverride(written, whole).kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !k.isJoined(written) {
+		return k.bareValueWarning(written) // the source can have any value
 	}
 	for _, key := range r.equivalentKeys(written, whole) {
 		if k.canBuild(key, whole, bits) {
-			return k.bareValueWarning(written, bits)
+			return k.bareValueWarning(written)
 		}
 	}
 	const others = "; as written it only applies to checks that pass this key explicitly"
@@ -56,36 +56,26 @@ func (r *rules) overrideKeyWarning(o *Override, bits AddressBits) string {
 	case len(k) > 1 && !k.isJoined(written):
 		return fmt.Sprintf("never matches the policy key, which has %d parts: write %s, or in the configuration the beginning of it as key_prefix%s",
 			len(k), k.example(bits), others)
-	case len(k) == 1 && k[0][0].kind == KeyIP && !strings.Contains(written, "&"):
+	case len(k) == 1 && k.sourceOfOverride(written, whole).kind == KeyIP && !strings.Contains(written, "&"):
 		return fmt.Sprintf("never matches an address key, which looks like %s, compared as text: "+
-			"write an address or a network of that size, or use cidr for any network%s", k[0][0].bits.withDefaults(bits).examples(), others)
+			"write an address or a network of that size, or use cidr for any network%s", k.sourceOfOverride(written, whole).bits.withDefaults(bits).examples(), others)
 	}
 	return fmt.Sprintf("never matches the policy key, which looks like %s%s", k.example(bits), others)
 }
 
 // bareValueWarning returns a warning if a bare value is probably not meant as a value of
-// the key's first source: it is an address and ip is a later alternative, or it begins
-// with the name of a source. Otherwise it returns "".
-func (k keyBuilder) bareValueWarning(written string, bits AddressBits) string {
+// the key's first source, because it begins with the name of a source. Otherwise it returns "".
+func (k keyBuilder) bareValueWarning(written string) string {
 	if len(k) != 1 || k.isJoined(written) {
 		return ""
 	}
 	first := &k[0][0]
-	for i, s := range k[0] {
-		switch {
-		case i > 0 && s.kind == KeyIP && isAddress(written):
-			return fmt.Sprintf("is for a request whose %s reads like an address, not for the address: write it like %s", first, bits.examples())
-		case s.kind != KeyGlobal && (hasNamePrefix(written, s.name) || hasNamePrefix(written, s.String())):
+	for _, s := range k[0] {
+		if s.kind != KeyGlobal && (hasNamePrefix(written, s.name) || hasNamePrefix(written, s.String())) {
 			return fmt.Sprintf("is for a request whose %s begins with the name %s: write %s=VALUE", first, s.String(), JoinKey(KeyPart{Kind: s.kind, Name: s.name}))
 		}
 	}
 	return ""
-}
-
-// isAddress reports whether written is an IP address or a network.
-func isAddress(written string) bool {
-	_, err := netip.ParsePrefix(addressKey(written))
-	return err == nil
 }
 
 // hasNamePrefix reports whether written begins with name, in any letter case, followed by

@@ -21,7 +21,6 @@ func TestOverridesThatMatchNothing(t *testing.T) {
 		like    = "never matches the policy key, which looks like header:x-api-key=VALUE, where an address is " + ips + brings
 		likeTwo = "never matches the policy key, which looks like header:x-api-key=VALUE&path:tenant=VALUE, where an address is " + ips + brings
 		global  = "matches nothing, because the only key is global: write that, or give the policy another key"
-		mistake = "is for a request whose header:X-Api-Key reads like an address, not for the address: write it like " + ips
 		slip    = "is for a request whose header:X-Api-Key begins with the name header:X-Api-Key: write header:x-api-key=VALUE"
 		slipIP  = "is for a request whose header:X-Api-Key begins with the name ip: write ip=VALUE"
 	)
@@ -56,8 +55,8 @@ func TestOverridesThatMatchNothing(t *testing.T) {
 		{either, Override{Key: "partner-1"}, ""},
 		{either, Override{Key: "header:X-API-Key=partner-1"}, ""},
 		{either, Override{Key: "ip=203.0.113.9"}, ""},
-		{either, Override{Key: "203.0.113.9"}, mistake},
-		{either, Override{Key: "10.0.0.0/8"}, mistake},
+		{either, Override{Key: "203.0.113.9"}, ""},
+		{either, Override{Key: "10.0.0.0/8"}, ipKeys},
 		{either, Override{Key: "ip=2001:db8:1:2::1"}, like},
 		{either, Override{Key: "ip=203.0.113.0/24"}, like},
 		{either, Override{Key: "X-Api-Key:foo"}, slip},

@@ -66,8 +66,8 @@ type Counters struct {
 }
 
 // TargetKeys returns the keys under which the policy may have counted t. For Attributes,
-// they are the Key and the FormerKey of such a request, as in [Applied]. For a Key, they
-// are that key and then its other forms, the normalized one last. An exempt request has no
+// they are the Key of such a request, as in [Applied], and then its other spellings. For a Key, they
+// are all its spellings, the given one first unless it is the counted one, which is last. An exempt request has no
 // keys, and nor has a Network. The error is an [InputError].
 func (s *Set) TargetKeys(t *Target) ([]string, error) {
 	r, ok := s.byName[t.Policy]
@@ -97,7 +97,18 @@ func (s *Set) TargetKeys(t *Target) ([]string, error) {
 		forms, _ := s.LookupKeys(t.Policy, network) // the policy exists
 		keys = append(slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(forms, key) }), forms...)
 	}
-	return keys, err
+	if len(builder) == 0 || builder.isGlobal() {
+		return keys, err
+	}
+
+	counted := r.countedKey(t.Key, t.AddressBits, nil)
+	for _, other := range s.OtherSpellings(t.Policy, counted, t.AddressBits) {
+		if !slices.Contains(keys, other) {
+			keys = append(keys, other)
+		}
+	}
+	keys = slices.DeleteFunc(keys, func(key string) bool { return key == counted })
+	return append(keys, counted), err
 }
 
 // Request returns the check that t describes. It is meaningless for a Network.
@@ -112,18 +123,20 @@ func (t *Target) Request() Request {
 	return r
 }
 
-// requestKeys returns the key that the policy builds from t.Attributes, followed by an earlier
-// release's spelling of it if that differs. An exempt request has no keys.
+// requestKeys returns the key that the policy builds from t.Attributes, followed by the spellings
+// that earlier releases may have stored. An exempt request has no keys.
 func (s *Set) requestKeys(t *Target) ([]string, error) {
 	r := t.Request()
 	applied, err := s.Apply(nil, &r, MatchOptions{Lookup: true})
 	if err != nil || applied[0].Exempt {
 		return nil, err
 	}
-	if a := &applied[0]; a.FormerKey != "" {
-		return []string{a.Key, a.FormerKey}, nil
+	a := &applied[0]
+	keys := []string{a.Key}
+	if a.FormerKey != "" {
+		keys = append(keys, a.FormerKey)
 	}
-	return []string{applied[0].Key}, nil
+	return append(keys, s.OtherSpellings(t.Policy, a.Key, t.AddressBits, t.Attributes.Addr().String())...), nil
 }
 
 // withNetworks returns key with each address replaced by the key part of a request from
@@ -139,7 +152,7 @@ func (k keyBuilder) withNetworks(key string, bits AddressBits) string {
 	for i, part := range parts {
 		value, named := strings.CutPrefix(part, string(KeyIP)+"=")
 		addr, err := netip.ParseAddr(value)
-		if err != nil || (!named && (len(k) > 1 || k[0][0].kind != KeyIP)) {
+		if err != nil || (!named && len(k) > 1) {
 			continue
 		}
 		if j := k[i].addressIndex(); j >= 0 {
@@ -171,21 +184,11 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 				p.Name, strings.Join(needs, " and "))
 		}
 		return hint, needs
-	case r.inline == "" && r.key.isFallbackAddress(t.Key):
-		return fmt.Sprintf("in policy %q a value alone means %s: give the address as the attribute ip, or write ip=ADDRESS",
-			p.Name, &r.key[0][0]), []string{string(KeyIP)}
 	case len(p.Key) < 2 || isFingerprint(t.Key) || (r.key.isJoined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1):
 		return "", nil
 	}
 	return fmt.Sprintf("the key of policy %q has %d parts: give %s as the attributes of a request, or the full key %s",
 		p.Name, len(p.Key), strings.Join(p.Key, " and "), r.key.template()), slices.Clone(p.Key)
-}
-
-// isFallbackAddress reports whether value is an address and k uses ip only if the request
-// lacks another source.
-func (k keyBuilder) isFallbackAddress(value string) bool {
-	_, err := netip.ParseAddr(value)
-	return err == nil && len(k) == 1 && k[0].addressIndex() > 0
 }
 
 // addressIndex returns the index of e's first source that is an address, or -1.

@@ -39,7 +39,7 @@ func TestTargetKeysEndWithTheKeyOfRequests(t *testing.T) {
 		{"ip/128", "2001:db8::1", narrow, "ip=2001:db8::1/128"},
 		{"", "2001:db8::1", policy.AddressBits{}, "ip=2001:db8::/64"},
 		{"", "ana", narrow, "ana"},
-		{"attr:user | ip", "203.0.113.9", narrow, "attr:user=203.0.113.9"},
+		{"attr:user | ip", "203.0.113.9", narrow, "ip=203.0.113.0/24"},
 		{"attr:user | ip", "ip=203.0.113.9", narrow, "ip=203.0.113.0/24"},
 		{"lower(attr:user),ip", "attr:user=Ana&ip=2001:db8::1", narrow, "attr:user=ana&ip=2001:db8::/56"},
 		{"header:Authorization", "bearer k", narrow, "header:authorization=Bearer k"},
@@ -81,15 +81,6 @@ func TestTargetHintAsksForEveryPart(t *testing.T) {
 		hint, needs := set.TargetHint(&policy.Target{Policy: "p", Key: key})
 		if !slices.Equal(needs, want) || strings.Contains(hint, "attr:user=VALUE&ip=VALUE") != (want != nil) || strings.Contains(hint, "ana") {
 			t.Errorf("%s: got %q, %q, want %q", key, hint, needs, want)
-		}
-	}
-}
-
-func TestTargetHintForAnAddressThatIsTheSecondChoice(t *testing.T) {
-	t.Parallel()
-	for key, want := range map[string][]string{"header:X-Api-Key | ip": {"ip"}, "header:X-Api-Key": nil} {
-		if _, needs := setKeyedBy(t, key).TargetHint(&policy.Target{Policy: "p", Key: "203.0.113.9"}); !slices.Equal(needs, want) {
-			t.Errorf("key [%s]: got %q, want %q", key, needs, want)
 		}
 	}
 }

@@ -114,11 +114,11 @@ func TestTiersAndOverrides(t *testing.T) {
 		rule   string
 	}{
 		{"no tier", request{header: key("k")}, "", Applied{Key: "header:x-api-key=k"}, []int64{10, 1000}, ""},
-		{"a tier", request{header: fields{"X-Plan": "pro"}}, "k", Applied{Key: "k", Tier: "pro"}, []int64{100, 1000}, ""},
-		{"a tier in another case", request{header: fields{"X-Plan": "Pro"}}, "k", Applied{Key: "k", Tier: "Pro"}, []int64{10, 5000}, ""},
-		{"an unknown tier", request{header: fields{"X-Plan": "gold"}}, "k", Applied{Key: "k", UnknownTier: true}, []int64{10, 1000}, ""},
+		{"a tier", request{header: fields{"X-Plan": "pro"}}, "k", Applied{Key: "header:x-api-key=k", Tier: "pro"}, []int64{100, 1000}, ""},
+		{"a tier in another case", request{header: fields{"X-Plan": "Pro"}}, "k", Applied{Key: "header:x-api-key=k", Tier: "Pro"}, []int64{10, 5000}, ""},
+		{"an unknown tier", request{header: fields{"X-Plan": "gold"}}, "k", Applied{Key: "header:x-api-key=k", UnknownTier: true}, []int64{10, 1000}, ""},
 		{"unlimited", request{header: key("partner-1")}, "", Applied{Key: "header:x-api-key=partner-1", Unlimited: true}, []int64{10, 1000}, "overrides[0]"},
-		{"unlimited by a given key", request{}, "partner-1", Applied{Key: "partner-1", Unlimited: true}, []int64{10, 1000}, "overrides[0]"},
+		{"unlimited by a given key", request{}, "partner-1", Applied{Key: "header:x-api-key=partner-1", Unlimited: true}, []int64{10, 1000}, "overrides[0]"},
 		{"blocked", request{header: key("leaked-key")}, "", Applied{Key: "header:x-api-key=leaked-key", Blocked: true}, []int64{10, 1000}, "overrides[1]"},
 		{"an address", request{ip: "203.0.113.9"}, "", Applied{Key: "ip=203.0.113.9/32"}, []int64{3, 1000}, "overrides[2]"},
 		{"a header that holds the address", request{header: key("203.0.113.9/32")}, "", Applied{Key: "header:x-api-key=203.0.113.9/32"}, []int64{10, 1000}, ""},
@@ -127,8 +127,8 @@ func TestTiersAndOverrides(t *testing.T) {
 		{"the prefix itself", request{header: key("test-")}, "", Applied{Key: "header:x-api-key=test-"}, []int64{5, 1000}, "overrides[4]"},
 		{"less than the prefix", request{header: key("test")}, "", Applied{Key: "header:x-api-key=test"}, []int64{10, 1000}, ""},
 		{"the longest prefix", request{header: key("test-slow-1")}, "", Applied{Key: "header:x-api-key=test-slow-1"}, []int64{1, 1000}, "overrides[5]"},
-		{"a prefix of a given key", request{}, "test-9", Applied{Key: "test-9"}, []int64{5, 1000}, "overrides[4]"},
-		{"an override over a tier", request{header: fields{"X-Plan": "Pro"}}, "test-9", Applied{Key: "test-9", Tier: "Pro"}, []int64{5, 5000}, "overrides[4]"},
+		{"a prefix of a given key", request{}, "test-9", Applied{Key: "header:x-api-key=test-9"}, []int64{5, 1000}, "overrides[4]"},
+		{"an override over a tier", request{header: fields{"X-Plan": "Pro"}}, "test-9", Applied{Key: "header:x-api-key=test-9", Tier: "Pro"}, []int64{5, 5000}, "overrides[4]"},
 	} {
 		got := apply(t, s, c.r, MatchOptions{Key: c.given})
 		plan := got.Plan

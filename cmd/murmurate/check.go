@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -37,11 +36,9 @@ func newCheck(sh *shell) *cobra.Command {
 the request if it does. The exit code is 0 if it is allowed and 3 if it is denied.
 With --peek nothing is counted, and KEY may be a fingerprint (fp:HEX).
 
-KEY alone is used exactly as given, without tiers or exemptions. Gateways and
-the middleware build the key from the request instead: for a policy with the key
-header:X-Api-Key, their counter is header:x-api-key=VALUE. Pass that form as KEY
-to use the same counter. If you pass only VALUE while that counter is in use, the
-command prints a warning.
+KEY alone is checked without tiers or exemptions. It shares the counter of the
+requests that have this value: for a policy with the key header:X-Api-Key, k1 and
+header:x-api-key=k1 are one key.
 
 Request flags such as --attr and -H describe a request. The policy takes the tier,
 the prices and the billing day from that request, and also the key if you omit KEY.`,
@@ -70,11 +67,6 @@ the prices and the billing day from that request, and also the key if you omit K
 			}
 			if err := sh.print(d); err != nil {
 				return err
-			}
-			if len(d.Limits) > 0 { // an unlimited key has no counter
-				if full := node.keyOfRequests(cmd.Context(), q.Policy, q.Key); full != "" && node.inUse(cmd.Context(), q.Policy, full) {
-					sh.warnOfOtherCounter(full)
-				}
 			}
 			if !d.Allowed {
 				return errDenied
@@ -107,24 +99,6 @@ func (q *question) complete(cmd *cobra.Command, args []string, request *targetFl
 		return checkLookup("KEY", q.Key)
 	}
 	return checkCharged("KEY", q.Key)
-}
-
-// warnOfOtherCounter warns that KEY is not full, the key that its requests have.
-func (sh *shell) warnOfOtherCounter(full string) {
-	_, _ = fmt.Fprintf(sh.stderr, "warning: requests with this key use another counter: pass %s as KEY to use that one, or see murmurate peek\n", printable(full))
-}
-
-// keyOfRequests returns the key that the policy makes of requests with the given value, if that
-// differs. It returns "" otherwise, and if the node does not tell.
-func (c *client) keyOfRequests(ctx context.Context, policyName, value string) string {
-	if value == "" {
-		return ""
-	}
-	keys, _, _ := c.keysOf(ctx, policyName, value) // none after an error
-	if len(keys) < 2 {
-		return ""
-	}
-	return keys[len(keys)-1]
 }
 
 // keysOf returns value and the keys that the policy builds from requests with that value. It also
@@ -164,14 +138,4 @@ func (c *client) keysOf(ctx context.Context, policyName, value string) (keys, en
 		keys = []string{value}
 	}
 	return keys, entries, nil
-}
-
-// inUse reports whether the node says that key has usage.
-func (c *client) inUse(ctx context.Context, policyName, key string) bool {
-	a, err := c.do(ctx, http.MethodPost, "/v1/check", question{Policy: policyName, Key: key, Peek: true})
-	if err != nil {
-		return false
-	}
-	d, err := newDecision(a)
-	return err == nil && slices.ContainsFunc(d.Limits, limitOutcome.inUse)
 }

@@ -68,11 +68,6 @@ type money struct {
 	Charged   string `json:"charged,omitempty"`
 }
 
-// inUse reports whether the key has usage under l.
-func (l limitOutcome) inUse() bool {
-	return l.ResetAfterMS > 0 || (l.ResetAfterMS < 0 && l.Remaining < l.Limit)
-}
-
 // paused is policy.LimitResult.Paused.
 func (l limitOutcome) paused() bool { return l.Cooling && (l.Remaining > 0 || l.Soft) }
 

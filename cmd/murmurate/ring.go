@@ -21,10 +21,7 @@ func newRing(sh *shell) *cobra.Command {
 		Long: `Ring shows how the keys are spread over the nodes, and the digest of that
 assignment: nodes that print the same digest agree on the owner of every key.
 
-With --key it names the owner of one key, which is the node that counts it. If the
-policy builds its keys from requests, it names two owners: that of the key exactly
-as given (user:42), and that of the key which the policy builds from a request with
-this value (such as header:x-api-key=user:42).`,
+With --key it names the owner of one key, which is the node that counts it.`,
 		Example: `  murmurate ring
   murmurate ring --key user:42 --policy api`,
 		Args: arguments(),
@@ -74,7 +71,7 @@ func (o keyOwner) text(w *strings.Builder) {
 	switch {
 	case o.Owner == "":
 		fmt.Fprintln(w, "no owner is known yet")
-	case o.MadeOwner == "":
+	case o.MadeOwner == "", o.MadeOwner == o.Owner: // they differ only while a node of release 0.7 runs
 		fmt.Fprintln(w, o.Owner)
 	default:
 		table(w, [][]string{

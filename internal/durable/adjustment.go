@@ -12,6 +12,8 @@ type Adjustment struct {
 	// if the ID is known, and Allowed if the key has ever used the limit. Its Limit is the count that
 	// last applied, or UnknownCount.
 	Survey bool
+	// Transfer, if not nil, makes the call a step of that. It changes the meaning of Units and of the results.
+	Transfer *Transfer
 }
 
 // UnknownCount stands for a count that no call has told the owner.

@@ -25,6 +25,7 @@ func (n *Node) Restore(ctx context.Context, r io.Reader, o backupfile.RestoreOpt
 		return backupfile.RestoreReport{}, errNotJoined
 	}
 	report, err := n.backups.Restore(ctx, r, o)
+	n.renewSpellings(ctx) // also after an error, because some counts may be restored
 	if err == nil {
 		n.data.ClearLoss()
 	}

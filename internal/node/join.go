@@ -95,7 +95,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		GossipKey:     gossipKey,
 		Shared:        self.Cluster,
 		ConfigDigest:  announcedDigest(n.Policies()),
-		Notes:         n.layout.Exchange,
+		Notes:         n.exchangeNotes,
 		Connect:       n.connect(self, placement, n.overrides, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
 		Follow:        follow,
 		Settled:       n.driver.Settled,
@@ -114,6 +114,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		SaveKnown:     n.data.MembersSaver(),
 		Change:        change,
 
+		PreviousRelease:    n.spellings.SetAsWritten,
 		SecondaryGossipKey: secondaryKey,
 	})
 	if err != nil {

@@ -33,6 +33,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
+	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/internal/waiter"
@@ -57,6 +58,8 @@ type Node struct {
 	tables   *tables
 	ledger   *ledger.Runner
 	layout   *keylayout.Tracker
+	// spellings says whether the spellings of a key may have separate counts.
+	spellings *spellings.Tracker
 
 	view    func() *clustertypes.View
 	driver  *driver.Driver // runs the ownership protocol; nil when Alone
@@ -182,7 +185,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 		Inline: &n.inline, SetWith: n.setWithCounters, Known: n.known.Latest, History: n.history, Activity: counts, TopKeys: top,
-		Gate: n.guard.Gate(),
+		Gate:      n.guard.Gate(),
+		Spellings: n.spellings,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
@@ -264,6 +268,9 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
 	if err := n.openDurableShare(); err != nil {
+		return err
+	}
+	if err := n.startSpellings(); err != nil {
 		return err
 	}
 	return n.startKeyLayout()

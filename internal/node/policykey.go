@@ -68,19 +68,12 @@ func (n *Node) keyInAllPolicies(ctx context.Context, t policy.Target) (keys []po
 	return keys, unread
 }
 
-// readingsOf returns t, and the key of its address if the policy takes a bare address for another value,
-// as "header:X-Api-Key | ip" does. Under "header:X-Tenant | global", it adds the key of a tenant named "global".
+// readingsOf returns t. Under "header:X-Tenant | global", it adds the key of a tenant named "global".
 func readingsOf(set *policy.Set, t policy.Target) []policy.Target {
 	if tenant, found := keyOfValueGlobal(set, t); found {
 		return []policy.Target{t, tenant}
 	}
-	_, needs := set.TargetHint(&t)
-	if t.Key == "" || !slices.Equal(needs, []string{string(policy.KeyIP)}) {
-		return []policy.Target{t}
-	}
-	asAddress := t
-	asAddress.Key = string(policy.KeyIP) + "=" + t.Key
-	return []policy.Target{t, asAddress}
+	return []policy.Target{t}
 }
 
 // keyOfValueGlobal returns the target of requests with the value "global", if t names the counter that

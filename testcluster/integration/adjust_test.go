@@ -148,11 +148,11 @@ func TestAdjustFindsTheCounterInUse(t *testing.T) {
 		c.adjustLeaves(adjustmentOf("plan", fingerprint, -500, "ticket-81"), 800)
 		c.adjustLeaves(adjustmentOf("plan", fingerprint, -50, ""), 850)
 
-		// After the first attempt, only the other form has usage.
+		// Both spellings are one counter.
 		built("both", 30)
 		c.check(policy.Request{Policy: "plan", Key: "both", Cost: 20}, true)
-		c.adjustLeaves(adjustmentOf("plan", "both", -20, "a"), 1000)
-		c.adjustLeaves(adjustmentOf("plan", "both", -20, "a"), 1000)
+		c.adjustLeaves(adjustmentOf("plan", "both", -20, "a"), 970)
+		c.adjustLeaves(adjustmentOf("plan", "both", -20, "a"), 970)
 		c.wantBalances(built("both", 1), 969)
 
 		c.adjustLeaves(adjustmentOf("plan", "new", 40, ""), 960)

@@ -128,7 +128,7 @@ func TestOverrideByKeyReplacesOverrideByFingerprint(t *testing.T) {
 	if set.Subject.String() != fp {
 		t.Errorf("set for %v", set.Subject)
 	}
-	wantLimits(t, "by fingerprint", n, map[string]string{"secret": "unlimited", "header:x-user=secret": "10"})
+	wantLimits(t, "by fingerprint", n, map[string]string{"secret": "unlimited", "header:x-user=secret": "unlimited"})
 	override(t, n, "secret", perHour(3), 0)
 	wantLimits(t, "by key", n, map[string]string{"secret": "3", "header:x-user=secret": "3"})
 	if all := n.Overrides(); len(all) != 1 {
@@ -160,9 +160,9 @@ func TestOverridesInEveryCheck(t *testing.T) {
 		remaining int64
 	}{
 		{policy.Request{Policy: "api", Key: "vip"}, true, 49},
-		{policy.Request{Policy: "api", Attributes: visitor{user: "vip"}}, true, 49}, // its own counter
-		{policy.Request{Attributes: visitor{user: "vip"}}, true, 48},
-		{policy.Request{Attributes: visitor{user: "vip", plan: "pro"}}, true, 47},
+		{policy.Request{Policy: "api", Attributes: visitor{user: "vip"}}, true, 48},
+		{policy.Request{Attributes: visitor{user: "vip"}}, true, 47},
+		{policy.Request{Attributes: visitor{user: "vip", plan: "pro"}}, true, 46},
 		{policy.Request{Attributes: visitor{user: "somebody", plan: "pro"}}, true, 19},
 		{policy.Request{Attributes: visitor{user: "bad", plan: "pro"}}, false, 0},
 		{policy.Request{Attributes: visitor{user: "free"}}, true, 0},

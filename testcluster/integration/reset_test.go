@@ -22,8 +22,8 @@ func TestResetUsesThePolicysDerivedKey(t *testing.T) {
 		policy, reset string
 		spent, kept   []string // keys that are charged before; afterwards these are as if unused, and those are not
 	}{
-		{"p", "k", []string{"k", "attr:user=k"}, []string{"other", "attr:user=other"}},
-		{"p", "attr:user=a", []string{"attr:user=a"}, []string{"a"}},
+		{"p", "k", []string{"k", "attr:user=k"}, []string{"other", "attr:user=another"}},
+		{"p", "attr:user=a", []string{"attr:user=a", "a"}, []string{"b"}},
 		{"p", "x&y", []string{"x&y", "attr:user=x%26y"}, []string{"x"}},
 		{"all", "whoever", []string{"global"}, nil},
 	} {

@@ -40,6 +40,8 @@ func (d *draft) decideAdjustment() (*Pending, error) {
 	switch a := d.stamp.Adjustment; {
 	case a == nil:
 		return nil, &limiter.CallError{Field: "op", Detail: "only a node can make an adjustment: use Node.Adjust"}
+	case a.Transfer != nil:
+		return d.decideTransfer(a.Transfer)
 	case a.Survey:
 		return nil, d.survey()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -62,6 +63,11 @@ func (id periodID) compare(other periodID) int {
 
 // resetKey returns the key of the entry that says when a subject's limit was last reset.
 func resetKey(subject limiter.Subject, tag uint64) Key { return newKey(kindReset, subject, tag) }
+
+// transferKey returns the key of a subject's running total in the transfer of a source's period.
+func transferKey(subject limiter.Subject, tag, source uint64, p durable.SourcePeriod) Key {
+	return newKey(kindTransfer, subject, hashOf(tag, source, uint64(p.End), uint64(p.ResetAt)))
+}
 
 // usageKey returns the key of a counter's usage entry. Its subject is the key's fingerprint: the counter's
 // subject without the salt of the policy's latest reset.

@@ -52,6 +52,8 @@ const (
 	kindExported entryKind = 0x56
 	// kindVoided is the tombstone of a voided check that a backup may have (voided.go).
 	kindVoided entryKind = 0x57
+	// kindTransfer is how much of a period one spelling of a key has released, or another has received (transfer.go).
+	kindTransfer entryKind = 0x5e
 )
 
 // These bits are added to another kind.

@@ -31,6 +31,8 @@ type Directory interface {
 	Syncs() int64
 	// Uptime returns the running time of the directory. It is called after Load.
 	Uptime() uptime.Log
+	// RanEarlierRelease reports whether a release up to 0.7 was the last to store that time. It is called after Load.
+	RanEarlierRelease() bool
 	// Loss describes the data that a recent start found damaged or missing, or returns nil.
 	Loss() error
 	// ClearLoss ends that report.

@@ -19,6 +19,8 @@ type boot struct {
 	gossip string
 	// config is its Options.ConfigDigest, or 0.
 	config uint64
+	// protocol is the highest that it speaks.
+	protocol uint8
 	// note is from its Options.Notes.
 	note string
 	// outside is its Membership.outside.
@@ -90,8 +92,7 @@ func (t *gossipTable) put(n *memberlist.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.lost, n.Name)
-	t.earlier.put(strings.Clone(n.Name), &m)
-	t.live.put(boot{name: strings.Clone(n.Name), gossip: n.Address(), config: m.config, note: m.note, outside: m.outside, Member: m.Member})
+	t.live.put(boot{name: strings.Clone(n.Name), gossip: n.Address(), protocol: m.protocols[1], config: m.config, note: m.note, outside: m.outside, Member: m.Member})
 	clustertypes.Signal(t.changed)
 }
 

@@ -61,6 +61,8 @@ type Options struct {
 	// those of the other live members by ID, except the notes that are all zeros. It is
 	// called at the start, before each change from gossip is applied, and about once a second.
 	Notes func(others map[string]string) string
+	// PreviousRelease, if not nil, is told before each call of Notes whether a member may be running release 0.7.
+	PreviousRelease func(mayRun bool)
 	// Connect opens the session to a member. It must not call the Membership
 	// before it returns. Required.
 	Connect clustertypes.Connect

@@ -58,6 +58,9 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	}
 
 	if e.admit(ctx, c, &r) {
+		if e.options.Spellings.WereSeparate() {
+			e.uniteSpellings(ctx, c, &r)
+		}
 		e.resolveAtOwners(ctx, c, &r)
 	}
 	e.deductEnclosing(ctx, c, &r)

@@ -8,12 +8,13 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// An adjustment often says less than a check. Its key may be "acme" for "attr:customer=acme", and it may
-// lack the tier. The owners are then asked which counters the key uses, and under which counts.
+// An adjustment often says less than a check. Its key may be "203.0.113.9" for "ip=203.0.113.9/32" in a policy
+// without a key of its own, and it may lack the tier. The owners are then asked which counters the key uses, and under which counts.
 
 // adjusted is one form that an adjustment's key may have, with what its owner knows about that form.
 type adjusted struct {
@@ -46,6 +47,11 @@ func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups
 	if err != nil {
 		return nil, err
 	}
+	lookups, former := e.uniteLookups(ctx, e.policies(), &a.Target, lookups)
+	if form, err := e.findEarlierAttempt(ctx, a, former); form != nil || err != nil {
+		return form, err
+	}
+
 	var best *adjusted
 	for _, l := range lookups {
 		form := &adjusted{lookup: l, tiers: e.possibleTiers(&a.Target, &l)}
@@ -70,6 +76,27 @@ func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups
 
 	e.chooseLimits(&a.Target, best)
 	return best, nil
+}
+
+// findEarlierAttempt returns the one of some former spellings that knows a's ID, or nil. Its counts may have moved
+// since, with this adjustment in them.
+func (e *Engine) findEarlierAttempt(ctx context.Context, a *policy.Adjustment, former []lookup) (*adjusted, error) {
+	s := e.options.Spellings
+	mayBeKnown := s.AsWritten() || (s.WereSeparate() && s.Age() <= timing.RememberCall)
+	if a.ID == "" || !mayBeKnown {
+		return nil, nil
+	}
+	for _, l := range former {
+		form := &adjusted{lookup: l, tiers: e.possibleTiers(&a.Target, &l)}
+		if err := e.survey(ctx, a, form); err != nil {
+			return nil, err
+		}
+		if form.repeated {
+			e.chooseLimits(&a.Target, form)
+			return form, nil
+		}
+	}
+	return nil, nil
 }
 
 // requireAllMembers returns an error if a key that its owners do not know may have usage in the share of an

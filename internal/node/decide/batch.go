@@ -44,9 +44,6 @@ func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []po
 func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, rs []policy.Request, outcomes []policy.Outcome) {
 	for i := range rs {
 		outcomes[i].Err = nil
-		if rs[i].Peek {
-			e.notePeek(&rs[i])
-		}
 	}
 	b := e.newBatch(rs, outcomes)
 
@@ -70,6 +67,9 @@ func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, r
 	}
 
 	if gaveUp == nil {
+		if e.options.Spellings.WereSeparate() {
+			b.uniteSpellings(ctx, e)
+		}
 		b.resolveAtOwners(ctx, e)
 	} else {
 		b.giveUp(e, gaveUp)
@@ -137,7 +137,7 @@ func (e *Engine) newBatch(rs []policy.Request, outcomes []policy.Outcome) *batch
 // release drops the keys that b holds, and returns it to the pool.
 func (b *batch) release() {
 	for i := range b.requests {
-		clear(b.checks[i].applied)
+		b.checks[i].dropKeys()
 	}
 	b.requests = nil
 	batchPool.Put(b)
@@ -174,6 +174,21 @@ func (b *batch) withPriority(ctx context.Context) context.Context {
 		return ctx
 	}
 	return load.WithPriority(ctx, load.Prompt)
+}
+
+// uniteSpellings is [Engine.uniteSpellings] for all checks at once.
+func (b *batch) uniteSpellings(ctx context.Context, e *Engine) {
+	var due []int
+	for _, i := range b.valid {
+		if e.needsUnion(&b.checks[i], &b.requests[i]) {
+			due = append(due, i)
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	indexes := due // the closure would move due to the heap in every batch
+	InParallel(len(indexes), func(k int) { e.uniteSpellings(ctx, &b.checks[indexes[k]], &b.requests[indexes[k]]) })
 }
 
 // resolveAtOwners takes the steps of [Engine.resolveAtOwners], each with one round of peeks for the whole batch.

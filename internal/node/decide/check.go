@@ -21,9 +21,6 @@ import (
 // Check implements murmurate.Node.Check. It fills the zero decision d, because returning one
 // costs a measurable copy. It may replace a fingerprint in r with its key.
 func (e *Engine) Check(ctx context.Context, r *policy.Request, d *policy.Decision) error {
-	if r.Peek {
-		e.notePeek(r)
-	}
 	return e.run(ctx, actionOf(r), r, d)
 }
 
@@ -121,6 +118,8 @@ type check struct {
 	// applied holds the policies that apply, and parts has one element for each.
 	applied []policy.Applied
 	parts   []part
+	// keyMemory has the text of the keys in applied that the request has written differently.
+	keyMemory []byte
 	// counted holds the parts that make a call, in order.
 	counted []*part
 	// asks holds the calls of counted while they are routed together; see buildAsks.
@@ -141,7 +140,7 @@ var checkPool = sync.Pool{New: func() any { return new(check) }}
 
 // release drops the keys that c holds, and returns it to the pool.
 func (c *check) release() {
-	clear(c.applied)
+	c.dropKeys()
 	c.prepaid = nil
 	c.unsampled = false
 	c.deadline = time.Time{}
@@ -171,6 +170,9 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 		return err
 	}
 	admitted := e.admit(ctx, c, r)
+	if admitted && e.options.Spellings.WereSeparate() {
+		e.uniteSpellings(ctx, c, r)
+	}
 	if r.Attributes != nil {
 		if admitted {
 			e.resolveAtOwners(ctx, c, r)
@@ -202,14 +204,17 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 			return err
 		}
 	}
+	o := e.matchOptions(c.byFingerprint)
+	o.KeyMemory = &c.keyMemory
 	if c.op != limiter.Take && c.isLookup(r) {
 		set := e.policies()
 		if c.op == limiter.Reset {
 			set = e.knownPolicies()
 		}
-		c.applied, err = e.lookUp(set, c.applied[:0], r, c.byFingerprint)
+		o.KeyAsWritten = o.KeyAsWritten || c.op == limiter.Reset // a reset takes each spelling in turn
+		c.applied, err = e.lookUp(set, c.applied[:0], r, o)
 	} else {
-		c.applied, err = e.policies().Apply(c.applied[:0], r, *e.options.Overrides.MatchOptions(c.byFingerprint))
+		c.applied, err = e.policies().Apply(c.applied[:0], r, o)
 		if err != nil {
 			e.noteRefusal(r, err)
 		}

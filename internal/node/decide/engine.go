@@ -23,6 +23,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/threshold"
 	"github.com/murmurate/murmurate/internal/overload/admission"
 	"github.com/murmurate/murmurate/policy"
@@ -66,6 +67,8 @@ type Options struct {
 	Runner keyspace.Runner
 	// KeyLayout is for the Redis listener.
 	KeyLayout *keylayout.Tracker
+	// Spellings says whether the spellings of a key may have separate counts.
+	Spellings *spellings.Tracker
 	// History remembers denials.
 	History *denials.History
 	// Activity and TopKeys count for the dashboards of other members. They are for an Observer that is no CheckObserver.
@@ -95,7 +98,8 @@ type Engine struct {
 
 	started      time.Time // the origin of Stopwatch
 	receipts     *receipt.Signer
-	overrideKeys atomic.Pointer[overrideKeys] // nil until the first lookup by fingerprint
+	overrideKeys atomic.Pointer[overrideKeys]       // nil until the first lookup by fingerprint
+	addressBits  atomic.Pointer[policy.AddressBits] // never nil
 	warnings     warnings
 	groupNames   groupNames
 	late         lateOwners
@@ -124,6 +128,7 @@ func New(o Options) *Engine {
 		closing:  make(chan struct{}),
 	}
 
+	e.SetAddressBits(policy.AddressBits{})
 	e.details, _ = o.Observer.(DetailObserver)
 	e.checks, _ = o.Observer.(CheckObserver)
 	e.keys, _ = o.Observer.(KeyObserver)
@@ -153,13 +158,12 @@ func (e *Engine) knownPolicies() *policy.Set {
 // Apply returns the policies that match r, with the run-time overrides in force. r needs no price.
 // If byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
 func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
-	applied, err := e.lookUp(e.policies(), nil, r, byFingerprint)
+	applied, err := e.lookUp(e.policies(), nil, r, e.matchOptions(byFingerprint))
 	return withoutCovering(applied), err
 }
 
 // lookUp is like Apply, but searches set, appends to buf and includes the policies that only cover r.
-func (e *Engine) lookUp(set *policy.Set, buf []policy.Applied, r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
-	o := *e.options.Overrides.MatchOptions(byFingerprint)
+func (e *Engine) lookUp(set *policy.Set, buf []policy.Applied, r *policy.Request, o policy.MatchOptions) ([]policy.Applied, error) {
 	o.Lookup = true
 	applied, err := set.Apply(buf, r, o)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 // Explain implements murmurate.Node.Explain.
 func (e *Engine) Explain(r policy.Request) []policy.Explanation {
 	byFingerprint := r.Peek && e.resolveFingerprint(&r) == nil // Check reports the error
-	o := *e.options.Overrides.MatchOptions(byFingerprint)
+	o := e.matchOptions(byFingerprint)
 	o.Key = r.Key
 	o.DefaultKey = r.DefaultKey
 	o.Cost = r.Cost

@@ -127,7 +127,9 @@ func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.
 			return fingerprint, stored, err
 		}
 	}
-	applied, err := set.Apply(nil, &r, policy.MatchOptions{Lookup: true})
+	o := e.matchOptions(true)
+	o.Lookup = true
+	applied, err := set.Apply(nil, &r, o)
 	if err != nil {
 		return fingerprint, stored, err
 	}

@@ -23,7 +23,6 @@ type mistakes struct {
 	estimates   logsample.Sampler[string] // by policy
 	unpaid      logsample.Sampler[struct{}]
 	unpriced    logsample.Sampler[struct{}]
-	spellings   spellings
 
 	unknownModels logsample.Sampler[string] // by policy
 	ignoredUsage  logsample.Sampler[string] // by policy
@@ -37,7 +36,6 @@ func newMistakes(o *Options) *mistakes {
 	m := &mistakes{log: o.Logger, missingCosts: make(map[string]bool)}
 	m.observer, _ = o.Observer.(MissingKeyObserver)
 	m.missingKeys.Interval = mistakeInterval
-	m.spellings.lines.Interval = mistakeInterval
 	m.unpaid.Interval = mistakeInterval
 	m.estimates.Interval = mistakeInterval
 	m.unknownModels.Interval = mistakeInterval
@@ -45,9 +43,8 @@ func newMistakes(o *Options) *mistakes {
 	return m
 }
 
-// noteMistakes warns if a counted check lacks a part of its key or a cost, or if its key is also
-// in use in another spelling. A busy caller's spellings are only sampled.
-func (e *Engine) noteMistakes(c *check, r *policy.Request, a *policy.Applied) {
+// noteMistakes warns if a counted check lacks a part of its key or a cost.
+func (e *Engine) noteMistakes(r *policy.Request, a *policy.Applied) {
 	if source := a.MissingKey(); a.SharesKey() {
 		e.mistakes.missingKey(a.Plan.Namespace(), source, missingKeyAdvice(source))
 	} else if source != "" {
@@ -55,9 +52,6 @@ func (e *Engine) noteMistakes(c *check, r *policy.Request, a *policy.Applied) {
 	}
 	if limit := a.MissingCost(); limit != "" && !r.Receipt {
 		e.mistakes.missingCost(a.Plan.Namespace(), limit)
-	}
-	if !c.unsampled && e.mistakes.spellings.watches(r, a.Plan.Policy()) {
-		e.noteSpelling(a.Plan.Namespace(), a.Key, true)
 	}
 }
 

@@ -61,7 +61,7 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 		}
 	}
 	if r.Limit == nil && len(d.Limits) > 0 && !p.applied.CooldownOnly {
-		e.noteMistakes(c, r, p.applied)
+		e.noteMistakes(r, p.applied)
 	}
 	if r.Limit != nil && r.Isolated {
 		e.options.Inline.Note(r, keySource(r.Key), string(outcomeOf(d)))

@@ -1,127 +1,227 @@
 package decide
 
 import (
-	"hash/maphash"
-	"math/bits"
+	"context"
+	"net/netip"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/node/spellings"
+	"github.com/murmurate/murmurate/internal/timing"
+	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// spellings finds clients that are counted twice in one policy: by requests under a key such as
-// header:x-api-key=k1, and by checks that give the key k1. It knows only this node's checks.
-type spellings struct {
-	// recent holds the hashes of the values that were charged last. The lowest bit of each is
-	// set if the value came with its source. A newer value overwrites an older one.
-	recent [4096]atomic.Uint64
-	lines  logsample.Sampler[string] // by policy
+// A policy counts all spellings of a key under one; see policy.Set.CountedKey. Release 0.7 counts each by itself.
+// This file finds the counts of other spellings when a key is used, and transfer.go moves them. Package spellings
+// says when there can be any.
 
-	sawRequest atomic.Bool  // a check with attributes has been charged
-	keyed      atomic.Int64 // the checks with only a key that were remembered before that
+// SetAddressBits sets the prefix lengths for an address that a check gives as its key.
+func (e *Engine) SetAddressBits(bits policy.AddressBits) { e.addressBits.Store(&bits) }
+
+// matchOptions returns the options of a check. If byFingerprint is set, its key may be a fingerprint.
+func (e *Engine) matchOptions(byFingerprint bool) policy.MatchOptions {
+	o := *e.options.Overrides.MatchOptions(byFingerprint)
+	o.KeyAsWritten = e.options.Spellings.AsWritten()
+	o.AddressBits = *e.addressBits.Load()
+	return o
 }
 
-// watches reports whether to remember the key of a charged check. A node that gets no
-// requests with attributes stops once it has filled recent, and so spares its checks the hashing.
-func (s *spellings) watches(r *policy.Request, p *policy.Policy) bool {
-	switch {
-	case r.Attributes != nil:
-		if !s.sawRequest.Load() {
-			s.sawRequest.Store(true)
+// dropKeys overwrites the keys that c holds.
+func (c *check) dropKeys() {
+	clear(c.applied)
+	clear(c.keyMemory)
+	c.keyMemory = c.keyMemory[:0]
+}
+
+// writtenKey returns the key that r gives to a policy which has a key of its own, or "".
+func writtenKey(r *policy.Request) string {
+	if r.Key == "" && r.Attributes == nil {
+		return r.DefaultKey
+	}
+	return r.Key
+}
+
+// uniteSpellings moves the counts of other spellings to the keys of c, unless this node has done so already. A
+// policy gets another spelling as its key if only that can decide the request.
+func (e *Engine) uniteSpellings(ctx context.Context, c *check, r *policy.Request) {
+	if c.op == limiter.Reset {
+		return // it is made for each spelling
+	}
+	if r.ID != "" && e.repeatsAsWritten(ctx, c, r) {
+		return
+	}
+
+	changed := false
+	for i := range c.applied {
+		a := &c.applied[i]
+		if u, isDue := e.dueUnion(a, writtenKey(r), r.Attributes); isDue {
+			a.Key = e.unite(ctx, e.policies(), &u, *e.addressBits.Load())
+			changed = true
 		}
+	}
+	if changed {
+		e.findSubjects(c, r)
+	}
+}
+
+// needsUnion reports whether uniteSpellings may make a call.
+func (e *Engine) needsUnion(c *check, r *policy.Request) bool {
+	for i := range c.applied {
+		a := &c.applied[i]
+		if _, isDue := e.dueUnion(a, writtenKey(r), r.Attributes); isDue || (r.ID != "" && e.mayRepeatAsWritten(a, r)) {
+			return true
+		}
+	}
+	return false
+}
+
+// union is a key whose other spellings may have counts.
+type union struct {
+	applied policy.Applied
+	key     spellings.Key
+	mark    spellings.Mark
+}
+
+// dueUnion reports whether the node has yet to look at the other spellings of a's key. written and attributes are
+// those of the request, and may be zero.
+func (e *Engine) dueUnion(a *policy.Applied, written string, attributes policy.Attributes) (u union, isDue bool) {
+	p := a.Plan.Policy()
+	if len(p.Key) == 0 || a.Blocked || a.Exempt || a.Unlimited || !e.mayHaveSeparateCounts(p) {
+		return u, false
+	}
+	u.key = spellings.Key{Policy: p.Name, Counted: a.Key, Written: written}
+	if attributes != nil && strings.HasPrefix(a.Key, string(policy.KeyIP)+"=") {
+		u.key.Address = attributes.Addr()
+	}
+	u.mark = e.options.Spellings.MarkOf(&u.key)
+	if e.options.Spellings.IsUnited(u.mark) {
+		return u, false
+	}
+	u.applied = policy.Applied{Plan: a.Plan, Key: a.Key, Cost: 1}
+	return u, true
+}
+
+// mayHaveSeparateCounts reports whether anything that p has counted under other spellings can still be in force.
+func (e *Engine) mayHaveSeparateCounts(p *policy.Policy) bool {
+	age := e.options.Spellings.Age()
+	longestBan := p.Cooldown.For
+	if p.Cooldown.Then != nil {
+		for _, length := range *p.Cooldown.Then {
+			longestBan = max(longestBan, length)
+		}
+	}
+	if age <= max(limiter.MaxPause, longestBan) {
 		return true
-	case len(p.Key) != 1:
+	}
+	return slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool {
+		// A sliding window also counts the previous period, and a bucket may take several to refill.
+		periods := 2 + l.Burst/max(l.Count, 1)
+		return l.Calendar == limiter.Lifetime || int64(age/max(l.Period, 1)) < periods
+	})
+}
+
+// unite moves the counts of u's other spellings to its key, and returns the key that is to decide the request.
+func (e *Engine) unite(ctx context.Context, set *policy.Set, u *union, bits policy.AddressBits) string {
+	k := &u.key
+	candidates := []string{k.Written}
+	if k.Address != (netip.Addr{}) {
+		candidates = append(candidates, k.Address.String())
+	}
+
+	decides := k.Counted
+	complete := true
+	for _, other := range set.OtherSpellings(k.Policy, k.Counted, bits, candidates...) {
+		outcome := e.moveCounts(ctx, set, &u.applied, other)
+		complete = complete && outcome == movedAll
+		switch {
+		case outcome == cooling:
+			return other // a ban or a pause cannot move, so it denies the request where it is
+		case outcome == notMoved && other == k.Written:
+			decides = other // it may still have this caller's counts, and the counted key would admit them again
+		}
+	}
+	if complete {
+		e.options.Spellings.SetUnited(u.mark)
+	}
+	return decides
+}
+
+// mayRepeatAsWritten reports whether a's policy may have charged r's ID under the key as r writes it.
+func (e *Engine) mayRepeatAsWritten(a *policy.Applied, r *policy.Request) bool {
+	written := writtenKey(r)
+	isRespelled := written != "" && a.Key != written && a.Key != string(policy.KeyGlobal) && !a.Exempt
+	return isRespelled && e.options.Spellings.Age() <= timing.RepeatWindow+timing.ClockMargin
+}
+
+// repeatsAsWritten reports whether r repeats a check that was admitted while keys were counted as written. Only
+// those counters know its ID, so it then gives c their keys.
+func (e *Engine) repeatsAsWritten(ctx context.Context, c *check, r *policy.Request) bool {
+	earlier := &check{action: action{op: limiter.Peek}, applied: slices.Clone(c.applied)}
+	var respelled []*policy.Applied
+	for i := range earlier.applied {
+		if a := &earlier.applied[i]; e.mayRepeatAsWritten(a, r) {
+			a.Key = writtenKey(r)
+			respelled = append(respelled, a)
+		}
+	}
+	if len(respelled) == 0 {
 		return false
 	}
 
-	// Add counts this check, and the Load before it avoids that write once recent is full. This is one
-	// expression so that the function can be inlined.
-	const most = int64(len(s.recent))
-	return s.sawRequest.Load() || (s.keyed.Load() < most && s.keyed.Add(1) <= most)
+	e.setCallID(earlier, r)
+	knowsID := func(a *policy.Applied) bool {
+		p := &part{applied: a, counts: true}
+		p.setCall(earlier, r, e.counterSubject(r, a, false))
+		e.stampCheck(p, new(policy.Request), nil)
+		return isCounted(a) && e.send(ctx, time.Time{}, p) == nil && p.results[0].Repeated
+	}
+	if !slices.ContainsFunc(respelled, knowsID) {
+		return false
+	}
+	copy(c.applied, earlier.applied)
+	e.findSubjects(c, r)
+	return true
 }
 
-var spellingSeed = maphash.MakeSeed()
-
-// withSourceBit is set in an element of spellings.recent if the value came with its source.
-const withSourceBit = 1
-
-// conflicts reports whether the same value was last charged in its other spelling, such as k1
-// instead of header:x-api-key=k1. If charged is set, it remembers key's spelling.
-func (s *spellings) conflicts(policyName, key string, charged bool) bool {
-	value, withSource := valueOf(key)
-
-	// The rotation keeps a value that equals the policy's name from hashing to zero.
-	policyHash := bits.RotateLeft64(maphash.String(spellingSeed, policyName), 17)
-	hash := (maphash.String(spellingSeed, value) ^ policyHash) &^ withSourceBit
-	if withSource {
-		hash |= withSourceBit
+// uniteLookups moves the counts of a target's spellings to one key. It returns the lookups that may still have counts,
+// and those that it has left out.
+func (e *Engine) uniteLookups(ctx context.Context, set *policy.Set, t *policy.Target, lookups []lookup) (current, former []lookup) {
+	if len(lookups) < 2 || len(lookups[0].policy.Key) == 0 || policyset.IsInline(t.Policy) {
+		return lookups, nil
 	}
-
-	// The index leaves that bit out, so both spellings of a value share a slot.
-	slot := &s.recent[(hash>>1)%uint64(len(s.recent))]
-	last := slot.Load()
-	if charged && last != hash {
-		slot.Store(hash)
+	counted := &lookups[len(lookups)-1]
+	if t.Attributes != nil {
+		counted = &lookups[0]
 	}
+	key := counted.applied.Key
 
-	otherSpelling := hash ^ withSourceBit
-	return last == otherSpelling
-}
-
-// valueOf returns VALUE and true for a key of the form SOURCE=VALUE. It returns any other key
-// unchanged.
-func valueOf(key string) (value string, withSource bool) {
-	source, value, found := strings.Cut(key, "=")
-	if !found || strings.Contains(value, "&") {
-		return key, false
-	}
-	kind, _, _ := strings.Cut(source, ":")
-	switch policy.KeyKind(kind) {
-	case policy.KeyIP:
-		return strings.TrimSuffix(value, "/32"), true
-	case policy.KeyHeader, policy.KeyCookie, policy.KeyQuery, policy.KeyAttr, policy.KeyJWT, policy.KeyBody, policy.KeyPath, policy.KeyHost:
-		return value, true
+	var keeps func(l *lookup) bool
+	switch {
+	case e.options.Spellings.AsWritten():
+		// As in release 0.7, the value alone has a counter of its own, which a target means only if it gives that.
+		values := set.OtherSpellings(t.Policy, key, t.AddressBits)
+		keeps = func(l *lookup) bool { return l.applied.Key == t.Key || !slices.Contains(values, l.applied.Key) }
 	default:
-		return key, false
-	}
-}
-
-// keySource returns SOURCE for a key of the form SOURCE=VALUE that is no address, and otherwise "".
-func keySource(key string) string {
-	const maxSourceBytes = 128
-	source, _, found := strings.Cut(key, "=")
-	if !found || source == string(policy.KeyIP) || len(source) > maxSourceBytes {
-		return ""
-	}
-	if _, withSource := valueOf(key); !withSource {
-		return ""
-	}
-	return source
-}
-
-// notePeek warns if r peeks at a key whose other spelling is the one in use. It is for the
-// peeks of callers: the lookup of a policy.Target reads both spellings on purpose.
-func (e *Engine) notePeek(r *policy.Request) {
-	if r.Peek && !r.Receipt && r.Policy != "" && r.Key != "" {
-		if _, withSource := valueOf(r.Key); !withSource {
-			e.noteSpelling(r.Policy, r.Key, false)
+		decides := key
+		if e.options.Spellings.WereSeparate() {
+			if u, isDue := e.dueUnion(&counted.applied, t.Key, t.Attributes); isDue {
+				decides = e.unite(ctx, set, &u, t.AddressBits)
+			}
+		}
+		keeps = func(l *lookup) bool {
+			return l == counted || l.applied.Key == decides || l.applied.Key == counted.applied.FormerKey
 		}
 	}
-}
 
-// noteSpelling warns if key is in use both as VALUE and as SOURCE=VALUE, which have separate
-// counters. If charged is set, it remembers key's spelling.
-func (e *Engine) noteSpelling(policyName, key string, charged bool) {
-	s := &e.mistakes.spellings
-	if !s.conflicts(policyName, key, charged) {
-		return
+	for i := range lookups {
+		if l := &lookups[i]; keeps(l) {
+			current = append(current, *l)
+		} else {
+			former = append(former, *l)
+		}
 	}
-	policyName = strings.Clone(policyName) // a request's may point into the caller's buffer
-	if skipped, due := s.lines.Due(policyName, time.Now()); due {
-		e.mistakes.log.Warn("one key is in use in two spellings, which have separate counters: requests are counted as SOURCE=VALUE, "+
-			"such as header:x-api-key=k1, but a check or peek gave the value alone; give it the full key or the request's attributes",
-			"policy", policyName, "key", e.options.Identity.Subject(policyName, key).String(), "more_since_last_line", skipped)
-	}
+	return current, former
 }

@@ -44,6 +44,9 @@ func (e *Engine) lookups(set *policy.Set, t *policy.Target) ([]lookup, error) {
 
 // lookupsWith is lookups under the run-time overrides that options finds.
 func (e *Engine) lookupsWith(set *policy.Set, t *policy.Target, options policy.MatchOptions) ([]lookup, error) {
+	if t.AddressBits == (policy.AddressBits{}) {
+		t.AddressBits = *e.addressBits.Load()
+	}
 	keys, err := set.TargetKeys(t)
 	if err != nil {
 		return nil, err
@@ -53,6 +56,7 @@ func (e *Engine) lookupsWith(set *policy.Set, t *policy.Target, options policy.M
 	}
 
 	options.Lookup = true
+	options.KeyAsWritten = true
 	lookups := make([]lookup, len(keys))
 	for i, key := range keys {
 		l := &lookups[i]
@@ -60,7 +64,7 @@ func (e *Engine) lookupsWith(set *policy.Set, t *policy.Target, options policy.M
 		l.request = byKey.Request()
 		l.shown = t.Attributes == nil
 		if t.Attributes != nil && i == 0 {
-			// The first key is the one that the attributes give today. Any other is a former key.
+			// The first key is the one that the attributes give today. Any other is a former spelling.
 			l.request = t.Request()
 			l.shown = true
 		}
@@ -106,6 +110,8 @@ func (e *Engine) PeekWith(ctx context.Context, set *policy.Set, t *policy.Target
 	if err != nil {
 		return policy.Counters{}, err
 	}
+	lookups, _ = e.uniteLookups(ctx, set, t, lookups)
+	options.KeyAsWritten = true
 	var requests []policy.Request
 	for i := range lookups {
 		if l := &lookups[i]; l.shown {

@@ -84,7 +84,7 @@ func (c *Completion) probe() {
 	}
 }
 
-// applyRest sends the settlements, or the charges of the policies that do not fail closed.
+// applyRest sends the settlements, the release of a transfer, or the charges of the policies that do not fail closed.
 func (c *Completion) applyRest() {
 	for _, call := range c.calls {
 		if call.Op == limiter.Refund || c.isOwn(&call) {

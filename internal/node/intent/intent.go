@@ -12,7 +12,7 @@ import (
 )
 
 // New returns the intent of a request whose deadline is in Unix ns. calls are its durable checks or
-// settlements, each with a ticket. The intent is zero if they cannot be stored.
+// settlements, each with a ticket, or the release of a transfer. The intent is zero if they cannot be stored.
 func New(calls []*limiter.Call, deadline int64) durable.Intent {
 	var buf [512]byte
 	encoded := buf[:0]
@@ -29,6 +29,9 @@ func New(calls []*limiter.Call, deadline int64) durable.Intent {
 // lateCall returns what a completion sends in place of call: a Settle, a Refund that probes, or a Confirm.
 // It leaves out the other limits, whose windows and leases may be over by then.
 func lateCall(call *limiter.Call) *limiter.Call {
+	if call.Op == limiter.Adjust {
+		return call // a release can be repeated as it is
+	}
 	late := &limiter.Call{Subject: call.Subject, ID: call.ID, Receipt: call.Receipt, Charged: call.Charged, Stamp: new(*call.Stamp)}
 	late.Charges = slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return !ledger.IsDurable(c) })
 	switch {

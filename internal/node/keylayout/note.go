@@ -3,7 +3,7 @@ package keylayout
 import "encoding/binary"
 
 // note is what a member gossips. Its encoding is until in 8 bytes, singleOwner in 2, and listens
-// in 1. Integers are big-endian. Further bytes belong to later releases and are ignored.
+// in 1. Integers are big-endian. Further bytes belong to other packages, and are ignored.
 type note struct {
 	// until is when the last counter in an old place ends, in Unix ms, or 0 or Unknown.
 	until int64
@@ -12,10 +12,11 @@ type note struct {
 	listens     bool
 }
 
-const noteBytes = 11
+// NoteBytes is the length of a note.
+const NoteBytes = 11
 
 func (n note) encode() string {
-	var b [noteBytes]byte
+	var b [NoteBytes]byte
 	binary.BigEndian.PutUint64(b[:], uint64(n.until))
 	binary.BigEndian.PutUint16(b[8:], n.singleOwner)
 	if n.listens {
@@ -27,7 +28,7 @@ func (n note) encode() string {
 // decodeNote returns the zero note for a member that has none.
 func decodeNote(text string) note {
 	b := []byte(text)
-	if len(b) < noteBytes {
+	if len(b) < NoteBytes {
 		return note{}
 	}
 	return note{int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint16(b[8:]), b[10] != 0}

@@ -100,7 +100,7 @@ func (ix *Index) selectTarget(set *policy.Set, t *policy.Target) (selection, err
 
 // selectKey is selectTarget for a target with a Key, whose TargetKeys are keys.
 func (ix *Index) selectKey(set *policy.Set, t *policy.Target, keys []string) (selection, error) {
-	applied, err := set.Apply(nil, &policy.Request{Policy: t.Policy, Key: t.Key}, policy.MatchOptions{Lookup: true})
+	applied, err := set.Apply(nil, &policy.Request{Policy: t.Policy, Key: t.Key}, policy.MatchOptions{Lookup: true, KeyAsWritten: true})
 	if err != nil {
 		return selection{}, err
 	}

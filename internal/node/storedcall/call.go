@@ -28,7 +28,7 @@ const (
 // id is the underlying type of a subject and of all IDs.
 type id = struct{ Hi, Lo uint64 }
 
-// Append appends a Confirm, Settle or Refund to b. It fails if a limit's time zone has no name.
+// Append appends a Confirm, a Settle, a Refund or the Adjust of a transfer to b. It fails if a limit's time zone has no name.
 func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 	flags := codec.FlagIf(c.Conserve, flagConserve)
 	if c.Stamp != nil {
@@ -58,6 +58,10 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 			return nil, err
 		}
 	}
+	if c.Op == limiter.Adjust {
+		b = codec.AppendVarints(b, c.Stamp.Adjustment.Units...)
+		b = c.Stamp.Adjustment.Transfer.Append(b)
+	}
 	return b, nil
 }
 
@@ -86,7 +90,19 @@ func Read(r *codec.Reader) limiter.Call {
 			Limit: ReadLimit(r), Group: group,
 		})
 	}
+	if op == limiter.Adjust && c.Stamp != nil {
+		c.Stamp.Adjustment = readTransfer(r, len(c.Charges))
+	}
 	return c
+}
+
+func readTransfer(r *codec.Reader, charges int) *durable.Adjustment {
+	a := new(durable.Adjustment)
+	for range charges {
+		a.Units = append(a.Units, r.Varint())
+	}
+	a.Transfer = durable.ReadTransfer(r, charges)
+	return a
 }
 
 // limits caches the time zones of all stored calls.

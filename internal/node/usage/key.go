@@ -8,17 +8,42 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// keyPrefix returns what a policy puts before a value to make a key, such as "attr:customer=". It is
-// empty if the policy's keys need more than a value.
-func keyPrefix(set *policy.Set, policyName string) string {
+const addressPrefix = string(policy.KeyIP) + "="
+
+// keyForm is how a policy makes a key of a value.
+type keyForm struct {
+	set    *policy.Set
+	policy string
+	// prefix is what it puts before the value, such as "attr:customer=". It is empty if its keys need more than a value.
+	prefix string
+}
+
+func keyFormOf(set *policy.Set, policyName string) keyForm {
 	const value = "x"
+	form := keyForm{set: set, policy: policyName}
 	keys, _ := set.LookupKeys(policyName, value)
 	for _, key := range keys {
 		if strings.HasSuffix(key, "="+value) {
-			return strings.TrimSuffix(key, value)
+			form.prefix = strings.TrimSuffix(key, value)
+			break
 		}
 	}
-	return ""
+	return form
+}
+
+// listed returns a key as a row shows it.
+func (f keyForm) listed(key string) string {
+	value := shortKey(key, f.prefix)
+
+	// Under "header:X | ip", a client must not be able to pass for an address by sending it as the header.
+	mayBeAddress := value != key && strings.ContainsAny(value, ".:")
+	if mayBeAddress && f.prefix != addressPrefix {
+		counted := f.set.CountedKey(f.policy, value, policy.AddressBits{})
+		if strings.HasPrefix(counted, addressPrefix) {
+			return key
+		}
+	}
+	return value
 }
 
 // shortKey returns the value from which a key was built, because that is what a billing system knows.

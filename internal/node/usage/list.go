@@ -69,7 +69,7 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	}
 
 	listed := rows[:min(len(rows), q.PageSize)]
-	page := policy.UsagePage{Rows: selected.publicRows(ctx, listed, keyPrefix(set, q.Policy), horizon), Progress: 1}
+	page := policy.UsagePage{Rows: selected.publicRows(ctx, listed, keyFormOf(set, q.Policy), horizon), Progress: 1}
 	at.CompleteSince = memory.answers.completeSince
 	if at.CompleteSince != 0 {
 		page.CompleteSince = time.Unix(0, at.CompleteSince).UTC()
@@ -88,8 +88,8 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 	return page, nil
 }
 
-// publicRows returns the rows of a page for its caller. prefix is the policy's keyPrefix.
-func (s *selection) publicRows(ctx context.Context, rows []row, prefix string, horizon int64) []policy.UsageRow {
+// publicRows returns the rows of a page for its caller.
+func (s *selection) publicRows(ctx context.Context, rows []row, form keyForm, horizon int64) []policy.UsageRow {
 	page := usagelist.NewRows(ctx, len(rows))[:0]
 	var ids strings.Builder // one allocation for the whole page
 	ids.Grow(len(rows) * len(ledger.RowID{}))
@@ -100,7 +100,7 @@ func (s *selection) publicRows(ctx context.Context, rows []row, prefix string, h
 		ids.Write(id[:])
 		public := r.public(horizon)
 		public.ID = ids.String()[ids.Len()-len(id):]
-		public.Key = shortKey(r.key, prefix)
+		public.Key = form.listed(r.key)
 		page = append(page, public)
 	}
 	return page

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/murmurate/murmurate/policy"
 )
 
 // startLogged starts a server. warnings returns the lines of its log that contain text.
@@ -151,33 +149,12 @@ func TestMissingCostIsLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestTwoSpellingsOfAKeyAreLogged(t *testing.T) {
+func TestAnAddressAsAKeyHasTheConfiguredPrefix(t *testing.T) {
 	t.Parallel()
-	request := func(s *Server) { serve(s.Handler(), "GET", "/gateway/a", "X-Api-Key", "hush") }
-	check := func(key string) func(*Server) {
-		return func(s *Server) { postJSON(s, "/v1/check", `{"policy": "api", "key": "`+key+`"}`) }
-	}
-	peek := func(s *Server) { s.Node().Peek(t.Context(), "api", "hush") }
-	lookUp := func(s *Server) { s.Node().PeekTarget(t.Context(), policy.Target{Policy: "api", Key: "hush"}) }
-	for name, c := range map[string]struct {
-		steps []func(*Server)
-		lines int
-	}{
-		"a check after a request":  {[]func(*Server){request, check("hush"), request, check("hush")}, 1},
-		"a request after a check":  {[]func(*Server){check("hush"), request}, 1},
-		"a peek after a request":   {[]func(*Server){request, peek}, 1},
-		"one spelling of each key": {[]func(*Server){request, check("header:x-api-key=hush"), lookUp, check("other"), request}, 0},
-		"no requests":              {[]func(*Server){check("hush"), peek, lookUp}, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s, warnings := startLogged(t, "policies: [{name: api, key: [header:X-Api-Key], "+hundredAnHour+"}]")
-			for _, step := range c.steps {
-				step(s)
-			}
-			if got := warnings("two spellings"); len(got) != c.lines || len(warnings("hush")) > 0 {
-				t.Errorf("want %d lines, got %q", c.lines, warnings(""))
-			}
-		})
+	s, _ := startLogged(t, "http: {ipv6_prefix: 56}\npolicies: [{name: api, key: [header:X-Api-Key | ip], "+hundredAnHour+"}]")
+	postJSON(s, "/v1/check", `{"policy": "api", "attributes": {"ip": "2001:db8:0:1::1"}}`)
+	postJSON(s, "/v1/check", `{"policy": "api", "key": "2001:db8:0:2::2"}`)
+	if d, err := s.Node().Peek(t.Context(), "api", "2001:db8:0:3::3"); err != nil || d.Remaining != 98 {
+		t.Errorf("%d are left, want 98 (%v)", d.Remaining, err)
 	}
 }

@@ -173,6 +173,7 @@ func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
 		return err
 	}
 	s.front.queue.Store((*node.Node)(s.node).Engine().Queue())
+	s.setAddressBits()
 	s.webhook.Start()
 	s.metrics.Export(s.webhook.Samples)
 	s.serveTop()

@@ -47,7 +47,7 @@ func TestSpans(t *testing.T) {
 		{s.URL(), "POST /v1/settle", `{"receipt":"RECEIPT","cost":3}`, "POST /v1/settle 200"},
 		{s.URL(), "POST /v1/acquire", `{"policy":"slots","key":"hunter2"}`, "POST /v1/acquire 200 slots allowed owner"},
 		{s.URL(), "POST /v1/release", `{"lease":"LEASE"}`, "POST /v1/release 200"},
-		{s.URL(), "GET /gateway/v1/users/hunter2?key=hunter2", "", "GET /gateway/* 200 api allowed owner"},
+		{s.URL(), "GET /gateway/v1/users/hunter2?key=hunter2", "", "GET /gateway/* 429 api denied owner"},
 		{s.URL(), "HUNTER2 /gateway/other", "", "HTTP /gateway/* 200 allowed none"},
 		{s.URL(), "GET /v1/keys/api/hunter2", "", "GET /v1/keys/{policy}/{key...} 200"},
 		{s.URL(), "GET /hunter2", "", "GET 404"},

@@ -1,0 +1,270 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A transfer moves the usage of open periods from a source to a destination, which may have another owner. Each
+// of the two keeps a running total for the source's period: of what it has released, or has received. A step
+// names the total to reach, and applies only the difference. See "Spellings of a key" in docs/internals/ledger.md.
+
+// Offer is what the source of a transfer has of one durable limit.
+type Offer struct {
+	Period durable.SourcePeriod
+	// Total is the usage to move, including what was released before.
+	Total int64
+	// Count and Anchor are those that last applied. Count is durable.UnknownCount if none has.
+	Count, Anchor int64
+	// Partial is set if the source keeps the estimates of open receipts, which their settlements will correct.
+	Partial bool
+}
+
+// result packs o into the fields of a result, which is all that an owner can answer.
+func (o *Offer) result(source limiter.Source) limiter.Result {
+	return limiter.Result{
+		Source: source, Allowed: !o.Partial, Limit: o.Count, Remaining: o.Total, Excess: o.Anchor,
+		ResetAfter: time.Duration(o.Period.End), NextUnit: time.Duration(o.Period.ResetAt),
+	}
+}
+
+// OfferOf unpacks the result that a durable.Offer has for a durable limit.
+func OfferOf(r *limiter.Result) Offer {
+	return Offer{
+		Partial: !r.Allowed, Count: r.Limit, Total: r.Remaining, Anchor: r.Excess,
+		Period: durable.SourcePeriod{End: int64(r.ResetAfter), ResetAt: int64(r.NextUnit)},
+	}
+}
+
+// transferTotal is the decoded entry of a running total. The entry has the units in Units.
+type transferTotal struct {
+	units int64
+	// subtractedAt is the time of the source's latest release in its timeline. It is 0 at a destination.
+	subtractedAt int64
+}
+
+func transferTotalOf(v Value) transferTotal {
+	f := fields{v.Extra}
+	return transferTotal{units: v.Units, subtractedAt: int64(f.next())}
+}
+
+// value returns an entry that lasts until no intent can complete a transfer of the period.
+func (t transferTotal) value(p durable.SourcePeriod) Value {
+	end := min(p.End, never-ticketLife) + ticketLife
+	return Value{End: end, Units: t.units, Extra: string(appendFields(nil, uint64(t.subtractedAt)))}
+}
+
+// decideTransfer is the rest of Decide for a step of a transfer.
+func (d *draft) decideTransfer(t *durable.Transfer) (*Pending, error) {
+	var err error
+	switch t.Step {
+	case durable.Offer:
+		return nil, d.offer(t)
+	case durable.Receive:
+		err = d.receive(t)
+	case durable.Release:
+		err = d.release(t)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	// Another node's transfer may rely on the totals at once, so this record must not be rolled back.
+	pending := d.conclude()
+	pending.final = true
+	return pending, nil
+}
+
+// offer answers for the durable limits as [OfferOf] reads it, and for the others as a peek does.
+func (d *draft) offer(t *durable.Transfer) error {
+	if err := d.fillResults(false); err != nil {
+		return err
+	}
+	for i, c := range d.durableCharges {
+		p := d.offeredPeriod(i)
+		o := Offer{Period: durable.SourcePeriod{End: p.End, ResetAt: d.lastReset(c).at}, Count: durable.UnknownCount}
+		if last, found := d.lastKnownLimit(c); found {
+			o.Count = last.Count
+			o.Anchor = last.Anchor
+		}
+
+		var estimated int64
+		estimated, o.Partial = d.estimatedIn(c, p.End)
+		steps := p.readTimeline(nil)
+		o.Total = d.released(transferKey(d.call.Subject, c.Tag, t.Source, o.Period), &steps) + max(p.Used-estimated, 0)
+		d.results[i] = o.result(d.results[i].Source)
+	}
+	return nil
+}
+
+// offeredPeriod returns the open period of the call's limit i, or the zero value.
+func (d *draft) offeredPeriod(i int) UsagePeriod {
+	c := &d.call.Charges[i]
+	if d.limits[i].End > d.now.Wall {
+		p := d.loadOpenRow(i).UsagePeriod
+		d.rows = d.rows[:0]
+		return p
+	}
+
+	// A period whose usage was all released has no counter. Its total still matters to a destination that
+	// was restored from a backup, and lacks those units.
+	for _, p := range d.periods(c) {
+		if p.End > d.now.Wall && p.stored.hasSteps() {
+			p.Used = 0
+			return p
+		}
+	}
+	return UsagePeriod{}
+}
+
+// estimatedIn returns what the open receipts have charged to a period of c, and whether there are any.
+func (d *draft) estimatedIn(c *limiter.Charge, end int64) (units int64, found bool) {
+	for key, value := range d.h.entries.all {
+		if key.Subject.Lo != d.call.Subject.Lo || !isOpenReceipt(key, value) {
+			continue
+		}
+		settleBy := min(value.End, receiptCheckedAt(value)+receiptLife+repeatWindow)
+		estimate, isCharged := findCharge(receiptOf(key, value).charges, c.Tag)
+		if isCharged && settleBy > d.now.Wall && estimate.end > d.now.Wall {
+			found = true
+			if estimate.end == end {
+				units += estimate.units
+			}
+		}
+	}
+	return units, found
+}
+
+// released returns how many units the timeline of a source has released.
+//
+// A restore takes the higher of two totals, but also the higher of two counts. So it can pair a total with a count
+// from before that release. Such a count still has the units, and they must not be offered twice.
+func (d *draft) released(key Key, t *timeline) int64 {
+	total := transferTotalOf(d.get(key))
+	isRelease := func(s step) bool { return s.isSubtraction() && s.until == total.subtractedAt }
+	inSummary := t.summary.subtracted > 0 && total.subtractedAt <= t.summary.until
+	if inSummary || slices.ContainsFunc(t.steps, isRelease) {
+		return total.units
+	}
+	return 0
+}
+
+// receive adds what the destination lacks of the source's totals.
+func (d *draft) receive(t *durable.Transfer) error {
+	totals := d.stamp.Adjustment.Units
+	missing := make([]int64, len(totals))
+	for i, c := range d.durableCharges {
+		received := transferTotalOf(d.get(transferKey(d.call.Subject, c.Tag, t.Source, t.Periods[i])))
+		missing[i] = max(totals[i]-received.units, 0)
+		if missing[i] > 0 && t.Periods[i].End <= d.now.Wall {
+			return errOutdated // the period has ended since the offer, and its usage stays with the source
+		}
+	}
+
+	d.m.noteUse(d.now, d.stamp.Scope)
+	d.call = d.withBillingDays()
+	if err := d.fillResults(false); err != nil {
+		return err
+	}
+	for chain := range d.chains {
+		if !slices.ContainsFunc(chain, func(i int) bool { return missing[i] > 0 }) {
+			continue
+		}
+		d.enterAdjustment(chain, 0)
+		for place, i := range slices.Backward(chain) {
+			if missing[i] > 0 {
+				d.spendLast(chain[place:], missing[i])
+			}
+		}
+	}
+	if err := d.runTransfer(1); err != nil {
+		return err
+	}
+
+	for i, c := range d.durableCharges {
+		if missing[i] > 0 {
+			key := transferKey(d.call.Subject, c.Tag, t.Source, t.Periods[i])
+			d.set(key, transferTotal{units: totals[i]}.value(t.Periods[i]))
+		}
+	}
+
+	// The ticket has the intent, by which this owner sends the release if the node dies now.
+	if d.ticketState() == ticketNew {
+		d.setTicket(ticketApplied, nil)
+	}
+	return nil
+}
+
+// release subtracts what the destination has received, and the source still counts.
+func (d *draft) release(t *durable.Transfer) error {
+	if err := d.fillResults(false); err != nil {
+		return err
+	}
+	var totals []Entry
+	for i, c := range d.durableCharges {
+		p := t.Periods[i]
+		r := d.loadReleasedRow(i, p)
+		if r == nil {
+			continue
+		}
+
+		key := transferKey(d.call.Subject, c.Tag, t.Source, p)
+		before := d.released(key, &r.timeline)
+		units := min(d.stamp.Adjustment.Units[i]-before, r.Used)
+		if units <= 0 {
+			r.state = rowDiscarded
+			continue
+		}
+
+		// A restore repeats this subtraction in the count of an older backup, like that of any adjustment.
+		r.subtract(units, false, milliseconds(d.now.Wall))
+		total := transferTotal{units: before + units, subtractedAt: r.latest()}
+		totals = append(totals, Entry{key, total.value(p)})
+	}
+	if err := d.runTransfer(-1); err != nil {
+		return err
+	}
+	for _, e := range totals {
+		d.set(e.Key, e.Value)
+	}
+	return nil
+}
+
+// loadReleasedRow loads the period p of the call's limit i, which may have ended since the offer. It returns nil if
+// the counter was reset or emptied meanwhile.
+func (d *draft) loadReleasedRow(i int, p durable.SourcePeriod) *row {
+	switch {
+	case p.End == 0:
+		return nil
+	case p.End == d.limits[i].End && p.End > d.now.Wall:
+		if d.lastReset(&d.call.Charges[i]).at != p.ResetAt {
+			return nil
+		}
+		return d.loadOpenRow(i)
+	}
+	d.loadClosedRow(i, charge{end: p.End, resetAt: p.ResetAt})
+	if r := &d.rows[i]; r.state == rowClosed {
+		return r
+	}
+	return nil
+}
+
+// runTransfer saves the rows, and adds the units of the ordinary limits with the given sign. Those have no running
+// total, so only the call's ID in the table keeps a repeat from changing them again.
+func (d *draft) runTransfer(sign int64) error {
+	for i, c := range d.call.Charges {
+		d.limits[i].Units = 0 // runChanges sets those of durable limits
+		if isOrdinary(c) {
+			d.limits[i].Units = sign * d.stamp.Adjustment.Units[i]
+		}
+	}
+	call := *d.call
+	call.Quiet = true // the key's next check reports the thresholds
+	if !AdjustsOrdinary(&call) {
+		call.ID = limiter.CallID{}
+	}
+	return d.runChanges(call)
+}

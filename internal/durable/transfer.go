@@ -1,0 +1,53 @@
+package durable
+
+import (
+	"github.com/murmurate/murmurate/internal/base/codec"
+)
+
+// Transfer makes an [Adjustment] one step in moving the usage of a source to another subject of the same policy.
+// The adjustment's Units are then those that the source has counted, including what was moved before. So each
+// step can be repeated, by any node and at any time. It is read-only.
+type Transfer struct {
+	Step TransferStep
+	// Source is the Lo of the source's subject.
+	Source uint64
+	// Periods has the source's period for each limit of the call. It is zero for a limit that is not durable.
+	Periods []SourcePeriod
+}
+
+// TransferStep says what a [Transfer] does. The values are stored and sent.
+type TransferStep uint8
+
+const (
+	// Offer asks the source what it has to move, and changes nothing.
+	Offer TransferStep = iota + 1
+	// Receive adds to the destination the units that it has not received yet.
+	Receive
+	// Release subtracts from the source the units that it has not released yet.
+	Release
+)
+
+// SourcePeriod identifies the usage of one limit between two resets. Both times are in Unix ns.
+type SourcePeriod struct{ End, ResetAt int64 }
+
+// Append appends the encoding of t, which is both stored and sent.
+func (t *Transfer) Append(b []byte) []byte {
+	b = append(b, byte(t.Step))
+	b = codec.AppendWords(b, t.Source)
+	for _, p := range t.Periods {
+		b = codec.AppendVarints(b, p.End, p.ResetAt)
+	}
+	return b
+}
+
+// ReadTransfer decodes the result of [Transfer.Append] for a call with so many limits.
+func ReadTransfer(r *codec.Reader, limits int) *Transfer {
+	t := &Transfer{Step: TransferStep(r.Uint8()), Source: r.Uint64()}
+	for range limits {
+		t.Periods = append(t.Periods, SourcePeriod{End: r.Varint(), ResetAt: r.Varint()})
+	}
+	if t.Step < Offer || t.Step > Release {
+		r.Fail()
+	}
+	return t
+}

@@ -1,0 +1,129 @@
+package decide
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/node/intent"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// transferNamespace separates the IDs of transfers from those of checks. No policy can have this name.
+const transferNamespace = "\x00transfer"
+
+// moveOutcome says what has become of the counts of one spelling. A higher value leaves more behind.
+type moveOutcome uint8
+
+const (
+	// movedAll is also the outcome if there were none.
+	movedAll moveOutcome = iota
+	// movedSome means that the destination has all that can move now, and that the source must be asked again.
+	movedSome
+	notMoved
+	// cooling means that the source is banned or paused. Its counts move once that has ended.
+	cooling
+)
+
+// moveCounts moves what a's policy has counted under the key from to a's key.
+func (e *Engine) moveCounts(ctx context.Context, set *policy.Set, a *policy.Applied, from string) moveOutcome {
+	configured, err := set.Policy(a.Plan.Namespace())
+	if err != nil { // a reload has just removed it
+		return notMoved
+	}
+	destination := &lookup{request: policy.Request{Policy: configured.Name}, applied: *a, policy: configured}
+	source := new(*destination)
+	source.applied.Key = from
+
+	peek := newPart(limiter.Peek, &source.applied, e.counterSubject(&source.request, &source.applied, false))
+	peek.call.Patient = true
+	err = e.send(ctx, time.Time{}, peek)
+	isPartial := func(r limiter.Result) bool { return !r.Source.Whole() }
+	switch {
+	case err == nil && slices.ContainsFunc(peek.results, func(r limiter.Result) bool { return r.Cooling }):
+		return cooling
+	case err != nil || slices.ContainsFunc(peek.results, isPartial):
+		return notMoved
+	}
+
+	// The key may also have counters from another tier. The slots of a concurrency limit stay with their leases.
+	limits := slices.Concat(a.Plan.Policy().Limits, e.otherLimits(destination))
+	inUse := slices.ContainsFunc(peek.results, func(r limiter.Result) bool { return r.ResetAfter > 0 })
+	if !inUse && !a.Plan.Durable() && len(limits) == len(peek.results) {
+		return movedAll
+	}
+	limits = slices.DeleteFunc(limits, func(l limiter.Limit) bool { return l.Algorithm == limiter.Concurrency })
+
+	outcome := movedAll
+	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
+		outcome = max(outcome, e.transfer(ctx, source, destination, chunk))
+	}
+	return outcome
+}
+
+// transfer moves the usage of some limits, and may change those. The destination gets it first, so that a check
+// never finds it in neither place.
+func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limits []limiter.Limit) moveOutcome {
+	for i := range limits {
+		limits[i].NotifyAt = limiter.Thresholds{} // another tier's count could re-arm them
+	}
+	from := e.counterSubject(&source.request, &source.applied, false)
+	units := make([]int64, len(limits))
+	periods := make([]durable.SourcePeriod, len(limits))
+	newStep := func(step durable.TransferStep, at *lookup) *part {
+		t := &durable.Transfer{Step: step, Source: from.Lo, Periods: slices.Clone(periods)}
+		change := &durable.Adjustment{Units: slices.Clone(units), Survey: step == durable.Offer, Transfer: t}
+		p := e.adjustmentPart(new(policy.Adjustment), at, limits, change)
+		p.call.ID = limiter.CallID(e.options.Identity.Subject(transferNamespace, fmt.Sprint(from, limits[0].Tag())))
+		return p
+	}
+
+	offer := newStep(durable.Offer, source)
+	if e.send(ctx, time.Time{}, offer) != nil {
+		return notMoved
+	}
+	outcome := movedAll
+	for i, c := range offer.call.Charges {
+		r := &offer.results[i]
+		if !ledger.IsDurable(c) {
+			units[i] = max(c.Limit.Capacity()-r.Remaining, 0) + r.Excess
+			continue
+		}
+		o := ledger.OfferOf(r)
+		units[i] = o.Total
+		periods[i] = o.Period
+		if o.Partial {
+			outcome = movedSome
+		}
+		if o.Total > 0 && o.Count != durable.UnknownCount {
+			// What was within the source's count must not become excess because this call has a lower tier.
+			limits[i].Count = o.Count
+			limits[i].Anchor = int(o.Anchor)
+		}
+	}
+	if slices.Max(units) == 0 {
+		return outcome
+	}
+
+	receive := newStep(durable.Receive, destination)
+	release := newStep(durable.Release, source)
+	release.stamp.Key = "" // the source has no further use for its text
+
+	// The destination stores the release as an intent, which its owner sends if this node does not. Reusing the
+	// ticket's slot would delete that, so the ticket is returned only once both steps are done.
+	receive.stamp.Intent = intent.New([]*limiter.Call{&release.call}, e.options.Clock.Now().Wall)
+	e.options.Router.IssueTicket(&receive.call)
+	if e.send(ctx, time.Time{}, receive) != nil {
+		return notMoved
+	}
+	e.tellShare(receive)
+	if e.send(ctx, time.Time{}, release) != nil {
+		return movedSome
+	}
+	e.options.Router.ReturnTicket(&receive.call)
+	return outcome
+}
