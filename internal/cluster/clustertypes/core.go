@@ -37,8 +37,6 @@ type Settings struct {
 	Assign func(*ring.Ring)
 	// SetRole changes the role of a node that started as an owner. It does not block.
 	SetRole func(Role)
-	// EarlierRelease implements View.HasEarlierRelease. It does not block.
-	EarlierRelease func() bool
 	// AnswersGossip pings the owner with that ID and peer address, and waits for the outcome.
 	AnswersGossip func(ctx context.Context, id, peerAddress string) bool
 }

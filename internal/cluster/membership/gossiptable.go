@@ -47,8 +47,6 @@ type gossipTable struct {
 	lost map[string]boot
 	// gone holds the boots that died or left since takeGone was called last.
 	gone []boot
-
-	earlier earlierBoots
 }
 
 func newGossipTable(self string) *gossipTable {
@@ -72,7 +70,6 @@ func (t *gossipTable) NotifyLeave(n *memberlist.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if b, ok := t.live.remove(n.Name); ok {
-		t.earlier.remove(n.Name)
 		t.lost[n.Name] = b
 		t.gone = append(t.gone, b)
 		clustertypes.Signal(t.changed)

@@ -226,7 +226,6 @@ func newMembership(o *Options, a addresses, evictAfterSet time.Duration, cancel 
 		SetRole:       m.setRole,
 		AnswersGossip: m.answersGossip,
 	}
-	m.settings.EarlierRelease = m.table.earlier.any.Load
 	m.rings.empty = empty
 	m.rings.lone = lone
 	m.mu.Lock()

@@ -233,8 +233,8 @@ func (e *Engine) findSubjects(c *check, r *policy.Request) {
 	for i := range c.parts {
 		p := &c.parts[i]
 		p.applied = &c.applied[i]
-		if plan := p.applied.Plan; plan.IsUnnamed() && e.options.View().HasEarlierRelease() {
-			// Those nodes know only the shared counters, and a key must not get its limit in both kinds.
+		if plan := p.applied.Plan; plan.IsUnnamed() && e.options.Spellings.AsWritten() {
+			// A member runs release 0.7. It knows only the shared counters, and a key must not get its limit in both kinds.
 			p.applied.Plan = plan.WithSharedCounters()
 		}
 		p.fingerprint = e.fingerprint(p.applied, c.byFingerprint)

@@ -306,7 +306,8 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 				continue
 			}
 			limit.Name = own.Name
-			for _, limit.Counter = range p.CounterNames(own) {
+			for _, counter := range p.CounterNames(own) {
+				limit.Counter = counter
 				if tag := limit.Tag(); !seen[tag] {
 					seen[tag] = true
 					others = append(others, limit)
