@@ -27,6 +27,7 @@ type budgets struct {
 	shardIDs      int
 	maxDebt       time.Duration // see TableOptions
 	policyReserve atomic.Bool   // see Table.ReserveForPolicies
+	unsaved       atomic.Bool   // see Table.Unsaved
 	groups        *groups       // nil unless the table forgets
 }
 

@@ -49,9 +49,15 @@ func newChanges(t *Table, i int) *changes {
 	return c
 }
 
-// markDirty records for replication that the counter at e has changed or is about to be removed.
-// It also unpins the counter, because the ledger does not have this change; see pinned.go.
+// markDirty records that the counter at e has changed or is about to be removed.
 func (s *shard) markDirty(e *slot) {
+	s.budget.markUnsaved()
+	s.markUnreplicated(e)
+}
+
+// markUnreplicated is the part of markDirty that concerns the replicas. It also unpins the counter,
+// because the ledger does not have this change; see pinned.go.
+func (s *shard) markUnreplicated(e *slot) {
 	e.flags &^= pinned
 	if s.changes != nil && e.flags&dirty == 0 { // inlined fast path
 		s.changes.addCounter(e)
@@ -59,7 +65,7 @@ func (s *shard) markDirty(e *slot) {
 }
 
 // addCounter flags e as dirty and adds it to the list. Inlining it into the callers of
-// markDirty would cost each take 12 ns.
+// markUnreplicated would cost each take 12 ns.
 //
 //go:noinline
 func (c *changes) addCounter(e *slot) {

@@ -252,6 +252,9 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 	}
 	s.merge(now, uint(partition), p)
 	s.applyEdits(now, p)
+	if len(p.edits) > 0 {
+		s.budget.markUnsaved()
+	}
 	if p.missed {
 		return errMissed
 	}

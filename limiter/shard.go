@@ -306,7 +306,9 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 		if e.flags&lowered == 0 || expires > e.expires {
 			e.expires = expires
 		}
-		s.markDirty(e)
+		// This is markDirty, which is too large to be inlined.
+		s.budget.markUnsaved()
+		s.markUnreplicated(e)
 		return
 	}
 
@@ -434,6 +436,7 @@ func (s *shard) remove(i int) {
 	}
 	s.countSlots(s.accountOf(e), -1)
 	s.budget.release(1)
+	s.budget.markUnsaved()
 	s.slots.remove(i)
 }
 

@@ -121,6 +121,7 @@ func (s *shard) removeCounter(key Subject) {
 
 // setValue stores v, or removes key if v.End is 0, and accounts for the change in size.
 func (s *shard) setValue(key Subject, v storedValue) {
+	s.budget.markUnsaved()
 	growth := entriesOf(&v.Value)
 	if v.End != 0 {
 		if s.values == nil {

@@ -177,6 +177,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.startReconciling()
+	n.startSaving()
 	n.startEvents(events)
 	reports := n.newReporter()
 	counts, top := reports.recorders()
@@ -267,6 +268,9 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	})
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
+	if err := n.restoreAfterLastRun(); err != nil {
+		return err
+	}
 	if err := n.openDurableShare(); err != nil {
 		return err
 	}

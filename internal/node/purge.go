@@ -45,5 +45,8 @@ func (n *Node) servePurge(_ context.Context, _ string, request []byte) ([]byte, 
 		return nil, errors.New("it does not know this origin")
 	}
 	n.share.PurgeDenials(origin)
+	if n.driver != nil {
+		n.driver.DeclineCheckpoints()
+	}
 	return strconv.AppendInt(nil, int64(n.tables.Purge(origin)), 10), nil
 }

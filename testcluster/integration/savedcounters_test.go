@@ -223,6 +223,7 @@ func TestCrashDoesNotBringBackSavedCounters(t *testing.T) {
 			t.Fatal(err)
 		}
 		settled(t, n, receipt, 0)
+		time.Sleep(5 * time.Minute)
 		c.Kill("n1")
 		n = c.Restart("n1").Node
 		wantUnits(t, n, "quota", "reset", 60)

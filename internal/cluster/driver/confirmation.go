@@ -137,6 +137,9 @@ func (cf *confirmer) requestLocked(scope ownership.Scope, p int, class ownership
 
 	c := newConfirmation(w)
 	c.request.Lowered = scope == ownership.Primary && cf.holdings.loweredIn[p].Load() == w.Term
+	if scope == ownership.Primary {
+		c.request.Hole = cf.holdings.lineages[p].changedHole()
+	}
 	cf.requests++
 	c.request.Number = cf.requests
 	c.missing = len(replicas)
@@ -168,6 +171,9 @@ func (cf *confirmer) receiveRequestLocked(from ownership.Process, it *requestIte
 	apply, reply := cf.parent.authorityLocked().Replicate(it.Write, cf.escrow.isSpentLocked())
 	if apply && it.Lowered {
 		cf.holdings.noteLowered(it.Partition, it.Term)
+	}
+	if apply {
+		cf.holdings.lineages[it.Partition].narrowHole(it.Hole)
 	}
 
 	if s := cf.streams.toLocked(from); s != nil {

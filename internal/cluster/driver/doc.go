@@ -63,6 +63,8 @@
 //   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
 //     down. It is kept until it is merged into the owner's copy or discarded.
 //   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.
+//   - A checkpoint is what the data directory saves of the ordinary counters while the node runs (saved.go). After a
+//     crash, the node offers it to the owners (offer.go). A copy takes it only if it falls into the copy's hole (hole.go).
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
 //   - A scope is one of the two groups that a node can be in: the cluster itself (primary), or the
 //     provisional group that one side of a long network split forms. Each has its own tables.

@@ -234,6 +234,7 @@ func (d *Driver) startLocked(v *clustertypes.View) {
 	d.self = stored.Process
 	self.Process = stored.Process
 	strays := d.holdings.scopes[ownership.Primary].restore(d.system.Now(), stored, d.remains)
+	d.holdings.restoreSavedLocked(stored.State.Config)
 	o := ownership.Options{
 		Self:         self,
 		Partitions:   d.scale.Partitions,

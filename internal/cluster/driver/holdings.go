@@ -27,6 +27,9 @@ type holdings struct {
 	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
 	// Checks read it without the lock.
 	loweredIn []atomic.Uint64
+	// lineages has an entry for each partition.
+	lineages []lineage
+	saved    savedCounters
 }
 
 func newHoldings(e *env) *holdings {
@@ -36,6 +39,8 @@ func newHoldings(e *env) *holdings {
 		scopes:    [2]*tables{ownership.Primary: newTables(n, e.o.Table, e.o.Replicas)},
 		backlog:   backlog{work: make([][]func(limiter.Instant), n)},
 		loweredIn: make([]atomic.Uint64, n),
+		lineages:  make([]lineage, n),
+		saved:     savedCounters{arrived: make(chan struct{}, 1)},
 	}
 }
 
@@ -124,6 +129,11 @@ func (hs *holdings) clockSetBackLocked(now limiter.Instant) {
 	for _, t := range hs.allTablesLocked() {
 		t.SetBack(now)
 	}
+	for p := range hs.lineages {
+		// A hole that ended in the future would admit the copy's own checkpoints.
+		l := &hs.lineages[p]
+		l.to = min(l.to, now.Wall)
+	}
 }
 
 // noteLowered records that a counter of a partition may have been lowered in a term.
@@ -136,7 +146,10 @@ func (hs *holdings) gatherLocked(p int, config *ownership.Config) (changed bool)
 	primary := hs.scopes[ownership.Primary]
 	h := &primary.partitions[p]
 	if provisional := hs.scopes[ownership.Provisional]; provisional != nil {
-		provisional.export(now, p, primary)
+		hs.importLocked(now, p, provisional, primary)
+	}
+	if hs.lineages[p].restored {
+		primary.withdraw(now, p) // or the next run would take a checkpoint for the counts at this stop
 	}
 	if primary.in[p] == nowhere && !h.hasStray {
 		return false

@@ -220,7 +220,9 @@ func (d *Driver) Repay(ctx context.Context) {
 	for shouldRetry() {
 		select {
 		case <-ctx.Done():
-			d.log.Warn("leaving with pending usage: what this node admitted from its share is not charged to the owners")
+			if d.disk.store == nil { // a data directory keeps the usage for the next start
+				d.log.Warn("leaving with pending usage: what this node admitted from its share is not charged to the owners")
+			}
 			return
 		case <-time.After(pollInterval):
 		}

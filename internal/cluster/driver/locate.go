@@ -73,6 +73,8 @@ func locate(v *clustertypes.View, r *routing, p int, d ownership.Decision) strin
 		}
 		// The ring's choice is down. Its stand-in may only be slow, and is worth waiting for.
 		home = cmp.Or(r.name(r.Acting(p)), home)
+	case r != nil && r.Stalled():
+		return v.Self // the others would send the call back here
 	case !v.Reaches(home) || home == v.Self:
 		// A node that is no voter knows only the ring. Any owner can redirect it further.
 		reachable := reachableOf(v, v.Ring.Members())
@@ -199,7 +201,7 @@ func (d *Driver) Fraction(p int) (fallback.Fraction, bool) {
 // Unmerged reports whether this node has counters of a partition that its owner has yet to merge.
 func (d *Driver) Unmerged(p int) bool {
 	r := d.published.Load()
-	return r != nil && r.Unmerged(p)
+	return (r != nil && r.Unmerged(p)) || d.holdings.saved.offering[p].Load()
 }
 
 // Rules reports whether this node decides a partition's available limits in full.

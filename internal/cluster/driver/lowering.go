@@ -7,6 +7,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	plain "github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -34,6 +36,26 @@ func lowers(call *limiter.Call) bool {
 // the refunds that a node makes by itself, and Redis commands.
 func mayLower(call *limiter.Call) bool {
 	return call.Op == limiter.Refund || call.Op == limiter.Update || call.Op == limiter.Execute || lowers(call)
+}
+
+// onlyAdds reports whether call reads or raises a plain counter, and does nothing else to its value.
+func onlyAdds(call *limiter.Call) bool {
+	return call.Op == limiter.Update && !slices.ContainsFunc(call.Counter, func(op plain.Op) bool {
+		return op.Kind == plain.Set || op.Kind == plain.Delete || op.Kind == plain.Merge || op.Value < 0
+	})
+}
+
+// noteLoweredKey keeps a checkpoint from bringing back the higher counts of the call's key; see hole.
+func (d *Driver) noteLoweredKey(call *limiter.Call) {
+	if onlyAdds(call) {
+		return
+	}
+	lowered := &d.holdings.lineages[d.scale.partitionOf(call.Subject)].lowered
+	if call.Op == limiter.Execute && call.Program.Action == keyspace.Flush {
+		lowered.addAll()
+	} else {
+		lowered.add(call.Subject.Lo)
+	}
 }
 
 // noteLowering records that a counter of the subject's partition may be lowered in this term. A former

@@ -50,6 +50,16 @@ func (hs *holdings) applyOpLocked(op ownership.Op, in input, counters *payload) 
 		hs.received++
 	}
 
+	restored := hs.lineages[p].restored
+	if op.Scope == ownership.Primary {
+		hs.noteOpLocked(op, counters)
+	} else if restored {
+		t.fromCheckpoint = true
+	}
+	if transferred && counters != nil && op.Scope == ownership.Primary {
+		hs.lineages[p].replaceHole(counters.Hole) // without standbys, the counters come with the Transfer
+	}
+
 	// The headers change now, and the tables follow in the backlog.
 	h.copy = op.Copy
 	if op.Kind == ownership.OpInstall && op.Scope == ownership.Primary {
@@ -79,7 +89,13 @@ func (hs *holdings) applyOpLocked(op ownership.Op, in input, counters *payload) 
 		if op.Kind == ownership.OpDiscard && op.Scope == ownership.Primary {
 			hs.forgetChangesLocked(now, p)
 		}
-		if err := t.apply(now, op, forTable, transferred, other); err != nil {
+		if op.Kind == ownership.OpDemote && op.Scope == ownership.Primary && restored {
+			t.withdraw(now, p) // any gap would take the stray's higher counts, but an offer is judged
+		}
+		if op.Kind == ownership.OpImport {
+			hs.importLocked(now, p, other, t)
+		}
+		if err := t.apply(now, op, forTable, transferred); err != nil {
 			hs.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
@@ -106,7 +122,7 @@ func (in input) transfers(p int) bool {
 }
 
 // apply does the table work of an operation. counters are nil if none were attached.
-func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, transferred bool, other *tables) error {
+func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, transferred bool) error {
 	p := op.Partition
 	h := &t.partitions[p]
 	switch op.Kind {
@@ -135,7 +151,6 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		h.imported = false
 		t.spare(&t.strays).Withdraw(now, p)
 	case ownership.OpImport:
-		other.export(now, p, t)
 		h.imported = true
 	}
 	return nil
@@ -184,6 +199,10 @@ func (hs *holdings) attachmentLocked(m *ownership.Message) *payload {
 
 	if m.Scope == ownership.Primary {
 		counters.LoweredIn = hs.loweredIn[p].Load()
+		counters.Hole = hs.lineages[p].hole()
+		if isMerge {
+			counters.Hole = hs.lineages[p].strayHole(hs.system.Now())
+		}
 		hs.attachBookLocked(m, counters)
 	}
 	return counters

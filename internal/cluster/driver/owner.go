@@ -111,10 +111,12 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept clusterty
 	// a node without a driver, which owns every partition.
 	if d := o.driver; d != nil && mayLower(call) {
 		before := d.published.Load()
+		d.noteLoweredKey(call)
 		d.noteLowering(before, call.Subject)
 		defer func() {
 			// The node may have become the owner meanwhile.
 			if after := d.published.Load(); after != before {
+				d.noteLoweredKey(call)
 				d.noteLowering(after, call.Subject)
 			}
 		}()

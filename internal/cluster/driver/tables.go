@@ -24,6 +24,8 @@ type tables struct {
 	replicas, strays, scratch *limiter.Table
 	tracking                  bool // whether owned records its changes
 	partitions                []holding
+	// fromCheckpoint is set in a provisional scope that began with a restored copy; see lineage.
+	fromCheckpoint bool
 
 	// in says which table has each copy. It lags while a partition has a backlog. It is separate from
 	// holding so that it stays in the CPU cache: a replica reads it for every change.

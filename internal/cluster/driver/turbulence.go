@@ -70,7 +70,8 @@ func (t *turbulence) shouldRetry(r *routing, call *limiter.Call) bool {
 
 	// Busy nodes can lack an ownership lease for as long as their load lasts, although a quorum of them is alive.
 	slack := t.meter.Refresh().Slack()
-	onlySlow := slack > 0 && r.AwaitsLease(t.now())
+	keptOut := r.Stalled() && !r.IsVoter() // by full disks, however long the call waits
+	onlySlow := slack > 0 && r.AwaitsLease(t.now()) && !keptOut
 	if onlySlow || t.recentlyChanged() {
 		return true
 	}

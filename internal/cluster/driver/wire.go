@@ -192,6 +192,7 @@ func (m *ownershipItem) code(c *coder) {
 		number(c, &p.LoweredIn)
 		c.bytes(&p.ChangedApart)
 		number(c, &p.LastChange)
+		codeHole(c, &p.Hole)
 		if c.reading && len(p.Book) > 0 {
 			var ok bool
 			p.book, ok = ledger.ReadBook(p.Book)
@@ -254,6 +255,8 @@ type payload struct {
 	ChangedApart []byte
 	// LastChange is the number of the last change that was sent before State.
 	LastChange uint64
+	// Hole is nil if the counters lack nothing that a checkpoint could have.
+	Hole *hole
 }
 
 // recordsItem is a message of the ledger.
@@ -343,6 +346,8 @@ type requestItem struct {
 	ownership.Write
 	// Lowered says that a counter of the partition may have been lowered in this term.
 	Lowered bool
+	// Hole is the partition's hole, if that has changed since the last request. Otherwise it is nil.
+	Hole *hole
 }
 
 func (*requestItem) kind() itemKind { return kindRequest }
@@ -357,6 +362,7 @@ func (r *requestItem) code(c *coder) {
 	c.retired()
 	c.retired()
 	c.flag(&r.Lowered)
+	codeHole(c, &r.Hole)
 }
 
 // confirmItem answers a requestItem.

@@ -19,6 +19,7 @@
 // A conserved limit must hold across a network split; see [limiter.Call.Conserve]. Any other limit
 // is called available here. When in doubt, this package charges conserved usage twice rather than lose it.
 //
-// Pending usage is kept in memory and is bounded: a crash or an overflow loses it. A call
-// is not sent again once its usage has expired, nor after 24 hours unless it is conserved.
+// Pending usage is bounded, and an overflow loses it. So does an exit, unless the node has a data
+// directory; see [Share.Restore]. A call is not sent again once its usage has expired, nor after
+// 24 hours unless it is conserved.
 package fallback

@@ -23,6 +23,8 @@ type usageCall struct {
 	taken limiter.Instant
 	// lifetimes says, for each charge, for how long after taken it may be sent again.
 	lifetimes []time.Duration
+	// from is nil if the call is not to be stored.
+	from *takenUsage
 }
 
 // trim removes the charges that have expired, and shortens a pause. It returns the time until

@@ -38,6 +38,7 @@ const (
 type pendingUsage struct {
 	clock *clustertypes.Clock
 	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
+	store *usageStore   // nil without a data directory
 
 	// mu guards the fields below. The atomic ones can be read without it.
 	mu       sync.Mutex
@@ -103,6 +104,10 @@ func (l *pendingUsage) replaceLocked(subject limiter.Subject, before, after *acc
 	}
 	if before.size() > 0 {
 		l.countLocked(subject, before.conserve, -1)
+	}
+
+	if l.store != nil && (after.size() > 0 || before.size() > 0) {
+		l.store.changed[subject] = true
 	}
 
 	l.size.Add(after.group, after.size())
@@ -174,7 +179,12 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 	}
 
 	calls := a.calls(subject, now)
+	var from *takenUsage
+	if l.store != nil {
+		from = &takenUsage{subject: subject, account: a, at: now.Wall, open: len(calls)}
+	}
 	for _, u := range calls {
+		u.from = from
 		l.countLocked(subject, u.Conserve, 1)
 	}
 	l.replaceLocked(subject, &a, new(account))
@@ -201,6 +211,9 @@ func (l *pendingUsage) done(calls ...*usageCall) {
 	defer l.mu.Unlock()
 	for _, u := range calls {
 		l.countLocked(u.Subject, u.Conserve, -1)
+		if u.from != nil {
+			l.store.doneLocked(u.from)
+		}
 		if invariants.Enabled {
 			l.checkInvariantsLocked(u.Subject)
 		}

@@ -26,6 +26,7 @@ func (s *Share) Pass(ctx context.Context, r reconcile.Sender) {
 	s.pending.dropExpired()
 	s.sendUnapplied(ctx, r)
 	s.sendPending(ctx, r)
+	s.save(ctx)
 	if invariants.Enabled {
 		s.outbox.checkInvariants()
 	}
@@ -116,6 +117,7 @@ func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []li
 		}
 	}
 
+	s.noteNumbered(ctx, calls)
 	failed += s.send(ctx, r, calls)
 	return min(failed, len(subjects)) // a key can have several calls
 }

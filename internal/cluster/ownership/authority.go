@@ -32,6 +32,8 @@ type view struct {
 	reachable []ID
 	// recovering is set while the owners of this epoch are about to become known.
 	recovering bool
+	// stalled is [Authority.Stalled].
+	stalled bool
 	// cutOffAt is since when the node has reached no quorum, or Never.
 	cutOffAt Time
 	side     *side // nil with a quorum
@@ -138,6 +140,7 @@ func (g *group) view() view {
 		side:       g.side(),
 		reachable:  make([]ID, 0, len(g.peers)),
 		recovering: g.recovering(),
+		stalled:    g.stalled(),
 		cutOffAt:   Never,
 	}
 	if !g.hasQuorum {
@@ -164,7 +167,7 @@ func (g *group) view() view {
 
 // recovering reports whether the owners of this epoch are unknown, but will be known soon.
 func (g *group) recovering() bool {
-	if !g.hasQuorum {
+	if !g.hasQuorum || g.stalled() {
 		return false
 	}
 	if !g.placed {

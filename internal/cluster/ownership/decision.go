@@ -127,6 +127,8 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 		// The lease has expired, and this node knows of no other owner to ask. It uses its share.
 	case v.reaches(r.target):
 		return Decision{Mode: Redirect, To: r.target}
+	case v.stalled && r.target == v.self.ID:
+		// No epoch is coming that makes this node the owner, and any other node would redirect the call back.
 	case v.reaches(r.owner) && v.config.Member(r.owner).votes():
 		// The target is out of reach, but the partition may not have been handed to it yet.
 		return Decision{Mode: Redirect, To: r.owner}

@@ -251,6 +251,7 @@ func (g *group) advance() {
 	g.advanceEscrow()
 	g.resumeTransfers()
 	g.endDoubt()
+	g.placeIfStalled()
 	g.noteDurable()
 	g.updateHealth()
 	g.advanceAgreement()

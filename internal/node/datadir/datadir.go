@@ -33,6 +33,8 @@ type Dir struct {
 	table    *limiter.Table // what Close saves; nil before LoadSnapshot
 	identity uint64         // the cluster.Identity.Check of its fingerprints
 	stale    bool           // whether the journal has the record staleKey
+
+	checkpoints checkpoints
 }
 
 // Open opens the directory at path, and creates it if needed. With an empty path

@@ -6,6 +6,7 @@
 // addresses of the node's cluster. Package journal defines the file format.
 //
 // [Dir.Close] saves the counters that are not durable in a second file, the snapshot, and
-// [Dir.LoadSnapshot] loads and removes it at the next start. A crash saves nothing. The
-// snapshot never holds or replaces a count that the journal keeps.
+// [Dir.LoadSnapshot] loads it at the next start. In case of a crash, [Dir.KeepCheckpoint] saves
+// them while the node runs, and [Dir.LoadCheckpoint] loads that. Neither file holds or replaces
+// a count that the journal keeps.
 package datadir

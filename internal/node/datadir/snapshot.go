@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/limits/properties/algos"
@@ -20,8 +21,8 @@ import (
 
 const (
 	snapshotName = "murmurate.snapshot"
-	// tempSuffix marks a snapshot that is being written or read. No later start uses it.
-	tempSuffix = ".tmp"
+	// draftSuffix marks a file that is being written. No start uses it.
+	draftSuffix = ".new"
 
 	// snapshotBucket has the record staleKey while the directory may hold a snapshot
 	// that an earlier start could not remove.
@@ -39,8 +40,8 @@ var (
 // maxKeys allows, and returns their partitions. It opens no partition. From then on,
 // [Dir.Close] saves table. identity is the node's cluster.Identity.Check.
 //
-// Call it after [Dir.StartLedger] and before any other use of table. It removes the
-// snapshot, so that no start after a crash can undo a reset or a refund. A snapshot
+// Call it after [Dir.StartLedger] and before any other use of table. It makes the snapshot
+// the first checkpoint, so that no start after a crash takes it for current. A snapshot
 // that cannot be used is logged and skipped.
 func (d *Dir) LoadSnapshot(table *limiter.Table, maxKeys int, identity uint64) (partitions []int) {
 	if d.journal == nil {
@@ -48,36 +49,55 @@ func (d *Dir) LoadSnapshot(table *limiter.Table, maxKeys int, identity uint64) (
 	}
 	d.table = table
 	d.identity = identity
-	path := filepath.Join(d.path, snapshotName)
-	defer func() { _ = os.Remove(path + tempSuffix) }() // or the next start does
-	found, err := d.claimSnapshot(path)
-	if found {
-		partitions, err = d.readSnapshot(path+tempSuffix, maxKeys)
+	d.beginRun()
+
+	path := d.file(snapshotName)
+	file, err := d.claimSnapshot(path)
+	if file != nil {
+		partitions, err = d.readSnapshot(file, maxKeys)
+		_ = file.Close() // it was only read
+		if err != nil || file.Name() != d.file(checkpointName) {
+			_ = os.Remove(file.Name()) // or the next start does
+		}
 	}
 	if err != nil {
 		d.log.Error("skipping saved counters; limits that are not durable start from zero", "file", path, "error", err)
 	}
+	d.checkpoints.inSnapshot = partitions
 	return partitions
 }
 
-// claimSnapshot gives the snapshot its temporary name, and reports whether it may be used.
-func (d *Dir) claimSnapshot(path string) (found bool, err error) {
+// file returns the path of one of the directory's files.
+func (d *Dir) file(name string) string { return filepath.Join(d.path, name) }
+
+// claimSnapshot gives the snapshot another name, and opens it. It returns nil if there is none that may be used.
+func (d *Dir) claimSnapshot(path string) (*os.File, error) {
 	records, err := d.journal.Bucket(snapshotBucket).All()
 	d.stale = err != nil || records[staleKey] != nil
 	wasStale := d.stale
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		d.setStale(false)
-		return false, nil
+		return nil, nil
 	}
-	err = os.Rename(path, path+tempSuffix)
+
+	claimed := d.file(checkpointName)
+	if _, err := os.Lstat(claimed); err == nil || wasStale {
+		// A stop that has left both files ran out of time, and its snapshot lacks partitions that the checkpoint has.
+		claimed = path + draftSuffix
+	}
+	err = os.Rename(path, claimed)
 	if err == nil {
 		err = dirsync.Sync(os.Open, d.path)
 	}
 	d.setStale(err != nil)
-	if err == nil && wasStale {
-		err = errStale
+	switch {
+	case err != nil:
+		return nil, err
+	case wasStale:
+		_ = os.Remove(claimed) // or the next start does
+		return nil, errStale
 	}
-	return err == nil, err
+	return os.Open(claimed) //nolint:gosec // the operator named the directory
 }
 
 // setStale updates the staleKey record as soon as the disk accepts a write.
@@ -92,67 +112,133 @@ func (d *Dir) setStale(stale bool) {
 	d.stale = stale
 }
 
-func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err error) {
-	file, err := os.Open(path) //nolint:gosec // the operator named the directory
-	if err != nil {
-		return nil, err
+func (d *Dir) readSnapshot(file *os.File, maxKeys int) (partitions []int, err error) {
+	loader := d.newLoader(maxKeys)
+	down, err := d.readCounters(file, func(s driver.Saved) error {
+		if len(s.State) == 0 {
+			return nil
+		}
+		// Times in a state are relative to the stop. Depositing it as of then makes the
+		// downtime count, and works because the table has not seen a later time yet.
+		return loader.add(s.At, s.Partition, s.State)
+	})
+	if err == nil {
+		loader.finish(down)
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	return loader.partitions, err
+}
+
+// readCounters passes each record of a snapshot or checkpoint to use, without the counters that have expired
+// or that the journal keeps. The state is valid until use returns, and can be empty.
+// down is the age of the file.
+func (d *Dir) readCounters(file *os.File, use func(driver.Saved) error) (down time.Duration, err error) {
 	r, err := verifySnapshot(file)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	if r.Identity != d.identity {
-		return nil, errOtherKey
+		return 0, errOtherKey
 	}
+
 	now := d.clock.Now()
-	down := max(time.Since(time.Unix(0, r.SystemTime)), 0)
+	down = max(time.Since(time.Unix(0, r.SystemTime)), 0)
 	back := time.Unix(0, r.WindowTime).Add(down).Sub(time.Unix(0, now.Wall))
-	// Times in a state are relative to the stop. Depositing it as of then makes the
-	// downtime count, and works because the table has not seen a later time yet.
-	stop := limiter.Instant{Mono: now.Mono - int64(down), Wall: now.Wall}
+	if !r.isCheckpoint() {
+		// A snapshot omits the partitions without counters.
+		for p := range ring.Partitions {
+			if err := use(driver.Saved{Partition: p, Through: r.WindowTime}); err != nil {
+				return 0, err
+			}
+		}
+	}
+
+	var state []byte
+	for r.left > 0 {
+		s := driver.Saved{Through: r.WindowTime}
+		s.Partition, s.State, err = r.next()
+		if err != nil {
+			return 0, err
+		}
+		age := down
+		if r.isCheckpoint() {
+			after, ok := cutPrefix(&s)
+			if !ok {
+				return 0, errDamaged
+			}
+			age = max(down-after, 0)
+		}
+		s.At = limiter.Instant{Mono: now.Mono - int64(age), Wall: now.Wall}
+
+		if len(s.State) > 0 || !r.isCheckpoint() {
+			state, err = d.appendUnexpired(state[:0], s, now, back)
+			if err != nil {
+				return 0, err
+			}
+			s.State = state
+		}
+		if err := use(s); err != nil {
+			return 0, err
+		}
+	}
+
+	if back > time.Second {
+		d.log.Warn("the clock is earlier than when the counters were saved; their windows may end late", "by", back.Round(time.Second).String())
+	}
+	return down, nil
+}
+
+// appendUnexpired appends the state of s to dst, without the counters that have expired at now or that the
+// journal keeps. back is as for setBack.
+func (d *Dir) appendUnexpired(dst []byte, s driver.Saved, now limiter.Instant, back time.Duration) ([]byte, error) {
+	age := time.Duration(now.Mono - s.At.Mono)
+	durable := d.durableIn(s.Partition)
+	return limiter.EditCounters(dst, s.State, func(id limiter.CounterID, life *time.Duration, wall *int64) bool {
+		if back > 0 {
+			setBack(id.Algorithm, life, wall, back, now.Wall)
+		}
+		return *life >= age && !durable[id]
+	})
+}
+
+// loader adds saved counters to the directory's table, as far as there is room.
+type loader struct {
+	dir     *Dir
+	maxKeys int
+	// before is the table's size at first, and most the size that it may reach.
+	before, most int
+	dropped      int
+	partitions   []int
+}
+
+func (d *Dir) newLoader(maxKeys int) *loader {
 	before := d.table.Len()
 	// A flooded table can exceed maxKeys by half, not counting the durable counters that are loaded
 	// already. A lower bound would drop whole partitions, with the counters of every policy.
 	most := int(min(int64(before)+min(int64(maxKeys), math.MaxInt32)*3/2, math.MaxInt))
-	dropped := 0
-	var state []byte
-	for r.left > 0 {
-		p, saved, err := r.next()
-		if err != nil {
-			return partitions, err
-		}
-		durable := d.durableIn(p)
-		state, err = limiter.EditCounters(state[:0], saved, func(id limiter.CounterID, life *time.Duration, wall *int64) bool {
-			if back > 0 {
-				setBack(id.Algorithm, life, wall, back, now.Wall)
-			}
-			return *life >= down && !durable[id]
-		})
-		if err != nil {
-			return partitions, err
-		}
-		if len(state) == 0 {
-			continue
-		}
-		if excess := sizeIfOver(most-d.table.Len(), stop, p, state); excess > 0 {
-			dropped += excess
-			continue
-		}
-		if err := deposit(d.table, stop, p, state); err != nil {
-			return partitions, err
-		}
-		partitions = append(partitions, p)
+	return &loader{dir: d, maxKeys: maxKeys, before: before, most: most}
+}
+
+func (l *loader) add(at limiter.Instant, partition int, state []byte) error {
+	table := l.dir.table
+	if excess := sizeIfOver(l.most-table.Len(), at, partition, state); excess > 0 {
+		l.dropped += excess
+		return nil
 	}
-	d.table.Sweep(now, math.MaxInt) // slots and receipts that lapsed meanwhile
-	d.log.Info("restored saved counters", "counters", d.table.Len()-before, "downtime", down.Round(time.Millisecond).String())
-	if back > time.Second {
-		d.log.Warn("the clock is earlier than when the counters were saved; their windows may end late", "by", back.Round(time.Second).String())
+	if err := deposit(table, at, partition, state); err != nil {
+		return err
 	}
-	if dropped > 0 {
-		d.log.Warn("some saved counters do not fit limiter.max_keys and start from zero", "counters", dropped, "max_keys", maxKeys)
+	l.partitions = append(l.partitions, partition)
+	return nil
+}
+
+// finish logs the outcome. down is how long ago the counters were saved.
+func (l *loader) finish(down time.Duration) {
+	d := l.dir
+	d.table.Sweep(d.clock.Now(), math.MaxInt) // slots and receipts that lapsed meanwhile
+	d.log.Info("restored saved counters", "counters", d.table.Len()-l.before, "downtime", down.Round(time.Millisecond).String())
+	if l.dropped > 0 {
+		d.log.Warn("some saved counters do not fit limiter.max_keys and start from zero", "counters", l.dropped, "max_keys", l.maxKeys)
 	}
-	return partitions, nil
 }
 
 // minWindowDelay is how far the clock may go back without moving any window.
@@ -215,16 +301,47 @@ func (d *Dir) durableIn(partition int) map[limiter.CounterID]bool {
 	return set
 }
 
-// saveSnapshot writes the table's state, except for what the journal keeps. It
-// touches no file if there is none. If the table is too large for ctx's deadline, it
-// saves the partitions that it has reached and returns errPartial.
-func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
-	if d.table == nil || d.table.Empty() {
+// appendOrdinary appends a state of a partition to dst, without what the journal keeps. It appends nothing
+// if that leaves nothing.
+func (d *Dir) appendOrdinary(dst []byte, now limiter.Instant, partition int, state []byte) ([]byte, error) {
+	var durable map[limiter.CounterID]bool
+	return limiter.EditCounters(dst, state, func(id limiter.CounterID, _ *time.Duration, wall *int64) bool {
+		if !id.Algorithm.Windowed() {
+			return true
+		}
+		if durable == nil {
+			durable = d.durableIn(partition)
+		}
+		// The journal forgets a window when it ends, which is before the table does.
+		return *wall > now.Wall && !durable[id]
+	})
+}
+
+func (d *Dir) headerAt(now limiter.Instant) header {
+	return header{Identity: d.identity, SystemTime: time.Now().UnixNano(), WindowTime: now.Wall}
+}
+
+// saveSnapshot saves the counters at an orderly stop. Unless that succeeds in full, the checkpoint stays.
+func (d *Dir) saveSnapshot(ctx context.Context) error {
+	if d.table == nil {
 		return nil
 	}
-	path := filepath.Join(d.path, snapshotName)
+	if err := d.writeSnapshot(ctx); err != nil {
+		return err
+	}
+	return d.endRun(ctx)
+}
+
+// writeSnapshot writes the table's state, except for what the journal keeps. It
+// touches no file if there is none. If the table is too large for ctx's deadline, it
+// saves the partitions that it has reached and returns errPartial.
+func (d *Dir) writeSnapshot(ctx context.Context) (err error) {
+	if d.table.Empty() {
+		return nil
+	}
+	path := d.file(snapshotName)
 	now := d.clock.Now()
-	h := header{Identity: d.identity, SystemTime: time.Now().UnixNano(), WindowTime: now.Wall}
+	h := d.headerAt(now)
 	var w *snapshotWriter
 	defer func() {
 		if w != nil {
@@ -236,12 +353,7 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 	var partial error
 	var state []byte
 	for p := range ring.Partitions {
-		durable := d.durableIn(p)
-		state, err = limiter.EditCounters(state[:0], d.table.Copy(now, p), func(id limiter.CounterID, _ *time.Duration, wall *int64) bool {
-			// The journal forgets a window when it ends, which is before the table does.
-			ended := id.Algorithm.Windowed() && *wall <= now.Wall
-			return !ended && !durable[id]
-		})
+		state, err = d.appendOrdinary(state[:0], now, p, d.table.Copy(now, p))
 		if err != nil {
 			return err
 		}
@@ -252,7 +364,7 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 			return err
 		}
 		if w == nil {
-			w, err = createSnapshot(path, h)
+			w, err = createSnapshot(path, snapshotMagic, h)
 			if err != nil {
 				return err
 			}

@@ -63,6 +63,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	_, err = r.StartLedger(ledger.Options{Table: table, Alone: true}, r.clock)
 	testkit.Must(t, err)
 	r.partitions = r.LoadSnapshot(table, o.MaxKeys, testIdentity)
+	r.LoadCheckpoint(nil, o.MaxKeys)
 	return r
 }
 
@@ -118,7 +119,12 @@ func (r *run) wantLogged(text string) {
 
 func wantNoSnapshot(t testing.TB, dir string) {
 	t.Helper()
-	if files, _ := filepath.Glob(filepath.Join(dir, snapshotName+"*")); len(files) > 0 {
+	files, _ := filepath.Glob(filepath.Join(dir, snapshotName+"*"))
+	files = slices.DeleteFunc(files, func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.Name() == runningName && info.Size() == 0
+	})
+	if len(files) > 0 {
 		t.Errorf("left behind: %v", files)
 	}
 }
@@ -308,8 +314,8 @@ func TestSnapshotIsUsedOnce(t *testing.T) {
 		r.wantLeft(1, bucket, 20)
 		wantNoSnapshot(t, dir)
 		r.crash()
-		// A crash while a snapshot is read or written leaves it under its temporary name.
-		testkit.Must(t, os.WriteFile(filepath.Join(dir, snapshotName+tempSuffix), snapshot, 0o600))
+		// A crash of release 0.7 while it reads or writes a snapshot leaves that under this name.
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, runningName), snapshot, 0o600))
 		r = beginDefault(t, dir)
 		defer r.stop()
 		r.wantLeft(1, bucket, 60)
@@ -398,6 +404,8 @@ func TestCloseWithEndedContext(t *testing.T) {
 		wantNoSnapshot(t, dir)
 		r := beginDefault(t, dir)
 		r.wantLeft(1, durable, 50)
+		r.wantLeft(1, bucket, 20) // from the checkpoint
+		r.do(callOf(limiter.Reset, 1, bucket, 1))
 		testkit.Must(t, r.Close(ctx)) // it has only durable counters
 	})
 }

@@ -114,7 +114,7 @@ func TestCloseDoesNotWaitForAStuckSnapshot(t *testing.T) {
 		defer cancel()
 		over := make(chan struct{})
 		diskfault.Set(func(op diskfault.Op) syscall.Errno {
-			if name, _ := os.Readlink(op.File); op.Kind == "sync" && strings.HasSuffix(name, tempSuffix) {
+			if name, _ := os.Readlink(op.File); op.Kind == "sync" && strings.HasSuffix(name, draftSuffix) {
 				cancel()
 				<-over
 			}
@@ -128,5 +128,36 @@ func TestCloseDoesNotWaitForAStuckSnapshot(t *testing.T) {
 		r.wantLeft(1, ordinaryDay, 20)
 		r.wantLeft(1, durableDay, 50)
 		r.stop()
+	})
+}
+
+// Whichever system call of a checkpoint fails, the next start finds the previous one or the new one.
+func TestFailedCheckpointLeavesThePreviousOne(t *testing.T) {
+	t.Parallel()
+	diskfault.Test(t, func(t *testing.T) {
+		for n := int64(0); ; n++ {
+			dir := t.TempDir()
+			r := spent(t, dir)
+			if err := r.saveCheckpoint(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			r.take(1, ordinaryDay, 5)
+			failed := failFrom(n)
+			err := r.saveCheckpoint(t.Context())
+			diskfault.Set(nil)
+			r.crash()
+
+			r = beginDefault(t, dir)
+			if left := r.left(1, ordinaryDay); left != 15 && (err == nil || left != 20) {
+				t.Errorf("call %d: %d left after %v; log:\n%s", n, left, err, &r.logged)
+			}
+			r.crash()
+			if !failed.Load() {
+				if n < 4 {
+					t.Errorf("only %d calls; want a write, a sync, a rename and a sync", n)
+				}
+				return
+			}
+		}
 	})
 }

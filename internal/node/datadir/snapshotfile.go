@@ -17,10 +17,14 @@ import (
 // the CRC-32C of all that. A record is a recordHeader and a state as limiter.Table.Copy
 // returns it. Integers are little-endian. Version 2 added Redis values to the states.
 //
+// A checkpoint has the same layout under another magic, and may have several records of a partition.
+// Each of its states follows a prefix; see appendPrefix.
+//
 // Every later release must read this format. A change to it, to the encoding of a
 // state or to ring.Partitions needs a new version and a new file in testdata.
 const (
 	snapshotMagic   = "MURMSNAP"
+	checkpointMagic = "MURMCKPT"
 	snapshotVersion = 2
 	bufferBytes     = 256 << 10
 )
@@ -37,6 +41,8 @@ type header struct {
 	WindowTime int64
 }
 
+func (h *header) isCheckpoint() bool { return string(h.Magic[:]) == checkpointMagic }
+
 type recordHeader struct{ Partition, Length uint32 }
 
 var errDamaged = errors.New("the file is damaged or truncated")
@@ -50,16 +56,16 @@ type snapshotWriter struct {
 	sum  hash.Hash32
 }
 
-// createSnapshot begins a snapshot, which appears at path when it is committed.
-func createSnapshot(path string, h header) (*snapshotWriter, error) {
-	file, err := atomicfile.Create(path, path+tempSuffix)
+// createSnapshot begins a snapshot or a checkpoint, which appears at path when it is committed.
+func createSnapshot(path, magic string, h header) (*snapshotWriter, error) {
+	file, err := atomicfile.Create(path, path+draftSuffix)
 	if err != nil {
 		return nil, err
 	}
 	w := &snapshotWriter{file: file, sum: newChecksum()}
 	// Positional writes are the ones that package diskfault can fail in tests.
 	w.buf = bufio.NewWriterSize(io.MultiWriter(io.NewOffsetWriter(file, 0), w.sum), bufferBytes)
-	h.Magic = [len(snapshotMagic)]byte([]byte(snapshotMagic))
+	h.Magic = [len(snapshotMagic)]byte([]byte(magic))
 	h.Version = snapshotVersion
 	_ = binary.Write(w.buf, binary.LittleEndian, h) // buf keeps the error
 	return w, nil
@@ -106,7 +112,7 @@ func verifySnapshot(file *os.File) (*snapshotReader, error) {
 	switch err := binary.Read(r.buf, binary.LittleEndian, &r.header); {
 	case err != nil:
 		return nil, err
-	case string(r.Magic[:]) != snapshotMagic:
+	case string(r.Magic[:]) != snapshotMagic && !r.isCheckpoint():
 		return nil, errDamaged
 	case r.Version < 1 || r.Version > snapshotVersion:
 		return nil, fmt.Errorf("the file has format version %d, and this release reads versions 1 to %d", r.Version, snapshotVersion)

@@ -1,0 +1,14 @@
+package datadir
+
+import "github.com/murmurate/murmurate/journal"
+
+// pendingBucket has the usage of ordinary limits that the node has yet to report to the owners.
+const pendingBucket journal.Bucket = "pending"
+
+// PendingUsage returns the store of that usage, nil if nothing is kept.
+func (d *Dir) PendingUsage() *journal.Records {
+	if d.journal == nil {
+		return nil
+	}
+	return d.journal.Bucket(pendingBucket)
+}
