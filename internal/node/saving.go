@@ -25,7 +25,7 @@ const (
 
 // restoreAfterLastRun loads the checkpoint and the pending usage from the data directory.
 func (n *Node) restoreAfterLastRun() error {
-	n.data.LoadCheckpoint(n.driver, n.tables.MaxKeys)
+	n.saved.LoadCheckpoint(n.driver, n.tables.MaxKeys)
 	if n.driver != nil {
 		// This comes before the peer port opens, so a member without the service runs an earlier release.
 		n.calls.Handle(offerService, func(_ context.Context, _ string, request []byte) ([]byte, error) {
@@ -55,13 +55,17 @@ func (n *Node) restoreAfterLastRun() error {
 
 // startSaving keeps a checkpoint of the ordinary counters, and offers that of the last run to the owners.
 func (n *Node) startSaving() {
-	if n.options.DataDir == "" {
+	if n.keepsState() {
+		// After a restart, this node founds a cluster before its former peers find it. That merges
+		// its checkpoint with their counts, which would undo the resets and refunds since.
+		n.saved.CheckpointOnlyWhile(n.isOnlyOwner)
+	} else if n.options.DataDir == "" {
 		return
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.data.KeepCheckpoint(ctx) })
+	running.Go(func() { n.saved.KeepCheckpoint(ctx) })
 
 	// The node's own partitions get their counters before its first check.
 	askNobody := func(string, []byte) ([]byte, error) { return nil, errNotJoined }
