@@ -152,9 +152,9 @@ func (v *validator) ruleSource() {
 	case on && !files && !xds:
 		v.report("grpc.listen", "needs rules: set grpc.domains_dir (--domains-dir) or grpc.xds.address")
 	case !on && files:
-		v.report(domainsDirPath, unused)
+		v.warn(domainsDirPath, unused)
 	case !on && xds:
-		v.report("grpc.xds.address", unused)
+		v.warn("grpc.xds.address", unused)
 	}
 }
 

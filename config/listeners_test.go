@@ -46,10 +46,14 @@ func TestRelativeDomainsDir(t *testing.T) {
 	}
 }
 
-func TestRulesWithoutListenerAreRefused(t *testing.T) {
+func TestRulesWithoutListenerWarn(t *testing.T) {
 	t.Parallel()
-	if got := faultText(t, Source{Env: []string{"MURMURATE_GRPC_DOMAINS_DIR=rules"}}); !strings.Contains(got, "set grpc.listen") {
-		t.Errorf("error = %s", got)
+	c, err := Load(Source{Env: []string{"MURMURATE_GRPC_DOMAINS_DIR=rules"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if w := c.Warnings(); len(w) != 1 || !strings.Contains(w[0].Detail, "set grpc.listen") {
+		t.Errorf("warnings: %v", w)
 	}
 }
 

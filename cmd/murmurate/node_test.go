@@ -70,10 +70,12 @@ func node(ts *testscript.TestScript, neg bool, args []string) {
 		"--http", anyPort, "--gossip", anyPort, "--peer", anyPort}, args[1:]...)
 	p := &process{cmd: exec.Command("murmurate", command...), ready: make(chan readyLine, 1), done: make(chan struct{})}
 	p.cmd.Dir = ts.MkAbs(".")
-	for _, name := range []string{"MURMURATE_HTTP_CHECK_TOKENS_FILE", "MURMURATE_HTTP_AUTH_TOKENS_FILE"} {
-		p.cmd.Env = append(p.cmd.Environ(), name+"="+ts.Getenv(name))
+	p.cmd.Env = p.cmd.Environ()
+	for _, name := range []string{"MURMURATE_HTTP_CHECK_TOKENS_FILE", "MURMURATE_HTTP_AUTH_TOKENS_FILE", "XDG_STATE_HOME"} {
+		if value := ts.Getenv(name); value != "" {
+			p.cmd.Env = append(p.cmd.Env, name+"="+value)
+		}
 	}
-	p.cmd.Env = append(p.cmd.Env, "XDG_STATE_HOME="+ts.Getenv("XDG_STATE_HOME"))
 	p.cmd.Stderr = &p.stderr
 	stdout, err := p.cmd.StdoutPipe()
 	ts.Check(err)

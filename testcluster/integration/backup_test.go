@@ -393,8 +393,9 @@ func TestRefusedRestoreChangesNothing(t *testing.T) {
 
 func TestRestoreBeyondTheLimits(t *testing.T) {
 	t.Parallel()
+	set := policies(t, monthlyPlan("plan", false)).WithQuotasInMemory()
 	start := func(maxKeys int) *testcluster.Node {
-		n, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, MaxKeys: maxKeys, Policies: policies(t, monthlyPlan("plan", false))})
+		n, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, MaxKeys: maxKeys, Policies: set})
 		if err != nil {
 			t.Fatal(err)
 		}

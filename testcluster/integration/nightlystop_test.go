@@ -48,6 +48,8 @@ func TestNodesThatStopEveryNightDeleteStoredKeys(t *testing.T) {
 			}
 			t.Parallel()
 			dir := t.TempDir()
+			plan := billedPlan(period)
+			plan.KeepUsage = period
 			testcluster.Run(t, 0, func(t *testing.T, cluster *testcluster.Cluster) {
 				runForADay := func(steps func(n *testcluster.Node)) {
 					for i := range c.nodes {
@@ -75,7 +77,7 @@ func TestNodesThatStopEveryNightDeleteStoredKeys(t *testing.T) {
 				if filesContain(t, dir, "customer-17") {
 					t.Error("the files still have the key")
 				}
-			}, billedPlan(period))
+			}, plan)
 		})
 	}
 }

@@ -205,7 +205,11 @@ func TestTopFingerprintsSelectTheCounter(t *testing.T) {
 			if status, _ := s.call("POST", "/v1/check", c.check); status == http.StatusOK {
 				t.Error("admitted without the override")
 			}
-			s.expect(200, "DELETE", "/v1/keys/"+path, "")
+			if c.policy == "quota" {
+				s.expect(200, "POST", "/v1/reset", fmt.Sprintf(`{"policy":"quota","key":%q,"limit":"quota"}`, r.Denied.Keys[0].Fingerprint))
+			} else {
+				s.expect(200, "DELETE", "/v1/keys/"+path, "")
+			}
 			s.expect(200, "POST", "/v1/check", c.check)
 			s.expect(200, "PUT", "/v1/overrides/"+path, `{"blocked":true}`)
 			s.call("POST", "/v1/check", c.check)
