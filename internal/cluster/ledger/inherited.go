@@ -124,9 +124,24 @@ func (d *draft) hasMoved(id periodID) bool {
 // oldestEnds has the end of the oldest period of each Subject.Lo in a book. It is filled when it is first needed.
 type oldestEnds map[uint64]int64
 
-// needs reports whether an entry of b is the inheritance of a period that b may still have.
+// lastsWithPeriods returns a time up to which an entry lasts, and afterwards while its key has a period that had ended
+// by then. ok is false if the entry expires by itself.
+func lastsWithPeriods(key Key, value Value) (end int64, ok bool) {
+	switch {
+	case isInheritedKey(key):
+		return inheritanceEnd(value), true
+	case kindOf(key) == kindTransfer:
+		// Until ticketLife after the period, an intent can still complete the transfer.
+		return min(transferTotalOf(value).end, never-ticketLife) + ticketLife, true
+	default:
+		return 0, false
+	}
+}
+
+// needs reports whether an entry of b is deleted with a period that b may still have.
 func (ends *oldestEnds) needs(b *Book, key Key, value Value) bool {
-	if !isInheritedKey(key) {
+	end, ok := lastsWithPeriods(key, value)
+	if !ok {
 		return false
 	}
 	if *ends == nil {
@@ -140,5 +155,5 @@ func (ends *oldestEnds) needs(b *Book, key Key, value Value) bool {
 		}
 	}
 	oldest, found := (*ends)[key.Subject.Lo]
-	return found && oldest <= inheritanceEnd(value)
+	return found && oldest <= end
 }

@@ -125,7 +125,8 @@ func (m *Machine) knowsAsSettled(r receipt) bool {
 // Restore merges entries of a backup into a partition that this node owns, in one record. It can be
 // repeated. Unless store is set, a counter that the book lacks goes only to the table.
 //
-// A counter must come with the open receipts of its key, so that no settlement falls between the two.
+// A counter must come with the open receipts of its key, so that no settlement falls between the two,
+// and likewise with its key's running totals of transfers.
 // It is added to the book's only if the entries have a [Source] that ended before the cluster began.
 //
 // Restore sets raised[i] to whether entries[i] has raised a counter or added a receipt, also if it then fails with
@@ -140,6 +141,9 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 	}
 	settled := m.settledSince(entries)
 	r := d.newRestoration(entries)
+	if store {
+		r.restoreTotals(entries)
+	}
 	for i, e := range entries {
 		raised[i], err = r.merge(e, store, settled[e.Key.Subject.Lo])
 		if err != nil {

@@ -21,6 +21,8 @@ type restoration struct {
 	counts []restoredCount
 	// added has the counters that have got their sum.
 	added map[Key]bool
+	// totals has the backup's running totals of transfers, by Subject.Lo.
+	totals map[uint64][]Entry
 }
 
 type restoredCount struct {
@@ -29,7 +31,7 @@ type restoredCount struct {
 }
 
 func (d *draft) newRestoration(entries []Entry) *restoration {
-	r := &restoration{draft: d, from: sourceAmong(entries), added: make(map[Key]bool)}
+	r := &restoration{draft: d, from: sourceAmong(entries), added: make(map[Key]bool), totals: make(map[uint64][]Entry)}
 	if d.accountsForImports() {
 		r.began = d.m.beginning(d.h, d.now.Wall)
 	}
@@ -41,6 +43,9 @@ func (r *restoration) isFromEarlierCluster() bool { return r.from.Until < r.bega
 
 // merge is [draft.restore], but it first adds a count of an earlier cluster.
 func (r *restoration) merge(e Entry, store bool, settled []receipt) (raised bool, err error) {
+	if e.IsTransfer() {
+		return false, nil // see restoreTotals
+	}
 	hasUsage := isCounter(e.Key) || e.IsUsage()
 	if !store || !hasUsage {
 		return r.restore(e, store, settled)
@@ -77,6 +82,7 @@ func (r *restoration) noteCounts(key Key, e Entry) {
 		if !hasInfo {
 			info.Start = 0
 		}
+		info.Used += r.releasedFrom(e)
 		periods = append(periods, info.UsagePeriod)
 	}
 	for _, p := range periods {
@@ -119,7 +125,7 @@ func (r *restoration) add(key Key, e Entry, settled []receipt) bool {
 	}
 	inherited := r.inheritance(id)
 	had := inherited.total()
-	has := inherited.with(savedCount{r.from, e.Units}).total()
+	has := inherited.with(savedCount{r.from, e.Units + r.releasedFrom(e)}).total()
 	if has == had {
 		return false
 	}
@@ -141,6 +147,7 @@ func (r *restoration) add(key Key, e Entry, settled []receipt) bool {
 	if isFirst {
 		units -= unappliedSubtractions(own)
 	}
+	units -= r.takeReceived(e, units)
 	saved, _ := periodInfoOf(e.Value)
 	sums := make(periodSums)
 	for other, p := range periods {

@@ -111,8 +111,7 @@ func (m *Machine) isKeptAfterEnd(b *storedBook, e Entry, now int64) bool {
 
 // expiryOf returns when the sweep must look at an entry, which exists, again.
 func (m *Machine) expiryOf(b *storedBook, key Key, value Value) int64 {
-	if isInheritedKey(key) && inheritanceEnd(value) != never {
-		end := inheritanceEnd(value)
+	if end, ok := lastsWithPeriods(key, value); ok && end != never {
 		return m.deletableAt(end, end) // and then only once its period is gone
 	}
 	isClosed := kindOf(key) == kindUsage || (isCounter(key) && value.End <= m.history.now)

@@ -44,17 +44,50 @@ type transferTotal struct {
 	units int64
 	// subtractedAt is the time of the source's latest release in its timeline. It is 0 at a destination.
 	subtractedAt int64
+	// scope, tag and algorithm are those of the counter.
+	scope     durable.Scope
+	tag       uint64
+	algorithm limiter.Algorithm
+	// end is that of the source's period, or that of the destination's if it is later.
+	end int64
+	// unrestored is the part of a destination's total that it has received itself, and that no restored
+	// count has had (restoretransfer.go).
+	unrestored struct{ from, units int64 }
 }
 
 func transferTotalOf(v Value) transferTotal {
 	f := fields{v.Extra}
-	return transferTotal{units: v.Units, subtractedAt: int64(f.next())}
+	t := transferTotal{units: v.Units, subtractedAt: int64(f.next())}
+	t.scope = durable.Scope{Policy: f.next(), Generation: f.next()} // where a counter has it
+	t.tag = f.next()
+	t.algorithm = limiter.Algorithm(f.next())
+	t.end = int64(f.next())
+	t.unrestored.from = int64(f.next())
+	t.unrestored.units = int64(f.next())
+	return t
 }
 
-// value returns an entry that lasts until no intent can complete a transfer of the period.
-func (t transferTotal) value(p durable.SourcePeriod) Value {
-	end := min(p.End, never-ticketLife) + ticketLife
-	return Value{End: end, Units: t.units, Extra: string(appendFields(nil, uint64(t.subtractedAt)))}
+// value returns an entry that never expires. The sweep deletes it with its period, which a restore can still change.
+func (t transferTotal) value() Value {
+	b := appendFields(nil, uint64(t.subtractedAt), t.scope.Policy, t.scope.Generation, t.tag, uint64(t.algorithm))
+	b = appendFields(b, uint64(t.end), uint64(t.unrestored.from), uint64(t.unrestored.units))
+	return Value{End: never, Units: t.units, Extra: string(b)}
+}
+
+func (t transferTotal) isOfSource() bool { return t.subtractedAt != 0 }
+
+// hasStepIn reports whether a timeline has a step for the latest release of a source's total.
+func (t transferTotal) hasStepIn(in *timeline) bool {
+	return slices.ContainsFunc(in.steps, func(s step) bool { return s.isSubtraction() && s.until == t.subtractedAt })
+}
+
+func (t transferTotal) mayBeInSummaryOf(in *timeline) bool {
+	return in.summary.subtracted > 0 && t.subtractedAt <= in.summary.until
+}
+
+// newTotal returns a total of c's counter.
+func (d *draft) newTotal(c *limiter.Charge, units, end int64) transferTotal {
+	return transferTotal{units: units, scope: d.stamp.Scope, tag: c.Tag, algorithm: c.Limit.Algorithm, end: end}
 }
 
 // decideTransfer is the rest of Decide for a step of a transfer.
@@ -144,9 +177,7 @@ func (d *draft) estimatedIn(c *limiter.Charge, end int64) (units int64, found bo
 // from before that release. Such a count still has the units, and they must not be offered twice.
 func (d *draft) released(key Key, t *timeline) int64 {
 	total := transferTotalOf(d.get(key))
-	isRelease := func(s step) bool { return s.isSubtraction() && s.until == total.subtractedAt }
-	inSummary := t.summary.subtracted > 0 && total.subtractedAt <= t.summary.until
-	if inSummary || slices.ContainsFunc(t.steps, isRelease) {
+	if total.mayBeInSummaryOf(t) || total.hasStepIn(t) {
 		return total.units
 	}
 	return 0
@@ -187,7 +218,10 @@ func (d *draft) receive(t *durable.Transfer) error {
 	for i, c := range d.durableCharges {
 		if missing[i] > 0 {
 			key := transferKey(d.call.Subject, c.Tag, t.Source, t.Periods[i])
-			d.set(key, transferTotal{units: totals[i]}.value(t.Periods[i]))
+			total := d.newTotal(c, totals[i], max(t.Periods[i].End, d.limits[i].End))
+			total.unrestored.units = transferTotalOf(d.get(key)).unrestored.units + missing[i]
+			total.unrestored.from = total.units - total.unrestored.units
+			d.set(key, total.value())
 		}
 	}
 
@@ -221,8 +255,9 @@ func (d *draft) release(t *durable.Transfer) error {
 
 		// A restore repeats this subtraction in the count of an older backup, like that of any adjustment.
 		r.subtract(units, false, milliseconds(d.now.Wall))
-		total := transferTotal{units: before + units, subtractedAt: r.latest()}
-		totals = append(totals, Entry{key, total.value(p)})
+		total := d.newTotal(c, before+units, p.End)
+		total.subtractedAt = r.latest()
+		totals = append(totals, Entry{key, total.value()})
 	}
 	if err := d.runTransfer(-1); err != nil {
 		return err

@@ -45,3 +45,16 @@ func (m moves) apply(c backupfile.Entry) (moved []backupfile.Entry) {
 	}
 	return moved
 }
+
+// applyToTransfer returns the running total of a transfer under the new subject of its counter, and any other entry as it is.
+func (m moves) applyToTransfer(e backupfile.Entry) backupfile.Entry {
+	total := toLedger(e)
+	if !total.IsTransfer() {
+		return e
+	}
+	if move, found := m.byScope[total.Scope()]; found {
+		e.ID.Subject.Hi ^= move.shift
+		e.Extra = total.WithScope(move.to).Extra
+	}
+	return e
+}

@@ -19,8 +19,11 @@ type restorer struct {
 	storage   storage
 	retention ledger.Retention
 	report    backupfile.RestoreReport
-	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo.
+	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo. It also has
+	// the running totals of their transfers, which must reach the owner with a count too.
 	receipts map[uint64][]byte
+	// toCurrentResets moves the entries of policies that were reset since the backup.
+	toCurrentResets moves
 	// sources are those of the counts that are being restored.
 	sources *sources
 }

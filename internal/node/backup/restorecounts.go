@@ -26,18 +26,17 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, summary backu
 	limits := r.quotaLimits() // including those of the restored overrides
 	r.storage = newStorage(r.manifest.Policies, limits)
 	r.report.Warnings = append(r.report.Warnings, unmatchedLimits(r.manifest.Policies, limits)...)
-	to := r.movesToCurrentResets()
 	var sorted []backupfile.Entry
 	var failed error
 	restoreSorted := func() {
 		slices.SortFunc(sorted, func(a, b backupfile.Entry) int { return cmp.Compare(a.ID.Subject.Hi, b.ID.Subject.Hi) })
-		if failed == nil && summary.Receipts > 0 {
+		if failed == nil && len(sorted) > 0 {
 			failed = r.loadReceipts(file, sorted)
 		}
 		for rest := sorted; len(rest) > 0 && failed == nil; {
 			batch := r.firstBatch(rest)
 			rest = rest[len(batch):]
-			failed = r.restoreBatch(ctx, batch, to)
+			failed = r.restoreBatch(ctx, batch, r.toCurrentResets)
 			if failed == nil {
 				progress()
 			}

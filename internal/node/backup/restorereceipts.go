@@ -19,6 +19,7 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary back
 	if err != nil {
 		return err
 	}
+	r.toCurrentResets = r.movesToCurrentResets()
 	r.report.Receipts, err = r.sendAll(ctx, file, backupfile.Entry.IsOpenReceipt, progress)
 	if err != nil {
 		return err
@@ -31,7 +32,9 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary back
 	}
 	// A backup takes less than an hour, so these include the receipts of all its closed periods.
 	closedBy := r.manifest.Created.Add(time.Hour).UnixNano()
-	err = r.loadReceiptsWhere(file, func(e backupfile.Entry) bool { return toLedger(e).IsReceiptOfPeriodBefore(closedBy) })
+	err = r.loadReceiptsWhere(file, func(e backupfile.Entry) bool {
+		return e.IsOpenReceipt() && toLedger(e).IsReceiptOfPeriodBefore(closedBy)
+	})
 	if err != nil {
 		return err
 	}
@@ -73,11 +76,9 @@ func (r *restorer) loadReceiptsWhere(file *spool, selects func(backupfile.Entry)
 	_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(entries []backupfile.Entry) {
 		for _, e := range entries {
 			key := e.ID.Subject.Lo
-			if !e.IsOpenReceipt() || len(r.receipts[key]) >= maxKeyReceiptBytes {
-				continue
-			}
-			if selects(e) {
-				r.receipts[key] = backupfile.AppendEntry(r.receipts[key], e)
+			goesWithCount := toLedger(e).IsTransfer() || (e.IsOpenReceipt() && len(r.receipts[key]) < maxKeyReceiptBytes)
+			if goesWithCount && selects(e) {
+				r.receipts[key] = backupfile.AppendEntry(r.receipts[key], r.toCurrentResets.applyToTransfer(e))
 			}
 		}
 	}})
@@ -120,7 +121,7 @@ func (r *restorer) sendAll(ctx context.Context, file *spool, selects func(backup
 			case e.End <= now:
 				tally.Expired++
 			default:
-				batch = append(batch, e)
+				batch = append(batch, r.toCurrentResets.applyToTransfer(e))
 				extraBytes += len(e.Extra)
 			}
 			if len(batch) == batchCounts || extraBytes >= responseBytes {
