@@ -333,7 +333,7 @@ func TestInstancesDoNotFollowANewOneWhileTheDaemonsHang(t *testing.T) {
 				for _, name := range row.daemons {
 					c.Pause(name)
 				}
-				asked := append(old, "app3")
+				asked := append(slices.Clone(old), "app3")
 				if row.apart {
 					c.startInstances([]string{}, "app3") // only a node that has run can be cut off
 					c.Kill("app3")
@@ -371,7 +371,7 @@ func TestInstancesDoNotFollowANewOneWhileTheDaemonsHang(t *testing.T) {
 // An instance that starts late must not wait for longer than the others, nor make them wait again.
 func TestALateInstanceOwnsKeysWithTheOthers(t *testing.T) {
 	testkit.FullOnly(t)
-	withStrictCompany(t, func(t *testing.T, c *company) {
+	withStrictCompany(t, func(_ *testing.T, c *company) {
 		c.startDaemons(nil, threeDaemons...)
 		c.startInstances(nil, "app1", "app2")
 		c.awaitRole(5*time.Second, cluster.RoleClient, "app1", "app2")

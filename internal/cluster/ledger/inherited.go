@@ -62,7 +62,7 @@ func inheritanceOf(v Value) (in inheritance) {
 func (in inheritance) value() Value {
 	b := appendFields(nil, uint64(in.end), uint64(len(in.counts)))
 	for _, c := range in.counts {
-		b = appendFields(c.Source.append(b), uint64(c.used))
+		b = appendFields(c.append(b), uint64(c.used))
 	}
 	return Value{End: never, Units: in.total(), Extra: string(b)}
 }

@@ -154,7 +154,8 @@ func (c *Config) Valid() bool {
 		if m.ID <= previous || (m.Replaced && m.Status != Down) {
 			return false
 		}
-		if (m.Guest && !m.Diskless()) || (m.Mirror && !(m.Guest && m.votes())) {
+		mayBeMirror := m.Guest && m.votes()
+		if (m.Guest && !m.Diskless()) || (m.Mirror && !mayBeMirror) {
 			return false
 		}
 		previous = m.ID

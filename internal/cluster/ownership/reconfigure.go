@@ -50,7 +50,10 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 
 	// A member that has exited and left nothing to wait for is evicted in the same epoch as it is removed.
 	goneForGood := func(m Member) bool {
-		return m.Status == Down && g.leftNothing(m.ID) && !(m.Guest && g.gapAwaitsGuest(&m))
+		if m.Status != Down || !g.leftNothing(m.ID) {
+			return false
+		}
+		return !m.Guest || !g.gapAwaitsGuest(&m)
 	}
 	next.Members = slices.DeleteFunc(next.Members, goneForGood)
 
