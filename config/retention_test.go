@@ -77,12 +77,24 @@ func TestUsageSettingErrors(t *testing.T) {
 	expectOneFault(t, "limits: [{algorithm: quota, rate: 1/mnth}], store_keys: true", "limits[0].rate")
 }
 
+// A soft limit keeps 400 days, which 12 minutes must not replace by accident.
+func TestShortKeepUsageOfABilledLimit(t *testing.T) {
+	t.Parallel()
+	const soft = "limits: [{algorithm: quota, rate: 1/month, soft: true}], keep_usage: "
+	expectOneFault(t, soft+"12m", "m means minutes")
+	loaded, err := loadPlan(t, soft+"1d")
+	testkit.Must(t, err)
+	if warnings := loaded.Warnings(); warnings != nil {
+		t.Errorf("one day: %v", warnings)
+	}
+}
+
 func TestKeepUsageWarnings(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ period, keep, want string }{
 		{"day", "1000d", "[]"},
 		{"day", "1001d", "covers 1001 periods"},
-		{"month", "12m", "less than one period"},
+		{"month", "12d", "less than one period"},
 		{"lifetime", "400d", "never ends"},
 	} {
 		loaded, err := loadPlan(t, "limits: [{algorithm: quota, rate: 1/"+c.period+"}], keep_usage: "+c.keep)

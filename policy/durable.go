@@ -72,11 +72,6 @@ func (s *Set) WithQuotasInMemory() *Set {
 	return set
 }
 
-// hasDurableLimit reports whether p, a tier or a configured override has a durable limit.
-func (p *Policy) hasDurableLimit() bool {
-	return len(p.limitsWhere(func(l limiter.Limit) bool { return l.Durable })) > 0
-}
-
 // Durable returns the names (policy/limit) of the limits whose counters are kept on disk,
 // including those of tiers and overrides, in order and without duplicates.
 func (s *Set) Durable() []string {

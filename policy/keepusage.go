@@ -31,27 +31,17 @@ func (p *Policy) validateUsageSettings(report reportFunc) {
 		report("keep_usage", "must be at most 100 years")
 	case p.KeepUsage > 0 && len(p.durableLimits()) == 0:
 		report("keep_usage", needsDurable)
+	case p.KeepUsage > 0 && p.KeepUsage < time.Hour && !slices.ContainsFunc(p.durableLimits(), p.keepsAPeriodOf):
+		// This is 12m, meant as months. It would replace a default of 400 days.
+		report("keep_usage", "is %v, which is less than one period: m means minutes, so write a time such as 12 months or 400d", p.KeepUsage)
 	}
 }
 
+func (p *Policy) keepsAPeriodOf(l *limiter.Limit) bool { return p.KeepUsage >= l.Period }
+
 // durableLimits returns the durable limits of p, its tiers and its overrides.
 func (p *Policy) durableLimits() []*limiter.Limit {
-	var durable []*limiter.Limit
-	collect := func(limits []limiter.Limit) {
-		for i := range limits {
-			if limits[i].Durable {
-				durable = append(durable, &limits[i])
-			}
-		}
-	}
-	collect(p.Limits)
-	for i := range p.Tiers.Sets {
-		collect(p.Tiers.Sets[i].Limits)
-	}
-	for i := range p.Overrides {
-		collect(p.Overrides[i].Limits)
-	}
-	return durable
+	return p.limitsWhere(func(l limiter.Limit) bool { return l.Durable })
 }
 
 // keepUsageWarnings warns if KeepUsage asks for more periods than are kept, or has no effect.
@@ -74,7 +64,7 @@ func (p *Policy) keepUsageWarnings() []Warning {
 		return []Warning{{"keep_usage", fmt.Sprintf(
 			"covers %d periods of limit %q, but only a key's last %d are kept: shorten it, or give the limit a longer period",
 			periods, p.limitName(shortest), maxKeptPeriods)}}
-	case periods == 0: // often "12m", meant as months
+	case periods == 0 && !slices.ContainsFunc(periodic, (*limiter.Limit).Billed): // for a billed limit, it shortens the default
 		return []Warning{{"keep_usage", fmt.Sprintf(
 			"is %v, which is less than one period, and the previous period is always kept: write a longer time such as 400d or 12 months, or remove it",
 			p.KeepUsage)}}

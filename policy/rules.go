@@ -51,7 +51,7 @@ func compile(p *Policy, report reportFunc) *rules {
 	r.namedCosts = r.money || len(p.Cost.Named) > 0
 	r.compileOverrides(p, report)
 	r.metered = p.meteredLimits()
-	r.durable = p.hasDurableLimit()
+	r.durable = len(p.durableLimits()) > 0
 	return r
 }
 
