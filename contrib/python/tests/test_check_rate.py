@@ -18,7 +18,7 @@ def admitted(client: Client, **check: Any) -> int:
 def test_a_check_takes_a_rate(connect: Any, node: str, key: str) -> None:
     client = connect(node)
     assert admitted(client, key=key, limit="2/h") == 2
-    assert admitted(client, key=key, limit="200 per day, 7 per hour") == 5
+    assert admitted(client, key=key, limit="200 per day, 7 per hour") == 7
     assert admitted(client, key=key, limit="3/90 m") == 3
     assert admitted(client, key=key, limit={"rate": "1/h", "burst": 5}) == 5
     assert admitted(client, key=key, limit={"rate": "6/month"}, cost=2) == 3

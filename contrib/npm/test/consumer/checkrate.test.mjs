@@ -17,7 +17,7 @@ test('a check takes a rate as its limit', async (t) => {
 
   await t.test('in each form', async () => {
     assert.equal(await admitted(client, { key, limit: '5/h' }), 5);
-    assert.equal(await admitted(client, { key, limit: '200 per day, 7 per hour' }), 2);
+    assert.equal(await admitted(client, { key, limit: '200 per day, 7 per hour' }), 7);
     assert.equal(await admitted(client, { key, limit: '3/90 m' }), 3);
     assert.equal(await admitted(client, { key, limit: { rate: '1/h', burst: 4 } }), 4);
     assert.equal(await admitted(client, { key, limit: { rate: '6/month' }, cost: 2 }), 3);

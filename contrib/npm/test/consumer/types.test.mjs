@@ -21,7 +21,7 @@ test("the package's types, and those generated from a node, accept right calls a
 
 test('import and require give the same classes', () => {
   const required = createRequire(import.meta.url)('murmurate');
-  const names = ['Client', 'MurmurateError', 'MurmurateStore', 'RefusedError', 'UnavailableError'];
+  const names = ['Client', 'IncompleteUsageError', 'MurmurateError', 'MurmurateStore', 'RefusedError', 'UnavailableError'];
   names.push('admissionOf', 'expressMiddleware', 'fastifyHook', 'fetchHandler', 'limitUpgrades', 'resetLocalCounts', 'startNode');
   assert.deepEqual(Object.keys(required).sort(), names);
   for (const name of names) assert.equal(imported[name], required[name]);
